@@ -1,14 +1,23 @@
-//! Means with confidence intervals, and paired differences.
+//! Statistics of replicates: intervals, paired tests, effect sizes, warm-up and sample sizes. `src/python/tests` compares them with scipy.
 //!
 //! Replicates are few and independent, so a mean's interval is Student's t. Two configurations that met the same worlds (the same seeds)
 //! are compared seed by seed: what the worlds have in common cancels out, and the interval of the difference is much narrower than those
 //! of the two means (common random numbers; Law, "Simulation Modeling and Analysis", 5th ed., 2015, section 11.2).
+
+mod moments;
+mod ranks;
+mod run_length;
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use hms_evolve::proof::student::upper_quantile;
 use serde::Serialize;
+
+pub use hms_evolve::proof::{bootstrap, holm, paired};
+pub use moments::Moments;
+pub use ranks::{quantile_interval, superiority};
+pub use run_length::{enough, sample_size, warmup};
 
 /// Default confidence of intervals.
 pub const CONFIDENCE: f64 = 0.95;
