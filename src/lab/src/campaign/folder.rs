@@ -287,7 +287,7 @@ impl Folder {
         remove(&self.path.join(MANIFEST))
     }
 
-    /// Incidents of all shards, sorted by run and fault.
+    /// Incidents of all shards.
     pub(super) fn incidents(&mut self, empty: DataFrame) -> Result<DataFrame, SweepError> {
         let mut all = empty;
         for shard in self.shards()? {
@@ -297,8 +297,7 @@ impl Folder {
             let frame = ParquetReader::new(file).finish().map_err(table(&path))?;
             all.vstack_mut_owned(frame).map_err(table(&path))?;
         }
-        let sorted = all.sort(["run_id", "fault"], SortMultipleOptions::default().with_maintain_order(true));
-        Ok(sorted.map_err(ResultsError::table(&self.path))?)
+        Ok(all)
     }
 
     /// Writes a file of the finished campaign with `write`; returns its entry in the manifest.
@@ -315,7 +314,7 @@ impl Folder {
     pub(super) fn complete(
         &self,
         campaign: &Campaign,
-        ends: &[End],
+        ends: &[&End],
         tables: Vec<(TableEntry, FileEntry)>,
     ) -> Result<(), SweepError> {
         let (tables, mut files): (Vec<_>, Vec<_>) = tables.into_iter().unzip();
@@ -368,9 +367,9 @@ pub(super) struct Committed {
 }
 
 /// Digest of the results of all runs, in the order of the campaign.
-pub(super) fn results_hash(campaign: &Campaign, ends: &[End]) -> String {
+pub(super) fn results_hash(campaign: &Campaign, ends: &[&End]) -> String {
     let ids: Vec<String> = campaign.runs().map(|run| run.id().to_owned()).collect();
-    rows::digest(ids.iter().map(String::as_str).zip(ends))
+    rows::digest(ids.iter().map(String::as_str).zip(ends.iter().copied()))
 }
 
 /// Creates the folder with everything that is frozen at the launch, completely or not at all.

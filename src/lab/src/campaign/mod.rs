@@ -13,6 +13,7 @@
 //! again only if that is asked for.
 
 mod alike;
+pub mod distributed;
 mod expression;
 mod file;
 mod folder;
@@ -24,6 +25,7 @@ mod rows;
 mod summary;
 mod sweep;
 mod tables;
+mod workers;
 
 #[cfg(test)]
 mod tests;
@@ -44,8 +46,10 @@ pub use reference::reference;
 pub(crate) use reference::rows as reference_rows;
 pub use rows::{End, Finished};
 pub use summary::{ConfigurationSummary, Summary};
-pub use sweep::{Opening, Step, Sweep, free_folder};
+pub use sweep::{Opening, Sweep, free_folder};
+pub(crate) use tables::quantity;
 pub use tables::{CONFIGURATIONS, INCIDENTS, RUNS};
+pub use workers::Step;
 
 /// A campaign that has been read and expanded.
 #[derive(Clone, Debug)]

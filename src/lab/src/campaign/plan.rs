@@ -21,7 +21,7 @@ use crate::parameters;
 /// Most combinations before the condition; more is probably a mistake in an axis.
 const COMBINATIONS_MAX: usize = 1_000_000;
 /// Most runs.
-const RUNS_MAX: usize = 10_000_000;
+pub(super) const RUNS_MAX: usize = 10_000_000;
 /// Mistakes that are reported at most; one wrong value may be part of thousands of combinations.
 const PROBLEMS_MAX: usize = 20;
 

@@ -5,22 +5,19 @@
 //! longer than half a second, or a hundredth of the time since the start. So a process that is killed loses no more work than that, and a
 //! campaign of days leaves some hundreds of shards and not one per run.
 
-use std::any::Any;
 use std::collections::BTreeMap;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
-use hms_sim::kernel::RunError;
-use polars::prelude::DataFrame;
+use polars::prelude::{DataFrame, SortMultipleOptions};
 
 use super::folder::{self, Folder};
 use super::rows::{End, Finished};
 use super::summary::Summary;
-use super::{Campaign, Run, SweepError, tables};
-use crate::results::{Build, Table, TableEntry, TableWriter, frame, write_frame};
+use super::workers::{Made, Step, make_all};
+use super::{Campaign, SweepError, tables};
+use crate::results::{Build, ResultsError, Table, TableEntry, TableWriter, write_frame};
 
 /// Finished runs wait this long for others before they are committed.
 const BATCH: Duration = Duration::from_millis(500);
@@ -32,18 +29,6 @@ pub enum Opening {
     Resume,
     /// Start in an empty folder.
     Fresh,
-}
-
-/// Progress of the runs, reported from any thread.
-#[derive(Clone, Debug)]
-pub enum Step<'a> {
-    /// Part of a run is done.
-    Advanced {
-        /// Nanoseconds of simulated time since the last step of this run.
-        simulated: u64,
-    },
-    /// A run has ended.
-    Ended(&'a Finished),
 }
 
 /// The folder of a campaign, with the results so far.
@@ -103,7 +88,7 @@ impl<'a> Sweep<'a> {
     /// Digest of the results of all runs; `None` while some are missing. Equal campaigns have equal digests, on any number of threads and
     /// through any interruptions.
     pub fn results_hash(&self) -> Option<String> {
-        let ends: Option<Vec<End>> = self.ends.iter().cloned().collect();
+        let ends: Option<Vec<&End>> = self.ends.iter().map(Option::as_ref).collect();
         ends.map(|ends| folder::results_hash(self.campaign, &ends))
     }
 
@@ -121,49 +106,19 @@ impl<'a> Sweep<'a> {
     }
 
     fn execute(&mut self, places: &[usize], jobs: usize, watch: &(dyn Fn(&Step<'_>) -> bool + Sync)) -> Result<bool, SweepError> {
-        let pool =
-            rayon::ThreadPoolBuilder::new().num_threads(jobs).build().map_err(|error| SweepError::Threads(error.to_string()))?;
-        let campaign = self.campaign;
-        let (next, stop) = (AtomicUsize::new(0), AtomicBool::new(false));
-        let (sender, receiver) = mpsc::channel();
-        std::thread::scope(|scope| {
-            let (pool, next, stop) = (&pool, &next, &stop);
-            scope.spawn(move || {
-                pool.broadcast(|_| {
-                    let told = |step: &Step<'_>| {
-                        if !watch(step) {
-                            stop.store(true, Ordering::Relaxed);
-                        }
-                        !stop.load(Ordering::Relaxed)
-                    };
-                    while !stop.load(Ordering::Relaxed) {
-                        let Some(place) = places.get(next.fetch_add(1, Ordering::Relaxed)) else { break };
-                        let Some(ended) = make(&campaign.run(*place), &told) else { break };
-                        told(&Step::Ended(&ended.0));
-                        if sender.send(ended).is_err() {
-                            break;
-                        }
-                    }
-                });
-            });
-            let collected = self.collect(&receiver);
-            if collected.is_err() {
-                stop.store(true, Ordering::Relaxed);
-            }
-            collected
-        })?;
+        make_all(self.campaign, places.iter().copied(), jobs, watch, |receiver| self.collect(&receiver))?;
         Ok(places.iter().all(|place| self.ends[*place].is_some()))
     }
 
     /// Receives finished runs until all threads are done, and commits them.
-    fn collect(&mut self, receiver: &mpsc::Receiver<(Finished, Option<DataFrame>)>) -> Result<(), SweepError> {
+    fn collect(&mut self, receiver: &mpsc::Receiver<Made>) -> Result<(), SweepError> {
         let start = Instant::now();
         let mut last = start;
         let mut batch: Vec<Finished> = Vec::new();
         let mut incidents = no_incidents();
         loop {
             let open = match receiver.recv_timeout(BATCH) {
-                Ok((finished, frame)) => {
+                Ok(Made { finished, incidents: frame, .. }) => {
                     if let Some(frame) = frame {
                         incidents.vstack_mut_owned(frame).expect("incidents have one schema");
                     }
@@ -190,8 +145,16 @@ impl<'a> Sweep<'a> {
 
     /// Writes the tables once nothing is missing.
     fn close(&mut self) -> Result<(), SweepError> {
-        let ends: Option<Vec<End>> = self.ends.iter().cloned().collect();
-        let Some(ends) = ends.filter(|_| !self.complete) else { return Ok(()) };
+        if self.complete || self.ends.iter().any(Option::is_none) {
+            return Ok(());
+        }
+        let incidents = self.folder.incidents(no_incidents())?;
+        self.write_tables(&incidents)
+    }
+
+    /// Completes a campaign that has all its runs, and these incidents in any order.
+    pub(super) fn write_tables(&mut self, incidents: &DataFrame) -> Result<(), SweepError> {
+        let ends: Vec<&End> = self.ends.iter().flatten().collect();
         let entry = |name: &str, file: &str, rows: usize, sorted_by: &[&str]| TableEntry {
             name: name.to_owned(),
             path: file.to_owned(),
@@ -199,7 +162,7 @@ impl<'a> Sweep<'a> {
             sorted_by: sorted_by.iter().map(|column| (*column).to_owned()).collect(),
         };
         let mut written = Vec::new();
-        let runs = tables::runs(self.campaign, &ends);
+        let runs = tables::runs(self.campaign, 0..ends.len(), &ends);
         let configurations = tables::configurations(self.campaign, &self.summary());
         for (name, file, mut table, sorted_by) in [
             ("runs", tables::RUNS, runs, ["configuration", "replicate"].as_slice()),
@@ -209,7 +172,10 @@ impl<'a> Sweep<'a> {
             written
                 .push((of, self.folder.write(file, |sink| write_frame(sink, name, &mut table.frame, &table.about, sorted_by))?));
         }
-        let incidents = self.folder.incidents(no_incidents())?;
+        let sorted = incidents.sort(["run_id", "fault"], SortMultipleOptions::default().with_maintain_order(true));
+        let mut incidents = sorted.map_err(ResultsError::table(&self.folder.path))?;
+        // Chunks become row groups, and the bytes of the file must not depend on how the runs were batched.
+        incidents.rechunk_mut();
         let of = entry(Table::Incidents.name(), tables::INCIDENTS, incidents.height(), Table::Incidents.sorted_by());
         let file = self.folder.write(tables::INCIDENTS, |sink| {
             let mut writer = TableWriter::new(Table::Incidents, sink, false)?;
@@ -231,34 +197,4 @@ pub fn free_folder(path: &Path) -> PathBuf {
 /// A table of incidents without rows.
 pub(super) fn no_incidents() -> DataFrame {
     DataFrame::empty_with_schema(&Table::Incidents.schema())
-}
-
-/// Runs a single run; `None` if it was told to stop.
-fn make(run: &Run, told: &dyn Fn(&Step<'_>) -> bool) -> Option<(Finished, Option<DataFrame>)> {
-    let mut reached = 0;
-    let mut watch = |progress: hms_trial::Progress| {
-        let now = progress.now.as_nanos();
-        let step = Step::Advanced { simulated: now - reached };
-        reached = now;
-        told(&step)
-    };
-    let trial = run.inputs.trial();
-    let finished = |end| Finished { index: run.index, id: run.id().to_owned(), end };
-    match catch_unwind(AssertUnwindSafe(|| trial.run_watched(&mut watch))) {
-        Ok(Ok(outcome)) => {
-            let incidents = frame(Table::Incidents, &run.inputs, &outcome);
-            Some((finished(End::measured(&outcome)), Some(incidents)))
-        }
-        Ok(Err(RunError::Interrupted { .. })) => None,
-        Ok(Err(error)) => Some((finished(End::Failed(error.to_string())), None)),
-        Err(panic) => Some((finished(End::Failed(format!("panic: {}", said(&*panic)))), None)),
-    }
-}
-
-fn said(panic: &(dyn Any + Send)) -> &str {
-    panic
-        .downcast_ref::<&str>()
-        .copied()
-        .or_else(|| panic.downcast_ref::<String>().map(String::as_str))
-        .unwrap_or("no reason given")
 }

@@ -3,11 +3,11 @@
 use hms_trial::DEFINITIONS;
 use polars::prelude::*;
 
-use super::Campaign;
 use super::expression::Value;
 use super::file::STACK;
 use super::rows::{self, End};
 use super::summary::Summary;
+use super::{Campaign, Run};
 use crate::parameters::parameters;
 use crate::results::About;
 
@@ -35,31 +35,29 @@ fn about(name: &str, unit: &str, help: &str) -> About {
     About { name: name.to_owned(), unit: unit.to_owned(), help: help.to_owned(), role: None }
 }
 
-/// One row per run, in the order of the campaign.
-pub(super) fn runs(campaign: &Campaign, ends: &[End]) -> Described {
-    let runs: Vec<_> = campaign.runs().collect();
-    let of_runs: Vec<usize> = runs.iter().map(|run| run.configuration).collect();
+/// One row for each of the runs at `places`, which have these ends.
+pub(super) fn runs(campaign: &Campaign, places: impl Iterator<Item = usize>, ends: &[&End]) -> Described {
+    let of = |run: Run| (run.id().to_owned(), run.configuration, run.replicate, run.inputs.seed().0);
+    let (ids, of_runs, replicates, seeds): (Vec<_>, Vec<_>, Vec<_>, Vec<_>) =
+        places.map(|place| of(campaign.run(place))).collect();
     let mut columns = vec![(
-        StringChunked::from_iter_values(rows::RUN_ID.into(), runs.iter().map(|run| run.id())).into_column(),
+        StringChunked::from_iter_values(rows::RUN_ID.into(), ids.iter().map(String::as_str)).into_column(),
         about(rows::RUN_ID, "", "Digest of scenario, side files, stack and seed: the same for the same run."),
     )];
     columns.extend(settings(campaign, &of_runs));
     columns.push((
-        UInt32Chunked::from_iter_values("replicate".into(), runs.iter().map(|run| run.replicate)).into_column(),
+        UInt32Chunked::from_vec("replicate".into(), replicates).into_column(),
         about("replicate", "", "Which of the configuration's runs, from 0. Equal replicates of one scenario have equal seeds."),
     ));
-    columns.push((
-        UInt64Chunked::from_iter_values("seed".into(), runs.iter().map(|run| run.inputs.seed().0)).into_column(),
-        about("seed", "", "Seed of every draw."),
-    ));
+    columns.push((UInt64Chunked::from_vec("seed".into(), seeds).into_column(), about("seed", "", "Seed of every draw.")));
     let mut abouts = vec![
         about(rows::REASON, "", "Why the run failed; null if it did not."),
         about(rows::TRACE_HASH, "", "Hash over every dispatched event, 16 hexadecimal digits; null if the run failed."),
         about(rows::EVENTS, "count", "Events dispatched; null if the run failed."),
     ];
     abouts.extend(DEFINITIONS.iter().map(|objective| about(objective.name, objective.unit.symbol(), objective.help)));
-    columns.extend(rows::ends(ends.iter()).into_iter().zip(abouts));
-    Described::new(runs.len(), columns)
+    columns.extend(rows::ends(ends.iter().copied()).into_iter().zip(abouts));
+    Described::new(ids.len(), columns)
 }
 
 /// One row per configuration and objective.
@@ -166,6 +164,11 @@ fn typed(path: &str, values: &[Option<&toml::Value>], places: &[usize]) -> (Colu
         .collect();
     let column = places.iter().map(|place| texts[*place].as_deref());
     (StringChunked::from_iter_options(name(), column).into_column(), "")
+}
+
+/// A number with a unit, such as `500ms`, as the tables have it.
+pub(crate) fn quantity(text: &str) -> Option<f64> {
+    Some(Value::from_toml(&toml::Value::String(text.to_owned()))?.in_unit()?.0)
 }
 
 /// What a setting is.

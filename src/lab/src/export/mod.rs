@@ -14,6 +14,7 @@ use thiserror::Error;
 use crate::results::{Results, ResultsError, Table};
 
 pub use file::export_file;
+pub(crate) use sheet::write_table;
 pub use sheet::{Cells, Sheet, SheetColumn};
 
 /// Rows read and written at a time, which bounds memory.

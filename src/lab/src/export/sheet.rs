@@ -77,17 +77,21 @@ impl Sheet {
                 StringChunked::from_iter_options(column.name.as_str().into(), values.iter().map(Option::as_deref)).into_column()
             }
         };
-        let mut frame = DataFrame::new(self.rows(), self.columns.iter().map(column).collect())?;
-        match format {
-            Format::Csv => write_frame(frame, true, out)?,
-            Format::JsonLines => JsonWriter::new(&mut *out).with_json_format(JsonFormat::JsonLines).finish(&mut frame)?,
-            Format::Parquet => {
-                ParquetWriter::new(&mut *out).set_parallel(false).finish(&mut frame)?;
-            }
-        }
-        out.flush()?;
-        Ok(())
+        write_table(DataFrame::new(self.rows(), self.columns.iter().map(column).collect())?, format, out)
     }
+}
+
+/// Writes a whole frame.
+pub(crate) fn write_table(mut frame: DataFrame, format: Format, out: &mut dyn Write) -> Result<(), ExportError> {
+    match format {
+        Format::Csv => write_frame(frame, true, out)?,
+        Format::JsonLines => JsonWriter::new(&mut *out).with_json_format(JsonFormat::JsonLines).finish(&mut frame)?,
+        Format::Parquet => {
+            ParquetWriter::new(&mut *out).set_parallel(false).finish(&mut frame)?;
+        }
+    }
+    out.flush()?;
+    Ok(())
 }
 
 #[cfg(test)]
