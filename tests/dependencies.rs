@@ -37,6 +37,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ),
     ("hms", &["hms-lab"]),
     ("hms-gui", &["hms-lab"]),
+    ("hms-python", &["hms-lab", "hms"]),
 ];
 
 /// Crates whose results are a function of their inputs.
@@ -176,4 +177,11 @@ fn what_the_command_is_built_from_is_not_built_again_for_the_tests() {
     assert!(command.iter().any(|line| line.starts_with("polars ")), "{command:?}");
     let again: Vec<&String> = command.difference(&tests).collect();
     assert!(again.is_empty(), "name the missing features in Cargo.toml, where `serde` and others have theirs: {again:#?}");
+}
+
+#[test]
+fn what_the_command_is_built_from_is_not_built_again_for_the_wheel() {
+    let (command, wheel) = (built(&["--edges", "normal,build"]), built(&["--edges", "normal,build", "--package", "hms-python"]));
+    let again: Vec<&String> = command.difference(&wheel).collect();
+    assert!(again.is_empty(), "the wheel turns on further features of: {again:#?}");
 }

@@ -24,7 +24,7 @@ fn crates() -> Vec<(String, PathBuf)> {
     let root = |package: &Value| {
         let targets = package["targets"].as_array().unwrap();
         let of = |kind: &str| targets.iter().find(|target| target["kind"][0] == kind);
-        let target = of("lib").or_else(|| of("bin")).expect("a crate is a library or a program");
+        let target = of("lib").or_else(|| of("cdylib")).or_else(|| of("bin")).expect("a crate is a library or a program");
         PathBuf::from(target["src_path"].as_str().unwrap())
     };
     let packages = metadata["packages"].as_array().unwrap();

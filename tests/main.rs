@@ -14,3 +14,4 @@ mod python;
 mod readme;
 mod sweep;
 mod tidy;
+mod wheel;

@@ -5,8 +5,8 @@ use clap::builder::styling::{AnsiColor, Styles};
 use clap::{Parser, Subcommand};
 
 use crate::commands::{
-    advise, bench, check, compare, completions, conformance, dataset, doctor, evolve, export, gui, init, plot, presets, replay,
-    run, schema, scorecard, swarm, sweep,
+    advise, bench, bundle, check, compare, completions, conformance, dataset, doctor, evolve, export, gui, init, merge, plan,
+    plot, presets, query, replay, run, schema, scorecard, status, submit, swarm, sweep,
 };
 use crate::version::VERSION;
 
@@ -32,6 +32,7 @@ A short tour, which works in an empty folder:
   hms compare my.toml --stack default --stack envoy   which of two is better in what
   hms presets my.toml                       the defaults of other systems on your scenario
   hms sweep quickstart-timeouts             every combination of parameter values
+  hms plan lan-grid                         the same for many machines
   hms evolve quickstart                     a search for a better configuration
   hms scorecard lan-3-zones                 are the targets for healing reached
   hms advise election etcd-3-members        the election time-out for an etcd cluster, from its metrics
@@ -61,6 +62,12 @@ pub(crate) enum Command {
     Compare(compare::Arguments),
     Presets(presets::Arguments),
     Advise(advise::Arguments),
+    Plan(plan::Arguments),
+    Submit(submit::Arguments),
+    Status(status::Arguments),
+    Merge(merge::Arguments),
+    Query(query::Arguments),
+    Bundle(bundle::Arguments),
     Check(check::Arguments),
     Schema(schema::Arguments),
     Replay(replay::Arguments),

@@ -19,7 +19,7 @@ include!(concat!(env!("OUT_DIR"), "/built_in.rs"));
 
 /// What a built-in file is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub enum Kind {
     /// A scenario.
     Scenario,
     /// A configuration of the stack.
@@ -133,7 +133,7 @@ pub(crate) fn by_path(path: &str) -> Option<BuiltIn> {
 ///
 /// # Errors
 /// [`Failure::Invalid`] with the names that there are, if there is neither.
-pub(crate) fn find(kind: Kind, named: &Path) -> Result<PathBuf, Failure> {
+pub fn find(kind: Kind, named: &Path) -> Result<PathBuf, Failure> {
     let name = named.to_string_lossy();
     let is_path = name.contains(is_separator) || named.extension().is_some_and(|ending| ending == "toml");
     if is_path || named.is_file() {
@@ -157,7 +157,7 @@ pub(crate) fn find_or_folder(kind: Kind, named: &Path) -> Result<PathBuf, Failur
 ///
 /// # Errors
 /// As [`find`], and if the search has chosen nothing yet.
-pub(crate) fn stack(named: &Path) -> Result<PathBuf, Failure> {
+pub fn stack(named: &Path) -> Result<PathBuf, Failure> {
     if !named.is_dir() {
         return find(Kind::Stack, named);
     }
@@ -213,7 +213,7 @@ pub(crate) fn unknown(kind: Kind, name: &str) -> Failure {
 static UNPACKED: Mutex<Option<(TempDir, PathBuf)>> = Mutex::new(None);
 
 /// Removes the unpacked files when it is dropped, at the end of the program.
-pub(crate) struct Cleanup;
+pub struct Cleanup;
 
 impl Drop for Cleanup {
     fn drop(&mut self) {
@@ -291,7 +291,7 @@ fn normal(path: &str) -> String {
 }
 
 /// A text for the user: unpacked files are shown by their paths in the repository.
-pub(crate) fn readable(text: &str) -> Cow<'_, str> {
+pub fn readable(text: &str) -> Cow<'_, str> {
     match root() {
         Some(root) => relative_to(&root, text),
         None => Cow::Borrowed(text),

@@ -1,15 +1,16 @@
 //! The ways in which a command can fail, with their exit codes.
 
 use std::fmt;
-use std::process::ExitCode;
 
+use hms_lab::campaign::SweepError;
+use hms_lab::campaign::distributed::PlanError;
 use hms_lab::export::ExportError;
 use hms_lab::inputs::InputError;
 use hms_lab::results::ResultsError;
 
 /// Why a command did not succeed. The exit codes are part of the interface; scripts rely on them.
 #[derive(Debug)]
-pub(crate) enum Failure {
+pub enum Failure {
     /// 1: it did not work, or a check failed.
     Failed(String),
     /// 2: the input is wrong: a flag, a file, a value.
@@ -28,8 +29,8 @@ pub(crate) enum Failure {
 
 impl Failure {
     /// The exit code.
-    pub(crate) fn code(&self) -> ExitCode {
-        ExitCode::from(match self {
+    pub fn code(&self) -> u8 {
+        match self {
             Failure::Failed(_) => 1,
             Failure::Invalid(_) => 2,
             Failure::Incomplete(_) => 5,
@@ -37,7 +38,7 @@ impl Failure {
             Failure::Missed(_) => 7,
             Failure::TrialsFailed(_) => 100,
             Failure::Interrupted(_) => 130,
-        })
+        }
     }
 }
 
@@ -99,6 +100,33 @@ impl From<ResultsError> for Failure {
             | ResultsError::Damaged { .. }
             | ResultsError::Table { .. }
             | ResultsError::Io { .. } => Failure::Failed(error.to_string()),
+        }
+    }
+}
+
+/// An occupied folder is wrong input; all other errors are failures of the disk.
+impl From<SweepError> for Failure {
+    fn from(error: SweepError) -> Self {
+        match error {
+            SweepError::Changed { .. } | SweepError::Busy { .. } | SweepError::Occupied { .. } => {
+                Failure::Invalid(error.to_string())
+            }
+            SweepError::Damaged { .. } | SweepError::Threads(_) => Failure::Failed(error.to_string()),
+            SweepError::Results(error) => error.into(),
+        }
+    }
+}
+
+impl From<PlanError> for Failure {
+    fn from(error: PlanError) -> Self {
+        match error {
+            PlanError::NoPlan(_) | PlanError::Occupied(_) | PlanError::Version { .. } | PlanError::Invalid { .. } => {
+                Failure::Invalid(error.to_string())
+            }
+            PlanError::Incomplete { .. } => Failure::Incomplete(error.to_string()),
+            PlanError::Conflict(_) => Failure::Determinism(error.to_string()),
+            PlanError::Io { .. } => Failure::Failed(error.to_string()),
+            PlanError::Sweep(error) => error.into(),
         }
     }
 }

@@ -120,7 +120,7 @@ fn is_results(folder: &Path) -> bool {
 ///
 /// # Errors
 /// [`Failure::Invalid`] if there is no newest run.
-pub(crate) fn find(named: &Path) -> Result<PathBuf, Failure> {
+pub fn find(named: &Path) -> Result<PathBuf, Failure> {
     let latest = first(LATEST);
     if named != latest && (named != Path::new(LATEST) || named.exists()) {
         return Ok(named.to_owned());

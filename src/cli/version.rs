@@ -9,8 +9,8 @@ pub(crate) const VERSION: &str = if env!("HMS_COMMIT").is_empty() {
     concat!(env!("CARGO_PKG_VERSION"), " (", env!("HMS_COMMIT"), ")")
 };
 
-/// The same for the manifests of results.
-pub(crate) fn build() -> Build {
+/// Version and commit for the manifests of results.
+pub fn build() -> Build {
     let commit = env!("HMS_COMMIT");
     Build { version: env!("CARGO_PKG_VERSION").to_owned(), commit: (!commit.is_empty()).then(|| commit.to_owned()) }
 }

@@ -9,6 +9,7 @@ mod doctor;
 mod files;
 mod gui;
 mod interrupt;
+mod plans;
 mod presets;
 mod replay;
 mod run;

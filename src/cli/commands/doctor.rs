@@ -1,6 +1,5 @@
 //! `hms doctor`: checks whether the simulator is deterministic on this machine, and whether the models are right.
 
-use std::process::Command;
 use std::thread::available_parallelism;
 
 use comfy_table::presets::NOTHING;
@@ -89,8 +88,8 @@ fn determinism() -> Result<Vec<Check>, Failure> {
 /// The hash from another process of the same program.
 fn other_process() -> Result<String, Failure> {
     let failed = |what: String| Failure::Failed(format!("cannot run this program as another process: {what}"));
-    let program = std::env::current_exe().map_err(|error| failed(error.to_string()))?;
-    let output = Command::new(program).args(["doctor", "--hash"]).output().map_err(|error| failed(error.to_string()))?;
+    let mut command = crate::host::command().map_err(|error| failed(error.to_string()))?;
+    let output = command.args(["doctor", "--hash"]).output().map_err(|error| failed(error.to_string()))?;
     if !output.status.success() {
         return Err(failed(String::from_utf8_lossy(&output.stderr).trim().to_owned()));
     }

@@ -91,7 +91,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
 
 /// A terminal shows the names of a table without running their control characters; a pipe gets every byte. That its reader has gone away
 /// (`hms export … | head`) is no failure.
-fn to_stdout(write: impl FnOnce(&mut dyn Write) -> Result<u64, ExportError>) -> Result<(), Failure> {
+pub(super) fn to_stdout<T>(write: impl FnOnce(&mut dyn Write) -> Result<T, ExportError>) -> Result<(), Failure> {
     let out = io::stdout().lock();
     if out.is_terminal() {
         return write(&mut output::Terminal::new(out)).map(|_| ()).map_err(Failure::from);

@@ -10,7 +10,7 @@ use hms_lab::shell::quoted;
 
 use super::check;
 use crate::failure::Failure;
-use crate::{folders, output};
+use crate::{folders, host, output};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -43,7 +43,7 @@ fn useful_next(open: &[OsString]) -> String {
 /// Starts the app and waits until its window is closed.
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let name = format!("hms-gui{}", env::consts::EXE_SUFFIX);
-    let beside = env::current_exe().ok().and_then(|path| Some(path.parent()?.join(&name))).filter(|path| path.is_file());
+    let beside = host::folder().map(|folder| folder.join(&name)).filter(|path| path.is_file());
     let program = beside.unwrap_or_else(|| PathBuf::from(&name));
     let named = |word: &OsString| folders::find(Path::new(word)).map(PathBuf::into_os_string);
     let words = arguments.arguments.iter().map(named).collect::<Result<Vec<_>, _>>()?;

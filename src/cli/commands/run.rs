@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Instant as WallInstant;
 
 use clap::ValueEnum;
-use hms_lab::inputs::{Inputs, Paths};
+use hms_lab::inputs::{Inputs, Paths, Texts};
 use hms_lab::machine::Seed;
 use hms_lab::results::{self, MANIFEST};
 use hms_lab::shell::quoted;
@@ -17,7 +17,7 @@ use crate::failure::Failure;
 use crate::input_arguments::InputArguments;
 use crate::progress::RunBar;
 use crate::version::build;
-use crate::{affordable, folders, interrupt, output, summary};
+use crate::{affordable, folders, interrupt, output, plans, summary};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -43,6 +43,9 @@ then results/NAME-SEED-2 and so on for other values or files. results/latest poi
 pub(crate) struct Arguments {
     #[command(flatten)]
     inputs: InputArguments,
+    /// Runs the trial with this number, from 0, of the plan that stands in the place of SCENARIO.
+    #[arg(long, value_name = "N", conflicts_with_all = ["stack", "seed", "overrides"])]
+    trial: Option<usize>,
     /// Folder for the results; default: a new one in results/.
     #[arg(long, value_name = "DIR", value_parser = folders::not_latest(), value_hint = clap::ValueHint::DirPath)]
     out: Option<PathBuf>,
@@ -80,10 +83,12 @@ impl From<TraceDetail> for Detail {
 
 /// Resolves the inputs, runs them, writes the folder, prints the summary.
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let inputs = load(&arguments.inputs, arguments.trace.into())?;
+    let inputs = match arguments.trial {
+        Some(number) => planned(&arguments.inputs.scenario, number, arguments.trace.into())?,
+        None => load(&arguments.inputs, arguments.trace.into())?,
+    };
     let name = &inputs.scenario().name;
-    let named =
-        arguments.out.clone().or_else(|| arguments.force.then(|| folders::first(&format!("{name}-{}", arguments.inputs.seed))));
+    let named = arguments.out.clone().or_else(|| arguments.force.then(|| folders::first(&format!("{name}-{}", inputs.seed().0))));
     match &named {
         Some(out) => {
             results::check_place(out)?;
@@ -126,7 +131,7 @@ fn useful_next(scenario: &Path, out: &Path) -> Vec<String> {
     let mut commands = vec![format!("hms plot {folder}"), format!("hms replay {folder}")];
     if scenario.is_file() {
         commands.push(format!("hms presets {}", quoted(scenario)));
-    } else if !Path::new("my.toml").exists() {
+    } else if !plans::is_plan(scenario) && !Path::new("my.toml").exists() {
         commands.push(format!("hms init {} my.toml", quoted(scenario)));
     }
     commands
@@ -138,6 +143,20 @@ pub(crate) fn load(arguments: &InputArguments, detail: Detail) -> Result<Inputs,
     let stack = arguments.stack.as_deref().map(built_in::stack).transpose()?;
     let paths = Paths { scenario: &scenario, stack: stack.as_deref(), overrides: &arguments.overrides };
     Ok(Inputs::load(&paths, Seed(arguments.seed), detail)?)
+}
+
+/// The inputs of a trial of a plan.
+fn planned(plan: &Path, number: usize, detail: Detail) -> Result<Inputs, Failure> {
+    let folder = plans::open(plan)?;
+    let last = folder.plan().campaign().run_count() - 1;
+    let absent = || Failure::Invalid(format!("--trial {number}: {} has the trials 0 to {last}", plan.display()));
+    let inputs = folder.plan().trial(number).ok_or_else(absent)?.inputs;
+    let texts = Texts {
+        scenario: inputs.scenario_text().to_owned(),
+        files: inputs.files().to_vec(),
+        stack: inputs.stack_text().to_owned(),
+    };
+    Ok(Inputs::from_texts(texts, inputs.seed(), detail)?)
 }
 
 /// The same run may replace its results; another run needs the flag for that. This is checked before the run, not after it.

@@ -1,9 +1,12 @@
 //! `hms sweep`: a campaign of many runs, and the table at its end.
 
+mod slice;
+
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::time::Instant as WallInstant;
 
+use hms_lab::campaign::distributed::Slice;
 use hms_lab::campaign::{self, Campaign, End, Finished, Opening, Step, Sweep, SweepError};
 use hms_lab::results;
 use hms_lab::shell::quoted;
@@ -15,7 +18,7 @@ use crate::failure::Failure;
 use crate::patience::{Patience, TimeArguments};
 use crate::progress::CampaignBar;
 use crate::version::build;
-use crate::{affordable, comparison, folders, interrupt, output};
+use crate::{affordable, comparison, folders, interrupt, output, plans};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -24,6 +27,7 @@ Examples:
   hms sweep lan-grid --minutes 10
   hms sweep lan-grid --jobs 2 --limit 50
   hms sweep lan-grid --only 3f2a --keep results/one-run
+  hms sweep results/lan-grid-plan --slice 2/8      a share of a plan (`hms plan`)
 
 One replicate of every configuration is run, then the next. So all can be compared at any time, also after --minutes and after Ctrl-C. The \
 same command continues an interrupted campaign, even after kill -9.
@@ -38,13 +42,14 @@ Exit codes: 0 all runs are there, 5 some are missing (--limit, --minutes), 100 s
   failures: [{ run, configuration, replicate, seed, reason }],
   configurations: [{ index, scenario, case, settings, measured, failed, missing, baseline, objectives: { name:
     { unit, count, mean, low, high, difference, difference_low, difference_high } } }]
-low and high end the 95 % interval of the mean; differences are to the baseline, replicate by replicate.";
+low and high end the 95 % interval of the mean; differences are to the baseline, replicate by replicate.
+Of a plan: plan, stored, confirmed, left (batches), trials, failed, trial_seconds, wall_seconds";
 
 /// Runs every combination of a campaign and compares them.
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Arguments {
-    /// A campaign file, or the name of a built-in sweep campaign.
+    /// A campaign file, the name of a built-in sweep campaign, or the folder or URL of a plan.
     #[arg(value_name = "CAMPAIGN", value_hint = clap::ValueHint::FilePath)]
     campaign: PathBuf,
     /// Folder for the results; default: the one in results/ that holds these runs, or a new one.
@@ -53,6 +58,12 @@ pub(crate) struct Arguments {
     /// Runs at the same time; default, and 0: one per core. Results do not depend on it.
     #[arg(long, short, value_name = "N", env = "RAYON_NUM_THREADS", value_parser = clap::value_parser!(u16).range(0..=4096))]
     jobs: Option<u16>,
+    /// Of a plan: runs every N-th batch, beginning with the I-th (from 1).
+    #[arg(long, value_name = "I/N")]
+    slice: Option<Slice>,
+    /// Of a plan: runs stored batches again, and ends with exit code 6 if the results differ.
+    #[arg(long)]
+    audit: bool,
     /// Shows the runs and their number, and runs nothing.
     #[arg(long)]
     dry_run: bool,
@@ -84,21 +95,17 @@ pub(crate) struct Arguments {
     quiet: bool,
 }
 
-/// An occupied folder is wrong input; all other errors are failures of the disk.
-impl From<SweepError> for Failure {
-    fn from(error: SweepError) -> Self {
-        match error {
-            SweepError::Changed { .. } | SweepError::Busy { .. } | SweepError::Occupied { .. } => {
-                Failure::Invalid(error.to_string())
-            }
-            SweepError::Damaged { .. } | SweepError::Threads(_) => Failure::Failed(error.to_string()),
-            SweepError::Results(error) => error.into(),
-        }
-    }
-}
-
 /// Expands the campaign, runs what is missing, compares.
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    if plans::is_plan(&arguments.campaign) {
+        return slice::run(arguments);
+    }
+    if arguments.slice.is_some() || arguments.audit {
+        let named = arguments.campaign.display();
+        return Err(Failure::Invalid(format!(
+            "--slice and --audit need a plan, and {named} is none: make one with `hms plan CAMPAIGN`"
+        )));
+    }
     // Messages name it as the user does.
     let mut campaign = campaign::load(&built_in::find(Kind::Sweep, &arguments.campaign)?)?;
     campaign.path.clone_from(&arguments.campaign);
@@ -327,7 +334,7 @@ fn verdict(campaign: &Campaign, sweep: &Sweep<'_>, chosen: &[usize], arguments: 
 }
 
 /// The object of `--json`.
-fn report(campaign: &Campaign, sweep: &Sweep<'_>, wall: std::time::Duration) -> Value {
+pub(super) fn report(campaign: &Campaign, sweep: &Sweep<'_>, wall: std::time::Duration) -> Value {
     let summary = sweep.summary();
     let count = |wanted: fn(&Option<End>) -> bool| sweep.ends().iter().filter(|end| wanted(end)).count();
     let configurations: Vec<Value> = campaign

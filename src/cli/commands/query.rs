@@ -1,0 +1,86 @@
+//! `hms query`: grouped means of a table of results.
+
+use std::path::PathBuf;
+
+use comfy_table::Table;
+use comfy_table::presets::NOTHING;
+use hms_lab::export::Format;
+use hms_lab::folders::FolderKind;
+use hms_lab::query::{Answer, Filter, Query, QueryError};
+
+use super::export::to_stdout;
+use crate::failure::Failure;
+use crate::{folders, output, plans};
+
+const EXAMPLES: &str = "\
+Examples:
+  hms query grid --by stack.health.timeout --mean availability,detection_p99
+  hms query grid --where 'availability<0.99' --by configuration
+  hms query latest --table incidents --by kind --mean client_outage_s --format csv
+
+There is a row for each group and averaged column: rows of the group, count of values that are not null, their mean, its 95 % interval (low, \
+high), min and max. A plan can be queried while it runs.";
+
+/// Filters, groups and averages a table of results.
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct Arguments {
+    /// A plan, a folder of results, or a Parquet file; `latest`: the newest run.
+    #[arg(value_name = "RESULTS", value_hint = clap::ValueHint::AnyPath)]
+    results: PathBuf,
+    /// The table of a plan or folder.
+    #[arg(long, default_value = "runs", value_parser = FolderKind::all_tables())]
+    table: String,
+    /// Counts only rows with COLUMN=VALUE; also != < <= > >=. Repeat it for more.
+    #[arg(long = "where", value_name = "CONDITION")]
+    filters: Vec<Filter>,
+    /// Columns whose values make a group.
+    #[arg(long, value_name = "COLUMNS", value_delimiter = ',')]
+    by: Vec<String>,
+    /// Columns to average; without any, rows are counted.
+    #[arg(long, value_name = "COLUMNS", value_delimiter = ',')]
+    mean: Vec<String>,
+    /// Prints all digits in this format, instead of a table for reading.
+    #[arg(long, value_parser = [Format::Csv.name(), Format::JsonLines.name()])]
+    format: Option<String>,
+}
+
+impl From<QueryError> for Failure {
+    fn from(error: QueryError) -> Self {
+        match error {
+            QueryError::Plan(error) => error.into(),
+            QueryError::Table(..) => Failure::Invalid(error.to_string()),
+        }
+    }
+}
+
+/// Prints the answer.
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let answer = answer(arguments)?;
+    if let Some(format) = arguments.format.as_deref().and_then(Format::from_name) {
+        return to_stdout(|out| answer.write(format, out));
+    }
+    let mut table = Table::new();
+    table.load_style(NOTHING).add_rows(answer.lines());
+    output::print(&format!("{}\n", table.trim_fmt()))
+}
+
+fn answer(arguments: &Arguments) -> Result<Answer, Failure> {
+    let Arguments { results, table, .. } = arguments;
+    let query = Query { filters: arguments.filters.clone(), by: arguments.by.clone(), values: arguments.mean.clone() };
+    if !plans::is_plan(results) {
+        let place = folders::find(results)?;
+        let file = if place.is_dir() { FolderKind::of(&place).table(&place, table)? } else { place };
+        return Ok(query.of_file(&file)?);
+    }
+    if !["runs", "incidents"].contains(&table.as_str()) {
+        return Err(Failure::Invalid(format!("a plan has no table `{table}`: it has runs and incidents")));
+    }
+    let folder = plans::open(results)?;
+    let status = folder.status()?;
+    status.check_conflicts()?;
+    if !status.missing.is_empty() {
+        output::message(&format!("note: {} of {} trials are stored so far", status.trials, folder.plan().campaign().run_count()));
+    }
+    Ok(query.of_plan(&folder, &status.stored, &format!("{table}.parquet"))?)
+}

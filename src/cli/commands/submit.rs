@@ -1,0 +1,119 @@
+//! `hms submit`: has Ray run a plan, or writes the script for another scheduler.
+
+use std::path::{self, PathBuf};
+
+use clap::ValueEnum;
+use hms_lab::campaign::distributed::scripts::{Job, Pod};
+
+use super::status;
+use crate::failure::Failure;
+use crate::host::{self, RayJob};
+use crate::{output, plans};
+
+/// Slices if none are asked for; Slurm allows arrays of 1,000 by default.
+const SLICES: usize = 100;
+
+const EXAMPLES: &str = "\
+Examples:
+  hms submit grid --engine ray                      starts Ray on this machine
+  hms submit grid --engine ray --address auto       uses the cluster that runs
+  hms submit grid --engine slurm --slices 50 --jobs 4 | sbatch
+  hms submit grid --engine parallel > run.sh
+  hms submit grid --engine kubernetes --image IMAGE --claim CLAIM | kubectl create -f -
+
+Ray needs the Python package, and no shared files. For the others a script is printed, whose workers must reach the plan and have the same \
+version of hms. Submit again to run what is missing.";
+
+/// Runs a plan on Ray, Slurm, Kubernetes or GNU parallel.
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct Arguments {
+    /// The folder or URL of a plan.
+    #[arg(value_name = "PLAN", value_hint = clap::ValueHint::DirPath)]
+    plan: PathBuf,
+    /// What runs it.
+    #[arg(long, value_enum)]
+    engine: Engine,
+    /// Scripts: number of slices, at most one for each batch; default: 100.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
+    slices: Option<u16>,
+    /// Cores of each slice (default: 1), or of a Ray on this machine (default: all).
+    #[arg(long, short, value_name = "N", conflicts_with = "address", value_parser = clap::value_parser!(u16).range(1..=4096))]
+    jobs: Option<u16>,
+    /// How often work is tried again after its process has died.
+    #[arg(long, value_name = "N", default_value_t = 3)]
+    retries: u16,
+    /// Ray: address of the cluster; default: RAY_ADDRESS, or else Ray is started on this machine.
+    #[arg(long)]
+    address: Option<String>,
+    /// Kubernetes: an image that has hms.
+    #[arg(long, required_if_eq("engine", "kubernetes"))]
+    image: Option<String>,
+    /// Kubernetes: the persistent volume claim in which PLAN is a relative path.
+    #[arg(long)]
+    claim: Option<String>,
+    /// Kubernetes: a secret with environment variables, such as credentials for S3.
+    #[arg(long)]
+    secret: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Engine {
+    Ray,
+    Slurm,
+    Kubernetes,
+    Parallel,
+}
+
+/// Runs the plan, or prints the script.
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    check_flags(arguments)?;
+    let (plan, retries) = (arguments.plan.as_path(), arguments.retries);
+    let folder = plans::open(plan)?;
+    let location = location(arguments)?;
+    let slices = arguments.slices.map_or(SLICES, usize::from).min(folder.plan().batches());
+    let job = Job { id: folder.plan().id(), location: &location, slices, cores: arguments.jobs.unwrap_or(1), retries };
+    match arguments.engine {
+        Engine::Slurm => output::print(&job.slurm()),
+        Engine::Parallel => output::print(&job.parallel()),
+        Engine::Kubernetes => {
+            let image = arguments.image.as_deref().expect("the parser requires it");
+            output::print(&job.kubernetes(Pod { image, claim: arguments.claim.as_deref(), secret: arguments.secret.as_deref() }))
+        }
+        Engine::Ray => {
+            let job = RayJob { plan, address: arguments.address.as_deref(), cores: arguments.jobs, retries };
+            (host::needed("--engine ray", "ray")?.ray)(&job)?;
+            status::report(&folder, true, false)
+        }
+    }
+}
+
+/// Refuses flags that the engine would ignore.
+fn check_flags(arguments: &Arguments) -> Result<(), Failure> {
+    let (ray, kubernetes) = (arguments.engine == Engine::Ray, arguments.engine == Engine::Kubernetes);
+    let ignored = [
+        ("--slices", arguments.slices.is_some() && ray),
+        ("--address", arguments.address.is_some() && !ray),
+        ("--image", arguments.image.is_some() && !kubernetes),
+        ("--claim", arguments.claim.is_some() && !kubernetes),
+        ("--secret", arguments.secret.is_some() && !kubernetes),
+    ];
+    let found = ignored.iter().find(|(_, ignored)| *ignored);
+    found.map_or(Ok(()), |(flag, _)| Err(Failure::Invalid(format!("{flag} is for another engine: leave it out"))))
+}
+
+/// Where workers find the plan.
+fn location(arguments: &Arguments) -> Result<String, Failure> {
+    let plan = &arguments.plan;
+    if let Some(url) = plans::url(plan) {
+        return Ok(url.to_owned());
+    }
+    if arguments.engine != Engine::Kubernetes {
+        return Ok(path::absolute(plan).as_ref().unwrap_or(plan).display().to_string());
+    }
+    if arguments.claim.is_some() && plan.is_relative() {
+        return Ok(plan.display().to_string());
+    }
+    let help = "keep the plan in S3, or name its volume with --claim and the plan by its path from the root of that volume";
+    Err(Failure::Invalid(format!("pods cannot reach {}: {help}", plan.display())))
+}

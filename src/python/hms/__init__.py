@@ -1,0 +1,50 @@
+"""HMS simulates self-healing clusters: deterministic, measured, replayable.
+
+    import hms
+    run = hms.run("quickstart", seed=7)
+    run.objectives["availability"]
+    run.table("incidents").to_polars()
+
+`hms.plots` (matplotlib) and `hms.cluster` (Ray) are imported by name.
+"""
+
+import atexit
+
+from hms import _native, statistics
+from hms._native import simulator_version
+from hms.campaigns import Plan, SliceReport, evolve, plan, sweep
+from hms.env import Decision, Env
+from hms.errors import ConflictError, HmsError, IncompleteError, InputError
+from hms.optimizer import Candidate, Optimizer, Score, hypervolume
+from hms.problem import Problem
+from hms.runs import Picture, Run, run
+from hms.tables import Results, Table
+
+__version__ = simulator_version().partition("+")[0]
+__all__ = [
+    "Candidate",
+    "ConflictError",
+    "Decision",
+    "Env",
+    "HmsError",
+    "IncompleteError",
+    "InputError",
+    "Optimizer",
+    "Picture",
+    "Plan",
+    "Problem",
+    "Results",
+    "Run",
+    "Score",
+    "SliceReport",
+    "Table",
+    "evolve",
+    "hypervolume",
+    "plan",
+    "run",
+    "simulator_version",
+    "statistics",
+    "sweep",
+]
+
+atexit.register(_native.clean_up)

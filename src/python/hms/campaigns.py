@@ -1,0 +1,91 @@
+"""Many trials: sweeps, searches, and plans for many machines."""
+
+import os
+import subprocess
+import sys
+import warnings
+from typing import NamedTuple
+
+from hms import _native
+from hms._arguments import Location, threads, whole
+from hms.errors import ConflictError, HmsError, IncompleteError, InputError
+from hms.runs import Run
+from hms.tables import Results
+
+_ERRORS = {2: InputError, 5: IncompleteError, 6: ConflictError}
+# A target was missed, or trials failed: the results are complete all the same.
+_WARNINGS = (7, 100)
+
+
+class SliceReport(NamedTuple):
+    """Batches that were stored, batches that were equal to stored ones, their trials, and those that failed."""
+
+    stored: int
+    confirmed: int
+    trials: int
+    failed: int
+
+
+class Plan:
+    """A frozen campaign in a folder or at s3://BUCKET/PREFIX; `hms.plan` makes one.
+
+    Attributes:
+        id: Digest of everything that decides its results.
+        trials: Number of trials.
+        batches: Number of batches, which are run and stored as a whole.
+        estimated_seconds: Rough time for all trials on one core.
+    """
+
+    def __init__(self, location: Location) -> None:
+        self._native = _native.PlanFolder(location)
+        self.id, self.trials, self.batches, self.estimated_seconds = self._native.identity()
+
+    def __repr__(self) -> str:
+        return f"<hms.Plan {self.id}, {self.trials} trials in {self.batches} batches>"
+
+    def missing(self) -> list[int]:
+        """The batches that are not stored yet."""
+        return self._native.missing()
+
+    def trial(self, number: int) -> Run:
+        """Run one trial alone, with all its tables. Nothing is stored."""
+        return Run(self._native.trial(whole("number", number, 0, self.trials - 1)))
+
+    def run(self, slice: str = "1/1", *, jobs: int = 0, audit: bool = False) -> SliceReport:
+        """Run the missing batches of a slice on `jobs` threads (0: one per core).
+
+        With `audit` the stored ones are run instead, and ConflictError is raised if a result differs.
+        """
+        return SliceReport(*self._native.run(slice, threads(jobs), audit))
+
+    def merge(self, out: Location) -> Results:
+        """Write the tables of the sweep. Raises IncompleteError while batches are missing."""
+        self._native.merge(out)
+        return Results(out)
+
+
+def plan(campaign: Location, out: Location, *, batch: int | None = None) -> Plan:
+    """Freeze a campaign file or a built-in campaign at `out`, as `hms plan` does, with `batch` trials in a batch."""
+    _native.PlanFolder.create(campaign, out, None if batch is None else whole("batch", batch, 1, 10_000))
+    return Plan(out)
+
+
+def sweep(campaign: Location, out: Location, *, jobs: int = 0) -> Results:
+    """Run `hms sweep` on a campaign file or a built-in campaign. Trials that `out` has are not run again."""
+    return _command("sweep", campaign, out, jobs)
+
+
+def evolve(campaign: Location, out: Location, *, jobs: int = 0) -> Results:
+    """Run `hms evolve` on an optimization campaign, with its report. A search in `out` is continued."""
+    return _command("evolve", campaign, out, jobs)
+
+
+def _command(name: str, campaign: Location, out: Location, jobs: int) -> Results:
+    words = [name, "--quiet", f"--jobs={threads(jobs)}", f"--out={os.fspath(out)}", "--", os.fspath(campaign)]
+    ended = subprocess.run([sys.executable, "-m", "hms", *words], capture_output=True, encoding="utf-8", check=False)
+    message = ended.stderr.strip().removeprefix("error: ") or f"hms {name} ended with code {ended.returncode}"
+    if ended.returncode in _WARNINGS:
+        warnings.warn(message, stacklevel=3)
+    elif ended.returncode != 0:
+        raise _ERRORS.get(ended.returncode, HmsError)(message)
+    return Results(out)

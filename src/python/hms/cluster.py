@@ -1,0 +1,170 @@
+"""Plans and searches on Ray.
+
+Workers get the plan as text and return the results of a batch, which the driver stores. So they share no files with it.
+"""
+
+from __future__ import annotations
+
+import functools
+import os
+import signal
+import site
+import sys
+import tempfile
+from collections.abc import Callable
+from concurrent import futures
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Any, ParamSpec, TypeVar
+from unittest import mock
+
+from hms import _native
+from hms._arguments import optional, whole
+from hms.campaigns import Plan
+from hms.errors import IncompleteError, InputError
+
+with optional("ray"):
+    import ray
+    from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
+
+_P = ParamSpec("_P")
+_T = TypeVar("_T")
+# Batches under way for each core: enough to keep it busy, and for an autoscaler to see demand.
+_BATCHES_PER_CORE = 4
+
+
+class Cluster(futures.Executor):
+    """Ray as an executor, for use in a `with` block. Every node must have the same simulator; this is checked first.
+
+    Args:
+        address: That of a running cluster, or "auto"; by default RAY_ADDRESS. Without either, the connection that this
+            process has is used, or Ray is started on the loopback address.
+        cores: Cores of a Ray that is started; by default all.
+        retries: How often a task is tried again after its worker has died.
+    """
+
+    def __init__(self, address: str | None = None, *, cores: int | None = None, retries: int = 3) -> None:
+        self._task = ray.remote(num_cpus=1, max_retries=whole("retries", retries, 0, 65_535))(_call)
+        self._pending: set[futures.Future[Any]] = set()
+        with ExitStack() as cleanup:
+            if not ray.is_initialized():
+                if address := address or os.environ.get("RAY_ADDRESS"):
+                    ray.init(address=address, logging_level="error")
+                else:
+                    home = cleanup.enter_context(tempfile.TemporaryDirectory(prefix="hms-ray-"))
+                    _start(Path(home), None if cores is None else whole("cores", cores, 1, 4096))
+                cleanup.callback(ray.shutdown)
+            _check_versions()
+            self._cleanup = cleanup.pop_all()
+
+    def __exit__(self, kind: object, error: object, traceback: object) -> None:
+        self.shutdown(wait=error is None)
+
+    def submit(self, fn: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs) -> futures.Future[_T]:
+        """Call a function on one core of the cluster. It may be called again if its worker dies."""
+        future: futures.Future[_T] = self._task.remote(functools.partial(fn, *args, **kwargs)).future()
+        self._pending.add(future)
+        future.add_done_callback(self._pending.discard)
+        return future
+
+    def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
+        """Leave the cluster, and end it if it was started here."""
+        if wait and not cancel_futures:
+            futures.wait(self._pending.copy())
+        self._cleanup.close()
+
+    def run(self, plan: Plan, progress: Callable[[int, int], None] | None = None) -> None:
+        """Run the missing batches of a plan, and call `progress(stored, batches)` after each.
+
+        Raises:
+            IncompleteError: A batch has used up its retries, or its worker refused it. What was stored is kept.
+            ConflictError: Another process has stored other results for a batch.
+        """
+        text, missing = ray.put(plan._native.text()), plan.missing()[::-1]
+        running: dict[Any, int] = {}
+        try:
+            while missing or running:
+                room = _BATCHES_PER_CORE * max(ray.cluster_resources().get("CPU", 0), 1)
+                while missing and len(running) < room:
+                    batch = missing.pop()
+                    running[self._task.remote(_run_batch, text, batch)] = batch
+                (ended,), _ = ray.wait(list(running))
+                batch = running.pop(ended)
+                try:
+                    plan._native.commit(batch, ray.get(ended))
+                except ray.exceptions.RayError as error:
+                    raise IncompleteError(f"batch {batch} was not run: {error}\nSubmit again to run what is missing.") from None
+                if progress:
+                    progress(plan.batches - len(missing) - len(running), plan.batches)
+        finally:
+            for task in running:
+                ray.cancel(task)
+
+
+def _start(home: Path, cores: int | None) -> None:
+    """Start a Ray that only this machine can reach, and that contacts no other."""
+    # Unless this file is in its home, Ray asks the metadata services of three clouds where it is, even without usage statistics.
+    (home / "ray_bootstrap_config.yaml").write_text("provider: {type: local}\n")
+    variables = {
+        "HOME": str(home),
+        "USERPROFILE": str(home),
+        "PYTHONUSERBASE": site.getuserbase(),
+        "RAY_USAGE_STATS_ENABLED": "0",
+        # On Linux too. Otherwise Ray replaces the loopback address by the public one. It reads this when it is imported.
+        "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0",
+    }
+    with mock.patch.dict(os.environ, variables), mock.patch("ray._private.ray_constants.ENABLE_RAY_CLUSTER", False):
+        ray.init(
+            address="local",
+            num_cpus=cores,
+            num_gpus=0,
+            resources={"TPU": 0},
+            include_dashboard=False,
+            logging_level="error",
+            _node_ip_address="127.0.0.1",
+        )
+
+
+def _check_versions() -> None:
+    # A local function is sent as code, so that it also runs where hms is missing.
+    def version() -> str:
+        try:
+            from hms import simulator_version
+        except ImportError:
+            return "no hms"
+        return f"hms {simulator_version()}"
+
+    here, ask = f"hms {_native.simulator_version()}", ray.remote(num_cpus=0)(version)
+    nodes = [node for node in ray.nodes() if node["Alive"] and node["Resources"].get("CPU")]
+    asked = [
+        ask.options(scheduling_strategy=NodeAffinitySchedulingStrategy(node["NodeID"], soft=False)).remote() for node in nodes
+    ]
+    for node, there in zip(nodes, ray.get(asked), strict=True):
+        if there != here:
+            raise InputError(f"node {node['NodeManagerAddress']} has {there}, and this is {here}: install the same wheel there")
+
+
+def _call(function: Callable[..., _T], *arguments: object) -> _T:
+    # A worker has one core; polars would start a thread for every core of the machine.
+    os.environ.setdefault("POLARS_MAX_THREADS", "1")
+    return function(*arguments)
+
+
+_parse = functools.lru_cache(maxsize=1)(_native.Plan)
+
+
+def _run_batch(text: str, batch: int) -> bytes:
+    return _parse(text).run_batch(batch)
+
+
+def _submit(location: str, address: str | None, cores: int | None, retries: int) -> None:
+    """`hms submit --engine ray`."""
+
+    def show(stored: int, batches: int) -> None:
+        print(f"{stored} of {batches} batches", end="\r" if stored < batches else "\n", file=sys.stderr, flush=True)
+
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    plan = Plan(location)
+    if plan.missing():
+        with Cluster(address, cores=cores, retries=retries) as cluster:
+            cluster.run(plan, show if sys.stderr.isatty() else None)

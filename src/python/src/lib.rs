@@ -1,0 +1,34 @@
+//! `hms._native`: the calls from Python into the laboratory and the command.
+//!
+//! Only plain values and Arrow streams cross. The interface for users, with defaults and documentation, is the Python code in `hms/`; the
+//! types of this module are in `hms/_native.pyi`.
+
+mod command;
+mod episode;
+mod errors;
+mod optimizer;
+mod plan;
+mod problem;
+mod run;
+mod signals;
+mod statistics;
+mod store;
+mod table;
+
+#[pyo3::pymodule]
+mod _native {
+    #[pymodule_export]
+    use crate::{
+        command::{clean_up, command, simulator_version},
+        episode::Episode,
+        optimizer::{Optimizer, hypervolume},
+        plan::{Plan, PlanFolder},
+        problem::Problem,
+        run::{Inputs, Run},
+        statistics::{
+            bootstrap_interval, effect_size, enough, holm, paired_test, quantile_interval, sample_size, superiority, t_interval,
+            warmup,
+        },
+        table::Table,
+    };
+}

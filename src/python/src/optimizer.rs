@@ -1,0 +1,87 @@
+//! The engine's algorithms for boxes of numbers, behind `ask` and `tell`.
+
+use std::collections::BTreeSet;
+
+use hms_lab::evolve::algorithms::standard::{generational, nsga_two, portfolio_multi, portfolio_single};
+use hms_lab::evolve::algorithms::{Algorithm, CovarianceAdaptation, Pacing, RandomSearch, Restarts, Settings, SuccessHistory};
+use hms_lab::evolve::genome::Bounds;
+use hms_lab::evolve::indicators;
+use hms_lab::evolve::scores::Measured;
+use hms_lab::machine::Seed;
+use pyo3::prelude::*;
+
+use crate::errors::invalid;
+
+#[pyclass]
+pub(crate) struct Optimizer {
+    algorithm: Box<dyn Algorithm<Genome = Vec<f64>> + Send + Sync>,
+    objectives: usize,
+    /// Ids that were asked for and not told; the engine takes any other for a bug.
+    open: BTreeSet<u64>,
+}
+
+#[pymethods]
+impl Optimizer {
+    #[new]
+    fn new(
+        bounds: Vec<(f64, f64)>,
+        objectives: usize,
+        name: &str,
+        population: usize,
+        budget: u64,
+        seed: u64,
+    ) -> PyResult<Optimizer> {
+        let (low, high) = bounds.into_iter().unzip();
+        let (space, seed) = (Bounds::new(low, high).map_err(invalid)?, Seed(seed));
+        let steady = Settings { pacing: Pacing::Steady { outstanding_max: population }, ..generational(population, objectives) };
+        let algorithm: Box<dyn Algorithm<Genome = Vec<f64>> + Send + Sync> = match (name, objectives) {
+            ("auto", 1) => Box::new(portfolio_single(&space, budget, seed)),
+            ("auto", _) => Box::new(portfolio_multi(&space, objectives, population, seed)),
+            ("cma-es", 1) => Box::new(CovarianceAdaptation::new(space, Restarts::Alternating, seed)),
+            ("l-shade", 1) => Box::new(SuccessHistory::new(space, population, budget, seed)),
+            ("nsga2", 2..) => Box::new(nsga_two(space, steady, seed)),
+            ("random", _) => Box::new(RandomSearch::new(space, population, objectives, seed)),
+            _ => {
+                let known = if objectives == 1 {
+                    "one objective: choose auto, cma-es, l-shade"
+                } else {
+                    "several objectives: choose auto, nsga2"
+                };
+                return Err(invalid(format!("there is no algorithm `{name}` for {known} or random")));
+            }
+        };
+        Ok(Optimizer { algorithm, objectives, open: BTreeSet::new() })
+    }
+
+    fn ask(&mut self) -> Option<(u64, Vec<f64>)> {
+        let asked = self.algorithm.ask()?;
+        self.open.insert(asked.id);
+        Some((asked.id, asked.genome.clone()))
+    }
+
+    fn tell(&mut self, id: u64, objectives: Vec<f64>, violation: f64) -> PyResult<()> {
+        if objectives.len() != self.objectives {
+            return Err(invalid(format!(
+                "{} values were told, and the optimizer has objectives={}",
+                objectives.len(),
+                self.objectives
+            )));
+        }
+        if !self.open.remove(&id) {
+            return Err(invalid(format!("candidate {id} was not asked for, or was told already")));
+        }
+        self.algorithm.tell(id, Measured { objectives: &objectives, violation });
+        Ok(())
+    }
+
+    /// Points and objectives.
+    fn front(&self) -> (Vec<Vec<f64>>, Vec<Vec<f64>>) {
+        let kept = self.algorithm.population();
+        kept.front().into_iter().map(|row| (kept.genomes[row].clone(), kept.scores.objectives(row).to_vec())).unzip()
+    }
+}
+
+#[pyfunction]
+pub(crate) fn hypervolume(py: Python<'_>, points: Vec<f64>, reference: Vec<f64>) -> f64 {
+    py.detach(|| indicators::hypervolume::hypervolume(&points, &reference))
+}
