@@ -22,7 +22,7 @@ const DOUBTFUL: f64 = 3.0;
 
 /// What a comparison says of the canary.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Outcome {
+pub enum ComparisonOutcome {
     /// Nothing speaks against it, although there was enough data to see a complete change.
     Sound,
     /// It looks worse, but by chance that happens too often; or there was too little data to see anything.
@@ -35,7 +35,7 @@ pub enum Outcome {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Comparison {
     /// The answer.
-    pub outcome: Outcome,
+    pub outcome: ComparisonOutcome,
     /// Probability that a canary which is no worse looks as bad as this one, or an upper bound of it.
     pub p: f64,
     /// In what the canary is worse; empty unless it is.
@@ -51,7 +51,7 @@ pub fn compare(baseline: &[Sample], canary: &[Sample], settings: &Settings) -> C
     let signs = settings.signs();
     let rarest = 1.0 / orders(baseline.len(), canary.len()) * signs.len() as f64;
     if baseline.is_empty() || canary.is_empty() || rarest > error {
-        return Comparison { outcome: Outcome::Inconclusive, p: 1.0, reasons: Vec::new() };
+        return Comparison { outcome: ComparisonOutcome::Inconclusive, p: 1.0, reasons: Vec::new() };
     }
     let (mut p, mut evidence) = (1.0f64, None);
     for sign in signs {
@@ -64,11 +64,11 @@ pub fn compare(baseline: &[Sample], canary: &[Sample], settings: &Settings) -> C
         }
     }
     let outcome = match p {
-        p if p <= error => Outcome::Worse,
-        p if p <= DOUBTFUL * error => Outcome::Inconclusive,
-        _ => Outcome::Sound,
+        p if p <= error => ComparisonOutcome::Worse,
+        p if p <= DOUBTFUL * error => ComparisonOutcome::Inconclusive,
+        _ => ComparisonOutcome::Sound,
     };
-    let worse = evidence.filter(|_| outcome == Outcome::Worse);
+    let worse = evidence.filter(|_| outcome == ComparisonOutcome::Worse);
     let needed = -libm::log(error);
     let reasons = worse.map_or_else(Vec::new, |evidence| explain(&baseline, &canary, &evidence, needed, settings));
     Comparison { outcome, p, reasons }
@@ -157,7 +157,7 @@ mod tests {
         values.iter().copied().map(Sample::Value).collect()
     }
 
-    fn outcome(baseline: &[f64], canary: &[f64]) -> Outcome {
+    fn outcome(baseline: &[f64], canary: &[f64]) -> ComparisonOutcome {
         compare(&values(baseline), &values(canary), &Settings::default()).outcome
     }
 
@@ -166,18 +166,18 @@ mod tests {
         let baseline = [9.0, 10.0, 11.0, 10.5, 9.5, 10.2, 9.8, 10.1, 9.9, 10.3];
         let canary = [1000.0, 990.0, 1010.0, 1005.0, 995.0, 1002.0, 998.0, 9.7, 10.4, 10.0];
         let found = compare(&values(&baseline), &values(&canary), &Settings::default());
-        assert_eq!(found.outcome, Outcome::Worse, "{found:?}");
+        assert_eq!(found.outcome, ComparisonOutcome::Worse, "{found:?}");
         assert!(matches!(found.reasons[0], Reason::Values { baseline, canary, .. } if canary > 50.0 * baseline), "{found:?}");
     }
 
     #[test]
     fn five_samples_a_side_show_a_complete_change_and_four_do_not() {
         let (low, high) = ([1.0, 2.0, 3.0, 4.0, 5.0], [10.0, 20.0, 30.0, 40.0, 50.0]);
-        assert_eq!(outcome(&low, &high), Outcome::Worse);
-        assert_eq!(outcome(&high, &low), Outcome::Sound);
-        assert_eq!(outcome(&low, &low), Outcome::Sound);
-        assert_eq!(outcome(&low[..4], &high[..4]), Outcome::Inconclusive);
-        assert_eq!(outcome(&[], &[]), Outcome::Inconclusive);
+        assert_eq!(outcome(&low, &high), ComparisonOutcome::Worse);
+        assert_eq!(outcome(&high, &low), ComparisonOutcome::Sound);
+        assert_eq!(outcome(&low, &low), ComparisonOutcome::Sound);
+        assert_eq!(outcome(&low[..4], &high[..4]), ComparisonOutcome::Inconclusive);
+        assert_eq!(outcome(&[], &[]), ComparisonOutcome::Inconclusive);
     }
 
     #[test]
@@ -185,8 +185,14 @@ mod tests {
         let (low, high) = (values(&[1.0, 2.0, 3.0, 4.0, 5.0]), values(&[10.0, 20.0, 30.0, 40.0, 50.0]));
         let judged = |worse, baseline, canary| compare(baseline, canary, &Settings { worse, ..Settings::default() }).outcome;
         use crate::Direction::{Either, Lower};
-        assert_eq!([judged(Lower, &low, &high), judged(Lower, &high, &low)], [Outcome::Sound, Outcome::Worse]);
-        assert_eq!([judged(Either, &low, &high), judged(Either, &high, &low)], [Outcome::Worse, Outcome::Worse]);
+        assert_eq!(
+            [judged(Lower, &low, &high), judged(Lower, &high, &low)],
+            [ComparisonOutcome::Sound, ComparisonOutcome::Worse]
+        );
+        assert_eq!(
+            [judged(Either, &low, &high), judged(Either, &high, &low)],
+            [ComparisonOutcome::Worse, ComparisonOutcome::Worse]
+        );
     }
 
     #[test]
@@ -195,7 +201,7 @@ mod tests {
         let mut canary = values(&[0.5; 20]);
         canary.extend([Sample::Failed; 10]);
         let found = compare(&baseline, &canary, &Settings::default());
-        assert_eq!(found.outcome, Outcome::Worse);
+        assert_eq!(found.outcome, ComparisonOutcome::Worse);
         assert!(matches!(found.reasons[0], Reason::Failures { baseline: 0.0, canary } if (canary - 1.0 / 3.0).abs() < 1e-9));
     }
 

@@ -22,12 +22,12 @@ mod releases;
 mod rollout;
 mod settings;
 
-pub use comparison::{Comparison, Outcome, compare};
+pub use comparison::{Comparison, ComparisonOutcome, compare};
 pub use history::{Difference, EditError, History, Note, Revision, Version};
 pub use judge::{Judge, Side, Verdict};
 pub use parameters::{Mistake, Parameter, Range, Rule, Schema, SchemaError, Value, Values};
 pub use plan::{Plan, PlanError, Silence, Wave};
 pub use reasons::Reason;
 pub use releases::{Holding, Releases, Stale, StartError};
-pub use rollout::{Effect, Stage, Trouble};
+pub use rollout::{Effect, RollbackCause, Stage};
 pub use settings::{Direction, Sample, Settings, Unsuitable};

@@ -8,7 +8,7 @@ use crate::history::{EditError, History, Note, Version};
 use crate::judge::Verdict;
 use crate::parameters::{Value, Values};
 use crate::plan::{Plan, PlanError};
-use crate::rollout::{Effect, Rollout, Stage, Trouble};
+use crate::rollout::{Effect, RollbackCause, Rollout, Stage};
 use crate::settings::Sample;
 
 /// Who the author of a rollback is.
@@ -166,7 +166,7 @@ impl Releases {
 
     /// Rolls back what is under way.
     pub fn stop(&mut self, now: Instant) {
-        self.with(now, |rollout| rollout.stop(Trouble::Stopped));
+        self.with(now, |rollout| rollout.stop(RollbackCause::Stopped));
     }
 
     /// Does what is due. Call it at [`Releases::deadline`]; at other times it is harmless.
@@ -199,18 +199,18 @@ impl Releases {
     fn with(&mut self, now: Instant, act: impl FnOnce(&mut Rollout)) {
         let Some(rollout) = &mut self.rollout else { return };
         act(rollout);
-        if let Some(trouble) = rollout.trouble() {
-            let note = Note { at: now, author: AUTHOR.to_owned(), reason: trouble.to_string() };
+        if let Some(cause) = rollout.cause() {
+            let note = Note { at: now, author: AUTHOR.to_owned(), reason: cause.to_string() };
             let (from, to) = (rollout.plan().from, rollout.plan().to);
             let back = self.history.restore(from, note).expect("the version to go back to is held");
             self.history.hold([from, to, back]);
             rollout.roll_back(now, back);
         }
         self.effects.extend(std::iter::from_fn(|| rollout.poll()));
-        if let Some((version, trouble)) = rollout.end() {
+        if let Some((version, cause)) = rollout.end() {
             self.deployed = version;
             self.history.hold([version]);
-            self.effects.push_back(trouble.map_or(Effect::Finished(version), |trouble| Effect::RolledBack(version, trouble)));
+            self.effects.push_back(cause.map_or(Effect::Finished(version), |cause| Effect::RolledBack(version, cause)));
             self.rollout = None;
         }
     }

@@ -32,12 +32,12 @@ pub enum Effect {
     /// Every host of the plan has the new version.
     Finished(Version),
     /// Every host that had changed is back. The version is a new one, with the old document.
-    RolledBack(Version, Trouble),
+    RolledBack(Version, RollbackCause),
 }
 
 /// Why a version was rolled back.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Trouble {
+pub enum RollbackCause {
     /// The hosts of a wave are worse than their baseline.
     Worse {
         /// Name of the wave.
@@ -104,7 +104,7 @@ pub(crate) struct Rollout {
     changed: BTreeSet<NodeId>,
     /// Hosts that do not exist any more.
     gone: BTreeSet<NodeId>,
-    trouble: Option<Trouble>,
+    cause: Option<RollbackCause>,
     /// The version with the old document, since the way back began.
     back: Option<Version>,
     effects: VecDeque<Effect>,
@@ -123,7 +123,7 @@ impl Rollout {
 
     /// One of which nothing is known but the hosts that may have changed: all that is left is the way back.
     pub(crate) fn interrupted(plan: Plan, hosts: BTreeSet<NodeId>, now: Instant) -> Rollout {
-        Rollout { stage: Stage::Finishing, changed: hosts, trouble: Some(Trouble::Interrupted), ..Rollout::idle(plan, now) }
+        Rollout { stage: Stage::Finishing, changed: hosts, cause: Some(RollbackCause::Interrupted), ..Rollout::idle(plan, now) }
     }
 
     fn idle(plan: Plan, now: Instant) -> Rollout {
@@ -144,7 +144,7 @@ impl Rollout {
             under_way: BTreeMap::new(),
             changed: BTreeSet::new(),
             gone: BTreeSet::new(),
-            trouble: None,
+            cause: None,
             back: None,
             effects: VecDeque::new(),
             now,
@@ -164,15 +164,15 @@ impl Rollout {
         self.plan.waves.iter().zip(self.judges.iter().map(Judge::verdict))
     }
 
-    /// The trouble because of which the version has to be rolled back, if the way back has not begun.
-    pub(crate) fn trouble(&self) -> Option<&Trouble> {
-        self.trouble.as_ref().filter(|_| !matches!(self.stage, Stage::RollingBack | Stage::Over))
+    /// Why the version has to be rolled back, if the way back has not begun.
+    pub(crate) fn cause(&self) -> Option<&RollbackCause> {
+        self.cause.as_ref().filter(|_| !matches!(self.stage, Stage::RollingBack | Stage::Over))
     }
 
     /// How it ended, if it did, with the version that all hosts have.
-    pub(crate) fn end(&self) -> Option<(Version, Option<Trouble>)> {
+    pub(crate) fn end(&self) -> Option<(Version, Option<RollbackCause>)> {
         let version = self.back.unwrap_or(self.plan.to);
-        (self.stage == Stage::Over).then(|| (version, self.trouble.clone()))
+        (self.stage == Stage::Over).then(|| (version, self.cause.clone()))
     }
 
     pub(crate) fn observe(&mut self, now: Instant, host: NodeId, sample: Sample) {
@@ -191,7 +191,7 @@ impl Rollout {
         }
         if news {
             let worse = self.verdicts().find_map(|(wave, verdict)| match verdict {
-                Verdict::Worse(reasons) => Some(Trouble::Worse { wave: wave.name.clone(), reasons }),
+                Verdict::Worse(reasons) => Some(RollbackCause::Worse { wave: wave.name.clone(), reasons }),
                 Verdict::Sound | Verdict::Inconclusive { .. } => None,
             });
             match worse {
@@ -214,7 +214,7 @@ impl Rollout {
 
     pub(crate) fn failed(&mut self, host: NodeId, message: String) {
         if self.changed.contains(&host) || self.under_way.contains_key(&host) {
-            self.stop(Trouble::Failed { host, message });
+            self.stop(RollbackCause::Failed { host, message });
         }
     }
 
@@ -227,9 +227,9 @@ impl Rollout {
     }
 
     /// States the first reason to roll back.
-    pub(crate) fn stop(&mut self, trouble: Trouble) {
+    pub(crate) fn stop(&mut self, cause: RollbackCause) {
         if !matches!(self.stage, Stage::RollingBack | Stage::Over) {
-            self.trouble.get_or_insert(trouble);
+            self.cause.get_or_insert(cause);
         }
     }
 
@@ -256,7 +256,7 @@ impl Rollout {
                 self.effects.push_back(order.clone());
             }
         } else if !late.is_empty() {
-            self.stop(Trouble::Unconfirmed(late));
+            self.stop(RollbackCause::Unconfirmed(late));
         }
         self.advance(now);
     }
@@ -291,7 +291,7 @@ impl Rollout {
     /// Goes on as far as possible.
     fn advance(&mut self, now: Instant) {
         self.now = now;
-        while self.trouble().is_none() {
+        while self.cause().is_none() {
             self.send(now);
             let confirmed = self.under_way.is_empty();
             let stage = self.stage;
@@ -364,24 +364,24 @@ impl Rollout {
             return false;
         }
         if self.plan.silence == Silence::RollBack {
-            self.stop(Trouble::Inconclusive { wave, verdict });
+            self.stop(RollbackCause::Inconclusive { wave, verdict });
         }
         self.plan.silence == Silence::GoOn
     }
 }
 
-impl fmt::Display for Trouble {
+impl fmt::Display for RollbackCause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Trouble::Worse { wave, reasons } => write!(f, "wave `{wave}` is {}", Verdict::Worse(reasons.clone())),
-            Trouble::Inconclusive { wave, verdict } => write!(f, "wave `{wave}` could not be judged in time: {verdict}"),
-            Trouble::Unconfirmed(hosts) => {
+            RollbackCause::Worse { wave, reasons } => write!(f, "wave `{wave}` is {}", Verdict::Worse(reasons.clone())),
+            RollbackCause::Inconclusive { wave, verdict } => write!(f, "wave `{wave}` could not be judged in time: {verdict}"),
+            RollbackCause::Unconfirmed(hosts) => {
                 let hosts: Vec<String> = hosts.iter().map(|host| host.0.to_string()).collect();
                 write!(f, "hosts did not confirm in time: {}", hosts.join(", "))
             }
-            Trouble::Failed { host, message } => write!(f, "host {} failed with the new version: {message}", host.0),
-            Trouble::Interrupted => f.write_str("it was interrupted"),
-            Trouble::Stopped => f.write_str("stopped on request"),
+            RollbackCause::Failed { host, message } => write!(f, "host {} failed with the new version: {message}", host.0),
+            RollbackCause::Interrupted => f.write_str("it was interrupted"),
+            RollbackCause::Stopped => f.write_str("stopped on request"),
         }
     }
 }

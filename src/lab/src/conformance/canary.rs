@@ -3,7 +3,7 @@
 //! The samples are compared once, by [`hms_rollout::compare`].
 
 use hms_machine::Ratio;
-use hms_rollout::{Direction, Outcome, Sample, Settings, compare};
+use hms_rollout::{ComparisonOutcome, Direction, Sample, Settings, compare};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
@@ -65,9 +65,9 @@ pub(super) fn judge(line: Map<String, Value>) -> Result<Verdict, LineError> {
     let baseline = samples("baseline_failed", &line.baseline, line.baseline_failed)?;
     let candidate = samples("candidate_failed", &line.candidate, line.candidate_failed)?;
     let name = match compare(&baseline, &candidate, &settings).outcome {
-        Outcome::Sound => "pass",
-        Outcome::Inconclusive => "marginal",
-        Outcome::Worse => "fail",
+        ComparisonOutcome::Sound => "pass",
+        ComparisonOutcome::Inconclusive => "marginal",
+        ComparisonOutcome::Worse => "fail",
     };
     Ok(differ(None, line.expect, name).unwrap_or(Verdict::Holds))
 }

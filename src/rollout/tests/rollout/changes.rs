@@ -3,7 +3,7 @@
 //! The changes and their sizes are drawn from a seed. Both sides meet the same load, which swings by half.
 
 use hms_machine::{Draw, Purpose, Seed, Streams};
-use hms_rollout::{Judge, Outcome, Sample, Settings, Side, Verdict, compare};
+use hms_rollout::{ComparisonOutcome, Judge, Sample, Settings, Side, Verdict, compare};
 
 const CHANGES: Purpose = Purpose::named("rollout-tests/changes");
 const PAUSES: Purpose = Purpose::named("rollout-tests/pauses");
@@ -173,7 +173,7 @@ fn seven_of_ten_samples_a_hundred_times_worse_pass_the_usual_rule_and_not_this_o
     );
     assert!(!is_worse_by_mann_whitney(&baseline, &canary));
     let found = compare(&baseline.map(Sample::Value), &canary.map(Sample::Value), &Settings::default());
-    assert_eq!(found.outcome, Outcome::Worse, "{found:?}");
+    assert_eq!(found.outcome, ComparisonOutcome::Worse, "{found:?}");
 }
 
 /// Requests of each side after which equal canaries are sound, if they stay so.

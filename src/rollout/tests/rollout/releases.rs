@@ -1,7 +1,7 @@
 //! Roll-outs from the first wave to the end, or back.
 
 use hms_machine::{Duration, NodeId};
-use hms_rollout::{Effect, Holding, Silence, Stage, StartError, Trouble, Verdict, Version};
+use hms_rollout::{Effect, Holding, RollbackCause, Silence, Stage, StartError, Verdict, Version};
 
 use crate::world::{World, delay, note};
 
@@ -34,7 +34,7 @@ fn a_sound_version_reaches_every_host_and_the_baselines_last() {
 fn a_slower_version_stops_at_the_canary_and_is_undone_by_a_new_version() {
     let mut world = started(World::new(15));
     world.run(HOUR);
-    assert!(matches!(world.trouble(), Trouble::Worse { wave, reasons } if wave == "canary" && !reasons.is_empty()));
+    assert!(matches!(world.cause(), RollbackCause::Worse { wave, reasons } if wave == "canary" && !reasons.is_empty()));
     assert_eq!((world.delays(), world.releases.deployed()), (vec![10; 6], Version(3)));
     assert_eq!(world.releases.history().newest().restores, Some(Version(1)));
     assert!(world.now.as_secs_f64() < 60.0, "{}", world.now);
@@ -51,7 +51,7 @@ fn a_version_that_turns_bad_after_the_last_wave_is_undone_everywhere() {
     assert_eq!(world.releases.verdicts(), [("canary", Verdict::Sound), ("west", Verdict::Sound), ("east", Verdict::Sound)]);
     world.poison = 0.05;
     world.run(HOUR);
-    assert!(matches!(world.trouble(), Trouble::Worse { .. }));
+    assert!(matches!(world.cause(), RollbackCause::Worse { .. }));
     assert!(world.holding.iter().all(|(host, holding)| holding.0 == Version(if [2, 5].contains(&host.0) { 1 } else { 3 })));
 }
 
@@ -59,7 +59,7 @@ fn a_version_that_turns_bad_after_the_last_wave_is_undone_everywhere() {
 fn a_version_with_which_the_service_does_not_start_costs_one_host() {
     let mut world = started(World { superstitious: true, ..World::new(13) });
     world.run(HOUR);
-    assert!(matches!(world.trouble(), Trouble::Failed { host: NodeId(0), message } if message.contains("exits")));
+    assert!(matches!(world.cause(), RollbackCause::Failed { host: NodeId(0), message } if message.contains("exits")));
     assert_eq!(world.orders.iter().filter(|order| matches!(order, Effect::Apply { version: Version(2), .. })).count(), 1);
 }
 
@@ -71,7 +71,7 @@ fn a_host_that_does_not_confirm_undoes_the_roll_out_and_is_told_until_it_hears()
     assert_eq!(world.releases.stage(), Some(Stage::RollingBack));
     world.cut.clear();
     world.run(HOUR);
-    assert_eq!(*world.trouble(), Trouble::Unconfirmed(vec![NodeId(4)]));
+    assert_eq!(*world.cause(), RollbackCause::Unconfirmed(vec![NodeId(4)]));
     assert_eq!(world.delays(), [10; 6]);
 }
 
@@ -90,7 +90,7 @@ fn without_traffic_a_version_is_undone_unless_the_plan_goes_on_in_silence() {
         assert_eq!(world.delays(), delays, "{silence:?}: {:?}", world.orders);
         assert_eq!(
             silence == Silence::RollBack,
-            matches!(world.orders.last(), Some(Effect::RolledBack(_, Trouble::Inconclusive { .. })))
+            matches!(world.orders.last(), Some(Effect::RolledBack(_, RollbackCause::Inconclusive { .. })))
         );
     }
 }
@@ -118,7 +118,7 @@ fn clean_up_keeps_the_way_back_of_a_live_plan() {
     }
     assert_eq!(world.releases.clean_up(1), [3, 4, 5, 6, 7].map(Version).into_iter().rev().collect::<Vec<_>>());
     world.run(HOUR);
-    assert!(matches!(world.trouble(), Trouble::Worse { .. }));
+    assert!(matches!(world.cause(), RollbackCause::Worse { .. }));
     assert_eq!((world.delays(), world.releases.deployed()), (vec![10; 6], Version(9)));
     assert_eq!(world.releases.clean_up(0), [8, 2, 1].map(Version), "nothing is live any more");
 }
@@ -145,6 +145,6 @@ fn a_canary_of_which_nothing_is_heard_any_more_is_not_sound_for_ever() {
     assert_eq!(world.releases.verdicts(), [("canary", Verdict::Sound)]);
     world.idle.insert(NodeId(0));
     world.run(HOUR);
-    assert!(matches!(world.trouble(), Trouble::Inconclusive { wave, .. } if wave == "canary"), "{:?}", world.trouble());
+    assert!(matches!(world.cause(), RollbackCause::Inconclusive { wave, .. } if wave == "canary"), "{:?}", world.cause());
     assert_eq!(world.delays(), [10; 6]);
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::{Duration, Instant, NodeId, Purpose, Seed, Streams};
 use hms_rollout::{
-    Effect, History, Holding, Note, Parameter, Plan, Range, Releases, Sample, Schema, Trouble, Value, Values, Version,
+    Effect, History, Holding, Note, Parameter, Plan, Range, Releases, RollbackCause, Sample, Schema, Value, Values, Version,
 };
 
 const LATENCY: Purpose = Purpose::named("rollout-tests/latency");
@@ -124,9 +124,9 @@ impl World {
 
     /// Why the last roll-out was undone.
     #[track_caller]
-    pub(crate) fn trouble(&self) -> &Trouble {
+    pub(crate) fn cause(&self) -> &RollbackCause {
         match self.orders.last() {
-            Some(Effect::RolledBack(_, trouble)) => trouble,
+            Some(Effect::RolledBack(_, cause)) => cause,
             other => panic!("not rolled back: {other:?}"),
         }
     }
