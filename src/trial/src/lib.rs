@@ -19,6 +19,7 @@ mod recovery;
 mod slos;
 mod stack_file;
 mod statistics;
+pub mod stepping;
 mod timeline;
 
 use std::sync::Arc;

@@ -17,7 +17,7 @@ use std::path::Path;
 
 use hms_machine::Instant;
 use hms_sim::kernel::{CHUNK_EVENTS, Dispatched, Limits, RunError, first_divergence, first_divergent_event};
-use hms_trial::{Outcome, Progress};
+use hms_trial::{Outcome, Progress, stepping};
 use thiserror::Error;
 
 use crate::inputs::{InputError, Inputs};
@@ -156,13 +156,13 @@ fn moment_after(inputs: &Inputs, events: u64) -> Result<Option<Moment>, ReplayEr
     let mut simulation = trial.simulation();
     let until = trial.limits().until;
     if events > 0 {
-        match simulation.run(&Limits { events: Some(events), ..Limits::until(until) }) {
+        match stepping::run(&mut simulation, &Limits { events: Some(events), ..Limits::until(until) }) {
             Ok(_) | Err(RunError::EventLimit { .. }) => {}
             Err(error) => return Err(error.into()),
         }
     }
     let within = simulation.events() == events && simulation.next_time().is_some_and(|time: Instant| time <= until);
-    Ok(if within { simulation.step()?.map(Moment::from) } else { None })
+    Ok(if within { stepping::step(&mut simulation)?.map(Moment::from) } else { None })
 }
 
 impl From<Dispatched> for Moment {

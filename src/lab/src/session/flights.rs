@@ -48,7 +48,7 @@ mod tests {
         let mut simulation = inputs.trial().simulation();
         let mut seen = 0;
         for millis in (5_000..8_000).step_by(3) {
-            simulation.run(&Limits::until(Instant::from_nanos(millis * 1_000_000))).unwrap();
+            hms_trial::stepping::run(&mut simulation, &Limits::until(Instant::from_nanos(millis * 1_000_000))).unwrap();
             let messages: Vec<InFlight> = simulation.model.in_flight().collect();
             for message in &messages {
                 seen += 1;
@@ -65,7 +65,8 @@ mod tests {
         assert!(seen > 100, "{seen}");
         // A second later, nothing of it is left.
         let before: Vec<InFlight> = simulation.model.in_flight().collect();
-        simulation.run(&Limits::until(simulation.now() + hms_machine::Duration::from_secs(1))).unwrap();
+        let later = simulation.now() + hms_machine::Duration::from_secs(1);
+        hms_trial::stepping::run(&mut simulation, &Limits::until(later)).unwrap();
         assert!(simulation.model.in_flight().all(|message| !before.contains(&message)));
     }
 

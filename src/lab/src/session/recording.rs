@@ -2,7 +2,7 @@
 
 use hms_machine::Instant;
 use hms_sim::kernel::{Dispatched, Limits, RunEnd, RunError};
-use hms_trial::{ClusterSimulation, SeriesRow, TraceRow, Trial};
+use hms_trial::{ClusterSimulation, SeriesRow, TraceRow, Trial, stepping};
 
 use super::chronicle::Chronicle;
 use super::snapshots::{Snapshot, Snapshots};
@@ -39,7 +39,7 @@ impl Recording {
     pub fn advance(&mut self, until: Instant, go_on: &mut dyn FnMut() -> bool) -> Result<bool, RunError> {
         let limits = self.trial.limits();
         let piece = Limits { until: until.min(limits.until), ..limits };
-        let ending = self.simulation.run_interruptible(&piece, &mut |_, _| !go_on())?;
+        let ending = stepping::run_interruptible(&mut self.simulation, &piece, &mut |_, _| !go_on())?;
         self.snapshots.offer(&mut self.simulation);
         Ok(match ending {
             RunEnd::UntilReached => piece.until == limits.until,
@@ -150,7 +150,7 @@ impl Session {
         if ahead || shot.events() > self.present.simulation.events() {
             self.present = Present::of(shot);
         }
-        self.present.simulation.run(&Limits::until(instant))?;
+        stepping::run(&mut self.present.simulation, &Limits::until(instant))?;
         Ok(&self.present.simulation)
     }
 
@@ -165,7 +165,7 @@ impl Session {
             self.present = Present::of(shot);
         }
         let until = self.trial.limits().until;
-        match self.present.simulation.run(&Limits { events: Some(events), ..Limits::until(until) }) {
+        match stepping::run(&mut self.present.simulation, &Limits { events: Some(events), ..Limits::until(until) }) {
             // The budget is where it was to go.
             Ok(_) | Err(RunError::EventLimit { .. }) => Ok(&self.present.simulation),
             Err(error) => Err(error),
@@ -179,7 +179,7 @@ impl Session {
     pub fn step(&mut self) -> Result<Option<Dispatched>, RunError> {
         let until = self.trial.limits().until;
         match self.present.simulation.next_time() {
-            Some(time) if time <= until => self.present.simulation.step(),
+            Some(time) if time <= until => stepping::step(&mut self.present.simulation),
             Some(_) | None => Ok(None),
         }
     }

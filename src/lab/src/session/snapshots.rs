@@ -4,7 +4,7 @@
 //! larger than the one before.
 
 use hms_machine::Instant;
-use hms_trial::ClusterSimulation;
+use hms_trial::{ClusterSimulation, stepping};
 
 /// Most snapshots that are kept. When there is no room for the next one, every other is dropped and the spacing doubles. So memory stays
 /// bounded, and any instant is at most 1/96 of the run's events after a snapshot: with nine nodes and an hour, 20 million events, that is
@@ -25,7 +25,7 @@ pub(super) struct Snapshot {
 impl Snapshot {
     /// The world as it was, with nothing recorded yet.
     pub(super) fn restore(&self) -> ClusterSimulation {
-        self.simulation.clone()
+        stepping::copy(&self.simulation)
     }
 
     pub(super) fn now(&self) -> Instant {
@@ -84,7 +84,7 @@ impl Snapshots {
 fn take(simulation: &mut ClusterSimulation) -> Snapshot {
     let recorder = &mut simulation.model.recorder;
     let (trace, series) = (std::mem::take(&mut recorder.trace), std::mem::take(&mut recorder.series));
-    let clone = simulation.clone();
+    let clone = stepping::copy(simulation);
     let snapshot = Snapshot { simulation: clone, trace: trace.len(), series: series.len() };
     let recorder = &mut simulation.model.recorder;
     (recorder.trace, recorder.series) = (trace, series);
