@@ -119,8 +119,12 @@ fn is_results(folder: &Path) -> bool {
 /// The folder that an argument stands for: `latest` is the newest run in `results`, unless there is a file or folder of that name here.
 ///
 /// # Errors
-/// [`Failure::Invalid`] if there is no newest run.
+/// [`Failure::Invalid`] if there is no newest run, or if it is a plan.
 pub fn find(named: &Path) -> Result<PathBuf, Failure> {
+    if crate::plans::is_plan(named) {
+        let plan = hms_lab::shell::quoted(named);
+        return Err(Failure::Invalid(format!("{plan} is a plan: `hms merge {plan}` makes a folder of results from it")));
+    }
     let latest = first(LATEST);
     if named != latest && (named != Path::new(LATEST) || named.exists()) {
         return Ok(named.to_owned());

@@ -143,6 +143,8 @@ fn wrong_flags_are_refused_with_the_fix() {
         ("sweep plan --slice 0/3", "from 1 to N"),
         ("sweep plan --fresh", "not for plans"),
         ("sweep grid.toml --slice 1/2", "hms plan"),
+        ("run plan", "--trial"),
+        ("plot plan", "hms merge plan"),
         ("status nowhere", "holds no plan"),
         ("status s3://bucket/plan", "[s3]"),
         ("submit plan --engine ray", "[ray]"),

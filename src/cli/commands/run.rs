@@ -85,6 +85,12 @@ impl From<TraceDetail> for Detail {
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let inputs = match arguments.trial {
         Some(number) => planned(&arguments.inputs.scenario, number, arguments.trace.into())?,
+        None if plans::is_plan(&arguments.inputs.scenario) => {
+            let plan = quoted(&arguments.inputs.scenario);
+            return Err(Failure::Invalid(format!(
+                "{plan} is a plan: name one trial with --trial, or run all with `hms sweep {plan}`"
+            )));
+        }
         None => load(&arguments.inputs, arguments.trace.into())?,
     };
     let name = &inputs.scenario().name;

@@ -4,14 +4,15 @@
 //! each rung of the ladder, with the limits of all other rungs at zero. The rungs that then really begin are offered. So the ladder's rules
 //! hold (what can help against the cause, what is at hand, no rung twice), and so do the guard's.
 //!
-//! **Contract.** An episode that always takes the stack's own choice is the plain run, event by event. A clone is an independent fork.
+//! **Contract.** An episode that always takes the stack's own choice is the plain run, event by event. An action leaves the
+//! episode as it is, so each one is a fork.
 
 use std::sync::Arc;
 
 use hms_machine::{AgentId, Cause, Instant, NodeId, Record, Rung};
 use hms_sim::kernel::{Limits, RunError};
 use hms_stack::Node;
-use hms_trial::{ClusterSimulation, Outcome, SeriesRow, TraceKind, TraceRow, Trial};
+use hms_trial::{ClusterSimulation, Outcome, SeriesRow, TraceKind, TraceRow, Trial, stepping};
 
 /// A recovery as the node that begins it sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,7 +41,6 @@ pub struct Decision {
 }
 
 /// A run that waits for a decision, or has ended.
-#[derive(Clone)]
 pub struct Episode {
     trial: Trial,
     world: ClusterSimulation,
@@ -90,15 +90,15 @@ impl Episode {
 
     /// The results, once the run has ended.
     pub fn outcome(&self) -> Option<Outcome> {
-        self.decision.is_none().then(|| self.trial.read(self.world.clone()))
+        self.decision.is_none().then(|| self.trial.read(stepping::copy(&self.world)))
     }
 
     fn advance(mut self, go_on: &dyn Fn() -> bool) -> Result<Episode, RunError> {
         let limits = self.trial.limits();
-        let mut ahead = self.world.clone();
+        let mut ahead = stepping::copy(&self.world);
         while let Some(default) = next_recovery(&mut ahead, &limits, go_on)? {
             let before = Limits { events: Some(ahead.events() - 1), ..limits };
-            match self.world.run_interruptible(&before, &mut |_, _| !go_on()) {
+            match stepping::run_interruptible(&mut self.world, &before, &mut |_, _| !go_on()) {
                 // The budget is where it was to go.
                 Ok(_) | Err(RunError::EventLimit { .. }) => {}
                 Err(error) => return Err(error),
@@ -114,7 +114,7 @@ impl Episode {
             }
         }
         // This moves the clock to the end, or reports the budget that is used up.
-        ahead.run_interruptible(&limits, &mut |_, _| !go_on())?;
+        stepping::run_interruptible(&mut ahead, &limits, &mut |_, _| !go_on())?;
         Ok(Episode { world: ahead, ..self })
     }
 
@@ -127,7 +127,7 @@ impl Episode {
 
     /// The world after the next event, during which the ladder has only this rung, if one is named.
     fn stepped(&self, only: Option<Rung>) -> Result<ClusterSimulation, RunError> {
-        let (mut world, mut stack) = (self.world.clone(), self.trial.stack);
+        let (mut world, mut stack) = (stepping::copy(&self.world), self.trial.stack);
         if let Some(only) = only {
             let limit = |rung| if rung == only { u32::MAX } else { 0 };
             stack.ladder.retry_limit = limit(Rung::Retry);
@@ -138,7 +138,7 @@ impl Episode {
             stack.ladder.skip_below = 0.0;
         }
         world.model.reconfigure(Arc::new(stack), Node::reconfigure);
-        world.step()?;
+        stepping::step(&mut world)?;
         world.model.reconfigure(Arc::new(self.trial.stack), Node::reconfigure);
         Ok(world)
     }
@@ -151,7 +151,7 @@ fn next_recovery(world: &mut ClusterSimulation, limits: &Limits, go_on: &dyn Fn(
         if limits.events.is_some_and(|most| next > most) {
             return Ok(None);
         }
-        match world.run_interruptible(&Limits { events: Some(next), ..*limits }, &mut |_, _| !go_on()) {
+        match stepping::run_interruptible(world, &Limits { events: Some(next), ..*limits }, &mut |_, _| !go_on()) {
             Ok(_) => return Ok(None),
             Err(RunError::EventLimit { .. }) => {}
             Err(error) => return Err(error),

@@ -37,7 +37,7 @@ def ecdf(times: Mapping[str, Iterable[float | None]], *, xlabel: str = "seconds"
     for place, (name, values) in enumerate(samples.items()):
         came = np.sort(values[np.isfinite(values)])
         shares = np.arange(len(came) + 1) / max(len(values), 1)
-        label = f"{name} (never: {len(values) - len(came)} of {len(values)})"
+        label = name if len(came) == len(values) else f"{name} (never: {len(values) - len(came)} of {len(values)})"
         (entries[label],) = ax.step([0, *came, end], [*shares, shares[-1]], where="post", **_style(place))
     ax.set_ylim(-0.02, 1.02)
     return _legend(ax, entries)
@@ -91,10 +91,11 @@ def heatmap(frame: Any, x: str, y: str, value: str, *, limits: tuple[float, floa
     ax.figure.colorbar(image, ax=ax, label=_text(value))
     ax.set_xticks(range(len(columns)), map(_text, columns))
     ax.set_yticks(range(len(rows)), map(_text, rows))
+    middle = sum(image.get_clim()) / 2
     for row, column in itertools.product(range(len(rows)), range(len(columns))):
         mean = means[row, column]
         if max(means.shape) <= _LABELLED_SIDE and np.isfinite(mean):
-            ax.text(column, row, f"{mean:.3g}", ha="center", va="center", color="black" if image.norm(mean) > 0.5 else "white")
+            ax.text(column, row, f"{mean:.3g}", ha="center", va="center", color="black" if mean > middle else "white")
     return ax
 
 

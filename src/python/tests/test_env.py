@@ -22,9 +22,10 @@ def test_default_actions_give_the_plain_run(scenario: str) -> None:
 
 
 def test_each_action_is_carried_out_in_a_fork_of_its_own() -> None:
-    env = hms.Env("small.toml", set={"fault[1]": None})
+    env = hms.Env("small.toml", set={"fault[0]": None, "run.duration": "20s"})
     decision, _ = env.reset(seed=1)
-    assert (decision.service, decision.cause, decision.default) == ("api", "crash", "restart")
+    assert (decision.service, decision.cause, decision.default) == ("api", "hang", "restart")
+    assert decision.actions == ("restart", "relocate", "isolate")
     lost = {}
     for action in decision.actions * 2:
         fork = env.fork()

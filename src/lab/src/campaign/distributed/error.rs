@@ -11,7 +11,7 @@ use crate::shell::quoted;
 #[derive(Debug, Error)]
 pub enum PlanError {
     /// There is no plan at this place.
-    #[error("{0} holds no plan: make one with `hms plan CAMPAIGN --out {place}`", place = quoted(.0))]
+    #[error("{0} holds no plan: name the place that `hms plan CAMPAIGN` has written")]
     NoPlan(String),
     /// The place for a new plan holds something else.
     #[error("{0} holds another plan, or other files: choose another place with --out")]
