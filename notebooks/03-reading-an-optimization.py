@@ -26,14 +26,15 @@ ax = plots.convergence({"search": history["client_loss"].cum_min()}, xlabel="can
 # ## The front
 #
 # Two objectives have no single best. On the joined points, one can only improve at the cost of the other. The finalists were
-# measured again on other seeds, so the gap between the two lines shows how much depends on the seeds.
+# measured again on other seeds, so the gap between the two lines shows how much depends on the seeds. Candidates that
+# lose twice as much as the default are left out.
 
 # %%
 problem = hms.Problem("search.toml")
 (default,) = problem.evaluate([problem.baseline], validation=True)
 percent = pl.col("client_loss", "overhead_cpu") * 100
 points = {
-    "candidates, search seeds": history.select(percent).rows(),
+    "candidates, search seeds": history.filter(pl.col("client_loss") < 2 * default.objectives[0]).select(percent).rows(),
     "finalists, validation seeds": finalists.select(percent).rows(),
     "default stack, validation seeds": [[100 * loss for loss in default.objectives]],
 }

@@ -49,10 +49,10 @@ _ = ax.set(xscale="log", xlim=(0.02, None))
 # ## The replay
 #
 # In the scenario `lanl-replay` hosts fail and return exactly as in the trace, and send a heartbeat every five minutes. Here are
-# two months with a short and a long timeout.
+# three weeks with a short and a long timeout.
 
 # %%
-replay = {"run.duration": "60d", "fault[0].trace": {"file": file, "renumber": True, "from": start}}
+replay = {"run.duration": "21d", "fault[0].trace": {"file": file, "renumber": True, "from": start}}
 runs = {f"timeout {time}": hms.run("lanl-replay", set=replay | {"stack.health.timeout": time}) for time in ("16min", "60min")}
 minutes = {name: run.table("incidents").to_polars()["detection_s"] / 60 for name, run in runs.items()}
 ax = plots.ecdf(minutes, xlabel=f"detection time (minutes), {source}")

@@ -48,7 +48,8 @@ class Cluster(futures.Executor):
         self._pending: set[futures.Future[Any]] = set()
         with ExitStack() as cleanup:
             if not ray.is_initialized():
-                if address := address or os.environ.get("RAY_ADDRESS"):
+                address = address or os.environ.get("RAY_ADDRESS") or "local"
+                if address != "local":
                     ray.init(address=address, logging_level="error")
                 else:
                     home = cleanup.enter_context(tempfile.TemporaryDirectory(prefix="hms-ray-"))
