@@ -9,8 +9,8 @@ use hms_stack::balancing::{
 };
 use hms_stack::overload::{
     Arrival, Attempts, BudgetConfiguration, BudgetKind, Bulkhead, BulkheadConfiguration, ConcurrencyAlgorithm,
-    ConcurrencyConfiguration, Failed, HedgeConfiguration, Hedger, Limiter, Load, RateConfiguration, RateLimit, RetryBudget,
-    RetryConfiguration, Shedder, SheddingConfiguration, Throttle, ThrottleConfiguration,
+    ConcurrencyConfiguration, Failed, HedgeConfiguration, Hedger, Limiter, Load, Prospect, RateConfiguration, RateLimit,
+    RetryBudget, RetryConfiguration, Shedder, SheddingConfiguration, Throttle, ThrottleConfiguration,
 };
 
 fn main() {
@@ -47,7 +47,7 @@ fn retry_decide(bencher: Bencher) {
     let attempts = Attempts { ended: 2, resets: 0 };
     bencher.bench_local(|| {
         let (now, mut draw) = calls.next();
-        let failed = Failed { attempts: black_box(attempts), ending: CallOutcome::TimedOut, alone: false, free: true };
+        let failed = Failed { attempts: black_box(attempts), ending: CallOutcome::TimedOut, prospect: Prospect::Soon };
         configuration.decide(failed, Some(now + Duration::from_secs(9)), now, &mut draw)
     });
 }

@@ -72,12 +72,14 @@ fn by_scenario(stack: &Configuration, scenarios: &[&Scenario], name: &str) -> Op
         return None;
     }
     let most = scenarios.iter().map(|scenario| retries_max(scenario)).max()?;
+    let except =
+        if stack.retry.denials { " (it still applies to clients' calls that a breaker or a limit holds back)" } else { "" };
     if most == 0 {
-        return Some("no load and no call of the scenario has `retries`".to_owned());
+        return Some(format!("no load and no call of the scenario has `retries`{except}"));
     }
     let Some(Value::Integer(attempts)) = value_of(stack, "retry.attempts") else { return None };
     let capped = name == "retry.attempts" && attempts > most + 1;
-    capped.then(|| format!("beyond {}: no load and no call of the scenario has more than {most} `retries`", most + 1))
+    capped.then(|| format!("beyond {}: no load and no call of the scenario has more than {most} `retries`{except}", most + 1))
 }
 
 /// The most retries that any caller makes by itself.

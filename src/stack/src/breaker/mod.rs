@@ -100,7 +100,7 @@ parameters! {
         scope: BreakerScope = choice(BreakerScope::NAMES, "replica"),
             "What a breaker guards: each `replica` of a service, so that calls go to the others, or the `service` as a whole, so that they are turned away.";
         admitted_least: f64 = real(0.0, 1.0, 0.1),
-            "Share of the calls that go out although all replicas are behind open breakers; twice as many as are answered, if that is more. 0: none, so that a service which answers half of its calls can be cut off completely.";
+            "Share of the calls that go out although all replicas are behind open breakers; twice as many as are answered if that is more, and all from an answer to the next failure. 0: none, so that a service which answers half of its calls can be cut off completely.";
         retries: bool = switch(false),
             "Counts the outcomes of retries too. On: a request that no replica can answer counts as often as it is tried.";
         window: WindowKind = choice(WindowKind::NAMES, "count"),

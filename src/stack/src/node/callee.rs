@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};
 
-use hms_machine::{CallOutcome, Draw, Duration, Instant, Reason, ServiceId};
+use hms_machine::{CallOutcome, Draw, Duration, Instant, NodeId, Reason, ServiceId};
 
 use crate::balancing::{Outliers, Pass};
 use crate::breaker::{self, BreakerConfiguration, BreakerKey, Chain, Origins};
@@ -24,6 +24,10 @@ pub(super) struct Callee {
     pub(super) origins: Origins,
     /// Limits calls that go out although all replicas are behind breakers: as many as the service answers, and a few more.
     resort: Throttle,
+    /// When the latest of these calls went out.
+    resorted: Instant,
+    /// Attempts that have failed since the latest answer of any replica.
+    failures_in_a_row: u32,
     /// The fallbacks for a call that cannot be answered in the usual way.
     pub(super) chain: Chain,
     /// Attempts placed so far, for taking turns.
@@ -80,6 +84,8 @@ pub(super) enum Gate {
 /// A copy of a call that is under way.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Dispatched {
+    /// Where it was sent.
+    pub(super) node: NodeId,
     /// Position of the replica among those of its service.
     pub(super) position: usize,
     pub(super) leave: Leave,
@@ -88,8 +94,11 @@ pub(super) struct Dispatched {
     pub(super) budget: Attempt,
 }
 
-/// Window of the limit. A recovered service gets all its calls after two windows: the share starts at a tenth and doubles in two
-/// thirds of a window.
+/// So many failures in a row show that the whole service fails: at an error rate of one half, 1 failure in 128 follows seven others.
+const OUT_AFTER: u32 = 8;
+/// A replica without a call under way is tried again after this, so that breakers make an outage hardly longer than it is.
+const RESORT_EVERY: Duration = Duration::from_millis(50);
+/// Window of the limit on calls past open breakers.
 const RESORT_WINDOW: Duration = Duration::from_secs(1);
 
 /// Throttle for calls that breakers alone would refuse completely. A service that answers half of them or more gets all of them:
@@ -115,6 +124,8 @@ impl Callee {
             outliers: Outliers::new(configuration.outlier, replicas, now),
             origins: Origins::default(),
             resort: Throttle::new(last_resort(&configuration.breaker)),
+            resorted: now,
+            failures_in_a_row: 0,
             chain: configuration.fallback.chain(),
             placed: 0,
         }
@@ -139,9 +150,20 @@ impl Callee {
         Ok(Leave { bulkhead, limiter })
     }
 
-    /// Whether a call goes out although all replicas are behind breakers.
-    pub(super) fn resort(&mut self, now: Instant, draw: &mut Draw) -> bool {
-        self.resort.is_enabled() && self.resort.admit(now, draw)
+    /// Whether a call goes out although all replicas are behind breakers: all do while the service answers. `idle`: the chosen replica has no
+    /// call of this node under way.
+    pub(super) fn resort(&mut self, idle: bool, now: Instant, draw: &mut Draw) -> bool {
+        let due = idle && now.saturating_since(self.resorted) >= RESORT_EVERY;
+        let admitted = self.resort.is_enabled() && (self.resort.admit(now, draw) || self.failures_in_a_row == 0 || due);
+        if admitted {
+            self.resorted = now;
+        }
+        admitted
+    }
+
+    /// Whether the whole service fails.
+    pub(super) fn is_out(&self) -> bool {
+        self.failures_in_a_row >= OUT_AFTER
     }
 
     /// Such a call was answered.
@@ -164,6 +186,7 @@ impl Callee {
     /// An attempt has ended.
     pub(super) fn ended(&mut self, leave: Leave, ending: CallOutcome, latency: Duration, now: Instant) {
         self.bulkhead.release(leave.bulkhead);
+        self.failures_in_a_row = if ending == CallOutcome::Ok { 0 } else { self.failures_in_a_row.saturating_add(1) };
         self.limiter.release(leave.limiter, ending, latency, now);
         if matches!(ending, CallOutcome::Ok | CallOutcome::Error) {
             self.throttle.accepted(now);

@@ -86,6 +86,8 @@ pub struct RetryBudget {
     sampling: Sampling,
     /// Whether the last calls have shown a queue at the callee.
     overloaded: bool,
+    /// When a call was last given up.
+    timed_out: Instant,
 }
 
 /// An attempt in flight, to be told to [`RetryBudget::ended`].
@@ -101,6 +103,9 @@ enum Role {
     Retry { cost: u32 },
 }
 
+/// An overload is over when no call was given up for this long. Samples alone would not say so: a callee that answers only with errors gives none.
+const OVERLOAD_FADES: Duration = secs(2);
+
 const FIRSTS: usize = 0;
 const RETRIES: usize = 1;
 
@@ -109,7 +114,7 @@ impl RetryBudget {
     pub fn new(configuration: BudgetConfiguration) -> Self {
         let (window, tokens) = (Window::new(configuration.window), configuration.tokens);
         let (attempts, sampling) = (Tickets::default(), Sampling::default());
-        RetryBudget { configuration, attempts, retries: 0, window, tokens, sampling, overloaded: false }
+        RetryBudget { configuration, attempts, retries: 0, window, tokens, sampling, overloaded: false, timed_out: Instant::ZERO }
     }
 
     /// A call's first attempt goes out.
@@ -134,7 +139,8 @@ impl RetryBudget {
             }
             BudgetKind::Tokens => cost <= self.tokens,
         };
-        let holds = configuration.enabled && (configuration.always || self.overloaded);
+        let overloaded = self.overloaded && now.saturating_since(self.timed_out) < OVERLOAD_FADES;
+        let holds = configuration.enabled && (configuration.always || overloaded);
         if holds && !allowed {
             return None;
         }
@@ -146,6 +152,9 @@ impl RetryBudget {
 
     /// What an attempt has shown of the callee: how it ended, and after what time.
     pub fn observe(&mut self, ending: CallOutcome, latency: Duration, now: Instant) {
+        if ending == CallOutcome::TimedOut {
+            self.timed_out = now;
+        }
         if let Some(sample) = self.sampling.ended(ending, latency, self.attempts.held(), now) {
             self.overloaded = sample.shows_a_queue();
         }
@@ -194,6 +203,18 @@ mod tests {
         let calls: Vec<_> = (0..1_000).map(|_| budget.sent(at(0))).collect();
         assert_eq!(calls.len(), 1_000);
         (0..1_000).filter_map(|_| budget.retry(CallOutcome::TimedOut, at(0))).count()
+    }
+
+    #[test]
+    fn an_overload_is_over_when_only_quick_errors_follow_it() {
+        let mut budget = RetryBudget::new(BudgetConfiguration::default());
+        let mut retries_after = |ending, from: u64| {
+            let instant = |step: u64| Instant::ZERO + ms(from + 100 * step);
+            (0..30).for_each(|step| budget.observe(ending, ms(100), instant(step)));
+            (0..20).filter(|_| budget.retry(ending, instant(30)).is_some()).count()
+        };
+        assert_eq!(retries_after(CallOutcome::TimedOut, 0), 3);
+        assert_eq!(retries_after(CallOutcome::Error, 3_000), 20);
     }
 
     #[test]

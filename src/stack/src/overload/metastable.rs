@@ -13,7 +13,7 @@ use hms_machine::{CallOutcome, Duration, Instant, Purpose, Seed, Stream, Streams
 
 use super::{
     Admission, Arrival, Attempt, Attempts, BudgetConfiguration, Bulkhead, BulkheadConfiguration, ConcurrencyConfiguration,
-    Failed, Limiter, Load, RetryAdvice, RetryBudget, RetryConfiguration, Shedder, SheddingConfiguration, Throttle,
+    Failed, Limiter, Load, Prospect, RetryAdvice, RetryBudget, RetryConfiguration, Shedder, SheddingConfiguration, Throttle,
     ThrottleConfiguration, Ticket,
 };
 use crate::tunables::secs;
@@ -231,7 +231,7 @@ impl Model {
         let flight = state.flight.take().expect("an attempt in flight has ended");
         state.attempts.record(ending);
         state.answered = ending == CallOutcome::Ok;
-        let failed = Failed { attempts: state.attempts, ending, alone: false, free: true };
+        let failed = Failed { attempts: state.attempts, ending, prospect: Prospect::Soon };
         self.budget.observe(ending, self.now - flight.sent, self.now);
         self.budget.ended(flight.budget, ending);
         self.bulkhead.release(flight.bulkhead);

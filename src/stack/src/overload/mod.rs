@@ -28,7 +28,7 @@ pub use bulkhead::{Bulkhead, BulkheadConfiguration};
 pub use concurrency::{ConcurrencyAlgorithm, ConcurrencyConfiguration, Limiter};
 pub use hedge::{HedgeConfiguration, HedgeDelay, Hedger};
 pub use rate::{RateConfiguration, RateLimit};
-pub use retry::{Attempts, Failed, GiveUp, RetryAdvice, RetryConfiguration};
+pub use retry::{Attempts, Failed, GiveUp, Prospect, RetryAdvice, RetryConfiguration};
 pub use shedding::{Admission, Arrival, Load, Shed, Shedder, SheddingConfiguration};
 pub use throttle::{Throttle, ThrottleConfiguration};
 pub use tickets::Ticket;

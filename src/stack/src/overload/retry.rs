@@ -2,7 +2,7 @@
 //!
 //! The pause before the k-th retry is `pause × factor^(k−1)`, at most `pause_max`, of which the share `jitter` is drawn uniformly. A share
 //! of 1 is the "full jitter" of Brooker ("Exponential backoff and jitter", AWS architecture blog, 2015), which spreads clients that failed
-//! together best. Where no other replica could answer, only time can help: the second retry and later ones then wait for up to `pause_alone`.
+//! together best. Where no other replica could answer, only time can help: retries then wait for up to `pause_alone` ([`Prospect`]).
 //!
 //! Three things end a call early. No attempt is begun that cannot be answered before the call's deadline. A call of which
 //! `poison_resets` attempts ended with a crash of the server's process is taken for a poison message: one more attempt would cost
@@ -15,12 +15,12 @@ use crate::tunables::{Conflict, hours, mins, ms, parameters, secs};
 use hms_machine::CallOutcome;
 
 parameters! {
-    /// Parameters of retries. The default of 3 attempts in all is that of the AWS SDKs' standard mode.
+    /// Parameters of retries.
     pub struct RetryConfiguration("retry") {
         enabled: bool = switch(true),
             "Decides whether a failed call is tried again; off: its caller does, by the `retries` of the scenario. For a system that never retries: on, with attempts = 1.";
-        attempts: u32 = integer(1, 10, 3),
-            "Attempts of a call in all, the first included. More: single faults are hidden better, more load where everything fails.";
+        attempts: u32 = integer(1, 10, 10),
+            "Attempts of a call in all, the first included, as far as its caller retries at all. The default takes no retry from a caller, since the budget stops them under overload. Fewer: less load where everything fails, more requests lost.";
         pause: Duration = duration(Duration::from_micros(1), mins(1), ms(50)),
             "Longest pause before the first retry. Longer: gentler on a failing callee, slower answers.";
         factor: f64 = real(1.0, 10.0, 2.0),
@@ -28,7 +28,7 @@ parameters! {
         pause_max: Duration = duration(Duration::from_micros(1), hours(1), secs(2)),
             "Longest pause before any retry.";
         pause_alone: Duration = duration(Duration::from_micros(1), mins(1), secs(2)),
-            "Longest pause before the second retry and later ones, where no other replica could answer. Longer: calls outlive the restart of a service, and their answers come later.";
+            "Longest pause where no other replica could answer: before the second retry and later ones, and before the first if the whole service fails. Longer: calls outlive the restart of a service, and their answers come later.";
         jitter: f64 = real(0.0, 1.0, 1.0),
             "Share of the pause that is drawn uniformly. 1 (full jitter): callers that failed together come back spread out; 0: as one.";
         attempt_least: Duration = duration(Duration::from_micros(1), mins(1), ms(10)),
@@ -72,10 +72,19 @@ pub struct Failed {
     pub attempts: Attempts,
     /// How the latest ended.
     pub ending: CallOutcome,
-    /// Whether no other replica could answer, so that only time can help.
-    pub alone: bool,
-    /// Whether waiting costs its caller nothing; a server that waits holds a worker.
-    pub free: bool,
+    /// What another attempt can hope for.
+    pub prospect: Prospect,
+}
+
+/// What another attempt can hope for, which decides how long it waits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Prospect {
+    /// Another replica may answer, or the caller cannot afford to wait: the usual pauses.
+    Soon,
+    /// No other replica could answer. The failure may be a single one, so the first retry is quick and later ones wait.
+    SameReplica,
+    /// The whole service fails: every retry waits.
+    Restart,
 }
 
 /// What to do with a call whose attempt has ended.
@@ -109,7 +118,7 @@ impl RetryConfiguration {
     /// What to do with a call after an attempt; `deadline` is that of the whole call.
     pub fn decide(
         &self,
-        Failed { attempts, ending, alone, free }: Failed,
+        Failed { attempts, ending, prospect }: Failed,
         deadline: Option<Instant>,
         now: Instant,
         draw: &mut Draw,
@@ -131,8 +140,10 @@ impl RetryConfiguration {
             return RetryAdvice::GiveUp(GiveUp::Exhausted);
         }
         let left = deadline.map(|deadline| deadline.saturating_since(now));
-        let pause = self.pause_before(attempts.ended, alone, left.filter(|_| free));
-        let fixed = pause.mul_f64(1.0 - self.jitter);
+        let (backoff, wait) = (self.backoff(attempts.ended), self.wait(attempts.ended, prospect, left));
+        let pause = backoff.max(wait);
+        // An attempt that comes long before the restart is wasted, so at most half of such a wait is left to chance.
+        let fixed = pause.mul_f64(1.0 - self.jitter).max(if wait > backoff { wait / 2 } else { Duration::ZERO });
         let after = fixed.saturating_add(pause.saturating_sub(fixed).mul_f64(draw.uniform()));
         let needed = after.saturating_add(self.attempt_least);
         if left.is_some_and(|left| left < needed) {
@@ -141,12 +152,18 @@ impl RetryConfiguration {
         RetryAdvice::Retry { after }
     }
 
-    /// Longest pause before this retry (1: the first). Waiting for a restart takes at most half of what is `left` before the deadline, so that
-    /// there is time for the answer; without that limit a call with little time left is given up, and holds nobody up.
-    fn pause_before(&self, retry: u32, alone: bool, left: Option<Duration>) -> Duration {
-        let pause = (1..retry).fold(self.pause.min(self.pause_max), |pause, _| pause.mul_f64(self.factor).min(self.pause_max));
-        let patience = left.map_or(self.pause_alone, |left| self.pause_alone.min(left / 2));
-        if alone && retry > 1 { pause.max(patience) } else { pause }
+    /// Longest usual pause before this retry (1: the first).
+    fn backoff(&self, retry: u32) -> Duration {
+        (1..retry).fold(self.pause.min(self.pause_max), |pause, _| pause.mul_f64(self.factor).min(self.pause_max))
+    }
+
+    /// Longest wait for a restart: at most half of what is `left` before the deadline, so that there is time for the answer.
+    fn wait(&self, retry: u32, prospect: Prospect, left: Option<Duration>) -> Duration {
+        match prospect {
+            Prospect::Soon => Duration::ZERO,
+            Prospect::SameReplica if retry <= 1 => Duration::ZERO,
+            Prospect::SameReplica | Prospect::Restart => left.map_or(self.pause_alone, |left| self.pause_alone.min(left / 2)),
+        }
     }
 
     /// Rules that concern more than one parameter.
@@ -171,7 +188,7 @@ mod tests {
     }
 
     fn advice(configuration: &RetryConfiguration, attempts: Attempts, ending: CallOutcome, left: Duration) -> RetryAdvice {
-        configuration.decide(Failed { attempts, ending, alone: false, free: true }, Some(NOW + left), NOW, &mut draw(0))
+        configuration.decide(Failed { attempts, ending, prospect: Prospect::Soon }, Some(NOW + left), NOW, &mut draw(0))
     }
 
     fn after(ended: u32) -> Attempts {
@@ -179,7 +196,7 @@ mod tests {
     }
 
     fn failed(ended: u32, ending: CallOutcome) -> Failed {
-        Failed { attempts: after(ended), ending, alone: false, free: true }
+        Failed { attempts: after(ended), ending, prospect: Prospect::Soon }
     }
 
     #[test]
@@ -198,7 +215,7 @@ mod tests {
 
     #[test]
     fn a_call_has_as_many_attempts_as_configured() {
-        let configuration = RetryConfiguration::default();
+        let configuration = RetryConfiguration { attempts: 3, ..RetryConfiguration::default() };
         assert!(matches!(advice(&configuration, after(2), CallOutcome::Error, secs(9)), RetryAdvice::Retry { .. }));
         assert_eq!(advice(&configuration, after(3), CallOutcome::Error, secs(9)), RetryAdvice::GiveUp(GiveUp::Exhausted));
     }
@@ -228,7 +245,7 @@ mod tests {
     fn where_no_other_replica_can_answer_pauses_are_as_long_as_a_restart() {
         let configuration = RetryConfiguration { jitter: 0.0, ..RetryConfiguration::default() };
         let pauses = [1, 2].map(|ended| {
-            let failed = Failed { alone: true, ..failed(ended, CallOutcome::Refused) };
+            let failed = Failed { prospect: Prospect::SameReplica, ..failed(ended, CallOutcome::Refused) };
             configuration.decide(failed, None, NOW, &mut draw(0))
         });
         assert_eq!(pauses, [ms(50), secs(2)].map(|after| RetryAdvice::Retry { after }));

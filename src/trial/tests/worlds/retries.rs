@@ -1,4 +1,4 @@
-//! Retries of callers: when they help, and when waiting does.
+//! Calls to a service with a single replica, where no other can help: waiting, breakers and moves must not make its outage longer.
 
 use hms_machine::Duration;
 use hms_stack::Configuration;
@@ -39,16 +39,60 @@ at = "30s"
 target = { service = "store", replica = 0 }
 "#;
 
+/// What clients lose, in seconds without any answer.
+fn seconds_lost(world: &str, configuration: Configuration) -> f64 {
+    run(world, configuration, 1).objective("client_loss").unwrap() * 60.0
+}
+
 #[test]
 fn requests_outlive_the_restart_of_the_only_replica_and_few_do_with_pauses_as_short_as_elsewhere() {
-    let lost = |configuration| {
-        let outcome = run(SINGLE, configuration, 1);
-        let loss = outcome.objectives.iter().find(|objective| objective.definition.name == "client_loss").unwrap();
-        loss.value.unwrap() * 60.0
-    };
-    let mut impatient = Configuration::default();
-    impatient.retry.pause_alone = Duration::from_micros(1);
-    // In seconds without any answer.
-    let (patient, impatient) = (lost(Configuration::default()), lost(impatient));
-    assert!(patient < 1.0 && impatient > 2.0, "{patient} {impatient}");
+    let mut hurried = Configuration::default();
+    hurried.retry.pause_alone = Duration::from_micros(1);
+    let (waiting, hurried) = (seconds_lost(SINGLE, Configuration::default()), seconds_lost(SINGLE, hurried));
+    assert!(waiting < 1.0 && hurried > 2.0, "{waiting} {hurried}");
+}
+
+#[test]
+fn a_single_retry_waits_too_when_the_whole_service_fails() {
+    let world = SINGLE.replace("retries = 2,", "retries = 0,").replace("retries = 2", "retries = 1");
+    let mut hurried = Configuration::default();
+    hurried.retry.pause_alone = Duration::from_micros(1);
+    let (waiting, hurried) = (seconds_lost(&world, Configuration::default()), seconds_lost(&world, hurried));
+    assert!(waiting < hurried - 1.0, "{waiting} {hurried}");
+}
+
+#[test]
+fn breakers_end_with_the_outage_and_outlast_it_if_they_let_nothing_past() {
+    let world = SINGLE.replace("retries = 2", "retries = 0").replace("80/s", "240/s");
+    let (mut without, mut strict) = (Configuration::default(), Configuration::default());
+    without.breaker.enabled = false;
+    strict.breaker.admitted_least = 0.0;
+    let [with, without, strict] = [Configuration::default(), without, strict].map(|stack| seconds_lost(&world, stack));
+    assert!(with < without + 0.1 && strict > without + 0.2, "{with} {without} {strict}");
+}
+
+#[test]
+fn calls_that_wait_for_a_restart_leave_workers_to_requests_that_do_not_need_it() {
+    let world = SINGLE
+        .replace("retries = 2,", "retries = 2, chance = 0.3,")
+        .replace("workers = 32\nqueue = 64", "workers = 8\nqueue = 8")
+        .replace("retries = 2\n", "retries = 0\n");
+    let lost = seconds_lost(&world, Configuration::default());
+    assert!(lost < 0.3 * 3.0, "no more than the requests that need the store while it starts: {lost}");
+}
+
+#[test]
+fn an_agent_that_is_moved_from_a_working_host_is_called_there_until_it_is_ready_on_the_new_one() {
+    let world = r#"
+version = 1
+run = { duration = "70s", warmup = "10s" }
+cluster = { nodes = 4 }
+service = [{ name = "web", nodes = [2], startup = "5s" }]
+load = [{ service = "web", arrivals = "40/s" }]
+fault = [{ kind = "partition", shape = "isolate", node = 2, at = "30s", for = "5s" }]
+"#;
+    let mut abrupt = Configuration::default();
+    abrupt.placement.hand_over = false;
+    let (handed_over, abrupt) = (seconds_lost(world, Configuration::default()), seconds_lost(world, abrupt));
+    assert!(handed_over < 0.2 && abrupt > 3.0, "{handed_over} {abrupt}");
 }

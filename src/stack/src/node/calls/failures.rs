@@ -1,13 +1,13 @@
 //! What follows when a call is not answered: another attempt, a substitute, or the end.
 
 use hms_machine::{
-    Call, CallEnd, CallId, CallOutcome, Duration, Instant, Origin, Purpose, Reason, Record, ServicePlace, Substitute,
+    AgentId, Call, CallEnd, CallId, CallOutcome, Duration, Instant, Origin, Purpose, Reason, Record, ServicePlace, Substitute,
 };
 
 use super::{Calls, Cx, Placement};
 use crate::breaker::{Chain, Fallback};
 use crate::node::cluster_view::ClusterView;
-use crate::overload::{Failed, GiveUp, RetryAdvice};
+use crate::overload::{Failed, GiveUp, Prospect, RetryAdvice};
 
 const RETRY: Purpose = Purpose::named("stack/retry");
 
@@ -26,13 +26,36 @@ impl Calls {
         open.attempts.record(CallOutcome::Refused);
         let (attempts, chain) = (open.attempts, self.callees[open.service].chain);
         let draw = &mut cx.draw_at(RETRY, call.trace.wrapping_add(u64::from(attempts.ended)).wrapping_add(1 << 48));
-        let failed = Failed { attempts, ending: CallOutcome::Refused, alone: true, free: true };
+        let failed = Failed { attempts, ending: CallOutcome::Refused, prospect: Prospect::SameReplica };
         let advice = configuration.decide(failed, Some(call.deadline), cx.now, draw);
         let substitute = substitute(&chain, &view.directory.services[call.service.index()]);
         match advice {
             RetryAdvice::Retry { after } if substitute.is_none() => cx.retry(call.id, after),
             RetryAdvice::Retry { .. } | RetryAdvice::GiveUp(_) => self.pursue(call.id, true, view, cx),
         }
+    }
+
+    /// What another attempt can hope for.
+    fn prospect(&mut self, end: CallEnd, view: ClusterView<'_>, now: Instant) -> Prospect {
+        if !self.may_wait(view, now) {
+            Prospect::Soon
+        } else if self.callees[end.service].is_out() {
+            Prospect::Restart
+        } else if (end.outcome == CallOutcome::Refused && end.attempt > 0) || self.alone(end, view, now) {
+            // Where a retry is refused as well, the other replicas are probably as full.
+            Prospect::SameReplica
+        } else {
+            Prospect::Soon
+        }
+    }
+
+    /// Whether one more call may wait for a restart. A server holds a worker meanwhile, so half of the workers of any agent here are kept
+    /// for requests that do not need the missing service.
+    fn may_wait(&mut self, view: ClusterView<'_>, now: Instant) -> bool {
+        self.waiting.retain(|until| *until > now);
+        let workers = |agent: &AgentId| view.directory.services[view.directory.agents[agent.index()].service.index()].workers;
+        let fewest = view.assignments.agents_of(self.me).iter().map(workers).min();
+        fewest.is_none_or(|workers| self.waiting.len() < workers as usize / 2)
     }
 
     /// Whether no other replica could answer what this one did not.
@@ -48,12 +71,8 @@ impl Calls {
 
     /// The last attempt of a call has failed.
     pub(super) fn retry_or_not(&mut self, end: CallEnd, view: ClusterView<'_>, cx: &mut Cx<'_>) {
-        let failed = Failed {
-            attempts: self.open[&end.call].attempts,
-            ending: end.outcome,
-            alone: self.alone(end, view, cx.now),
-            free: self.at_edge,
-        };
+        let failed =
+            Failed { attempts: self.open[&end.call].attempts, ending: end.outcome, prospect: self.prospect(end, view, cx.now) };
         cx.because(Reason::RetryRules);
         let draw = &mut cx.draw_at(RETRY, end.trace.wrapping_add(u64::from(end.attempt)));
         match view.configuration.retry.decide(failed, Some(end.deadline), cx.now, draw) {
@@ -61,6 +80,9 @@ impl Calls {
                 if let Some(paid) = self.callees[end.service].budget.retry(end.outcome, cx.now) {
                     if let Some(open) = self.open.get_mut(&end.call) {
                         open.paid = Some(paid);
+                    }
+                    if failed.prospect != Prospect::Soon && !self.at_edge {
+                        self.waiting.push(cx.now.saturating_add(after));
                     }
                     return cx.retry(end.call, after);
                 }

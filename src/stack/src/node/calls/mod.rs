@@ -42,9 +42,12 @@ type Cx<'a> = Context<'a, StackMessage>;
 /// The calls of a node.
 #[derive(Clone, Debug)]
 pub(crate) struct Calls {
+    me: NodeId,
     zone: u32,
     /// Whether the callers are clients. Others hold a worker while they wait.
     at_edge: bool,
+    /// Until when calls of servers wait for a restart.
+    waiting: Vec<Instant>,
     /// When the node started.
     booted: Instant,
     /// Services that have been called.
@@ -75,6 +78,24 @@ struct Seen {
     latency: PeakLatency,
     /// Whether it has answered at least once.
     answered: bool,
+    /// The node from which its latest answer came, unless an attempt there has found no process since.
+    answers_from: Option<NodeId>,
+}
+
+impl Seen {
+    /// The node to which calls of the agent go. An agent that was moved keeps working on its old node until it is ready on the new one, and
+    /// is called there meanwhile; not one with state, whose old process acknowledges nothing more.
+    fn destination(&self, agent: AgentId, view: ClusterView<'_>) -> NodeId {
+        let assigned = view.assignments.node_of(agent);
+        let still_serves = |old: &NodeId| {
+            *old != assigned
+                && view.configuration.placement.hand_over
+                && view.peers.standing(agent) == Standing::Out
+                && !view.peers.suspects(*old)
+                && !view.directory.services[view.directory.agents[agent.index()].service.index()].stateful
+        };
+        self.answers_from.filter(still_serves).unwrap_or(assigned)
+    }
 }
 
 /// A call in progress.
@@ -98,8 +119,10 @@ struct Open {
 impl Calls {
     pub(crate) fn new(directory: &Directory, me: NodeId, now: Instant) -> Self {
         Calls {
+            me,
             zone: directory.nodes[me.index()].zone,
             at_edge: directory.nodes[me.index()].edge,
+            waiting: Vec::new(),
             booted: now,
             callees: Callees::default(),
             seen: BTreeMap::new(),
@@ -161,7 +184,7 @@ impl Calls {
             open.hedge_at = hedge_at;
         }
         self.hedges.extend(hedge_at.map(|at| (at, call.id)));
-        cx.route(call.id, agent, view.assignments.node_of(agent));
+        cx.route(call.id, agent, dispatched.node);
     }
 
     /// Finds a replica for an attempt and gets it admitted by limits, breaker and budget.
@@ -196,8 +219,9 @@ impl Calls {
         let position = agents.binary_search(&agent).expect("a service lists its agents in order");
         let pass = callee.outliers.dispatched(position, cx.now);
         let budget = placement.paid.unwrap_or_else(|| callee.budget.sent(cx.now));
-        self.seen.entry(agent).or_default().outstanding += 1;
-        Some((agent, Dispatched { position, leave, gate, pass, budget }))
+        let seen = self.seen.entry(agent).or_default();
+        seen.outstanding += 1;
+        Some((agent, Dispatched { node: seen.destination(agent, view), position, leave, gate, pass, budget }))
     }
 
     /// Picks a replica whose breaker permits the call. `free`: all replicas are eligible; otherwise the candidates have been
@@ -247,7 +271,8 @@ impl Calls {
         self.gather(Placement { regardless: true, ..placement }, except, view, cx.now);
         let agent = self.pick(placement, false, view, cx.now, &mut cx.draw_at(ROUTE, placement.ordinal))?;
         let draw = &mut cx.draw_at(RESORT, placement.ordinal);
-        self.callees[placement.service].resort(cx.now, draw).then_some((agent, Gate::Resort))
+        let idle = self.seen.get(&agent).is_none_or(|seen| seen.outstanding == 0);
+        self.callees[placement.service].resort(idle, cx.now, draw).then_some((agent, Gate::Resort))
     }
 
     /// Returns the budget's token for a retry that does not take place.
@@ -343,6 +368,11 @@ impl Calls {
         let seen = self.seen.entry(agent).or_default();
         seen.outstanding -= 1;
         seen.answered |= ending == CallOutcome::Ok || (ending == CallOutcome::Error && end.origin == Origin::Callee);
+        if ending == CallOutcome::Ok {
+            seen.answers_from = Some(dispatched.node);
+        } else if matches!(ending, CallOutcome::Refused | CallOutcome::Reset) {
+            seen.answers_from.take_if(|node| *node == dispatched.node);
+        }
         // A replica that has never answered by itself is probably not up yet, or what it depends on is not: its failures say nothing until
         // there was time for a start.
         let up = seen.answered || cx.now.saturating_since(self.booted) >= view.configuration.supervisor.start_timeout;
@@ -350,7 +380,7 @@ impl Calls {
             let tally = self.tally.entry(agent).or_default();
             *(if judged == CallOutcome::Ok { &mut tally.0 } else { &mut tally.1 }) += 1;
         }
-        let node = view.assignments.node_of(agent);
+        let node = dispatched.node;
         let callee = comparisons::Callee { agent, service: end.service, node, zone: view.directory.nodes[node.index()].zone };
         self.comparisons.ended(callee, (ending, elapsed), &view.configuration.checks, cx.now);
         // A refusal is quick and says nothing about the duration of work; nor does an answer that failed because of a dependency.
@@ -432,7 +462,7 @@ impl Calls {
                 (open.hedged, open.hedge_at) = (hedged + 1, next);
                 self.hedges.extend(next.map(|at| (at, id)));
             }
-            cx.hedge(id, agent, view.assignments.node_of(agent));
+            cx.hedge(id, agent, dispatched.node);
         }
     }
 
