@@ -83,7 +83,7 @@ impl EvolutionPanel {
             line(plot, BEST, &course.best, 0, LineStyle::Solid, 2.6);
             line(plot, base, &course.base, 1, LineStyle::dashed_loose(), 1.8);
             line(plot, PRESET, &course.preset, 2, LineStyle::dashed_loose(), 1.8);
-            let top = course.top();
+            let top = course.top(shows(MEDIAN));
             for turn in &search.turns {
                 let at = turn.generation - 0.5;
                 plot.vline(VLine::new("", at).color(marks).style(LineStyle::dotted_loose()).width(1.2).allow_hover(false));
@@ -106,7 +106,7 @@ impl EvolutionPanel {
 
 /// What the marks mean.
 fn explanation(search: &Search, ended: bool) -> String {
-    let mut text = "Best and others are measured on the seeds of the search, as are the dashed lines.".to_owned();
+    let mut text = "Best and others are measured on the seeds of the search, as are the dashed lines. Click `median and quartiles` to zoom in on the best.".to_owned();
     if !search.turns.is_empty() {
         text += " Where seeds were added (dotted), all are measured again: the best can look worse then, and so do the others.";
     }

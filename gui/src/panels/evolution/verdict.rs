@@ -18,8 +18,8 @@ use crate::widgets::table::{heading, save_table, table};
 
 /// Height of a table, as a share of the window.
 const TABLE: f32 = 0.22;
-/// Width of a column with gains: `12 % less (10 to 14 %, not shown)`.
-const GAIN: f32 = 205.0;
+/// Width of a column with gains: `12 % better (10 to 14 %, not shown)`.
+const GAIN: f32 = 220.0;
 
 /// Draws the verdict, or how far the search has come.
 pub(super) fn verdict(ui: &mut Ui, search: &Search, view: &View, commands: &mut Vec<Command>) {
@@ -73,8 +73,8 @@ fn lines(summary: &Summary) -> Vec<String> {
             one.values.get(place).copied().flatten().map_or_else(|| NOTHING.to_owned(), |value| with_unit(value, &objective.unit))
         };
         let against = |other: &Rated, title: &str| match other.winner_gains.get(place).copied().flatten() {
-            Some(gain) if is_nothing(gain) => format!("loses as much as {title} ({})", value(other)),
-            Some(gain) => format!("loses {} than {title} ({})", less(gain), value(other)),
+            Some(gain) if is_nothing(gain) => format!("is as good as {title} ({})", value(other)),
+            Some(gain) => format!("is {} than {title} ({})", in_words(gain), value(other)),
             None => format!("cannot be compared with {title} ({})", value(other)),
         };
         let default = summary.default_place().map(|place| against(&summary.contenders[place], "the default"));
@@ -93,12 +93,12 @@ fn is_nothing(gain: Gain) -> bool {
     !gain.shown && [gain.share, gain.low, gain.high].iter().all(|share| share.abs() < 0.005)
 }
 
-/// `31 % less (28 to 34 %)`, of what is lost.
-fn less(gain: Gain) -> String {
+/// `31 % better (28 to 34 %)`, as a share of the loss.
+fn in_words(gain: Gain) -> String {
     let Gain { share, low, high, shown } = gain;
     // Adding zero takes the sign off a rounded one.
     let percent = |share: f64| format!("{:.0}", (100.0 * share).round() + 0.0);
-    let (size, ends, word) = if share >= 0.0 { (share, (low, high), "less") } else { (-share, (-high, -low), "more") };
+    let (size, ends, word) = if share >= 0.0 { (share, (low, high), "better") } else { (-share, (-high, -low), "worse") };
     let doubt = if shown { "" } else { ", not shown" };
     format!("{} % {word} ({} to {} %{doubt})", percent(size), percent(ends.0), percent(ends.1))
 }
@@ -154,7 +154,7 @@ fn contenders(ui: &mut Ui, summary: &Summary, commands: &mut Vec<Command>) {
                 let values = rows.iter().map(|one| one.values.get(place).copied().flatten());
                 sheet = sheet
                     .numbers(objective.name.clone(), values)
-                    .numbers(format!("{}: winner loses less by", objective.name), rows.iter().map(|one| Some(gain(one)?.share)))
+                    .numbers(format!("{}: winner is better by", objective.name), rows.iter().map(|one| Some(gain(one)?.share)))
                     .numbers(format!("{}: low", objective.name), rows.iter().map(|one| Some(gain(one)?.low)))
                     .numbers(format!("{}: high", objective.name), rows.iter().map(|one| Some(gain(one)?.high)));
             }
@@ -173,9 +173,10 @@ fn contenders(ui: &mut Ui, summary: &Summary, commands: &mut Vec<Command>) {
                 let configurations = "The choices of the search, the default, the baseline if it is another one, the presets.";
                 header.col(|ui| heading(ui, "configuration", configurations));
                 for objective in &summary.objectives {
-                    let gains = "By what share the winner loses less than this configuration, with its 95 % interval.";
+                    let gains =
+                        "By what share the loss of the winner is lower than that of this configuration, with its 95 % interval.";
                     header.col(|ui| heading(ui, &objective.name, meaning(&objective.name)));
-                    header.col(|ui| heading(ui, "winner loses", gains));
+                    header.col(|ui| heading(ui, "the winner is", gains));
                 }
             })
             .body(|body| {
@@ -264,10 +265,10 @@ fn changed(one: &Changed) -> String {
 
 fn gain_ui(ui: &mut Ui, gain: Option<Gain>) {
     match gain {
-        Some(gain) if is_nothing(gain) => ui.weak("as much"),
-        Some(gain) if gain.shown && gain.share >= 0.0 => marked(ui, theme::GOOD, less(gain)),
-        Some(gain) if gain.shown => marked(ui, theme::BAD, less(gain)),
-        Some(gain) => ui.weak(less(gain)),
+        Some(gain) if is_nothing(gain) => ui.weak("as good"),
+        Some(gain) if gain.shown && gain.share >= 0.0 => marked(ui, theme::GOOD, in_words(gain)),
+        Some(gain) if gain.shown => marked(ui, theme::BAD, in_words(gain)),
+        Some(gain) => ui.weak(in_words(gain)),
         None => ui.weak(NOTHING),
     };
 }
@@ -297,12 +298,12 @@ mod tests {
         assert_eq!(
             lines(&summary),
             [
-                "client_loss: 0.60 % with the winner, which loses 50 % less (45 to 55 %) than the default (1.20 %) and loses 3 % less (-2 to 8 %, not shown) than the best preset, envoy (0.62 %).",
+                "client_loss: 0.60 % with the winner, which is 50 % better (45 to 55 %) than the default (1.20 %) and is 3 % better (-2 to 8 %, not shown) than the best preset, envoy (0.62 %).",
                 "Measured on 20 seeds that the search never used."
             ]
         );
         summary.contenders[2].winner_gains = vec![Some(Gain::default())];
-        assert!(lines(&summary)[0].ends_with("loses as much as the best preset, envoy (0.62 %)."), "{:?}", lines(&summary));
+        assert!(lines(&summary)[0].ends_with("is as good as the best preset, envoy (0.62 %)."), "{:?}", lines(&summary));
         summary.chosen = 0;
         assert!(lines(&summary)[0].starts_with("Nothing was chosen"));
     }
@@ -310,6 +311,6 @@ mod tests {
     #[test]
     fn a_loss_is_not_called_a_gain() {
         let gain = Gain { share: -0.1, low: -0.2, high: -0.05, shown: true };
-        assert_eq!(less(gain), "10 % more (5 to 20 %)");
+        assert_eq!(in_words(gain), "10 % worse (5 to 20 %)");
     }
 }

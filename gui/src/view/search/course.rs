@@ -21,9 +21,9 @@ pub struct Course {
 
 impl Course {
     /// The greatest value of all; 0 without any.
-    pub fn top(&self) -> f64 {
+    pub fn top(&self, with_spread: bool) -> f64 {
         let lines = self.best.iter().chain(&self.base).chain(&self.preset).map(|[_, value]| *value);
-        lines.chain(self.spread.iter().map(|one| one.high)).fold(f64::NEG_INFINITY, f64::max).max(0.0)
+        lines.chain(self.spread.iter().filter(|_| with_spread).map(|one| one.high)).fold(f64::NEG_INFINITY, f64::max).max(0.0)
     }
 }
 

@@ -29,6 +29,15 @@ pub struct Recommendation {
     pub earned: Option<bool>,
 }
 
+/// The reason for the winner. Its interval alone may exclude zero where the verdict, which corrects for all its comparisons, shows nothing.
+fn why_the_winner(verdict: &Verdict) -> String {
+    let doubtful = verdict.comparisons.iter().any(|one| {
+        (one.chosen, one.target) == (0, 0) && verdict.contenders[one.baseline].name == DEFAULT && one.p_corrected > 0.05
+    });
+    let doubt = if doubtful { "; more held-out seeds are needed to show that it is better than the default" } else { "" };
+    format!("it has the lowest loss of the finalists{doubt}")
+}
+
 /// Decides by the first objective on held-out seeds.
 pub(crate) fn recommend(plan: &Plan, verdict: &Verdict, baselines: &[Baseline], other_worlds: &[OtherWorld]) -> Recommendation {
     let goals = &plan.goals;
@@ -57,7 +66,7 @@ pub(crate) fn recommend(plan: &Plan, verdict: &Verdict, baselines: &[Baseline], 
                 format!("the winner of the search {how}, so that evolution is not worth its cost here"),
             )
         }
-        None => (&winner.name, winner.configuration, &winner.cells, "it has the lowest loss of the finalists".to_owned()),
+        None => (&winner.name, winner.configuration, &winner.cells, why_the_winner(verdict)),
     };
     let default = verdict.contenders.iter().find(|contender| contender.name == DEFAULT);
     let against =
