@@ -118,12 +118,8 @@ fn evaluate(node: &Node, lookup: &Lookup<'_>) -> Result<Value, Mistake> {
             let inner = quantity(inner, lookup)?;
             Value::Quantity(Quantity { number: -inner.number, ..inner })
         }
-        Kind::And(one, other) => Value::Truth(truth(one, lookup)? && truth(other, lookup)?),
-        Kind::Or(one, other) => Value::Truth(truth(one, lookup)? || truth(other, lookup)?),
-        Kind::Arithmetic(operation, one, other) => {
-            let (left, right) = (quantity(one, lookup)?, quantity(other, lookup)?);
-            Value::Quantity(reckon(*operation, left, right, node, other)?)
-        }
+        Kind::And(..) | Kind::Or(..) => Value::Truth(decide(node, lookup)?),
+        Kind::Arithmetic(..) => Value::Quantity(calculate(node, lookup)?),
         Kind::Chain(first, rest) => {
             let mut left = evaluate(first, lookup)?;
             let mut holds = true;
@@ -135,6 +131,30 @@ fn evaluate(node: &Node, lookup: &Lookup<'_>) -> Result<Value, Mistake> {
             Value::Truth(holds)
         }
     })
+}
+
+/// `a + b - c …`, from left to right. In a loop, because such a tree is as deep as the sum is long.
+fn calculate(mut node: &Node, lookup: &Lookup<'_>) -> Result<Quantity, Mistake> {
+    let mut steps = Vec::new();
+    while let Kind::Arithmetic(operation, one, other) = &node.kind {
+        steps.push((*operation, node, other));
+        node = one;
+    }
+    steps.into_iter().try_rfold(quantity(node, lookup)?, |left, (operation, node, other)| {
+        reckon(operation, left, quantity(other, lookup)?, node, other)
+    })
+}
+
+/// `a and b or c …`, in a loop like [`calculate`]. The right side is not evaluated where the left one decides.
+fn decide(mut node: &Node, lookup: &Lookup<'_>) -> Result<bool, Mistake> {
+    let mut steps = Vec::new();
+    while let Kind::And(one, other) | Kind::Or(one, other) = &node.kind {
+        steps.push((matches!(node.kind, Kind::Or(..)), other));
+        node = one;
+    }
+    steps
+        .into_iter()
+        .try_rfold(truth(node, lookup)?, |left, (decisive, other)| if left == decisive { Ok(left) } else { truth(other, lookup) })
 }
 
 fn reckon(operation: Arithmetic, left: Quantity, right: Quantity, node: &Node, divisor: &Node) -> Result<Quantity, Mistake> {
