@@ -17,7 +17,7 @@ const SCENARIO: &str = include_str!("../canary.toml");
 const SEED: Seed = Seed(2026);
 
 /// Its trace hash. Changes with every change of a model; the commit that changes it says why.
-pub const GOLDEN: &str = "3a805a404418d0e0";
+pub const GOLDEN: &str = "3d2907100ba46795";
 
 /// A check and how it went.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -38,7 +38,8 @@ struct Policies {
 impl Policies {
     fn defaults() -> Self {
         Policies {
-            retry: RetryConfiguration::default(),
+            // A node makes no more attempts than its caller would.
+            retry: RetryConfiguration { attempts: 4, ..RetryConfiguration::default() },
             budget: BudgetConfiguration::default(),
             throttle: ThrottleConfiguration::default(),
             bulkhead: BulkheadConfiguration::default(),

@@ -228,8 +228,8 @@ fn calls_that_breakers_turn_away_wait_and_ask_again_and_fail_without_that() {
         cluster.run(secs(6));
         cluster.ends.values().filter(|end| **end == End::Answered).count() - before
     };
-    // The last pause is drawn from up to two seconds, and breakers are open for one.
-    assert!((20..80).contains(&answered(true)), "{}", answered(true));
+    // The last pause is one to two seconds, and breakers are open for one. A few earlier calls still wait, too.
+    assert!((100..110).contains(&answered(true)), "{}", answered(true));
     assert_eq!(answered(false), 0);
 }
 

@@ -89,7 +89,7 @@ run = { duration = "70s", warmup = "10s" }
 cluster = { nodes = 4 }
 service = [{ name = "web", nodes = [2], startup = "5s" }]
 load = [{ service = "web", arrivals = "40/s" }]
-fault = [{ kind = "partition", shape = "isolate", node = 2, at = "30s", for = "5s" }]
+fault = [{ kind = "partition", sides = [[2], [0, 1, 3]], at = "30s", for = "5s" }]
 "#;
     let mut abrupt = Configuration::default();
     abrupt.placement.hand_over = false;
