@@ -41,7 +41,7 @@ def plan(name: str, configurations: int, replicates: int, settings: str) -> None
 
 def busy() -> None:
     """The share of two threads' time that is spent in short trials."""
-    plan("busy", 10, 400, "")
+    plan("busy", 10, 200, '"scenario.run.duration" = "24s"')
     done = json.loads(command("sweep busy --jobs 2 --json --quiet"))
     share, each = done["trial_seconds"] / 2 / done["wall_seconds"], done["trial_seconds"] / done["trials"]
     print(f"{share:.1%} in trials of {1000 * each:.1f} ms")
@@ -82,11 +82,11 @@ def ray() -> None:
     from hms import cluster
 
     plan("ray", 10, 600, "")
-    log, run_batch = Path("times").absolute(), cluster._run_batch
+    log = Path("times").absolute()
 
     def timed(text: str, batch: int) -> bytes:
         began = time.perf_counter()
-        shard = run_batch(text, batch)
+        shard = cluster._run_batch(text, batch)  # On the worker this is still the original.
         with log.open("a") as file:
             print(time.perf_counter() - began, file=file)
         return shard
