@@ -87,6 +87,10 @@ fn search_all(arguments: &Arguments) -> Result<(), Failure> {
         grouped(sum.changes),
         grouped(states as u64),
     ))?;
+    if sum.failovers > 0 {
+        let (count, longest) = (grouped(sum.failovers), sum.failover_max.as_secs_f64());
+        output::print(&format!("{count} leaders failed for good and were replaced, after {longest:.2} s at most\n"))?;
+    }
     match broken {
         Some((trial, broken)) => Err(keep(trial, &broken, arguments.out.as_deref())),
         None if is_interrupted => Err(Failure::Interrupted("interrupted; nothing had broken until then".to_owned())),

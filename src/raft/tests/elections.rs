@@ -64,6 +64,8 @@ fn takes(failed: u32, mean: f64, median: f64, p99: f64) {
     let quantile = |share: f64| times[(share * ELECTIONS as f64) as usize];
     let found = [times.iter().sum::<f64>() / ELECTIONS as f64, quantile(0.5), quantile(0.99)];
     println!("{failed} failed: mean, median and p99 {found:.1?} ms; {mean}, {median} and {p99} ms in the thesis");
+    println!("p99.9 {:.1} ms, longest {:.1} ms", quantile(0.999), times[times.len() - 1]);
+    assert!(times[times.len() - 1] < 3000.0);
     let is_near = |found: f64, published: f64, tolerance: f64| (found / published - 1.0).abs() <= tolerance;
     let are_near = is_near(found[0], mean, 0.015) && is_near(found[1], median, 0.015) && is_near(found[2], p99, 0.04);
     assert!(are_near, "mean, median and p99 are {found:?}, and {mean}, {median} and {p99} in the thesis");

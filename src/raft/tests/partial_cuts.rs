@@ -74,8 +74,8 @@ fn constrained(rules: (bool, bool, bool), relays: bool) -> f64 {
 }
 
 /// Of three servers, 1 reaches 2 and 3, which do not reach each other. Server 2 leads. Returns the number of elections.
-fn chained(rules: (bool, bool, bool)) -> u64 {
-    let mut network = group(1, 3, 2, rules, false);
+fn chained(rules: (bool, bool, bool), relays: bool) -> u64 {
+    let mut network = group(1, 3, 2, rules, relays);
     network.leave_only(&[(1, 2), (1, 3)]);
     live_through(&mut network).1
 }
@@ -84,18 +84,20 @@ const PLAIN: (bool, bool, bool) = (false, false, false);
 const PRE_VOTE: (bool, bool, bool) = (true, false, false);
 const LEASE: (bool, bool, bool) = (false, false, true);
 const ALL: (bool, bool, bool) = (true, true, true);
+const PRE_VOTE_AND_QUORUM: (bool, bool, bool) = (true, true, false);
+const RULES: [(bool, bool, bool); 5] = [PLAIN, PRE_VOTE, LEASE, PRE_VOTE_AND_QUORUM, ALL];
 
 #[test]
 fn a_leader_without_a_majority_is_replaced_only_if_it_steps_down_or_nobody_is_loyal_to_it() {
-    let found = [PLAIN, PRE_VOTE, LEASE, ALL].map(|rules| quorum_loss(rules, false));
-    println!("quorum loss: {found:?}; 96 %, 0 %, 0 % and 98 % published");
-    assert!(found[0] > 0.9 && found[1] < 0.05 && found[2] < 0.05 && found[3] > 0.9, "{found:?}");
+    let found = RULES.map(|rules| quorum_loss(rules, false));
+    println!("quorum loss: {found:?}; 96 %, 0 %, 0 %, 98 % and 98 % expected");
+    assert!(found[0] > 0.9 && found[1] < 0.05 && found[2] < 0.05 && found[3] > 0.9 && found[4] > 0.9, "{found:?}");
 }
 
 #[test]
 fn no_rule_helps_if_only_a_server_with_an_older_log_reaches_a_majority_but_relays_do() {
-    let found = [PLAIN, PRE_VOTE, LEASE, ALL].map(|rules| constrained(rules, false));
-    assert_eq!(found, [0.0; 4], "0 % published for each");
+    let found = RULES.map(|rules| constrained(rules, false));
+    assert_eq!(found, [0.0; 5], "0 % expected for each");
     let relayed = constrained(ALL, true);
     println!("constrained, with relays: {relayed}");
     assert!(relayed > 0.9, "{relayed}");
@@ -103,7 +105,15 @@ fn no_rule_helps_if_only_a_server_with_an_older_log_reaches_a_majority_but_relay
 
 #[test]
 fn a_chain_of_three_replaces_a_working_leader_unless_followers_are_loyal() {
-    let found = [PLAIN, LEASE, ALL].map(chained);
-    println!("elections in a chain: {found:?}; many, 0 and 0 published");
-    assert!(found[0] > 0 && found[1] == 0 && found[2] == 0, "{found:?}");
+    let found = RULES.map(|rules| chained(rules, false));
+    println!("elections in a chain: {found:?}; many, many, 0, many and 0 expected");
+    // A server that hears its leader grants no pre-vote (thesis §9.6), so pre-vote alone keeps the leader here.
+    assert!(found[0] > 0 && found[1..] == [0; 4], "{found:?}");
+}
+
+#[test]
+fn relays_do_no_harm_in_the_other_cuts() {
+    let found = (quorum_loss(ALL, true), chained(ALL, true));
+    println!("with relays, quorum loss and elections in a chain: {found:?}");
+    assert!(found.0 > 0.9 && found.1 == 0, "{found:?}");
 }

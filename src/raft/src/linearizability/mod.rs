@@ -3,14 +3,17 @@
 //!
 //! [`is_linearizable`] searches, for any [`Model`]. It takes exponential time in the worst case, but not with few operations at once.
 //! [`is_register`] decides registers in the time that sorting takes, if every value is written once; it searches otherwise. [`decide`]
-//! and [`decide_register`] give up after a number of states. What happens to several objects is linearizable if it is so for each of them: split histories by object first.
+//! and [`decide_register`] give up after a number of states. A [`Monitor`] judges such a register while it is used.
+//! What happens to several objects is linearizable if it is so for each of them: split histories by object first.
 
 mod distinct;
 mod models;
+mod online;
 mod search;
 
 pub use distinct::{decide_register, is_register};
 pub use models::{Lock, Model, Queue, Register, Text};
+pub use online::{Called, Monitor};
 pub use search::{decide, is_linearizable};
 
 /// An operation with its result, and the time that it took.

@@ -84,12 +84,33 @@ fn registers() -> impl Strategy<Value = Vec<Operation<Register<u8>>>> {
     })
 }
 
+/// Tells a monitor of the calls and returns of a history, in their order.
+fn monitored(history: &[Operation<Register<u8>>]) -> bool {
+    let times = |(place, operation): (usize, &Operation<_>)| {
+        operation.returned.into_iter().chain([operation.called]).map(move |at| (at, place))
+    };
+    let mut events: Vec<(u64, usize)> = history.iter().enumerate().flat_map(times).collect();
+    events.sort_unstable();
+    let (mut monitor, mut reads) = (Monitor::default(), vec![None; history.len()]);
+    events.into_iter().all(|(at, place)| {
+        match (&history[place].action, at == history[place].called) {
+            (Register::Write(value), true) => monitor.begin_write(*value),
+            (Register::Write(value), false) => monitor.end_write(value),
+            (Register::Read(_), true) => reads[place] = Some(monitor.begin_read()),
+            (Register::Read(value), false) => return monitor.end_read(reads[place].unwrap(), value.as_ref()),
+            (Register::Swap { .. }, _) => unreachable!(),
+        }
+        true
+    })
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(3000))]
 
     #[test]
-    fn the_fast_way_agrees_with_the_search(history in registers()) {
+    fn the_fast_ways_agree_with_the_search(history in registers()) {
         prop_assert_eq!(is_register(&history), is_linearizable(&history));
+        prop_assert_eq!(monitored(&history), is_linearizable(&history));
     }
 }
 

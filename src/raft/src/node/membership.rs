@@ -124,9 +124,9 @@ impl<C: Command> Raft<C> {
         if self.settings.learners_first {
             let is_behind = |node: NodeId| {
                 let last = self.log.last().index.0;
-                lead.peers
-                    .get(&node)
-                    .is_none_or(|peer| peer.matched.0 + (self.settings.entries_max as u64) < last || peer.newcomer.is_some())
+                // However short the log is, a learner that has confirmed nothing may not even run.
+                let needed = last.saturating_sub(self.settings.entries_max as u64).max(1);
+                lead.peers.get(&node).is_none_or(|peer| peer.matched.0 < needed || peer.newcomer.is_some())
             };
             let added = changes.iter().filter_map(|change| match change {
                 Change::Voter(node) if !self.configuration().is_voter(*node) => Some(*node),

@@ -4,7 +4,7 @@ use hms_machine::{Duration, Instant, NodeId};
 
 use super::plan::Last;
 use super::stage::Step;
-use super::{Event, Failure, World};
+use super::{Event, Failure, Tally, World};
 use crate::node::Role;
 
 impl World {
@@ -75,7 +75,9 @@ impl World {
         };
         let configuration = leader.configuration();
         let out_of_reach = |id: &NodeId| {
-            self.disks.get(id).is_some_and(|disk| disk.stalled == Instant::MAX) || self.cut.iter().any(|(from, _)| from == id)
+            self.disks.get(id).is_some_and(|disk| disk.stalled == Instant::MAX)
+                || self.cut.iter().any(|(from, _)| from == id)
+                || self.stage.group.raft(*id).is_none()
         };
         let follows = |id: &NodeId| {
             let server = &self.stage.group.servers()[id];
@@ -93,7 +95,13 @@ impl World {
         if configuration.voters.len() < 3 || configuration.is_joint() || !self.plan.can_recover {
             return Ok(());
         }
+        self.failed = self.stage.group.raft(leader).map(|raft| (self.now, raft.ballot().term));
         match self.plan.last {
+            Last::Crash => {
+                self.queue.retain(|_, event| !matches!(event, Event::Start(_)));
+                self.play(Step::Crash(leader, 0));
+                self.agree("with the leader down")
+            }
             Last::Nothing => Ok(()),
             Last::StalledDisk => {
                 self.disks.entry(leader).or_default().stalled = Instant::MAX;
@@ -105,9 +113,20 @@ impl World {
                 let ids: Vec<NodeId> = self.stage.group.servers().keys().copied().collect();
                 let links = ids.iter().flat_map(|from| ids.iter().map(move |to| (*from, *to)));
                 self.cut.extend(links.filter(|(from, to)| *from != hub && *to != hub && from != to));
+                // Of three voters, the leader and the hub are a majority; with relays, all still reach each other.
+                self.failed.take_if(|_| configuration.voters.len() == 3 || self.plan.settings.relays);
                 self.agree_through(hub)
             }
             Last::Hub => Ok(()),
+        }
+    }
+
+    /// Notes how long it took to replace the failed leader, once another has committed an entry of its term.
+    pub(super) fn time_failover(&mut self) {
+        let Some((since, term)) = self.failed else { return };
+        if self.rafts().any(|raft| raft.log().term_at(raft.commit()) > Some(term)) {
+            self.failed = None;
+            self.tally += Tally { failovers: 1, failover_max: self.now - since, ..Tally::default() };
         }
     }
 

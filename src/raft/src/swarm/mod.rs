@@ -45,18 +45,24 @@ pub struct Tally {
     pub snapshots: u64,
     /// Changes of the members.
     pub changes: u64,
+    /// Leaders that were replaced after they crashed, stalled or lost their majority for good.
+    pub failovers: u64,
+    /// The longest time from such a failure until the next leader had committed an entry.
+    pub failover_max: Duration,
 }
 
 impl std::ops::AddAssign for Tally {
     /// Adds what another run did. The last term becomes that of all runs together.
     fn add_assign(&mut self, other: Tally) {
-        let Tally { events, agreed, terms, reads, snapshots, changes } = other;
+        let Tally { events, agreed, terms, reads, snapshots, changes, failovers, failover_max } = other;
         self.events += events;
         self.agreed += agreed;
         self.terms += terms;
         self.reads += reads;
         self.snapshots += snapshots;
         self.changes += changes;
+        self.failovers += failovers;
+        self.failover_max = self.failover_max.max(failover_max);
     }
 }
 
@@ -152,6 +158,8 @@ struct World {
     /// The terms in which someone was seen to lead.
     led: BTreeSet<Term>,
     is_calm: bool,
+    /// When the leader failed for good, and its term, until it is replaced.
+    failed: Option<(Instant, Term)>,
     /// Steps until the faults ended, if they are written down.
     steps_of_faults: usize,
     /// Outlines of all states, if somebody wants to know.
@@ -184,6 +192,7 @@ impl World {
             disks: BTreeMap::new(),
             led: BTreeSet::new(),
             is_calm: false,
+            failed: None,
             steps_of_faults: 0,
             outlines: None,
             tally: Tally::default(),
@@ -261,6 +270,7 @@ impl World {
                 }
             }
             self.tally.events += 1;
+            self.time_failover();
             if let Some(outlines) = &mut self.outlines {
                 outlines.insert(outline(&self.stage.group));
             }

@@ -46,10 +46,12 @@ pub(super) enum Last {
     Nothing,
     StalledDisk,
     Hub,
+    Crash,
 }
 
 impl Last {
-    const ALL: [(Last, &str); 3] = [(Last::Nothing, "nothing"), (Last::StalledDisk, "stalled_disk"), (Last::Hub, "hub")];
+    const ALL: [(Last, &str); 4] =
+        [(Last::Nothing, "nothing"), (Last::StalledDisk, "stalled_disk"), (Last::Hub, "hub"), (Last::Crash, "crash")];
 
     pub(super) fn name(self) -> &'static str {
         Last::ALL.iter().find(|(last, _)| *last == self).map_or("nothing", |(_, name)| name)
@@ -222,7 +224,7 @@ impl Plan {
             hunts_leaders: draw.below(3) == 0,
             reorganizes: draw.below(3) == 0,
             can_recover: draw.below(8) != 0,
-            last: [Last::Nothing, Last::StalledDisk, Last::Hub][draw.below(3) as usize],
+            last: [Last::Crash, Last::StalledDisk, Last::Hub][draw.below(3) as usize],
         }
     }
 }

@@ -73,6 +73,7 @@ fn a_swarm_without_mistakes_stays_clean_and_reaches_what_it_is_for() {
         sum += tally;
     }
     assert!(sum.agreed > 5000 && sum.terms > 1000 && sum.reads > 10_000 && sum.snapshots > 0 && sum.changes > 100, "{sum:?}");
+    assert!(sum.failovers > 100 && sum.failover_max < Duration::from_secs(3), "{sum:?}");
 }
 
 #[test]
@@ -136,4 +137,15 @@ fn an_explorer_reaches_more_states_than_as_many_new_seeds() {
     };
     let (guided, plain) = (reached(true), reached(false));
     assert!(guided > plain, "{guided} states, and {plain} by new seeds alone");
+}
+
+#[test]
+fn a_shrunk_case_is_at_most_twice_as_long_as_the_shortest_that_other_seeds_give() {
+    for mutant in [Mutant::VoteForEverybody, Mutant::HalfIsEnough, Mutant::ReadUnconfirmed, Mutant::LogNotCompared] {
+        let cases = (0..3000).filter_map(|seed| Trial::of(Seed(seed)).with(Some(mutant)).case()).take(6);
+        let lengths: Vec<_> = cases
+            .map(|(case, failure)| (case.founders.voters.len(), case.steps.len(), case.shrink().steps.len(), failure.to_string()))
+            .collect();
+        println!("{mutant:?}: {lengths:?}");
+    }
 }

@@ -213,7 +213,7 @@ fn read_line(case: &mut Case, line: &str) -> Result<(), String> {
         "mistake" => case.mutation = Mutation::named(words.next().unwrap_or_default())?,
         "heal" => {
             let name = words.next().unwrap_or_default();
-            let last = Last::named(name).ok_or_else(|| format!("`{name}` is none of nothing, stalled_disk, hub"))?;
+            let last = Last::named(name).ok_or_else(|| format!("`{name}` is none of nothing, stalled_disk, hub, crash"))?;
             case.healing = Some(Healing { last });
         }
         _ => {

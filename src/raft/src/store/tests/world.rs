@@ -1,4 +1,4 @@
-//! A group of servers with stores, and clients that share a lock. Servers crash, messages get lost and come twice, clients pause, and every
+//! A group of servers with stores, and clients that share a lock. Servers crash and are cut off, messages get lost and come twice, clients pause, and every
 //! server has a clock of its own.
 
 use std::collections::BTreeMap;
@@ -8,12 +8,14 @@ use hms_machine::{Draw, Duration, Instant, NodeId, Purpose, Ratio, Seed, Streams
 
 use crate::entry::{Index, Payload, Term};
 use crate::group::Group;
+use crate::linearizability::{Called, Monitor};
 use crate::message::Message;
 use crate::node::Role;
 use crate::store::*;
 use crate::{Configuration, Settings};
 
 const LOCK: &str = "lock";
+const KEY: &str = "register";
 
 enum Event {
     Arrive(Message<Command>),
@@ -27,6 +29,10 @@ enum Event {
     Transfer,
     /// Time passes in the log.
     Pass,
+    /// Another server is cut off from the other servers, or none. Clients still reach it.
+    Cut,
+    /// Somebody reads the key at some server.
+    Read,
 }
 
 /// A client, and the token of the lock that it believes to have.
@@ -34,6 +40,8 @@ struct User {
     client: Client,
     token: Option<Token>,
     acquiring: Option<u64>,
+    /// The value that it is writing, and the number of the request.
+    writing: Option<(u64, Arc<[u8]>)>,
 }
 
 /// How leaders tell the time of the log.
@@ -57,6 +65,13 @@ struct World {
     users: Vec<User>,
     checker: Checker,
     uses: u64,
+    cut_off: Option<NodeId>,
+    monitor: Monitor<Arc<[u8]>>,
+    reading: BTreeMap<u64, (NodeId, Called)>,
+    /// Whether servers answer reads without asking the others.
+    reads_locally: bool,
+    /// For each read that was answered, whether it is linearizable.
+    verdicts: Vec<bool>,
 }
 
 impl World {
@@ -69,7 +84,7 @@ impl World {
         };
         let founders = Configuration::of((1..=3).map(NodeId));
         let ttl = Duration::from_millis(250);
-        let user = |id| User { client: Client::new(ClientId(id), ttl), token: None, acquiring: None };
+        let user = |id| User { client: Client::new(ClientId(id), ttl), token: None, acquiring: None, writing: None };
         let mut world = World {
             draw: Streams::new(Seed(seed)).draw(Purpose::named("raft/store-world"), 0, 0),
             clocks,
@@ -82,6 +97,11 @@ impl World {
             users: (1..=3).map(user).collect(),
             checker: Checker::default(),
             uses: 0,
+            cut_off: None,
+            monitor: Monitor::default(),
+            reading: BTreeMap::new(),
+            reads_locally: false,
+            verdicts: Vec::new(),
         };
         (0..3).for_each(|user| world.after(0, Event::Ask(user)));
         world.after(200, Event::Crash(NodeId(1)));
@@ -151,6 +171,17 @@ impl World {
                 });
                 self.after(500, Event::Transfer);
             }
+            Event::Cut => {
+                self.cut_off = Some(NodeId(self.draw.below(4) as u32)).filter(|id| id.0 > 0);
+                self.after(400, Event::Cut);
+            }
+            Event::Read => {
+                let id = NodeId(1 + self.draw.below(3) as u32);
+                if self.group.read(id, now, self.next) {
+                    self.reading.insert(self.next, (id, self.monitor.begin_read()));
+                }
+                self.after(20, Event::Read);
+            }
             Event::Pass => {
                 (1..=3).for_each(|id| self.propose(NodeId(id), Arc::new(Request::Tick)));
                 self.after(20, Event::Pass);
@@ -179,7 +210,7 @@ impl World {
     fn ask(&mut self, user: usize) {
         let now = self.now;
         let (kind, server) = (self.draw.below(10), NodeId(1 + self.draw.below(3) as u32));
-        let User { client, token, acquiring } = &mut self.users[user];
+        let User { client, token, acquiring, writing } = &mut self.users[user];
         let Some(lease) = client.lease() else {
             let request = client.begin();
             return self.send(server, request);
@@ -193,6 +224,7 @@ impl World {
         }
         let mut requests: Vec<Request> = client.unanswered().collect();
         if requests.is_empty() {
+            let value: Arc<[u8]> = Arc::from(self.next.to_le_bytes());
             let action = match (kind, *token) {
                 (0..3, Some(_)) => {
                     *token = None;
@@ -203,11 +235,17 @@ impl World {
                     let then = vec![Edit::Put { key: "key".into(), value: Arc::from(*b"value"), lease: Some(lease) }];
                     Action::Transact(Transaction { then, ..Transaction::default() })
                 }
+                (7.., _) => {
+                    let then = vec![Edit::Put { key: KEY.into(), value: value.clone(), lease: None }];
+                    Action::Transact(Transaction { then, ..Transaction::default() })
+                }
                 _ => Action::KeepAlive,
             };
             let acquires = matches!(action, Action::Acquire { .. });
             if let Some((number, request)) = client.ask(now, action) {
                 *acquiring = acquires.then_some(number);
+                *writing = (kind >= 7).then_some((number, value));
+                writing.iter().for_each(|(_, value)| self.monitor.begin_write(value.clone()));
                 requests.push(request);
             }
         }
@@ -223,8 +261,11 @@ impl World {
     }
 
     fn hear(&mut self, reply: &Reply) {
-        for User { client, token, acquiring } in &mut self.users {
+        for User { client, token, acquiring, writing } in &mut self.users {
             let Some((number, outcome)) = client.take(reply) else { continue };
+            if let Some((_, value)) = writing.take_if(|(asked, _)| *asked == number).filter(|_| outcome.is_ok()) {
+                self.monitor.end_write(&value);
+            }
             match &*outcome {
                 Ok(Answer::Acquired { token: new }) if *acquiring == Some(number) => *token = Some(*new),
                 Err(Rejection::NoSession { .. }) => *token = None,
@@ -235,7 +276,7 @@ impl World {
 
     fn post(&mut self) {
         while let Some(message) = self.group.sent.pop_front() {
-            if !self.chance(0.03) {
+            if !self.chance(0.03) && self.cut_off.is_none_or(|id| id != message.from && id != message.to) {
                 self.after(2, Event::Arrive(message));
             }
         }
@@ -268,6 +309,12 @@ impl World {
                 replies.extend(reply.filter(|_| is_leader));
             }
         }
+        let served = &self.group.servers()[&id].reads;
+        for (_, (_, called)) in
+            self.reading.extract_if(.., |read, (at, _)| *at == id && (self.reads_locally || served.contains(read)))
+        {
+            self.verdicts.push(self.monitor.end_read(called, store.get(KEY).map(|item| &item.value)));
+        }
         for reply in replies {
             if self.chance(0.1) {
                 self.after(300, Event::Reply(reply.clone()));
@@ -291,6 +338,20 @@ fn requests_take_effect_once_and_a_lock_has_one_holder_whatever_is_lost() {
             world.stores.values().map(|(_, store)| store.holder(LOCK).map_or(0, |holder| holder.token.0)).max().unwrap_or(0);
     }
     assert!(uses > 1000 && tokens > 200, "the lock was used {uses} times under {tokens} tokens");
+}
+
+#[test]
+fn what_clients_see_under_cuts_is_linearizable_unless_servers_answer_reads_by_themselves() {
+    let verdicts = |seed, reads_locally| {
+        let mut world = World { reads_locally, ..World::new(seed, Clocks::Log) };
+        [Event::Cut, Event::Read].into_iter().for_each(|event| world.after(100, event));
+        world.run(3000);
+        assert_eq!(world.checker.breach(), None, "seed {seed}");
+        world.verdicts
+    };
+    let all: Vec<bool> = (0..20).flat_map(|seed| verdicts(seed, false)).collect();
+    assert!(all.len() > 1000 && !all.contains(&false), "{} reads", all.len());
+    assert!((0..20).any(|seed| verdicts(seed, true).contains(&false)));
 }
 
 #[test]
