@@ -62,6 +62,7 @@ fn network(path: Path, hosts: usize) -> Network {
         zones: vec![Zone { name: String::new(), region: 0 }],
         racks: vec![Rack { name: String::new(), zone: 0 }],
         hosts: vec![host(0); hosts],
+        changes: Vec::new(),
     };
     let model = model::Network {
         host: path.clone(),

@@ -8,11 +8,13 @@ use std::process::Command;
 
 /// Folders of the repository whose files are part of the program, in the order in which they are listed. A new file in them needs no entry
 /// anywhere.
-const BUILT_IN: [&str; 8] = [
+const BUILT_IN: [&str; 10] = [
     "experiments/scenarios",
     "experiments/papers",
+    "experiments/consensus/scenarios",
     "experiments/stacks",
     "experiments/papers/stacks",
+    "experiments/consensus/stacks",
     "experiments/campaigns",
     "experiments/metrics",
     "datasets/parameters",

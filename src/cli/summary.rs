@@ -148,6 +148,10 @@ fn checks(text: &mut String, scenario: &Scenario, outcome: &Outcome) {
         table.add_row([clipped(&slo.name, 40), measured, target, verdict]);
     }
     for (name, objective) in CHECKED {
+        // A cluster without a majority is not restored, even if the remaining replicas answer.
+        if objective == "service_recovery_p95" && outcome.findings.quorum_lost.is_some() {
+            continue;
+        }
         let Some(found) = outcome.objectives.iter().find(|one| one.definition.name == objective) else { continue };
         let Some((value, target)) = found.value.zip(promised(objective)) else { continue };
         let unit = found.definition.unit;

@@ -4,6 +4,7 @@ mod advise;
 mod bench;
 mod compare;
 mod conformance;
+mod consensus;
 mod day;
 mod doctor;
 mod files;

@@ -254,6 +254,7 @@ pub(crate) mod tests {
             zones: [("a", 0), ("b", 0), ("c", 1)].map(|(name, region)| Zone { name: name.to_owned(), region }).to_vec(),
             racks: (0..6).map(|rack| Rack { name: format!("r{rack}"), zone: rack / 2 }).collect(),
             hosts: (0..12).map(|index| host(format!("h{index}"), index / 2)).collect(),
+            changes: Vec::new(),
         };
         Topology::of(&cluster, &[load("web", 0), load("batch", 0), load("west", 2)])
     }

@@ -48,6 +48,7 @@ pub(crate) fn scenario(hosts: usize, zones: usize) -> Scenario {
             zones: names("zone", zones).into_iter().map(|name| Zone { name, region: 0 }).collect(),
             racks: names("rack", zones).into_iter().enumerate().map(|(zone, name)| Rack { name, zone }).collect(),
             hosts: names("host", hosts).into_iter().enumerate().map(|(index, name)| host(name, index * zones / hosts)).collect(),
+            changes: Vec::new(),
         },
         network: Network {
             host: path.clone(),

@@ -342,6 +342,7 @@ fn a_large_cluster_keeps_state_only_for_links_in_use() {
         zones: vec![Zone { name: "z".to_owned(), region: 0 }],
         racks: (0..250).map(|rack| Rack { name: format!("r{rack}"), zone: 0 }).collect(),
         hosts: (0..10_000).map(|index| host(format!("h{index}"), index / 40)).collect(),
+        changes: Vec::new(),
     };
     let mut network = Network::new(&uniform(eventful()), &Topology::of(&cluster, &[]));
     for node in 0..10_000 {

@@ -79,7 +79,8 @@ struct ZoneRound {
 impl Round {
     fn new(cluster: &Cluster) -> Self {
         let mut zones: Vec<_> = cluster.zones.iter().map(|_| ZoneRound { hosts: Vec::new(), next: 0 }).collect();
-        for (index, host) in cluster.hosts.iter().enumerate() {
+        let absent = cluster.absent_at_first();
+        for (index, host) in cluster.hosts.iter().enumerate().filter(|(index, _)| !absent.contains(&NodeId::from_index(*index))) {
             zones[cluster.racks[host.rack].zone].hosts.push(NodeId::from_index(index));
         }
         zones.retain(|zone| !zone.hosts.is_empty());

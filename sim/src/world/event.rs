@@ -75,6 +75,8 @@ pub enum Event {
     FaultBegins(FaultId),
     /// A fault ends.
     FaultEnds(FaultId),
+    /// A host joins or leaves: the change of the scenario at this position.
+    HostChange(u32),
     /// A row of the series is due.
     Sample,
 }
@@ -99,6 +101,7 @@ impl Event {
             Event::FaultBegins(fault) => (13, u64::from(fault.0)),
             Event::FaultEnds(fault) => (14, u64::from(fault.0)),
             Event::Sample => (15, 0),
+            Event::HostChange(change) => (18, u64::from(change)),
             Event::Resend(lost) => (17, lost.data().as_ffi()),
         };
         body ^ kind << 59
@@ -125,6 +128,7 @@ impl Event {
             15 => "sample of the series",
             16 => "wait for a copy",
             17 => "retransmission of a message",
+            18 => "change of the hosts",
             _ => "unknown event",
         }
     }

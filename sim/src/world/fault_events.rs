@@ -38,7 +38,7 @@ impl<M: Machine> World<M> {
         match &fault.kind {
             FaultKind::Crash { disk_lost } => {
                 for node in self.nodes_of(fault) {
-                    self.power_off(node, id, *disk_lost, kernel);
+                    self.power_off(node, Some(id), *disk_lost, kernel);
                 }
             }
             FaultKind::Pause => {

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use hms_machine::{AgentId, Boot, Bytes, Duration, Exit, Input, Instant, Machine, NodeId, NodeRandom, Purpose, Ratio};
+use hms_machine::{
+    AgentId, Boot, Bytes, Duration, Exit, Input, Instant, Machine, Membership, NodeId, NodeRandom, Purpose, Ratio,
+};
 
 use super::copies::{Copy, Term};
 use super::event::{DiskTag, Event, File, InstanceId, Task};
@@ -65,6 +67,8 @@ pub(crate) struct Host {
     pub(super) stack_in_service: Duration,
     /// Boots so far; an event of an earlier life is stale.
     life: u32,
+    /// What the scenario has made of it; an absent host has no power.
+    pub(super) membership: Membership,
     /// Crash faults in progress.
     pub(super) crashes: Vec<FaultId>,
     pub(super) pauses: u32,
@@ -111,6 +115,7 @@ impl<M: Machine> Node<M> {
                 stack_debt: Duration::ZERO,
                 stack_in_service: Duration::ZERO,
                 life: 0,
+                membership: world.directory.first_membership(node),
                 crashes: Vec::new(),
                 pauses: 0,
                 cpu_shares: Vec::new(),
@@ -141,6 +146,19 @@ impl<M: Machine> Node<M> {
             wake_timer: kernel.new_timer(),
             suspicions: 0,
             host,
+        }
+    }
+
+    /// Sets the timer to the deadline of the machine.
+    #[inline]
+    pub(super) fn wake_at(&mut self, node: NodeId, deadline: Option<Instant>, kernel: &mut Kernel) {
+        // While a time-out waits for the processor, the deadline that it serves still stands; the machine is asked again after it.
+        if deadline != self.deadline && !self.waking {
+            self.deadline = deadline;
+            match deadline {
+                Some(deadline) => kernel.set_timer(self.wake_timer, self.clock.when(deadline, kernel.now()), Event::Wake(node)),
+                None => kernel.cancel_timer(self.wake_timer),
+            }
         }
     }
 
@@ -180,7 +198,7 @@ impl<M: Machine> World<M> {
     /// The host has booted, unless it went down again meanwhile.
     pub(super) fn boot(&mut self, node: NodeId, life: u32, kernel: &mut Kernel) {
         let host = self.host(node);
-        if host.life != life || !host.crashes.is_empty() {
+        if host.life != life || !host.crashes.is_empty() || host.membership == Membership::Absent {
             return;
         }
         let recovered = host.records.recover();
@@ -188,6 +206,7 @@ impl<M: Machine> World<M> {
         // A disk that is empty after the first start was replaced, or its host went down before anything was on it.
         let lost = recovered.incomplete || (life > 1 && recovered.records.is_empty());
         self.record(kernel, TraceKind::NodeUp(node));
+        self.announce_host(node, kernel);
         self.start_machine(node, recovered.records, lost, kernel);
     }
 
@@ -199,10 +218,10 @@ impl<M: Machine> World<M> {
         self.feed(node, Input::Booted, kernel);
     }
 
-    /// The host stops at once: volatile state and effects in flight are gone.
-    pub(super) fn power_off(&mut self, node: NodeId, fault: FaultId, disk_lost: bool, kernel: &mut Kernel) {
+    /// The host stops at once: volatile state and effects in flight are gone. Without a fault it is switched off because it leaves.
+    pub(super) fn power_off(&mut self, node: NodeId, fault: Option<FaultId>, disk_lost: bool, kernel: &mut Kernel) {
         let now = kernel.now();
-        self.host(node).crashes.push(fault);
+        self.host(node).crashes.extend(fault);
         if self.nodes[node.index()].machine.take().is_some() {
             self.record(kernel, TraceKind::NodeDown(node));
         }
@@ -214,7 +233,7 @@ impl<M: Machine> World<M> {
         kernel.cancel_timer(state.wake_timer);
         let instances = self.host(node).instances.clone();
         for instance in &instances {
-            self.end_process(*instance, Exit::Abnormal, Some(fault), false, kernel);
+            self.end_process(*instance, Exit::Abnormal, fault, false, kernel);
         }
         let host = self.nodes[node.index()].host.as_mut().expect("edges have no hardware to fail or fill");
         host.life += 1;
@@ -356,6 +375,7 @@ impl<M: Machine> World<M> {
             | Event::Think { .. }
             | Event::FaultBegins(_)
             | Event::FaultEnds(_)
+            | Event::HostChange(_)
             | Event::Sample => None,
         };
         let waits = |state: &Node<M>| state.paused() && state.machine.is_some();
@@ -442,6 +462,10 @@ impl<M: Machine> World<M> {
                 host.records.synced(result);
                 let lost = std::mem::replace(&mut host.record_lost, false);
                 let ok = result.acknowledged() && !lost;
+                if ok {
+                    let freed = host.records.delete_replaced(M::replaces);
+                    host.disk.free(freed);
+                }
                 self.feed_through_cpu(node, Task::Persisted { token, ok }, kernel);
             }
             DiskTag::EntryWrite { instance, job } => self.entry_written(instance, job, result, kernel),

@@ -4,9 +4,9 @@ use hms_machine::{AgentEvent, AgentId, Component, Context, Duration, Effect, Inp
 
 use super::agents::InstancePlace;
 use super::calls::Answer;
-use super::event::{DiskTag, Event, InstanceId, Payload, Task};
+use super::event::{DiskTag, InstanceId, Payload, Task};
 use super::requests::Admission;
-use super::{Kernel, TraceKind, World};
+use super::{ConsensusRow, Kernel, TraceKind, World};
 use crate::cluster::disk::{Operation, OperationKind};
 use crate::cluster::storage::RecordFile;
 use crate::cluster::usage::Class;
@@ -63,20 +63,17 @@ impl<M: Machine> World<M> {
         // The first input is part of the boot.
         let booted = matches!(input, Input::Booted);
         let mut effects = self.buffers.pop().unwrap_or_default();
-        let mut cx = Context::new(state.clock.monotonic(now), state.clock.wall(now), node, &mut state.random, &mut effects);
+        let mut cx = Context::new(state.clock.monotonic(now), state.clock.wall(now), node, &mut state.random, &mut effects)
+            .reporting_to(&mut self.reported);
         machine.handle(input, &mut cx);
         let spent = cx.spent();
         let component = cx.component();
         let reason = cx.reason();
-        let deadline = machine.deadline();
-        // While a time-out waits for the processor, the deadline that it serves still stands; the machine is asked again after it.
-        if deadline != state.deadline && !state.waking {
-            state.deadline = deadline;
-            match deadline {
-                Some(deadline) => kernel.set_timer(state.wake_timer, state.clock.when(deadline, now), Event::Wake(node)),
-                None => kernel.cancel_timer(state.wake_timer),
-            }
+        if !self.reported.is_empty() {
+            self.recorder.consensus.extend(self.reported.drain(..).map(|event| ConsensusRow { at: now, node, event }));
         }
+        let deadline = machine.deadline();
+        state.wake_at(node, deadline, kernel);
         if let Some(host) = &mut state.host {
             let fixed = if booted { Duration::ZERO } else { host.stack_cpu };
             if !spent.is_zero() {

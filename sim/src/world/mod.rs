@@ -21,6 +21,7 @@ mod hosts;
 mod jobs;
 mod ledger;
 mod machines;
+mod membership;
 mod messages;
 mod probes;
 mod readings;
@@ -38,8 +39,8 @@ mod tests;
 use std::sync::Arc;
 
 use hms_machine::{
-    AgentId, AgentPlace, Bytes, Directory, Effect, Instant, Machine, NodeId, NodePlace, Purpose, Seed, ServiceId, ServicePlace,
-    Streams,
+    AgentId, AgentPlace, Bytes, ConsensusEvent, Directory, Effect, Instant, Machine, NodeId, NodePlace, Purpose, Seed, ServiceId,
+    ServicePlace, Streams,
 };
 use hms_scenario::model::Scenario;
 use slotmap::SlotMap;
@@ -56,7 +57,7 @@ pub use fault_events::has_new_version;
 pub use harm::{BUCKET, Ended, Harm, HarmRow, Hindered, Kill, REACH};
 pub use messages::{Carries, InFlight};
 pub use reasons::{Blame, LostRequests, Reasons, ServiceTally, Stage};
-pub use record::{Detail, LoadRecord, Recorder, Requests, SeriesRow, Totals, TraceKind, TraceRow};
+pub use record::{ConsensusRow, Detail, LoadRecord, Recorder, Requests, SeriesRow, Totals, TraceKind, TraceRow};
 
 use agents::{Agent, Instance, InstancePlace};
 use calls::CallState;
@@ -96,6 +97,8 @@ pub struct World<M: Machine> {
     blocks: SlotMap<BlockKey, Block>,
     lost: SlotMap<LostKey, Lost<M::Message>>,
     buffers: Vec<Vec<Effect<M::Message>>>,
+    /// What the machine that is being fed reports.
+    reported: Vec<ConsensusEvent>,
     /// Number of hosts that are paused.
     paused: usize,
 }
@@ -143,6 +146,7 @@ impl<M: Machine> World<M> {
             blocks: SlotMap::with_key(),
             lost: SlotMap::with_key(),
             buffers: Vec::new(),
+            reported: Vec::new(),
             paused: 0,
             scenario,
             schedule: Arc::new(schedule),
@@ -177,6 +181,7 @@ impl<M: Machine> World<M> {
         for fault in later {
             kernel.schedule_at(fault.start, Event::FaultBegins(fault.id));
         }
+        self.plan_host_changes(kernel);
         for index in 0..self.nodes.len() {
             self.power_on(NodeId::from_index(index), kernel);
         }
@@ -257,7 +262,7 @@ fn directory(scenario: &Scenario, topology: &Topology, placement: &Placement) ->
         cached: !service.cache.is_zero(),
         defaulted: service.default_answer,
     });
-    Directory::new(places.collect(), agents.collect(), services.collect())
+    Directory::new(places.collect(), agents.collect(), services.collect()).with_absent(scenario.cluster.absent_at_first())
 }
 
 impl<M: Machine> Model for World<M> {
@@ -284,6 +289,7 @@ impl<M: Machine> Model for World<M> {
             Event::Unconfirmed(instance, life) => self.still_unconfirmed(instance, life, kernel),
             Event::FaultBegins(fault) => self.fault_begins(fault, kernel),
             Event::FaultEnds(fault) => self.fault_ends(fault, kernel),
+            Event::HostChange(change) => self.change_host(change as usize, kernel),
             Event::Sample => self.sample(kernel),
         }
     }

@@ -1,7 +1,7 @@
 //! The records of a run: rows of the trace, rows of the series, requests by outcome. The world writes them and never reads them.
 
 use hdrhistogram::Histogram;
-use hms_machine::{AgentId, Bytes, CallOutcome, Component, Duration, Exit, Instant, NodeId, Record, StateSource};
+use hms_machine::{AgentId, Bytes, CallOutcome, Component, ConsensusEvent, Duration, Exit, Instant, NodeId, Record, StateSource};
 
 use super::answers::{Answers, Asked};
 use super::calls::Ending;
@@ -31,6 +31,17 @@ pub struct TraceRow {
     pub seq: u64,
     /// What happened.
     pub kind: TraceKind,
+}
+
+/// A step of consensus that a node has reported.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ConsensusRow {
+    /// True time.
+    pub at: Instant,
+    /// The node.
+    pub node: NodeId,
+    /// The step.
+    pub event: ConsensusEvent,
 }
 
 /// What a row of the trace says. All but `Stack` is ground truth.
@@ -234,6 +245,8 @@ pub struct LoadRecord {
 pub struct Recorder {
     /// Rows of the trace, in order.
     pub trace: Vec<TraceRow>,
+    /// Steps of consensus, in order.
+    pub consensus: Vec<ConsensusRow>,
     /// Rows of the series, in order.
     pub series: Vec<SeriesRow>,
     /// Per load.
@@ -297,6 +310,7 @@ impl Recorder {
         let load = || LoadRecord { requests: Requests::default(), answered: histogram(3), ended: histogram(3), degraded: None };
         Recorder {
             trace: Vec::new(),
+            consensus: Vec::new(),
             series: Vec::new(),
             loads: (0..loads).map(|_| load()).collect(),
             stack_cpu_by: [Duration::ZERO; COMPONENTS],

@@ -107,7 +107,12 @@ fn check(path: &Path) -> Result<Verdict, String> {
             let paths = Paths { scenario: path, stack: None, overrides: &[] };
             let inputs = Inputs::load(&paths, Seed(1), Detail::Changes).map_err(|error| error.to_string())?;
             let scenario = inputs.scenario();
-            let warnings = [plausibility::warnings(scenario), idle(inputs.stack(), &[scenario.as_ref()])].concat();
+            let warnings = [
+                plausibility::warnings(scenario),
+                plausibility::too_few_hosts(scenario, inputs.stack()),
+                idle(inputs.stack(), &[scenario.as_ref()]),
+            ]
+            .concat();
             let text = format!(
                 "{} {}: {} hosts, {} services, {} loads, {} faults, {}",
                 kind.name(),

@@ -92,6 +92,11 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         None => results::check_writable(&folders::first(name))?,
     }
     affordable::check([&inputs], 1, 1, arguments.quiet)?;
+    if !arguments.quiet {
+        for warning in hms_lab::plausibility::too_few_hosts(inputs.scenario(), inputs.stack()) {
+            output::message(&format!("warning: {warning}"));
+        }
+    }
     interrupt::listen()?;
     let began = WallInstant::now();
     let outcome = {

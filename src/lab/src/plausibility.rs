@@ -4,10 +4,11 @@
 //! Everything is estimated in favour of the world: medians without any queue, the nearest replica, and load that is spread evenly. So a
 //! warning means that things go wrong in a world without faults.
 
-use hms_machine::{NodeId, ServiceId};
+use hms_machine::{Membership, NodeId, ServiceId};
 use hms_scenario::model::{Call, FanOut, Path, Scenario};
 use hms_sim::cluster::topology::{Distance, Topology};
 use hms_sim::services::placement::Placement;
+use hms_stack::Configuration;
 
 /// Nodes of each side between which round trips are looked at; of more, the first.
 const NODES_MAX: usize = 100;
@@ -18,6 +19,36 @@ pub fn warnings(scenario: &Scenario) -> Vec<String> {
     let mut found = world.timeouts();
     found.extend(world.memory());
     found.extend(world.capacity());
+    found
+}
+
+/// What a stack cannot do with the hosts of a scenario, each with its fix.
+pub fn too_few_hosts(scenario: &Scenario, stack: &Configuration) -> Vec<String> {
+    let first = scenario.cluster.hosts.len() - scenario.cluster.absent_at_first().len();
+    let (mut hosts, mut fewest, mut after_leave) = (first, first, usize::MAX);
+    for change in &scenario.cluster.changes {
+        match change.to {
+            Membership::Member => hosts += 1,
+            Membership::Draining => {
+                hosts -= 1;
+                (fewest, after_leave) = (fewest.min(hosts), after_leave.min(hosts));
+            }
+            Membership::Absent => {}
+        }
+    }
+    let (mut found, wanted, replicas) = (Vec::new(), stack.coordination.voters as usize, stack.state.replicas());
+    if stack.coordination.enabled && fewest < wanted {
+        let voters = match (fewest - 1) | 1 {
+            1 => "one voter, and no leader if that fails".to_owned(),
+            odd => format!("{odd} voters"),
+        };
+        found.push(format!("coordination.voters is {wanted}, but a cluster of {fewest} has {voters}. Keep at least {wanted} hosts (`cluster.nodes`)"));
+    }
+    if stack.state.replicates() && after_leave < replicas && scenario.services.iter().any(|service| service.journal.is_some()) {
+        found.push(format!(
+            "the cluster shrinks to {after_leave}, but state is kept on {replicas} hosts: copies are not replaced, and writes may find no quorum. Keep at least {replicas} hosts (`cluster.leave`)"
+        ));
+    }
     found
 }
 

@@ -1,5 +1,7 @@
 //! The deployment as every node reads it from its configuration: nodes, agents and services, without their health.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use crate::{AgentId, Bytes, NodeId, ServiceId};
 
 /// Nodes, agents and services: static knowledge of the deployment, without their health.
@@ -13,6 +15,28 @@ pub struct Directory {
     pub services: Vec<ServicePlace>,
     by_node: Vec<Vec<AgentId>>,
     hosts: usize,
+    absent_at_first: BTreeSet<NodeId>,
+    changes: BTreeMap<NodeId, Registration>,
+}
+
+/// Whether a host belongs to the cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Membership {
+    /// It does.
+    Member,
+    /// It is about to leave: it still runs, and gives up its agents, its copies of state and its vote.
+    Draining,
+    /// It has not joined yet, or has left.
+    Absent,
+}
+
+/// The membership of a host after a change. Of two, the greater one is the later.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Registration {
+    /// Number of the change for this host, from 1.
+    pub version: u32,
+    /// What the host is from then on.
+    pub membership: Membership,
 }
 
 /// Where a node is, and how much it can carry.
@@ -73,10 +97,37 @@ impl Directory {
             services[place.service.index()].agents.push(AgentId::from_index(index));
         }
         let hosts = nodes.iter().filter(|place| !place.edge).count();
-        Directory { nodes, agents, services, by_node, hosts }
+        Directory { nodes, agents, services, by_node, hosts, absent_at_first: BTreeSet::new(), changes: BTreeMap::new() }
     }
 
-    /// Number of nodes that are not edges.
+    /// The same deployment, in which these hosts join later.
+    #[must_use]
+    pub fn with_absent(self, absent_at_first: BTreeSet<NodeId>) -> Self {
+        Directory { absent_at_first, ..self }
+    }
+
+    /// What a host is when the cluster is set up.
+    pub fn first_membership(&self, node: NodeId) -> Membership {
+        if self.absent_at_first.contains(&node) { Membership::Absent } else { Membership::Member }
+    }
+
+    /// What the operator wants a host to be now.
+    pub fn membership(&self, node: NodeId) -> Membership {
+        self.changes.get(&node).map_or_else(|| self.first_membership(node), |change| change.membership)
+    }
+
+    /// The operator's last change of each host that has joined or left.
+    pub fn changes(&self) -> &BTreeMap<NodeId, Registration> {
+        &self.changes
+    }
+
+    /// The operator adds, drains or removes a host.
+    pub fn change(&mut self, node: NodeId, membership: Membership) {
+        let version = self.changes.get(&node).map_or(1, |change| change.version + 1);
+        self.changes.insert(node, Registration { version, membership });
+    }
+
+    /// Number of nodes that are not edges, absent ones included.
     pub fn hosts(&self) -> usize {
         self.hosts
     }

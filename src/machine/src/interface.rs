@@ -13,8 +13,8 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use crate::{
-    AgentEvent, AgentId, Bytes, Call, CallEnd, CallId, CallOutcome, Component, Directory, Draw, Duration, Instant, NodeId, Probe,
-    Purpose, Reading, Reason, Record, Replication, Request, RequestId, StateSource, Streams, Substitute,
+    AgentEvent, AgentId, Bytes, Call, CallEnd, CallId, CallOutcome, Component, ConsensusEvent, Directory, Draw, Duration,
+    Instant, NodeId, Probe, Purpose, Reading, Reason, Record, Replication, Request, RequestId, StateSource, Streams, Substitute,
 };
 
 /// The software of one node: a state machine without IO.
@@ -32,6 +32,14 @@ pub trait Machine: Clone {
 
     /// When to deliver [`Input::Timeout`], as a reading of the node's monotonic clock; a wake-up that is no longer needed does no harm.
     fn deadline(&self) -> Option<Instant>;
+
+    /// The operator has added, drained or removed a host ([`Directory::changes`]). [`Machine::deadline`] is asked again afterwards.
+    fn redeploy(&mut self, _directory: &Arc<Directory>, _now: Instant) {}
+
+    /// The prefix of the earlier records that `record` replaces, if it does. The driver deletes them once `record` is durable.
+    fn replaces(_record: &[u8]) -> Option<&'static [u8]> {
+        None
+    }
 }
 
 /// A message between machines.
@@ -228,6 +236,7 @@ pub struct Context<'a, M> {
     cpu: Duration,
     component: Component,
     reason: Option<Reason>,
+    consensus: Option<&'a mut Vec<ConsensusEvent>>,
 }
 
 /// The random numbers of a node's software: one stream per purpose, which continues after restarts.
@@ -247,7 +256,30 @@ impl NodeRandom {
 impl<'a, M> Context<'a, M> {
     /// A context for one `handle`; `effects` is emptied by the driver.
     pub fn new(now: Instant, wall: Instant, node: NodeId, random: &'a mut NodeRandom, effects: &'a mut Vec<Effect<M>>) -> Self {
-        Context { now, wall, node, random, effects, cpu: Duration::ZERO, component: Component::Health, reason: None }
+        Context {
+            now,
+            wall,
+            node,
+            random,
+            effects,
+            cpu: Duration::ZERO,
+            component: Component::Health,
+            reason: None,
+            consensus: None,
+        }
+    }
+
+    /// The same context, which appends to `events` what [`Context::report`] is told.
+    #[must_use]
+    pub fn reporting_to(self, events: &'a mut Vec<ConsensusEvent>) -> Self {
+        Context { consensus: Some(events), ..self }
+    }
+
+    /// Reports a step of consensus, for the checks after a run.
+    pub fn report(&mut self, event: ConsensusEvent) {
+        if let Some(events) = &mut self.consensus {
+            events.push(event);
+        }
     }
 
     /// Sends a message; it may be lost, late, doubled or overtaken.

@@ -6,6 +6,7 @@
 
 mod call;
 mod component;
+mod consensus;
 mod directory;
 pub mod distributions;
 mod ids;
@@ -18,7 +19,8 @@ mod units;
 
 pub use call::{Call, CallEnd, CallId, CallOutcome, Origin, Priority, Request, RequestId, Substitute};
 pub use component::Component;
-pub use directory::{AgentPlace, Directory, NodePlace, ServicePlace};
+pub use consensus::ConsensusEvent;
+pub use directory::{AgentPlace, Directory, Membership, NodePlace, Registration, ServicePlace};
 pub use distributions::{Distribution, DistributionError, Interpolation, ShapeScale, Weighted};
 pub use ids::{AgentId, NodeId, ServiceId};
 pub use interface::{Boot, Context, Effect, Input, Machine, Message, NodeRandom};

@@ -14,7 +14,7 @@ mod service;
 mod slo;
 mod swarm;
 
-pub use cluster::{Clock, Cluster, Disk, Host, Names, Override};
+pub use cluster::{Clock, Cluster, Disk, Host, Join, Leave, Names, Override};
 pub use distribution::{DistributionTable, Interpolation, Part, RandomValue};
 pub use fault::{Detail, Fault, Flapping, Instants, PartitionKind, Rule, Target, TraceSource, TraceTable, Which};
 pub use load::{Arrivals, ArrivalsTable, Load, Phase, RateStep};

@@ -18,3 +18,5 @@ pub(crate) const BITS_MAX: u32 = 100_000;
 pub(crate) const OCCURRENCES_MAX: f64 = 1_000_000.0;
 /// Least important requests; four classes, as in Google's overload control ("criticality", Site Reliability Engineering, ch. 21).
 pub(crate) const PRIORITY_MAX: u8 = 3;
+/// Most joins and leaves of single hosts in a run.
+pub(crate) const HOST_CHANGES_MAX: usize = 10_000;

@@ -11,7 +11,7 @@ mod service;
 mod slo;
 
 pub use crate::file::SwarmKind;
-pub use cluster::{Clock, Cluster, Disk, Host, Rack, Zone};
+pub use cluster::{Clock, Cluster, Disk, Host, HostChange, Rack, Zone};
 pub use fault::{DiskFailure, Fault, FaultKind, LinkFault, PartitionShape, Start, Strength, Swarm, Target, TraceFault};
 pub use load::{Arrivals, Load, Phase, RateStep};
 pub use network::{LatencyMatrix, Loss, Network, Path, Reorder};

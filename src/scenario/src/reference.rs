@@ -8,13 +8,15 @@ use crate::quantity;
 use crate::schema::{SCHEMA, resolved};
 
 /// Tables in the order in which a reader needs them; what the schema defines besides comes after, by name.
-const ORDER: [&str; 30] = [
+const ORDER: [&str; 32] = [
     "run",
     "cluster",
     "host",
     "clock",
     "disk",
     "override",
+    "join",
+    "leave",
     "network",
     "path",
     "loss",

@@ -9,6 +9,7 @@ mod distribution;
 mod fault;
 mod graph;
 mod load;
+mod membership;
 mod network;
 mod partition;
 mod service;

@@ -156,7 +156,8 @@ impl Trial {
         if !coordination.enabled {
             return Vec::new();
         }
-        let voters = coordination.voters_of(simulation.model.directory());
+        let last = checkers::consensus::last_voters(&simulation.model.recorder.consensus);
+        let voters = last.unwrap_or_else(|| coordination.voters_of(simulation.model.directory()).into_iter().collect());
         voters.into_iter().map(|voter| (voter, simulation.model.machine(voter).is_some_and(Node::votes))).collect()
     }
 
@@ -199,7 +200,13 @@ impl Trial {
             incidents: &incidents,
         };
         let findings = Findings {
-            detectors: checkers::detectors::check(trace, &timeline, nodes, Instant::ZERO + scenario.run.warmup),
+            detectors: checkers::detectors::check(
+                &scenario.cluster,
+                trace,
+                &timeline,
+                nodes,
+                Instant::ZERO + scenario.run.warmup,
+            ),
             alarms: checkers::alarms::check(&checkers::alarms::Evidence {
                 scenario,
                 places: &places,
@@ -212,6 +219,7 @@ impl Trial {
             state: checkers::state::check(trace),
             cascades: checkers::cascades::check(&evidence),
             leadership: checkers::leadership::check(trace, &timeline),
+            consensus: self.stack.coordination.enabled.then(|| checkers::consensus::check(&recorder.consensus, trace, &timeline)),
             quorum_lost: checkers::quorum::check(&voters, trace),
             breakers: checkers::breakers::check(trace, end),
             overhead: checkers::overhead::check(scenario, &spent),

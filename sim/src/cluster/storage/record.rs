@@ -96,6 +96,16 @@ impl RecordFile {
         }
     }
 
+    /// Deletes the records that the last durable one replaces, as old segments of a log are deleted, and returns their bytes.
+    /// `replaces` names them by their prefix.
+    pub fn delete_replaced(&mut self, replaces: impl Fn(&[u8]) -> Option<&'static [u8]>) -> Bytes {
+        let Some(last) = self.durable.checked_sub(1) else { return Bytes::ZERO };
+        let Some(prefix) = replaces(&self.written[last].content) else { return Bytes::ZERO };
+        let deleted: Vec<Record> = self.written.extract_if(..last, |record| record.content.starts_with(prefix)).collect();
+        self.durable -= deleted.len();
+        Bytes(deleted.iter().map(Record::bytes).sum())
+    }
+
     /// The host crashes; says how many bytes are gone of what was written and of the interrupted write, to be given back to the
     /// disk.
     pub fn crash_of_host(&mut self, interrupted: Interrupted) -> Bytes {
@@ -231,6 +241,16 @@ mod tests {
 
     fn draw(ordinal: u64) -> Draw {
         Streams::new(Seed(5)).draw(Purpose::named("test/flip"), 0, ordinal)
+    }
+
+    #[test]
+    fn a_record_replaces_earlier_ones_of_its_kind_once_it_is_durable() {
+        let replaces = |record: &[u8]| (record == b"log all").then_some(b"log".as_slice());
+        let mut file = file(&["log 1", "other", "log 2"], &["log all"]);
+        assert_eq!(file.delete_replaced(replaces), Bytes::ZERO);
+        file.synced(DiskOutcome::Done);
+        assert_eq!(file.delete_replaced(replaces), Bytes(2 * (5 + HEADER)));
+        assert_eq!(file.recover().records, [b"other".to_vec(), b"log all".to_vec()]);
     }
 
     #[test]

@@ -337,3 +337,15 @@ fn files_that_cannot_be_presets_are_reported_with_place_and_fix() {
     assert!(find_folder(&path).unwrap_err().to_string().contains("--stacks DIR"));
     assert!(find_folder(Path::new(env!("CARGO_MANIFEST_DIR"))).unwrap().ends_with("experiments/stacks"));
 }
+
+#[test]
+fn the_files_of_raft_implementations_have_the_settings_of_the_library() {
+    let files = load_folder(&folder().join("../consensus/stacks")).unwrap();
+    let network =
+        hms_raft::presets::RoundTrips { mean: Duration::from_millis(100), deviation: Duration::from_millis(10), loss: 0.01 };
+    let rules = |all: hms_raft::Settings| (all.heartbeat, all.election_min, all.election_max, all.pre_vote, all.check_quorum);
+    for preset in hms_raft::presets::Preset::ALL {
+        let file = files.iter().find(|file| file.name == preset.name()).unwrap().stack.coordination;
+        assert_eq!((file.enabled, rules(file.settings())), (true, rules(preset.settings(network))), "{}", preset.name());
+    }
+}

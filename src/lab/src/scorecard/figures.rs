@@ -15,7 +15,7 @@ pub(super) struct Figure {
 }
 
 /// All of them: first what clients see, then in the order of the targets.
-pub(super) const FIGURES: [Figure; 17] = [
+pub(super) const FIGURES: [Figure; 21] = [
     Figure {
         id: "AS-S1",
         criterion: "outage of clients from the beginning of the fault on, where any were affected, p95",
@@ -126,7 +126,7 @@ pub(super) const FIGURES: [Figure; 17] = [
         objective: Some("cascades"),
         target: Target::AtMost(0.0),
         unit: "",
-        reading: Reading::Never(|run| run.cascades),
+        reading: Reading::Never(|run| Some(run.cascades)),
     },
     Figure {
         id: "CB-S1",
@@ -142,7 +142,7 @@ pub(super) const FIGURES: [Figure; 17] = [
         objective: None,
         target: Target::AtMost(0.0),
         unit: "",
-        reading: Reading::Never(|run| run.spread),
+        reading: Reading::Never(|run| Some(run.spread)),
     },
     Figure {
         id: "CB-S4",
@@ -151,5 +151,39 @@ pub(super) const FIGURES: [Figure; 17] = [
         target: Target::Below(0.01),
         unit: "",
         reading: Reading::Mean(|run| run.breaker_cpu),
+    },
+    Figure {
+        id: "DC-S1",
+        criterion: "with coordination: from crash or pause of the leader to the next, longest",
+        objective: None,
+        target: Target::AtMost(3.0),
+        unit: " s",
+        reading: Reading::Longest(|run| run.consensus.as_ref()?.failovers.iter().copied().reduce(f64::max)),
+    },
+    Figure {
+        id: "DC-S2",
+        criterion: "with coordination: decisions agreed on within 5 s",
+        objective: None,
+        target: Target::AtLeast(0.99),
+        unit: "",
+        reading: Reading::Share(|run| {
+            run.consensus.as_ref().map_or((0.0, 0.0), |found| (found.in_time as f64, found.decisions as f64))
+        }),
+    },
+    Figure {
+        id: "DC-S3",
+        criterion: "with coordination: second leaders of a term, per run",
+        objective: None,
+        target: Target::AtMost(0.0),
+        unit: "",
+        reading: Reading::Never(|run| Some(run.consensus.as_ref()?.split_brains as f64)),
+    },
+    Figure {
+        id: "DC-S4",
+        criterion: "with coordination: reads and writes that are not linearizable, per run",
+        objective: None,
+        target: Target::AtMost(0.0),
+        unit: "",
+        reading: Reading::Never(|run| Some(run.consensus.as_ref()?.violations as f64)),
     },
 ];

@@ -28,7 +28,7 @@ pub(super) enum Reading {
     /// The mean over runs that give it.
     Mean(fn(&Sample) -> Option<f64>),
     /// How often per run something happens that must never happen: a single case is enough to miss.
-    Never(fn(&Sample) -> f64),
+    Never(fn(&Sample) -> Option<f64>),
     /// The longest of all runs: a single one that is too long is enough to miss.
     Longest(fn(&Sample) -> Option<f64>),
 }
@@ -49,8 +49,7 @@ impl Reading {
                 let (part, whole) = sums(runs, read);
                 (whole > 0.0).then(|| part / whole)
             }
-            Reading::Mean(read) => mean(runs.iter().filter_map(|run| read(run)).collect()),
-            Reading::Never(read) => mean(runs.iter().map(|run| read(run)).collect()),
+            Reading::Mean(read) | Reading::Never(read) => mean(runs.iter().filter_map(|run| read(run)).collect()),
             Reading::Longest(read) => runs.iter().filter_map(|run| read(run)).reduce(f64::max),
         }
     }

@@ -3,6 +3,7 @@
 use hms_machine::{Component, Duration, Instant};
 use hms_scenario::model::Run;
 use hms_trial::checkers::cascades::Kind;
+use hms_trial::checkers::consensus::Consensus;
 use hms_trial::{Incident, Outcome};
 
 /// The contribution of one run to the figures.
@@ -42,6 +43,7 @@ pub(super) struct Sample {
     pub(super) cascades: f64,
     pub(super) spread: f64,
     pub(super) reaction: Option<f64>,
+    pub(super) consensus: Option<Consensus>,
     /// Values of the scenario's own objectives.
     pub(super) slos: Vec<Option<f64>>,
 }
@@ -95,6 +97,7 @@ impl Sample {
             cascades: findings.cascades.len() as f64,
             spread: findings.cascades.iter().filter(|cascade| spread(&cascade.kind)).count() as f64,
             reaction: findings.breakers.reaction_max,
+            consensus: findings.consensus.clone(),
             slos: outcome.slos.clone(),
         }
     }

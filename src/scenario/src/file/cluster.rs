@@ -27,7 +27,7 @@ pub struct Cluster {
     /// Number of racks in each zone, or their names. With several zones, a named rack is called `zone-rack`.
     #[serde(default)]
     pub racks: Names,
-    /// Number of nodes in the whole cluster.
+    /// Number of nodes in the whole cluster, including those that join later.
     #[schemars(range(min = 1, max = limits::NODES_MAX))]
     pub nodes: u32,
     /// Properties of every host.
@@ -36,6 +36,38 @@ pub struct Cluster {
     /// Hosts with other properties. If several entries apply to a host, the last one wins.
     #[serde(default)]
     pub r#override: Vec<Override>,
+    /// Hosts that join during the run.
+    #[serde(default)]
+    pub join: Vec<Join>,
+    /// Hosts that leave during the run.
+    #[serde(default)]
+    pub leave: Vec<Leave>,
+}
+
+/// Hosts that are switched on, and join the cluster when they have booted. Unless they have left before, they are off from the
+/// start of the run, and no replica is placed on them at first.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "join")]
+pub struct Join {
+    /// The nodes, by number or name. The name of a rack, zone or region stands for all its nodes.
+    pub nodes: Vec<Reference>,
+    /// When they are switched on.
+    pub at: Time,
+}
+
+/// Hosts that are drained and then switched off. They keep their disks, and may join again.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "leave")]
+pub struct Leave {
+    /// The nodes, by number or name. The name of a rack, zone or region stands for all its nodes.
+    pub nodes: Vec<Reference>,
+    /// When the stack is told to move their agents, copies of state and votes to other hosts.
+    pub at: Time,
+    /// They are switched off after this time, whatever still runs on them.
+    #[serde(default = "defaults::drain")]
+    pub drain: Time,
 }
 
 /// How many, or their names.

@@ -62,6 +62,11 @@ pub(crate) fn run() -> Run {
     }
 }
 
+/// The grace period of a pod in Kubernetes.
+pub(crate) fn drain() -> Time {
+    millis(30_000)
+}
+
 /// The granularity of a general-purpose scheduler.
 pub(crate) fn quantum() -> Time {
     millis(10)

@@ -1,6 +1,8 @@
 //! Regions > zones > racks > hosts, and what a host is made of.
 
-use hms_machine::{Bytes, Distribution, Duration};
+use std::collections::BTreeSet;
+
+use hms_machine::{Bytes, Distribution, Duration, Instant, Membership, NodeId};
 
 /// The cluster's topology; positions in the vectors are the ids.
 #[derive(Clone, Debug, PartialEq)]
@@ -13,6 +15,42 @@ pub struct Cluster {
     pub racks: Vec<Rack>,
     /// The hosts, indexed by `NodeId`; every host is one node.
     pub hosts: Vec<Host>,
+    /// Hosts that join and leave, in order of time.
+    pub changes: Vec<HostChange>,
+}
+
+/// A host is switched on to join, begins to drain, or is switched off.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct HostChange {
+    /// When.
+    pub at: Instant,
+    /// The host.
+    pub node: NodeId,
+    /// What it becomes.
+    pub to: Membership,
+}
+
+impl Cluster {
+    /// The hosts that are off at the start: their first change is that they join.
+    pub fn absent_at_first(&self) -> BTreeSet<NodeId> {
+        let mut seen = BTreeSet::new();
+        let first = self.changes.iter().filter(|change| seen.insert(change.node));
+        first.filter(|change| change.to == Membership::Member).map(|change| change.node).collect()
+    }
+
+    /// From when until when a host is off because it has not joined, or has left.
+    pub fn absences(&self, node: NodeId) -> Vec<std::ops::Range<Instant>> {
+        let (mut absences, mut since) = (Vec::new(), None);
+        for change in self.changes.iter().filter(|change| change.node == node) {
+            match change.to {
+                Membership::Member => absences.push(since.take().unwrap_or(Instant::ZERO)..change.at),
+                Membership::Draining => {}
+                Membership::Absent => since = Some(change.at),
+            }
+        }
+        absences.extend(since.map(|since| since..Instant::MAX));
+        absences
+    }
 }
 
 /// A failure domain inside a region.

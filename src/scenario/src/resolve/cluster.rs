@@ -69,7 +69,7 @@ pub(super) enum Level {
 
 impl Resolver<'_> {
     pub(super) fn cluster(&mut self, cluster: file::Cluster, place: &Place) -> model::Cluster {
-        let file::Cluster { regions, zones, racks, nodes, host, r#override } = cluster;
+        let file::Cluster { regions, zones, racks, nodes, host, r#override, join, leave } = cluster;
         let regions = self.counted(regions, 1, "region", &place.key("regions"));
         let zone_names = self.children(zones, &regions, "z", &place.key("zones"));
         let zone_full: Vec<String> = zone_names.iter().map(|(name, _)| name.clone()).collect();
@@ -91,6 +91,7 @@ impl Resolver<'_> {
                 files[node.index()] = changed(&files[node.index()], &host);
             }
         }
+        let changes = self.host_changes(&join, &leave, place);
         let general = self.host(&host, "", 0, &place.key("host"));
         let hosts = rack_of.iter().enumerate().map(|(node, rack)| {
             let name = format!("n{node}");
@@ -100,7 +101,7 @@ impl Resolver<'_> {
                 None => model::Host { name, rack: *rack, ..general.clone() },
             }
         });
-        model::Cluster { hosts: hosts.collect(), regions, zones, racks }
+        model::Cluster { hosts: hosts.collect(), regions, zones, racks, changes }
     }
 
     /// The names of a level of which there is one group, or invented ones.

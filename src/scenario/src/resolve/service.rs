@@ -85,7 +85,7 @@ impl Resolver<'_> {
         }
         let placement = match nodes {
             None => model::Placement::Spread,
-            Some(nodes) => model::Placement::Nodes(self.nodes(&nodes, &place.key("nodes"))),
+            Some(nodes) => model::Placement::Nodes(self.first_hosts(&nodes, cluster, &place.key("nodes"))),
         };
         let hosts: Vec<&model::Host> = match &placement {
             model::Placement::Spread => cluster.hosts.iter().collect(),

@@ -4,6 +4,7 @@ mod faults;
 mod files;
 mod limits;
 mod load;
+mod membership;
 mod shape;
 mod slo;
 mod world;

@@ -3,10 +3,21 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use hms_machine::{AgentId, NodeId};
+use hms_machine::{AgentId, Membership, NodeId, Registration};
 use hms_raft::{Ballot, Configuration, Entry, Index, Payload, Position, Snapshot, Term, Write};
 
-use super::register::{Change, Command};
+use super::register::{Change, Command, Register};
+use super::registry::{Holders, Registry, Swap};
+
+/// A checksum of a registry; 0 if it is empty.
+pub(crate) fn digest_of(registry: &Registry) -> u32 {
+    if registry.is_empty() {
+        return 0;
+    }
+    let mut writer = Writer::default();
+    writer.registry(registry);
+    writer.digest() as u32
+}
 
 /// Writes a record.
 #[derive(Clone, Debug, Default)]
@@ -24,6 +35,11 @@ impl Writer {
 
     pub(super) fn into_bytes(self) -> Vec<u8> {
         self.0
+    }
+
+    /// FNV-1a of what was written.
+    pub(super) fn digest(&self) -> u64 {
+        self.0.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3))
     }
 
     pub(super) fn number(&mut self, mut number: u64) {
@@ -60,6 +76,33 @@ impl Writer {
         self.number((*auto_leave).into());
     }
 
+    fn registry(&mut self, registry: &Registry) {
+        self.number(registry.hosts.len() as u64);
+        for (node, Registration { version, membership }) in &registry.hosts {
+            [node.0, *version, *membership as u32].into_iter().for_each(|number| self.number(number.into()));
+        }
+        self.number(registry.holders.len() as u64);
+        for (agent, Holders { version, nodes, swap }) in &registry.holders {
+            [agent.0, *version, nodes.len() as u32].into_iter().for_each(|number| self.number(number.into()));
+            nodes.iter().for_each(|node| self.number(node.0.into()));
+            self.option(swap.map(|swap| swap.incoming.0.into()));
+            self.option(swap.and_then(|swap| swap.outgoing).map(|node| node.0.into()));
+        }
+    }
+
+    /// A snapshot of the register.
+    pub(super) fn of(register: &Register) -> Writer {
+        let mut writer = Writer::default();
+        writer.number(register.moves.len() as u64);
+        for Change { agent, epoch, node } in register.moves() {
+            [agent.0, epoch, node.0].into_iter().for_each(|number| writer.number(number.into()));
+        }
+        writer.number(register.avoided.len() as u64);
+        register.avoided.iter().for_each(|agent| writer.number(agent.0.into()));
+        writer.registry(&register.registry);
+        writer
+    }
+
     fn payload(&mut self, payload: &Payload<Command>) {
         match payload {
             Payload::Empty => self.number(0),
@@ -68,6 +111,10 @@ impl Writer {
             }
             Payload::Command(Command::Avoid { agent, avoid }) => {
                 [2, agent.0, u32::from(*avoid)].into_iter().for_each(|number| self.number(number.into()));
+            }
+            Payload::Command(Command::Enter(entries)) => {
+                self.number(5);
+                self.registry(entries);
             }
             Payload::Configuration(configuration) => {
                 self.number(3);
@@ -169,6 +216,37 @@ impl<'a> Reader<'a> {
         })
     }
 
+    fn optional_node(&mut self) -> Option<Option<NodeId>> {
+        if self.flag()? { self.node().map(Some) } else { Some(None) }
+    }
+
+    fn registry(&mut self) -> Option<Registry> {
+        let mut registry = Registry::default();
+        for _ in 0..self.number()? {
+            let (node, version, kind) = (self.node()?, self.small()?, self.small()?);
+            let membership =
+                [Membership::Member, Membership::Draining, Membership::Absent].into_iter().find(|one| *one as u32 == kind)?;
+            registry.hosts.insert(node, Registration { version, membership });
+        }
+        for _ in 0..self.number()? {
+            let (agent, version) = (AgentId(self.small()?), self.small()?);
+            let nodes = (0..self.number()?).map(|_| self.node()).collect::<Option<_>>()?;
+            let (incoming, outgoing) = (self.optional_node()?, self.optional_node()?);
+            registry
+                .holders
+                .insert(agent, Holders { version, nodes, swap: incoming.map(|incoming| Swap { incoming, outgoing }) });
+        }
+        Some(registry)
+    }
+
+    /// What [`Writer::of`] wrote.
+    pub(super) fn register(&mut self) -> Option<Register> {
+        let moves = (0..self.number()?).map(|_| Some((AgentId(self.small()?), (self.small()?, self.node()?))));
+        let moves = moves.collect::<Option<_>>()?;
+        let avoided = (0..self.number()?).map(|_| self.small().map(AgentId)).collect::<Option<_>>()?;
+        Some(Register { moves, avoided, registry: self.registry()? })
+    }
+
     fn payload(&mut self) -> Option<Payload<Command>> {
         Some(match self.number()? {
             0 => Payload::Empty,
@@ -179,6 +257,7 @@ impl<'a> Reader<'a> {
             2 => Payload::Command(Command::Avoid { agent: AgentId(self.small()?), avoid: self.flag()? }),
             3 => Payload::Configuration(Arc::new(self.configuration()?)),
             4 => Payload::Admission { node: self.node()?, incarnation: self.number()? },
+            5 => Payload::Command(Command::Enter(self.registry()?)),
             _ => return None,
         })
     }
@@ -191,7 +270,7 @@ impl<'a> Reader<'a> {
     pub(super) fn write(&mut self) -> Option<Write<Command>> {
         let ticket = self.number()?;
         let term = Term(self.number()?);
-        let vote = self.option()?.map(u32::try_from).transpose().ok()?.map(NodeId);
+        let vote = self.optional_node()?;
         let ballot = Ballot { term, vote, newcomer: self.option()? };
         let snapshot = if self.flag()? { Some(Arc::new(self.snapshot()?)) } else { None };
         let start = if self.flag()? { Some(self.position()?) } else { None };
@@ -215,9 +294,14 @@ mod tests {
     }
 
     fn full() -> Write<Command> {
+        let swap = Some(Swap { incoming: NodeId(5), outgoing: Some(NodeId(2)) });
         let payloads = [
+            Payload::Command(Command::Enter(Registry {
+                hosts: [(NodeId(2), Registration { version: 3, membership: Membership::Draining })].into(),
+                holders: [(AgentId(7), Holders { version: 1, nodes: vec![NodeId(4), NodeId(2)], swap })].into(),
+            })),
             Payload::Empty,
-            Payload::Command(Command::Move(Change { agent: AgentId(7), epoch: 3, node: NodeId(1000) })),
+            Payload::Command(Command::Move(Change { agent: AgentId(7), epoch: 1, node: NodeId(1000) })),
             Payload::Command(Command::Avoid { agent: AgentId(7), avoid: true }),
             Payload::Configuration(members()),
             Payload::Admission { node: NodeId(3), incarnation: u64::MAX },
@@ -236,6 +320,19 @@ mod tests {
                 .map(|(index, payload)| Entry { position: Position::new(Term(300), Index(41 + index as u64)), payload })
                 .collect(),
         }
+    }
+
+    #[test]
+    fn a_register_that_was_written_is_read_again() {
+        let mut register = Register::default();
+        for entry in full().entries {
+            if let Payload::Command(command) = entry.payload {
+                register.apply(command);
+            }
+        }
+        let bytes = Writer::of(&register).into_bytes();
+        assert_eq!(Reader::new(&bytes).register(), Some(register));
+        assert_eq!(Reader::new(&bytes[..bytes.len() - 1]).register(), None, "cut off");
     }
 
     #[test]

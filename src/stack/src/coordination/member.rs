@@ -1,37 +1,17 @@
 //! A voter: a server of `hms-raft`, its records on disk, and the register that the agreed commands build.
-//!
-//! One record is written at a time; what changes meanwhile goes into the next one. A record that could not be written is written again,
-//! and until then nothing is promised to the other voters that depends on it.
 
 use std::collections::BTreeSet;
 
-use hms_machine::{Duration, Instant, NodeId, Seed, Streams};
-use hms_raft::{Configuration, Conflict, Durable, Effect, Message, Payload, Raft, Role, Write};
+use hms_machine::{ConsensusEvent, Instant, NodeId, Seed, Streams};
+use hms_raft::{Configuration, Conflict, Durable, Effect, Message, Payload, Position, Raft, Role};
 
 use super::CoordinationConfiguration;
 use super::codec::{Reader, Writer};
+use super::journal::{Journal, Start};
 use super::register::{Change, Command, Register};
 
-/// Every record of a voter begins with this, which makes it longer than the other records of a node.
-const MARK: &[u8; 8] = b"hms-raft";
-/// Kinds of record: the first one of a life of the disk, and writes of the server.
-const BEGIN: u64 = 0;
-const WRITES: u64 = 1;
-/// A failed write is repeated after this.
-const AGAIN: Duration = Duration::from_millis(100);
 /// The log is replaced by a snapshot when it has this many entries.
 const LOG_MAX: u64 = 512;
-
-/// What a voter begins with.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Start {
-    /// The cluster is new.
-    Founder,
-    /// What its disk has.
-    Known(Box<Durable<Command>>),
-    /// Its disk has lost promises, or all of it.
-    Lost,
-}
 
 /// What the owner of a [`Member`] has to do.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -57,55 +37,13 @@ pub struct Member {
     register: Register,
     /// Moves that were agreed on since the owner asked.
     moved: Vec<Change>,
+    /// The last entry that the register contains.
+    applied: u64,
+    /// Steps since the owner asked.
+    events: Vec<ConsensusEvent>,
+    /// The last term in which this leader tried to hand over.
+    handover: u64,
     journal: Journal,
-}
-
-/// The way of writes to the disk.
-#[derive(Clone, Debug, Default)]
-struct Journal {
-    /// Writes for the next record, and the number of the last one.
-    next: Option<(Writer, u64)>,
-    /// The record that the disk is writing, and the number of its last write.
-    under_way: Option<(Vec<u8>, u64)>,
-    is_handed_over: bool,
-    again_at: Option<Instant>,
-}
-
-impl Start {
-    /// Reads the records of a node, oldest first. `lost`: the disk is known to have lost some.
-    pub fn from_records(records: &[Vec<u8>], lost: bool, voters: &BTreeSet<NodeId>) -> Start {
-        if records.is_empty() && !lost {
-            return Start::Founder;
-        }
-        let mut disk = None;
-        for record in records.iter().filter_map(|record| record.strip_prefix(MARK)) {
-            if take(&mut disk, record, voters).is_none() {
-                return Start::Lost;
-            }
-        }
-        disk.filter(|_| !lost).map_or(Start::Lost, |disk| Start::Known(Box::new(disk)))
-    }
-}
-
-/// Takes a record in; `None` if it makes no sense.
-fn take(disk: &mut Option<Durable<Command>>, record: &[u8], voters: &BTreeSet<NodeId>) -> Option<()> {
-    let mut reader = Reader::new(record);
-    if reader.number()? == BEGIN {
-        *disk = Some(match reader.option()? {
-            None => founder(voters),
-            Some(incarnation) => Durable::empty(incarnation),
-        });
-    } else {
-        let disk = disk.as_mut()?;
-        while !reader.is_at_end() {
-            disk.apply(reader.write()?);
-        }
-    }
-    Some(())
-}
-
-fn founder(voters: &BTreeSet<NodeId>) -> Durable<Command> {
-    Durable::founder(Configuration::of(voters.iter().copied()))
 }
 
 impl Member {
@@ -121,21 +59,22 @@ impl Member {
         seed: Seed,
         now: Instant,
     ) -> Result<Member, Conflict> {
-        let mut journal = Journal::default();
-        let disk = match start {
-            Start::Known(disk) => *disk,
-            Start::Founder => {
-                journal.begin(None);
-                founder(voters)
-            }
-            Start::Lost => {
-                let incarnation = seed.0;
-                journal.begin(Some(incarnation));
-                Durable::empty(incarnation)
-            }
+        let (disk, is_on_disk) = match start {
+            Start::Known(disk) => (*disk, true),
+            Start::Founder => (Durable::founder(Configuration::of(voters.iter().copied())), false),
+            Start::Lost => (Durable::empty(seed.0), false),
         };
+        let journal = Journal::new(disk.clone(), is_on_disk);
         let raft = Raft::start(id, configuration.settings(), Streams::new(seed), disk, now)?;
-        Ok(Member { raft, register: Register::default(), moved: Vec::new(), journal })
+        Ok(Member {
+            raft,
+            register: Register::default(),
+            applied: 0,
+            moved: Vec::new(),
+            events: Vec::new(),
+            handover: 0,
+            journal,
+        })
     }
 
     /// The next thing to do, if there is one.
@@ -143,19 +82,24 @@ impl Member {
         loop {
             match self.raft.poll() {
                 Some(Effect::Send(message)) => return Some(Output::Send(message)),
-                Some(Effect::Persist(write)) => self.journal.add(&write),
+                Some(Effect::Persist(write)) => self.journal.add(write),
                 Some(Effect::Restore(snapshot)) => {
-                    let register = Register::read(&mut Reader::new(&snapshot.data));
+                    let register = Reader::new(&snapshot.data).register();
                     self.register = register.expect("snapshots are written by voters, and checked by the disk and the network");
+                    self.note_applied(snapshot.position);
                 }
                 Some(Effect::Apply(entries)) => {
                     for entry in entries {
                         if let Payload::Command(command) = entry.payload {
                             self.moved.extend(self.register.apply(command));
                         }
+                        self.note_applied(entry.position);
                     }
                 }
-                Some(Effect::Read(number)) => return Some(Output::Read { number, agreed: true }),
+                Some(Effect::Read(number)) => {
+                    self.events.push(ConsensusEvent::ReadServed { read: number, index: self.applied });
+                    return Some(Output::Read { number, agreed: true });
+                }
                 Some(Effect::ReadLost(number)) => return Some(Output::Read { number, agreed: false }),
                 None if self.compact(now) => {}
                 None => return self.journal.hand_over().map(Output::Persist),
@@ -183,25 +127,52 @@ impl Member {
 
     /// The disk has the record.
     pub fn persisted(&mut self, now: Instant) {
-        if let Some((_, ticket)) = self.journal.under_way.take() {
+        if let Some(ticket) = self.journal.written() {
             self.raft.persisted(now, ticket);
         }
     }
 
     /// The disk has failed to write the record.
     pub fn not_persisted(&mut self, now: Instant) {
-        self.journal.again_at = Some(now.saturating_add(AGAIN));
-        self.journal.is_handed_over = false;
+        self.journal.failed(now);
     }
 
     /// Proposes commands. False if this voter does not lead, or cannot take more now; nothing has happened then.
     pub fn propose(&mut self, now: Instant, commands: impl IntoIterator<Item = Command>) -> bool {
-        self.raft.propose(now, commands).is_ok()
+        let first = self.raft.log().last().index.next();
+        let Ok(last) = self.raft.propose(now, commands) else { return false };
+        self.events.extend((first.0..=last.index.0).map(|index| ConsensusEvent::Proposed { term: last.term.0, index }));
+        true
+    }
+
+    /// Takes the next step of a leader towards these voters: new ones become learners, and when they have caught up, they replace the
+    /// others. False if the step has to wait, or none is left.
+    pub fn approach(&mut self, now: Instant, wanted: &BTreeSet<NodeId>) -> bool {
+        use hms_raft::Change::{Learner, Remove, Voter};
+        let (voters, members) = (self.group().voters.clone(), self.group().members());
+        // A leader that has to go saves the others an election. It tries once, since it takes no commands meanwhile.
+        let successor = wanted.intersection(&voters).next().filter(|_| !wanted.contains(&self.raft.id()));
+        if let Some(successor) = successor.filter(|_| self.handover < self.term()) {
+            self.handover = self.term();
+            return self.raft.transfer(now, *successor).is_ok();
+        }
+        let mut changes: Vec<_> = wanted.difference(&members).copied().map(Learner).collect();
+        if changes.is_empty() {
+            changes.extend(wanted.difference(&voters).copied().map(Voter));
+            changes.extend(members.difference(wanted).copied().map(Remove));
+        }
+        !changes.is_empty() && self.raft.change(now, &changes).is_ok()
+    }
+
+    /// Voters and learners, by the latest entry about them.
+    pub fn group(&self) -> &Configuration {
+        self.raft.configuration()
     }
 
     /// Asks for a register that has everything agreed on so far; [`Output::Read`] follows, or nothing if messages get lost. False if no
     /// leader is known.
     pub fn read(&mut self, now: Instant, number: u64) -> bool {
+        self.events.push(ConsensusEvent::ReadAsked { read: number });
         self.raft.read(now, number).is_ok()
     }
 
@@ -232,55 +203,33 @@ impl Member {
         std::mem::take(&mut self.moved)
     }
 
+    /// Steps since the last call, for the checks after a run.
+    pub fn take_events(&mut self) -> Vec<ConsensusEvent> {
+        std::mem::take(&mut self.events)
+    }
+
+    fn note_applied(&mut self, position: Position) {
+        self.applied = position.index.0;
+        let digest = Writer::of(&self.register).digest();
+        self.events.push(ConsensusEvent::Applied { term: position.term.0, index: self.applied, digest });
+    }
+
     /// Puts a snapshot in place of a long log.
     fn compact(&mut self, now: Instant) -> bool {
         let log = self.raft.log();
         if log.last().index.0 - log.start().index.0 < LOG_MAX {
             return false;
         }
-        let mut writer = Writer::default();
-        self.register.write(&mut writer);
-        self.raft.compact(now, self.raft.commit(), writer.into_bytes().into())
-    }
-}
-
-impl Journal {
-    /// The first record of a life of the disk. Nothing may be written before it.
-    fn begin(&mut self, newcomer: Option<u64>) {
-        let mut writer = Writer::marked(MARK);
-        writer.number(BEGIN);
-        writer.option(newcomer);
-        self.under_way = Some((writer.into_bytes(), 0));
-    }
-
-    fn add(&mut self, write: &Write<Command>) {
-        let (writer, ticket) = self.next.get_or_insert_with(|| {
-            let mut writer = Writer::marked(MARK);
-            writer.number(WRITES);
-            (writer, 0)
-        });
-        writer.write(write);
-        *ticket = write.ticket;
-    }
-
-    /// The record that the disk is to write, unless it is writing one.
-    fn hand_over(&mut self) -> Option<Vec<u8>> {
-        if self.again_at.is_some() {
-            return None;
-        }
-        if self.under_way.is_none() {
-            let (writer, ticket) = self.next.take()?;
-            self.under_way = Some((writer.into_bytes(), ticket));
-            self.is_handed_over = false;
-        }
-        let is_handed_over = std::mem::replace(&mut self.is_handed_over, true);
-        self.under_way.as_ref().filter(|_| !is_handed_over).map(|(record, _)| record.clone())
+        self.raft.compact(now, self.raft.commit(), Writer::of(&self.register).into_bytes().into())
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use hms_machine::Duration;
+
     use super::*;
+    use crate::coordination::replaces;
     use crate::tunables::ms;
 
     const ALL: [NodeId; 3] = [NodeId(0), NodeId(1), NodeId(2)];
@@ -313,7 +262,7 @@ mod tests {
         fn start(&mut self, voter: usize, lost: bool) {
             self.starts += 1;
             let voters = BTreeSet::from(ALL);
-            let start = Start::from_records(&self.disks[voter], lost, &voters);
+            let start = Start::from_records(&self.disks[voter], lost, true).unwrap();
             let configuration = CoordinationConfiguration::default();
             let member = Member::start(ALL[voter], &configuration, &voters, start, Seed(self.starts), self.now);
             self.members[voter] = Some(member.unwrap());
@@ -338,6 +287,9 @@ mod tests {
                             Output::Send(message) => mail.push(message),
                             Output::Persist(_) if self.broken.contains(&voter) => member.not_persisted(self.now),
                             Output::Persist(record) => {
+                                if replaces(&record).is_some() {
+                                    self.disks[voter].clear();
+                                }
                                 self.disks[voter].push(record);
                                 member.persisted(self.now);
                             }
@@ -425,17 +377,16 @@ mod tests {
     fn records_with_a_gap_or_with_damage_are_no_founders_disk() {
         let mut group = Group::new();
         group.run(ms(3000));
-        let voters = BTreeSet::from(ALL);
         let records = &group.disks[0];
-        assert!(matches!(Start::from_records(records, false, &voters), Start::Known(_)));
-        assert_eq!(Start::from_records(records, true, &voters), Start::Lost);
-        assert_eq!(Start::from_records(&records[1..], false, &voters), Start::Lost, "the first record is missing");
+        assert!(matches!(Start::from_records(records, false, true).unwrap(), Start::Known(_)));
+        assert_eq!(Start::from_records(records, true, true).unwrap(), Start::Lost);
+        assert_eq!(Start::from_records(&records[1..], false, true).unwrap(), Start::Lost, "the first record is missing");
         assert_eq!(
-            Start::from_records(&[vec![1; 8]], false, &voters),
+            Start::from_records(&[vec![1; 8]], false, true).unwrap(),
             Start::Lost,
             "a node that ran, without a record of the voter"
         );
-        assert_eq!(Start::from_records(&[], false, &voters), Start::Founder);
+        assert_eq!(Start::from_records(&[], false, true).unwrap(), Start::Founder);
     }
 
     #[test]
@@ -467,6 +418,41 @@ mod tests {
         assert!(group.register(0).moves().count() == 1, "the snapshot is restored at once");
         group.run(ms(3000));
         assert_eq!(*group.register(0), agreed);
+    }
+
+    #[test]
+    fn the_file_of_a_voter_stays_small_however_much_is_agreed_on() {
+        let mut group = Group::new();
+        group.run(ms(3000));
+        for epoch in 1..=5000 {
+            group.propose(to(epoch, epoch % 3));
+            group.run(ms(3));
+            assert!(group.disks[0].iter().map(Vec::len).sum::<usize>() < 10_000, "after {epoch} moves");
+        }
+        (0..3).for_each(|voter| group.start(voter, false));
+        group.run(ms(3000));
+        assert_eq!(group.register(0).moves().next().unwrap().epoch, 5000);
+    }
+
+    #[test]
+    fn a_new_voter_is_a_learner_until_it_has_caught_up() {
+        let mut group = Group::new();
+        group.run(ms(3000));
+        let leader = group.leader().unwrap();
+        let approach = |group: &mut Group, wanted: &[NodeId]| {
+            for _ in 0..5 {
+                group.members[leader].as_mut().unwrap().approach(group.now, &wanted.iter().copied().collect());
+                group.run(ms(200));
+            }
+            let members = group.members[leader].as_ref().unwrap().group();
+            (members.voters.len(), members.learners.len())
+        };
+        assert_eq!(approach(&mut group, &[ALL[leader]]), (1, 0));
+        let others = [(leader + 1) % 3, (leader + 2) % 3];
+        others.iter().for_each(|other| group.members[*other] = None);
+        assert_eq!(approach(&mut group, &ALL), (1, 2), "they have never answered");
+        others.iter().for_each(|other| group.start(*other, true));
+        assert_eq!(approach(&mut group, &ALL), (3, 0));
     }
 
     #[test]

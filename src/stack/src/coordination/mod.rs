@@ -1,21 +1,26 @@
 //! Coordination: a few hosts agree, by Raft consensus, on what must be decided once for the whole cluster.
 //!
-//! The *voters* are a small odd number of hosts, spread over zones and regions; every node knows them from the deployment. Each runs a
+//! The *voters* are a small odd number of hosts, spread over zones and regions; they change when hosts join and leave. Each runs a
 //! [`Member`]: a server of `hms-raft` with its records on disk, and the [`Register`] that the agreed commands build. The leader of the
 //! voters leads the cluster. An agent is moved when the move is in the log, so of two decisions about one agent the second has no effect.
 //! All other nodes are clients: they learn from the leader who leads, which agents were moved, and which replicas to avoid.
 
 mod codec;
+mod journal;
 mod member;
 mod register;
+mod registry;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hms_machine::{Bytes, Directory, Duration, NodeId};
+use hms_machine::{Bytes, Directory, Duration, Membership, NodeId};
 use hms_raft::{Body, Settings};
 
-pub use member::{Member, Output, Start};
+pub(crate) use codec::digest_of;
+pub use journal::{Start, replaces};
+pub use member::{Member, Output};
 pub use register::{Change, Command, Register};
+pub use registry::{Holders, Registry, Swap};
 
 use crate::tunables::{Conflict, mins, ms, parameters};
 
@@ -97,11 +102,17 @@ impl CoordinationConfiguration {
         conflicts
     }
 
-    /// The hosts that agree, out of those of a deployment: `voters` of them, or the largest odd number that there is.
+    /// The hosts that agree when the cluster is set up.
+    pub fn voters_of(&self, directory: &Directory) -> BTreeSet<NodeId> {
+        self.voters_among(directory, |node| directory.first_membership(node) == Membership::Member)
+    }
+
+    /// The hosts that should agree, out of the eligible ones: `voters` of them, or the largest odd number that there is.
     ///
     /// They are taken from zone to zone and from region to region, so that no zone has a second one before each has its first.
-    pub fn voters_of(&self, directory: &Directory) -> BTreeSet<NodeId> {
-        let places = directory.nodes.iter().enumerate().filter(|(_, place)| !place.edge);
+    pub fn voters_among(&self, directory: &Directory, eligible: impl Fn(NodeId) -> bool) -> BTreeSet<NodeId> {
+        let places =
+            directory.nodes.iter().enumerate().filter(|(index, place)| !place.edge && eligible(NodeId::from_index(*index)));
         let zones: BTreeSet<(u32, u32)> = places.clone().map(|(_, place)| (place.region, place.zone)).collect();
         let mut taken: BTreeMap<u32, usize> = BTreeMap::new();
         let mut hosts = Vec::new();

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::{AgentId, NodeId};
 
-use super::codec::{Reader, Writer};
+use super::registry::Registry;
 
 /// A command of the log.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
     /// An agent is to run on another node. It has no effect unless the agent has been moved `epoch - 1` times: the leader that ordered it
     /// did not know of another move.
@@ -19,6 +19,8 @@ pub enum Command {
         /// Whether to prefer others.
         avoid: bool,
     },
+    /// These entries go into the registry, unless it has later ones.
+    Enter(Registry),
 }
 
 /// A move of an agent.
@@ -32,11 +34,12 @@ pub struct Change {
     pub node: NodeId,
 }
 
-/// Where agents run that have been moved, and which replicas callers avoid.
+/// Where agents run that have been moved, which replicas callers avoid, and which hosts there are.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Register {
-    moves: BTreeMap<AgentId, (u32, NodeId)>,
-    avoided: BTreeSet<AgentId>,
+    pub(super) moves: BTreeMap<AgentId, (u32, NodeId)>,
+    pub(super) avoided: BTreeSet<AgentId>,
+    pub(super) registry: Registry,
 }
 
 impl hms_raft::Command for Command {
@@ -44,6 +47,7 @@ impl hms_raft::Command for Command {
         match self {
             Command::Move(_) => 13,
             Command::Avoid { .. } => 6,
+            Command::Enter(entries) => 5 + entries.bytes(),
         }
     }
 }
@@ -59,6 +63,10 @@ impl Register {
                 }
                 self.moves.insert(change.agent, (change.epoch, change.node));
                 Some(change)
+            }
+            Command::Enter(entries) => {
+                self.registry.merge(&entries);
+                None
             }
             Command::Avoid { agent, avoid: true } => {
                 self.avoided.insert(agent);
@@ -81,26 +89,9 @@ impl Register {
         &self.avoided
     }
 
-    pub(super) fn write(&self, writer: &mut Writer) {
-        writer.number(self.moves.len() as u64);
-        for Change { agent, epoch, node } in self.moves() {
-            [agent.0, epoch, node.0].into_iter().for_each(|number| writer.number(number.into()));
-        }
-        writer.number(self.avoided.len() as u64);
-        self.avoided.iter().for_each(|agent| writer.number(agent.0.into()));
-    }
-
-    /// `None` if it is not what [`Register::write`] wrote.
-    pub(super) fn read(reader: &mut Reader<'_>) -> Option<Register> {
-        let mut register = Register::default();
-        for _ in 0..reader.number()? {
-            let (agent, epoch, node) = (reader.small()?, reader.small()?, reader.small()?);
-            register.moves.insert(AgentId(agent), (epoch, NodeId(node)));
-        }
-        for _ in 0..reader.number()? {
-            register.avoided.insert(AgentId(reader.small()?));
-        }
-        Some(register)
+    /// Hosts and state replicas that have changed.
+    pub fn registry(&self) -> &Registry {
+        &self.registry
     }
 }
 
@@ -120,18 +111,5 @@ mod tests {
         assert!(register.apply(to(7, 3, 4)).is_none());
         assert!(register.apply(to(7, 2, 5)).is_some());
         assert_eq!(register.moves().map(|change| (change.epoch, change.node.0)).collect::<Vec<_>>(), [(2, 5)]);
-    }
-
-    #[test]
-    fn a_register_that_was_written_is_read_again() {
-        let mut register = Register::default();
-        for command in [to(7, 1, 2), to(300, 1, 0), Command::Avoid { agent: AgentId(4), avoid: true }] {
-            register.apply(command);
-        }
-        let mut writer = Writer::default();
-        register.write(&mut writer);
-        let bytes = writer.into_bytes();
-        assert_eq!(Register::read(&mut Reader::new(&bytes)), Some(register));
-        assert_eq!(Register::read(&mut Reader::new(&bytes[..bytes.len() - 1])), None, "cut off");
     }
 }

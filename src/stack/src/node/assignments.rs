@@ -9,9 +9,9 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use hms_machine::{AgentId, Bytes, Directory, NodeId};
+use hms_machine::{AgentId, Bytes, Directory, Membership, NodeId};
 
-use crate::coordination::Change;
+use crate::coordination::{Change, Registry, digest_of};
 
 /// A move of an agent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,9 +22,12 @@ pub(crate) struct Assignment {
     pub(crate) node: NodeId,
 }
 
-/// The moves that a node knows of.
+/// The moves that a node knows of, and the registry of hosts, which spreads with them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Moves(BTreeMap<AgentId, Assignment>);
+pub struct Moves {
+    agents: BTreeMap<AgentId, Assignment>,
+    registry: Registry,
+}
 
 impl Moves {
     /// Size of an entry on the wire: agent, epoch, node.
@@ -33,16 +36,22 @@ impl Moves {
     /// These moves, of which the voters of the cluster have agreed on each.
     pub(crate) fn of(changes: impl IntoIterator<Item = Change>) -> Moves {
         let assignment = |Change { agent, epoch, node }| (agent, Assignment { epoch, node });
-        Moves(changes.into_iter().map(assignment).collect())
+        Moves { agents: changes.into_iter().map(assignment).collect(), registry: Registry::default() }
+    }
+
+    /// The same moves with this registry.
+    pub(crate) fn with(self, registry: Registry) -> Moves {
+        Moves { registry, ..self }
     }
 
     /// Adopts the entries of `other` that are newer, and returns the agents whose node has changed, in order.
     pub(crate) fn merge(&mut self, other: &Moves) -> Vec<AgentId> {
+        self.registry.merge(&other.registry);
         let mut changed = Vec::new();
-        for (agent, theirs) in &other.0 {
-            let ours = self.0.get(agent);
+        for (agent, theirs) in &other.agents {
+            let ours = self.agents.get(agent);
             if ours.is_none_or(|ours| theirs > ours) {
-                self.0.insert(*agent, *theirs);
+                self.agents.insert(*agent, *theirs);
                 changed.push(*agent);
             }
         }
@@ -51,20 +60,22 @@ impl Moves {
 
     /// Whether this copy contains all entries of `other`, or newer ones.
     pub(crate) fn covers(&self, other: &Moves) -> bool {
-        other.0.iter().all(|(agent, theirs)| self.0.get(agent).is_some_and(|ours| ours >= theirs))
+        other.agents.iter().all(|(agent, theirs)| self.agents.get(agent).is_some_and(|ours| ours >= theirs))
+            && other.registry.beyond(&self.registry).is_empty()
     }
 
     /// A checksum of the entries: equal copies have the same, different ones in one of 2^32 cases. Without entries it is 0.
     pub(crate) fn digest(&self) -> u32 {
-        self.0.iter().fold(0u64, |digest, (agent, assignment)| {
+        self.agents.iter().fold(0u64, |digest, (agent, assignment)| {
             let word = u64::from(agent.0) << 40 ^ u64::from(assignment.epoch) << 20 ^ u64::from(assignment.node.0);
             digest.rotate_left(5) ^ word.wrapping_add(1).wrapping_mul(0x9E37_79B9_7F4A_7C15)
         }) as u32
+            ^ digest_of(&self.registry)
     }
 
     /// Size on the wire.
     pub(crate) fn bytes(&self) -> Bytes {
-        Bytes(Self::ENTRY_BYTES * self.0.len() as u64)
+        Bytes(Self::ENTRY_BYTES * self.agents.len() as u64 + self.registry.bytes())
     }
 }
 
@@ -86,27 +97,42 @@ impl Assignments {
     /// Where an agent is to run.
     pub(crate) fn node_of(&self, agent: AgentId) -> NodeId {
         // Fast path: most clusters have moved nothing most of the time.
-        if self.moves.0.is_empty() {
+        if self.moves.agents.is_empty() {
             return self.directory.agents[agent.index()].node;
         }
-        self.moves.0.get(&agent).map_or(self.directory.agents[agent.index()].node, |assignment| assignment.node)
+        self.moves.agents.get(&agent).map_or(self.directory.agents[agent.index()].node, |assignment| assignment.node)
+    }
+
+    /// The deployment.
+    pub(crate) fn directory(&self) -> &Directory {
+        &self.directory
+    }
+
+    /// Hosts and state replicas that have changed.
+    pub(crate) fn registry(&self) -> &Registry {
+        &self.moves.registry
+    }
+
+    /// Whether a host belongs to the cluster, by the registry.
+    pub(crate) fn membership(&self, node: NodeId) -> Membership {
+        self.registry().hosts.get(&node).map_or_else(|| self.directory.first_membership(node), |entry| entry.membership)
     }
 
     /// How often an agent has been moved.
     pub(crate) fn epoch_of(&self, agent: AgentId) -> u32 {
-        self.moves.0.get(&agent).map_or(0, |assignment| assignment.epoch)
+        self.moves.agents.get(&agent).map_or(0, |assignment| assignment.epoch)
     }
 
     /// The agents that are to run on `node`, in order.
     pub(crate) fn agents_of(&self, node: NodeId) -> Cow<'_, [AgentId]> {
         let first = self.directory.agents_of(node);
-        if self.moves.0.is_empty() {
+        if self.moves.agents.is_empty() {
             return Cow::Borrowed(first);
         }
         let stayed = first.iter().copied().filter(|agent| self.node_of(*agent) == node);
         let came = self
             .moves
-            .0
+            .agents
             .iter()
             .filter(|(agent, assignment)| assignment.node == node && self.directory.agents[agent.index()].node != node);
         let mut agents: Vec<_> = stayed.chain(came.map(|(agent, _)| *agent)).collect();
@@ -117,7 +143,7 @@ impl Assignments {
     /// Orders an agent to `node`.
     pub(crate) fn move_to(&mut self, agent: AgentId, node: NodeId) {
         let epoch = self.epoch_of(agent) + 1;
-        Arc::make_mut(&mut self.moves).0.insert(agent, Assignment { epoch, node });
+        Arc::make_mut(&mut self.moves).agents.insert(agent, Assignment { epoch, node });
         self.digest = self.moves.digest();
     }
 
@@ -163,7 +189,7 @@ mod tests {
 
     fn moves(entries: &[(u32, u32, u32)]) -> Moves {
         let entry = |(agent, epoch, node): &(u32, u32, u32)| (AgentId(*agent), Assignment { epoch: *epoch, node: NodeId(*node) });
-        Moves(entries.iter().map(entry).collect())
+        Moves { agents: entries.iter().map(entry).collect(), ..Moves::default() }
     }
 
     #[test]
@@ -195,7 +221,7 @@ mod tests {
         prop::collection::vec((0u32..6, 0u32..4, 0u32..3), 0..6).prop_map(|entries| {
             let mut moves = Moves::default();
             for (agent, epoch, node) in entries {
-                moves.merge(&Moves([(AgentId(agent), Assignment { epoch, node: NodeId(node) })].into()));
+                moves.merge(&Moves::of([Change { agent: AgentId(agent), epoch, node: NodeId(node) }]));
             }
             moves
         })

@@ -209,6 +209,8 @@ impl Chart {
             let node = NodeId::from_index(index);
             let level = if node == own {
                 if degraded { Level::Degraded } else { Level::Healthy }
+            } else if peers.is_absent(node) {
+                Level::Unknown
             } else if peers.suspects(node) {
                 Level::Failed
             } else if peers.incarnation(node) == 0 {

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use hms_machine::{AgentId, Boot, Cause, Component, Duration, Instant, NodeId, Purpose, Record, Seed};
+use hms_machine::{AgentId, Boot, Cause, Component, ConsensusEvent, Duration, Instant, NodeId, Purpose, Record, Seed};
 
 use super::assignments::{Assignments, Moves};
 use super::cluster::{LeaderView, Order};
@@ -15,7 +15,7 @@ use super::message::StackMessage;
 use super::{Cx, Node};
 use crate::breaker::BreakerPhase;
 use crate::configuration::Configuration;
-use crate::coordination::{Change, Command, Member, Output, Start};
+use crate::coordination::{Change, Command, Member, Output, Registry, Start};
 
 /// What the random numbers of a voter come from; each start has others.
 const VOTER: Purpose = Purpose::named("stack/voter");
@@ -28,21 +28,39 @@ const STALE: Duration = Duration::from_millis(2500);
 /// Breakers are looked at again after this.
 const LOOK_AGAIN: Duration = Duration::from_millis(200);
 
+/// Why an agent is moved.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Why {
+    /// To recover it.
+    Failure(Cause),
+    /// It goes back to where it works.
+    TakenBack,
+    /// Its host leaves.
+    Drain,
+}
+
 /// The state of a node for coordination.
 #[derive(Clone, Debug)]
 pub(super) struct Coordination {
-    voters: BTreeSet<NodeId>,
+    /// The first voters.
+    founders: BTreeSet<NodeId>,
     /// What the disk has, until the node begins. Only of a voter.
     start: Option<Start>,
     member: Option<Member>,
+    /// The leader has said that this host is no voter or learner any more. It rests until one of those speaks to it.
+    is_removed: bool,
+    /// The voters as this leader has reported them.
+    reported: BTreeSet<NodeId>,
+    /// Entries of the registry that this leader has proposed.
+    entered: Registry,
     /// The disk has lost promises, and does not say so yet. Until it does, no other record may follow those that are left: they would look
     /// complete.
     begins_anew: bool,
     /// The leader, and its term.
     leader: Option<NodeId>,
     term: u64,
-    /// Moves that this leader has decided on and that are not agreed on yet, and why. Without a cause an agent goes back to where it works.
-    ordered: BTreeMap<AgentId, (Change, Option<Cause>)>,
+    /// Moves that this leader has decided on and that are not agreed on yet, and why.
+    ordered: BTreeMap<AgentId, (Change, Why)>,
     /// Nodes that have booted and ask for moves, with the number of the read that answers them.
     asking: BTreeMap<NodeId, u64>,
     reads: u64,
@@ -62,12 +80,15 @@ impl Coordination {
         if !configuration.coordination.enabled {
             return None;
         }
-        let voters = configuration.coordination.voters_of(&boot.directory);
-        let start = voters.contains(&boot.node).then(|| Start::from_records(&boot.records, boot.lost, &voters));
+        let founders = configuration.coordination.voters_of(&boot.directory);
+        let start = Start::from_records(&boot.records, boot.lost, founders.contains(&boot.node));
         Some(Coordination {
-            voters,
+            founders,
             start,
             member: None,
+            is_removed: false,
+            reported: BTreeSet::new(),
+            entered: Registry::default(),
             begins_anew: false,
             leader: None,
             term: 0,
@@ -81,20 +102,16 @@ impl Coordination {
         })
     }
 
-    /// The hosts that agree.
-    pub(super) fn voters(&self) -> &BTreeSet<NodeId> {
-        &self.voters
-    }
-
     pub(super) fn deadline(&self) -> Option<Instant> {
         let tells = self.leads.map(|(_, tells_at)| tells_at);
-        self.member.as_ref().map(Member::deadline).into_iter().chain(tells).min()
+        // The record that a disk has lost promises has to be written in any case.
+        self.member.as_ref().filter(|_| !self.is_removed || self.begins_anew).map(Member::deadline).into_iter().chain(tells).min()
     }
 
     /// The assignments with the moves that are about to be agreed on, so that the leader decides on each agent once.
     fn expected(&self, assignments: &Assignments) -> Assignments {
         let mut expected = assignments.clone();
-        expected.merge(&Moves::of(self.ordered.values().map(|(change, _)| *change)));
+        expected.merge(&Moves::of(self.ordered.values().map(|(change, _)| *change)).with(self.entered.clone()));
         expected
     }
 
@@ -115,9 +132,9 @@ impl Coordination {
 }
 
 impl Node {
-    /// The hosts that agree, if the cluster is coordinated.
+    /// The hosts that agree, as far as this node has their log.
     pub fn voters(&self) -> Option<&BTreeSet<NodeId>> {
-        self.coordination.as_ref().map(Coordination::voters)
+        Some(&self.coordination.as_ref()?.member.as_ref()?.group().voters)
     }
 
     /// Whether this node is one of the hosts that agree, and remembers all that it has promised to the others.
@@ -129,11 +146,26 @@ impl Node {
     pub(super) fn begin_to_vote(&mut self, cx: &mut Cx<'_>) {
         let Some(coordination) = &mut self.coordination else { return };
         let Some(start) = coordination.start.take() else { return };
-        let seed = Seed(cx.draw(VOTER).next_u64());
         coordination.begins_anew = start == Start::Lost;
+        self.start_member(start, cx);
+    }
+
+    /// Takes in a message of a voter. The first one makes this host a learner.
+    pub(super) fn hear_voter(&mut self, message: hms_raft::Message<Command>, cx: &mut Cx<'_>) {
+        let Some(coordination) = &mut self.coordination else { return };
+        coordination.is_removed = false;
+        if coordination.member.is_none() {
+            self.start_member(Start::Lost, cx);
+        }
+        self.vote(cx, |member, now| member.receive(now, message));
+    }
+
+    fn start_member(&mut self, start: Start, cx: &mut Cx<'_>) {
+        let Some(coordination) = &mut self.coordination else { return };
+        let seed = Seed(cx.draw(VOTER).next_u64());
         // An answer to a read of an earlier life must not serve one of this life.
         coordination.reads = seed.0 >> 1;
-        let member = Member::start(self.id, &self.configuration.coordination, &coordination.voters, start, seed, cx.now);
+        let member = Member::start(self.id, &self.configuration.coordination, &coordination.founders, start, seed, cx.now);
         coordination.member = Some(member.expect("a configuration with conflicts is refused before a run"));
         self.vote(cx, |_, _| ());
     }
@@ -165,6 +197,7 @@ impl Node {
                 Output::Read { number, agreed } => served.push((number, agreed)),
             }
         }
+        member.take_events().into_iter().for_each(|event| cx.report(event));
         for (number, agreed) in served {
             self.answer_read(number, agreed, cx);
         }
@@ -188,15 +221,18 @@ impl Node {
     fn carry_out_agreement(&mut self, cx: &mut Cx<'_>) {
         let Some(coordination) = &mut self.coordination else { return };
         let Some(member) = &mut coordination.member else { return };
-        let (leader, mut changes) = (member.leader(), member.take_moved());
-        coordination.term = coordination.term.max(member.term());
+        let mut changes = member.take_moved();
+        let leader = if coordination.is_removed { coordination.leader } else { member.leader() };
+        if member.leader().is_some() {
+            coordination.term = coordination.term.max(member.term());
+        }
         for change in &changes {
             // A later move of the same agent may be under way.
-            let is_over = |(ordered, _): &(Change, Option<Cause>)| ordered.epoch <= change.epoch;
+            let is_over = |(ordered, _): &(Change, Why)| ordered.epoch <= change.epoch;
             let over = coordination.ordered.get(&change.agent).is_some_and(is_over);
             let ordered = if over { coordination.ordered.remove(&change.agent) } else { None };
-            if let Some((_, cause)) = ordered.filter(|(ordered, _)| ordered == change) {
-                record(*change, cause, cx);
+            if let Some((_, why)) = ordered.filter(|(ordered, _)| ordered == change) {
+                record(*change, why, cx);
             }
         }
         let began = leader == Some(self.id) && coordination.leads.is_none();
@@ -205,27 +241,33 @@ impl Node {
             changes = member.register().moves().collect();
             coordination.leads = Some((cx.now, cx.now));
             coordination.ordered.clear();
+            coordination.entered = Registry::default();
+            coordination.reported.clear();
             coordination.complaints.clear();
         } else if leader != Some(self.id) {
             coordination.leads = None;
         }
         let leads = coordination.leads.is_some();
-        if let Some((_, tells_at)) = coordination.leads.as_mut().filter(|_| *coordination.told != *member.register().avoided()) {
-            *tells_at = cx.now;
+        if let Some((_, tells_at)) = &mut coordination.leads {
+            let group = member.group();
+            if coordination.reported != group.voters && (began || !group.is_joint()) {
+                coordination.reported.clone_from(&group.voters);
+                cx.report(ConsensusEvent::Leads { term: member.term(), voters: group.voters.iter().copied().collect() });
+                *tells_at = cx.now;
+            }
+            if *coordination.told != *member.register().avoided() {
+                *tells_at = cx.now;
+            }
         }
+        let entries = member.register().registry().beyond(self.assignments.registry());
         if coordination.leader != leader {
             self.follow_leader(leader, cx);
         }
-        if leads && !changes.is_empty() {
-            let before = self.assignments.digest();
-            self.merge(&Moves::of(changes), cx);
-            if before != self.assignments.digest() && began {
-                // These are no new orders, to which a node could object because its agents work.
-                let moves = Arc::clone(self.assignments.moves());
-                let others = (0..self.directory.nodes.len()).map(NodeId::from_index).filter(|node| *node != self.id);
-                others.for_each(|node| cx.send(node, StackMessage::Moves(Arc::clone(&moves))));
-            } else if before != self.assignments.digest() {
-                self.announce(cx);
+        if leads && !(changes.is_empty() && entries.is_empty()) {
+            let (before, is_order) = (self.assignments.digest(), !began && !changes.is_empty());
+            self.merge(&Moves::of(changes).with(entries), cx);
+            if before != self.assignments.digest() {
+                if is_order { self.announce(cx) } else { self.spread(cx) }
             }
         }
     }
@@ -245,11 +287,25 @@ impl Node {
     pub(super) fn propose_moves(&mut self, orders: Vec<Order>, expected: &Assignments, cx: &mut Cx<'_>) {
         let orders = orders
             .into_iter()
-            .map(|Order { agent, to, cause }| (Change { agent, epoch: expected.epoch_of(agent), node: to }, Some(cause)));
+            .map(|Order { agent, to, cause }| (Change { agent, epoch: expected.epoch_of(agent), node: to }, Why::Failure(cause)));
         self.propose(orders.collect(), cx);
     }
 
-    fn propose(&mut self, orders: Vec<(Change, Option<Cause>)>, cx: &mut Cx<'_>) {
+    /// Proposes moves off hosts that leave.
+    pub(super) fn propose_drain(&mut self, changes: Vec<Change>, cx: &mut Cx<'_>) {
+        self.propose(changes.into_iter().map(|change| (change, Why::Drain)).collect(), cx);
+    }
+
+    /// Proposes entries of the registry.
+    pub(super) fn propose_entries(&mut self, entries: Registry, cx: &mut Cx<'_>) {
+        if self.vote(cx, |member, now| member.propose(now, [Command::Enter(entries.clone())])) == Some(true)
+            && let Some(coordination) = &mut self.coordination
+        {
+            coordination.entered.merge(&entries);
+        }
+    }
+
+    fn propose(&mut self, orders: Vec<(Change, Why)>, cx: &mut Cx<'_>) {
         let Some(coordination) = &mut self.coordination else { return };
         coordination.ordered.extend(orders.iter().map(|order| (order.0.agent, *order)));
         let commands: Vec<_> = orders.iter().map(|(change, _)| Command::Move(*change)).collect();
@@ -269,13 +325,13 @@ impl Node {
     pub(super) fn take_back(&mut self, agent: AgentId, epoch: u32, from: NodeId, cx: &mut Cx<'_>) {
         let Some(expected) = self.expected().filter(|_| self.cluster.leads()) else { return };
         if expected.epoch_of(agent) == epoch && expected.node_of(agent) != from {
-            self.propose(vec![(Change { agent, epoch: epoch + 1, node: from }, None)], cx);
+            self.propose(vec![(Change { agent, epoch: epoch + 1, node: from }, Why::TakenBack)], cx);
         }
     }
 
     /// A node that has booted asks for moves. A voter makes sure that it knows all that were agreed on, unless there is no leader.
     pub(super) fn asked_for_moves(&mut self, from: NodeId, cx: &mut Cx<'_>) {
-        let number = self.coordination.as_mut().filter(|coordination| coordination.member.is_some()).map(|coordination| {
+        let number = self.coordination.as_mut().filter(|all| all.member.is_some() && !all.is_removed).map(|coordination| {
             coordination.reads += 1;
             coordination.asking.insert(from, coordination.reads);
             coordination.reads
@@ -295,7 +351,7 @@ impl Node {
         let Some(member) = &coordination.member else { return };
         let asking: Vec<_> = coordination.asking.extract_if(.., |_, read| *read == number).map(|(node, _)| node).collect();
         let mut moves = (**self.assignments.moves()).clone();
-        moves.merge(&Moves::of(member.register().moves()));
+        moves.merge(&Moves::of(member.register().moves()).with(member.register().registry().clone()));
         let moves = Arc::new(moves);
         for node in asking {
             let (moves, known) = (Arc::clone(&moves), self.peers.incarnation(node));
@@ -309,22 +365,36 @@ impl Node {
         let (Some(member), Some((_, tells_at))) = (&coordination.member, &mut coordination.leads) else { return };
         *tells_at = cx.now.saturating_add(REPEAT);
         let (term, avoided) = (member.term(), Arc::new(member.register().avoided().clone()));
+        let group = Arc::new(member.group().members());
         coordination.told = Arc::clone(&avoided);
         let others = (0..self.directory.nodes.len()).map(NodeId::from_index).filter(|node| *node != self.id);
-        others.for_each(|node| cx.send(node, StackMessage::Leads { term, avoided: Arc::clone(&avoided) }));
+        others.for_each(|node| {
+            cx.send(node, StackMessage::Leads { term, avoided: Arc::clone(&avoided), group: Arc::clone(&group) })
+        });
         self.peers.avoid(&avoided);
     }
 
     /// The leader says that it leads.
-    pub(super) fn told_who_leads(&mut self, from: NodeId, term: u64, avoided: &BTreeSet<AgentId>, cx: &mut Cx<'_>) {
+    pub(super) fn told_who_leads(
+        &mut self,
+        from: NodeId,
+        term: u64,
+        avoided: &BTreeSet<AgentId>,
+        group: &BTreeSet<NodeId>,
+        cx: &mut Cx<'_>,
+    ) {
         let Some(coordination) = &mut self.coordination else { return };
         if term < coordination.term {
             return;
         }
         coordination.term = term;
         self.peers.avoid(avoided);
+        coordination.is_removed = !group.contains(&self.id);
+        if coordination.is_removed {
+            coordination.leads = None;
+        }
         // A voter knows the leader from its own messages.
-        if coordination.member.is_none() && coordination.leader != Some(from) {
+        if (coordination.member.is_none() || coordination.is_removed) && coordination.leader != Some(from) {
             self.follow_leader(Some(from), cx);
         }
     }
@@ -371,11 +441,12 @@ impl Node {
 }
 
 /// Adds a move to the trace that was ordered here.
-fn record(change: Change, cause: Option<Cause>, cx: &mut Cx<'_>) {
+fn record(change: Change, why: Why, cx: &mut Cx<'_>) {
     let Change { agent, node: to, .. } = change;
-    match cause {
-        Some(cause) => Order { agent, to, cause }.record(cx),
-        None => {
+    match why {
+        Why::Drain => cx.record(Record::Moved { agent, to }),
+        Why::Failure(cause) => Order { agent, to, cause }.record(cx),
+        Why::TakenBack => {
             cx.record(Record::Moved { agent, to });
             cx.record(Record::RecoveryWithdrawn(agent));
         }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use hms_machine::{Instant, NodeId, StateSource};
+use hms_machine::{Instant, Membership, NodeId, StateSource};
 
 use crate::configuration::Configuration;
 
@@ -80,9 +80,7 @@ impl Node {
         }
         self.health_checks.begin(&self.configuration, cx);
         self.begin_to_vote(cx);
-        if !self.begins_anew() {
-            self.write_life(self.life.incarnation, cx);
-        }
+        self.write_life(self.life.incarnation, cx);
         if self.configuration.placement.enabled {
             let asked = self.nodes_to_ask();
             asked.iter().for_each(|peer| cx.send(*peer, StackMessage::Ask));
@@ -97,14 +95,19 @@ impl Node {
     /// that agree on moves.
     fn nodes_to_ask(&self) -> Vec<NodeId> {
         let hosts = self.directory.hosts();
-        let ring = (1..hosts).map(|step| NodeId::from_index((self.id.index() + step) % hosts));
+        let ring = (1..hosts)
+            .map(|step| NodeId::from_index((self.id.index() + step) % hosts))
+            .filter(|node| self.directory.membership(*node) != Membership::Absent);
         let zone = self.directory.nodes[self.id.index()].zone;
         let (near, rest): (Vec<_>, Vec<_>) = (ring.clone().take(ASKED).collect(), ring.skip(ASKED).collect());
         let far = rest.into_iter().filter(|peer| self.directory.nodes[peer.index()].zone != zone).take(ASKED);
         let mut asked: Vec<_> = near.into_iter().chain(far).collect();
-        let voters = self.voters().into_iter().flatten().filter(|voter| **voter != self.id && !asked.contains(voter));
-        let voters: Vec<_> = voters.copied().collect();
-        asked.extend(voters);
+        if self.coordination.is_some() {
+            let is_member = |node| self.directory.membership(node) == Membership::Member;
+            let mut voters = self.configuration.coordination.voters_among(&self.directory, is_member);
+            voters.retain(|voter| *voter != self.id && !asked.contains(voter));
+            asked.extend(voters);
+        }
         asked
     }
 
@@ -117,7 +120,7 @@ impl Node {
         self.life.asked = self.life.asked.saturating_sub(1);
         self.life.known = self.life.known.max(Some(known));
         self.life.agreed |= agreed;
-        let is_enough = self.life.known > Some(0) && (self.life.agreed || self.voters().is_none());
+        let is_enough = self.life.known > Some(0) && (self.life.agreed || self.coordination.is_none());
         if is_enough || self.life.asked == 0 {
             self.start_agents(self.life.known, cx);
         }
@@ -145,9 +148,11 @@ impl Node {
         self.take_in(&agents, false, cx);
     }
 
-    /// Writes the incarnation to disk.
+    /// Writes the incarnation to disk, unless a voter that has lost promises has to write that down first.
     pub(super) fn write_life(&self, token: u64, cx: &mut Cx<'_>) {
-        cx.persist(self.life.incarnation.to_le_bytes().to_vec(), token);
+        if !self.begins_anew() {
+            cx.persist(self.life.incarnation.to_le_bytes().to_vec(), token);
+        }
     }
 
     pub(super) fn persisted(&mut self, token: u64, cx: &mut Cx<'_>) {

@@ -57,6 +57,8 @@ pub enum StackMessage {
         term: u64,
         /// Replicas to which callers prefer others.
         avoided: Arc<BTreeSet<AgentId>>,
+        /// Voters and learners; a host that was removed learns it from this.
+        group: Arc<BTreeSet<NodeId>>,
     },
     /// To that leader: the replicas behind open breakers of the sender.
     Avoid {
@@ -69,6 +71,15 @@ pub enum StackMessage {
         agent: AgentId,
         /// How often it has been moved, this time included.
         epoch: u32,
+    },
+    /// To the believed leader: the incoming state replica of an agent has its copy.
+    Copied {
+        /// The agent.
+        agent: AgentId,
+        /// How often it has been moved.
+        epoch: u32,
+        /// Version of its state replicas.
+        version: u32,
     },
     /// From a candidate for leadership: asks for the receiver's vote.
     RequestVote {
@@ -139,7 +150,8 @@ impl Message for StackMessage {
                 StackMessage::Ask => Bytes(1),
                 StackMessage::Answer { moves, .. } | StackMessage::Agreed { moves, .. } => Bytes(1 + 2 + 8) + moves.bytes(),
                 StackMessage::Raft(message) => Bytes(1) + coordination::bytes(message),
-                StackMessage::Leads { avoided: agents, .. } => Bytes(1 + 8 + 2 + 4 * agents.len() as u64),
+                StackMessage::Leads { avoided, group, .. } => Bytes(1 + 8 + 2 + 1 + 4 * (avoided.len() + group.len()) as u64),
+                StackMessage::Copied { .. } => Bytes(1 + 4 + 4 + 4),
                 StackMessage::Avoid { agents } => Bytes(1 + 2 + 4 * agents.len() as u64),
                 StackMessage::TakeBack { .. } => Bytes(1 + 4 + 4),
                 StackMessage::RequestVote { .. } => Bytes(1 + 8),
@@ -163,6 +175,7 @@ impl Message for StackMessage {
             | StackMessage::Leads { .. }
             | StackMessage::Avoid { .. }
             | StackMessage::TakeBack { .. }
+            | StackMessage::Copied { .. }
             | StackMessage::Move { .. }
             | StackMessage::Relieve { .. }
             | StackMessage::Relieved { .. } => Component::Supervisor,

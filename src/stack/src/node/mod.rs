@@ -20,6 +20,7 @@
 //! | [`state`] | checkpoints and shipped copies |
 //! | [`cluster`] | leadership, placement, the guard for the cluster |
 //! | [`coordination`] | the hosts that agree: one of them, the leader, and everybody else |
+//! | [`membership`] | hosts that join and leave |
 //! | [`calls`] | balancing, outliers, breakers, retries, budgets, hedges, limits, fallbacks |
 //! | [`comparisons`] | which replicas take longer than others |
 //! | [`requests`] | quarantine, bulkheads, shedding |
@@ -39,6 +40,7 @@ mod comparisons;
 mod coordination;
 mod health_checks;
 mod life;
+mod membership;
 mod message;
 mod moves;
 mod peers;
@@ -107,6 +109,8 @@ pub struct Node {
     kept_at: Option<Instant>,
     /// Agents that keep working here until their replacements are ready.
     leaving: Leaving,
+    /// When the cluster is next compared with what the operator wants.
+    reconcile_at: Option<Instant>,
 }
 
 impl Machine for Node {
@@ -136,6 +140,7 @@ impl Machine for Node {
             recovery_at: None,
             kept_at: None,
             leaving: Leaving::default(),
+            reconcile_at: (!directory.changes().is_empty()).then_some(now),
             directory,
         }
     }
@@ -193,10 +198,20 @@ impl Machine for Node {
             self.recovery_at,
             self.cluster.deadline(),
             self.leaving.deadline(),
+            self.reconcile_deadline(),
             self.coordination.as_ref().and_then(Coordination::deadline),
             self.calls.deadline(),
         ];
         parts.into_iter().fold(None, earlier)
+    }
+
+    fn redeploy(&mut self, directory: &Arc<Directory>, now: Instant) {
+        self.directory = Arc::clone(directory);
+        self.reconcile_at = Some(now);
+    }
+
+    fn replaces(record: &[u8]) -> Option<&'static [u8]> {
+        crate::coordination::replaces(record)
     }
 }
 
@@ -253,7 +268,7 @@ impl Node {
 
     /// Calls `decide` with the recovery and the information that it needs for decisions.
     fn with_situation<T>(&mut self, decide: impl FnOnce(&mut Recovery, Situation<'_>) -> T) -> T {
-        let Node { recovery, recovery_at, configuration, directory, peers, states, health_checks, id, .. } = self;
+        let Node { recovery, recovery_at, configuration, directory, peers, assignments, states, health_checks, id, .. } = self;
         let replicas = |service: ServiceId| directory.services[service.index()].agents.iter();
         let situation = Situation {
             configuration,
@@ -261,8 +276,8 @@ impl Node {
             cluster: peers.suspected(),
             zone: peers.suspected_in(directory.nodes[id.index()].zone),
             healthy: &|service| replicas(service).copied().filter(|agent| peers.standing(*agent) == Standing::Ready).collect(),
-            state_replicas: &|agent| state::sources(agent, configuration, directory, peers),
-            within_reach: &|agent| state::is_within_reach(agent, configuration, directory, |node| !peers.suspects(node)),
+            state_replicas: &|agent| state::sources(agent, configuration, assignments, peers),
+            within_reach: &|agent| state::is_within_reach(agent, configuration, assignments, |node| !peers.suspects(node)),
             ready: &|service| replicas(service).any(|agent| peers.standing(*agent) != Standing::Out),
             checkpoint: &|agent| states.checkpoint(agent),
             disk: health_checks.disk(),
@@ -280,7 +295,7 @@ impl Node {
     fn take_in(&mut self, agents: &[(AgentId, StateSource)], moved: bool, cx: &mut Cx<'_>) {
         for (agent, _) in agents {
             if self.is_stateful(*agent) {
-                self.states.keep(*agent, self.id, &self.configuration, &self.directory, cx);
+                self.states.keep(*agent, self.id, &self.configuration, &self.assignments, cx);
                 self.replicate(*agent, cx);
             }
         }
@@ -306,10 +321,11 @@ impl Node {
                 cx.charge(Component::Supervisor);
                 self.asked_for_moves(from, cx);
             }
-            StackMessage::Raft(message) => drop(self.vote(cx, |member, now| member.receive(now, *message))),
-            StackMessage::Leads { term, avoided } => {
+            StackMessage::Raft(message) => self.hear_voter(*message, cx),
+            StackMessage::Copied { agent, epoch, version } => self.copied(agent, epoch, version, cx),
+            StackMessage::Leads { term, avoided, group } => {
                 cx.charge(Component::Supervisor);
-                self.told_who_leads(from, term, &avoided, cx);
+                self.told_who_leads(from, term, &avoided, &group, cx);
             }
             StackMessage::Avoid { agents } => {
                 cx.charge(Component::Breaker);
@@ -406,9 +422,11 @@ impl Node {
     }
 
     fn suspect(&mut self, node: NodeId, suspected: bool, cx: &mut Cx<'_>) {
-        cx.record(if suspected { Record::Suspected(node) } else { Record::Trusted(node) });
+        if self.peers.report(node, suspected) {
+            cx.record(if suspected { Record::Suspected(node) } else { Record::Trusted(node) });
+            self.health_checks.peer(node, suspected, &self.directory, cx);
+        }
         self.peers.suspect(node, suspected, &self.assignments);
-        self.health_checks.peer(node, suspected, &self.directory, cx);
         if !self.is_edge() {
             let Node { cluster, configuration, directory, peers, .. } = self;
             cluster.believes(node, suspected, LeaderView { configuration, directory, peers }, cx);
@@ -444,6 +462,7 @@ impl Node {
         }
         self.ask_for_relief(cx);
         self.coordinate(cx);
+        self.reconcile(cx);
         self.lead(cx);
         if self.calls.deadline().is_some_and(|due| due <= cx.now) {
             let (calls, view) = self.calls_and_view();
@@ -524,7 +543,7 @@ impl Node {
                 health_checks.probed((agent, probe, ok, elapsed), configuration, directory, &mut findings, cx);
                 self.act_on(findings, cx);
             }
-            AgentEvent::Shipped { .. } => {}
+            AgentEvent::Shipped { to, entries } => self.shipped(agent, to, entries, cx),
         }
         let outcomes = self.with_situation(|recovery, situation| recovery.event(agent, event, poisoned, situation, cx));
         // The agent was moved away and back before its process here had stopped.

@@ -12,7 +12,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use hms_machine::{AgentId, Context, Duration, Instant, NodeId, Record, StateSource};
+use hms_machine::{AgentId, Context, Duration, Instant, Membership, NodeId, Record, StateSource};
 
 use super::assignments::{Assignments, Moves};
 use super::message::StackMessage;
@@ -68,11 +68,11 @@ impl Node {
             merged.merge(moves).into_iter().filter(|agent| merged.node_of(*agent) != self.id && self.recovery.serves(*agent));
         let gone: Vec<_> = gone.filter(|agent| self.assignments.node_of(*agent) == self.id).collect();
         let insisted = self.kept_at.is_some_and(|at| cx.now.saturating_since(at) < RECLAIM_AGAIN);
-        if gone.is_empty() || insisted {
+        if gone.is_empty() || insisted || merged.membership(self.id) != Membership::Member {
             return false;
         }
         self.kept_at = Some(cx.now);
-        if self.voters().is_some() {
+        if self.coordination.is_some() {
             gone.iter().for_each(|agent| cx.send(from, StackMessage::TakeBack { agent: *agent, epoch: merged.epoch_of(*agent) }));
             return true;
         }
@@ -96,6 +96,12 @@ impl Node {
         others.for_each(|node| cx.send(node, StackMessage::Order { moves: Arc::clone(moves), sent: cx.wall }));
     }
 
+    /// The same, but as no order to which a node could object because its agents work.
+    pub(super) fn spread(&self, cx: &mut Cx<'_>) {
+        let others = (0..self.directory.nodes.len()).map(NodeId::from_index).filter(|node| *node != self.id);
+        others.for_each(|node| cx.send(node, StackMessage::Moves(Arc::clone(self.assignments.moves()))));
+    }
+
     /// Adopts moves that this node did not know.
     pub(super) fn merge(&mut self, moves: &Moves, cx: &mut Cx<'_>) {
         let before = self.assignments.clone();
@@ -104,6 +110,7 @@ impl Node {
     }
 
     pub(super) fn carry_out_moves(&mut self, changed: Vec<AgentId>, before: &Assignments, cx: &mut Cx<'_>) {
+        self.follow_registry(before, cx);
         let mut came = Vec::new();
         for agent in changed {
             let node = self.assignments.node_of(agent);
@@ -116,7 +123,7 @@ impl Node {
                 // An agent arrives from a healthy node because no recovery has helped it there. From a failed or degraded node it
                 // arrives because of the node.
                 let left = before.node_of(agent);
-                if left != self.id && !self.peers.suspects(left) && !self.peers.degraded(left) {
+                if left != self.id && self.peers.is_member(left) && !self.peers.suspects(left) && !self.peers.degraded(left) {
                     self.recovery.refer(agent, cx.now);
                 }
             } else if node == self.id && here {
@@ -185,14 +192,14 @@ impl Node {
 
     /// The state replicas of an agent as the source of its state, if any can be reached; otherwise the own disk.
     pub(super) fn copies_of(&self, agent: AgentId) -> StateSource {
-        state::of_copies(state::sources(agent, &self.configuration, &self.directory, &self.peers))
+        state::of_copies(state::sources(agent, &self.configuration, &self.assignments, &self.peers))
     }
 
     /// Sets for which copies the acknowledgements of a stateful agent here wait.
     pub(super) fn replicate(&self, agent: AgentId, cx: &mut Cx<'_>) {
-        let Node { configuration, directory, assignments, id, .. } = self;
+        let Node { configuration, assignments, id, .. } = self;
         if self.is_stateful(agent) && configuration.state.enabled {
-            cx.replicate(agent, state::replication(agent, *id, assignments.epoch_of(agent), configuration, directory));
+            cx.replicate(agent, state::replication(agent, *id, configuration, assignments));
         }
     }
 }

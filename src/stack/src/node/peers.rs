@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use hms_machine::{AgentId, Directory, NodeId, ServiceId};
+use hms_machine::{AgentId, Directory, Membership, NodeId, ServiceId};
 
 use super::assignments::Assignments;
 use crate::supervisor::guard::Count;
@@ -23,14 +23,17 @@ pub(crate) struct Peers {
     agents: Vec<Standing>,
     /// Agents by service and standing.
     standings: Vec<[u32; Standing::NUMBER]>,
-    /// Suspected nodes and all nodes by zone, without edges.
+    /// Suspected nodes and all nodes by zone, of the members.
     zones: Vec<Count>,
     /// Agents that work, but that callers on several nodes have given up for now.
     avoided: BTreeSet<AgentId>,
 }
 
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug)]
 struct Peer {
+    membership: Membership,
+    /// Whether the suspicion is in the trace. That an absent host is silent is no failure.
+    reported: bool,
     suspected: bool,
     degraded: bool,
     /// Whether it has ever reported its status.
@@ -59,14 +62,17 @@ impl Peers {
             counts[Standing::Ready as usize] = service.agents.len() as u32;
         }
         let mut zones = Vec::new();
-        for place in directory.nodes.iter().filter(|place| !place.edge) {
+        let peer = |membership| Peer { membership, reported: false, suspected: false, degraded: false, known: false };
+        let nodes: Vec<Peer> =
+            (0..directory.nodes.len()).map(|index| peer(directory.first_membership(NodeId::from_index(index)))).collect();
+        for (place, peer) in directory.nodes.iter().zip(&nodes).filter(|(place, _)| !place.edge) {
             let zone = place.zone as usize;
             zones.resize(zones.len().max(zone + 1), Count { of_them: 0, all: 0 });
-            zones[zone].all += 1;
+            zones[zone].all += u32::from(peer.membership == Membership::Member);
         }
         Peers {
             directory: Arc::clone(directory),
-            nodes: vec![Peer::default(); directory.nodes.len()],
+            nodes,
             lives: BTreeMap::new(),
             agents: vec![Standing::Ready; directory.agents.len()],
             standings,
@@ -87,6 +93,39 @@ impl Peers {
 
     pub(crate) fn suspects(&self, node: NodeId) -> bool {
         self.nodes[node.index()].suspected
+    }
+
+    pub(crate) fn is_member(&self, node: NodeId) -> bool {
+        self.nodes[node.index()].membership == Membership::Member
+    }
+
+    pub(crate) fn is_absent(&self, node: NodeId) -> bool {
+        self.nodes[node.index()].membership == Membership::Absent
+    }
+
+    /// The hosts that belong to the cluster and are not about to leave, in order.
+    pub(crate) fn members(&self) -> impl Iterator<Item = NodeId> + use<'_> {
+        (0..self.directory.hosts()).map(NodeId::from_index).filter(|node| self.is_member(*node))
+    }
+
+    /// A host has joined, drains or has left.
+    pub(crate) fn set_membership(&mut self, node: NodeId, membership: Membership) {
+        let (was, is) = (u32::from(self.is_member(node)), u32::from(membership == Membership::Member));
+        let peer = &mut self.nodes[node.index()];
+        peer.membership = membership;
+        let zone = &mut self.zones[self.directory.nodes[node.index()].zone as usize];
+        zone.all = zone.all + is - was;
+        if peer.suspected {
+            zone.of_them = zone.of_them + is - was;
+        }
+    }
+
+    /// Notes a verdict of the detector, and returns whether it belongs into the trace: not the silence of an absent host, nor its end.
+    pub(crate) fn report(&mut self, node: NodeId, suspected: bool) -> bool {
+        let peer = &mut self.nodes[node.index()];
+        let is_expected = if suspected { peer.membership == Membership::Absent } else { peer.suspected && !peer.reported };
+        peer.reported = suspected && !is_expected;
+        !is_expected
     }
 
     /// Number of suspected nodes and of all nodes, without edges.
@@ -117,7 +156,7 @@ impl Peers {
         let peer = &mut self.nodes[node.index()];
         let before = std::mem::replace(&mut peer.suspected, suspected);
         let place = self.directory.nodes[node.index()];
-        if before != suspected && !place.edge {
+        if before != suspected && !place.edge && peer.membership == Membership::Member {
             let of_them = &mut self.zones[place.zone as usize].of_them;
             *of_them = if suspected { *of_them + 1 } else { *of_them - 1 };
         }
@@ -193,12 +232,14 @@ impl Peers {
 
     /// The lowest node below `id` that has ever been heard and is not suspected.
     pub(crate) fn heard_below(&self, id: NodeId) -> Option<NodeId> {
-        let below = self.nodes[..id.index()].iter().position(|peer| peer.known && !peer.suspected);
+        let below = self.nodes[..id.index()]
+            .iter()
+            .position(|peer| peer.known && !peer.suspected && peer.membership == Membership::Member);
         below.map(NodeId::from_index)
     }
 
-    /// Nodes that are not suspected, in order, without edges.
-    pub(crate) fn alive(&self, directory: &Directory) -> impl Iterator<Item = NodeId> + use<'_> {
-        (0..directory.hosts()).map(NodeId::from_index).filter(|node| !self.suspects(*node))
+    /// Members that are not suspected, in order.
+    pub(crate) fn alive(&self) -> impl Iterator<Item = NodeId> + use<'_> {
+        self.members().filter(|node| !self.suspects(*node))
     }
 }

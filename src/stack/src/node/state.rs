@@ -2,13 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use hms_machine::{AgentId, Component, Context, Directory, NodeId, Reading, Replication, StateReplicas, StateSource};
+use hms_machine::{AgentId, Component, Context, Directory, Membership, NodeId, Reading, Replication, StateReplicas, StateSource};
 
+use super::assignments::Assignments;
 use super::message::StackMessage;
 use super::peers::Peers;
 use crate::configuration::Configuration;
+use crate::coordination::{Holders, Swap};
 use crate::supervisor::placement;
-use crate::supervisor::state::Schedule;
+use crate::supervisor::state::{Acknowledge, Schedule};
 
 type Cx<'a> = Context<'a, StackMessage>;
 
@@ -25,24 +27,29 @@ struct Kept {
     /// Entries at the checkpoint that is being written.
     writing: Option<u64>,
     copies_on: Vec<NodeId>,
+    filling: Option<Filling>,
 }
 
-/// The nodes that hold copies of an agent's state while it lives on `home`.
-fn replicas_beside(agent: AgentId, home: NodeId, configuration: &Configuration, directory: &Directory) -> Vec<NodeId> {
-    let zone = directory.nodes[home.index()].zone;
-    placement::replicas_beside(agent, home, zone, &hosts(directory), configuration.state.holders as usize)
+/// A new state replica that is getting its copy.
+#[derive(Clone, Copy, Debug)]
+struct Filling {
+    node: NodeId,
+    /// Of the state replicas.
+    version: u32,
+    /// Entries that may have been acknowledged without it; known after the next reading.
+    entries: Option<u64>,
 }
 
 /// The nodes that may hold a copy of an agent's state; a node without one answers so. Where a start has to ask a quorum, these
 /// are all of them, because even a suspected node may answer. Otherwise they are those believed alive.
-pub(crate) fn sources(agent: AgentId, configuration: &Configuration, directory: &Directory, peers: &Peers) -> StateReplicas {
+pub(crate) fn sources(agent: AgentId, configuration: &Configuration, assignments: &Assignments, peers: &Peers) -> StateReplicas {
     let state = &configuration.state;
     if !state.enabled || !state.ship {
         return StateReplicas::NONE;
     }
-    let replicas = state_replicas(agent, configuration, directory);
+    let replicas = holders(agent, configuration, assignments).nodes;
     // In a cluster of one node, only the own disk has the state.
-    if replicas.len() <= 1 {
+    if replicas.len() <= 1 && assignments.registry().is_empty() {
         return StateReplicas::NONE;
     }
     let answers = state.answers(replicas.len());
@@ -55,10 +62,10 @@ pub(crate) fn sources(agent: AgentId, configuration: &Configuration, directory: 
 pub(crate) fn is_within_reach(
     agent: AgentId,
     configuration: &Configuration,
-    directory: &Directory,
+    assignments: &Assignments,
     reached: impl Fn(NodeId) -> bool,
 ) -> bool {
-    let replicas = state_replicas(agent, configuration, directory);
+    let replicas = holders(agent, configuration, assignments).nodes;
     let found = replicas.iter().filter(|replica| reached(**replica)).count();
     !configuration.state.replicates() || found >= configuration.state.answers(replicas.len())
 }
@@ -68,48 +75,85 @@ pub(crate) fn of_copies(sources: StateReplicas) -> StateSource {
     if sources.is_empty() { StateSource::Local } else { StateSource::Replica(sources) }
 }
 
-/// What the acknowledgements of an agent wait for that has been moved `epoch` times and lives on `home`.
-pub(crate) fn replication(
-    agent: AgentId,
-    home: NodeId,
-    epoch: u32,
-    configuration: &Configuration,
-    directory: &Directory,
-) -> Replication {
-    if !configuration.state.replicates() {
+/// What the acknowledgements of an agent wait for that lives on `home`.
+pub(crate) fn replication(agent: AgentId, home: NodeId, configuration: &Configuration, assignments: &Assignments) -> Replication {
+    let (state, epoch) = (&configuration.state, assignments.epoch_of(agent));
+    if !state.replicates() {
         return Replication { epoch, ..Replication::default() };
     }
-    let replicas = state_replicas(agent, configuration, directory);
-    let copies = configuration.state.copies(replicas.len(), replicas.contains(&home)) as u32;
-    let replicas = replicas.into_iter().filter(|node| *node != home).collect();
-    Replication { replicas, copies, epoch }
+    let holders = holders(agent, configuration, assignments);
+    // The outgoing host comes last: if there are more than a rule can name, it is the one to do without.
+    let replicas: Vec<NodeId> = holders.next().into_iter().chain(holders.swap.and_then(|swap| swap.outgoing)).collect();
+    // One more copy, out of one more host, is a majority both before and after the change.
+    let joint = usize::from(holders.swap.is_some() && state.acknowledge == Acknowledge::Quorum);
+    let copies = (state.copies(holders.nodes.len(), replicas.contains(&home)) + joint) as u32;
+    Replication { replicas: replicas.into_iter().filter(|node| *node != home).collect(), copies, epoch }
 }
 
-fn state_replicas(agent: AgentId, configuration: &Configuration, directory: &Directory) -> Vec<NodeId> {
-    placement::state_replicas(agent, &hosts(directory), configuration.state.replicas())
+/// The state replicas of an agent: those of the registry, or else those of the first deployment.
+pub(crate) fn holders(agent: AgentId, configuration: &Configuration, assignments: &Assignments) -> Holders {
+    assignments.registry().holders.get(&agent).cloned().unwrap_or_else(|| {
+        let directory = assignments.directory();
+        let hosts = (0..directory.hosts()).map(NodeId::from_index);
+        let first = with_zones(hosts.filter(|node| directory.first_membership(*node) == Membership::Member), directory);
+        Holders { version: 0, nodes: placement::state_replicas(agent, &first, configuration.state.replicas()), swap: None }
+    })
 }
 
-fn hosts(directory: &Directory) -> Vec<(NodeId, u32)> {
-    let hosts = directory.nodes.iter().enumerate().filter(|(_, place)| !place.edge);
-    hosts.map(|(index, place)| (NodeId::from_index(index), place.zone)).collect()
+/// The change that the state replicas of an agent need next: one of the `available` hosts replaces one that is no member any more, or is
+/// added to too few.
+pub(crate) fn next_swap(
+    agent: AgentId,
+    holders: &Holders,
+    wanted: usize,
+    available: &[NodeId],
+    assignments: &Assignments,
+) -> Option<Swap> {
+    let directory = assignments.directory();
+    let stays = |node: &NodeId| assignments.membership(*node) == Membership::Member;
+    // One that is down goes first: writes would have to wait for it.
+    let outgoing = holders.nodes.iter().copied().filter(|node| !stays(node)).max_by_key(|node| assignments.membership(*node));
+    if outgoing.is_none() && holders.nodes.len() >= wanted {
+        return None;
+    }
+    let staying = with_zones(holders.nodes.iter().copied().filter(stays), directory);
+    let crowd = |zone: u32| staying.iter().filter(|(_, other)| *other == zone).count();
+    let mut free = with_zones(available.iter().copied().filter(|node| !holders.nodes.contains(node)), directory);
+    let least = free.iter().map(|(_, zone)| crowd(*zone)).min()?;
+    free.retain(|(_, zone)| crowd(*zone) == least);
+    Some(Swap { incoming: *placement::state_replicas(agent, &free, 1).first()?, outgoing })
+}
+
+fn with_zones(nodes: impl IntoIterator<Item = NodeId>, directory: &Directory) -> Vec<(NodeId, u32)> {
+    nodes.into_iter().map(|node| (node, directory.nodes[node.index()].zone)).collect()
 }
 
 impl States {
-    /// Begins to keep the state of an agent that lives on `home` now.
+    /// Begins to keep the state of an agent that lives on `home` now, or takes in that its state replicas have changed.
     pub(crate) fn keep(
         &mut self,
         agent: AgentId,
         home: NodeId,
         configuration: &Configuration,
-        directory: &Directory,
+        assignments: &Assignments,
         cx: &Cx<'_>,
     ) {
         if !configuration.state.enabled {
             return;
         }
-        let copies_on = replicas_beside(agent, home, configuration, directory);
-        let kept = Kept { schedule: Schedule::new(0, cx.now), checkpoint: false, writing: None, copies_on };
-        self.0.entry(agent).or_insert(kept);
+        let (directory, holders) = (assignments.directory(), holders(agent, configuration, assignments));
+        let new =
+            Kept { schedule: Schedule::new(0, cx.now), checkpoint: false, writing: None, copies_on: Vec::new(), filling: None };
+        let kept = self.0.entry(agent).or_insert(new);
+        let (zone, hosts) = (directory.nodes[home.index()].zone, with_zones(holders.next(), directory));
+        kept.copies_on = placement::replicas_beside(agent, home, zone, &hosts, configuration.state.holders as usize);
+        kept.filling = holders.swap.map(|swap| Filling { node: swap.incoming, version: holders.version, entries: None });
+    }
+
+    /// The version of the state replicas whose change is complete, now that `node` has so many entries of the agent.
+    pub(crate) fn filled(&self, agent: AgentId, node: NodeId, entries: u64) -> Option<u32> {
+        let filling = self.0.get(&agent)?.filling?;
+        (filling.node == node && entries >= filling.entries?).then_some(filling.version)
     }
 
     /// The agent lives elsewhere.
@@ -128,6 +172,10 @@ impl States {
         for agent in reading.agents.iter().filter(|agent| agent.ready) {
             let Some(kept) = self.0.get_mut(&agent.agent) else { continue };
             kept.schedule.appended(agent.entries);
+            if let Some(filling) = &mut kept.filling {
+                filling.entries.get_or_insert(agent.entries);
+                cx.ship(agent.agent, filling.node);
+            }
             let due = kept.schedule.due(&configuration.state, cx.now);
             if due.checkpoint && kept.writing.is_none() {
                 kept.writing = Some(agent.entries);
@@ -154,6 +202,7 @@ impl States {
     pub(crate) fn ended(&mut self, agent: AgentId) {
         if let Some(kept) = self.0.get_mut(&agent) {
             kept.writing = None;
+            kept.filling.iter_mut().for_each(|filling| filling.entries = None);
         }
     }
 }

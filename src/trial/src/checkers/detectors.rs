@@ -13,6 +13,7 @@
 use std::collections::BTreeMap;
 
 use hms_machine::{Instant, NodeId, Record};
+use hms_scenario::model::Cluster;
 use hms_sim::world::{TraceKind, TraceRow};
 
 use crate::statistics::{quantile, ratio};
@@ -48,10 +49,10 @@ pub struct Detectors {
 }
 
 /// Reads the figures off a trace; `observers` nodes can suspect, the first of them hosts.
-pub(crate) fn check(trace: &[TraceRow], timeline: &Timeline, observers: usize, warmup: Instant) -> Detectors {
+pub(crate) fn check(cluster: &Cluster, trace: &[TraceRow], timeline: &Timeline, observers: usize, warmup: Instant) -> Detectors {
     let mut reader = Reader { warmup, ..Reader::default() };
     for row in trace {
-        reader.read(row);
+        reader.read(row, cluster);
     }
     reader.mistakes.retain(|_, since| {
         reader.mistaken += timeline.end.saturating_since(*since).as_secs_f64();
@@ -94,11 +95,13 @@ struct Reader {
 }
 
 impl Reader {
-    fn read(&mut self, row: &TraceRow) {
+    fn read(&mut self, row: &TraceRow, cluster: &Cluster) {
         match row.kind {
             TraceKind::NodeDown(node) => {
-                self.failures += 1;
-                self.down.insert(node, (row.at, false));
+                if !cluster.absences(node).iter().any(|absent| absent.contains(&row.at)) {
+                    self.failures += 1;
+                    self.down.insert(node, (row.at, false));
+                }
                 self.correct(|observer, peer| observer == node || peer == node, row.at);
             }
             TraceKind::NodeUp(node) => {
@@ -168,7 +171,7 @@ mod tests {
 
     fn found(trace: Vec<TraceRow>) -> Detectors {
         let made = made("", trace, &Harm::default());
-        check(&made.trace, &made.timeline, 4, secs(0))
+        check(&made.scenario.cluster, &made.trace, &made.timeline, 4, secs(0))
     }
 
     #[test]

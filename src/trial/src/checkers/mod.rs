@@ -6,6 +6,7 @@
 pub mod alarms;
 pub mod breakers;
 pub mod cascades;
+pub mod consensus;
 pub mod detectors;
 pub mod leadership;
 pub mod overhead;
@@ -28,6 +29,8 @@ pub struct Findings {
     pub cascades: Vec<cascades::Cascade>,
     /// Two leaders at a time, agents that ran twice.
     pub leadership: leadership::Leadership,
+    /// Speed and safety of agreement; `None` without coordination.
+    pub consensus: Option<consensus::Consensus>,
     /// The hosts that agree, if most of them cannot at the end.
     pub quorum_lost: Option<quorum::QuorumLost>,
     /// Breakers.

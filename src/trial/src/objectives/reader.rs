@@ -1,7 +1,7 @@
 //! Each objective read off a run.
 
 use hdrhistogram::Histogram;
-use hms_machine::{Component, Duration, Instant, Record};
+use hms_machine::{Component, Duration, Instant, NodeId, Record};
 use hms_scenario::model::Scenario;
 use hms_sim::world::{BUCKET, Recorder, Totals, TraceKind, TraceRow};
 
@@ -116,8 +116,18 @@ impl<'a> Reader<'a> {
 
     /// Objectives of healing and of what it must not do.
     fn healing(&self, name: &str) -> Option<f64> {
-        let Findings { detectors, alarms: _, recoveries, state, cascades, leadership, quorum_lost: _, breakers, overhead } =
-            self.findings;
+        let Findings {
+            detectors,
+            alarms: _,
+            recoveries,
+            state,
+            cascades,
+            leadership,
+            consensus: _,
+            quorum_lost: _,
+            breakers,
+            overhead,
+        } = self.findings;
         match name {
             "service_recovery_p50" => self.times(Incident::service_recovery_or_worst, 0.5),
             "service_recovery_p95" => self.times(Incident::service_recovery_or_worst, 0.95),
@@ -230,12 +240,18 @@ impl<'a> Reader<'a> {
         ratio(after as f64, before as f64)
     }
 
-    /// Node-seconds in which a host was down or paused, over the whole run.
+    /// Node-seconds in which a host was down or paused, over the whole run; not before it joins or after it has left.
     fn node_seconds_down(&self) -> f64 {
         let hosts = self.scenario.cluster.hosts.len();
         let end = Instant::ZERO + self.scenario.run.duration;
         let (mut down, mut paused) = (vec![false; hosts], vec![false; hosts]);
         let mut since: Vec<Option<Instant>> = vec![None; hosts];
+        let missed = |node: NodeId, from: Instant, until: Instant| {
+            let absences = self.scenario.cluster.absences(node).into_iter();
+            absences.fold(until - from, |rest, absent| {
+                rest.saturating_sub(absent.end.min(until).saturating_since(absent.start.max(from)))
+            })
+        };
         let mut lost = Duration::ZERO;
         for row in &self.recorder.trace {
             let (node, flags, value) = match row.kind {
@@ -249,12 +265,14 @@ impl<'a> Reader<'a> {
             let works = !down[node.index()] && !paused[node.index()];
             let start = &mut since[node.index()];
             if works {
-                lost += start.take().map_or(Duration::ZERO, |start| row.at - start);
+                lost += start.take().map_or(Duration::ZERO, |start| missed(node, start, row.at));
             } else {
                 *start = start.or(Some(row.at));
             }
         }
-        lost += since.into_iter().flatten().fold(Duration::ZERO, |sum, start| sum + (end - start));
+        for (index, start) in since.into_iter().enumerate() {
+            lost += start.map_or(Duration::ZERO, |start| missed(NodeId::from_index(index), start, end));
+        }
         lost.as_secs_f64()
     }
 }

@@ -93,11 +93,11 @@ fn a_member_that_comes_back_is_alive_for_all_even_with_an_incarnation_that_other
 }
 
 #[test]
-fn the_sides_of_a_partition_find_each_other_again_without_gossip_to_the_dead() {
+fn the_sides_of_a_partition_of_an_hour_find_each_other_again_without_gossip_to_the_dead() {
     let mut cluster = Cluster::new(setup(10, 1));
     cluster.run(ms(2_000));
     cluster.divide(|node| node % 2);
-    cluster.run(ms(60_000));
+    cluster.run(ms(3_600_000));
     assert_eq!(cluster.doubts().len(), 55, "five on each side and the edge doubt five");
     cluster.divide(|_| 0);
     cluster.run(ms(10_000));

@@ -3,6 +3,7 @@
 mod breakers;
 mod calm;
 mod checkers;
+mod consensus;
 mod cost;
 mod detection;
 mod evidence;

@@ -4,6 +4,8 @@
 //! nodes and waits for a short time before it takes a node for failed. Then it asks the guard, chooses a new node for each agent,
 //! and records the move in the assignments, which are sent to all nodes.
 
+mod drain;
+
 use std::collections::BTreeMap;
 use std::mem::{Discriminant, discriminant};
 
@@ -54,6 +56,8 @@ pub(crate) struct Cluster {
     settling: BTreeMap<AgentId, (NodeId, Instant)>,
     /// Agents whose move was refused, and why; `None`: their state is out of reach.
     refused: BTreeMap<AgentId, Option<Discriminant<Refusal>>>,
+    /// Agents that this leader has moved off a draining host and that may not be ready yet, and when.
+    drained: BTreeMap<AgentId, Instant>,
     leads: bool,
     look_at: Option<Instant>,
 }
@@ -111,6 +115,7 @@ impl Cluster {
             down: BTreeMap::new(),
             leaving: BTreeMap::new(),
             settling: BTreeMap::new(),
+            drained: BTreeMap::new(),
             leads: false,
             look_at: None,
         }
@@ -137,7 +142,7 @@ impl Cluster {
     /// Beliefs about nodes have changed.
     pub(crate) fn observe(&mut self, view: LeaderView<'_>, cx: &mut Cx<'_>) {
         // The lowest node leads, and the nodes are listed in order.
-        self.leadership.observe(view.peers.alive(view.directory).next(), cx.now);
+        self.leadership.observe(view.peers.alive().next(), cx.now);
         self.note_leadership(view, cx);
         self.look_at = Some(cx.now);
     }
@@ -236,7 +241,7 @@ impl Cluster {
         cx.charge(Component::Supervisor);
         self.look_at = None;
         self.forget_stale(view.configuration.placement.settle, cx.now);
-        self.note_down(view, cx.now);
+        self.note_down(view, assignments, cx.now);
         self.report(view, cx);
         let placement = &view.configuration.placement;
         let abandoned = self.down.keys().any(|node| !assignments.agents_of(*node).is_empty());
@@ -298,17 +303,19 @@ impl Cluster {
     fn is_followed(&mut self, view: LeaderView<'_>, now: Instant) -> bool {
         let itself = self.follow(self.node, view.peers, now).then_some(self.node);
         let others = self.votes.iter().filter(|(_, (_, follows))| *follows).map(|(node, _)| *node);
-        suffice(others.chain(itself), view.directory.hosts())
+        suffice(others.chain(itself).filter(|node| view.peers.is_member(*node)), view.peers.members().count())
     }
 
-    /// A node is taken for down while this node suspects it, or at least two others do.
-    fn note_down(&mut self, view: LeaderView<'_>, now: Instant) {
+    /// A node is taken for down while this node suspects it, or at least two others do. An absent one is while it has agents.
+    fn note_down(&mut self, view: LeaderView<'_>, assignments: &Assignments, now: Instant) {
         for index in 0..view.directory.nodes.len() {
             let node = NodeId::from_index(index);
             // A suspected node cannot withdraw its report, so its report does not count.
             let speaks = |by: &&NodeId| !view.peers.suspects(**by);
             let others = self.reports.get(&node).map_or(0, |by| by.keys().filter(speaks).count());
-            if view.peers.suspects(node) || (others >= 2 && node != self.node) {
+            let is_silent = view.peers.suspects(node) || (others >= 2 && node != self.node);
+            let is_down = if view.peers.is_absent(node) { !assignments.agents_of(node).is_empty() } else { is_silent };
+            if is_down {
                 self.down.entry(node).or_insert(now);
             } else {
                 self.down.remove(&node);
@@ -319,7 +326,7 @@ impl Cluster {
     /// Whether so many nodes do not answer that this node is more likely the one that is cut off.
     fn is_cut_off(&self, view: LeaderView<'_>) -> bool {
         let guard = &view.configuration.guard;
-        let Count { of_them, all } = self.unreached(view.directory);
+        let Count { of_them, all } = self.unreached(view.peers);
         let beyond = guard.enabled && f64::from(of_them) > guard.majority * f64::from(all);
         beyond || (!self.leads && 2 * of_them >= all)
     }
@@ -366,10 +373,10 @@ impl Cluster {
         let directory = view.directory;
         let service = directory.agents[agent.index()].service;
         let zone = directory.nodes[from.index()].zone;
-        let zone_counts = self.count(directory, |place| place.zone == zone);
+        let zone_counts = self.down_in(zone, view);
         let zone_down = f64::from(zone_counts.of_them) > view.configuration.guard.majority * f64::from(zone_counts.all);
         let place = &directory.services[service.index()];
-        if place.stateful && !state::is_within_reach(agent, view.configuration, directory, |node| self.reaches(node)) {
+        if place.stateful && !state::is_within_reach(agent, view.configuration, assignments, |node| self.reaches(node)) {
             self.refuse(agent, None, cx);
             return None;
         }
@@ -384,7 +391,7 @@ impl Cluster {
         let replicas = Replicas { total: replicas.len() as u32, healthy: &healthy, agent_serves };
         let others = self.reports.get(&from).map_or(0, BTreeMap::len) as u32;
         let believers = others + u32::from(view.peers.suspects(from));
-        let cluster = self.unreached(directory);
+        let cluster = self.unreached(view.peers);
         // If a node asks for its own agent to be moved, no quorum is needed: no other node knows the agent better.
         let asked = cluster.all - cluster.of_them;
         let believers =
@@ -424,21 +431,18 @@ impl Cluster {
 
     /// Number of nodes that do not answer, and of all. With heartbeats on a ring a node monitors only a few others, so it has to
     /// call the roll to know which nodes it reaches.
-    fn unreached(&self, directory: &Directory) -> Count {
-        let hosts = directory.nodes.iter().enumerate().filter(|(_, place)| !place.edge);
-        let (of_them, all) =
-            hosts.fold((0, 0), |(of, all), (index, _)| (of + u32::from(!self.reaches(NodeId::from_index(index))), all + 1));
-        Count { of_them, all }
+    fn unreached(&self, peers: &Peers) -> Count {
+        count(peers.members(), |node| !self.reaches(node))
     }
 
-    fn count(&self, directory: &Directory, of: impl Fn(&hms_machine::NodePlace) -> bool) -> Count {
-        let nodes = directory.nodes.iter().enumerate().filter(|(_, place)| !place.edge && of(place));
-        let (mut of_them, mut all) = (0, 0);
-        for (index, _) in nodes {
-            all += 1;
-            of_them += u32::from(self.down.contains_key(&NodeId::from_index(index)));
-        }
-        Count { of_them, all }
+    fn down_in(&self, zone: u32, view: LeaderView<'_>) -> Count {
+        let nodes = view.peers.members().filter(|node| view.directory.nodes[node.index()].zone == zone);
+        count(nodes, |node| self.down.contains_key(&node))
+    }
+
+    /// Whether neither this node nor those that report to it take a host for down.
+    pub(crate) fn is_up(&self, node: NodeId, peers: &Peers) -> bool {
+        !self.down.contains_key(&node) && !peers.suspects(node)
     }
 
     /// The nodes as candidates for an agent of a service.
@@ -454,7 +458,7 @@ impl Cluster {
                 Candidate {
                     node,
                     zone: place.zone,
-                    alive: !self.down.contains_key(&node) && !view.peers.suspects(node) && !view.peers.degraded(node),
+                    alive: view.peers.is_member(node) && self.is_up(node, view.peers) && !view.peers.degraded(node),
                     memory_free: Bytes(place.memory.0.saturating_sub(used)),
                     replicas: agents.iter().filter(|agent| service_of(agent) == service).count() as u32,
                     load: (agents.len() as f64 / CROWD).min(1.0),
@@ -462,6 +466,14 @@ impl Cluster {
             })
             .collect()
     }
+}
+
+/// How many of `nodes` are such, and how many there are.
+fn count(nodes: impl Iterator<Item = NodeId>, is_such: impl Fn(NodeId) -> bool) -> Count {
+    nodes.fold(Count { of_them: 0, all: 0 }, |sum, node| Count {
+        of_them: sum.of_them + u32::from(is_such(node)),
+        all: sum.all + 1,
+    })
 }
 
 /// Whether the configuration lets a leader move agents.

@@ -1,0 +1,73 @@
+//! The registry: which hosts have joined or left, and which hosts keep the state of an agent since then.
+//!
+//! It holds only what differs from the first deployment. Entries have versions, and copies are merged entry by entry: the later one wins.
+
+use std::collections::BTreeMap;
+
+use hms_machine::{AgentId, NodeId, Registration};
+
+/// Hosts and state replicas that have changed.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Registry {
+    /// The last change of each host.
+    pub hosts: BTreeMap<NodeId, Registration>,
+    /// The state replicas of each agent.
+    pub holders: BTreeMap<AgentId, Holders>,
+}
+
+/// The state replicas of an agent.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Holders {
+    /// Number of changes since the first deployment.
+    pub version: u32,
+    /// The hosts that a start asks for the state.
+    pub nodes: Vec<NodeId>,
+    /// The change under way. While it lasts, a write needs a quorum of the hosts before it and of those after it.
+    pub swap: Option<Swap>,
+}
+
+/// A change of one state replica.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Swap {
+    /// The host that is getting a copy.
+    pub incoming: NodeId,
+    /// The host that it replaces; `None` if there were too few.
+    pub outgoing: Option<NodeId>,
+}
+
+impl Holders {
+    /// The hosts after the change under way.
+    pub fn next(&self) -> Vec<NodeId> {
+        let staying = self.nodes.iter().copied().filter(|node| self.swap.is_none_or(|swap| swap.outgoing != Some(*node)));
+        staying.chain(self.swap.map(|swap| swap.incoming)).collect()
+    }
+}
+
+impl Registry {
+    /// Whether nothing has changed.
+    pub fn is_empty(&self) -> bool {
+        self.hosts.is_empty() && self.holders.is_empty()
+    }
+
+    /// The entries that `known` lacks.
+    #[must_use]
+    pub fn beyond(&self, known: &Registry) -> Registry {
+        Registry { hosts: later(&self.hosts, &known.hosts), holders: later(&self.holders, &known.holders) }
+    }
+
+    /// Adopts the entries of `other` that are later.
+    pub fn merge(&mut self, other: &Registry) {
+        let Registry { hosts, holders } = other.beyond(self);
+        self.hosts.extend(hosts);
+        self.holders.extend(holders);
+    }
+
+    /// Size on the wire: four bytes for each number.
+    pub fn bytes(&self) -> u64 {
+        9 * self.hosts.len() as u64 + self.holders.values().map(|holders| 17 + 4 * holders.nodes.len() as u64).sum::<u64>()
+    }
+}
+
+fn later<K: Copy + Ord, V: Clone + Ord>(entries: &BTreeMap<K, V>, known: &BTreeMap<K, V>) -> BTreeMap<K, V> {
+    entries.iter().filter(|(key, value)| Some(*value) > known.get(key)).map(|(key, value)| (*key, value.clone())).collect()
+}
