@@ -107,10 +107,10 @@ fn keep(trial: Trial, broken: &Broken, out: Option<&Path>) -> Failure {
         ));
     };
     output::message("It broke. Looking for a shorter run that breaks in the same way ...");
-    let short = case.shrink();
+    let short = trial.shortest_like(&case, broken, || !interrupt::asked());
     let name = format!("swarm-{}.txt", trial.to_string().replace('/', "-"));
     let path = out.map_or_else(|| PathBuf::from(name), Path::to_path_buf);
-    let heading = broken.to_string().replace('\n', " ");
+    let heading = short.run().err().as_ref().unwrap_or(broken).to_string().replace('\n', " ");
     let text = format!("# {heading}\n# hms swarm --replay {}\n{short}", path.display());
     if let Err(error) = std::fs::write(&path, text) {
         return Failure::Failed(format!(
@@ -119,7 +119,7 @@ fn keep(trial: Trial, broken: &Broken, out: Option<&Path>) -> Failure {
         ));
     }
     output::next(
-        &format!("{} of {} steps are enough, see {}.", short.steps.len(), case.steps.len(), path.display()),
+        &format!("{} steps instead of {} are enough, see {}.", short.steps.len(), case.steps.len(), path.display()),
         &[format!("hms swarm --replay {}", quoted(&path))],
     );
     Failure::Failed(told)

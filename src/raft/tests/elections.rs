@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use hms_machine::{Duration, Instant, NodeId, Purpose, Seed, Streams};
 use hms_raft::{Configuration, Durable, Effect, Message, Raft, Role, Settings};
 
-const ELECTIONS: u64 = 10_000;
+const ELECTIONS: u64 = 50_000;
 
 /// When the group of this seed has a leader, in milliseconds.
 fn election(seed: u64, failed: u32) -> f64 {

@@ -200,6 +200,7 @@ impl Trial {
             kills: &recorder.harm.kills,
             incidents: &incidents,
         };
+        let separated = |hosts, from, until| checkers::consensus::separated(scenario, &schedule, hosts, from, until);
         let findings = Findings {
             detectors: checkers::detectors::check(
                 &scenario.cluster,
@@ -220,7 +221,11 @@ impl Trial {
             state: checkers::state::check(trace),
             cascades: checkers::cascades::check(&evidence),
             leadership: checkers::leadership::check(trace, &timeline),
-            consensus: self.stack.coordination.enabled.then(|| checkers::consensus::check(&recorder.consensus, trace, &timeline)),
+            consensus: self
+                .stack
+                .coordination
+                .enabled
+                .then(|| checkers::consensus::check(&recorder.consensus, trace, &timeline, &separated)),
             quorum_lost: checkers::quorum::check(&voters, trace),
             breakers: checkers::breakers::check(trace, end),
             overhead: checkers::overhead::check(scenario, &spent),

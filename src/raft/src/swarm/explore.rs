@@ -14,6 +14,11 @@ use crate::group::Group;
 use crate::mutants::Mutation;
 use crate::node::Raft;
 
+/// [`Trial::shortest_like`] makes at most so many runs, until so many of them have failed, and shrinks so many of those.
+const OTHER_RUNS: u64 = 10_000;
+const OTHER_CASES: usize = 24;
+const OTHERS_SHRUNK: usize = 4;
+
 /// One run: a plan (the group, its settings, its kinds of faults), and the luck that it has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Trial {
@@ -62,6 +67,21 @@ impl Trial {
         world.outlines = Some(BTreeSet::new());
         let result = run(&mut world);
         (result, world.outlines.unwrap_or_default())
+    }
+
+    /// The shortest case that is found to break like `case`, which is that of this run.
+    ///
+    /// Leaving out steps makes no group smaller, and avoids no detour on which later steps depend. So other runs that break the same
+    /// promise are shrunk as well: new seeds, and this plan with other luck. `go_on` returns false to end the search for them.
+    pub fn shortest_like(&self, case: &Case, failure: &Failure, go_on: impl Fn() -> bool) -> Case {
+        let other = |seed| if seed % 4 == 0 { self.again(Seed(seed)) } else { Trial { plan: Seed(seed), luck: None, ..*self } };
+        let failed = (0..OTHER_RUNS).take_while(|_| go_on()).filter_map(|seed| other(seed).case());
+        let alike =
+            failed.filter(|(case, other)| other.is_like(failure) && case.run().is_err_and(|again| again.is_like(failure)));
+        let mut others: Vec<Case> = alike.map(|(case, _)| case).take(OTHER_CASES).collect();
+        others.sort_by_key(|case| case.founders.voters.len() * case.steps.len());
+        let shrunk = others.iter().take(OTHERS_SHRUNK).map(Case::shrink);
+        shrunk.fold(case.shrink(), |best, other| if other.steps.len() < best.steps.len() { other } else { best })
     }
 
     /// Runs it again and writes it down, if it fails.

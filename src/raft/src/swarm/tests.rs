@@ -140,12 +140,16 @@ fn an_explorer_reaches_more_states_than_as_many_new_seeds() {
 }
 
 #[test]
-fn a_shrunk_case_is_at_most_twice_as_long_as_the_shortest_that_other_seeds_give() {
-    for mutant in [Mutant::VoteForEverybody, Mutant::HalfIsEnough, Mutant::ReadUnconfirmed, Mutant::LogNotCompared] {
-        let cases = (0..3000).filter_map(|seed| Trial::of(Seed(seed)).with(Some(mutant)).case()).take(6);
-        let lengths: Vec<_> = cases
-            .map(|(case, failure)| (case.founders.voters.len(), case.steps.len(), case.shrink().steps.len(), failure.to_string()))
-            .collect();
-        println!("{mutant:?}: {lengths:?}");
+fn a_failure_of_five_servers_becomes_a_case_of_at_most_twice_the_fewest_steps() {
+    // Each of two leaders campaigns and writes its vote. Unless that is enough, a request, a write and an answer give it another.
+    for (mutant, fewest) in [(Mutant::HalfIsEnough, 2 * 2), (Mutant::VoteForEverybody, 2 * 5)] {
+        let mut failed =
+            (0..3000).map(|seed| Trial::of(Seed(seed)).with(Some(mutant))).filter_map(|trial| Some((trial, trial.case()?)));
+        let is_large =
+            |(case, failure): &(Case, Failure)| case.founders.voters.len() == 5 && failure.to_string().contains("both lead");
+        let (trial, (case, failure)) = failed.find(|(_, found)| is_large(found)).unwrap();
+        let short = trial.shortest_like(&case, &failure, || true);
+        println!("{mutant:?}: {} steps became {}", case.steps.len(), short.steps.len());
+        assert!(short.steps.len() <= 2 * fewest && short.run().is_err_and(|again| again.is_like(&failure)), "{short}");
     }
 }

@@ -6,6 +6,10 @@
 use std::collections::BTreeMap;
 
 use hms_machine::{ConsensusEvent, Duration, Instant, NodeId, Record};
+use hms_scenario::model::{FaultKind, Scenario};
+use hms_sim::cluster::topology::Topology;
+use hms_sim::faults::Schedule;
+use hms_sim::network::{Network, Onset};
 use hms_sim::world::{ConsensusRow, TraceKind, TraceRow};
 
 use crate::timeline::Timeline;
@@ -13,11 +17,14 @@ use crate::timeline::Timeline;
 /// A decision should be agreed on within this time.
 pub const DECISION_LIMIT: Duration = Duration::from_secs(5);
 
+/// A failed leader should be replaced within this time.
+pub const FAILOVER_LIMIT: Duration = Duration::from_secs(3);
+
 /// What the voters did in a run.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Consensus {
     /// Seconds from each crash or pause of the leader until a leader works again, or the run ends. Left out are those in which no
-    /// majority of the voters was up for a while.
+    /// voter reached a majority until then, or for [`FAILOVER_LIMIT`], because of crashes, pauses or partitions.
     pub failovers: Vec<f64>,
     /// Decisions that leaders proposed, without those that were still open and within [`DECISION_LIMIT`] at the end.
     pub decisions: usize,
@@ -43,9 +50,28 @@ fn leaders(rows: &[ConsensusRow]) -> impl Iterator<Item = (&ConsensusRow, u64, &
     })
 }
 
+/// Whether a partition separates two hosts at some time between two instants.
+pub(crate) type Separated<'a> = &'a dyn Fn([NodeId; 2], Instant, Instant) -> bool;
+
+/// [`Separated`] by the faults of a run. A partition that comes and goes counts for all of its time.
+pub(crate) fn separated(
+    scenario: &Scenario,
+    schedule: &Schedule,
+    [one, other]: [NodeId; 2],
+    from: Instant,
+    until: Instant,
+) -> bool {
+    schedule.faults.iter().filter(|fault| fault.start < until && fault.end.is_none_or(|end| end > from)).any(|fault| {
+        let FaultKind::Partition(shape) = &fault.kind else { return false };
+        let mut network = Network::new(&scenario.network, &Topology::new(scenario));
+        network.partition(Onset { fault: fault.id, key: fault.key, start: fault.start, until: fault.end }, shape);
+        !network.reachable(fault.start, one, other) || !network.reachable(fault.start, other, one)
+    })
+}
+
 /// Reads the figures off a run.
-pub(crate) fn check(rows: &[ConsensusRow], trace: &[TraceRow], timeline: &Timeline) -> Consensus {
-    let mut found = Consensus { failovers: failovers(rows, trace, timeline), ..Consensus::default() };
+pub(crate) fn check(rows: &[ConsensusRow], trace: &[TraceRow], timeline: &Timeline, separated: Separated<'_>) -> Consensus {
+    let mut found = Consensus { failovers: failovers(rows, trace, timeline, separated), ..Consensus::default() };
     let (mut leaders, mut states, mut proposals, mut reads) =
         (BTreeMap::new(), BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
     let mut applied = 0;
@@ -80,7 +106,7 @@ pub(crate) fn check(rows: &[ConsensusRow], trace: &[TraceRow], timeline: &Timeli
     found
 }
 
-fn failovers(rows: &[ConsensusRow], trace: &[TraceRow], timeline: &Timeline) -> Vec<f64> {
+fn failovers(rows: &[ConsensusRow], trace: &[TraceRow], timeline: &Timeline, separated: Separated<'_>) -> Vec<f64> {
     let (mut leader, mut since, mut gaps) = (None, None::<Instant>, Vec::new());
     // A paused leader that resumes ends the gap, unless it steps down without having led for as long as it was away.
     let mut resumed = None;
@@ -108,9 +134,13 @@ fn failovers(rows: &[ConsensusRow], trace: &[TraceRow], timeline: &Timeline) -> 
     }
     gaps.extend(since.map(|since| (since, timeline.end)));
     let had_majority = |(from, until): &(Instant, Instant)| {
+        // A later fault does not excuse an election that was too slow already.
+        let until = &from.saturating_add(FAILOVER_LIMIT).min(*until);
         let voters = leaders(rows).take_while(|(row, ..)| row.at <= *from).last().map_or(&[][..], |(_, _, voters)| voters);
         let was_up = |node: &&NodeId| timeline.works[node.index()].iter().any(|up| up.from <= *from && up.until >= *until);
-        2 * voters.iter().filter(was_up).count() > voters.len()
+        let reached =
+            |one: &NodeId| voters.iter().filter(was_up).filter(|other| !separated([*one, **other], *from, *until)).count();
+        voters.iter().filter(was_up).any(|one| 2 * reached(one) > voters.len())
     };
     gaps.into_iter().filter(had_majority).map(|(from, until)| (until - from).as_secs_f64()).collect()
 }
@@ -126,7 +156,7 @@ mod tests {
     fn found(events: Vec<(u64, u32, ConsensusEvent)>, trace: Vec<TraceRow>) -> Consensus {
         let rows = events.into_iter().map(|(at, node, event)| ConsensusRow { at: secs(at), node: NodeId(node), event });
         let made = made("", trace, &Harm::default());
-        check(&rows.collect::<Vec<_>>(), &made.trace, &made.timeline)
+        check(&rows.collect::<Vec<_>>(), &made.trace, &made.timeline, &|_, _, _| false)
     }
 
     fn leads(term: u64) -> ConsensusEvent {
