@@ -20,7 +20,7 @@ parameters! {
         enabled: bool = switch(true),
             "Decides whether a failed call is tried again; off: its caller does, by the `retries` of the scenario. For a system that never retries: on, with attempts = 1.";
         attempts: u32 = integer(1, 10, 10),
-            "Attempts of a call in all, the first included, as far as its caller retries at all. The default takes no retry from a caller, since the budget stops them under overload. Fewer: less load where everything fails, more requests lost.";
+            "Attempts of a call in all, the first included. Those that are sent are also limited by the `retries` of the scenario, those that a breaker or a limit holds back are not. The default takes no retry from a caller, since the budget stops them under overload. Fewer: less load where everything fails, more requests lost.";
         pause: Duration = duration(Duration::from_micros(1), mins(1), ms(50)),
             "Longest pause before the first retry. Longer: gentler on a failing callee, slower answers.";
         factor: f64 = real(1.0, 10.0, 2.0),

@@ -159,7 +159,7 @@ fn the_headline_comes_first_and_everything_behind_it_follows() {
     let plan = plan();
     let text = report(&plan, &study(&plan));
     let places: Vec<Option<usize>> = [
-        "**With `knee`, the loss in `detection_p99` is 49.",
+        "**With `knee`, the loss in `detection_p99` is 50.",
         "lower than with the default**",
         "The whole interval lies above 15 %.",
         "**Recommended: `knee`**",
@@ -171,7 +171,7 @@ fn the_headline_comes_first_and_everything_behind_it_follows() {
         "with the default on up to 10 of these seeds. 2 of them change its loss at all, and 1 by more than 5 % on this scale: `network/link` (",
         "## What moved, and what each change bought",
         "| `health.heartbeat` | 100ms | 50ms | +49.",
-        "| `retry.attempts` | 3 | 2 | +0.",
+        "| `retry.attempts` | 10 | 2 | +1.",
         "## How robust it is",
         "| `health.heartbeat` | 9",
         "## Is evolution worth its cost?\n\n**Yes**",

@@ -199,10 +199,10 @@ fn round(
     // An algorithm that plans ahead makes the same plan as for the complete search.
     let state = begin(&stopping);
     stopping.settings.trials = Some((share * complete.trials as f64) as u64);
-    // A new candidate runs on the first seeds at least, so the limit on trials ends the search before this number of generations; it is
-    // needed for a search that finds no new candidates, which takes no trials.
+    // A new candidate runs on the first seeds at least, so the limit on trials ends the search before this number of generations, even
+    // if half of the candidates are known ones. It is needed for a search that finds no new candidates, which takes no trials.
     let (first, most) = stopping.settings.seeds;
-    stopping.settings.generations = stopping.settings.generations.saturating_mul(most.div_ceil(first));
+    stopping.settings.generations = stopping.settings.generations.saturating_mul(2 * most.div_ceil(first));
     let found = [control_search(&stopping, state, evaluator, |progress| show(master_seed, true, progress))?, complete];
     let seeds = SeedPlan::new(master_seed);
     let (found, seeds) = seeds.held_out.open(Decision::final_choice(found, seeds.validation));
