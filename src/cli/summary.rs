@@ -167,6 +167,13 @@ fn checks(text: &mut String, scenario: &Scenario, outcome: &Outcome) {
             paint(Style::Bad, &format!(" cascade at {}: {}{after}", clock(cascade.at), cascade.kind.name()))
         );
     }
+    if let Some(found) = outcome.findings.consensus.as_ref().filter(|found| found.split_brains + found.violations > 0) {
+        let line = format!(
+            " consensus is broken: {} second leaders in a term, {} violations of linearizability",
+            found.split_brains, found.violations
+        );
+        let _ = writeln!(text, "{}", paint(Style::Bad, &line));
+    }
     if let Some(lost) = &outcome.findings.quorum_lost {
         let hosts = |nodes: &[NodeId]| {
             let names = nodes.iter().filter_map(|node| scenario.cluster.hosts.get(node.index()));

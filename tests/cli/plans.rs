@@ -92,9 +92,11 @@ fn fifty_kills_change_no_byte() {
                 // Multiples of the golden ratio spread the instants evenly over the step.
                 std::thread::sleep(time.mul_f64((f64::from(tries) * 0.618_034).fract()));
                 child.kill().unwrap();
-                if child.wait().unwrap().success() {
+                let status = child.wait().unwrap();
+                if status.success() {
                     break;
                 }
+                assert!(cfg!(windows) || status.code().is_none(), "`{step}` failed by itself after {kills} kills: {status}");
                 kills += 1;
             }
             bench.line(step).ok();

@@ -52,10 +52,13 @@ pub(super) fn node_ui(
         return;
     };
     if let Some(cause) = beliefs.degraded {
-        ui.colored_label(
-            theme::text(ui.visuals(), theme::BELIEF),
-            format!("It says of itself that it is unwell: {}.", cause.name()),
-        );
+        ui.colored_label(theme::text(ui.visuals(), theme::BELIEF), format!("It reports that it is degraded: {}.", cause.name()));
+    }
+    if let Some((term, leader)) = beliefs.term {
+        ui.label(match leader {
+            Some(leader) => format!("It believes {} to lead, in term {term}.", run.node_name(leader)),
+            None => format!("It knows no leader in term {term}."),
+        });
     }
     for (agent, place) in &beliefs.moved {
         ui.label(format!("It believes {} to run on {}.", run.chronicle.agent_name(*agent), run.node_name(*place)));

@@ -19,6 +19,8 @@ pub struct Beliefs {
     pub degraded: Option<Cause>,
     /// Agents that it believes to run on another host than the one they were deployed on.
     pub moved: Vec<(AgentId, NodeId)>,
+    /// With coordination: the latest term that it knows of, and the leader if it knows one.
+    pub term: Option<(u64, Option<NodeId>)>,
     /// Its breakers.
     pub breakers: Vec<BreakerBelief>,
 }
@@ -63,6 +65,7 @@ pub fn beliefs(simulation: &ClusterSimulation, configuration: &hms_stack::Config
             .filter(|(_, home, place)| home != place)
             .map(|(agent, _, place)| (agent, place))
             .collect(),
+        term: machine.term(),
         breakers: breakers.collect(),
     })
 }

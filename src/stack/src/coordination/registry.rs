@@ -18,7 +18,7 @@ pub struct Registry {
 /// The state replicas of an agent.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Holders {
-    /// Number of changes since the first deployment.
+    /// Orders the entries: completed changes in the upper 16 bits, attempts at the next one in the lower.
     pub version: u32,
     /// The hosts that a start asks for the state.
     pub nodes: Vec<NodeId>,
@@ -36,6 +36,12 @@ pub struct Swap {
 }
 
 impl Holders {
+    /// The entry after the change under way. It is later than any attempt of a leader that has not heard of it, so no merge undoes it.
+    #[must_use]
+    pub fn completed(&self) -> Holders {
+        Holders { version: (self.version | 0xFFFF).saturating_add(1), nodes: self.next(), swap: None }
+    }
+
     /// The hosts after the change under way.
     pub fn next(&self) -> Vec<NodeId> {
         let staying = self.nodes.iter().copied().filter(|node| self.swap.is_none_or(|swap| swap.outgoing != Some(*node)));
@@ -70,4 +76,19 @@ impl Registry {
 
 fn later<K: Copy + Ord, V: Clone + Ord>(entries: &BTreeMap<K, V>, known: &BTreeMap<K, V>) -> BTreeMap<K, V> {
     entries.iter().filter(|(key, value)| Some(*value) > known.get(key)).map(|(key, value)| (*key, value.clone())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_completed_change_is_not_undone_by_a_leader_that_has_missed_it() {
+        let swap = |incoming| Some(Swap { incoming: NodeId(incoming), outgoing: Some(NodeId(2)) });
+        let begun = Holders { version: 1, nodes: [0, 1, 2].map(NodeId).into(), swap: swap(3) };
+        let of = |holders| Registry { holders: [(AgentId(0), holders)].into(), ..Registry::default() };
+        let mut registry = of(begun.completed());
+        registry.merge(&of(Holders { version: 3, swap: swap(4), ..begun }));
+        assert_eq!(registry.holders[&AgentId(0)].nodes, [0, 1, 3].map(NodeId));
+    }
 }

@@ -142,6 +142,11 @@ impl Node {
         self.coordination.as_ref().and_then(|coordination| coordination.member.as_ref()).is_some_and(Member::votes)
     }
 
+    /// The latest term that this node knows of, and its leader if it knows one; `None` without coordination.
+    pub fn term(&self) -> Option<(u64, Option<NodeId>)> {
+        self.coordination.as_ref().map(|coordination| (coordination.term, coordination.leader))
+    }
+
     /// Starts the voter of this node, if it has one.
     pub(super) fn begin_to_vote(&mut self, cx: &mut Cx<'_>) {
         let Some(coordination) = &mut self.coordination else { return };

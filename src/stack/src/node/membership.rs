@@ -133,8 +133,7 @@ impl Node {
         let planned = self.planned();
         let holders = state::holders(agent, &self.configuration, &planned);
         if self.cluster.leads() && (planned.epoch_of(agent), holders.version) == (epoch, version) {
-            let holders = Holders { version: version + 1, nodes: holders.next(), swap: None };
-            self.enter(Registry { holders: [(agent, holders)].into(), ..Registry::default() }, cx);
+            self.enter(Registry { holders: [(agent, holders.completed())].into(), ..Registry::default() }, cx);
         }
     }
 

@@ -10,7 +10,7 @@ use super::peers::Peers;
 use crate::configuration::Configuration;
 use crate::coordination::{Holders, Swap};
 use crate::supervisor::placement;
-use crate::supervisor::state::{Acknowledge, Schedule};
+use crate::supervisor::state::Schedule;
 
 type Cx<'a> = Context<'a, StackMessage>;
 
@@ -84,8 +84,8 @@ pub(crate) fn replication(agent: AgentId, home: NodeId, configuration: &Configur
     let holders = holders(agent, configuration, assignments);
     // The outgoing host comes last: if there are more than a rule can name, it is the one to do without.
     let replicas: Vec<NodeId> = holders.next().into_iter().chain(holders.swap.and_then(|swap| swap.outgoing)).collect();
-    // One more copy, out of one more host, is a majority both before and after the change.
-    let joint = usize::from(holders.swap.is_some() && state.acknowledge == Acknowledge::Quorum);
+    // One more copy, out of one more host, is enough both before and after the change.
+    let joint = usize::from(holders.swap.is_some());
     let copies = (state.copies(holders.nodes.len(), replicas.contains(&home)) + joint) as u32;
     Replication { replicas: replicas.into_iter().filter(|node| *node != home).collect(), copies, epoch }
 }

@@ -66,8 +66,7 @@ impl<'a> Reader<'a> {
         let succeeded = requests(|requests| requests.succeeded);
         let degraded = requests(|requests| requests.degraded);
         let ended = requests(hms_sim::world::Requests::ended) + self.all.overdue as f64;
-        let hosts = self.scenario.cluster.hosts.len() as f64;
-        let node_seconds = hosts * self.scenario.run.duration.as_secs_f64();
+        let node_seconds = self.node_seconds(Instant::ZERO);
         match name {
             "client_loss" => ratio(ended - succeeded - degraded, ended),
             "client_outage" => self.client_outage(),
@@ -178,7 +177,15 @@ impl<'a> Reader<'a> {
     }
 
     fn node_hours(&self) -> f64 {
-        self.scenario.cluster.hosts.len() as f64 * self.window.as_secs_f64() / 3600.0
+        self.node_seconds(self.warmup) / 3600.0
+    }
+
+    /// Node-seconds from an instant to the end in which hosts belonged to the cluster.
+    fn node_seconds(&self, from: Instant) -> f64 {
+        let (cluster, end) = (&self.scenario.cluster, Instant::ZERO + self.scenario.run.duration);
+        let absences = (0..cluster.hosts.len()).flat_map(|index| cluster.absences(NodeId::from_index(index)));
+        let absent: f64 = absences.map(|absent| absent.end.min(end).saturating_since(absent.start.max(from)).as_secs_f64()).sum();
+        cluster.hosts.len() as f64 * end.saturating_since(from).as_secs_f64() - absent
     }
 
     fn suspicions(&self, wanted: bool) -> f64 {

@@ -123,3 +123,16 @@ fn agreement_and_state_are_safe_when_hosts_are_replaced_under_faults() {
         assert!(outcome.findings.state.lost == 0 && answered(&outcome, 70.0) > 0.99, "seed {seed}: {:?}", outcome.findings.state);
     }
 }
+
+#[test]
+fn a_host_that_has_not_joined_adds_nothing_to_the_availability_of_nodes() {
+    let world = r#"
+version = 1
+run.duration = "20s"
+cluster = { nodes = 3, host.boot = "1ms", join = [{ nodes = [2], at = "10s" }] }
+service = [{ name = "api" }]
+fault = [{ kind = "crash", at = "10s", target.node = 1 }]
+"#;
+    let up = run(world, stack(false), 1).objective("node_availability").unwrap();
+    assert!((up - 40.0 / 50.0).abs() < 0.001, "{up}");
+}
