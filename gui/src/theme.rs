@@ -97,7 +97,7 @@ pub fn look_name(look: Look) -> &'static str {
         Look::Still => "paused",
         Look::Bad => "down; breaker open",
         Look::Fault => "a fault acts",
-        Look::Belief => "suspected, found unwell",
+        Look::Belief => "suspected, found degraded",
         Look::Action => "recovery action",
         Look::Proof => "verified, answers again",
         Look::Lead => "a node leads",

@@ -44,9 +44,9 @@ fn said(run: &RunView, by: NodeId, record: Record, justified: bool) -> String {
         Record::Suspected(peer) => format!("{me} suspects {}{}", node(peer), if justified { "" } else { " (wrongly)" }),
         Record::Trusted(peer) => format!("{me} trusts {} again", node(peer)),
         Record::AgentFailed { agent: id, cause } => format!("{me} finds {} failed: {}", agent(id), cause.name()),
-        Record::AgentDegraded { agent: id, cause } => format!("{me} finds {} unwell: {}", agent(id), cause.name()),
+        Record::AgentDegraded { agent: id, cause } => format!("{me} finds {} degraded: {}", agent(id), cause.name()),
         Record::AgentHealthy(id) => format!("{me} finds {} well", agent(id)),
-        Record::NodeDegraded { node: of, cause } => format!("{me} finds {} unwell: {}", node(of), cause.name()),
+        Record::NodeDegraded { node: of, cause } => format!("{me} finds {} degraded: {}", node(of), cause.name()),
         Record::NodeHealthy(of) => format!("{me} finds {} well", node(of)),
         Record::RecoveryStarted { agent: id, rung, cause, attempt } => {
             format!("{me}: {} of {} against {} (attempt {attempt})", rung.name(), agent(id), cause.name())

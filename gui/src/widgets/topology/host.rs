@@ -160,8 +160,9 @@ pub(super) fn hover(ui: &Ui, response: &Response, picture: &Picture<'_>, seats: 
     if by > 0 {
         lines.push(format!("suspected by {by}"));
     }
-    lines
-        .extend(truth.unwell.iter().filter(|(node, _)| *node == seat.node).map(|(_, cause)| format!("unwell: {}", cause.name())));
+    lines.extend(
+        truth.degraded.iter().filter(|(node, _)| *node == seat.node).map(|(_, cause)| format!("unwell: {}", cause.name())),
+    );
     for (agent, _, state) in truth.processes.iter().filter(|(_, node, _)| *node == seat.node) {
         let wrong: Vec<String> = here().filter(|one| one.agent == Some(*agent)).map(|one| picture.said(one)).collect();
         let state = if wrong.is_empty() { theme::process_name(*state).to_owned() } else { wrong.join(", ") };

@@ -41,7 +41,7 @@ target = { service = "store", replica = 0 }
 
 /// What clients lose, in seconds without any answer.
 fn seconds_lost(world: &str, configuration: Configuration) -> f64 {
-    run(world, configuration, 1).objective("client_loss").unwrap() * 60.0
+    run(world, configuration, 1).objective("client_loss").expect("clients make requests") * 60.0
 }
 
 #[test]
