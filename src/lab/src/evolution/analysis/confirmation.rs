@@ -34,8 +34,8 @@ impl Confirmation {
 
 /// Whether a finalist falls back: its loss in the search and on held-out seeds, and the baseline's on the same.
 fn falls(own: (f64, f64), base: (f64, f64)) -> bool {
-    // If the baseline loses nothing, the difficulty of the seeds cannot be corrected for.
-    let expected = if base.0 > 0.0 && base.1 > 0.0 { own.0 * base.1 / base.0 } else { own.0 };
+    // If the baseline loses nothing on one set of seeds there is no ratio, and what it loses more on the held-out ones is added.
+    let expected = if base.0 > 0.0 && base.1 > 0.0 { own.0 * base.1 / base.0 } else { own.0 + (base.1 - base.0).max(0.0) };
     own.1 > expected && own.1 - expected >= UNCONFIRMED_FROM * expected.abs()
 }
 
@@ -80,6 +80,8 @@ mod tests {
             ((0.0, 0.0), (4.0, 4.0), false),
             ((0.0, 0.1), (4.0, 4.0), true),
             ((1.0, 1.3), (0.0, 0.0), true),
+            ((0.0, 2.0), (0.0, 2.0), false),
+            ((0.0, 3.0), (0.0, 2.0), true),
         ];
         for (own, base, expected) in table {
             assert_eq!(falls(own, base), expected, "{own:?} {base:?}");
