@@ -161,7 +161,11 @@ pub(super) fn hover(ui: &Ui, response: &Response, picture: &Picture<'_>, seats: 
         lines.push(format!("suspected by {by}"));
     }
     lines.extend(
-        truth.degraded.iter().filter(|(node, _)| *node == seat.node).map(|(_, cause)| format!("unwell: {}", cause.name())),
+        truth
+            .degraded_nodes
+            .iter()
+            .filter(|(node, _)| *node == seat.node)
+            .map(|(_, cause)| format!("degraded: {}", cause.name())),
     );
     for (agent, _, state) in truth.processes.iter().filter(|(_, node, _)| *node == seat.node) {
         let wrong: Vec<String> = here().filter(|one| one.agent == Some(*agent)).map(|one| picture.said(one)).collect();

@@ -45,7 +45,7 @@ pub struct Truth {
     /// Recovery actions in progress: the agent, the action, and the cause.
     pub recoveries: Vec<(AgentId, Rung, Cause)>,
     /// Nodes that are reported as degraded, and why.
-    pub degraded: Vec<(NodeId, Cause)>,
+    pub degraded_nodes: Vec<(NodeId, Cause)>,
     /// Agents that are reported as degraded, and why.
     pub degraded: Vec<(AgentId, Cause)>,
     /// The last start of each process: agent, host, instant, and whether it was the agent's first.
@@ -94,7 +94,7 @@ impl Truth {
         self.suspicions.retain(|(by, ..)| *by != node);
         self.leaders.retain(|leader| *leader != node);
         self.breakers.retain(|(by, ..)| *by != node);
-        self.degraded.retain(|(known, _)| *known != node);
+        self.degraded_nodes.retain(|(known, _)| *known != node);
     }
 
     fn process(&mut self, agent: AgentId, node: NodeId, state: ProcessState) {
@@ -130,10 +130,10 @@ impl Truth {
                 self.recoveries.retain(|(known, ..)| *known != agent);
             }
             Record::NodeDegraded { node: of, cause } => {
-                self.degraded.retain(|(known, _)| *known != of);
-                self.degraded.push((of, cause));
+                self.degraded_nodes.retain(|(known, _)| *known != of);
+                self.degraded_nodes.push((of, cause));
             }
-            Record::NodeHealthy(of) => self.degraded.retain(|(known, _)| *known != of),
+            Record::NodeHealthy(of) => self.degraded_nodes.retain(|(known, _)| *known != of),
             Record::AgentDegraded { agent, cause } => {
                 self.degraded.retain(|(known, _)| *known != agent);
                 self.degraded.push((agent, cause));
