@@ -148,6 +148,10 @@ fn checks(text: &mut String, scenario: &Scenario, outcome: &Outcome) {
         table.add_row([clipped(&slo.name, 40), measured, target, verdict]);
     }
     for (name, objective) in CHECKED {
+        // A cluster without a majority is not restored, even if the remaining replicas answer.
+        if objective == "service_recovery_p95" && outcome.findings.quorum_lost.is_some() {
+            continue;
+        }
         let Some(found) = outcome.objectives.iter().find(|one| one.definition.name == objective) else { continue };
         let Some((value, target)) = found.value.zip(promised(objective)) else { continue };
         let unit = found.definition.unit;
@@ -162,6 +166,13 @@ fn checks(text: &mut String, scenario: &Scenario, outcome: &Outcome) {
             "{}",
             paint(Style::Bad, &format!(" cascade at {}: {}{after}", clock(cascade.at), cascade.kind.name()))
         );
+    }
+    if let Some(found) = outcome.findings.consensus.as_ref().filter(|found| found.split_brains + found.violations > 0) {
+        let line = format!(
+            " consensus is broken: {} second leaders in a term, {} violations of linearizability",
+            found.split_brains, found.violations
+        );
+        let _ = writeln!(text, "{}", paint(Style::Bad, &line));
     }
     if let Some(lost) = &outcome.findings.quorum_lost {
         let hosts = |nodes: &[NodeId]| {

@@ -157,7 +157,8 @@ impl Trial {
         if !coordination.enabled {
             return Vec::new();
         }
-        let voters = coordination.voters_of(simulation.model.directory());
+        let last = checkers::consensus::last_voters(&simulation.model.recorder.consensus);
+        let voters = last.unwrap_or_else(|| coordination.voters_of(simulation.model.directory()).into_iter().collect());
         voters.into_iter().map(|voter| (voter, simulation.model.machine(voter).is_some_and(Node::votes))).collect()
     }
 
@@ -199,8 +200,15 @@ impl Trial {
             kills: &recorder.harm.kills,
             incidents: &incidents,
         };
+        let separated = |hosts, from, until| checkers::consensus::separated(scenario, &schedule, hosts, from, until);
         let findings = Findings {
-            detectors: checkers::detectors::check(trace, &timeline, nodes, Instant::ZERO + scenario.run.warmup),
+            detectors: checkers::detectors::check(
+                &scenario.cluster,
+                trace,
+                &timeline,
+                nodes,
+                Instant::ZERO + scenario.run.warmup,
+            ),
             alarms: checkers::alarms::check(&checkers::alarms::Evidence {
                 scenario,
                 places: &places,
@@ -213,6 +221,11 @@ impl Trial {
             state: checkers::state::check(trace),
             cascades: checkers::cascades::check(&evidence),
             leadership: checkers::leadership::check(trace, &timeline),
+            consensus: self
+                .stack
+                .coordination
+                .enabled
+                .then(|| checkers::consensus::check(&recorder.consensus, trace, &timeline, &separated)),
             quorum_lost: checkers::quorum::check(&voters, trace),
             breakers: checkers::breakers::check(trace, end),
             overhead: checkers::overhead::check(scenario, &spent),

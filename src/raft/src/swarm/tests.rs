@@ -4,12 +4,12 @@ use crate::Mutant;
 /// Mistakes, each with a seed that finds it. If it does not after a change of the swarm or of the algorithm, the test searches for another
 /// one, which takes some seconds, and prints the new table.
 const FOUND: &[(Mutant, u64)] = &[
-    (Mutant::VoteNotPersisted, 331),
+    (Mutant::VoteNotPersisted, 230),
     (Mutant::VotePersistedApart, 5513),
     (Mutant::VoteSentBeforeDurable, 0),
-    (Mutant::VoteForEverybody, 16),
+    (Mutant::VoteForEverybody, 4),
     (Mutant::LogNotCompared, 4),
-    (Mutant::LogComparedByLength, 288),
+    (Mutant::LogComparedByLength, 136),
     (Mutant::VoteTermUnchecked, 514),
     (Mutant::HalfIsEnough, 5),
     (Mutant::RemovedServerWins, 83),
@@ -18,24 +18,24 @@ const FOUND: &[(Mutant, u64)] = &[
     (Mutant::EntriesConfirmedBeforeDurable, 98),
     (Mutant::LeaderCountsBeforeDurable, 0),
     (Mutant::OldTermCommittedByCounting, 2257),
-    (Mutant::AppendTermUnchecked, 168),
+    (Mutant::AppendTermUnchecked, 40),
     (Mutant::ReplyTermUnchecked, 1500),
     (Mutant::OutdatedReplyCounts, 1500),
     (Mutant::PreviousUnchecked, 11),
     (Mutant::PreviousTermZeroAfterCompaction, 2),
     (Mutant::AppendAlwaysTruncates, 2),
     (Mutant::ConflictsStay, 11),
-    (Mutant::CommitBeyondMatched, 335),
+    (Mutant::CommitBeyondMatched, 226),
     (Mutant::ProbeNeverRepeated, 39),
-    (Mutant::HigherTermIgnored, 1215),
+    (Mutant::HigherTermIgnored, 1089),
     (Mutant::StalledLeaderStays, 6),
     (Mutant::LonelyLeaderStays, 12),
     (Mutant::ReadUnconfirmed, 11),
-    (Mutant::ReadConfirmedByOldRound, 11),
+    (Mutant::ReadConfirmedByOldRound, 228),
     (Mutant::ReadBeforeFirstCommit, 0),
     (Mutant::LeaseFromArrival, 4810),
     (Mutant::LeaseDuringHandover, 11),
-    (Mutant::Disloyal, 73),
+    (Mutant::Disloyal, 1622),
     (Mutant::JointCommitsByIncoming, 247),
     (Mutant::JointElectsByIncoming, 276),
     (Mutant::JointNeverLeftByNextLeader, 88),
@@ -73,6 +73,7 @@ fn a_swarm_without_mistakes_stays_clean_and_reaches_what_it_is_for() {
         sum += tally;
     }
     assert!(sum.agreed > 5000 && sum.terms > 1000 && sum.reads > 10_000 && sum.snapshots > 0 && sum.changes > 100, "{sum:?}");
+    assert!(sum.failovers > 100 && sum.failover_max < Duration::from_secs(3), "{sum:?}");
 }
 
 #[test]
@@ -136,4 +137,19 @@ fn an_explorer_reaches_more_states_than_as_many_new_seeds() {
     };
     let (guided, plain) = (reached(true), reached(false));
     assert!(guided > plain, "{guided} states, and {plain} by new seeds alone");
+}
+
+#[test]
+fn a_failure_of_five_servers_becomes_a_case_of_at_most_twice_the_fewest_steps() {
+    // Each of two leaders campaigns and writes its vote. Unless that is enough, a request, a write and an answer give it another.
+    for (mutant, fewest) in [(Mutant::HalfIsEnough, 2 * 2), (Mutant::VoteForEverybody, 2 * 5)] {
+        let mut failed =
+            (0..3000).map(|seed| Trial::of(Seed(seed)).with(Some(mutant))).filter_map(|trial| Some((trial, trial.case()?)));
+        let is_large =
+            |(case, failure): &(Case, Failure)| case.founders.voters.len() == 5 && failure.to_string().contains("both lead");
+        let (trial, (case, failure)) = failed.find(|(_, found)| is_large(found)).unwrap();
+        let short = trial.shortest_like(&case, &failure, || true);
+        println!("{mutant:?}: {} steps became {}", case.steps.len(), short.steps.len());
+        assert!(short.steps.len() <= 2 * fewest && short.run().is_err_and(|again| again.is_like(&failure)), "{short}");
+    }
 }
