@@ -4,6 +4,7 @@ import _thread
 import ast
 import inspect
 import os
+import signal
 import subprocess
 import threading
 from datetime import timedelta
@@ -53,6 +54,8 @@ def test_four_libraries_read_a_table_and_buffers_are_shared() -> None:
 
 
 def test_another_thread_runs_meanwhile_and_can_interrupt() -> None:
+    # A process that a shell starts in the background ignores the signal.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
     threading.Timer(0.5, _thread.interrupt_main).start()
     with pytest.raises(KeyboardInterrupt):
         hms.run("small.toml", set={"run.duration": "5d"})

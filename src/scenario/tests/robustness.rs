@@ -170,8 +170,17 @@ fn every_scenario_of_the_repository_is_read() {
     }
 }
 
+#[test]
+fn a_cluster_without_regions_zones_or_racks_stops_no_reader() {
+    for level in ["regions", "zones", "racks"] {
+        for none in ["0", "[]"] {
+            read(&apply_overrides(EVERYTHING, &[(format!("cluster.{level}"), none.to_owned())]).unwrap());
+        }
+    }
+}
+
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 256, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 256, rng_seed: proptest::test_runner::RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
     #[test]
     fn any_text_is_read_or_refused(text in any::<String>()) {

@@ -177,6 +177,8 @@ impl Resolver<'_> {
                 rack_of.extend(std::iter::repeat_n(rack, share));
                 rack += 1;
             }
+            // A zone without racks is a mistake reported elsewhere. Its nodes can still be named, so they need a place.
+            rack_of.resize(from + share, 0);
             map.zones.push((from, rack_of.len()));
         }
         // Zones stand in the order of their regions; one without zones, which is a mistake reported elsewhere, has no nodes.

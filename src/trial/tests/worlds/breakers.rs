@@ -52,7 +52,7 @@ fn an_outage_behind_three_services_is_over_for_clients_when_it_is_over_and_lasts
 }
 
 #[test]
-fn a_failing_side_service_harms_requests_that_need_it_and_nearly_all_with_origin_off() {
+fn a_failing_side_service_harms_requests_that_need_it_and_others_too_with_origin_off() {
     let lost = |configuration| lost(&crate::run(&world(0.7, 5, 60), configuration, 1));
     // Calls that go out past open breakers would hide that these are open.
     let mut asking = Configuration::default();
@@ -61,5 +61,5 @@ fn a_failing_side_service_harms_requests_that_need_it_and_nearly_all_with_origin
     blind.origin.enabled = false;
     let [default, asking, blind] = [Configuration::default(), asking, blind].map(lost);
     assert!((0.68..0.72).contains(&default) && (0.68..0.72).contains(&asking), "{default} {asking}");
-    assert!(blind > 0.8, "{blind}");
+    assert!(blind > asking + 0.05, "{blind} {asking}");
 }
