@@ -25,11 +25,11 @@ pub fn export_file(path: &Path, format: Format, out: &mut dyn Write) -> Result<u
     let mut first = 0;
     loop {
         let batch = ParquetReader::new(open()?).with_slice(Some((first, BATCH_ROWS as usize)));
-        let mut frame = batch.finish().map_err(ResultsError::table(path))?;
+        let frame = batch.finish().map_err(ResultsError::table(path))?;
         if format == Format::Csv {
             write_frame(frame, first == 0, out)?;
         } else {
-            JsonWriter::new(&mut *out).with_json_format(JsonFormat::JsonLines).finish(&mut frame)?;
+            super::json_lines::write_frame(frame, out)?;
         }
         first += BATCH_ROWS as usize;
         if first >= rows {

@@ -85,7 +85,7 @@ impl Sheet {
 pub(crate) fn write_table(mut frame: DataFrame, format: Format, out: &mut dyn Write) -> Result<(), ExportError> {
     match format {
         Format::Csv => write_frame(frame, true, out)?,
-        Format::JsonLines => JsonWriter::new(&mut *out).with_json_format(JsonFormat::JsonLines).finish(&mut frame)?,
+        Format::JsonLines => super::json_lines::write_frame(frame, out)?,
         Format::Parquet => {
             ParquetWriter::new(&mut *out).set_parallel(false).finish(&mut frame)?;
         }
