@@ -18,7 +18,7 @@ pub struct Ballot {
     /// Set while a server that began with an empty disk is not admitted yet; the number tells this life from earlier ones.
     ///
     /// The server may have had an earlier life in which it voted and confirmed entries that it no longer knows of. So it neither votes nor
-    /// counts until the others have committed an [`Admission`](Payload::Admission) of this life, by a majority without it. Whoever was
+    /// counts until the others have committed an [`Admission`](Payload::Admission) of this life, by a majority without it. A leader that was
     /// elected with a forgotten vote lacks that entry, and cannot win another vote of that majority.
     pub newcomer: Option<u64>,
 }

@@ -120,9 +120,9 @@ impl<'a> World<'a> {
     }
 
     /// A time of this distribution.
-    fn time(&mut self, law: &Distribution, entity: u64) -> Duration {
+    fn time(&mut self, distribution: &Distribution, entity: u64) -> Duration {
         self.begun += 1;
-        law.sample_duration(&mut self.streams.draw(TIMES, entity, self.begun))
+        distribution.sample_duration(&mut self.streams.draw(TIMES, entity, self.begun))
     }
 
     /// Runs until a leader has led for an election time-out, and stops at any point between two of its heartbeats.

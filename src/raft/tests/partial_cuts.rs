@@ -9,7 +9,7 @@ use network::{Network, micros};
 
 const CUT: Duration = Duration::from_secs(60);
 
-/// Commands every 20 ms to whoever takes itself for a leader. Returns the share of half seconds in which something was agreed on, and the number
+/// Commands every 20 ms to each node that takes itself for a leader. Returns the share of half seconds in which something was agreed on, and the number
 /// of elections.
 fn live_through(network: &mut Network) -> (f64, u64) {
     let (end, before) = (network.now + CUT, network.elections);

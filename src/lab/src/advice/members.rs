@@ -52,7 +52,7 @@ fn known(members: &[Member], said: Said) -> Result<Known, AdviceError> {
     let round_trips: Vec<Histogram> = members.iter().flat_map(|member| member.peers.values().cloned()).collect();
     let writes: Vec<Histogram> = members.iter().map(|member| member.writes.clone()).collect();
     let times = |source| AdviceError::Times { place: largest.name.clone(), source };
-    let network = Histogram::law(&round_trips.iter().collect::<Vec<_>>(), 1.0).map_err(times)?;
+    let network = Histogram::distribution(&round_trips.iter().collect::<Vec<_>>(), 1.0).map_err(times)?;
     let site = site(members, voters).map_err(times)?;
     Ok(Known {
         group: Group { site, stalls: Stalls { watched, writes, round_trips, ..Stalls::default() } },
@@ -72,11 +72,11 @@ fn known(members: &[Member], said: Said) -> Result<Known, AdviceError> {
 fn site(members: &[Member], voters: usize) -> Result<Site, hms_machine::DistributionError> {
     let every: Vec<&Histogram> = members.iter().map(|member| &member.writes).collect();
     let disk = |place: usize| match members.get(place) {
-        Some(member) => Histogram::law(&[&member.writes], 1.0),
-        None => Histogram::law(&every, 1.0),
+        Some(member) => Histogram::distribution(&[&member.writes], 1.0),
+        None => Histogram::distribution(&every, 1.0),
     };
     let every: Vec<&Histogram> = members.iter().flat_map(|member| member.peers.values()).collect();
-    let usual = Histogram::law(&every, 0.5)?;
+    let usual = Histogram::distribution(&every, 0.5)?;
     let links = |from: usize| -> Result<Vec<Distribution>, _> {
         let Some(member) = members.get(from) else { return Ok(vec![usual.clone(); voters]) };
         // Peers whose own pages are not here, or do not say their names, are taken in order.
@@ -85,7 +85,7 @@ fn site(members: &[Member], voters: usize) -> Result<Site, hms_machine::Distribu
         let mut link = |to: usize| {
             let named = members.get(to).and_then(|other| member.peers.get(other.id.as_ref()?));
             let found = if to == from { None } else { named.or_else(|| others.next()) };
-            found.map_or_else(|| Ok(usual.clone()), |histogram| Histogram::law(&[histogram], 0.5))
+            found.map_or_else(|| Ok(usual.clone()), |histogram| Histogram::distribution(&[histogram], 0.5))
         };
         (0..voters).map(&mut link).collect()
     };

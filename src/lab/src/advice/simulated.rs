@@ -40,7 +40,7 @@ fn known(scenario: &Scenario, chosen: &[usize], writes: f64) -> Result<Known, Di
     let watched = SEEDS as f64 * scenario.run.duration.as_secs_f64();
     let mut stalls = Stalls { watched: watched * chosen.len() as f64, ..Stalls::default() };
     for disk in &site.disks {
-        stalls.laws.push(Weighted { weight: watched * writes, item: disk.scaled(1e-9)? });
+        stalls.distributions.push(Weighted { weight: watched * writes, item: disk.scaled(1e-9)? });
     }
     let mut pauses = Vec::new();
     let placement = Placement::new(scenario);
@@ -55,7 +55,7 @@ fn known(scenario: &Scenario, chosen: &[usize], writes: f64) -> Result<Known, Di
                     FaultKind::Pause | FaultKind::Disk(DiskFailure::Stall) => pauses.push(lasts),
                     FaultKind::SlowDisk { factor } => {
                         let item = scenario.cluster.hosts[node.index()].disk.fsync.scaled(*factor * 1e-9)?;
-                        stalls.laws.push(Weighted { weight: lasts * writes, item });
+                        stalls.distributions.push(Weighted { weight: lasts * writes, item });
                     }
                     // They stop no heartbeats, or a new leader is right.
                     _ => {}
@@ -65,7 +65,7 @@ fn known(scenario: &Scenario, chosen: &[usize], writes: f64) -> Result<Known, Di
     }
     if !pauses.is_empty() {
         let item = Distribution::empirical(&pauses, Interpolation::Steps)?;
-        stalls.laws.push(Weighted { weight: pauses.len() as f64, item });
+        stalls.distributions.push(Weighted { weight: pauses.len() as f64, item });
     }
     let far = &site.links[0][chosen.len() - 1];
     let round_trips = RoundTrips {
@@ -115,11 +115,11 @@ mod tests {
     fn hosts_that_pause_are_leaders_that_fall_silent() {
         let pause = "\n[[fault]]\nkind = \"pause\"\nat = \"5s\"\nfor = \"3s\"\ntarget = { nodes = [0, 2] }\n";
         let known = known_of(3, pause, Said::default()).unwrap();
-        let law = known.group.stalls.laws.last().unwrap();
-        assert_eq!((law.weight, law.item.support()), (2.0 * SEEDS as f64, (3.0, 3.0)));
+        let distribution = known.group.stalls.distributions.last().unwrap();
+        assert_eq!((distribution.weight, distribution.item.support()), (2.0 * SEEDS as f64, (3.0, 3.0)));
         assert_eq!(known.group.stalls.watched, 3.0 * 20.0 * SEEDS as f64);
         let calm = known_of(3, "", Said::default()).unwrap();
-        assert_eq!(calm.group.stalls.laws.len(), known.group.stalls.laws.len() - 1);
+        assert_eq!(calm.group.stalls.distributions.len(), known.group.stalls.distributions.len() - 1);
     }
 
     #[test]

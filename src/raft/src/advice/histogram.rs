@@ -166,7 +166,7 @@ impl Histogram {
     ///
     /// # Errors
     /// Limits that are too close to each other.
-    pub fn law(histograms: &[&Histogram], factor: f64) -> Result<Distribution, DistributionError> {
+    pub fn distribution(histograms: &[&Histogram], factor: f64) -> Result<Distribution, DistributionError> {
         let mut parts = Vec::new();
         for histogram in histograms {
             let beyond = (2.0 * histogram.limit(), 0.0);
@@ -246,8 +246,8 @@ mod tests {
 
     #[test]
     fn the_distribution_has_the_shares_of_the_buckets() {
-        let law = Histogram::law(&[&pareto()], 0.5).unwrap();
-        assert!((law.survival(1e6) - 0.25).abs() < 1e-9, "half of 2 ms: {}", law.survival(1e6));
+        let distribution = Histogram::distribution(&[&pareto()], 0.5).unwrap();
+        assert!((distribution.survival(1e6) - 0.25).abs() < 1e-9, "half of 2 ms: {}", distribution.survival(1e6));
         assert!((pareto().median() - 0.001_667).abs() < 1e-5, "{}", pareto().median());
     }
 }

@@ -19,7 +19,7 @@ pub struct Stalls {
     /// Round trips from the members to their peers. One that takes longer than usual holds a heartbeat up by the difference.
     pub round_trips: Vec<Histogram>,
     /// Stalls of which only the distribution is known, in seconds; the weight is how many there are in the time watched.
-    pub laws: Vec<Weighted<Distribution>>,
+    pub distributions: Vec<Weighted<Distribution>>,
 }
 
 /// An estimate with the ends of its interval of 95 %.
@@ -60,7 +60,9 @@ impl Stalls {
                 writes + share * links.map(|(link, usual)| of(link, seconds + usual)).sum::<f64>()
             })
         };
-        let expected = mean(&|seconds| self.laws.iter().map(|law| law.weight * law.item.survival(seconds)).sum::<f64>());
+        let expected = mean(&|seconds| {
+            self.distributions.iter().map(|distribution| distribution.weight * distribution.item.survival(seconds)).sum::<f64>()
+        });
         Interval {
             low: lower(counted(Histogram::surely_longer)) + expected,
             value: counted(Histogram::longer) + expected,
@@ -70,7 +72,7 @@ impl Stalls {
 
     /// Whether nothing was counted, so that no number is uncertain.
     fn is_exact(&self) -> bool {
-        !self.laws.is_empty() && self.writes.is_empty() && self.round_trips.is_empty()
+        !self.distributions.is_empty() && self.writes.is_empty() && self.round_trips.is_empty()
     }
 }
 
@@ -89,7 +91,7 @@ fn quantile(shape: f64, probability: f64) -> f64 {
     if shape > COUNT_MAX {
         return shape;
     }
-    Distribution::gamma(ShapeScale { shape, scale: 1.0 }).map_or(shape, |law| law.quantile(probability))
+    Distribution::gamma(ShapeScale { shape, scale: 1.0 }).map_or(shape, |distribution| distribution.quantile(probability))
 }
 
 #[cfg(test)]
@@ -120,8 +122,8 @@ mod tests {
 
     #[test]
     fn a_known_distribution_leaves_no_doubt() {
-        let law = Weighted { weight: 1000.0, item: Distribution::exponential(0.1).unwrap() };
-        let found = Stalls { watched: 1.0, laws: vec![law], ..Stalls::default() }.outlasting(&[0.5], 2);
+        let distribution = Weighted { weight: 1000.0, item: Distribution::exponential(0.1).unwrap() };
+        let found = Stalls { watched: 1.0, distributions: vec![distribution], ..Stalls::default() }.outlasting(&[0.5], 2);
         assert!((found.value - 6.738).abs() < 0.001 && found.low == found.value && found.high == found.value, "{found:?}");
     }
 }

@@ -1,6 +1,6 @@
 //! A whole group in memory, for tests and scripts: servers with their disks and state machines, and checkers that look at all of them.
 //!
-//! Nothing moves by itself. Whoever drives the group decides when a message arrives, when a disk is done, and who crashes. After every call
+//! Nothing moves by itself. The caller decides when a message arrives, when a disk is done, and which node crashes. After every call
 //! [`Group::violation`] tells whether the servers have broken one of Raft's promises.
 
 mod checker;

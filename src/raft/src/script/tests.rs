@@ -409,7 +409,7 @@ fn a_leader_with_a_lease_serves_reads_at_once() {
     let reads = |more: &str| run(&format!("{story}\n{more}\nread 1 7")).group().unwrap().servers()[&NodeId(1)].reads.clone();
     assert_eq!(reads("skip 890ms"), [7]);
     assert_eq!(reads("skip 910ms"), [] as [u64; 0]);
-    // Whoever is told to lead may be elected at once.
+    // A node that is told to lead may be elected at once.
     assert_eq!(reads("transfer 1 2\ndrop"), [] as [u64; 0]);
 }
 

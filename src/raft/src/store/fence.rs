@@ -5,7 +5,7 @@ use super::request::Token;
 /// Guards a resource outside the store: a disk, a queue, an agent of a host.
 ///
 /// A lock alone does not protect anything. Its holder may be paused, lose the lock meanwhile, and go on as if it had it. The resource itself
-/// has to refuse whoever comes with an older token than somebody before.
+/// has to refuse a request whose token is older than that of an earlier one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Fence {
     newest: Token,

@@ -1,4 +1,4 @@
-//! Which nodes there are, and which services run on them: keys with an agreed form, which end with the lease of whoever announced them.
+//! Which nodes there are, and which services run on them: keys with an agreed form, which end with the lease of their owner.
 
 use std::sync::Arc;
 

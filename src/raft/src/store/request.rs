@@ -30,7 +30,7 @@ number! {
     SessionId,
     /// A lease. No two leases ever have the same number.
     LeaseId,
-    /// A fencing token. Whoever gets a lock later has a greater one.
+    /// A fencing token. A later owner of a lock has a greater one.
     Token,
 }
 

@@ -110,7 +110,7 @@ fn a_lock_passes_to_the_next_in_line_with_a_greater_token() {
     assert_eq!(desk.act(0, three, taken), Ok(Answer::Waits), "it is in line already");
     desk.at(100, Request::Tick);
     assert_eq!(desk.store.holder("lock"), Some(Holder { lease: two.lease(), token: Token(2) }));
-    assert_eq!(desk.acquire(100, two, "lock"), Ok(Answer::Acquired { token: Token(2) }), "whoever has it hears so again");
+    assert_eq!(desk.acquire(100, two, "lock"), Ok(Answer::Acquired { token: Token(2) }), "the owner gets its token again");
     desk.act(101, two, Action::Release { lock: "lock".into(), lease: two.lease() }).unwrap();
     assert_eq!(desk.store.holder("lock").map(|holder| holder.lease), Some(three.lease()));
 }

@@ -6,7 +6,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use hms_machine::{Instant, Seed};
 
 use super::plan::{Last, Plan};
-use super::stage::{Letter, Moment, Stage, Step};
+use super::stage::{MessageId, Moment, Stage, Step};
 use super::{Failure, World, panic_text};
 use crate::configuration::Configuration;
 use crate::group::Group;
@@ -67,15 +67,15 @@ impl Case {
         let mut group = group.map_err(|conflict| Failure::Panic(conflict.to_string()))?;
         group.set_mutation(self.mutation);
         let mut stage = Stage::new(group, false);
-        let mut letters: BTreeMap<Letter, Message<u64>> = BTreeMap::new();
+        let mut messages: BTreeMap<MessageId, Message<u64>> = BTreeMap::new();
         for moment in &self.steps {
-            letters.extend(stage.sent.drain(..));
+            messages.extend(stage.sent.drain(..));
             // A step that makes a server panic has an effect, too.
             effective.push(moment.clone());
             let acted = match &moment.step {
-                Step::Deliver(letter) => {
-                    let message = letters.get(letter).cloned();
-                    message.is_some_and(|message| stage.deliver_again(moment, *letter, message))
+                Step::Deliver(message_id) => {
+                    let message = messages.get(message_id).cloned();
+                    message.is_some_and(|message| stage.deliver_again(moment, *message_id, message))
                 }
                 _ => stage.play_again(moment),
             };
@@ -178,8 +178,8 @@ impl Case {
             self.steps.iter().enumerate().map(|(place, moment)| (moment.number, place + 1)).collect();
         for moment in &mut self.steps {
             moment.number = numbers[&moment.number];
-            if let Step::Deliver(letter) = &mut moment.step {
-                letter.step = numbers.get(&letter.step).copied().unwrap_or(0);
+            if let Step::Deliver(message_id) = &mut moment.step {
+                message_id.step = numbers.get(&message_id.step).copied().unwrap_or(0);
             }
         }
     }

@@ -19,26 +19,26 @@ const OTHER_RUNS: u64 = 10_000;
 const OTHER_CASES: usize = 24;
 const OTHERS_SHRUNK: usize = 4;
 
-/// One run: a plan (the group, its settings, its kinds of faults), and the luck that it has.
+/// One run: a plan (the group, its settings, its kinds of faults), and the seed of its random draws.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Trial {
     /// Decides the plan.
     pub plan: Seed,
     /// Decides everything else; `None`: the plan's seed does.
-    pub luck: Option<Seed>,
+    pub draw_seed: Option<Seed>,
     pub(super) mutation: Mutation,
 }
 
 impl Trial {
     /// The run of a seed.
     pub fn of(seed: Seed) -> Self {
-        Trial { plan: seed, luck: None, mutation: Mutation::default() }
+        Trial { plan: seed, draw_seed: None, mutation: Mutation::default() }
     }
 
-    /// The same plan with other luck.
+    /// The same plan with other random draws.
     #[must_use]
-    pub fn again(self, luck: Seed) -> Self {
-        Trial { luck: Some(luck), ..self }
+    pub fn again(self, draw_seed: Seed) -> Self {
+        Trial { draw_seed: Some(draw_seed), ..self }
     }
 
     /// The same with servers that make a mistake.
@@ -50,7 +50,7 @@ impl Trial {
 
     /// Of the election time-outs.
     pub(super) fn seed(&self) -> Seed {
-        self.luck.unwrap_or(self.plan)
+        self.draw_seed.unwrap_or(self.plan)
     }
 
     /// Runs it.
@@ -72,9 +72,10 @@ impl Trial {
     /// The shortest case that is found to break like `case`, which is that of this run.
     ///
     /// Leaving out steps makes no group smaller, and avoids no detour on which later steps depend. So other runs that break the same
-    /// promise are shrunk as well: new seeds, and this plan with other luck. `go_on` returns false to end the search for them.
+    /// promise are shrunk as well: new seeds, and this plan with other random draws. `go_on` returns false to end the search for them.
     pub fn shortest_like(&self, case: &Case, failure: &Failure, go_on: impl Fn() -> bool) -> Case {
-        let other = |seed| if seed % 4 == 0 { self.again(Seed(seed)) } else { Trial { plan: Seed(seed), luck: None, ..*self } };
+        let other =
+            |seed| if seed % 4 == 0 { self.again(Seed(seed)) } else { Trial { plan: Seed(seed), draw_seed: None, ..*self } };
         let failed = (0..OTHER_RUNS).take_while(|_| go_on()).filter_map(|seed| other(seed).case());
         let alike =
             failed.filter(|(case, other)| other.is_like(failure) && case.run().is_err_and(|again| again.is_like(failure)));
@@ -103,11 +104,11 @@ fn run(world: &mut World) -> Result<Tally, Failure> {
     catch_unwind(AssertUnwindSafe(|| world.run())).unwrap_or_else(|cause| Err(Failure::Panic(panic_text(&*cause))))
 }
 
-/// `17`, or `17/4` for the plan of seed 17 with the luck of seed 4.
+/// `17`, or `17/4` for the plan of seed 17 with the random draws of seed 4.
 impl fmt::Display for Trial {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.plan.0)?;
-        self.luck.map_or(Ok(()), |luck| write!(f, "/{}", luck.0))
+        self.draw_seed.map_or(Ok(()), |draw_seed| write!(f, "/{}", draw_seed.0))
     }
 }
 
@@ -115,9 +116,9 @@ impl FromStr for Trial {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let (plan, luck) = text.split_once('/').map_or((text, None), |(plan, luck)| (plan, Some(luck)));
+        let (plan, draw_seed) = text.split_once('/').map_or((text, None), |(plan, draw_seed)| (plan, Some(draw_seed)));
         let seed = |text: &str| text.parse().map(Seed).map_err(|_| format!("`{text}` is no seed: write 17, or 17/4"));
-        Ok(Trial { luck: luck.map(seed).transpose()?, ..Trial::of(seed(plan)?) })
+        Ok(Trial { draw_seed: draw_seed.map(seed).transpose()?, ..Trial::of(seed(plan)?) })
     }
 }
 
@@ -141,9 +142,9 @@ impl Explorer {
     /// The next run: in half of the cases a new seed, otherwise the plan of an earlier run that reached many new states.
     pub fn choose(&mut self) -> Trial {
         let picks: Vec<(Trial, usize)> = (0..3).filter_map(|_| self.draw.pick(&self.parents).copied()).collect();
-        let luck = Seed(self.draw.next_u64() >> 32);
+        let draw_seed = Seed(self.draw.next_u64() >> 32);
         match picks.into_iter().max_by_key(|(_, new)| *new) {
-            Some((parent, _)) if self.draw.below(2) == 0 => parent.again(luck),
+            Some((parent, _)) if self.draw.below(2) == 0 => parent.again(draw_seed),
             _ => {
                 let seed = Seed(self.next);
                 self.next = self.next.wrapping_add(1);

@@ -25,7 +25,7 @@ use explore::outline;
 pub use explore::{Explorer, Trial};
 use plan::Plan;
 use stage::Stage;
-pub use stage::{Letter, Moment, Step};
+pub use stage::{MessageId, Moment, Step};
 pub use text::CaseError;
 
 const SWARM: Purpose = Purpose::named("raft/swarm");
@@ -121,7 +121,7 @@ const BEGIN: Instant = Instant::from_nanos(1_000_000);
 
 #[derive(Clone, Debug)]
 enum Event {
-    Arrive(Letter, Message<u64>),
+    Arrive(MessageId, Message<u64>),
     Synced(NodeId),
     Crash(NodeId),
     Wipe(NodeId),
@@ -171,8 +171,8 @@ impl World {
     fn new(trial: Trial, is_recorded: bool) -> Self {
         let mut draw = Streams::new(trial.plan).draw(SWARM, 0, 0);
         let plan = Plan::draw(&mut draw);
-        if let Some(luck) = trial.luck {
-            draw = Streams::new(luck).draw(SWARM, 1, 0);
+        if let Some(draw_seed) = trial.draw_seed {
+            draw = Streams::new(draw_seed).draw(SWARM, 1, 0);
         }
         let seed = trial.seed();
         let mut group = Group::new(plan.settings.clone(), seed, &plan.founders, BEGIN).expect("the plan keeps to the rules");
@@ -283,8 +283,8 @@ impl World {
 
     fn take(&mut self, event: Event) {
         match event {
-            Event::Arrive(letter, message) => {
-                self.stage.deliver(self.now, letter, message);
+            Event::Arrive(message_id, message) => {
+                self.stage.deliver(self.now, message_id, message);
             }
             Event::Synced(id) => {
                 self.disks.entry(id).or_default().scheduled -= 1;
@@ -324,16 +324,16 @@ impl World {
 
     /// Puts what was sent onto the links, and what was written onto the disks.
     fn post(&mut self) {
-        for (letter, message) in std::mem::take(&mut self.stage.sent) {
+        for (message_id, message) in std::mem::take(&mut self.stage.sent) {
             if self.cut.contains(&(message.from, message.to)) || !self.is_calm && self.chance(self.plan.loss) {
                 continue;
             }
             let delay = self.delay();
             if !self.is_calm && self.chance(self.plan.repeats) {
                 let later = self.span((Duration::ZERO, self.plan.late));
-                self.after(later, Event::Arrive(letter, message.clone()));
+                self.after(later, Event::Arrive(message_id, message.clone()));
             }
-            self.after(delay, Event::Arrive(letter, message));
+            self.after(delay, Event::Arrive(message_id, message));
         }
         self.compact();
         let waiting: Vec<(NodeId, usize)> =
@@ -402,7 +402,7 @@ impl World {
     }
 
     fn read(&mut self) {
-        // Whoever takes itself for the leader may be wrong about it.
+        // A node that takes itself for the leader may be wrong about it.
         let mut ids: Vec<NodeId> = self.rafts().filter(|raft| raft.role() == Role::Leader).map(|raft| raft.id()).collect();
         ids.push(self.some_server());
         for id in ids {

@@ -9,7 +9,7 @@ use crate::message::Message;
 
 /// A message, by where it came from. It keeps its name when steps before it are left out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Letter {
+pub struct MessageId {
     /// Number of the step that sent it.
     pub step: usize,
     /// The receiver.
@@ -24,7 +24,7 @@ pub enum Step {
     /// It does what is due.
     Tick(NodeId),
     /// A message arrives.
-    Deliver(Letter),
+    Deliver(MessageId),
     /// Its disk finishes a write.
     Sync(NodeId),
     /// It crashes, and its disk keeps the first so many writes that are under way.
@@ -68,7 +68,7 @@ pub struct Moment {
 pub(super) struct Stage {
     pub(super) group: Group<u64>,
     /// Messages that nobody has taken yet.
-    pub(super) sent: Vec<(Letter, Message<u64>)>,
+    pub(super) sent: Vec<(MessageId, Message<u64>)>,
     /// Number of the last step.
     last: usize,
     /// The last command or read.
@@ -85,8 +85,8 @@ impl Stage {
     }
 
     /// Lets a message arrive.
-    pub(super) fn deliver(&mut self, at: Instant, letter: Letter, message: Message<u64>) -> bool {
-        self.begin(self.last + 1, at, || Step::Deliver(letter));
+    pub(super) fn deliver(&mut self, at: Instant, message_id: MessageId, message: Message<u64>) -> bool {
+        self.begin(self.last + 1, at, || Step::Deliver(message_id));
         let arrived = self.group.call(message.to, |raft| raft.receive(at, message)).is_some();
         self.collect();
         arrived
@@ -107,9 +107,9 @@ impl Stage {
     }
 
     /// The same for a message.
-    pub(super) fn deliver_again(&mut self, moment: &Moment, letter: Letter, message: Message<u64>) -> bool {
+    pub(super) fn deliver_again(&mut self, moment: &Moment, message_id: MessageId, message: Message<u64>) -> bool {
         self.last = moment.number - 1;
-        self.deliver(moment.at, letter, message)
+        self.deliver(moment.at, message_id, message)
     }
 
     fn begin(&mut self, number: usize, at: Instant, step: impl FnOnce() -> Step) {
@@ -179,8 +179,8 @@ impl Stage {
     fn collect(&mut self) {
         let first = self.sent.len();
         while let Some(message) = self.group.sent.pop_front() {
-            let nth = self.sent[first..].iter().filter(|(letter, _)| letter.to == message.to).count();
-            self.sent.push((Letter { step: self.last, to: message.to, nth }, message));
+            let nth = self.sent[first..].iter().filter(|(message_id, _)| message_id.to == message.to).count();
+            self.sent.push((MessageId { step: self.last, to: message.to, nth }, message));
         }
     }
 }

@@ -15,7 +15,7 @@ use hms_machine::{Duration, Instant, NodeId, Seed};
 
 use super::case::{Case, Healing};
 use super::plan::Last;
-use super::stage::{Letter, Moment, Step};
+use super::stage::{MessageId, Moment, Step};
 use crate::configuration::{Change, Configuration};
 use crate::mutants::Mutation;
 use crate::script::words::{Words, change};
@@ -157,8 +157,8 @@ impl fmt::Display for Step {
         };
         match self {
             Step::Tick(id) => write!(f, "tick {}", id.0),
-            Step::Deliver(Letter { step, to, nth: 0 }) => write!(f, "deliver {step}>{}", to.0),
-            Step::Deliver(Letter { step, to, nth }) => write!(f, "deliver {step}>{}+{nth}", to.0),
+            Step::Deliver(MessageId { step, to, nth: 0 }) => write!(f, "deliver {step}>{}", to.0),
+            Step::Deliver(MessageId { step, to, nth }) => write!(f, "deliver {step}>{}+{nth}", to.0),
             Step::Sync(id) => write!(f, "sync {}", id.0),
             Step::Crash(id, kept) => write!(f, "crash {} {kept}", id.0),
             Step::Wipe(id) => write!(f, "wipe {}", id.0),
@@ -241,12 +241,12 @@ fn read_step(words: &mut Words<'_>) -> Result<Step, crate::script::ScriptError> 
     let kind = words.need("what happens")?;
     if kind == "deliver" {
         let word = words.need("a message such as 12>3")?;
-        let letter = || {
+        let message_id = || {
             let (step, to) = word.split_once('>')?;
             let (to, nth) = to.split_once('+').unwrap_or((to, "0"));
-            Some(Letter { step: step.parse().ok()?, to: NodeId(to.parse().ok()?), nth: nth.parse().ok()? })
+            Some(MessageId { step: step.parse().ok()?, to: NodeId(to.parse().ok()?), nth: nth.parse().ok()? })
         };
-        return letter()
+        return message_id()
             .map(Step::Deliver)
             .ok_or_else(|| wrong(format!("`{word}` is no message: write 12>3 for what step 12 sent to 3")));
     }
