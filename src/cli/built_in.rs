@@ -7,15 +7,13 @@ use std::io;
 use std::path::{Path, PathBuf, is_separator};
 use std::sync::{Mutex, PoisonError};
 
+use hms_lab::built_in::{self, FILES};
 use hms_lab::comparison;
 use hms_lab::scenario::Problem;
 use hms_lab::shell::quoted;
 use tempfile::TempDir;
 
 use crate::failure::Failure;
-
-// `FILES`: the path of every built-in file, from the root of the repository, and its text.
-include!(concat!(env!("OUT_DIR"), "/built_in.rs"));
 
 /// What a built-in file is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -250,9 +248,7 @@ fn unpack() -> io::Result<(TempDir, PathBuf)> {
         fs::create_dir_all(place.parent().unwrap_or(&root))?;
         Ok(place)
     };
-    for (path, text) in FILES {
-        fs::write(place(path)?, text)?;
-    }
+    built_in::unpack(&root)?;
     // Data that the user has imported stand in the working folder, which takes the place of the repository's.
     for (path, text) in FILES {
         for own in references(text).map(|name| target(path, name)).filter(|own| by_path(own).is_none()) {

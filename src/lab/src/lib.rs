@@ -5,6 +5,7 @@
 
 pub mod advice;
 pub mod bench;
+pub mod built_in;
 pub mod campaign;
 pub mod campaign_charts;
 pub mod comparison;
