@@ -50,6 +50,8 @@ pub struct Options {
     pub results: Option<PathBuf>,
     /// Folder for saved files, instead of a file dialog.
     pub exports: Option<PathBuf>,
+    /// Folder into which the built-in files are unpacked, outside a repository.
+    pub built_in: Option<PathBuf>,
 }
 
 /// What is kept between starts.

@@ -28,7 +28,9 @@ Options:
 
 fn main() -> ExitCode {
     let options = match read_arguments(std::env::args().skip(1)) {
-        Ok(Some(options)) => options,
+        Ok(Some(options)) => {
+            Options { built_in: eframe::storage_dir("hms-gui").map(|folder| folder.join("built-in")), ..options }
+        }
         Ok(None) => return ExitCode::SUCCESS,
         Err(problem) => {
             eprintln!("hms-gui: {problem}\n\n{HELP}");

@@ -71,8 +71,8 @@ impl App {
 
     /// Reads the presets near a file, and finds scenarios.
     pub(super) fn look_near(&mut self, near: &Path) {
-        let near = near.to_owned();
-        self.workers.start(move |desk| look_near(desk, &near));
+        let (near, built_in) = (near.to_owned(), self.options.built_in.clone());
+        self.workers.start(move |desk| look_near(desk, &near, built_in.as_deref()));
     }
 
     /// A scenario may name its stack. The command line uses that stack, so the window does as well.
@@ -98,12 +98,17 @@ impl App {
         }
     }
 
+    /// Built-in files are written anew at a start, which would undo any edits.
+    fn is_built_in(&self, path: &Path) -> bool {
+        self.options.built_in.as_ref().is_some_and(|folder| path.starts_with(folder))
+    }
+
     pub(super) fn save_draft(&mut self, draft: Draft) {
-        let text = self.view.drafts.text_mut(draft);
-        let Some(path) = text.path.clone() else {
+        let Some(path) = self.view.drafts.text(draft).path.clone().filter(|path| !self.is_built_in(path)) else {
             let name = if draft == Draft::Scenario { "scenario.toml" } else { "stack.toml" };
             return self.ask_place(name, Writing::Draft(draft));
         };
+        let text = self.view.drafts.text_mut(draft);
         match replace(&path, text.text.as_bytes()) {
             Ok(()) => {
                 text.saved = text.text.clone();
@@ -144,6 +149,9 @@ impl App {
     /// Writes data that waited for a place.
     pub(super) fn write(&mut self, writing: Writing, path: PathBuf) {
         match writing {
+            Writing::Draft(_) if self.is_built_in(&path) => {
+                self.view.say(true, "Built-in files are not changed: choose another folder.")
+            }
             Writing::Draft(draft) => {
                 self.view.drafts.text_mut(draft).path = Some(path);
                 self.carry_out(Command::Save(draft));

@@ -4,7 +4,7 @@ use egui::{CentralPanel, ComboBox, Frame, Panel as Edge, RichText, Ui};
 
 use super::App;
 use crate::command::{Command, Kind};
-use crate::panels::Desktop;
+use crate::panels::{Desktop, make_room};
 use crate::{palette, theme};
 
 /// Frames after the last job until a screenshot is taken: layout and fonts are stable by then.
@@ -25,6 +25,7 @@ impl App {
         commands.extend(dropped.into_iter().map(Command::Open));
         Edge::top("bar").show(ui, |ui| bar(ui, self, &mut commands));
         Edge::bottom("messages").show(ui, |ui| messages(ui, self, &mut commands));
+        make_room(&mut self.tree);
         let ground = ui.visuals().panel_fill;
         CentralPanel::default().frame(Frame::new().fill(ground)).show(ui, |ui| {
             let mut desktop = Desktop { view: &self.view, panels: &mut self.panels, commands: &mut commands };

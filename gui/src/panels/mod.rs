@@ -16,7 +16,7 @@ mod words;
 
 use egui::{Ui, WidgetText};
 use egui_tiles::{
-    Behavior, Container, Linear, LinearDir, SimplificationOptions, TabState, Tile, TileId, Tiles, Tree, UiResponse,
+    Behavior, Container, Linear, LinearDir, SimplificationOptions, TabState, Tabs, Tile, TileId, Tiles, Tree, UiResponse,
 };
 
 use crate::command::Command;
@@ -110,8 +110,10 @@ impl Behavior<Panel> for Desktop<'_> {
 
 /// Brings a panel to the front; one that was closed is put back.
 pub fn focus(tree: &mut Tree<Panel>, panel: Panel) {
-    let found = tree.tiles.iter().find_map(|(id, tile)| matches!(tile, Tile::Pane(known) if *known == panel).then_some(*id));
-    if found.is_none() {
+    if panel == Panel::Travel && search_covers_run(tree) {
+        focus(tree, Panel::Live);
+    }
+    if tree.tiles.find_pane(&panel).is_none() {
         let pane = tree.tiles.insert_pane(panel);
         let tabs = tree.tiles.insert_tab_tile(vec![pane]);
         match tree.root() {
@@ -123,6 +125,29 @@ pub fn focus(tree: &mut Tree<Panel>, panel: Panel) {
         }
     }
     tree.make_active(|_, tile| matches!(tile, Tile::Pane(known) if *known == panel));
+}
+
+/// Hides time travel while a search is in front of the run that it belongs to: verdict and convergence need the height.
+pub fn make_room(tree: &mut Tree<Panel>) {
+    let hidden =
+        tabs_of(tree, Panel::Travel).filter(|(_, tabs)| tabs.children.len() == 1 && search_covers_run(tree)).map(|(id, _)| id);
+    for id in tree.tiles.tile_ids().collect::<Vec<_>>() {
+        tree.set_visible(id, Some(id) != hidden);
+    }
+}
+
+fn search_covers_run(tree: &Tree<Panel>) -> bool {
+    let front = tabs_of(tree, Panel::Live).and_then(|(_, tabs)| tree.tiles.get_pane(&tabs.active?));
+    front == Some(&Panel::Evolution)
+}
+
+/// The tabs among which a panel is.
+fn tabs_of(tree: &Tree<Panel>, panel: Panel) -> Option<(TileId, &Tabs)> {
+    let id = tree.tiles.parent_of(tree.tiles.find_pane(&panel)?)?;
+    match tree.tiles.get_container(id)? {
+        Container::Tabs(tabs) => Some((id, tabs)),
+        Container::Linear(_) | Container::Grid(_) => None,
+    }
 }
 
 /// Says that there is nothing to show, and what to do about it.

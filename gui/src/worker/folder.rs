@@ -11,6 +11,7 @@ use hms_lab::presets;
 use hms_lab::results::{self, Build, MANIFEST, Table};
 use hms_lab::scorecard::{self, Scored};
 use hms_lab::session::Chronicle;
+use hms_lab::text_files::read_text;
 
 use super::{Desk, Report};
 use crate::view::campaign::Campaign;
@@ -94,31 +95,34 @@ pub fn write_sheet(desk: &Desk, sheet: &Sheet, format: export::Format, path: &Pa
     }
 }
 
-/// Reads the presets of the repository in which `near` lies, and finds its scenarios and campaigns; without any, there are our default and everything
-/// switched off.
-pub fn look_near(desk: &Desk, near: &Path) {
-    let (mut found, mut scenarios, mut campaigns) = (presets::ours().to_vec(), Vec::new(), Vec::new());
-    if let Ok(folder) = presets::find_folder(near) {
-        match presets::load_folder(&folder) {
-            Ok(more) => found.extend(more),
-            Err(error) => desk.say(true, format!("The presets are not there to be held against: {error}")),
+/// Finds presets, scenarios and campaigns: those beside `near`, and those of the repository in which it lies. Outside a repository the built-in
+/// ones are unpacked into a folder.
+pub fn look_near(desk: &Desk, near: &Path, built_in: Option<&Path>) {
+    let stacks = presets::find_folder(near).ok().or_else(|| {
+        let root = built_in?;
+        if let Err(error) = hms_lab::built_in::unpack(root) {
+            desk.say(true, format!("Cannot unpack the built-in files into {}: {error}.", root.display()));
         }
-        // Scenarios and campaigns stand beside stacks.
-        let beside = |name: &str| folder.parent().map_or_else(Vec::new, |above| toml_files(&above.join(name)));
-        scenarios = beside("scenarios");
-        campaigns = beside("campaigns");
-        campaigns.retain(|path| fs::read_to_string(path).is_ok_and(|text| is_search(&text)));
+        presets::find_folder(root).ok()
+    });
+    let own = fs::canonicalize(near).ok().and_then(|near| near.ancestors().find(|path| path.is_dir()).map(Path::to_owned));
+    let (mut found, mut folders) = (presets::ours().to_vec(), Vec::new());
+    if let Some(stacks) = stacks {
+        match presets::load_folder(&stacks) {
+            Ok(more) => found.extend(more),
+            Err(error) => desk.say(true, format!("The presets cannot be read: {error}")),
+        }
+        folders.extend(["scenarios", "campaigns"].map(|name| stacks.with_file_name(name)));
     }
-    if scenarios.is_empty() && near.is_file() {
-        let folder = near.parent().filter(|folder| !folder.as_os_str().is_empty());
-        scenarios = toml_files(folder.unwrap_or(Path::new(".")));
+    let (mut scenarios, mut campaigns) = (Vec::new(), Vec::new());
+    for path in own.iter().filter(|own| !folders.contains(own)).chain(&folders).flat_map(|folder| toml_files(folder)) {
+        match read_text(&path).ok().and_then(|text| text.parse::<toml_edit::DocumentMut>().ok()) {
+            Some(document) if document.contains_key("genes") => campaigns.push(path),
+            Some(document) if document.contains_key("cluster") => scenarios.push(path),
+            _ => {}
+        }
     }
     desk.report(Report::Near { presets: found, scenarios, campaigns });
-}
-
-/// Whether a text is the campaign of a search: it names genes.
-fn is_search(text: &str) -> bool {
-    text.parse::<toml_edit::DocumentMut>().is_ok_and(|document| document.contains_key("genes"))
 }
 
 /// Files in a folder that may be scenarios, by name. A folder that cannot be read has none.

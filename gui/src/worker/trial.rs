@@ -43,7 +43,7 @@ pub fn check(desk: &Desk, revision: u64, texts: (String, String), folder: &Path,
     desk.report(Report::Checked { revision, result: Box::new(result) });
 }
 
-/// Up to this number of replicates, all keep their snapshots so that their instants can be restored at once: up to 192 clones of the
+/// Up to this number of replicates, all keep their snapshots so that their instants can be restored at once: up to 384 clones of the
 /// cluster each. If there are more, none does; they can be restored one by one.
 pub const TRAVELS_MAX: u32 = 4;
 

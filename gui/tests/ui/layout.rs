@@ -95,3 +95,13 @@ fn every_panel_can_be_closed_and_the_window_lives_on() {
     again.run_steps(4);
     again.get_by_label(LIVE);
 }
+
+#[test]
+fn time_travel_makes_room_for_a_search_and_comes_back_when_it_is_asked_for() {
+    let mut bench = bench();
+    for (panel, shown) in [(Panel::Evolution, false), (Panel::Travel, true), (Panel::Evolution, false), (Panel::Timeline, true)] {
+        bench.state_mut().want(Command::Focus(panel));
+        bench.run_steps(4);
+        assert_eq!(bench.query_by_label("Time travel").is_some(), shown, "{panel:?}");
+    }
+}

@@ -2,6 +2,7 @@
 
 mod bad_input;
 mod bench;
+mod built_in;
 mod by_keyboard;
 mod compare;
 mod dropped;

@@ -153,6 +153,10 @@ impl EvolutionPanel {
                 });
                 combo.response.labelled_by(label.id);
             }
+            // The label goes into the next row together with its list.
+            if ui.available_size_before_wrap().x < width_of_depth + 45.0 {
+                ui.end_row();
+            }
             let label = ui.label("Depth");
             let shown = self.depth.map_or("none", |depth| objectives[depth]);
             let combo = ComboBox::new("Depth", "").width(width_of_depth).truncate().selected_text(shown).show_ui(ui, |ui| {

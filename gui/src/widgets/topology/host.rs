@@ -18,7 +18,12 @@ pub(super) fn free(rect: Rect) -> Rect {
 
 /// Height of the strip for the name.
 fn top(rect: Rect) -> f32 {
-    if rect.height() > 34.0 { 17.0 } else { 4.0 }
+    if is_named(rect) { 15.0 } else { 4.0 }
+}
+
+/// Whether there is room for the name above the agents.
+fn is_named(rect: Rect) -> bool {
+    rect.height() > 26.0 && rect.width() > 24.0
 }
 
 /// Whether there is room for a line that says what is wrong.
@@ -29,7 +34,7 @@ fn says(rect: Rect) -> bool {
 /// Writes the name of a host, over the lines that pass it.
 pub(super) fn name(ui: &Ui, painter: &Painter, picture: &Picture<'_>, seat: &Seat) {
     let rect = seat.rect;
-    if rect.height() <= 22.0 || rect.width() <= 24.0 {
+    if !is_named(rect) {
         return;
     }
     let name = picture.topology.name(seat.node);

@@ -27,7 +27,7 @@ impl Recording {
     /// A trial that continues from a restored world.
     pub(super) fn of(inputs: Inputs, mut simulation: ClusterSimulation) -> Recording {
         let trial = inputs.trial();
-        let snapshots = Snapshots::from(&mut simulation);
+        let snapshots = Snapshots::new(&mut simulation, inputs.scenario().cluster.hosts.len());
         Recording { inputs, trial, simulation, snapshots }
     }
 

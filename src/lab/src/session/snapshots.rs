@@ -7,9 +7,12 @@ use hms_machine::Instant;
 use hms_trial::{ClusterSimulation, stepping};
 
 /// Most snapshots that are kept. When there is no room for the next one, every other is dropped and the spacing doubles. So memory stays
-/// bounded, and any instant is at most 1/96 of the run's events after a snapshot: with nine nodes and an hour, 20 million events, that is
-/// a fifth of a second of running.
-pub const SNAPSHOTS_MAX: usize = 192;
+/// bounded, and any instant of a small cluster is at most 1/192 of the run's events after a snapshot.
+pub const SNAPSHOTS_MAX: usize = 384;
+
+/// Hosts in all snapshots together: a large cluster has fewer snapshots, down to [`SNAPSHOTS_OF_LARGE`].
+const HOSTS_MAX: usize = 6_144;
+const SNAPSHOTS_OF_LARGE: usize = 32;
 
 /// Events between snapshots at first: less than a hundredth of a second of running.
 const SPACING: u64 = 32_768;
@@ -40,13 +43,15 @@ impl Snapshot {
 #[derive(Clone)]
 pub(super) struct Snapshots {
     shots: Vec<Snapshot>,
+    most: usize,
     spacing: u64,
 }
 
 impl Snapshots {
     /// The first one, from which any instant can be reached.
-    pub(super) fn from(simulation: &mut ClusterSimulation) -> Self {
-        Snapshots { shots: vec![take(simulation)], spacing: SPACING }
+    pub(super) fn new(simulation: &mut ClusterSimulation, hosts: usize) -> Self {
+        let most = (HOSTS_MAX / hosts.max(1)).clamp(SNAPSHOTS_OF_LARGE, SNAPSHOTS_MAX);
+        Snapshots { shots: vec![take(simulation)], most, spacing: SPACING }
     }
 
     /// Takes a snapshot if the last one lies far enough behind.
@@ -54,7 +59,7 @@ impl Snapshots {
         if simulation.events() - self.shots[self.shots.len() - 1].events() < self.spacing {
             return;
         }
-        if self.shots.len() >= SNAPSHOTS_MAX {
+        if self.shots.len() >= self.most {
             let mut position = 0;
             self.shots.retain(|_| {
                 position += 1;

@@ -1,0 +1,33 @@
+//! Outside a repository the app offers the built-in files beside the user's own.
+
+use std::fs;
+
+use egui_kittest::kittest::Queryable;
+use hms_gui::app::Options;
+use hms_gui::command::{Command, Draft};
+
+use crate::bench::{SCENARIO, bench_with, folder, until};
+
+#[test]
+fn built_in_files_are_offered_anywhere_and_edits_of_them_are_saved_elsewhere() {
+    let ((_own, own), (_unpacked, unpacked)) = (folder(), folder());
+    fs::write(own.join("mine.toml"), SCENARIO).unwrap();
+    fs::write(own.join("foreign.toml"), "[package]\n").unwrap();
+    let mut bench =
+        bench_with(Options { built_in: Some(unpacked.clone()), exports: Some(own.clone()), ..Options::default() }, SCENARIO);
+    until(&mut bench, "the start", |app| !app.is_busy());
+    bench.state_mut().view.drafts.scenario.saved = SCENARIO.to_owned();
+    bench.state_mut().want(Command::Open(own.join("mine.toml")));
+    until(&mut bench, "the lists", |app| app.view.campaigns.iter().any(|path| path.starts_with(&unpacked)));
+    assert!(bench.state().view.presets.iter().any(|preset| preset.name == "envoy"));
+    bench.get_by_label("Choose a scenario").click_accesskit();
+    bench.run_steps(4);
+    assert!(bench.query_by_label("mine").is_some() && bench.query_by_label("foreign").is_none());
+    bench.get_by_label("quickstart").click_accesskit();
+    bench.run_steps(4);
+    let original = bench.state().view.drafts.scenario.clone();
+    bench.state_mut().want(Command::Edit(Draft::Scenario, SCENARIO.to_owned()));
+    bench.state_mut().want(Command::Save(Draft::Scenario));
+    assert_eq!(fs::read_to_string(own.join("scenario.toml")).unwrap(), SCENARIO);
+    assert_eq!(fs::read_to_string(original.path.unwrap()).unwrap(), original.text);
+}
