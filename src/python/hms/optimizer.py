@@ -67,9 +67,9 @@ class Optimizer:
         budget: int = 1000,
         seed: int = 1,
     ) -> None:
-        box = [(float(low), float(high)) for low, high in bounds]
-        self._coordinates = whole("the number of bounds", len(box), 1, 1000)
-        self._objectives = whole("objectives", objectives, 1, 10)
+        box = [(low, high) for low, high in map(_array, bounds)]
+        whole("the number of bounds", len(box), 1, 1000)
+        whole("objectives", objectives, 1, 10)
         self._budget = whole("budget", budget, 2)
         self._native = _native.Optimizer(
             box, objectives, algorithm, whole("population", population, 4, 10_000), budget, whole("seed", seed)
@@ -78,7 +78,7 @@ class Optimizer:
     def ask(self) -> Candidate | None:
         """The next candidate; None while the algorithm waits for results of earlier ones."""
         asked = self._native.ask()
-        return None if asked is None else Candidate(asked[0], _array(asked[1]))
+        return None if asked is None else Candidate(*asked)
 
     def tell(self, candidate: Candidate, result: Score | ArrayLike) -> Score:
         """Report a number, a row of numbers or a Score, and get it back as a Score. NaN ranks behind everything."""
@@ -90,8 +90,7 @@ class Optimizer:
 
     def front(self) -> tuple[Array, Array]:
         """Points and objectives, row by row, of the population's feasible members that no other dominates."""
-        points, values = self._native.front()
-        return _array(points).reshape(-1, self._coordinates), _array(values).reshape(-1, self._objectives)
+        return self._native.front()
 
     def minimize(
         self, fitness: Callable[[Array], Score | ArrayLike], *, executor: Executor | None = None, window: int = 8

@@ -8,6 +8,8 @@ use hms_lab::evolve::genome::Bounds;
 use hms_lab::evolve::indicators;
 use hms_lab::evolve::scores::Measured;
 use hms_lab::machine::Seed;
+use ndarray::Array2;
+use numpy::{IntoPyArray, PyArray1, PyArray2};
 use pyo3::prelude::*;
 
 use crate::errors::invalid;
@@ -15,6 +17,7 @@ use crate::errors::invalid;
 #[pyclass]
 pub(crate) struct Optimizer {
     algorithm: Box<dyn Algorithm<Genome = Vec<f64>> + Send + Sync>,
+    coordinates: usize,
     objectives: usize,
     /// Ids that were asked for and not told; the engine takes any other for a bug.
     open: BTreeSet<u64>,
@@ -31,6 +34,7 @@ impl Optimizer {
         budget: u64,
         seed: u64,
     ) -> PyResult<Optimizer> {
+        let coordinates = bounds.len();
         let (low, high) = bounds.into_iter().unzip();
         let (space, seed) = (Bounds::new(low, high).map_err(invalid)?, Seed(seed));
         let steady = Settings { pacing: Pacing::Steady { outstanding_max: population }, ..generational(population, objectives) };
@@ -50,13 +54,13 @@ impl Optimizer {
                 return Err(invalid(format!("there is no algorithm `{name}` for {known} or random")));
             }
         };
-        Ok(Optimizer { algorithm, objectives, open: BTreeSet::new() })
+        Ok(Optimizer { algorithm, coordinates, objectives, open: BTreeSet::new() })
     }
 
-    fn ask(&mut self) -> Option<(u64, Vec<f64>)> {
+    fn ask<'py>(&mut self, py: Python<'py>) -> Option<(u64, Bound<'py, PyArray1<f64>>)> {
         let asked = self.algorithm.ask()?;
         self.open.insert(asked.id);
-        Some((asked.id, asked.genome.clone()))
+        Some((asked.id, PyArray1::from_slice(py, asked.genome)))
     }
 
     fn tell(&mut self, id: u64, objectives: Vec<f64>, violation: f64) -> PyResult<()> {
@@ -75,9 +79,13 @@ impl Optimizer {
     }
 
     /// Points and objectives.
-    fn front(&self) -> (Vec<Vec<f64>>, Vec<Vec<f64>>) {
+    fn front<'py>(&self, py: Python<'py>) -> (Bound<'py, PyArray2<f64>>, Bound<'py, PyArray2<f64>>) {
         let kept = self.algorithm.population();
-        kept.front().into_iter().map(|row| (kept.genomes[row].clone(), kept.scores.objectives(row).to_vec())).unzip()
+        let front = kept.front();
+        let points = Array2::from_shape_fn((front.len(), self.coordinates), |(row, column)| kept.genomes[front[row]][column]);
+        let values =
+            Array2::from_shape_fn((front.len(), self.objectives), |(row, column)| kept.scores.objectives(front[row])[column]);
+        (points.into_pyarray(py), values.into_pyarray(py))
     }
 }
 

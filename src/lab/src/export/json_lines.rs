@@ -14,7 +14,8 @@ pub(super) fn write(results: &Results, table: Table, out: &mut dyn Write) -> Res
 /// Writes a frame. Numbers that are not finite become `null`, as JSON has none.
 pub(super) fn write_frame(mut frame: DataFrame, out: &mut dyn Write) -> Result<(), ExportError> {
     frame.rechunk_mut();
-    let keys: Vec<String> = frame.columns().iter().map(|column| format!("{}:", serde_json::Value::from(column.name().as_str()))).collect();
+    let keys: Vec<String> =
+        frame.columns().iter().map(|column| format!("{}:", serde_json::Value::from(column.name().as_str()))).collect();
     let mut out = BufWriter::new(out);
     for row in 0..frame.height() {
         for (index, (key, column)) in keys.iter().zip(frame.columns()).enumerate() {
