@@ -98,6 +98,7 @@ impl From<ResultsError> for Failure {
             | ResultsError::Version { .. }
             | ResultsError::Missing { .. }
             | ResultsError::Damaged { .. }
+            | ResultsError::Changed { .. }
             | ResultsError::Table { .. }
             | ResultsError::Io { .. } => Failure::Failed(error.to_string()),
         }

@@ -46,7 +46,10 @@ pub(crate) struct Arguments {
 
 impl From<TableError> for Failure {
     fn from(error: TableError) -> Self {
-        Failure::Invalid(error.to_string())
+        match error {
+            TableError::Damaged(error) => error.into(),
+            TableError::Unknown { .. } | TableError::Unfinished { .. } => Failure::Invalid(error.to_string()),
+        }
     }
 }
 

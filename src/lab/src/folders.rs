@@ -6,7 +6,7 @@ use thiserror::Error;
 
 use crate::campaign;
 use crate::evolution;
-use crate::results::Table;
+use crate::results::{ResultsError, Table, check_table};
 use crate::shell::quoted;
 
 /// File that every sweep has from its beginning.
@@ -42,6 +42,9 @@ pub enum TableError {
         /// Those that there are.
         known: String,
     },
+    /// It is not as it was written.
+    #[error(transparent)]
+    Damaged(#[from] ResultsError),
     /// The table is written later.
     #[error("{} has no {file} yet, since {what} has not ended: the same `{command}` command goes on with it (--out {})", folder.display(), quoted(folder))]
     Unfinished {
@@ -112,10 +115,11 @@ impl FolderKind {
     /// The file of a table of this name in a folder of this kind.
     ///
     /// # Errors
-    /// [`TableError`] if there is none, or none yet.
+    /// [`TableError`] if there is none, none yet, or a damaged one.
     pub fn table(self, folder: &Path, table: &str) -> Result<PathBuf, TableError> {
         let (file, (what, command)) = (self.file(folder, table)?, self.words());
         let path = folder.join(&file);
+        check_table(&path)?;
         if path.is_file() { Ok(path) } else { Err(TableError::Unfinished { folder: folder.to_owned(), what, file, command }) }
     }
 }

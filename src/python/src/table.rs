@@ -38,8 +38,7 @@ impl Table {
                 FolderKind::Run => results::read(&folder).map_err(raise)?.table(of_run(name)?).map_err(raise)?,
                 kind @ (FolderKind::Sweep | FolderKind::Search) => {
                     let path = kind.table(&folder, name).map_err(raise)?;
-                    ParquetReader::new(File::open(&path)?)
-                        .finish()
+                    results::decode(|| ParquetReader::new(File::open(&path)?).finish())
                         .map_err(|error| invalid(format!("{}: {error}", path.display())))?
                 }
             };

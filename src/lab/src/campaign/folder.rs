@@ -21,7 +21,7 @@ use thiserror::Error;
 
 use super::rows::{self, End, Finished};
 use super::{Campaign, Configuration};
-use crate::results::{Build, FileEntry, MANIFEST, Partial, ResultsError, TableEntry, check_place, followed};
+use crate::results::{Build, FileEntry, MANIFEST, Partial, ResultsError, TableEntry, check_place, decode, followed};
 use crate::shell::quoted;
 
 /// Version of the folder's layout.
@@ -294,7 +294,7 @@ impl Folder {
             let path = shard.join(SHARD_INCIDENTS);
             let table = ResultsError::table;
             let file = File::open(&path).map_err(ResultsError::io("read", &path))?;
-            let frame = ParquetReader::new(file).finish().map_err(table(&path))?;
+            let frame = decode(|| ParquetReader::new(file).finish()).map_err(table(&path))?;
             all.vstack_mut_owned(frame).map_err(table(&path))?;
         }
         Ok(all)
@@ -447,7 +447,7 @@ fn read_rows(path: &Path, help: &'static str) -> Result<Vec<(String, End)>, Swee
 pub(super) fn read_frame(path: &Path, help: &'static str) -> Result<DataFrame, SweepError> {
     let damaged = |problem: String| SweepError::Damaged { path: path.to_owned(), problem, help };
     let file = File::open(path).map_err(|error| damaged(error.to_string()))?;
-    ParquetReader::new(file).finish().map_err(|error| damaged(error.to_string()))
+    decode(|| ParquetReader::new(file).finish()).map_err(|error| damaged(error.to_string()))
 }
 
 pub(super) fn read(path: &Path) -> Result<String, SweepError> {

@@ -10,7 +10,7 @@ use polars::prelude::*;
 use super::folder::{FORMAT_VERSION, LAUNCH, Launch, SweepError, read, read_frame};
 use super::rows::{self, End};
 use super::tables::RUNS;
-use crate::results::{MANIFEST, is_within};
+use crate::results::{MANIFEST, check_table, is_within};
 
 /// A finished campaign.
 #[derive(Clone, Debug)]
@@ -75,6 +75,7 @@ pub fn kept(folder: &Path) -> Result<Kept, SweepError> {
         });
     }
     let path = folder.join(RUNS);
+    check_table(&path)?;
     let frame = read_frame(&path, help)?;
     let mut fill = || -> PolarsResult<()> {
         let (places, seeds) = (frame.column("configuration")?.u32()?, frame.column("seed")?.u64()?);

@@ -302,7 +302,7 @@ fn trace_schema() -> Schema {
 /// The canonical CSV of a Parquet file; times are rounded to microseconds, which 64-bit floats hold exactly for 270 years.
 fn parquet_to_csv(path: &Path) -> PolarsResult<String> {
     let file = fs::File::open(path)?;
-    let frame = ParquetReader::new(file).finish()?;
+    let frame = crate::results::decode(|| ParquetReader::new(file).finish())?;
     if **frame.schema() != trace_schema() {
         polars_bail!(SchemaMismatch: "its columns are not those of a fault trace: {}", COLUMNS.join(", "));
     }

@@ -8,7 +8,7 @@ use polars::prelude::*;
 
 use super::csv::write_frame;
 use super::{BATCH_ROWS, ExportError, Format};
-use crate::results::ResultsError;
+use crate::results::{ResultsError, check_table, decode};
 
 /// Writes the table in a file to `out`; gives the number of rows.
 ///
@@ -16,7 +16,9 @@ use crate::results::ResultsError;
 /// [`ExportError`].
 pub fn export_file(path: &Path, format: Format, out: &mut dyn Write) -> Result<u64, ExportError> {
     let open = || File::open(path).map_err(ResultsError::io("read", path));
-    let rows = ParquetReader::new(open()?).num_rows().map_err(ResultsError::table(path))?;
+    check_table(path)?;
+    let mut reader = ParquetReader::new(open()?);
+    let rows = decode(|| reader.num_rows()).map_err(ResultsError::table(path))?;
     if format == Format::Parquet {
         io::copy(&mut open()?, out)?;
         out.flush()?;
@@ -25,7 +27,7 @@ pub fn export_file(path: &Path, format: Format, out: &mut dyn Write) -> Result<u
     let mut first = 0;
     loop {
         let batch = ParquetReader::new(open()?).with_slice(Some((first, BATCH_ROWS as usize)));
-        let frame = batch.finish().map_err(ResultsError::table(path))?;
+        let frame = decode(|| batch.finish()).map_err(ResultsError::table(path))?;
         if format == Format::Csv {
             write_frame(frame, first == 0, out)?;
         } else {

@@ -17,6 +17,7 @@ use thiserror::Error;
 
 use crate::campaign::distributed::{PlanError, PlanFolder};
 use crate::export::{ExportError, Format, write_table};
+use crate::results::decode;
 pub use filter::Filter;
 use groups::Groups;
 
@@ -73,13 +74,13 @@ impl Query {
 
     fn read<R: MmapBytesReader>(&self, open: impl Fn() -> PolarsResult<R>, groups: &mut Groups) -> PolarsResult<()> {
         let mut reader = ParquetReader::new(open()?);
-        let columns = self.columns(&*reader.schema()?)?;
+        let columns = self.columns(&*decode(|| reader.schema())?)?;
         let metadata = reader.get_metadata()?;
         let mut first = 0;
         for rows in metadata.row_groups.iter().map(|group| group.num_rows()) {
             let mut part = ParquetReader::new(open()?).with_columns(Some(columns.clone())).with_slice(Some((first, rows)));
             part.set_metadata(metadata.clone());
-            groups.add(self, &part.read_parallel(ParallelStrategy::Columns).finish()?)?;
+            groups.add(self, &decode(|| part.read_parallel(ParallelStrategy::Columns).finish())?)?;
             first += rows;
         }
         Ok(())

@@ -46,12 +46,12 @@ impl Columns {
     /// Reads a Parquet file.
     ///
     /// # Errors
-    /// [`ResultsError::Io`] and [`ResultsError::Table`].
+    /// [`ResultsError::Io`], [`ResultsError::Changed`] and [`ResultsError::Table`].
     pub fn read(path: &Path) -> Result<Columns, ResultsError> {
+        super::check_table(path)?;
         let file = File::open(path).map_err(ResultsError::io("read", path))?;
         let mut reader = ParquetReader::new(file);
-        let schema = reader.schema().map_err(ResultsError::table(path))?;
-        let frame = reader.finish().map_err(ResultsError::table(path))?;
+        let (schema, frame) = super::decode(|| Ok((reader.schema()?, reader.finish()?))).map_err(ResultsError::table(path))?;
         let columns = Columns::of(&frame).map_err(ResultsError::table(path))?;
         let note = |field: &ArrowField| {
             let about = field.metadata.as_ref()?;

@@ -60,6 +60,12 @@ pub enum ResultsError {
         /// What is there.
         found: String,
     },
+    /// A table that is read by itself does not match its digest.
+    #[error("{} is not as it was written: it was cut off or changed. Copy it again, or make the results again with another --out", path.display())]
+    Changed {
+        /// The file.
+        path: PathBuf,
+    },
     /// The place to write to holds something else.
     #[error("{} exists and holds no results of a run: choose another folder with --out", folder.display())]
     Occupied {

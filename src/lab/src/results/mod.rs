@@ -20,6 +20,7 @@
 mod columns;
 mod error;
 mod frames;
+mod integrity;
 mod manifest;
 mod parquet;
 mod place;
@@ -36,6 +37,8 @@ pub use columns::{Columns, Note};
 pub use error::ResultsError;
 pub(crate) use frames::events as trace_frame;
 pub use frames::frame;
+pub(crate) use integrity::check_table;
+pub use integrity::{decode, is_decoding};
 pub use manifest::{Build, FileEntry, Manifest, SideFileEntry, TableEntry};
 pub(crate) use parquet::{About, write_frame};
 pub use parquet::{Role, TableWriter};

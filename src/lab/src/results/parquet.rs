@@ -8,6 +8,7 @@ use polars::io::parquet::write::BatchedWriter;
 use polars::prelude::*;
 use polars_parquet::write::schema_to_metadata_key;
 
+use super::integrity::{blank_digest, fill_digest};
 use super::schema::{ColumnDefinition, SCHEMA_VERSION, Table};
 
 /// Writes a table in batches, one row group each.
@@ -97,24 +98,26 @@ pub(crate) struct About {
     pub(crate) role: Option<Role>,
 }
 
-/// Writes a whole table whose columns are not fixed.
+/// Writes a whole table whose columns are not fixed. It carries its own digest, since a search has no manifest.
 ///
 /// # Errors
 /// Those of writing.
 pub(crate) fn write_frame(
-    sink: impl Write,
+    mut sink: impl Write,
     name: &str,
     frame: &mut DataFrame,
     columns: &[About],
     sorted_by: &[&str],
 ) -> PolarsResult<()> {
-    let metadata = metadata(name, frame.schema(), columns, sorted_by);
-    ParquetWriter::new(sink)
+    let (mut bytes, mut metadata) = (Vec::new(), metadata(name, frame.schema(), columns, sorted_by));
+    metadata.push(blank_digest());
+    ParquetWriter::new(&mut bytes)
         .with_compression(ParquetCompression::Zstd(None))
         .with_key_value_metadata(Some(KeyValueMetadata::from_static(metadata)))
         .set_parallel(false)
         .finish(frame)?;
-    Ok(())
+    fill_digest(&mut bytes);
+    Ok(sink.write_all(&bytes)?)
 }
 
 fn metadata_of(table: Table) -> Vec<(String, String)> {

@@ -87,7 +87,8 @@ impl Results {
         }
         let path = self.folder.join(table.file());
         let file = File::open(&path).map_err(ResultsError::io("read", &path))?;
-        let frame = ParquetReader::new(file).with_slice(Some((first, count))).finish().map_err(ResultsError::table(&path))?;
+        let frame = super::decode(|| ParquetReader::new(file).with_slice(Some((first, count))).finish())
+            .map_err(ResultsError::table(&path))?;
         let frame = with_later_columns(frame, table).map_err(ResultsError::table(&path))?;
         if **frame.schema() != table.schema() {
             let problem = polars_err!(SchemaMismatch: "its columns are not those of table {}", table.name());
@@ -118,23 +119,7 @@ impl Results {
 
     /// Checks size and digest of one file.
     pub(crate) fn check(&self, entry: &FileEntry) -> Result<(), ResultsError> {
-        let path = self.folder.join(&entry.path);
-        let mut file = match File::open(&path) {
-            Ok(file) => file,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Err(ResultsError::Missing { path }),
-            Err(error) => return Err(ResultsError::io("read", &path)(error)),
-        };
-        let bytes = file.metadata().map_err(ResultsError::io("read", &path))?.len();
-        if bytes != entry.bytes {
-            let (expected, found) = (format!("{} bytes", entry.bytes), format!("{bytes} bytes"));
-            return Err(ResultsError::Damaged { path, expected, found });
-        }
-        let digest = digest(&mut file).map_err(ResultsError::io("read", &path))?;
-        if digest != entry.blake3 {
-            let (expected, found) = (format!("digest {}", entry.blake3), format!("digest {digest}"));
-            return Err(ResultsError::Damaged { path, expected, found });
-        }
-        Ok(())
+        super::integrity::check(&self.folder, entry)
     }
 }
 
@@ -164,15 +149,4 @@ fn with_later_columns(mut frame: DataFrame, table: Table) -> PolarsResult<DataFr
 struct Head {
     format_version: u32,
     hms_version: String,
-}
-
-fn digest(file: &mut impl io::Read) -> io::Result<String> {
-    let mut hasher = blake3::Hasher::new();
-    let mut buffer = vec![0; 1 << 16];
-    loop {
-        match file.read(&mut buffer)? {
-            0 => return Ok(hasher.finalize().to_hex().to_string()),
-            read => hasher.update(&buffer[..read]),
-        };
-    }
 }
