@@ -97,6 +97,10 @@ pub enum Command {
     MoreSeeds(RunId, RunId),
     /// Measure the figures with targets over so many seeds of the draft's scenario.
     Measure(u64),
+    /// Answer this query of the metrics of the shown run.
+    Query(String),
+    /// Stop reading metrics.
+    StopQuery,
     /// Write the shown run as a results folder.
     Keep,
     /// Write a chart of the shown run.

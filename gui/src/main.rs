@@ -16,7 +16,7 @@ Arguments:
 Options:
       --run              Run the scenario at once
       --measure SEEDS    Measure the scorecard at once
-      --panel PANEL      Bring a panel to the front: launch, live, timeline, travel, recovery, compare, scorecard, evolution, history
+      --panel PANEL      Bring a panel to the front: launch, live, timeline, travel, recovery, compare, scorecard, evolution, history, metrics
       --watch SECONDS    With --run and --screenshot: take the picture while the run is about there
       --incident NUMBER  Look at an incident, from 0
       --light            Light tones

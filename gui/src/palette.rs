@@ -51,7 +51,7 @@ pub fn actions(view: &View) -> Vec<Action> {
         action("Put panels back", None, Command::ResetLayout),
         action("Quit", keys(CTRL, Key::Q), Command::Quit),
     ];
-    let digits = [Key::Num1, Key::Num2, Key::Num3, Key::Num4, Key::Num5, Key::Num6, Key::Num7, Key::Num8, Key::Num9];
+    let digits = [Key::Num1, Key::Num2, Key::Num3, Key::Num4, Key::Num5, Key::Num6, Key::Num7, Key::Num8, Key::Num9, Key::M];
     let panels = Panel::ALL.into_iter().zip(digits);
     actions.extend(panels.map(|(panel, key)| action(&format!("Show {}", panel.title()), keys(CTRL, key), Command::Focus(panel))));
     if let Some(line) = view.run().and_then(|run| run.command_line.clone()) {

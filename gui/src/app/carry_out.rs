@@ -101,6 +101,8 @@ impl App {
             Command::Compare(question) if self.comparing.is_some() => self.compare_next = Some(question),
             Command::Compare(question) => self.compare(question),
             Command::MoreSeeds(one, other) => self.more_seeds(one, other),
+            Command::Query(query) => self.query(query),
+            Command::StopQuery => self.view.querying.into_iter().for_each(|job| self.workers.stop(job)),
             Command::Measure(seeds) => self.measure(seeds),
             Command::Keep => self.keep(),
             Command::ExportPicture(kind, format) => self.export_picture(kind, format),

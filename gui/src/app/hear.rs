@@ -66,6 +66,7 @@ impl App {
             Report::Near { presets, scenarios, campaigns } => {
                 (view.presets, view.scenarios, view.campaigns) = (presets, scenarios, campaigns);
             }
+            Report::Answered(answer) => view.answer = Some(answer),
             Report::Compared(held) => view.comparison = Some(held),
             Report::Measured(scorecard) => view.scorecard = Some(scorecard),
             Report::Picked(path) => self.carry_out(Command::Open(path)),
@@ -89,6 +90,7 @@ impl App {
     /// A job has ended, successfully or not: nothing waits for it any more.
     fn end(&mut self, job: u64) {
         let view = &mut self.view;
+        view.querying.take_if(|known| *known == job);
         view.jobs.retain(|(known, _)| *known != job);
         self.writings.remove(&job);
         if view.evolving.as_ref().is_some_and(|evolving| evolving.job == job) {

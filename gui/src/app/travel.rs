@@ -86,6 +86,14 @@ impl App {
         self.restoring = Some((id, self.workers.start(move |desk| restore(desk, &run))));
     }
 
+    pub(super) fn query(&mut self, query: String) {
+        let job = self.workers.job();
+        self.view.querying = Some(job.job);
+        if !self.view.shown.is_some_and(|id| self.ask(id, Ask::Query(query, job))) {
+            self.view.say(true, "Metrics can be queried once the run's instants are restored: press Restore in Time travel.");
+        }
+    }
+
     pub(super) fn fork(&mut self, fork: Fork) {
         if self.running.is_some() {
             return self.view.say(true, BUSY);

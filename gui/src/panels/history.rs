@@ -6,6 +6,7 @@ use hms_lab::export::Sheet;
 use hms_lab::plots::{Chart, ChartCurve};
 
 use super::absence;
+use super::rollouts::RolloutsPart;
 use crate::command::Command;
 use crate::figures::counted;
 use crate::view::View;
@@ -50,6 +51,9 @@ impl Source {
 #[derive(Default)]
 pub(super) struct HistoryPanel {
     source: Source,
+    /// Whether the roll-outs of the run are shown in place of a source.
+    within_run: bool,
+    rollouts: RolloutsPart,
     /// The preset that the run is compared with.
     preset: usize,
     /// Which parameter of a search is drawn, if one was chosen.
@@ -80,9 +84,15 @@ impl HistoryPanel {
     pub(super) fn ui(&mut self, ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         ui.horizontal_wrapped(|ui| {
             for source in Source::ALL {
-                ui.selectable_value(&mut self.source, source, source.name());
+                if ui.selectable_label(self.source == source && !self.within_run, source.name()).clicked() {
+                    (self.source, self.within_run) = (source, false);
+                }
             }
+            ui.selectable_value(&mut self.within_run, true, "Roll-outs of the run");
         });
+        if self.within_run {
+            return self.rollouts.ui(ui, view, commands);
+        }
         match self.source {
             Source::Runs if view.runs.is_empty() => {
                 return absence(
@@ -91,10 +101,7 @@ impl HistoryPanel {
                 );
             }
             Source::Runs if view.runs.len() == 1 => {
-                return absence(
-                    ui,
-                    "There is one run: what the next one has otherwise is told here. Within a run, only a fork changes the configuration.",
-                );
+                return absence(ui, "There is one run: what the next one has otherwise is told here.");
             }
             Source::Generations if view.search.is_none() => {
                 return absence(

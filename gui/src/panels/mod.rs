@@ -7,7 +7,9 @@ mod history;
 mod host;
 mod launch;
 mod live;
+mod metrics;
 mod recovery;
+mod rollouts;
 mod scorecard;
 mod state;
 mod timeline;
@@ -35,6 +37,7 @@ pub struct Panels {
     scorecard: scorecard::ScorecardPanel,
     evolution: evolution::EvolutionPanel,
     history: history::HistoryPanel,
+    metrics: metrics::MetricsPanel,
 }
 
 /// The default layout: inputs at the left, results at the right.
@@ -42,10 +45,18 @@ pub fn layout() -> Tree<Panel> {
     let mut tiles = Tiles::default();
     let launch = tiles.insert_pane(Panel::Launch);
     let launch = tiles.insert_tab_tile(vec![launch]);
-    let upper: Vec<TileId> =
-        [Panel::Live, Panel::Timeline, Panel::Recovery, Panel::Compare, Panel::Scorecard, Panel::Evolution, Panel::History]
-            .map(|panel| tiles.insert_pane(panel))
-            .to_vec();
+    let upper: Vec<TileId> = [
+        Panel::Live,
+        Panel::Timeline,
+        Panel::Recovery,
+        Panel::Compare,
+        Panel::Scorecard,
+        Panel::Evolution,
+        Panel::History,
+        Panel::Metrics,
+    ]
+    .map(|panel| tiles.insert_pane(panel))
+    .to_vec();
     let first = upper[0];
     let upper = tiles.insert_tab_tile(upper);
     if let Some(Tile::Container(Container::Tabs(tabs))) = tiles.get_mut(upper) {
@@ -80,6 +91,7 @@ impl Behavior<Panel> for Desktop<'_> {
             Panel::Compare => panels.compare.ui(ui, view, commands),
             Panel::Scorecard => panels.scorecard.ui(ui, view, commands),
             Panel::Evolution => panels.evolution.ui(ui, view, commands),
+            Panel::Metrics => panels.metrics.ui(ui, view, commands),
             Panel::History => panels.history.ui(ui, view, commands),
         });
         UiResponse::None

@@ -11,6 +11,7 @@ pub mod history;
 pub mod injection;
 pub mod lanes;
 pub mod live;
+pub mod metrics;
 pub mod panel;
 pub mod player;
 pub mod pyramid;
@@ -66,6 +67,10 @@ pub struct View {
     pub moment: Option<Moment>,
     /// Whether any instant of the shown run can be restored; during the preparation, its progress.
     pub restoring: Option<f32>,
+    /// The last query of metrics that was answered.
+    pub answer: Option<Box<metrics::Answer>>,
+    /// The job that answers one.
+    pub querying: Option<u64>,
     /// The scorecard that was measured last.
     pub scorecard: Option<Scorecard>,
     /// The last comparison of two runs.

@@ -23,11 +23,13 @@ pub enum Panel {
     Evolution,
     /// Changes of configurations.
     History,
+    /// Queries of what the nodes have counted.
+    Metrics,
 }
 
 impl Panel {
     /// Every panel.
-    pub const ALL: [Panel; 9] = [
+    pub const ALL: [Panel; 10] = [
         Panel::Launch,
         Panel::Live,
         Panel::Timeline,
@@ -37,6 +39,7 @@ impl Panel {
         Panel::Scorecard,
         Panel::Evolution,
         Panel::History,
+        Panel::Metrics,
     ];
 
     /// Title of its tab.
@@ -51,6 +54,7 @@ impl Panel {
             Panel::Scorecard => "Scorecard",
             Panel::Evolution => "Evolution",
             Panel::History => "Configurations",
+            Panel::Metrics => "Metrics",
         }
     }
 }

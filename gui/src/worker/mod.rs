@@ -4,6 +4,7 @@
 mod dialog;
 mod evolve;
 mod folder;
+mod metrics;
 mod travel;
 mod trial;
 
@@ -24,6 +25,7 @@ use hms_lab::presets::Preset;
 use crate::view::campaign::Campaign;
 use crate::view::compare::Held;
 use crate::view::live::Live;
+use crate::view::metrics::Answer;
 use crate::view::run::{Moment, RunView};
 use crate::view::search::{Evolving, Search};
 use crate::view::{RunId, Scorecard};
@@ -75,6 +77,8 @@ pub enum Report {
     Searched(Arc<Search>),
     /// Two runs were compared.
     Compared(Box<Held>),
+    /// A query of metrics was answered.
+    Answered(Box<Answer>),
     /// The scorecard was measured.
     Measured(Scorecard),
     /// A file or folder was chosen.

@@ -24,6 +24,8 @@ pub enum Ask {
     Step(i64, Option<NodeId>),
     /// Start a fork at an instant, under this name, with this desk.
     Fork(Box<Branch>),
+    /// Answer a query of metrics, as this job.
+    Query(String, Job),
 }
 
 /// A fork that is to be started.
@@ -78,6 +80,7 @@ impl Travel {
 }
 
 fn serve(desk: &Desk, run: &Arc<RunView>, mut session: Session, asks: &Receiver<Ask>) {
+    let mut metrics = None;
     while let Ok(mut ask) = asks.recv() {
         // While the user drags a slider, only its last position matters.
         while let Ask::Seek(..) = ask {
@@ -90,6 +93,10 @@ fn serve(desk: &Desk, run: &Arc<RunView>, mut session: Session, asks: &Receiver<
         let found = match ask {
             Ask::Seek(instant, node) => session.seek(instant).map(|_| (node, Led::Asked)),
             Ask::Step(by, node) => step(&mut session, by).map(|event| (node, Led::Stepped(event))),
+            Ask::Query(query, job) => {
+                super::metrics::answer(&job, run.id, &mut session, &mut metrics, query);
+                continue;
+            }
             Ask::Fork(branch) => {
                 branch_off(run, &mut session, *branch);
                 continue;

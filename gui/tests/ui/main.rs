@@ -14,6 +14,7 @@ mod kept;
 mod keys;
 mod layout;
 mod leaving;
+mod metrics;
 mod panels;
 mod parameters;
 mod pictures;

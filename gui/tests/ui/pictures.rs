@@ -61,6 +61,15 @@ fn recovery() {
 }
 
 #[test]
+fn metrics() {
+    let mut bench = ran(Panel::Metrics);
+    bench.get_by_label("Attempts by outcome (1/s)").click_accesskit();
+    until(&mut bench, "the answer", |app| app.view.answer.is_some() && !app.is_busy());
+    hide_times(&mut bench);
+    picture(&mut bench, "metrics");
+}
+
+#[test]
 fn compare() {
     let mut bench = ran(Panel::Compare);
     bench.state_mut().want(Command::Seed(2));

@@ -2,6 +2,7 @@
 
 mod conditions;
 mod leaders;
+mod rollouts;
 
 use std::collections::BTreeMap;
 
@@ -12,6 +13,7 @@ use hms_lab::trial::{TraceKind, TraceRow};
 
 use crate::view::lanes::{Lane, Look, Mark, Span, Subject, seconds};
 use leaders::Leaders;
+use rollouts::Rollouts;
 
 /// A lane that is being built: its present state and its earlier spans.
 #[derive(Default)]
@@ -92,6 +94,7 @@ struct Tracks<'a> {
     beliefs: Vec<Several>,
     suspected: Vec<(NodeId, NodeId)>,
     leaders: Leaders,
+    rollouts: Rollouts,
     breakers: Vec<Several>,
     open: Vec<(NodeId, u32, Option<AgentId>)>,
     /// The leader's reports about services, zones and the cluster.
@@ -122,6 +125,7 @@ pub(super) fn lanes(chronicle: &Chronicle) -> Vec<Lane> {
         beliefs: (0..hosts).map(|_| Several::default()).collect(),
         suspected: Vec::new(),
         leaders: Leaders::default(),
+        rollouts: Rollouts::default(),
         breakers: (0..services).map(|_| Several::default()).collect(),
         open: Vec::new(),
         services: (0..services).map(|_| Track::default()).collect(),
@@ -172,6 +176,7 @@ pub(super) fn lanes(chronicle: &Chronicle) -> Vec<Lane> {
     // Lanes without any event are left out, except those of hosts and agents.
     let busy = |lane: &Lane| lane.events() > 0;
     faults
+        .chain(Some(tracks.rollouts.lane(length)).filter(busy))
         .chain(nodes)
         .chain(agents)
         .chain(levels.filter(busy))

@@ -1,0 +1,35 @@
+//! The answer to a query of a run's metrics, ready to be drawn.
+
+use hms_lab::metrics::{Listed, NamedSeries};
+
+use super::RunId;
+use super::pyramid::Pyramid;
+
+/// Most series that are drawn. A saved table has all.
+const DRAWN_MAX: usize = 12;
+
+/// A query with its answer.
+pub struct Answer {
+    /// The run that was asked.
+    pub run: RunId,
+    /// The query.
+    pub query: String,
+    /// The series, or what is wrong with the query.
+    pub series: Result<Vec<NamedSeries>, String>,
+    /// The first series with their names, summarized for drawing.
+    pub drawn: Vec<(String, Pyramid)>,
+    /// The metrics that queries can name.
+    pub known: Vec<Listed>,
+}
+
+impl Answer {
+    /// Prepares series for drawing.
+    pub fn new(run: RunId, query: String, series: Result<Vec<NamedSeries>, String>, known: Vec<Listed>) -> Answer {
+        let summarized = |one: &NamedSeries| {
+            let (times, values): (Vec<f64>, Vec<f64>) = one.points().unzip();
+            (one.name.clone(), Pyramid::new(times.into(), values))
+        };
+        let drawn = series.iter().flatten().take(DRAWN_MAX).map(summarized).collect();
+        Answer { run, query, series, drawn, known }
+    }
+}
