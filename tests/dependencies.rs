@@ -16,10 +16,10 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("hms-raft", &["hms-machine"]),
     ("hms-rollout", &["hms-machine"]),
     ("hms-metrics", &["hms-machine"]),
-    ("hms-stack", &["hms-machine", "hms-raft"]),
+    ("hms-stack", &["hms-machine", "hms-raft", "hms-rollout"]),
     ("hms-evolve", &["hms-machine"]),
     ("hms-sim", &["hms-machine", "hms-scenario"]),
-    ("hms-trial", &["hms-machine", "hms-scenario", "hms-stack", "hms-sim"]),
+    ("hms-trial", &["hms-machine", "hms-scenario", "hms-stack", "hms-evolve", "hms-sim"]),
     (
         "hms-lab",
         &[

@@ -73,6 +73,7 @@ fn said(run: &RunView, by: NodeId, record: Record, justified: bool) -> String {
             };
             format!("{me}, which leads, finds {of} {}", format!("{level:?}").to_lowercase())
         }
+        Record::Change(record) => format!("{me} reports {record}"),
         Record::Alerted { severity, cause } => format!("{me} alerts ({severity:?}): {}", cause.name()),
     }
 }

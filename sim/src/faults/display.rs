@@ -90,6 +90,10 @@ fn describe(kind: &FaultKind) -> String {
         FaultKind::Regression { factor, errors, replicas } => {
             format!("regression {factor:.2}, {} errors, {} of replicas", percent(errors.get()), percent(replicas.get()))
         }
+        FaultKind::Change(change) => match kind.push().and_then(|push| push.flaw) {
+            Some(flaw) => format!("push, {}", flaw.name()),
+            None => change.name().to_owned(),
+        },
         FaultKind::Poison { share } => format!("poison {}", percent(share.get())),
         FaultKind::Gray { errors } => format!("gray, {} errors", percent(errors.get())),
         FaultKind::Outage { severity } => format!("outage for {}", percent(severity.get())),

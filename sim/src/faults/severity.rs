@@ -12,6 +12,7 @@ pub(super) fn scaled(kind: &FaultKind, severity: Ratio) -> FaultKind {
     match kind {
         FaultKind::Crash { .. }
         | FaultKind::AgentCrash
+        | FaultKind::Change(_)
         | FaultKind::CrashLoop { .. }
         | FaultKind::Pause
         | FaultKind::Hang

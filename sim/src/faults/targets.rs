@@ -26,6 +26,7 @@ pub(super) fn scope(kind: &FaultKind) -> Scope {
         FaultKind::Crash { .. }
         | FaultKind::Pause
         | FaultKind::SlowCpu { .. }
+        | FaultKind::Change(_)
         | FaultKind::SlowDisk { .. }
         | FaultKind::SlowNic { .. }
         | FaultKind::ClockStep { .. }

@@ -17,6 +17,7 @@ use super::calls::{Caller, NewCall, child_trace};
 use super::copies::{Offers, Shipped, Term};
 use super::event::{DiskTag, Event, InstanceId, JobKey, Task};
 use super::ledger::Ledger;
+use super::releases::Loaded;
 use super::replication::Copying;
 use super::requests::Tally;
 use super::state::NewFile;
@@ -101,6 +102,7 @@ pub(crate) struct Instance {
     /// Answered its first request since it became ready.
     pub(super) served: bool,
     pub(super) tally: Tally,
+    pub(super) loaded: Loaded,
     pub(super) faults: AgentFaults,
 }
 
@@ -152,6 +154,7 @@ impl Instance {
             offers: Offers::default(),
             served: false,
             tally: Tally::default(),
+            loaded: Loaded::default(),
             faults: AgentFaults::default(),
         }
     }
@@ -213,6 +216,7 @@ impl<M: Machine> World<M> {
         let place = self.place(id);
         let service = &scenario.services[place.service.index()];
         let now = kernel.now();
+        let loaded = self.load_release(place.node, now);
         let agent = &mut self.agents[place.agent.index()];
         let instance = &mut self.instances[id.index()];
         if instance.process != Process::Down {
@@ -223,6 +227,7 @@ impl<M: Machine> World<M> {
         instance.life += 1;
         instance.start = agent.starts;
         instance.source = source;
+        instance.loaded = loaded;
         instance.offers = Offers::default();
         instance.served = false;
         instance.tally = Tally::default();
@@ -245,7 +250,10 @@ impl<M: Machine> World<M> {
             return;
         }
         match self.instances[id.index()].process {
-            Process::Starting => self.load_state(id, kernel),
+            Process::Starting => match self.crashes_on_load(id) {
+                Some(push) => self.end_process(id, Exit::Abnormal, Some(push), true, kernel),
+                None => self.load_state(id, kernel),
+            },
             Process::Fetching { asked } => self.fetch(id, asked, kernel),
             Process::Asking { .. } => self.ask_for_needs(id, kernel),
             Process::Stopping { .. } => self.end_process(id, Exit::Stopped, None, true, kernel),

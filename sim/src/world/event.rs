@@ -77,6 +77,8 @@ pub enum Event {
     FaultEnds(FaultId),
     /// A host joins or leaves: the change of the scenario at this position.
     HostChange(u32),
+    /// A round of the operator's tools.
+    Operator,
     /// A row of the series is due.
     Sample,
 }
@@ -100,6 +102,7 @@ impl Event {
             Event::Unconfirmed(instance, life) => (16, u64::from(instance.0) | u64::from(life) << 32),
             Event::FaultBegins(fault) => (13, u64::from(fault.0)),
             Event::FaultEnds(fault) => (14, u64::from(fault.0)),
+            Event::Operator => (19, 0),
             Event::Sample => (15, 0),
             Event::HostChange(change) => (18, u64::from(change)),
             Event::Resend(lost) => (17, lost.data().as_ffi()),
@@ -129,6 +132,7 @@ impl Event {
             16 => "wait for a copy",
             17 => "retransmission of a message",
             18 => "change of the hosts",
+            19 => "round of the operator",
             _ => "unknown event",
         }
     }

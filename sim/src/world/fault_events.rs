@@ -103,6 +103,7 @@ impl<M: Machine> World<M> {
                 let Victims::Service(service) = fault.victims else { unreachable_victims(fault) };
                 self.outages[service.index()].push((id, *severity));
             }
+            FaultKind::Change(change) => self.begin_change_fault(id, change, kernel),
             FaultKind::Poison { share } => {
                 let Victims::Load(load) = fault.victims else { unreachable_victims(fault) };
                 self.clients[load].poison.push((id, *share));
@@ -215,6 +216,7 @@ impl<M: Machine> World<M> {
             FaultKind::Poison { .. } => {
                 self.clients.iter_mut().for_each(|client| client.poison.retain(|(known, _)| *known != id));
             }
+            FaultKind::Change(_) => self.operator.cuts.retain(|known| *known != id),
             // What has happened at once stays; clients have it built in.
             FaultKind::AgentCrash | FaultKind::ClockStep { .. } | FaultKind::Surge { .. } | FaultKind::Herd { .. } => {}
         }

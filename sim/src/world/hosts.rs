@@ -376,6 +376,7 @@ impl<M: Machine> World<M> {
             | Event::FaultBegins(_)
             | Event::FaultEnds(_)
             | Event::HostChange(_)
+            | Event::Operator
             | Event::Sample => None,
         };
         let waits = |state: &Node<M>| state.paused() && state.machine.is_some();

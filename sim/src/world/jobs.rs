@@ -107,6 +107,7 @@ impl Job {
 impl<M: Machine> World<M> {
     /// A worker takes the request up.
     pub(super) fn work(&mut self, key: JobKey, kernel: &mut Kernel) {
+        self.begin_harm(self.jobs[key].instance, kernel.now());
         let job = &self.jobs[key];
         let place = self.place(job.instance);
         let agent = &self.instances[job.instance.index()];

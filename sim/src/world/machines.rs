@@ -57,15 +57,20 @@ impl<M: Machine> World<M> {
 
     /// Gives an input to the node's machine and carries out its effects. Nothing happens if no machine runs.
     pub(super) fn feed(&mut self, node: NodeId, input: Input<M::Message>, kernel: &mut Kernel) {
+        // The first input is part of the boot.
+        self.drive(node, matches!(input, Input::Booted), kernel, |machine, cx| machine.handle(input, cx));
+    }
+
+    /// Lets the node's machine act. `is_free`: without the fixed CPU time of an input.
+    pub(super) fn drive(&mut self, node: NodeId, is_free: bool, kernel: &mut Kernel, act: impl FnOnce(&mut M, &mut Context<'_, M::Message>)) {
         let now = kernel.now();
         let state = &mut self.nodes[node.index()];
         let Some(machine) = &mut state.machine else { return };
-        // The first input is part of the boot.
-        let booted = matches!(input, Input::Booted);
         let mut effects = self.buffers.pop().unwrap_or_default();
         let mut cx = Context::new(state.clock.monotonic(now), state.clock.wall(now), node, &mut state.random, &mut effects)
-            .reporting_to(&mut self.reported);
-        machine.handle(input, &mut cx);
+            .reporting_to(&mut self.reported)
+            .notifying(&mut self.notices);
+        act(machine, &mut cx);
         let spent = cx.spent();
         let component = cx.component();
         let reason = cx.reason();
@@ -75,12 +80,15 @@ impl<M: Machine> World<M> {
         let deadline = machine.deadline();
         state.wake_at(node, deadline, kernel);
         if let Some(host) = &mut state.host {
-            let fixed = if booted { Duration::ZERO } else { host.stack_cpu };
+            let fixed = if is_free { Duration::ZERO } else { host.stack_cpu };
             if !spent.is_zero() {
                 host.cpu.submit(now, Task::Overhead, spent, Class::Stack);
                 self.rearm_cpu(node, kernel);
             }
             self.count_stack(node, component, fixed + spent);
+        }
+        if !self.notices.is_empty() {
+            std::mem::take(&mut self.notices).into_iter().for_each(|notice| self.take_notice(node, notice, kernel));
         }
         for effect in effects.drain(..) {
             self.carry_out(node, effect, reason, kernel);
@@ -110,6 +118,7 @@ impl<M: Machine> World<M> {
     /// `reason`: what the machine has stated for its refusals.
     fn carry_out(&mut self, node: NodeId, effect: Effect<M::Message>, reason: Option<Reason>, kernel: &mut Kernel) {
         match effect {
+            Effect::Send { to, message } if self.is_withheld(node, to, &message) => {}
             Effect::Send { to, message } => {
                 self.recorder.stack_bytes_by[message.component().index()] += message.bytes().0;
                 self.transmit(node, to, Payload::Stack(message), kernel);
@@ -194,6 +203,7 @@ impl<M: Machine> World<M> {
             | Record::Readmitted(_)
             | Record::Quarantined { .. }
             | Record::Whole { .. }
+            | Record::Change(_)
             | Record::Alerted { .. } => true,
         };
         self.record(kernel, TraceKind::Stack { node, record, justified });

@@ -23,10 +23,13 @@ mod ledger;
 mod machines;
 mod membership;
 mod messages;
+mod operator;
 mod probes;
 mod readings;
 mod reasons;
 mod record;
+mod rehearsal;
+mod releases;
 mod replication;
 mod requests;
 mod retransmission;
@@ -38,6 +41,7 @@ mod tests;
 
 use std::sync::Arc;
 
+use hms_machine::change::Notice;
 use hms_machine::{
     AgentId, AgentPlace, Bytes, ConsensusEvent, Directory, Effect, Instant, Machine, NodeId, NodePlace, Purpose, Seed, ServiceId,
     ServicePlace, Streams,
@@ -56,6 +60,7 @@ pub use event::Event;
 pub use fault_events::has_new_version;
 pub use harm::{BUCKET, Ended, Harm, HarmRow, Hindered, Kill, REACH};
 pub use messages::{Carries, InFlight};
+pub use operator::{NoticeRow, Planner};
 pub use reasons::{Blame, LostRequests, Reasons, ServiceTally, Stage};
 pub use record::{ConsensusRow, Detail, LoadRecord, Recorder, Requests, SeriesRow, Totals, TraceKind, TraceRow};
 
@@ -66,6 +71,7 @@ use copies::Block;
 use event::{BlockKey, CallKey, Flight, FlightKey, InstanceId, JobKey, LostKey};
 use hosts::Node;
 use jobs::Job;
+use operator::Operator;
 use retransmission::Lost;
 
 /// All state of a simulated cluster whose nodes run the machine `M`. A clone is a snapshot.
@@ -99,6 +105,9 @@ pub struct World<M: Machine> {
     buffers: Vec<Vec<Effect<M::Message>>>,
     /// What the machine that is being fed reports.
     reported: Vec<ConsensusEvent>,
+    notices: Vec<Notice>,
+    operator: Operator,
+    planner: Option<Planner<M::Configuration>>,
     /// Number of hosts that are paused.
     paused: usize,
 }
@@ -147,6 +156,9 @@ impl<M: Machine> World<M> {
             lost: SlotMap::with_key(),
             buffers: Vec::new(),
             reported: Vec::new(),
+            notices: Vec::new(),
+            operator: Operator::default(),
+            planner: None,
             paused: 0,
             scenario,
             schedule: Arc::new(schedule),
@@ -287,6 +299,8 @@ impl<M: Machine> Model for World<M> {
             Event::CrashLoop(instance, life) => self.crash_loop_strikes(instance, life, kernel),
             Event::Flush(instance, life) => self.flush_journal(instance, life, kernel),
             Event::Unconfirmed(instance, life) => self.still_unconfirmed(instance, life, kernel),
+            Event::FaultBegins(_) | Event::FaultEnds(_) | Event::HostChange(_) if self.operator.is_fork => {}
+            Event::Operator => self.operate(kernel),
             Event::FaultBegins(fault) => self.fault_begins(fault, kernel),
             Event::FaultEnds(fault) => self.fault_ends(fault, kernel),
             Event::HostChange(change) => self.change_host(change as usize, kernel),

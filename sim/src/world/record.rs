@@ -6,6 +6,7 @@ use hms_machine::{AgentId, Bytes, CallOutcome, Component, ConsensusEvent, Durati
 use super::answers::{Answers, Asked};
 use super::calls::Ending;
 use super::harm::Harm;
+use super::operator::NoticeRow;
 use super::reasons::Reasons;
 use crate::faults::FaultId;
 
@@ -247,6 +248,8 @@ pub struct Recorder {
     pub trace: Vec<TraceRow>,
     /// Steps of consensus, in order.
     pub consensus: Vec<ConsensusRow>,
+    /// What nodes have told about the configuration, in order.
+    pub notices: Vec<NoticeRow>,
     /// Rows of the series, in order.
     pub series: Vec<SeriesRow>,
     /// Per load.
@@ -311,6 +314,7 @@ impl Recorder {
         Recorder {
             trace: Vec::new(),
             consensus: Vec::new(),
+            notices: Vec::new(),
             series: Vec::new(),
             loads: (0..loads).map(|_| load()).collect(),
             stack_cpu_by: [Duration::ZERO; COMPONENTS],

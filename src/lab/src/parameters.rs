@@ -1,19 +1,7 @@
 //! The parameters of a stack configuration by name: reading and replacing their values.
 
+pub use hms_stack::document::parameters;
 use hms_stack::{Configuration, Tunable, Value, Visitor};
-
-/// Every parameter with its value in a configuration, in the order of the walk.
-pub fn parameters(configuration: &Configuration) -> Vec<(Tunable, Value)> {
-    struct Collect(Vec<(Tunable, Value)>);
-    impl Visitor for Collect {
-        fn visit(&mut self, tunable: &Tunable, value: &mut Value) {
-            self.0.push((*tunable, *value));
-        }
-    }
-    let mut collect = Collect(Vec::new());
-    configuration.clone().walk(&mut collect);
-    collect.0
-}
 
 /// A parameter's value in a configuration.
 pub fn value_of(configuration: &Configuration, name: &str) -> Option<Value> {

@@ -12,6 +12,7 @@
 use std::fmt::Debug;
 use std::sync::Arc;
 
+use crate::change::{ChangeId, Instruction, Notice};
 use crate::{
     AgentEvent, AgentId, Bytes, Call, CallEnd, CallId, CallOutcome, Component, ConsensusEvent, Directory, Draw, Duration,
     Instant, NodeId, Probe, Purpose, Reading, Reason, Record, Replication, Request, RequestId, StateSource, Streams, Substitute,
@@ -36,6 +37,14 @@ pub trait Machine: Clone {
     /// The operator has added, drained or removed a host ([`Directory::changes`]). [`Machine::deadline`] is asked again afterwards.
     fn redeploy(&mut self, _directory: &Arc<Directory>, _now: Instant) {}
 
+    /// Takes an instruction of the operator's tools, as [`Machine::handle`] takes an input.
+    fn instruct(&mut self, _instruction: &Instruction, _cx: &mut Context<'_, Self::Message>) {}
+
+    /// The release of the services' own configuration that agents load when they start here; 0 is the installed one.
+    fn release(&self) -> u32 {
+        0
+    }
+
     /// The prefix of the earlier records that `record` replaces, if it does. The driver deletes them once `record` is durable.
     fn replaces(_record: &[u8]) -> Option<&'static [u8]> {
         None
@@ -49,6 +58,16 @@ pub trait Message: Clone + Debug {
 
     /// The component of the stack that sends it; its bytes are counted there.
     fn component(&self) -> Component;
+
+    /// Whether it goes to or comes from the configuration store.
+    fn is_about_configuration(&self) -> bool {
+        false
+    }
+
+    /// The change that it rolls out.
+    fn change(&self) -> Option<ChangeId> {
+        None
+    }
 }
 
 /// What a node knows when it starts.
@@ -237,6 +256,7 @@ pub struct Context<'a, M> {
     component: Component,
     reason: Option<Reason>,
     consensus: Option<&'a mut Vec<ConsensusEvent>>,
+    notices: Option<&'a mut Vec<Notice>>,
 }
 
 /// The random numbers of a node's software: one stream per purpose, which continues after restarts.
@@ -266,6 +286,7 @@ impl<'a, M> Context<'a, M> {
             component: Component::Health,
             reason: None,
             consensus: None,
+            notices: None,
         }
     }
 
@@ -279,6 +300,19 @@ impl<'a, M> Context<'a, M> {
     pub fn report(&mut self, event: ConsensusEvent) {
         if let Some(events) = &mut self.consensus {
             events.push(event);
+        }
+    }
+
+    /// The same context, which appends to `notices` what [`Context::notify`] is told.
+    #[must_use]
+    pub fn notifying(self, notices: &'a mut Vec<Notice>) -> Self {
+        Context { notices: Some(notices), ..self }
+    }
+
+    /// Tells the operator's tools about the configuration, if the driver has any.
+    pub fn notify(&mut self, notice: Notice) {
+        if let Some(notices) = &mut self.notices {
+            notices.push(notice);
         }
     }
 

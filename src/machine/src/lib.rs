@@ -5,6 +5,7 @@
 //! clock, thread, file, socket or environment.
 
 mod call;
+pub mod change;
 mod component;
 mod consensus;
 mod directory;

@@ -1,5 +1,6 @@
 //! The records of the trace that machines write: beliefs, decisions and actions. No machine reads them.
 
+use crate::change::ChangeRecord;
 use crate::{AgentId, NodeId, ServiceId};
 
 /// A row that a machine adds to the trace.
@@ -101,6 +102,8 @@ pub enum Record {
         /// Its level.
         level: Level,
     },
+    /// A step of a change of configuration.
+    Change(ChangeRecord),
     /// An alert was sent to the operators.
     Alerted {
         /// How serious it is.

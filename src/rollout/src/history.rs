@@ -4,15 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use hms_machine::Instant;
+use serde::{Deserialize, Serialize};
 
 use crate::parameters::{Mistake, Schema, Value, Values};
 
 /// The number of a version, from 1. A later version has a greater number, also one that restores an older document.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Version(pub u64);
 
 /// What is known of a change besides its content.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Note {
     /// When it was made.
     pub at: Instant,
@@ -23,7 +24,7 @@ pub struct Note {
 }
 
 /// One version of the document.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Revision {
     /// Its number.
     pub version: Version,
@@ -104,6 +105,12 @@ impl History {
         let newest = Version(1);
         let revisions = BTreeMap::from([(newest, Revision { version: newest, values, note, restores: None })]);
         Ok(History { schema, revisions, newest, held: BTreeSet::new() })
+    }
+
+    /// A history of revisions that were stored; `None` without any.
+    pub fn resume(schema: Schema, revisions: Vec<Revision>) -> Option<History> {
+        let revisions: BTreeMap<_, _> = revisions.into_iter().map(|revision| (revision.version, revision)).collect();
+        Some(History { schema, newest: *revisions.keys().next_back()?, revisions, held: BTreeSet::new() })
     }
 
     /// The declared parameters.
@@ -210,8 +217,15 @@ impl History {
         self.revisions.remove(&version).map(drop).ok_or(EditError::Missing(version))
     }
 
+    /// Forgets all but the newest versions, except those in use, and returns which.
+    pub fn clean_up(&mut self, kept: usize) -> Vec<Version> {
+        let mut old: Vec<Version> = self.revisions.keys().rev().skip(kept).copied().collect();
+        old.retain(|version| self.forget(*version).is_ok());
+        old
+    }
+
     /// States which versions are in use beside the newest.
-    pub(crate) fn hold(&mut self, versions: impl IntoIterator<Item = Version>) {
+    pub fn hold(&mut self, versions: impl IntoIterator<Item = Version>) {
         self.held = versions.into_iter().collect();
     }
 

@@ -4,24 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use hms_machine::Duration;
+pub use hms_machine::change::Setting as Value;
 
 /// The values that a document sets, by the names of their parameters. All others have their defaults.
 pub type Values = BTreeMap<String, Value>;
-
-/// A value of a parameter.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Value {
-    /// A span of time.
-    Duration(Duration),
-    /// A whole number.
-    Integer(i64),
-    /// A number.
-    Real(f64),
-    /// On or off.
-    Switch(bool),
-    /// A text, or one of a list of names.
-    Text(String),
-}
 
 /// Which values a parameter may have.
 #[derive(Clone, Debug, PartialEq)]
@@ -229,18 +215,6 @@ fn letters_changed(one: &str, other: &str) -> usize {
         }
     }
     costs[other.len()]
-}
-
-impl fmt::Display for Value {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Value::Duration(value) => value.fmt(f),
-            Value::Integer(value) => value.fmt(f),
-            Value::Real(value) => value.fmt(f),
-            Value::Switch(value) => value.fmt(f),
-            Value::Text(value) => write!(f, "{value:?}"),
-        }
-    }
 }
 
 impl fmt::Display for Range {

@@ -103,9 +103,7 @@ impl Releases {
 
     /// Forgets all but the newest versions, except those in use, and returns which.
     pub fn clean_up(&mut self, kept: usize) -> Vec<Version> {
-        let mut old: Vec<Version> = self.history.revisions().rev().skip(kept).map(|revision| revision.version).collect();
-        old.retain(|version| self.history.forget(*version).is_ok());
-        old
+        self.history.clean_up(kept)
     }
 
     /// Begins to roll a version out.
@@ -146,7 +144,13 @@ impl Releases {
 
     /// Takes a sample of a host. Those of hosts and times that are not judged are ignored.
     pub fn observe(&mut self, now: Instant, host: NodeId, sample: Sample) {
-        self.with(now, |rollout| rollout.observe(now, host, sample));
+        self.observe_series(now, host, 0, sample);
+    }
+
+    /// The same for hosts with several kinds of request, such as services: only samples of one series are compared with each other. A wave
+    /// is worse if any series is, and sound if one is and none looks worse. The judge's error holds for each series.
+    pub fn observe_series(&mut self, now: Instant, host: NodeId, series: u32, sample: Sample) {
+        self.with(now, |rollout| rollout.observe(now, host, series, sample));
     }
 
     /// A host works with this version, as was ordered.
@@ -187,6 +191,11 @@ impl Releases {
     /// What the roll-out is doing; `None` if there is none.
     pub fn stage(&self) -> Option<Stage> {
         self.rollout.as_ref().map(Rollout::stage)
+    }
+
+    /// Why the roll-out is being rolled back, if it is.
+    pub fn cause(&self) -> Option<&RollbackCause> {
+        self.rollout.as_ref()?.cause.as_ref()
     }
 
     /// What is known of each wave that was reached, by name.

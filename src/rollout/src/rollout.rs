@@ -90,8 +90,8 @@ pub(crate) struct Rollout {
     stage: Stage,
     /// When the stage began.
     since: Instant,
-    /// One for each wave that was reached.
-    judges: Vec<Judge>,
+    /// For each wave that was reached, by series.
+    judges: Vec<BTreeMap<u32, Judge>>,
     /// When each of them last compared something.
     heard: Vec<Instant>,
     /// In which waves a host is on which side.
@@ -104,7 +104,7 @@ pub(crate) struct Rollout {
     changed: BTreeSet<NodeId>,
     /// Hosts that do not exist any more.
     gone: BTreeSet<NodeId>,
-    cause: Option<RollbackCause>,
+    pub(crate) cause: Option<RollbackCause>,
     /// The version with the old document, since the way back began.
     back: Option<Version>,
     effects: VecDeque<Effect>,
@@ -161,7 +161,7 @@ impl Rollout {
 
     /// What is known of each wave that was reached.
     pub(crate) fn verdicts(&self) -> impl Iterator<Item = (&Wave, Verdict)> {
-        self.plan.waves.iter().zip(self.judges.iter().map(Judge::verdict))
+        self.plan.waves.iter().zip(self.judges.iter().map(verdict_of))
     }
 
     /// Why the version has to be rolled back, if the way back has not begun.
@@ -175,7 +175,7 @@ impl Rollout {
         (self.stage == Stage::Over).then(|| (version, self.cause.clone()))
     }
 
-    pub(crate) fn observe(&mut self, now: Instant, host: NodeId, sample: Sample) {
+    pub(crate) fn observe(&mut self, now: Instant, host: NodeId, series: u32, sample: Sample) {
         let judged = match self.stage {
             // The judge of a wave begins when both of its sides have started.
             Stage::Changing(wave) => wave,
@@ -184,7 +184,8 @@ impl Rollout {
         };
         let mut news = false;
         for &(wave, side) in self.sides.get(&host).into_iter().flatten().filter(|(wave, _)| *wave < judged) {
-            if self.judges[wave].observe(side, sample) {
+            let new = || Judge::new(self.plan.judge_of_a_wave()).expect("the plan was checked");
+            if self.judges[wave].entry(series).or_insert_with(new).observe(side, sample) {
                 self.heard[wave] = now;
                 news = true;
             }
@@ -319,7 +320,7 @@ impl Rollout {
 
     /// Begins to change a wave, and restarts its baseline in between.
     fn change(&mut self, wave: usize, now: Instant) {
-        self.judges.push(Judge::new(self.plan.judge_of_a_wave()).expect("the plan was checked"));
+        self.judges.push(BTreeMap::new());
         self.heard.push(now);
         let Wave { hosts, baseline, .. } = &self.plan.waves[wave];
         let (from, to) = (self.plan.from, self.plan.to);
@@ -368,6 +369,18 @@ impl Rollout {
         }
         self.plan.silence == Silence::GoOn
     }
+}
+
+/// The verdict on a wave: that of the series which matters most.
+fn verdict_of(judges: &BTreeMap<u32, Judge>) -> Verdict {
+    let weight = |verdict: &Verdict| match verdict {
+        Verdict::Inconclusive { traffic } if *traffic < 1.0 => *traffic,
+        Verdict::Sound => 1.0,
+        Verdict::Inconclusive { .. } => 2.0,
+        Verdict::Worse(_) => 3.0,
+    };
+    let verdicts = judges.values().map(Judge::verdict);
+    verdicts.max_by(|one, other| weight(one).total_cmp(&weight(other))).unwrap_or(Verdict::Inconclusive { traffic: 0.0 })
 }
 
 impl fmt::Display for RollbackCause {

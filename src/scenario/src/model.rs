@@ -7,14 +7,16 @@ mod cluster;
 mod fault;
 mod load;
 mod network;
+mod push;
 mod service;
 mod slo;
 
-pub use crate::file::SwarmKind;
+pub use crate::file::{Flaw, SwarmKind};
 pub use cluster::{Clock, Cluster, Disk, Host, HostChange, Rack, Zone};
 pub use fault::{DiskFailure, Fault, FaultKind, LinkFault, PartitionShape, Start, Strength, Swarm, Target, TraceFault};
 pub use load::{Arrivals, Load, Phase, RateStep};
 pub use network::{LatencyMatrix, Loss, Network, Path, Reorder};
+pub use push::{ChangeFault, Push};
 pub use service::{Backoff, Call, CallPolicy, FanOut, Journal, Memory, Placement, Service, Sync};
 pub use slo::{Slo, SloGoal, SloScope};
 

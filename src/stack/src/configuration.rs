@@ -10,10 +10,12 @@ use crate::health::detector::contract::ContractConfiguration;
 use crate::health::links::LinkConfiguration;
 use crate::health::swim::SwimConfiguration;
 use crate::health::{AggregationConfiguration, HealthConfiguration, HistoryConfiguration, PredictionConfiguration};
+use crate::optimizer::OptimizerConfiguration;
 use crate::overload::{
     BudgetConfiguration, BulkheadConfiguration, ConcurrencyConfiguration, HedgeConfiguration, RateConfiguration,
     RetryConfiguration, SheddingConfiguration, ThrottleConfiguration,
 };
+use crate::rollout::RolloutConfiguration;
 use crate::supervisor::SupervisorConfiguration;
 use crate::supervisor::guard::GuardConfiguration;
 use crate::supervisor::ladder::LadderConfiguration;
@@ -101,9 +103,21 @@ components! {
     concurrency: ConcurrencyConfiguration,
     /// Requests that a server turns away.
     shedding: SheddingConfiguration,
+    /// Changes of configuration at run time.
+    rollout: RolloutConfiguration,
+    /// Continuous optimization.
+    optimizer: OptimizerConfiguration,
 }
 
 impl Configuration {
+    /// The same with those components on that others need.
+    #[must_use]
+    pub fn with_prerequisites(mut self) -> Self {
+        self.rollout.enabled |= self.optimizer.enabled;
+        self.coordination.enabled |= self.rollout.enabled;
+        self
+    }
+
     /// Rules that concern more than one parameter; each violation names the parameters, what was expected, and the fix.
     pub fn conflicts(&self) -> Vec<Conflict> {
         let mut conflicts = self.health.conflicts();

@@ -10,10 +10,13 @@ pub mod balancing;
 pub mod breaker;
 mod configuration;
 pub mod coordination;
+pub mod document;
 pub mod health;
 mod node;
+pub mod optimizer;
 pub mod overload;
 mod reasons;
+pub mod rollout;
 pub mod supervisor;
 mod tunables;
 

@@ -71,7 +71,7 @@ impl Value {
         std::mem::discriminant(&self) == std::mem::discriminant(&other)
     }
 
-    fn order(self) -> f64 {
+    pub(crate) fn order(self) -> f64 {
         match self {
             Value::Duration(duration) => duration.as_nanos() as f64,
             Value::Integer(count) => f64::from(count),

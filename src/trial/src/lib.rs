@@ -13,6 +13,7 @@ mod graph;
 mod incidents;
 mod objectives;
 mod overdue;
+pub mod planner;
 pub mod random_streams;
 mod reasons;
 mod recovery;
@@ -106,9 +107,16 @@ pub struct Outcome {
     pub objectives: Vec<Objective>,
 }
 
+/// The stack with those components on that the scenario's pushes, or other components, need.
+pub fn effective_stack(scenario: &Scenario, mut stack: Configuration) -> Configuration {
+    stack.rollout.enabled |= scenario.faults.iter().any(|fault| fault.kind.push().is_some());
+    stack.with_prerequisites()
+}
+
 impl Trial {
-    /// A trial with default detail.
+    /// A trial with default detail, and with the [`effective_stack`].
     pub fn new(scenario: Arc<Scenario>, stack: Configuration, seed: Seed) -> Self {
+        let stack = effective_stack(&scenario, stack);
         Trial { scenario, stack, seed, detail: Detail::Changes, queue: QueueKind::default(), schedule: None, redrawn: None }
     }
 
@@ -116,7 +124,20 @@ impl Trial {
     pub fn simulation(&self) -> ClusterSimulation {
         let redrawn = self.redrawn.map(RandomStream::purpose);
         let setup = Setup { detail: self.detail, queue: self.queue, schedule: self.schedule.clone(), redrawn };
-        World::simulation(Arc::clone(&self.scenario), Arc::new(self.stack), self.seed, setup)
+        let mut simulation = World::simulation(Arc::clone(&self.scenario), Arc::new(self.stack), self.seed, setup);
+        simulation.model.plan_with(planner::plan);
+        simulation
+    }
+
+    /// The series of the same run without pushes and optimizer, up to a time or to the end of its budget.
+    fn series_without_changes(&self, schedule: &Schedule, until: Instant) -> Vec<SeriesRow> {
+        let mut trial = Trial { detail: Detail::Changes, ..self.clone() };
+        trial.stack.optimizer.enabled = false;
+        trial.schedule.insert(schedule.clone()).retain(|fault| fault.kind.push().is_none());
+        let mut simulation = trial.simulation();
+        // Without the later rows, outages count against the changes.
+        let _ = simulation.run(&Limits { until, ..self.limits() });
+        simulation.model.recorder.series
     }
 
     /// The end of the run and its budgets of events and memory.
@@ -169,6 +190,8 @@ impl Trial {
         let events = simulation.events();
         let spent = simulation.model.totals(simulation.now());
         let voters: Vec<_> = self.voters(&simulation);
+        let unchanged = |until| self.series_without_changes(&simulation.model.schedule, until);
+        let changes = self.stack.rollout.enabled.then(|| checkers::changes::check(&simulation.model, &unchanged));
         let World { schedule, recorder, .. } = simulation.model;
         let (scenario, trace) = (self.scenario.as_ref(), &recorder.trace);
         let (places, harm, end) = (Placement::new(scenario), recorder.harm.rows(), Instant::ZERO + scenario.run.duration);
@@ -215,6 +238,7 @@ impl Trial {
                 trace,
                 harm: &harm,
                 incidents: &incidents,
+                changes: changes.as_ref().map_or(&[], |changes| &changes.history),
                 timeline: &timeline,
             }),
             recoveries: checkers::recoveries::check(&recoveries),
@@ -227,6 +251,7 @@ impl Trial {
                 .enabled
                 .then(|| checkers::consensus::check(&recorder.consensus, trace, &timeline, &separated)),
             quorum_lost: checkers::quorum::check(&voters, trace),
+            changes,
             breakers: checkers::breakers::check(trace, end),
             overhead: checkers::overhead::check(scenario, &spent),
         };

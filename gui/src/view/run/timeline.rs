@@ -306,6 +306,7 @@ impl Tracks<'_> {
                 };
                 track.into_iter().for_each(|track| track.set(Some(level_look(level)), at, row));
             }
+            Record::Change(_) => self.faults.entry("change".to_owned()).or_default().track.mark(Look::Belief, at, row),
             Record::Alerted { .. } => self.alerts.mark(Look::Belief, at, row),
             Record::Readmitted(agent) => {
                 if let Some(place) = self.ejected.iter().position(|known| *known == (node, agent)) {

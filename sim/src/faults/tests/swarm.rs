@@ -234,6 +234,7 @@ fn in_range(fault: &ScheduledFault) -> bool {
         }
         FaultKind::HandleLeak { rate } => within(ranges::HANDLES_GONE, 1024.0 / rate),
         FaultKind::Herd { requests } => *requests >= 1 && f64::from(*requests) <= ranges::HERD_MOST,
+        FaultKind::Change(_) => unreachable!("the swarm draws no changes"),
         FaultKind::Poison { share } => within(ranges::POISON, share.get()),
         FaultKind::Regression { factor, errors, replicas } => {
             within(ranges::REGRESSION, *factor)

@@ -438,6 +438,14 @@ fn say_record(record: Record, justified: bool) -> Said {
                 Whole::Cluster => Said { kind: "cluster_level", state: level, ..Said::default() },
             }
         }
+        Record::Change(record) => Said {
+            kind: "change",
+            state: Some(record.step.name()),
+            cause: record.objection.map(|objection| objection.name()),
+            attempt: Some(record.version.into()),
+            trace: Some(record.change.0.into()),
+            ..Said::default()
+        },
         Record::Alerted { severity, cause } => {
             Said { kind: "alerted", state: Some(severity_name(severity)), cause: Some(cause.name()), ..Said::default() }
         }

@@ -2,6 +2,7 @@
 //!
 //! A stored row is equal to the row that was recorded, so it makes no difference whether a run has just ended or is read from a folder.
 
+use hms_machine::change::{ChangeId, ChangeRecord, ChangeStep, Objection};
 use hms_machine::{
     AgentId, BreakerState, Bytes, CallOutcome, Cause, Duration, Exit, Instant, Level, NodeId, Record, Rung, ServiceId, Severity,
     StateReplicas, StateSource, Whole,
@@ -193,6 +194,12 @@ impl<'a> Columns<'a> {
             }
             "zone_level" => Record::Whole { of: Whole::Zone(attempt()?), level: level(self.state[row]?)? },
             "cluster_level" => Record::Whole { of: Whole::Cluster, level: level(self.state[row]?)? },
+            "change" => Record::Change(ChangeRecord {
+                change: ChangeId(self.trace[row]?.try_into().ok()?),
+                version: attempt()?,
+                step: ChangeStep::named(self.state[row]?)?,
+                objection: self.cause[row].and_then(Objection::named),
+            }),
             "alerted" => Record::Alerted { severity: severity(self.state[row]?)?, cause: cause()? },
             _ => return None,
         })
@@ -289,6 +296,7 @@ mod tests {
             Record::Ejected(agent),
             Record::Readmitted(agent),
             Record::Quarantined { trace: 99 },
+            Record::Change(ChangeRecord { change: ChangeId(3), version: 2, step: ChangeStep::RolledBack, objection: Some(Objection::Worse) }),
             Record::Alerted { severity: Severity::Warning, cause },
         ];
         let row = |record| TraceRow {

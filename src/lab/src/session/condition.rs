@@ -99,6 +99,7 @@ pub fn effects(fault: &ScheduledFault, places: &Placement, hosts: usize, seed: S
         FaultKind::AgentCrash
         | FaultKind::ClockStep { .. }
         | FaultKind::Herd { .. }
+        | FaultKind::Change(_)
         | FaultKind::Poison { .. }
         | FaultKind::Disk(DiskFailure::BitFlips { .. }) => (Vec::new(), Vec::new()),
     }

@@ -147,6 +147,7 @@ impl Truth {
             | Record::Readmitted(_)
             | Record::Quarantined { .. }
             | Record::Whole { .. }
+            | Record::Change(_)
             | Record::Alerted { .. } => {}
         }
     }

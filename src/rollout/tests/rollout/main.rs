@@ -5,5 +5,4 @@
 mod changes;
 mod releases;
 mod sequences;
-mod tunables;
 mod world;

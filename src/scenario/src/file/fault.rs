@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::defaults;
-use super::{RandomValue, Reference};
+use super::{Flaw, PushValues, RandomValue, Reference};
 use crate::limits;
 use crate::quantity::{ByteRate, Rate, Share, Time};
 
@@ -275,6 +275,23 @@ fault_kinds! {
         #[serde(default = "defaults::poison")]
         share: Share,
     }
+    /// The operator pushes a change of configuration, after earlier pushes have ended. It switches `rollout` and `coordination`
+    /// of the stack on. This fault has no duration.
+    Push = "push" {
+        /// What is wrong with it. Default: nothing.
+        flaw: Option<Flaw>,
+        /// Parameters of the stack, such as `{ retry.attempts = 3 }`. Default: the push is a release of the services' own
+        /// configuration, for which agents restart.
+        set: Option<PushValues>,
+        /// Of a harmful release: factor for the work of a request. Default: 1.
+        factor: Option<f64>,
+        /// Of a harmful release: share of requests that fail. Default: 0.2, or none if `factor` is given.
+        errors: Option<Share>,
+        /// For `slow_poison`: time from the start of an agent until the harm begins. Default: 15 s.
+        after: Option<Time>,
+    }
+    /// Hosts (by default all) are cut off from the configuration store: they get no changes and confirm none.
+    StoreCutOff = "store_cut_off" {}
     /// Gray failure: an agent passes its probes but fails some requests.
     Gray = "gray" {
         /// Share of requests that are answered with an error.

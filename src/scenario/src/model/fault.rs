@@ -1,5 +1,6 @@
 //! What goes wrong: kinds, targets, starts, durations (field ranges: datasets/parameters).
 
+use super::push::{ChangeFault, Push};
 use crate::file::SwarmKind;
 use hms_machine::{Bytes, Distribution, Duration, Instant, NodeId, Ratio, ServiceId};
 
@@ -185,6 +186,8 @@ pub enum FaultKind {
         /// Share of requests.
         share: Ratio,
     },
+    /// A push of configuration, or a fault of its store.
+    Change(ChangeFault),
     /// Gray failure: probes pass, a share of the work fails.
     Gray {
         /// Share of requests answered with an error.
@@ -198,6 +201,11 @@ pub enum FaultKind {
 }
 
 impl FaultKind {
+    /// The push that it is, if it is one.
+    pub fn push(&self) -> Option<&Push> {
+        if let FaultKind::Change(ChangeFault::Push(push)) = self { Some(push) } else { None }
+    }
+
     /// Whether it acts in an instant, so that its duration means nothing.
     pub fn is_instantaneous(&self) -> bool {
         matches!(
@@ -205,6 +213,7 @@ impl FaultKind {
             FaultKind::AgentCrash
                 | FaultKind::ClockStep { .. }
                 | FaultKind::Herd { .. }
+                | FaultKind::Change(ChangeFault::Push(_))
                 | FaultKind::Disk(DiskFailure::BitFlips { .. })
         )
     }
@@ -214,6 +223,7 @@ impl FaultKind {
         match self {
             FaultKind::Crash { .. }
             | FaultKind::AgentCrash
+            | FaultKind::Change(_)
             | FaultKind::CrashLoop { .. }
             | FaultKind::Pause
             | FaultKind::Hang

@@ -4,11 +4,12 @@ use hms_machine::{Bytes, Distribution};
 
 use super::Resolver;
 use super::partition::Cut;
+use super::push::PushKeys;
 use super::target::Scope;
 use super::trace::Replay;
 use crate::file::{self, Detail, Instants, Rule};
 use crate::limits;
-use crate::model::{self, DiskFailure, FaultKind, LinkFault};
+use crate::model::{self, ChangeFault, DiskFailure, FaultKind, Flaw, LinkFault};
 use crate::place::Place;
 use crate::problem::Problem;
 use crate::quantity::Time;
@@ -49,7 +50,13 @@ impl Resolver<'_> {
         let duration = r#for.map(|time| self.positive_distribution(time, &place.key("for")));
         // Rows of a trace name nodes: what strikes hosts, agents or links needs no other target.
         let by_node = matches!(scope, Scope::Host | Scope::Agent | Scope::Links);
+        let is_for_all = kind.push().is_some_and(|push| !matches!(push.flaw, Some(Flaw::Partial | Flaw::SchemaSkew)));
+        if is_for_all && target.is_some() {
+            let problem = Problem::new("", "this push goes to all nodes").expected("the flaw `partial` or `schema_skew`");
+            self.blame(&place.key("target"), problem.help("remove `target`"));
+        }
         let target = match (&trace, target) {
+            (_, None) if is_for_all || kind == FaultKind::Change(ChangeFault::StoreCutOff) => model::Target::Cluster,
             (Some(_), None) if by_node => model::Target::Cluster,
             (_, target) => self.target(target, scope, kind_name, services, place),
         };
@@ -195,6 +202,10 @@ impl Resolver<'_> {
                 self.require(factor.is_finite() && factor >= 1.0, factor, "a number of 1 or more", &place.key("factor"));
                 FaultKind::Regression { factor, errors: errors.0, replicas: replicas.0 }
             }
+            Detail::Push { flaw, set, factor, errors, after } => {
+                FaultKind::Change(ChangeFault::Push(self.push(PushKeys { flaw, set, factor, errors, after }, place)))
+            }
+            Detail::StoreCutOff {} => FaultKind::Change(ChangeFault::StoreCutOff),
             Detail::Poison { share } => FaultKind::Poison { share: share.0 },
             Detail::Gray { errors } => FaultKind::Gray { errors: errors.0 },
             Detail::Outage { severity } => FaultKind::Outage { severity: severity.0 },
@@ -208,6 +219,8 @@ fn scope(detail: &Detail) -> Scope {
         Detail::Crash { .. }
         | Detail::Pause {}
         | Detail::SlowCpu { .. }
+        | Detail::Push { .. }
+        | Detail::StoreCutOff {}
         | Detail::SlowDisk { .. }
         | Detail::SlowNic { .. }
         | Detail::ClockStep { .. }

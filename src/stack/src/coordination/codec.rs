@@ -100,6 +100,10 @@ impl Writer {
         writer.number(register.avoided.len() as u64);
         register.avoided.iter().for_each(|agent| writer.number(agent.0.into()));
         writer.registry(&register.registry);
+        if let (serial @ 1.., data) = register.configuration() {
+            writer.number(serial);
+            writer.bytes(data);
+        }
         writer
     }
 
@@ -115,6 +119,11 @@ impl Writer {
             Payload::Command(Command::Enter(entries)) => {
                 self.number(5);
                 self.registry(entries);
+            }
+            Payload::Command(Command::Configure { serial, data }) => {
+                self.number(6);
+                self.number(*serial);
+                self.bytes(data);
             }
             Payload::Configuration(configuration) => {
                 self.number(3);
@@ -244,7 +253,9 @@ impl<'a> Reader<'a> {
         let moves = (0..self.number()?).map(|_| Some((AgentId(self.small()?), (self.small()?, self.node()?))));
         let moves = moves.collect::<Option<_>>()?;
         let avoided = (0..self.number()?).map(|_| self.small().map(AgentId)).collect::<Option<_>>()?;
-        Some(Register { moves, avoided, registry: self.registry()? })
+        let registry = self.registry()?;
+        let configuration = if self.is_at_end() { (0, Vec::new()) } else { (self.number()?, self.bytes()?.to_vec()) };
+        Some(Register { moves, avoided, registry, configuration })
     }
 
     fn payload(&mut self) -> Option<Payload<Command>> {
@@ -258,6 +269,7 @@ impl<'a> Reader<'a> {
             3 => Payload::Configuration(Arc::new(self.configuration()?)),
             4 => Payload::Admission { node: self.node()?, incarnation: self.number()? },
             5 => Payload::Command(Command::Enter(self.registry()?)),
+            6 => Payload::Command(Command::Configure { serial: self.number()?, data: self.bytes()?.to_vec() }),
             _ => return None,
         })
     }

@@ -21,6 +21,13 @@ pub enum Command {
     },
     /// These entries go into the registry, unless it has later ones.
     Enter(Registry),
+    /// The state of the configuration is replaced, unless the register has a later one.
+    Configure {
+        /// Greater is later; from 1.
+        serial: u64,
+        /// The state, which the voters do not read.
+        data: Vec<u8>,
+    },
 }
 
 /// A move of an agent.
@@ -40,6 +47,7 @@ pub struct Register {
     pub(super) moves: BTreeMap<AgentId, (u32, NodeId)>,
     pub(super) avoided: BTreeSet<AgentId>,
     pub(super) registry: Registry,
+    pub(super) configuration: (u64, Vec<u8>),
 }
 
 impl hms_raft::Command for Command {
@@ -48,6 +56,7 @@ impl hms_raft::Command for Command {
             Command::Move(_) => 13,
             Command::Avoid { .. } => 6,
             Command::Enter(entries) => 5 + entries.bytes(),
+            Command::Configure { data, .. } => 11 + data.len() as u64,
         }
     }
 }
@@ -68,6 +77,12 @@ impl Register {
                 self.registry.merge(&entries);
                 None
             }
+            Command::Configure { serial, data } => {
+                if serial > self.configuration.0 {
+                    self.configuration = (serial, data);
+                }
+                None
+            }
             Command::Avoid { agent, avoid: true } => {
                 self.avoided.insert(agent);
                 None
@@ -82,6 +97,11 @@ impl Register {
     /// The last move of each agent that has been moved.
     pub fn moves(&self) -> impl Iterator<Item = Change> {
         self.moves.iter().map(|(agent, (epoch, node))| Change { agent: *agent, epoch: *epoch, node: *node })
+    }
+
+    /// The state of the configuration with its serial number, which is 0 before the first change.
+    pub fn configuration(&self) -> (u64, &[u8]) {
+        (self.configuration.0, &self.configuration.1)
     }
 
     /// Replicas that callers avoid.

@@ -44,6 +44,33 @@ impl Callees {
         self.0.entry(service).or_insert_with(make);
     }
 
+    /// Takes another configuration. Calls under way keep their places, and policies that do not change keep what they have learnt.
+    pub(super) fn reconfigure(&mut self, old: &Configuration, new: &Configuration) {
+        for callee in self.0.values_mut() {
+            if old.throttle != new.throttle {
+                callee.throttle = Throttle::new(new.throttle);
+            }
+            if old.rate_limit != new.rate_limit {
+                callee.rate = RateLimit::new(&new.rate_limit);
+            }
+            if old.breaker != new.breaker {
+                callee.resort = Throttle::new(last_resort(&new.breaker));
+            }
+            if old.hedge != new.hedge {
+                callee.hedger = Hedger::new(new.hedge);
+            }
+            if old.concurrency != new.concurrency {
+                callee.limiter.reconfigure(new.concurrency);
+            }
+            if old.retry_budget != new.retry_budget {
+                callee.budget.reconfigure(new.retry_budget);
+            }
+            callee.bulkhead.resize(&Bulkhead::at_caller(&new.bulkhead));
+            callee.outliers.reconfigure(new.outlier);
+            callee.chain = new.fallback.chain();
+        }
+    }
+
     /// See [`Callee::held`]; nothing of a service that was never called.
     #[cfg(test)]
     pub(super) fn held(&self, service: ServiceId) -> [u32; 3] {

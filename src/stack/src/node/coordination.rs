@@ -108,6 +108,11 @@ impl Coordination {
         self.member.as_ref().filter(|_| !self.is_removed || self.begins_anew).map(Member::deadline).into_iter().chain(tells).min()
     }
 
+    /// The voter of this node, if it leads.
+    pub(super) fn leading(&self) -> Option<&Member> {
+        self.leads.and(self.member.as_ref())
+    }
+
     /// The assignments with the moves that are about to be agreed on, so that the leader decides on each agent once.
     fn expected(&self, assignments: &Assignments) -> Assignments {
         let mut expected = assignments.clone();
@@ -207,6 +212,7 @@ impl Node {
             self.answer_read(number, agreed, cx);
         }
         self.carry_out_agreement(cx);
+        self.follow_log(cx);
         Some(result)
     }
 

@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use hms_machine::change::ChangeId;
 use hms_machine::{AgentId, Bytes, Component, Instant, Message, NodeId};
 
 use super::assignments::Moves;
 use crate::coordination::{self, Command};
 use crate::health::swim::SwimMessage;
+use crate::rollout::RolloutMessage;
 
 /// UDP and IP headers.
 const HEADERS: u64 = 28;
@@ -81,6 +83,8 @@ pub enum StackMessage {
         /// Version of its state replicas.
         version: u32,
     },
+    /// Between that leader and all nodes, about the configuration.
+    Rollout(Box<RolloutMessage>),
     /// From a candidate for leadership: asks for the receiver's vote.
     RequestVote {
         /// Reading of the sender's monotonic clock.
@@ -151,6 +155,7 @@ impl Message for StackMessage {
                 StackMessage::Answer { moves, .. } | StackMessage::Agreed { moves, .. } => Bytes(1 + 2 + 8) + moves.bytes(),
                 StackMessage::Raft(message) => Bytes(1) + coordination::bytes(message),
                 StackMessage::Leads { avoided, group, .. } => Bytes(1 + 8 + 2 + 1 + 4 * (avoided.len() + group.len()) as u64),
+                StackMessage::Rollout(message) => message.bytes(),
                 StackMessage::Copied { .. } => Bytes(1 + 4 + 4 + 4),
                 StackMessage::Avoid { agents } => Bytes(1 + 2 + 4 * agents.len() as u64),
                 StackMessage::TakeBack { .. } => Bytes(1 + 4 + 4),
@@ -159,6 +164,15 @@ impl Message for StackMessage {
                 StackMessage::Move { .. } | StackMessage::Relieve { .. } | StackMessage::Relieved { .. } => Bytes(1 + 4),
                 StackMessage::Report { .. } => Bytes(1 + 4 + 1),
             }
+    }
+
+    fn is_about_configuration(&self) -> bool {
+        matches!(self, StackMessage::Rollout(_))
+    }
+
+    fn change(&self) -> Option<ChangeId> {
+        let StackMessage::Rollout(message) = self else { return None };
+        if let RolloutMessage::Store { change, .. } = **message { change } else { None }
     }
 
     fn component(&self) -> Component {
@@ -172,6 +186,7 @@ impl Message for StackMessage {
             | StackMessage::Answer { .. }
             | StackMessage::Agreed { .. }
             | StackMessage::Raft(_)
+            | StackMessage::Rollout(_)
             | StackMessage::Leads { .. }
             | StackMessage::Avoid { .. }
             | StackMessage::TakeBack { .. }

@@ -20,6 +20,7 @@
 //! | [`state`] | checkpoints and shipped copies |
 //! | [`cluster`] | leadership, placement, the guard for the cluster |
 //! | [`coordination`] | the hosts that agree: one of them, the leader, and everybody else |
+//! | [`changes`] | changes of configuration, and the optimizer |
 //! | [`membership`] | hosts that join and leave |
 //! | [`calls`] | balancing, outliers, breakers, retries, budgets, hedges, limits, fallbacks |
 //! | [`comparisons`] | which replicas take longer than others |
@@ -32,6 +33,7 @@
 mod assignments;
 mod callee;
 mod calls;
+mod changes;
 mod chart;
 mod clocks;
 mod cluster;
@@ -53,6 +55,7 @@ mod watch;
 
 use std::sync::Arc;
 
+use hms_machine::change::Instruction;
 use hms_machine::{
     AgentEvent, AgentId, Boot, CallOutcome, Cause, Component, Context, Directory, Exit, Input, Instant, Machine, NodeId, Probe,
     Record, ServiceId, StateSource,
@@ -65,6 +68,7 @@ use crate::health::swim::Facts;
 use crate::health::{History, Rollup};
 use assignments::Assignments;
 use calls::Calls;
+use changes::Changes;
 use cluster::{Cluster, LeaderView};
 use cluster_view::ClusterView;
 use coordination::Coordination;
@@ -99,6 +103,8 @@ pub struct Node {
     cluster: Cluster,
     /// `None` if no hosts agree, and the lowest working node leads.
     coordination: Option<Coordination>,
+    /// `None` if the configuration is fixed.
+    changes: Option<Box<Changes>>,
     calls: Calls,
     requests: Requests,
     /// When the recovery is due next, as of its last decision. It is stored because finding it out means looking at every agent.
@@ -134,6 +140,7 @@ impl Machine for Node {
             states: States::default(),
             cluster: Cluster::new(node, &configuration, now),
             coordination,
+            changes: Changes::new(&configuration, &records),
             calls: Calls::new(&directory, node, now),
             requests: Requests::default(),
             said: Statement::default(),
@@ -146,12 +153,14 @@ impl Machine for Node {
     }
 
     fn handle(&mut self, input: Input<StackMessage>, cx: &mut Cx<'_>) {
+        self.observe_for_changes(&input, cx);
         match input {
             Input::Booted => self.begin(cx),
             Input::Message { from, message } => self.hear(from, message, cx),
             Input::Timeout => self.wake(cx),
             Input::Persisted { token: coordination::RECORD } => self.vote_persisted(cx),
             Input::PersistFailed { token: coordination::RECORD } => drop(self.vote(cx, |member, now| member.not_persisted(now))),
+            Input::Persisted { token: changes::RECORD } | Input::PersistFailed { token: changes::RECORD } => {}
             Input::Persisted { token } => self.persisted(token, cx),
             Input::PersistFailed { token: TRIAL } => {}
             // The retry waits for a heartbeat's period: immediate retries would flood a broken disk.
@@ -166,7 +175,12 @@ impl Machine for Node {
                 calls.ended(end, view, cx);
                 self.complain(cx);
             }
-            Input::Request(request) => self.requests.arrived(request, &self.configuration, &self.directory, cx),
+            Input::Request(request) => {
+                self.requests.arrived(request, &self.configuration, &self.directory, cx);
+                if cx.reason().is_some() {
+                    self.sample(request.agent, f32::INFINITY);
+                }
+            }
             Input::RequestEnded { request, agent, outcome, waited, elapsed } => {
                 self.requests.ended(request, agent, outcome, waited, elapsed, cx);
                 // Only agents on trial need the outcome of a request. A request that was dropped before it was worked on proves
@@ -200,6 +214,7 @@ impl Machine for Node {
             self.leaving.deadline(),
             self.reconcile_deadline(),
             self.coordination.as_ref().and_then(Coordination::deadline),
+            self.changes.as_deref().and_then(Changes::deadline),
             self.calls.deadline(),
         ];
         parts.into_iter().fold(None, earlier)
@@ -210,8 +225,16 @@ impl Machine for Node {
         self.reconcile_at = Some(now);
     }
 
+    fn instruct(&mut self, instruction: &Instruction, cx: &mut Cx<'_>) {
+        self.take_instruction(instruction, cx);
+    }
+
+    fn release(&self) -> u32 {
+        self.changes.as_ref().map_or(0, |changes| changes.release(self.id))
+    }
+
     fn replaces(record: &[u8]) -> Option<&'static [u8]> {
-        crate::coordination::replaces(record)
+        crate::coordination::replaces(record).or(Some(crate::rollout::MARK).filter(|mark| record.starts_with(mark)))
     }
 }
 
@@ -322,6 +345,7 @@ impl Node {
                 self.asked_for_moves(from, cx);
             }
             StackMessage::Raft(message) => self.hear_voter(*message, cx),
+            StackMessage::Rollout(message) => self.hear_of_changes(from, *message, cx),
             StackMessage::Copied { agent, epoch, version } => self.copied(agent, epoch, version, cx),
             StackMessage::Leads { term, avoided, group } => {
                 cx.charge(Component::Supervisor);
@@ -463,6 +487,7 @@ impl Node {
         self.ask_for_relief(cx);
         self.coordinate(cx);
         self.reconcile(cx);
+        self.wake_changes(cx);
         self.lead(cx);
         if self.calls.deadline().is_some_and(|due| due <= cx.now) {
             let (calls, view) = self.calls_and_view();
@@ -546,6 +571,7 @@ impl Node {
             AgentEvent::Shipped { to, entries } => self.shipped(agent, to, entries, cx),
         }
         let outcomes = self.with_situation(|recovery, situation| recovery.event(agent, event, poisoned, situation, cx));
+        self.start_again(agent, cx);
         // The agent was moved away and back before its process here had stopped.
         if matches!(event, AgentEvent::Exited(_)) && self.life.wait_until.is_none() && self.assignments.node_of(agent) == self.id
         {

@@ -184,7 +184,7 @@ impl Node {
         }
     }
 
-    fn dismiss(&mut self, agent: AgentId, cx: &mut Cx<'_>) {
+    pub(super) fn dismiss(&mut self, agent: AgentId, cx: &mut Cx<'_>) {
         self.states.forget(agent);
         self.health_checks.forget(agent);
         self.with_situation(|recovery, situation| recovery.dismiss(agent, situation, cx));

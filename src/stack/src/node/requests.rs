@@ -125,6 +125,14 @@ impl Requests {
         }
     }
 
+    /// Takes another configuration. Admitted requests keep their places.
+    pub(crate) fn reconfigure(&mut self, configuration: &Configuration) {
+        for door in self.doors.values_mut() {
+            door.shedder.reconfigure(configuration.shedding);
+            door.bulkhead.resize(&Bulkhead::at_agent(&configuration.bulkhead));
+        }
+    }
+
     /// A request that was let in has ended.
     pub(crate) fn ended(
         &mut self,

@@ -117,6 +117,11 @@ impl RetryBudget {
         RetryBudget { configuration, attempts, retries: 0, window, tokens, sampling, overloaded: false, timed_out: Instant::ZERO }
     }
 
+    /// Begins anew with other parameters, and keeps the attempts in flight.
+    pub fn reconfigure(&mut self, configuration: BudgetConfiguration) {
+        (self.configuration, self.window, self.tokens) = (configuration, Window::new(configuration.window), configuration.tokens);
+    }
+
     /// A call's first attempt goes out.
     pub fn sent(&mut self, now: Instant) -> Attempt {
         self.window.add(FIRSTS, now);

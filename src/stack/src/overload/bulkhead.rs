@@ -39,6 +39,11 @@ impl Bulkhead {
         Bulkhead { limit: configuration.enabled.then_some(configuration.agent), tickets: Tickets::default() }
     }
 
+    /// Takes the limit of another bulkhead, and keeps the calls in progress.
+    pub fn resize(&mut self, like: &Bulkhead) {
+        self.limit = like.limit;
+    }
+
     /// Admits one more call; `None`: full.
     pub fn acquire(&mut self) -> Option<Ticket> {
         let full = self.limit.is_some_and(|limit| self.tickets.held() >= limit);

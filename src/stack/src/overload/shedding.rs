@@ -145,6 +145,11 @@ impl Shedder {
         }
     }
 
+    /// Takes other parameters, and keeps what was measured.
+    pub fn reconfigure(&mut self, configuration: SheddingConfiguration) {
+        self.configuration = configuration;
+    }
+
     /// Whether a call that arrives now may join the queue.
     pub fn admit(&mut self, arrival: Arrival, load: Load, now: Instant) -> Admission {
         if !self.configuration.enabled {

@@ -6,6 +6,7 @@
 //! - a fault strikes its subject, the subject's host, or a service that the subject calls, directly or through others, while
 //!   something of the fault is left or within [`RECENT`] after; of a clock that was set wrong and of damaged state at any time
 //!   after;
+//! - a bad push has reached nodes;
 //! - the suspected host really is down, paused or cut off, or the agent really is not ready;
 //! - callers really are refused: in the second before, at least one in ten attempts on its subject failed, from any load.
 //!
@@ -17,6 +18,7 @@ use hms_scenario::model::Scenario;
 use hms_sim::services::placement::Placement;
 use hms_sim::world::{BUCKET, HarmRow, REACH, TraceKind, TraceRow};
 
+use super::changes::Change;
 use crate::graph::calls_into;
 use crate::incidents::{DetectionKind, Incident, RECENT, Seen, Subject, over, seen};
 use crate::timeline::Timeline;
@@ -66,6 +68,7 @@ pub(crate) struct Evidence<'a> {
     pub(crate) trace: &'a [TraceRow],
     pub(crate) harm: &'a [HarmRow],
     pub(crate) incidents: &'a [Incident],
+    pub(crate) changes: &'a [Change],
     pub(crate) timeline: &'a Timeline,
 }
 
@@ -125,6 +128,7 @@ impl<'a> Judge<'a> {
         let incidents = self.evidence.incidents.iter().zip(&self.until);
         let mut open = incidents.filter(|(incident, until)| incident.start <= at && (at <= **until || lasting(incident)));
         open.any(|(incident, _)| self.reaches(incident, seen.subject))
+            || self.evidence.changes.iter().any(|change| change.flaw.is_some() && change.acts_at(at))
             || self.is_down(seen.subject, at)
             || self.refuses(seen.subject, at)
     }

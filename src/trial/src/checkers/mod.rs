@@ -6,6 +6,7 @@
 pub mod alarms;
 pub mod breakers;
 pub mod cascades;
+pub mod changes;
 pub mod consensus;
 pub mod detectors;
 pub mod leadership;
@@ -33,6 +34,8 @@ pub struct Findings {
     pub consensus: Option<consensus::Consensus>,
     /// The hosts that agree, if most of them cannot at the end.
     pub quorum_lost: Option<quorum::QuorumLost>,
+    /// Changes of configuration; `None` where it is fixed.
+    pub changes: Option<changes::Changes>,
     /// Breakers.
     pub breakers: breakers::Breakers,
     /// What the stack cost.

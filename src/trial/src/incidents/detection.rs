@@ -92,6 +92,7 @@ pub(crate) fn seen(record: Record) -> Option<Seen> {
         | Record::LeadershipLost
         | Record::Breaker { state: BreakerState::Closed | BreakerState::HalfOpen, .. }
         | Record::Readmitted(_)
+        | Record::Change(_)
         | Record::Quarantined { .. }
         // The health of services, zones and the cluster follows from records about their parts.
         | Record::Whole { .. }
@@ -129,6 +130,7 @@ pub(super) fn leaves_traces(kind: &FaultKind, seen: Option<Seen>, elapsed: Durat
         | FaultKind::HandleLeak { .. }
         | FaultKind::Surge { .. }
         | FaultKind::Regression { .. }
+        | FaultKind::Change(_)
         | FaultKind::Poison { .. }
         | FaultKind::Gray { .. }
         | FaultKind::Outage { .. } => false,

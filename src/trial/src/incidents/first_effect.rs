@@ -77,6 +77,7 @@ pub(super) fn first_effect(incident: &Incident, fault: &ScheduledFault, evidence
         FaultKind::Disk(DiskFailure::Full | DiskFailure::Errors { .. }) => {
             first_operation(fault, start, evidence, |row| row.failed)
         }
+        FaultKind::Change(_) => None,
         FaultKind::SlowDisk { factor } if *factor <= DISK => None,
         FaultKind::SlowDisk { .. } => first_operation(fault, start, evidence, |_| true),
         FaultKind::SlowNic { delay } | FaultKind::Link(LinkFault::Latency { delay }) => at_once(delay.mean() >= DELAY),

@@ -15,7 +15,7 @@ mod struck;
 mod worst;
 
 use hms_machine::{AgentId, Cause, Duration, Instant, NodeId, Record, Seed};
-use hms_scenario::model::Scenario;
+use hms_scenario::model::{FaultKind, Scenario};
 use hms_sim::faults::{FaultId, Schedule};
 use hms_sim::services::placement::Placement;
 use hms_sim::world::{Answers, HarmRow, Hindered, Kill, LoadRecord, TraceKind, TraceRow};
@@ -202,7 +202,10 @@ pub(crate) fn join(evidence: &Evidence<'_>) -> Vec<Incident> {
     let mut truth = Truth { places, down: Down::default() };
     for row in trace {
         if let TraceKind::FaultBegan(id) = row.kind {
-            open.push(Open::new(&schedule.faults[id.0 as usize], scenario, places, &truth.down, row.seq));
+            // Pushes and faults of their store are judged by the checker of changes.
+            if !matches!(schedule.get(id).kind, FaultKind::Change(_)) {
+                open.push(Open::new(schedule.get(id), scenario, places, &truth.down, row.seq));
+            }
             continue;
         }
         truth.down.read(row);

@@ -112,6 +112,7 @@ pub(super) fn kind_name(kind: &FaultKind) -> &'static str {
         FaultKind::Surge { .. } => "surge",
         FaultKind::Herd { .. } => "herd",
         FaultKind::Regression { .. } => "regression",
+        FaultKind::Change(change) => change.name(),
         FaultKind::Poison { .. } => "poison",
         FaultKind::Gray { .. } => "gray",
         FaultKind::Outage { .. } => "outage",
@@ -158,6 +159,7 @@ pub(super) fn promise(kind: &FaultKind) -> Promise {
         | FaultKind::ClockDrift { .. }
         | FaultKind::ClockStrobe { .. }
         | FaultKind::Surge { .. }
+        | FaultKind::Change(_)
         | FaultKind::Herd { .. }
         | FaultKind::Regression { .. }
         | FaultKind::Gray { .. }

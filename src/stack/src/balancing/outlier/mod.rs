@@ -162,6 +162,11 @@ impl Outliers {
         Outliers { configuration, all: replicas, replicas: BTreeMap::new(), out: 0, compare_at, latency: None }
     }
 
+    /// Takes other parameters, and keeps what was measured.
+    pub fn reconfigure(&mut self, configuration: OutlierConfiguration) {
+        self.configuration = configuration;
+    }
+
     /// Whether the replica may get a call now: in service, or due for a probe.
     pub fn eligible(&self, replica: usize, now: Instant) -> bool {
         // Fast path: most of the time no replica is ejected, and this runs for every replica at every call.

@@ -25,6 +25,7 @@ use super::message::StackMessage;
 use super::peers::Standing;
 use crate::balancing::{Candidate, OutlierCause, OutlierVerdict, PeakLatency, Turn};
 use crate::breaker::{BreakerKey, BreakerOutcome, BreakerPhase, BreakerScope, Ended, Permit, Pursuit, Registry, Transition};
+use crate::configuration::Configuration;
 use crate::health::checks::Reading;
 use crate::overload::{Attempt, Attempts};
 use crate::supervisor::quarantine::{Admission, Quarantine};
@@ -141,6 +142,11 @@ impl Calls {
     /// The breakers, for reports.
     pub(crate) fn breakers(&self) -> &Registry {
         &self.breakers
+    }
+
+    /// Takes another configuration.
+    pub(crate) fn reconfigure(&mut self, old: &Configuration, new: &Configuration) {
+        self.callees.reconfigure(old, new);
     }
 
     /// Routes an attempt of a call.

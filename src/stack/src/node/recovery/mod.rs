@@ -124,7 +124,12 @@ impl Recovery {
 
     /// The agents that may be sent calls.
     pub(crate) fn ready(&self) -> Vec<AgentId> {
-        self.supervised.iter().filter(|(_, supervised)| supervised.lifecycle.admitted()).map(|(agent, _)| *agent).collect()
+        self.supervised.iter().filter(|(_, supervised)| supervised.lifecycle.admitted() && !supervised.is_draining).map(|(agent, _)| *agent).collect()
+    }
+
+    /// Reports an agent as not ready from now on, because it is about to be dismissed.
+    pub(crate) fn drain(&mut self, agent: AgentId) {
+        self.supervised.entry(agent).and_modify(|supervised| supervised.is_draining = true);
     }
 
     /// Takes agents in: those of one service get one common supervisor. Each is started with its state from `source`; one that
@@ -150,6 +155,7 @@ impl Recovery {
                     held: None,
                     isolated: None,
                     with_sibling: false,
+                    is_draining: false,
                     degraded_by: None,
                     disk_degraded_since: None,
                     used: 0.0,

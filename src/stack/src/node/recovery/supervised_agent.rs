@@ -26,6 +26,8 @@ pub(super) struct SupervisedAgent {
     pub(super) isolated: Option<Instant>,
     /// Its process was stopped because its supervisor restarts it with a sibling.
     pub(super) with_sibling: bool,
+    /// It is about to be restarted for a change of configuration.
+    pub(super) is_draining: bool,
     /// Why the checks report it as degraded. It may be too early to act on it.
     pub(super) degraded_by: Option<Cause>,
     /// Since when its disk has been degraded, as long as no action was taken for that.

@@ -140,6 +140,11 @@ impl Limiter {
         Limiter { configuration, algorithm, sampling: Sampling::default(), limit, holds: None, tickets: Tickets::default() }
     }
 
+    /// Begins anew with other parameters, and keeps the calls in progress.
+    pub fn reconfigure(&mut self, configuration: ConcurrencyConfiguration) {
+        *self = Limiter { tickets: std::mem::take(&mut self.tickets), ..Limiter::new(configuration) };
+    }
+
     /// Admits one more call; `None`: the limit is reached.
     pub fn acquire(&mut self) -> Option<Ticket> {
         if self.tickets.held() == 0 {

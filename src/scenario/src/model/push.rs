@@ -1,0 +1,40 @@
+//! Pushes of configuration, and faults of the way that they take.
+
+use hms_machine::change::Document;
+use hms_machine::{Duration, Ratio};
+
+use crate::file::Flaw;
+
+/// What happens to the configuration.
+#[derive(Clone, Debug, PartialEq)]
+pub enum ChangeFault {
+    /// The operator pushes a change.
+    Push(Push),
+    /// The hosts exchange nothing with the configuration store, and take no pushes.
+    StoreCutOff,
+}
+
+/// A change, and the truth about it.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Push {
+    /// `None` for a good one.
+    pub flaw: Option<Flaw>,
+    /// Parameters of the stack. Without any, it is a release of the services' own configuration.
+    pub set: Document,
+    /// Multiplier of the work of a request under the release, at least 1.
+    pub factor: f64,
+    /// Share of the requests that fail under the release.
+    pub errors: Ratio,
+    /// Time from the start of a process until these two begin.
+    pub after: Duration,
+}
+
+impl ChangeFault {
+    /// The kind, as files write it.
+    pub const fn name(&self) -> &'static str {
+        match self {
+            ChangeFault::Push(_) => "push",
+            ChangeFault::StoreCutOff => "store_cut_off",
+        }
+    }
+}

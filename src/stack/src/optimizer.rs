@@ -1,0 +1,239 @@
+//! Continuous optimization: the leader watches the conditions, and asks a planner for better parameters when they have changed.
+//!
+//! The planner is outside the stack, and is not trusted: its answer is cut to one step for each parameter, and is then a push like any
+//! other. After a step that has stayed, the planner is asked again, until it finds nothing that is clearly better.
+
+use std::collections::BTreeMap;
+
+use hms_machine::change::{ChangeId, Conditions, Demand, Losses, Proposal};
+use hms_machine::{Duration, Instant, NodeId};
+
+use crate::tunables::{Scale, Tunable, Value, choices, hours, mins, parameters, secs};
+
+choices! {
+    /// Which parameters are optimized.
+    pub enum OptimizerScope {
+        /// Those of all components below.
+        All = "all",
+        /// `hedge.quantile` and `hedge.share`.
+        Hedge = "hedge",
+        /// `retry.attempts`, `retry.pause` and `retry_budget.share`.
+        Retry = "retry",
+        /// `shedding.margin` and `shedding.target_services`.
+        Shedding = "shedding",
+    }
+}
+
+parameters! {
+    /// Parameters of continuous optimization.
+    pub struct OptimizerConfiguration("optimizer") {
+        enabled: bool = switch(false),
+            "The leader has better parameters searched on a twin of the cluster when load, network or losses change, and rolls them out; switches `rollout` on.";
+        apply: bool = switch(true),
+            "Rolls out what the planner proposes; off: advice mode, which only reports it.";
+        scope: OptimizerScope = choice(OptimizerScope::NAMES, OptimizerScope::All.name()),
+            "Which parameters are optimized: hedge (quantile, share), retry (attempts, pause, share of the budget), shedding (margin, target_services), or all of these. Components that are off stay off.";
+        window: Duration = duration(secs(2), hours(1), secs(10)),
+            "Conditions are measured over this time. Shorter: changes are noticed sooner, and chance is more often taken for one.";
+        change: f64 = real(0.01, 10.0, 0.25),
+            "Conditions have changed when a request rate, the round-trip time or a share of losses differs by this share from that of the last plan.";
+        step: f64 = real(0.01, 1.0, 0.25),
+            "Greatest change of a parameter in one step, as a share of its range; of the logarithmic range for times and counts.";
+        gain: f64 = real(0.0, 1.0, 0.1),
+            "Share of the lost requests that a step must save on the twin.";
+        population: u32 = integer(4, 100, 8),
+            "Candidates in each generation of the planner.";
+        generations: u32 = integer(1, 100, 3),
+            "Generations of the planner for one step.";
+        horizon: Duration = duration(secs(1), mins(10), secs(15)),
+            "Simulated time for which the twin measures a candidate. Longer: smaller gains are found, and planning costs more.";
+    }
+}
+
+const GENES: [&str; 7] = [
+    "hedge.quantile",
+    "hedge.share",
+    "retry.attempts",
+    "retry.pause",
+    "retry_budget.share",
+    "shedding.margin",
+    "shedding.target_services",
+];
+/// Smaller differences of a share are taken for chance.
+const SHARE_MIN: f64 = 0.03;
+/// The same for round trips, in seconds.
+const ROUND_TRIP_MIN: f64 = 0.005;
+/// The same for rates, per second.
+const RATE_MIN: f64 = 5.0;
+
+/// A parameter that is optimized, and the values that one step can reach.
+#[derive(Clone, Copy, Debug)]
+pub struct Gene {
+    /// The parameter.
+    pub tunable: Tunable,
+    present: Value,
+    step: f64,
+}
+
+impl Gene {
+    /// The value after a part of a step, from -1 (a whole step down) to 1.
+    pub fn moved(&self, part: f64) -> Value {
+        let (low, high, present) = (self.tunable.low.order(), self.tunable.high.order(), self.present.order());
+        let by = part.clamp(-1.0, 1.0) * self.step;
+        let moved = match self.tunable.scale {
+            Scale::Linear => present + by * (high - low),
+            Scale::Logarithmic => present * libm::pow(high / low, by),
+        };
+        // Rounded towards the present value, so that the step is not exceeded.
+        let rounded = |unit: f64| (present + libm::trunc((moved - present) / unit) * unit).clamp(low, high);
+        match self.present {
+            Value::Duration(_) => Value::Duration(Duration::from_nanos_f64(rounded(1e3))),
+            Value::Integer(_) => Value::Integer(rounded(1.0) as u32),
+            Value::Real(_) => Value::Real(libm::round(rounded(1e-3) * 1e9) / 1e9),
+            Value::Switch(_) | Value::Choice(_) => self.present,
+        }
+    }
+
+    /// The value within one step that is nearest to `wanted`.
+    pub(crate) fn limit(&self, wanted: Value) -> Value {
+        match (self.moved(-1.0), self.moved(1.0)) {
+            (least, _) if wanted.order() < least.order() => least,
+            (_, most) if wanted.order() > most.order() => most,
+            _ => wanted,
+        }
+    }
+}
+
+impl OptimizerConfiguration {
+    /// The genes among the parameters of a configuration.
+    pub fn genes(&self, parameters: &[(Tunable, Value)]) -> Vec<Gene> {
+        let is_on = |name: &str| {
+            let switch = format!("{}.enabled", name.split('.').next().unwrap_or(name));
+            parameters.iter().any(|(tunable, value)| tunable.name == switch && *value == Value::Switch(true))
+        };
+        let is_gene = |name: &str| {
+            GENES.contains(&name) && (self.scope == OptimizerScope::All || name.starts_with(self.scope.name())) && is_on(name)
+        };
+        let genes = parameters.iter().filter(|(tunable, _)| is_gene(tunable.name));
+        genes.map(|&(tunable, present)| Gene { tunable, present, step: self.step }).collect()
+    }
+
+    /// Whether a proposal saves enough, and more than two standard errors of the counts.
+    pub(crate) fn is_worthwhile(&self, proposal: &Proposal) -> bool {
+        let Proposal { before, after, .. } = *proposal;
+        let saved = (before.share() - after.share()) * before.requests as f64;
+        saved > (self.gain * before.lost as f64).max(2.0 * libm::sqrt((before.lost + after.lost) as f64))
+    }
+
+    fn differ(&self, old: &Conditions, new: &Conditions) -> bool {
+        let far = |old: f64, new: f64, least: f64| (new - old).abs() > least.max(self.change * old.min(new));
+        let demand = |(edge, new): (&NodeId, &Demand)| {
+            old.demand.get(edge).is_none_or(|old| far(old.rate, new.rate, RATE_MIN) || far(old.errors, new.errors, SHARE_MIN))
+        };
+        new.demand.iter().any(demand)
+            || far(round_trip(old), round_trip(new), ROUND_TRIP_MIN)
+            || far(old.message_loss, new.message_loss, SHARE_MIN)
+            || (new.client_loss > old.client_loss && far(old.client_loss, new.client_loss, SHARE_MIN))
+    }
+}
+
+/// The mean over the nodes, in seconds.
+fn round_trip(conditions: &Conditions) -> f64 {
+    conditions.round_trips.values().map(|time| time.as_secs_f64()).sum::<f64>() / conditions.round_trips.len().max(1) as f64
+}
+
+/// The conditions in words.
+pub(crate) fn describe(conditions: &Conditions) -> String {
+    let rate: f64 = conditions.demand.values().map(|demand| demand.rate).sum();
+    let (lost, millis, messages) = (100.0 * conditions.client_loss, 1e3 * round_trip(conditions), 100.0 * conditions.message_loss);
+    format!("{rate:.0} requests/s, {lost:.1} % lost; round trip {millis:.1} ms, {messages:.1} % of the messages lost")
+}
+
+/// What the leader has heard since the window began.
+#[derive(Clone, Debug, Default)]
+struct Window {
+    polls: u64,
+    /// Answers of each node, and the sum of their round trips.
+    answers: BTreeMap<NodeId, (u64, Duration)>,
+    demand: BTreeMap<NodeId, Demand>,
+    losses: Losses,
+}
+
+/// The leader's optimizer.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Optimizer {
+    window: Window,
+    since: Option<Instant>,
+    /// The conditions of the last plan.
+    planned: Option<Conditions>,
+    /// Whether the last plan has led to a step that stayed, or was not answered.
+    goes_on: bool,
+}
+
+impl Optimizer {
+    /// Another node has answered a poll.
+    pub(crate) fn hear(&mut self, node: NodeId, round_trip: Duration, losses: Losses, demand: Option<Demand>) {
+        let answers = self.window.answers.entry(node).or_default();
+        *answers = (answers.0 + 1, answers.1 + round_trip);
+        self.window.demand.extend(demand.map(|demand| (node, demand)));
+        self.window.losses = [self.window.losses, losses].into_iter().sum();
+    }
+
+    /// Called before each poll. Returns the conditions to plan for, and whether they are new.
+    pub(crate) fn poll(&mut self, configuration: &OptimizerConfiguration, is_idle: bool, now: Instant) -> Option<(Conditions, bool)> {
+        if now.saturating_since(*self.since.get_or_insert(now)) < configuration.window {
+            self.window.polls += 1;
+            return None;
+        }
+        self.since = Some(now);
+        let Window { polls, answers, demand, losses } = std::mem::replace(&mut self.window, Window { polls: 1, ..Window::default() });
+        if !is_idle || demand.is_empty() {
+            return None;
+        }
+        let answered = answers.values().map(|(count, _)| *count).sum::<u64>() as f64 / (polls * answers.len() as u64) as f64;
+        let conditions = Conditions {
+            demand,
+            round_trips: answers.into_iter().map(|(node, (count, sum))| (node, sum / count)).collect(),
+            // An answer needs two messages.
+            message_loss: 1.0 - libm::sqrt(answered.min(1.0)),
+            client_loss: losses.share(),
+        };
+        let are_new = self.planned.as_ref().is_none_or(|planned| configuration.differ(planned, &conditions));
+        if !are_new && !self.goes_on {
+            return None;
+        }
+        (self.planned, self.goes_on) = (Some(conditions.clone()), true);
+        Some((conditions, are_new))
+    }
+
+    /// A plan has come to its end, with a change that `stayed` or without.
+    pub(crate) fn ended(&mut self, change: ChangeId, stayed: bool) {
+        if change >= ChangeId::OPTIMIZER {
+            self.goes_on = stayed;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_planner_is_asked_at_first_and_when_the_load_has_changed() {
+        let mut optimizer = Optimizer::default();
+        let asks = |second: &u64| {
+            let asks = optimizer.poll(&OptimizerConfiguration::default(), true, Instant::ZERO + secs(*second)).is_some();
+            optimizer.ended(ChangeId::OPTIMIZER, false);
+            let rate = if *second < 45 { 100.0 + (second % 7) as f64 } else { 200.0 };
+            optimizer.hear(NodeId(1), Duration::ZERO, Losses::default(), Some(Demand { rate, errors: 0.0 }));
+            asks
+        };
+        assert_eq!((0..100).filter(asks).collect::<Vec<_>>(), [10, 50]);
+    }
+
+    #[test]
+    fn a_proposal_is_cut_to_one_step_within_the_range() {
+        let gene = Gene { tunable: Tunable::real("a.b", "", 0.0, 1.0, 0.0), present: Value::Real(0.125), step: 0.25 };
+        assert_eq!([0.9, 0.2, -1.0].map(|wanted| gene.limit(Value::Real(wanted))), [0.375, 0.2, 0.0].map(Value::Real));
+    }
+}

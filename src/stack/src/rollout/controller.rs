@@ -1,0 +1,332 @@
+//! The leader's part: takes one change at a time from its validation to its end.
+//!
+//! validated → rehearsed → waves → all other nodes → watched → finished; from the waves on, any objection leads to a rollback. Verdicts live
+//! in memory, so a new leader rolls back what it finds under way. A step is reported when the store that it belongs to is committed.
+
+use std::collections::VecDeque;
+
+use hms_machine::change::{ChangeId, ChangeRecord, ChangeStep, Edit, Losses, Notice, Objection, Push, Rehearsal};
+use hms_machine::{Duration, Instant, NodeId, Ratio};
+use hms_rollout::{Effect, History, Note, Plan, Releases, RollbackCause, Sample, Schema, Settings, Stage, Version};
+
+use super::RolloutConfiguration;
+use super::admission::admit;
+use super::clients::worse;
+use super::fleet::Fleet;
+use super::impact::Impact;
+use super::message::Status;
+use super::orders::Orders;
+use super::store::{Latest, Store};
+
+/// Versions that the store keeps.
+const KEPT: usize = 8;
+/// A driver that has not answered after this cannot rehearse.
+const REHEARSAL_MAX: Duration = Duration::from_secs(5);
+/// Requests of each side that are compared at a time: few, because callers avoid a bad canary.
+const BLOCK: usize = 25;
+
+#[derive(Clone, Debug)]
+enum Phase {
+    Idle,
+    /// `edited` is the history with the change.
+    Rehearsing { change: ChangeId, edited: History, until: Instant },
+    /// So many waves were `reported`.
+    Waves { releases: Box<Releases>, reported: usize },
+    /// The nodes that are in no wave get the change.
+    Spreading,
+    Watching { until: Instant, losses: Losses },
+    RollingBack,
+}
+
+/// The leader's state.
+#[derive(Clone, Debug)]
+pub(crate) struct Controller {
+    configuration: RolloutConfiguration,
+    history: History,
+    /// The next store, with the serial number of the last one.
+    store: Store,
+    /// The last one.
+    proposed: Store,
+    phase: Phase,
+    orders: Orders,
+    /// Whether the change restarts agents.
+    restarts: bool,
+    /// Whether this cluster is a fork for a rehearsal.
+    is_fork: bool,
+    /// What edges have reported within `watch`.
+    recent: VecDeque<(Instant, Losses)>,
+    /// What clients lost before the nodes outside the waves changed.
+    before: Losses,
+    /// Notices, each with the serial number that has to be committed first.
+    notices: VecDeque<(u64, Notice)>,
+}
+
+impl Controller {
+    /// Goes on from a committed store; `None` if that has no history.
+    pub(crate) fn resume(configuration: RolloutConfiguration, schema: Schema, store: Store, now: Instant) -> Option<Self> {
+        let mut controller = Controller {
+            configuration,
+            history: History::resume(schema, store.revisions.clone())?,
+            proposed: store.clone(),
+            store,
+            phase: Phase::Idle,
+            orders: Orders::default(),
+            restarts: false,
+            is_fork: false,
+            recent: VecDeque::new(),
+            before: Losses::default(),
+            notices: VecDeque::new(),
+        };
+        if let Some(latest) = controller.store.latest.clone().filter(|latest| !latest.is_over) {
+            controller.hold(latest.version);
+            let interrupted = (Objection::Interrupted, "the leader changed during the roll-out".to_owned());
+            controller.roll_back(latest.objection.unwrap_or(interrupted), now);
+        }
+        Some(controller)
+    }
+
+    /// Whether a push would be taken up.
+    pub(crate) fn is_idle(&self) -> bool {
+        matches!(self.phase, Phase::Idle) && self.notices.is_empty()
+    }
+
+    /// Takes a push up, unless another change is under way; its author repeats it. `wall` dates the version.
+    pub(crate) fn push(&mut self, push: &Push, fleet: &Fleet, (now, wall): (Instant, Instant)) {
+        let is_removal = matches!(push.edit, Edit::Remove(_));
+        if !(self.is_idle() || is_removal && self.notices.is_empty()) {
+            return;
+        }
+        if self.store.latest.as_ref().is_some_and(|latest| latest.change == push.change) {
+            // An earlier leader has ended it, and could not say so.
+            return self.report_end();
+        }
+        let (change, newest) = (push.change, self.history.newest().version);
+        let edited = match admit(&self.history, push, wall) {
+            Ok(edited) => edited,
+            Err((objection, why)) => return self.say((change, newest), ChangeStep::Refused, Some(objection), why),
+        };
+        let version = edited.newest().version;
+        let impact = Impact::between(&edited, newest, version);
+        if impact.new.is_empty() {
+            if is_removal {
+                self.keep(edited);
+            }
+            return self.say((change, newest), ChangeStep::Finished, None, "no value changes".to_owned());
+        }
+        self.say((change, version), ChangeStep::Validated, None, impact.describe(fleet, &self.configuration));
+        if push.at_once && impact.restarts() && self.configuration.staged {
+            let why = format!("{} hosts restart at a time, not all", self.configuration.abreast);
+            self.say((change, version), ChangeStep::Paced, None, why);
+        }
+        if self.configuration.rehearsal {
+            self.notices.push_back((0, Notice::Rehearse(change)));
+            self.phase = Phase::Rehearsing { change, edited, until: now.saturating_add(REHEARSAL_MAX) };
+        } else {
+            self.begin(change, edited, fleet, now);
+        }
+    }
+
+    /// On a fork: gives the change to all nodes, watches it, and rolls it back.
+    pub(crate) fn rehearse(&mut self, fleet: &Fleet, now: Instant) {
+        if let Phase::Rehearsing { change, edited, .. } = &self.phase {
+            (self.is_fork, self.configuration.staged) = (true, true);
+            self.begin(*change, edited.clone(), fleet, now);
+        }
+    }
+
+    pub(crate) fn rehearsed(&mut self, rehearsal: &Rehearsal, fleet: &Fleet, now: Instant) {
+        let Phase::Rehearsing { change, edited, .. } = self.phase.clone() else { return };
+        if change != rehearsal.change {
+            return;
+        }
+        let Rehearsal { with, without, trouble, .. } = rehearsal;
+        if let Some(why) = trouble.clone().or_else(|| worse(*without, *with, self.configuration.loss)) {
+            self.phase = Phase::Idle;
+            return self.say((change, self.store.stable), ChangeStep::Refused, Some(Objection::Rehearsal), why);
+        }
+        let seen = format!("{} of {} requests lost, without the change {}", with.lost, with.requests, without.lost);
+        self.say((change, edited.newest().version), ChangeStep::Rehearsed, None, seen);
+        self.begin(change, edited, fleet, now);
+    }
+
+    fn begin(&mut self, change: ChangeId, edited: History, fleet: &Fleet, now: Instant) {
+        let RolloutConfiguration { staged, pause, watch, patience, tolerance, harm, .. } = self.configuration;
+        let (from, to) = (self.store.stable, edited.newest().version);
+        self.keep(edited);
+        self.hold(to);
+        self.store.latest = Some(Latest { change, version: to, objection: None, is_over: false });
+        self.report(ChangeStep::Committed, String::new());
+        if !staged {
+            return self.end();
+        }
+        let waves = fleet.waves(pause);
+        if waves.is_empty() || self.is_fork {
+            return self.spread(fleet);
+        }
+        let harm = Ratio::new(harm).expect("the range of the parameter");
+        let judge = Settings { tolerance, harm, block: BLOCK, ..Settings::default() };
+        // Pace and time limits are left to the orders, which know where the replicas are.
+        let (abreast, confirmation) = (usize::MAX, Duration::MAX);
+        let plan = Plan { waves, abreast, confirmation, patience, watch, judge, ..Plan::blank(from, to) };
+        let mut releases = Box::new(Releases::new(self.history.clone(), from).expect("versions in use are kept"));
+        releases.start(now, plan).expect("waves have hosts and a baseline, and no host twice");
+        self.phase = Phase::Waves { releases, reported: 0 };
+    }
+
+    /// Takes in the status of a node.
+    pub(crate) fn hear(&mut self, node: NodeId, status: &Status, now: Instant) {
+        if status.losses.requests > 0 {
+            self.recent.push_back((now, status.losses));
+        }
+        let is_confirmed = self.orders.confirm(node, status);
+        match &mut self.phase {
+            Phase::Idle | Phase::Rehearsing { .. } | Phase::RollingBack => return,
+            Phase::Spreading => {}
+            Phase::Watching { losses, .. } => *losses = [*losses, status.losses].into_iter().sum(),
+            Phase::Waves { releases, .. } => {
+                for (service, millis) in &status.samples {
+                    releases.observe_series(now, node, service.0, Sample::Value(f64::from(*millis)));
+                }
+                if is_confirmed {
+                    releases.confirmed(now, node, Version(status.version));
+                }
+            }
+        }
+        if let Some(failure) = status.failure.as_ref().filter(|_| status.version == self.history.newest().version.0) {
+            self.roll_back((Objection::Failed, format!("host {}: {failure}", node.0)), now);
+        }
+    }
+
+    /// Goes on as far as possible.
+    pub(crate) fn advance(&mut self, fleet: &Fleet, now: Instant) {
+        let RolloutConfiguration { watch, loss, abreast, confirmation, .. } = self.configuration;
+        self.recent.retain(|(at, _)| now.saturating_since(*at) <= watch);
+        let late = self.orders.take_late(now);
+        match &self.phase {
+            Phase::Rehearsing { change, edited, until } if *until <= now => self.begin(*change, edited.clone(), fleet, now),
+            Phase::Waves { .. } | Phase::Spreading if !late.is_empty() => {
+                self.roll_back((Objection::Unconfirmed, RollbackCause::Unconfirmed(late).to_string()), now);
+            }
+            Phase::Waves { .. } => self.follow_waves(fleet, now),
+            Phase::Spreading if self.orders.are_done() => {
+                self.phase = Phase::Watching { until: now.saturating_add(watch), losses: Losses::default() };
+                self.report(ChangeStep::Promoted, String::new());
+            }
+            // A fork is compared with another fork, which is better than with the past.
+            Phase::Watching { until, losses } => match worse(self.before, *losses, loss).filter(|_| !self.is_fork) {
+                Some(why) => self.roll_back((Objection::Worse, format!("after promotion {why}")), now),
+                None if *until > now => {}
+                None if self.is_fork => self.roll_back((Objection::Rehearsal, String::new()), now),
+                None => self.end(),
+            },
+            // Nodes that do not answer find the old document in the store when they return.
+            Phase::RollingBack if self.orders.are_done() => self.end(),
+            Phase::RollingBack => self.orders.keep_to(fleet),
+            Phase::Idle | Phase::Rehearsing { .. } | Phase::Spreading => {}
+        }
+        let abreast = self.restarts.then_some(abreast as usize);
+        self.orders.release(&mut self.store, fleet, abreast, now.saturating_add(confirmation));
+    }
+
+    fn follow_waves(&mut self, fleet: &Fleet, now: Instant) {
+        let Phase::Waves { releases, reported } = &mut self.phase else { return };
+        releases.tick(now);
+        if let Some(cause) = releases.cause() {
+            let objection = if matches!(cause, RollbackCause::Worse { .. }) { Objection::Worse } else { Objection::Inconclusive };
+            let why = cause.to_string();
+            return self.roll_back((objection, why), now);
+        }
+        if releases.stage() == Some(Stage::Finishing) {
+            return self.spread(fleet);
+        }
+        while let Some(effect) = releases.poll() {
+            match effect {
+                Effect::Restart { host, version } if !self.restarts => releases.confirmed(now, host, version),
+                Effect::Apply { host, version } | Effect::Restart { host, version } => self.orders.add(host, version),
+                // The roll-out is taken over before it ends.
+                Effect::Finished(_) | Effect::RolledBack(..) => {}
+            }
+        }
+        if let Some(name) = releases.verdicts().get(*reported).map(|(name, _)| (*name).to_owned()) {
+            *reported += 1;
+            self.report(ChangeStep::Wave, name);
+        }
+    }
+
+    fn spread(&mut self, fleet: &Fleet) {
+        self.before = self.recent.iter().map(|(_, losses)| *losses).sum();
+        self.orders.replace(fleet.nodes().filter(|node| !self.store.versions.contains_key(node)), self.history.newest().version);
+        self.phase = Phase::Spreading;
+    }
+
+    fn roll_back(&mut self, (objection, why): (Objection, String), now: Instant) {
+        let Some(latest) = &mut self.store.latest else { return };
+        if latest.objection.replace((objection, why.clone())).is_none() {
+            let note = Note { at: now, author: "rollback".to_owned(), reason: objection.name().to_owned() };
+            self.history.restore(self.store.stable, note).expect("versions in use are kept");
+            self.keep(self.history.clone());
+        }
+        self.orders.replace(self.store.versions.keys().copied(), self.history.newest().version);
+        self.phase = Phase::RollingBack;
+        self.report(ChangeStep::RollingBack, why);
+    }
+
+    /// The newest version becomes that of all nodes.
+    fn end(&mut self) {
+        self.store.stable = self.history.newest().version;
+        self.store.versions.clear();
+        self.store.restarts.clear();
+        self.store.latest.iter_mut().for_each(|latest| latest.is_over = true);
+        self.history.hold([]);
+        self.phase = Phase::Idle;
+        self.report_end();
+    }
+
+    /// Protects the two versions of a change from clean-up, and notes whether it restarts agents.
+    fn hold(&mut self, version: Version) {
+        self.history.hold([self.store.stable, version]);
+        self.restarts = Impact::between(&self.history, self.store.stable, version).restarts();
+    }
+
+    /// Puts a history into the store, without its old versions.
+    fn keep(&mut self, mut history: History) {
+        history.clean_up(KEPT);
+        self.store.revisions = history.revisions().cloned().collect();
+        self.history = history;
+    }
+
+    fn report_end(&mut self) {
+        match self.store.latest.as_ref().and_then(|latest| latest.objection.clone()) {
+            Some((_, why)) => self.report(ChangeStep::RolledBack, why),
+            None => self.report(ChangeStep::Finished, String::new()),
+        }
+    }
+
+    /// Reports a step of the latest change.
+    fn report(&mut self, step: ChangeStep, text: String) {
+        let Some(Latest { change, version, objection, .. }) = &self.store.latest else { return };
+        self.say((*change, *version), step, objection.as_ref().map(|(objection, _)| *objection), text);
+    }
+
+    fn say(&mut self, (change, version): (ChangeId, Version), step: ChangeStep, objection: Option<Objection>, text: String) {
+        let serial = self.store.serial + u64::from(self.store != self.proposed);
+        self.notices.push_back((serial, Notice::Step(ChangeRecord { change, version: version.0 as u32, step, objection }, text)));
+    }
+
+    /// The store to propose to the voters, if it has changed. It is returned again until [`Controller::proposed`] is called.
+    pub(crate) fn proposal(&self) -> Option<Store> {
+        (self.store != self.proposed || self.orders.need(self.store.serial + 1))
+            .then(|| Store { serial: self.store.serial + 1, ..self.store.clone() })
+    }
+
+    /// The log has taken the proposal.
+    pub(crate) fn proposed(&mut self) {
+        self.store.serial += 1;
+        self.proposed = self.store.clone();
+    }
+
+    /// The next notice, given the serial number of the store that is committed.
+    pub(crate) fn notice(&mut self, committed: u64) -> Option<Notice> {
+        self.notices.pop_front_if(|(serial, _)| *serial <= committed).map(|(_, notice)| notice)
+    }
+}

@@ -1,0 +1,59 @@
+//! The nodes that the leader believes to work, and the waves in which they change.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use hms_machine::{Duration, NodeId, ServiceId};
+use hms_rollout::Wave;
+
+/// Each node with its zone and the services of its agents.
+#[derive(Clone, Debug)]
+pub(crate) struct Fleet(pub(crate) BTreeMap<NodeId, (u32, Vec<ServiceId>)>);
+
+impl Fleet {
+    pub(super) fn nodes(&self) -> impl DoubleEndedIterator<Item = NodeId> {
+        self.0.keys().copied()
+    }
+
+    pub(super) fn services(&self, node: NodeId) -> &[ServiceId] {
+        self.0.get(&node).map_or(&[], |(_, services)| services)
+    }
+
+    /// Whether a service has a replica on a host that is not excepted.
+    pub(super) fn serves(&self, service: ServiceId, except: impl Fn(NodeId) -> bool) -> bool {
+        self.0.iter().any(|(node, (_, services))| !except(*node) && services.contains(&service))
+    }
+
+    /// A canary, then zone by zone. The baseline has a replica of each service that has several. Nodes that share no service with it cannot
+    /// be compared, and are in no wave.
+    pub(super) fn waves(&self, pause: Duration) -> Vec<Wave> {
+        let (mut baseline, mut covered) = (Vec::new(), BTreeSet::new());
+        for host in self.nodes().rev() {
+            let lacks = |service: &ServiceId| !covered.contains(service) && self.serves(*service, |node| node == host);
+            if self.services(host).iter().any(lacks) {
+                baseline.push(host);
+                covered.extend(self.services(host).iter().copied());
+            }
+        }
+        let is_comparable = |host: &NodeId| self.services(*host).iter().any(|service| covered.contains(service));
+        let mut hosts = self.nodes().filter(|host| !baseline.contains(host)).filter(is_comparable);
+        let canary = hosts.next().map(|host| ("canary".to_owned(), vec![host]));
+        let mut zones: BTreeMap<u32, Vec<NodeId>> = BTreeMap::new();
+        hosts.for_each(|host| zones.entry(self.0[&host].0).or_default().push(host));
+        let zones = zones.into_iter().map(|(zone, hosts)| (format!("zone {zone}"), hosts));
+        canary.into_iter().chain(zones).map(|(name, hosts)| Wave { name, hosts, baseline: baseline.clone(), pause }).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_baseline_has_every_service_and_nodes_without_a_counterpart_are_in_no_wave() {
+        let node = |(node, service)| (NodeId(node), (node / 2, vec![ServiceId(service)]));
+        let waves = Fleet((0..).zip([2, 0, 1, 0, 1, 0]).map(node).collect()).waves(Duration::ZERO);
+        let hosts: Vec<_> = waves.iter().map(|wave| wave.hosts.clone()).collect();
+        assert_eq!(hosts, [vec![NodeId(1)], vec![NodeId(2), NodeId(3)]]);
+        assert_eq!(waves[0].baseline, [NodeId(5), NodeId(4)]);
+    }
+}

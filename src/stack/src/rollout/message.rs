@@ -1,0 +1,53 @@
+//! Messages between the leader and the nodes about the configuration.
+
+use hms_machine::change::{ChangeId, Demand, Losses};
+use hms_machine::{Bytes, Instant, ServiceId};
+use serde::{Deserialize, Serialize};
+
+/// A message about the configuration.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum RolloutMessage {
+    /// From the leader: a store that was committed.
+    Store {
+        /// The change that it rolls out, if any.
+        change: Option<ChangeId>,
+        /// The encoded store.
+        data: Vec<u8>,
+    },
+    /// From the leader, with the reading of its clock: asks for the status.
+    Poll(Instant),
+    /// The answer.
+    Status(Status),
+}
+
+/// What a node reports to the leader.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Status {
+    /// The time in the poll.
+    pub asked: Instant,
+    /// Serial number of the node's store.
+    pub serial: u64,
+    /// The version that it has.
+    pub version: u64,
+    /// Whether its agents work with that version.
+    pub is_settled: bool,
+    /// Why they do not.
+    pub failure: Option<String>,
+    /// During a roll-out: requests at its agents since the last status, with their milliseconds; infinite for those that failed.
+    pub samples: Vec<(ServiceId, f32)>,
+    /// Of an edge: requests of its clients since the last status.
+    pub losses: Losses,
+    /// Of an edge, for the optimizer.
+    pub demand: Option<Demand>,
+}
+
+impl RolloutMessage {
+    /// Size on the wire, without headers.
+    pub(crate) fn bytes(&self) -> Bytes {
+        Bytes(match self {
+            RolloutMessage::Store { data, .. } => 8 + data.len(),
+            RolloutMessage::Poll(_) => 9,
+            RolloutMessage::Status(status) => 48 + 5 * status.samples.len() + status.failure.as_ref().map_or(0, String::len),
+        } as u64)
+    }
+}

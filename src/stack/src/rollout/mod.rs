@@ -1,0 +1,55 @@
+//! Changes of configuration while the cluster runs.
+//!
+//! The leader's `Controller` validates a push, has it rehearsed, rolls it out in waves that `hms-rollout` judges, and rolls it back. It
+//! acts only by writing a new `Store`, which is one command of the replicated log: the documents, and which node is to have which. Nodes
+//! take a store only after its commit, and never an older one. So a node that was away needs the newest store and nothing else.
+
+mod admission;
+mod clients;
+mod controller;
+mod fleet;
+mod impact;
+mod message;
+mod orders;
+mod restarts;
+mod store;
+
+use hms_machine::Duration;
+
+pub(crate) use clients::OpenRequests;
+pub(crate) use controller::Controller;
+pub(crate) use fleet::Fleet;
+pub(crate) use impact::{Reload, reload};
+pub use message::{RolloutMessage, Status};
+pub(crate) use restarts::{RestartStep, Restarts};
+pub(crate) use store::{MARK, Store};
+
+use crate::tunables::{hours, parameters, secs};
+
+parameters! {
+    /// Parameters of changes at run time.
+    pub struct RolloutConfiguration("rollout") {
+        enabled: bool = switch(false),
+            "Takes changes of configuration while the cluster runs, through the replicated log; switches `coordination` on. A scenario with pushes switches it on.";
+        rehearsal: bool = switch(true),
+            "Tries each change and its rollback on a fork of the cluster first; off: the canary is the first to get it.";
+        staged: bool = switch(true),
+            "Changes a canary, then zone by zone, and rolls back what is worse; off: all nodes get a change at once, and it stays.";
+        pause: Duration = duration(secs(1), hours(1), secs(5)),
+            "Each wave is judged for at least this long before the next.";
+        watch: Duration = duration(secs(1), hours(1), secs(10)),
+            "A change is judged for this long after the last wave, and again when all nodes have it. Longer: finds harm that begins later.";
+        patience: Duration = duration(secs(1), hours(1), secs(60)),
+            "A wave that has too little traffic for a verdict is rolled back after this.";
+        confirmation: Duration = duration(secs(1), hours(1), secs(20)),
+            "Time for a node to confirm a change, restarts of its agents included.";
+        abreast: u32 = integer(2, 1000, 2),
+            "Hosts that restart their agents at a time, also in a rollback; fewer where a service would have no replica left.";
+        tolerance: f64 = real(0.0, 10.0, 0.25),
+            "Share by which requests may take longer on changed hosts than on the baseline. Less: hosts that differ anyway cause rollbacks.";
+        harm: f64 = real(0.001, 1.0, 0.2),
+            "A wave passes only after enough traffic to show that this share of its requests fails in addition: 400 requests for 0.2, 1,300 for 0.05.";
+        loss: f64 = real(0.0, 1.0, 0.02),
+            "Share of their requests that clients may lose in addition, in the rehearsal and after promotion.";
+    }
+}

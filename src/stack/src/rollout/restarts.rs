@@ -1,0 +1,105 @@
+//! Restarts of a node's agents for a change: callers are told first, and an agent counts as back when it has done work.
+
+use std::collections::BTreeMap;
+
+use hms_machine::{AgentEvent, AgentId, Duration, Exit, Instant, Probe};
+
+/// Time for callers to learn that an agent takes no calls (a few heartbeats), and between two work probes.
+const STEP: Duration = Duration::from_millis(300);
+/// So many failed probes, or crashes of agents that had worked, are blamed on the version.
+const FAILURES_MAX: u32 = 3;
+
+/// What the node has to do with an agent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum RestartStep {
+    Stop,
+    Probe,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum State {
+    Draining,
+    Stopping,
+    Starting,
+    Proving { failed: u32 },
+}
+
+/// The agents that do not work with the node's version yet.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Restarts {
+    agents: BTreeMap<AgentId, State>,
+    due: Option<Instant>,
+    crashes: u32,
+    failure: Option<String>,
+}
+
+impl Restarts {
+    /// The node has another version, for which these agents restart.
+    pub(crate) fn begin(&mut self, agents: &[AgentId], now: Instant) {
+        self.agents.extend(agents.iter().map(|agent| (*agent, State::Draining)));
+        self.due = (!self.agents.is_empty()).then(|| now.saturating_add(STEP));
+        (self.crashes, self.failure) = (0, None);
+    }
+
+    pub(crate) fn deadline(&self) -> Option<Instant> {
+        self.due
+    }
+
+    /// What is due. Agents that are no longer `here` are forgotten.
+    pub(crate) fn wake(&mut self, now: Instant, here: impl Fn(AgentId) -> bool) -> Vec<(AgentId, RestartStep)> {
+        if self.due.is_none_or(|due| due > now) {
+            return Vec::new();
+        }
+        self.agents.retain(|agent, _| here(*agent));
+        self.due = (!self.agents.is_empty()).then(|| now.saturating_add(STEP));
+        let step = |(agent, state): (&AgentId, &mut State)| match state {
+            State::Draining => {
+                *state = State::Stopping;
+                Some((*agent, RestartStep::Stop))
+            }
+            State::Proving { .. } => Some((*agent, RestartStep::Probe)),
+            State::Stopping | State::Starting => None,
+        };
+        self.agents.iter_mut().filter_map(step).collect()
+    }
+
+    /// An agent has no process. True if it is to be started now.
+    pub(crate) fn stopped(&mut self, agent: AgentId) -> bool {
+        self.agents.get_mut(&agent).filter(|state| **state == State::Stopping).map(|state| *state = State::Starting).is_some()
+    }
+
+    pub(crate) fn event(&mut self, agent: AgentId, event: AgentEvent) {
+        let has_crashed = matches!(event, AgentEvent::Exited(Exit::Abnormal | Exit::OutOfMemory));
+        match (self.agents.get_mut(&agent), event) {
+            (Some(state @ State::Starting), AgentEvent::Ready) => *state = State::Proving { failed: 0 },
+            (Some(State::Proving { .. }), AgentEvent::Probed { probe: Probe::Work, ok: true, .. }) => {
+                self.agents.remove(&agent);
+            }
+            (Some(State::Proving { failed }), AgentEvent::Probed { probe: Probe::Work, .. }) => {
+                *failed += 1;
+                if *failed >= FAILURES_MAX {
+                    self.failure = Some(format!("agent {} fails its work probes", agent.0));
+                }
+            }
+            (Some(State::Starting | State::Proving { .. }), _) if has_crashed => {
+                self.failure = Some(format!("agent {} crashes when it starts", agent.0));
+            }
+            (None, _) if has_crashed => {
+                self.crashes += 1;
+                if self.crashes >= FAILURES_MAX {
+                    self.failure = Some(format!("its agents have crashed {} times", self.crashes));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    pub(crate) fn is_settled(&self) -> bool {
+        self.agents.is_empty()
+    }
+
+    /// Why the agents do not work with the version.
+    pub(crate) fn failure(&self) -> Option<String> {
+        self.failure.clone()
+    }
+}

@@ -1,0 +1,91 @@
+//! What the voters agree on about the configuration: the documents, and which node is to have which.
+
+use std::collections::BTreeMap;
+
+use hms_machine::change::{ChangeId, Document, Objection, RELEASE, Setting};
+use hms_machine::{Instant, NodeId};
+use hms_rollout::{Note, Revision, Version};
+use serde::{Deserialize, Serialize};
+
+/// An encoded store begins with this.
+pub(crate) const MARK: &[u8] = b"hms-configuration";
+
+/// The state of the configuration.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Store {
+    /// Greater is later.
+    pub(crate) serial: u64,
+    /// The history, oldest first.
+    pub(crate) revisions: Vec<Revision>,
+    /// The version of all nodes that `versions` does not name.
+    pub(crate) stable: Version,
+    pub(crate) versions: BTreeMap<NodeId, Version>,
+    /// Baselines that are to restart their agents, and the serial number of that order.
+    pub(crate) restarts: BTreeMap<NodeId, u64>,
+    /// The latest change.
+    pub(crate) latest: Option<Latest>,
+}
+
+/// What a new leader has to know of a change.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Latest {
+    pub(crate) change: ChangeId,
+    pub(crate) version: Version,
+    /// Why it is rolled back.
+    pub(crate) objection: Option<(Objection, String)>,
+    pub(crate) is_over: bool,
+}
+
+impl Default for Store {
+    /// Of a cluster that was just installed.
+    fn default() -> Self {
+        let note = Note { at: Instant::ZERO, author: "installation".to_owned(), reason: String::new() };
+        let values = Document::from([(RELEASE.to_owned(), Setting::Integer(0))]);
+        let revisions = vec![Revision { version: Version(1), values, note, restores: None }];
+        Store { serial: 0, revisions, stable: Version(1), versions: BTreeMap::new(), restarts: BTreeMap::new(), latest: None }
+    }
+}
+
+impl Store {
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        postcard::to_extend(self, MARK.to_vec()).expect("a store is plain data")
+    }
+
+    /// `None` for other bytes, and for a store that lacks a document which a node is to have.
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Store> {
+        let store: Store = postcard::from_bytes(bytes.strip_prefix(MARK)?).ok()?;
+        let is_kept = |version: &Version| store.revisions.iter().any(|revision| revision.version == *version);
+        store.versions.values().chain([&store.stable]).all(is_kept).then_some(store)
+    }
+
+    pub(crate) fn version_of(&self, node: NodeId) -> Version {
+        self.versions.get(&node).copied().unwrap_or(self.stable)
+    }
+
+    pub(crate) fn document_of(&self, node: NodeId) -> &Document {
+        let version = self.version_of(node);
+        &self.revisions.iter().find(|revision| revision.version == version).expect("versions in use are kept").values
+    }
+
+    pub(crate) fn release_of(&self, node: NodeId) -> u32 {
+        if let Some(Setting::Integer(release)) = self.document_of(node).get(RELEASE) { *release as u32 } else { 0 }
+    }
+
+    /// The change that is on its way to the nodes.
+    pub(crate) fn rolling_out(&self) -> Option<ChangeId> {
+        self.latest.as_ref().filter(|latest| !latest.is_over && latest.objection.is_none()).map(|latest| latest.change)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_store_is_read_back_unless_it_is_cut_off_or_lacks_a_version_in_use() {
+        let bytes = Store::default().encode();
+        assert_eq!(Store::decode(&bytes), Some(Store::default()));
+        assert!((0..bytes.len()).all(|length| Store::decode(&bytes[..length]).is_none()));
+        assert_eq!(Store::decode(&Store { stable: Version(2), ..Store::default() }.encode()), None);
+    }
+}

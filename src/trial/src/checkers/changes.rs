@@ -1,0 +1,218 @@
+//! Changes of configuration against the truth: which bad pushes were caught, whether rollbacks restored every node, and what clients saw.
+
+use std::collections::BTreeMap;
+
+use hms_machine::change::{ChangeId, ChangeRecord, ChangeStep, Document, Notice, RELEASE, Setting};
+use hms_machine::{Duration, Instant, NodeId};
+use hms_scenario::model::Flaw;
+use hms_sim::world::{NoticeRow, SeriesRow, TraceKind, World};
+use hms_stack::Node;
+
+/// A rollback that has not succeeded is not judged if it began this shortly before the end of the run.
+const ROLLBACK_TIME: Duration = Duration::from_secs(30);
+/// The same fault may harm clients this much earlier or later in a run without changes.
+const NEARBY: Duration = Duration::from_secs(2);
+/// Harm this long after the end of a change is still held against it.
+const AFTERMATH: Duration = Duration::from_secs(10);
+
+/// The changes of a run.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Changes {
+    /// Pushes and plans, in order of time.
+    pub history: Vec<Change>,
+    /// Seconds from each commit until a node that it concerns had the version, or else went down or the run ended.
+    pub latencies: Vec<f64>,
+    /// Changes during which clients lost most requests of a sample, and less than a tenth in the same run without any change.
+    pub failures: usize,
+    /// How the optimizer followed the first conditions, and each change of them.
+    pub adaptations: Vec<Adaptation>,
+}
+
+/// A push, or a plan of the optimizer.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Change {
+    /// Its number in the trace.
+    pub id: ChangeId,
+    /// The name of the push, or `optimizer`.
+    pub name: String,
+    /// What is really wrong with it.
+    pub flaw: Option<Flaw>,
+    /// When it was pushed or planned.
+    pub at: Instant,
+    /// What the leaders have reported: when, what, and the details.
+    pub steps: Vec<(Instant, ChangeRecord, String)>,
+    /// Nodes that had it.
+    pub reached: usize,
+    /// Of a rollback: whether it ended, each of those nodes that works got the earlier values back, and no process has its release.
+    pub is_restored: Option<bool>,
+}
+
+/// The plans under one set of conditions.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Adaptation {
+    /// When the conditions were noticed.
+    pub at: Instant,
+    /// The share that clients lost before each plan: the learning curve.
+    pub losses: Vec<f64>,
+    /// Plans that led to a change which stayed.
+    pub steps: u32,
+    /// Time until all nodes had the last of these.
+    pub took: Duration,
+    /// Whether the last plan found nothing better.
+    pub has_converged: bool,
+}
+
+impl Change {
+    /// When it took a step, and the details.
+    pub fn step(&self, step: ChangeStep) -> Option<(Instant, &str)> {
+        self.steps.iter().find(|(_, record, _)| record.step == step).map(|(at, _, text)| (*at, text.as_str()))
+    }
+
+    /// When it ended.
+    pub fn end(&self) -> Option<Instant> {
+        self.steps.iter().find(|(_, record, _)| record.step.is_last()).map(|(at, ..)| *at)
+    }
+
+    /// Of a push: whether it was refused, rolled back or paced; `None` while that is open.
+    pub fn is_caught(&self) -> Option<bool> {
+        let is_caught = self.steps.iter().any(|(_, record, _)| record.objection.is_some() || record.step == ChangeStep::Paced);
+        (self.id < ChangeId::OPTIMIZER && (is_caught || self.end().is_some())).then_some(is_caught)
+    }
+
+    /// Whether it may affect the cluster at this time.
+    pub(crate) fn acts_at(&self, at: Instant) -> bool {
+        let stays_bad = self.flaw.is_some() && self.is_caught() == Some(false);
+        self.reached > 0
+            && self.steps.first().is_some_and(|(begin, ..)| *begin <= at)
+            && (stays_bad || self.end().is_none_or(|end| at <= end.saturating_add(AFTERMATH)))
+    }
+}
+
+impl Changes {
+    /// Of the bad pushes, or of the good ones: how many were caught, and how many were decided.
+    pub fn caught(&self, bad: bool) -> (usize, usize) {
+        tally(self.history.iter().filter(|change| change.flaw.is_some() == bad).filter_map(Change::is_caught))
+    }
+
+    /// Rollbacks that succeeded, and all that are judged.
+    pub fn rollbacks(&self) -> (usize, usize) {
+        tally(self.history.iter().filter_map(|change| change.is_restored))
+    }
+}
+
+fn tally(cases: impl Iterator<Item = bool>) -> (usize, usize) {
+    cases.fold((0, 0), |(part, all), case| (part + usize::from(case), all + 1))
+}
+
+/// The versions that each node has applied, in order.
+type Applied<'a> = BTreeMap<NodeId, Vec<(Instant, u64, &'a Document)>>;
+
+/// Judges the changes of a world that has run to its end. `unchanged` gives the series of the same run without changes, up to a time.
+pub(crate) fn check(world: &World<Node>, unchanged: &dyn Fn(Instant) -> Vec<SeriesRow>) -> Changes {
+    let mut applied = Applied::new();
+    for NoticeRow { at, node, notice } in &world.recorder.notices {
+        if let Notice::Applied { version, document } = notice {
+            applied.entry(*node).or_default().push((*at, *version, document));
+        }
+    }
+    let mut history = history(world);
+    history.iter_mut().for_each(|change| follow(change, &applied, world));
+    Changes {
+        latencies: latencies(&applied, world),
+        failures: failures(&history, &world.recorder.series, unchanged),
+        adaptations: adaptations(&history, &world.recorder.notices),
+        history,
+    }
+}
+
+fn history(world: &World<Node>) -> Vec<Change> {
+    let new = |id, name: &str, flaw, at| Change { id, name: name.to_owned(), flaw, at, steps: Vec::new(), reached: 0, is_restored: None };
+    let pushes = world.schedule.faults.iter().filter(|fault| fault.start < Instant::MAX);
+    let pushes = pushes.filter_map(|fault| Some(new(ChangeId(fault.id.0), &fault.name, fault.kind.push()?.flaw, fault.start)));
+    let mut changes: BTreeMap<_, _> = pushes.map(|change| (change.id, change)).collect();
+    for row in &world.recorder.notices {
+        if let Notice::Step(record, text) = &row.notice {
+            let change = changes.entry(record.change).or_insert_with(|| new(record.change, "optimizer", None, row.at));
+            change.steps.push((row.at, *record, text.clone()));
+        }
+    }
+    let mut changes: Vec<_> = changes.into_values().collect();
+    changes.sort_by_key(|change| change.at);
+    changes
+}
+
+/// Finds the nodes that had a change, and whether a rollback restored them.
+fn follow(change: &mut Change, applied: &Applied<'_>, world: &World<Node>) {
+    let mut records = change.steps.iter().map(|(_, record, _)| record);
+    let Some(record) = records.find(|record| matches!(record.step, ChangeStep::Committed | ChangeStep::RollingBack)) else { return };
+    let version = u64::from(record.version);
+    let reached: Vec<_> = applied.iter().filter(|(_, rows)| rows.iter().any(|row| row.1 == version)).collect();
+    change.reached = reached.len();
+    let Some((began, _)) = change.step(ChangeStep::RollingBack) else { return };
+    // Versions are consecutive: the one before was in use, and the one after is the rollback.
+    let documents = |version| applied.values().flatten().filter(move |row| row.1 == version).map(|row| row.2);
+    let release = |version| documents(version).next().and_then(|document| document.get(RELEASE));
+    let bad = release(version).filter(|bad| Some(*bad) != release(version - 1));
+    let is_restored = change.end().is_some()
+        && documents(version + 1).all(|document| Some(document) == documents(version - 1).next())
+        && reached.iter().all(|(node, rows)| !world.works(**node) || rows.last().is_some_and(|row| row.1 != version))
+        && world.releases().all(|(node, release)| !world.works(node) || Some(&Setting::Integer(release.into())) != bad);
+    let had_time = began.saturating_add(ROLLBACK_TIME) <= Instant::ZERO + world.scenario.run.duration;
+    change.is_restored = (is_restored || had_time).then_some(is_restored);
+}
+
+/// Nodes that are down at the commit are left out, and so are versions that a node skipped.
+fn latencies(applied: &Applied<'_>, world: &World<Node>) -> Vec<f64> {
+    let mut power: BTreeMap<NodeId, Vec<(Instant, bool)>> = BTreeMap::new();
+    for row in &world.recorder.trace {
+        if let TraceKind::NodeUp(node) | TraceKind::NodeDown(node) = row.kind {
+            power.entry(node).or_default().push((row.at, row.kind == TraceKind::NodeUp(node)));
+        }
+    }
+    let latency = |at: Instant, (node, version): &(NodeId, u64)| {
+        let power = power.get(node).map_or(&[][..], Vec::as_slice);
+        let (past, future) = power.split_at(power.partition_point(|row| row.0 <= at));
+        let until = future.first().map_or(Instant::ZERO + world.scenario.run.duration, |row| row.0);
+        let taken = applied.get(node)?.iter().find(|row| row.1 >= *version);
+        let counts = past.last().is_none_or(|row| row.1) && taken.is_none_or(|row| row.1 == *version);
+        counts.then(|| taken.map_or(until, |row| row.0.min(until)).saturating_since(at).as_secs_f64())
+    };
+    let mut all = Vec::new();
+    for row in &world.recorder.notices {
+        if let Notice::Committed(orders) = &row.notice {
+            all.extend(orders.iter().filter_map(|order| latency(row.at, order)));
+        }
+    }
+    all
+}
+
+fn failures(history: &[Change], series: &[SeriesRow], unchanged: &dyn Fn(Instant) -> Vec<SeriesRow>) -> usize {
+    let loss = |row: &SeriesRow| row.requests.failed as f64 / row.requests.ended().max(1) as f64;
+    let blamed = |row: &SeriesRow| Some((row.at, history.iter().rposition(|change| change.acts_at(row.at))?));
+    let mut outages: Vec<_> = series.iter().filter(|row| loss(row) > 0.5).filter_map(blamed).collect();
+    let Some((last, _)) = outages.last() else { return 0 };
+    let anyway: Vec<_> = unchanged(last.saturating_add(NEARBY)).into_iter().filter(|row| loss(row) >= 0.1).collect();
+    outages.retain(|(at, _)| anyway.iter().all(|row| row.at.max(*at) - row.at.min(*at) > NEARBY));
+    outages.sort_by_key(|(_, change)| *change);
+    outages.dedup_by_key(|(_, change)| *change);
+    outages.len()
+}
+
+fn adaptations(history: &[Change], notices: &[NoticeRow]) -> Vec<Adaptation> {
+    let mut all: Vec<Adaptation> = Vec::new();
+    for row in notices {
+        let Notice::Plan(request) = &row.notice else { continue };
+        // Conditions that change again before the optimizer has converged prolong the adaptation.
+        if request.is_first && all.last().is_none_or(|last| last.has_converged) {
+            all.push(Adaptation { at: row.at, ..Adaptation::default() });
+        }
+        let (Some(last), Some(change)) = (all.last_mut(), history.iter().find(|change| change.id == request.change)) else { continue };
+        last.losses.push(request.conditions.client_loss);
+        last.has_converged = change.step(ChangeStep::Kept).is_some();
+        if let Some(finished) = change.step(ChangeStep::Finished) {
+            last.steps += 1;
+            last.took = change.step(ChangeStep::Promoted).unwrap_or(finished).0 - last.at;
+        }
+    }
+    all
+}
