@@ -1,5 +1,6 @@
 //! Text output after a run: what failed, what recovered, how fast, at what cost.
 
+pub(crate) mod changes;
 pub(crate) mod losses;
 
 use std::fmt::Write as _;
@@ -23,6 +24,7 @@ pub(crate) fn summary(scenario: &Scenario, outcome: &Outcome, wall: std::time::D
     let mut text = String::new();
     headline(&mut text, scenario, outcome, wall);
     incidents(&mut text, scenario, outcome);
+    changes::changes(&mut text, scenario, outcome);
     losses::losses(&mut text, scenario, outcome);
     checks(&mut text, scenario, outcome);
     charts(&mut text, scenario, outcome);
@@ -51,7 +53,8 @@ fn headline(text: &mut String, scenario: &Scenario, outcome: &Outcome, wall: std
 
 fn incidents(text: &mut String, scenario: &Scenario, outcome: &Outcome) {
     if outcome.incidents.is_empty() {
-        let _ = writeln!(text, "No faults.\n");
+        let others = if outcome.schedule.faults.is_empty() { "" } else { " but those of the configuration" };
+        let _ = writeln!(text, "No faults{others}.\n");
         return;
     }
     let length = scenario.run.duration;

@@ -2,6 +2,7 @@
 
 mod advise;
 mod bench;
+mod changes;
 mod compare;
 mod conformance;
 mod consensus;

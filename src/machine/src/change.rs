@@ -142,20 +142,13 @@ pub struct Rehearsal {
     pub trouble: Option<String>,
 }
 
-/// What an edge has measured of its clients.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Demand {
-    /// Requests per second.
-    pub rate: f64,
-    /// Share of the attempts that were answered with an error.
-    pub errors: f64,
-}
-
 /// The measured conditions of a cluster.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Conditions {
-    /// By edge.
-    pub demand: BTreeMap<NodeId, Demand>,
+    /// Requests per second, by edge.
+    pub loads: BTreeMap<NodeId, f64>,
+    /// Failures of agents per second, by the index of their service.
+    pub failures: Vec<f64>,
     /// Mean round-trip time from the leader to each other node that answers.
     pub round_trips: BTreeMap<NodeId, Duration>,
     /// Share of the messages to and from these nodes that is lost.
@@ -193,7 +186,7 @@ pub struct Proposal {
 }
 
 /// A step of a change in the trace.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChangeRecord {
     /// The change; for [`ChangeStep::Applied`] the latest that the node knows of.
     pub change: ChangeId,

@@ -4,7 +4,7 @@ use crate::change::ChangeRecord;
 use crate::{AgentId, NodeId, ServiceId};
 
 /// A row that a machine adds to the trace.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Record {
     /// The node believes that a peer has failed.
     Suspected(NodeId),
@@ -114,7 +114,7 @@ pub enum Record {
 }
 
 /// What the stack has seen of a failure. It cannot see the fault behind it. Recoveries are chosen by this.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub enum Cause {
     /// The process has ended.
     Crash,
@@ -215,7 +215,7 @@ impl Cause {
 }
 
 /// Something whose parts can fail one by one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub enum Whole {
     /// A service, of its replicas.
     Service(ServiceId),
@@ -227,7 +227,7 @@ pub enum Whole {
 
 /// How healthy an agent, a node or a [`Whole`] is. The order is from good to bad: unknown is worse than healthy and better than
 /// degraded.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub enum Level {
     /// It works. Of a whole: all its parts do.
     Healthy,
@@ -241,7 +241,7 @@ pub enum Level {
 }
 
 /// A recovery action: a rung of the ladder, mildest first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub enum Rung {
     /// Wait and look again.
     Retry,
@@ -275,7 +275,7 @@ impl Rung {
 }
 
 /// State of a circuit breaker.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub enum BreakerState {
     /// Calls pass.
     Closed,
@@ -286,7 +286,7 @@ pub enum BreakerState {
 }
 
 /// How serious a fault or an alert is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub enum Severity {
     /// Worth knowing.
     Info,

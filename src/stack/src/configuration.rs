@@ -113,6 +113,8 @@ impl Configuration {
     /// The same with those components on that others need.
     #[must_use]
     pub fn with_prerequisites(mut self) -> Self {
+        self.metrics.enabled |= self.optimizer.enabled;
+        self.metrics.passive &= !self.optimizer.enabled;
         self.rollout.enabled |= self.optimizer.enabled;
         self.coordination.enabled |= self.rollout.enabled;
         self

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use hms_machine::change::{ChangeId, Conditions, Demand, Losses, Proposal};
+use hms_machine::change::{ChangeId, Conditions, Losses, Proposal};
 use hms_machine::{Duration, Instant, NodeId};
 
 use crate::tunables::{Scale, Tunable, Value, choices, hours, mins, parameters, secs};
@@ -28,7 +28,7 @@ parameters! {
     /// Parameters of continuous optimization.
     pub struct OptimizerConfiguration("optimizer") {
         enabled: bool = switch(false),
-            "The leader has better parameters searched on a twin of the cluster when load, network or losses change, and rolls them out; switches `rollout` on.";
+            "The leader has better parameters searched on a twin of the cluster when load, network or losses change, and rolls them out; switches `rollout` and `metrics` on.";
         apply: bool = switch(true),
             "Rolls out what the planner proposes; off: advice mode, which only reports it.";
         scope: OptimizerScope = choice(OptimizerScope::NAMES, OptimizerScope::All.name()),
@@ -127,10 +127,7 @@ impl OptimizerConfiguration {
 
     fn differ(&self, old: &Conditions, new: &Conditions) -> bool {
         let far = |old: f64, new: f64, least: f64| (new - old).abs() > least.max(self.change * old.min(new));
-        let demand = |(edge, new): (&NodeId, &Demand)| {
-            old.demand.get(edge).is_none_or(|old| far(old.rate, new.rate, RATE_MIN) || far(old.errors, new.errors, SHARE_MIN))
-        };
-        new.demand.iter().any(demand)
+        new.loads.iter().any(|(edge, new)| old.loads.get(edge).is_none_or(|old| far(*old, *new, RATE_MIN)))
             || far(round_trip(old), round_trip(new), ROUND_TRIP_MIN)
             || far(old.message_loss, new.message_loss, SHARE_MIN)
             || (new.client_loss > old.client_loss && far(old.client_loss, new.client_loss, SHARE_MIN))
@@ -144,7 +141,7 @@ fn round_trip(conditions: &Conditions) -> f64 {
 
 /// The conditions in words.
 pub(crate) fn describe(conditions: &Conditions) -> String {
-    let rate: f64 = conditions.demand.values().map(|demand| demand.rate).sum();
+    let rate: f64 = conditions.loads.values().sum();
     let (lost, millis, messages) = (100.0 * conditions.client_loss, 1e3 * round_trip(conditions), 100.0 * conditions.message_loss);
     format!("{rate:.0} requests/s, {lost:.1} % lost; round trip {millis:.1} ms, {messages:.1} % of the messages lost")
 }
@@ -155,7 +152,6 @@ struct Window {
     polls: u64,
     /// Answers of each node, and the sum of their round trips.
     answers: BTreeMap<NodeId, (u64, Duration)>,
-    demand: BTreeMap<NodeId, Demand>,
     losses: Losses,
 }
 
@@ -172,31 +168,29 @@ pub(crate) struct Optimizer {
 
 impl Optimizer {
     /// Another node has answered a poll.
-    pub(crate) fn hear(&mut self, node: NodeId, round_trip: Duration, losses: Losses, demand: Option<Demand>) {
+    pub(crate) fn hear(&mut self, node: NodeId, round_trip: Duration, losses: Losses) {
         let answers = self.window.answers.entry(node).or_default();
         *answers = (answers.0 + 1, answers.1 + round_trip);
-        self.window.demand.extend(demand.map(|demand| (node, demand)));
         self.window.losses = [self.window.losses, losses].into_iter().sum();
     }
 
-    /// Called before each poll. Returns the conditions to plan for, and whether they are new.
-    pub(crate) fn poll(&mut self, configuration: &OptimizerConfiguration, is_idle: bool, now: Instant) -> Option<(Conditions, bool)> {
+    /// Called before each poll, with the loads and failures that the metrics have `measured` unless a change is under way.
+    /// Returns the conditions to plan for, and whether they are new.
+    pub(crate) fn poll(&mut self, configuration: &OptimizerConfiguration, measured: Option<Conditions>, now: Instant) -> Option<(Conditions, bool)> {
         if now.saturating_since(*self.since.get_or_insert(now)) < configuration.window {
             self.window.polls += 1;
             return None;
         }
         self.since = Some(now);
-        let Window { polls, answers, demand, losses } = std::mem::replace(&mut self.window, Window { polls: 1, ..Window::default() });
-        if !is_idle || demand.is_empty() {
-            return None;
-        }
+        let Window { polls, answers, losses } = std::mem::replace(&mut self.window, Window { polls: 1, ..Window::default() });
+        let measured = measured.filter(|measured| !measured.loads.is_empty() && !answers.is_empty())?;
         let answered = answers.values().map(|(count, _)| *count).sum::<u64>() as f64 / (polls * answers.len() as u64) as f64;
         let conditions = Conditions {
-            demand,
             round_trips: answers.into_iter().map(|(node, (count, sum))| (node, sum / count)).collect(),
             // An answer needs two messages.
             message_loss: 1.0 - libm::sqrt(answered.min(1.0)),
             client_loss: losses.share(),
+            ..measured
         };
         let are_new = self.planned.as_ref().is_none_or(|planned| configuration.differ(planned, &conditions));
         if !are_new && !self.goes_on {
@@ -222,10 +216,11 @@ mod tests {
     fn the_planner_is_asked_at_first_and_when_the_load_has_changed() {
         let mut optimizer = Optimizer::default();
         let asks = |second: &u64| {
-            let asks = optimizer.poll(&OptimizerConfiguration::default(), true, Instant::ZERO + secs(*second)).is_some();
-            optimizer.ended(ChangeId::OPTIMIZER, false);
             let rate = if *second < 45 { 100.0 + (second % 7) as f64 } else { 200.0 };
-            optimizer.hear(NodeId(1), Duration::ZERO, Losses::default(), Some(Demand { rate, errors: 0.0 }));
+            let measured = Conditions { loads: [(NodeId(1), rate)].into(), ..Conditions::default() };
+            let asks = optimizer.poll(&OptimizerConfiguration::default(), Some(measured), Instant::ZERO + secs(*second)).is_some();
+            optimizer.ended(ChangeId::OPTIMIZER, false);
+            optimizer.hear(NodeId(1), Duration::ZERO, Losses::default());
             asks
         };
         assert_eq!((0..100).filter(asks).collect::<Vec<_>>(), [10, 50]);

@@ -12,7 +12,7 @@ use hms_evolve::operators::selection::Tournament;
 use hms_evolve::scores::Measured;
 use hms_evolve::survival::Elitist;
 use hms_machine::change::{Losses, PlanRequest, Proposal};
-use hms_machine::{Distribution, Duration, Instant, NodeId, Ratio, Seed};
+use hms_machine::{Distribution, Duration, Instant, NodeId, Ratio, Seed, ServiceId};
 use hms_scenario::model::{Arrivals, Fault, FaultKind, LinkFault, Loss, RateStep, Scenario, Start, Target};
 use hms_sim::cluster::topology::Topology;
 use hms_sim::kernel::Limits;
@@ -78,14 +78,19 @@ impl Twin {
         twin.run.warmup = started.saturating_add(SETTLING);
         twin.run.duration = twin.run.warmup.saturating_add(horizon);
         for (index, load) in twin.loads.iter_mut().enumerate() {
-            let demand = request.conditions.demand.get(&NodeId::from_index(scenario.cluster.hosts.len() + index));
-            let rate = demand.map_or(0.0, |demand| demand.rate);
+            let edge = NodeId::from_index(scenario.cluster.hosts.len() + index);
+            let rate = request.conditions.loads.get(&edge).copied().unwrap_or(0.0);
             load.arrivals = Arrivals::Steps { steps: vec![RateStep { at: Instant::ZERO + started, rate }] };
-            // Errors of a service that calls others may be time-outs behind it, which the twin makes by itself.
-            let service = &mut twin.services[load.service.index()];
-            if let Some(errors) = demand.filter(|_| service.calls.is_empty()).and_then(|demand| Ratio::new(demand.errors).ok()) {
-                service.errors = errors;
-            }
+        }
+        for (index, rate) in request.conditions.failures.iter().enumerate().filter(|(_, rate)| **rate > 0.0) {
+            twin.faults.extend(Distribution::exponential(1e9 / rate).ok().map(|gap| Fault {
+                name: format!("failures-{index}"),
+                kind: FaultKind::AgentCrash,
+                target: Target::RandomReplica(ServiceId::from_index(index)),
+                start: Start::Every(gap),
+                duration: None,
+                group: None,
+            }));
         }
         Twin(Arc::new(twin))
     }

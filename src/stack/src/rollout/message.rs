@@ -1,6 +1,6 @@
 //! Messages between the leader and the nodes about the configuration.
 
-use hms_machine::change::{ChangeId, Demand, Losses};
+use hms_machine::change::{ChangeId, Losses};
 use hms_machine::{Bytes, Instant, ServiceId};
 use serde::{Deserialize, Serialize};
 
@@ -37,8 +37,6 @@ pub struct Status {
     pub samples: Vec<(ServiceId, f32)>,
     /// Of an edge: requests of its clients since the last status.
     pub losses: Losses,
-    /// Of an edge, for the optimizer.
-    pub demand: Option<Demand>,
 }
 
 impl RolloutMessage {

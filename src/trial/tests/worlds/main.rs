@@ -2,6 +2,7 @@
 
 mod breakers;
 mod calm;
+mod changes;
 mod checkers;
 mod consensus;
 mod cost;

@@ -1,6 +1,6 @@
 //! Changes of configuration on the leader: connects the controller and the optimizer with the log, the nodes and the operator.
 
-use hms_machine::change::{ChangeId, ChangeStep, Document, Edit, Instruction, Notice, PlanRequest, Proposal, Push};
+use hms_machine::change::{ChangeId, ChangeStep, Conditions, Document, Edit, Instruction, Notice, PlanRequest, Proposal, Push};
 use hms_machine::{Component, Duration, Instant, NodeId, Record};
 
 use super::{record, send};
@@ -117,9 +117,16 @@ impl Node {
     pub(super) fn poll_nodes(&mut self, cx: &mut Cx<'_>) {
         let (id, nodes, configuration) = (self.id, self.all_nodes(), self.configuration.optimizer);
         let Some(leader) = self.leader_mut().filter(|leader| leader.poll_at <= cx.now) else { return };
+        let may_plan = configuration.enabled && leader.controller.is_idle();
+        let measured = may_plan.then(|| self.conditions(configuration.window, cx.now)).flatten().map(|measured| Conditions {
+            failures: measured.services.iter().map(|service| service.agent_failures).collect(),
+            loads: measured.loads,
+            ..Conditions::default()
+        });
+        let Some(leader) = self.leader_mut() else { return };
         leader.poll_at = cx.now.saturating_add(POLL_IDLE);
         if configuration.enabled
-            && let Some((conditions, is_first)) = leader.optimizer.poll(&configuration, leader.controller.is_idle(), cx.now)
+            && let Some((conditions, is_first)) = leader.optimizer.poll(&configuration, measured, cx.now)
         {
             // Plans are seconds apart, also those of two leaders.
             let change = ChangeId(ChangeId::OPTIMIZER.0 + cx.wall.as_secs_f64() as u32 % ChangeId::OPTIMIZER.0);
@@ -137,7 +144,7 @@ impl Node {
         let Some(leader) = self.leader_mut() else { return };
         leader.controller.hear(from, status, cx.now);
         if is_measured {
-            leader.optimizer.hear(from, cx.now.saturating_since(status.asked), status.losses, status.demand);
+            leader.optimizer.hear(from, cx.now.saturating_since(status.asked), status.losses);
         }
         if status.serial < leader.committed.serial {
             send(from, leader.store(), cx);

@@ -96,7 +96,6 @@ impl Node {
             RolloutMessage::Store { data, .. } => self.take_store(data, cx),
             RolloutMessage::Status(status) => self.hear_status(from, &status, cx),
             RolloutMessage::Poll(asked) => {
-                let demand = self.demand(cx.now);
                 let Some(changes) = &mut self.changes else { return };
                 let status = Status {
                     asked,
@@ -106,7 +105,6 @@ impl Node {
                     failure: changes.restarts.failure(),
                     samples: std::mem::take(&mut changes.samples),
                     losses: changes.clients.take(cx.now),
-                    demand,
                 };
                 send(from, RolloutMessage::Status(status), cx);
             }

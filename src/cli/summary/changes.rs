@@ -1,0 +1,103 @@
+//! Changes of configuration in a run: their history, why they were stopped, and how the cluster adapted.
+
+use std::fmt::Write as _;
+
+use hms_lab::machine::Duration;
+use hms_lab::machine::change::ChangeStep;
+use hms_lab::scenario::model::{Flaw, Scenario};
+use hms_lab::trial::checkers::changes::{Change, Changes};
+use hms_lab::trial::{Outcome, Unit, quantile};
+use serde_json::{Value, json};
+
+use super::{clock, short, with_unit};
+use crate::style::{Style, paint};
+
+/// Changes and adaptations that are listed; the others are only counted.
+const SHOWN: usize = 24;
+
+/// The history and the figures, if anything was pushed or planned.
+pub(super) fn changes(text: &mut String, scenario: &Scenario, outcome: &Outcome) {
+    let Some(changes) = outcome.findings.changes.as_ref().filter(|changes| !changes.history.is_empty()) else { return };
+    let _ = writeln!(text, "{}", paint(Style::Strong, "Changes of configuration"));
+    changes.history.iter().take(SHOWN).for_each(|change| entry(text, change));
+    if changes.history.len() > SHOWN {
+        let _ = writeln!(text, " … and {} more (all with --json)", changes.history.len() - SHOWN);
+    }
+    let _ = writeln!(text);
+    let counts = [
+        ("bad pushes caught", changes.caught(true)),
+        ("good pushes stopped", changes.caught(false)),
+        ("rollbacks succeeded", changes.rollbacks()),
+    ];
+    for (label, (part, all)) in counts.into_iter().filter(|(_, (_, all))| *all > 0) {
+        let _ = writeln!(text, "{label:>22}  {part} of {all}");
+    }
+    let _ = writeln!(text, "{:>22}  {}", "outages from changes", changes.failures);
+    let _ = writeln!(text, "{:>22}  {:.1}", "changes per hour", per_hour(scenario, changes));
+    if let Some(seconds) = applied_p99(changes) {
+        let _ = writeln!(text, "{:>22}  {}", "commit to applied, p99", short(Duration::from_secs_f64(seconds)));
+    }
+    for one in changes.adaptations.iter().filter(|one| one.steps > 0).take(SHOWN) {
+        let curve: Vec<_> = one.losses.iter().map(|loss| with_unit(*loss, Unit::Ratio)).collect();
+        let (label, state) = (format!("adapted from {}", clock(one.at)), if one.has_converged { "converged" } else { "not converged" });
+        let _ = writeln!(text, "{label:>22}  {state} after {}; requests lost: {}", short(one.took), curve.join(" → "));
+    }
+    let _ = writeln!(text);
+}
+
+fn entry(text: &mut String, change: &Change) {
+    let flaw = change.flaw.map_or_else(String::new, |flaw| format!(" [{}]", flaw.name()));
+    let state = match change.steps.first().zip(change.steps.last()) {
+        None => "not taken up before the end".to_owned(),
+        Some(((began, ..), (at, record, _))) => {
+            let objection = record.objection.map_or_else(String::new, |objection| format!(" ({})", objection.name()));
+            let extent = format!(" after {}, version {}, nodes reached: {}", short(*at - *began), record.version, change.reached);
+            format!("{}{objection}{}", record.step.name(), if change.reached > 0 { &extent } else { "" })
+        }
+    };
+    let _ = writeln!(text, "{:>8}  {}{flaw}: {state}", clock(change.at), change.name);
+    use ChangeStep::{Advised, Finished, Kept, Paced, Planning, Refused, RollingBack, Validated};
+    let details = [Planning, Kept, Advised, Validated, Paced, Refused, RollingBack, Finished].map(|step| change.step(step));
+    for (_, detail) in details.into_iter().flatten().filter(|(_, detail)| !detail.is_empty()) {
+        let _ = writeln!(text, "{:10}{}", "", paint(Style::Dim, &detail.replace(char::is_control, " ")));
+    }
+}
+
+/// Changes that reached a node.
+fn per_hour(scenario: &Scenario, changes: &Changes) -> f64 {
+    changes.history.iter().filter(|change| change.reached > 0).count() as f64 * 3600.0 / scenario.run.duration.as_secs_f64()
+}
+
+fn applied_p99(changes: &Changes) -> Option<f64> {
+    quantile(&mut changes.latencies.clone(), 0.99)
+}
+
+/// The same for `--json`; null where the configuration is fixed.
+pub(crate) fn report(scenario: &Scenario, outcome: &Outcome) -> Value {
+    let Some(changes) = &outcome.findings.changes else { return Value::Null };
+    let history = changes.history.iter().map(|change| {
+        let steps = change.steps.iter().map(|(at, record, detail)| {
+            let objection = record.objection.map(|objection| objection.name());
+            json!({ "at": at.as_secs_f64(), "step": record.step.name(), "version": record.version, "objection": objection, "detail": detail })
+        });
+        json!({
+            "change": change.id.0,
+            "name": change.name,
+            "flaw": change.flaw.map(Flaw::name),
+            "caught": change.is_caught(),
+            "nodes": change.reached,
+            "restored": change.is_restored,
+            "steps": Value::from_iter(steps),
+        })
+    });
+    let adaptations = changes.adaptations.iter().map(|one| {
+        json!({ "at": one.at.as_secs_f64(), "steps": one.steps, "seconds": one.took.as_secs_f64(), "converged": one.has_converged, "losses": one.losses })
+    });
+    json!({
+        "history": Value::from_iter(history),
+        "adaptations": Value::from_iter(adaptations),
+        "outages": changes.failures,
+        "per_hour": per_hour(scenario, changes),
+        "applied_p99": applied_p99(changes),
+    })
+}

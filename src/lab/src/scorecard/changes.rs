@@ -1,0 +1,83 @@
+//! Figures about changes of configuration.
+
+use std::borrow::Cow;
+
+use hms_stack::document::{CRITICAL, is_guarded};
+use hms_trial::checkers::changes::Changes;
+
+use super::figures::Figure;
+use super::reading::Reading;
+use super::{Row, pass};
+use crate::verdict::{Target, Verdict};
+
+/// The targets of precision and recall are the figures of Azure's Gandalf (Li et al., NSDI 2020). A target of 100 % is stated as no
+/// exception, since no interval of a share can show it.
+pub(super) const FIGURES: [Figure; 5] = [
+    Figure {
+        id: "AC-S1",
+        criterion: "with changes: outages of clients that they caused, per run",
+        objective: None,
+        target: Target::AtMost(0.0),
+        unit: "",
+        reading: Reading::Never(|run| (!run.changes.history.is_empty()).then_some(run.changes.failures as f64)),
+    },
+    Figure {
+        id: "AC-S1",
+        criterion: "bad pushes that were not caught, per run (0: recall 100 %)",
+        objective: None,
+        target: Target::AtMost(0.0),
+        unit: "",
+        reading: Reading::Never(|run| exceptions(run.changes.caught(true))),
+    },
+    Figure {
+        id: "AC-S1",
+        criterion: "bad pushes / pushes that were caught (precision)",
+        objective: None,
+        target: Target::AtLeast(0.924),
+        unit: "",
+        reading: Reading::Share(|run| precision(&run.changes)),
+    },
+    Figure {
+        id: "AC-S2",
+        criterion: "time from the commit of a change until a node has applied it, p99",
+        objective: None,
+        target: Target::Below(0.5),
+        unit: " s",
+        reading: Reading::Percentile(|run| &run.changes.latencies, 0.99),
+    },
+    Figure {
+        id: "AC-S4",
+        criterion: "rollbacks that did not restore every node, per run",
+        objective: None,
+        target: Target::AtMost(0.0),
+        unit: "",
+        reading: Reading::Never(|run| exceptions(run.changes.rollbacks())),
+    },
+];
+
+fn exceptions((part, all): (usize, usize)) -> Option<f64> {
+    (all > 0).then(|| (all - part) as f64)
+}
+
+fn precision(changes: &Changes) -> (f64, f64) {
+    let (bad, good) = (changes.caught(true).0, changes.caught(false).0);
+    (bad as f64, (bad + good) as f64)
+}
+
+/// The row on critical parameters. It needs no run: each is tried with the ends of its range.
+pub(super) fn validation() -> Row {
+    let share = CRITICAL.into_iter().filter(|name| is_guarded(name)).count() as f64 / CRITICAL.len() as f64;
+    let target = Target::AtLeast(1.0);
+    let verdict = if target.reached(share) { Verdict::Reached } else { Verdict::Missed };
+    Row {
+        id: "AC-S3",
+        criterion: Cow::Borrowed("critical parameters that a rule guards besides their range"),
+        target: target.text(""),
+        value: Some(share),
+        low: Some(share),
+        high: Some(share),
+        pass: pass(verdict),
+        verdict: Some(verdict),
+        seeds_needed: None,
+    }
+}

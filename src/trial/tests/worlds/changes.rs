@@ -1,0 +1,154 @@
+//! Pushes of configuration and continuous optimization, each with its mechanism on and off.
+
+use hms_machine::change::{ChangeStep, Notice, Objection, Setting};
+use hms_machine::{Duration, Instant};
+use hms_stack::Configuration;
+use hms_trial::checkers::changes::{Change, Changes};
+use hms_trial::{Outcome, parse_stack};
+
+use crate::run;
+
+const PUSHES: &str = include_str!("../../../../experiments/changes/scenarios/bad-pushes.toml");
+const RANDOM: &str = include_str!("../../../../experiments/changes/scenarios/random-pushes.toml");
+const SHIFTING: &str = include_str!("../../../../experiments/changes/scenarios/shifting-load.toml");
+const OPTIMIZING: &str = include_str!("../../../../experiments/changes/stacks/optimizing.toml");
+
+fn stack(rehearsal: bool, staged: bool) -> Configuration {
+    let mut stack = Configuration::default();
+    (stack.rollout.rehearsal, stack.rollout.staged) = (rehearsal, staged);
+    stack
+}
+
+/// A run with a push at 10 s that has these keys; other faults may follow them.
+fn pushed(keys: &str, stack: Configuration) -> Outcome {
+    let world = r#"
+version = 1
+run = { duration = "90s", warmup = "5s" }
+cluster = { zones = 2, nodes = 4, host = { boot = "1s" } }
+service = [{ name = "api", replicas = 4, startup = "3s", work = "20ms", journal = { writes = 0.05 } }]
+load = [{ service = "api", arrivals = "200/s", timeout = "200ms", retries = 0 }]
+[[fault]]
+kind = "push"
+at = "10s"
+"#;
+    run(&format!("{world}{keys}"), stack, 1)
+}
+
+fn changes(outcome: &Outcome) -> &Changes {
+    outcome.findings.changes.as_ref().expect("pushes switch the roll-out on")
+}
+
+fn first(outcome: &Outcome) -> &Change {
+    &changes(outcome).history[0]
+}
+
+fn objection(change: &Change) -> Option<Objection> {
+    change.steps.last()?.1.objection
+}
+
+fn loss(outcome: &Outcome) -> f64 {
+    outcome.objective("client_loss").expect("there are requests")
+}
+
+#[test]
+fn every_kind_of_bad_push_is_caught_without_rehearsal_and_the_good_ones_stay() {
+    let outcome = run(PUSHES, stack(false, true), 1);
+    let found = changes(&outcome);
+    assert_eq!((found.caught(true), found.caught(false), found.failures), ((12, 12), (0, 8), 0), "{:#?}", found.history);
+    assert_eq!(found.rollbacks(), (7, 7));
+    assert!(found.latencies.len() > 100 && found.latencies.iter().all(|seconds| *seconds < 0.5));
+}
+
+#[test]
+fn a_release_that_crashes_reaches_no_host_with_rehearsal_one_with_a_canary_and_else_stops_the_service() {
+    let seen = [stack(true, true), stack(false, true), stack(false, false)].map(|stack| {
+        let outcome = pushed("flaw = 'crash_on_load'", stack);
+        (objection(first(&outcome)), first(&outcome).reached, changes(&outcome).failures, loss(&outcome) > 0.01)
+    });
+    assert_eq!(seen, [(Some(Objection::Rehearsal), 0, 0, false), (Some(Objection::Failed), 1, 0, false), (None, 5, 1, true)]);
+}
+
+#[test]
+fn a_paced_restart_loses_no_request_and_no_state_and_a_herd_is_an_outage() {
+    let [paced, herd] = [true, false].map(|on| pushed("flaw = 'restart_herd'", stack(on, on)));
+    assert!(first(&paced).step(ChangeStep::Finished).is_some(), "{:#?}", first(&paced));
+    assert_eq!((loss(&paced), paced.findings.state.lost, changes(&herd).failures), (0.0, 0, 1));
+}
+
+#[test]
+fn the_label_of_a_push_changes_nothing_that_the_stack_does() {
+    let [good, bad] = ["", "flaw = 'toxic'\n"].map(|label| pushed(&format!("{label}set.retry.attempts = 3"), stack(true, true)));
+    assert_eq!(good.hash, bad.hash);
+    assert_eq!(changes(&bad).caught(true), (0, 1));
+}
+
+#[test]
+fn harm_at_the_edge_is_found_by_the_rehearsal_or_else_after_promotion() {
+    let [rehearsed, direct] = [true, false].map(|on| pushed("set.rate_limit = { enabled = true, rate = 50 }", stack(on, true)));
+    assert_eq!((objection(first(&rehearsed)), loss(&rehearsed)), (Some(Objection::Rehearsal), 0.0));
+    assert!(first(&direct).step(ChangeStep::RolledBack).unwrap().1.starts_with("after promotion"));
+    assert!(loss(&direct) > 0.0 && direct.recorder.series.last().unwrap().requests.failed == 0);
+}
+
+#[test]
+fn what_cannot_be_applied_is_refused_with_the_reason() {
+    for (keys, why) in [("set.retry.atempts = 3", "did you mean"), ("set.health.threshold = 9", "when a host boots")] {
+        let outcome = pushed(keys, stack(true, true));
+        assert!(first(&outcome).step(ChangeStep::Refused).unwrap().1.contains(why), "{:?}", first(&outcome));
+    }
+}
+
+#[test]
+fn while_the_store_is_cut_off_clients_are_served_and_the_push_waits() {
+    let outcome = pushed("set.retry.attempts = 3\n[[fault]]\nkind = 'store_cut_off'\nat = '8s'\nfor = '22s'", stack(true, true));
+    assert!(first(&outcome).steps[0].0 >= Instant::ZERO + Duration::from_secs(30));
+    assert_eq!((first(&outcome).is_caught(), loss(&outcome)), (Some(false), 0.0));
+}
+
+#[test]
+fn a_rollback_counts_as_failed_unless_the_host_that_was_cut_off_returns() {
+    let restored = |lasts: &str| {
+        let keys = format!("flaw = 'crash_on_load'\n[[fault]]\nkind = 'store_cut_off'\nat = '11s'\ntarget.node = 0\n{lasts}");
+        first(&pushed(&keys, stack(false, true))).is_restored
+    };
+    assert_eq!([restored("for = '50s'"), restored("")], [Some(true), Some(false)]);
+}
+
+#[test]
+fn after_a_power_cut_the_new_leader_rolls_back_what_was_under_way() {
+    let outcome = pushed("[[fault]]\nkind = 'crash'\nat = '16s'\nfor = '2s'\ntarget.nodes = [0, 1, 2, 3]", stack(false, true));
+    assert_eq!((objection(first(&outcome)), first(&outcome).is_restored), (Some(Objection::Interrupted), Some(true)));
+    assert_eq!(changes(&outcome).failures, 0, "the outage is that of the power cut");
+}
+
+#[test]
+fn random_sequences_under_faults_cause_no_outage_and_every_rollback_succeeds() {
+    let mut rollbacks = 0;
+    for seed in 1..=12 {
+        let outcome = run(RANDOM, stack(seed % 4 == 0, true), seed);
+        let (restored, all) = changes(&outcome).rollbacks();
+        assert_eq!((restored, changes(&outcome).failures), (all, 0), "seed {seed}");
+        rollbacks += all;
+    }
+    assert!(rollbacks >= 10, "{rollbacks}");
+}
+
+#[test]
+fn the_optimizer_lowers_losses_in_bounded_steps_and_its_advice_changes_nothing() {
+    let first_phase = SHIFTING.split("[[fault]]").next().unwrap().replace("\"20min\"", "\"2min\"");
+    let mut stack = parse_stack(OPTIMIZING).unwrap();
+    let applied = run(&first_phase, stack, 1);
+    stack.optimizer.apply = false;
+    let advised = run(&first_phase, stack, 1);
+    assert!(first(&advised).step(ChangeStep::Advised).is_some() && changes(&advised).latencies.is_empty());
+    assert!(loss(&applied) < 0.8 * loss(&advised), "{} and {}", loss(&applied), loss(&advised));
+    let mut shares = vec![stack.hedge.share];
+    for row in applied.recorder.notices.iter().filter(|row| row.node.0 == 0) {
+        if let Notice::Applied { document, .. } = &row.notice
+            && let Some(Setting::Real(share)) = document.get("hedge.share")
+        {
+            shares.push(*share);
+        }
+    }
+    assert!(shares.len() > 1 && shares.windows(2).all(|pair| (pair[1] - pair[0]).abs() <= stack.optimizer.step + 1e-9), "{shares:?}");
+}
