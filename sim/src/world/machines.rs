@@ -62,7 +62,13 @@ impl<M: Machine> World<M> {
     }
 
     /// Lets the node's machine act. `is_free`: without the fixed CPU time of an input.
-    pub(super) fn drive(&mut self, node: NodeId, is_free: bool, kernel: &mut Kernel, act: impl FnOnce(&mut M, &mut Context<'_, M::Message>)) {
+    pub(super) fn drive(
+        &mut self,
+        node: NodeId,
+        is_free: bool,
+        kernel: &mut Kernel,
+        act: impl FnOnce(&mut M, &mut Context<'_, M::Message>),
+    ) {
         let now = kernel.now();
         let state = &mut self.nodes[node.index()];
         let Some(machine) = &mut state.machine else { return };

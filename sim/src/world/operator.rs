@@ -5,7 +5,9 @@
 
 use std::collections::VecDeque;
 
-use hms_machine::change::{ChangeId, ChangeStep, Document, Edit, Instruction, Notice, PlanRequest, Proposal, Push, RELEASE, Setting};
+use hms_machine::change::{
+    ChangeId, ChangeStep, Document, Edit, Instruction, Notice, PlanRequest, Proposal, Push, RELEASE, Setting,
+};
 use hms_machine::{Duration, Instant, Machine, NodeId, Seed};
 use hms_scenario::model::{ChangeFault, Flaw, Scenario};
 
@@ -94,7 +96,9 @@ impl<M: Machine> World<M> {
             let answer = match (request, self.planner) {
                 _ if !self.is_within_reach(node) => continue,
                 (Notice::Rehearse(change), _) => Instruction::Rehearsed(self.rehearse(node, change, seed, kernel)),
-                (Notice::Plan(request), Some(plan)) => Instruction::Planned(plan(&self.scenario, &self.configuration, &request, seed)),
+                (Notice::Plan(request), Some(plan)) => {
+                    Instruction::Planned(plan(&self.scenario, &self.configuration, &request, seed))
+                }
                 _ => continue,
             };
             self.instruct(node, &answer, kernel);

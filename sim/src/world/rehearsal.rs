@@ -21,7 +21,8 @@ impl<M: Machine> World<M> {
         world.instruct(leader, &Instruction::Rehearse, fork_kernel);
         let run = &self.scenario.run;
         let end = Instant::ZERO + run.duration;
-        let limits = |until: Instant| Limits { until, events: Some(run.events_max), pending: usize::try_from(run.pending_max).ok() };
+        let limits =
+            |until: Instant| Limits { until, events: Some(run.events_max), pending: usize::try_from(run.pending_max).ok() };
         let (mut until, mut trouble, mut is_over) = (kernel.now(), None, false);
         while !is_over && trouble.is_none() && until < end {
             until = until.saturating_add(STEP);

@@ -65,8 +65,11 @@ impl<M: Machine> World<M> {
 
     /// Whether a fault of the store keeps a message from being sent.
     pub(super) fn is_withheld(&self, from: NodeId, to: NodeId, message: &M::Message) -> bool {
-        let is_partial = |fault| self.push_at(fault).is_some_and(|push| push.flaw == Some(Flaw::Partial)) && self.strikes_host(fault, to);
+        let is_partial =
+            |fault| self.push_at(fault).is_some_and(|push| push.flaw == Some(Flaw::Partial)) && self.strikes_host(fault, to);
         message.is_about_configuration()
-            && (self.is_cut_off(from) || self.is_cut_off(to) || message.change().is_some_and(|change| is_partial(FaultId(change.0))))
+            && (self.is_cut_off(from)
+                || self.is_cut_off(to)
+                || message.change().is_some_and(|change| is_partial(FaultId(change.0))))
     }
 }

@@ -39,7 +39,8 @@ pub(super) fn changes(text: &mut String, scenario: &Scenario, outcome: &Outcome)
     }
     for one in changes.adaptations.iter().filter(|one| one.steps > 0).take(SHOWN) {
         let curve: Vec<_> = one.losses.iter().map(|loss| with_unit(*loss, Unit::Ratio)).collect();
-        let (label, state) = (format!("adapted from {}", clock(one.at)), if one.has_converged { "converged" } else { "not converged" });
+        let (label, state) =
+            (format!("adapted from {}", clock(one.at)), if one.has_converged { "converged" } else { "not converged" });
         let _ = writeln!(text, "{label:>22}  {state} after {}; requests lost: {}", short(one.took), curve.join(" → "));
     }
     let _ = writeln!(text);

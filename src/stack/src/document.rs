@@ -99,8 +99,12 @@ pub fn schema(installed: &Configuration) -> Result<Schema, SchemaError> {
         default: setting(value),
         critical: CRITICAL.contains(&tunable.name),
     });
-    let release =
-        Parameter { name: RELEASE.to_owned(), range: Range::Integer(0, u32::MAX.into()), default: Setting::Integer(0), critical: false };
+    let release = Parameter {
+        name: RELEASE.to_owned(),
+        range: Range::Integer(0, u32::MAX.into()),
+        default: Setting::Integer(0),
+        critical: false,
+    };
     let check = |values: &Document| {
         apply(&Configuration::default(), values).conflicts().into_iter().next().map_or(Ok(()), |conflict| Err(conflict.message))
     };

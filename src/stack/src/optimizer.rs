@@ -142,7 +142,8 @@ fn round_trip(conditions: &Conditions) -> f64 {
 /// The conditions in words.
 pub(crate) fn describe(conditions: &Conditions) -> String {
     let rate: f64 = conditions.loads.values().sum();
-    let (lost, millis, messages) = (100.0 * conditions.client_loss, 1e3 * round_trip(conditions), 100.0 * conditions.message_loss);
+    let (lost, millis, messages) =
+        (100.0 * conditions.client_loss, 1e3 * round_trip(conditions), 100.0 * conditions.message_loss);
     format!("{rate:.0} requests/s, {lost:.1} % lost; round trip {millis:.1} ms, {messages:.1} % of the messages lost")
 }
 
@@ -176,7 +177,12 @@ impl Optimizer {
 
     /// Called before each poll, with the loads and failures that the metrics have `measured` unless a change is under way.
     /// Returns the conditions to plan for, and whether they are new.
-    pub(crate) fn poll(&mut self, configuration: &OptimizerConfiguration, measured: Option<Conditions>, now: Instant) -> Option<(Conditions, bool)> {
+    pub(crate) fn poll(
+        &mut self,
+        configuration: &OptimizerConfiguration,
+        measured: Option<Conditions>,
+        now: Instant,
+    ) -> Option<(Conditions, bool)> {
         if now.saturating_since(*self.since.get_or_insert(now)) < configuration.window {
             self.window.polls += 1;
             return None;
@@ -218,7 +224,8 @@ mod tests {
         let asks = |second: &u64| {
             let rate = if *second < 45 { 100.0 + (second % 7) as f64 } else { 200.0 };
             let measured = Conditions { loads: [(NodeId(1), rate)].into(), ..Conditions::default() };
-            let asks = optimizer.poll(&OptimizerConfiguration::default(), Some(measured), Instant::ZERO + secs(*second)).is_some();
+            let asks =
+                optimizer.poll(&OptimizerConfiguration::default(), Some(measured), Instant::ZERO + secs(*second)).is_some();
             optimizer.ended(ChangeId::OPTIMIZER, false);
             optimizer.hear(NodeId(1), Duration::ZERO, Losses::default());
             asks

@@ -47,8 +47,8 @@ pub fn search(
         let settings = Settings { brood: population, ..generational(population, 1) };
         // A low index spreads children widely, which suits few generations.
         let variation = real_variation(&space, 0.9, 2.0);
-        let mut evolution =
-            Evolution::new(space, variation, Tournament { size: 2 }, Elitist, settings, seed).starting_from(&[vec![0.0; genes.len()]]);
+        let mut evolution = Evolution::new(space, variation, Tournament { size: 2 }, Elitist, settings, seed)
+            .starting_from(&[vec![0.0; genes.len()]]);
         for _ in 0..population * present.optimizer.generations as usize {
             let Some(asked) = evolution.ask() else { break };
             let values = genes.iter().zip(asked.genome);
@@ -100,8 +100,11 @@ impl Twin {
         let mut fixed = *configuration;
         (fixed.optimizer.enabled, fixed.rollout.enabled) = (false, false);
         let run = &self.0.run;
-        let limits =
-            Limits { until: Instant::ZERO + run.duration, events: Some(run.events_max), pending: usize::try_from(run.pending_max).ok() };
+        let limits = Limits {
+            until: Instant::ZERO + run.duration,
+            events: Some(run.events_max),
+            pending: usize::try_from(run.pending_max).ok(),
+        };
         let mut simulation = World::<Node>::simulation(Arc::clone(&self.0), Arc::new(fixed), seed, Setup::default());
         if simulation.run(&limits).is_err() {
             return Losses { requests: 1, lost: 1 };
@@ -120,13 +123,15 @@ fn network_faults(scenario: &Scenario, request: &PlanRequest) -> Vec<Fault> {
         let near = if topology.zone_of(leader) == topology.zone_of(node) { &network.zone } else { &network.region };
         let path = if from == to { near } else { &network.wan };
         let matrix = network.matrix.as_ref().filter(|_| from != to);
-        let usual = matrix.map_or(path.latency.mean(), |matrix| (matrix.base[from][to] + matrix.jitter[from][to]).as_nanos() as f64);
+        let usual =
+            matrix.map_or(path.latency.mean(), |matrix| (matrix.base[from][to] + matrix.jitter[from][to]).as_nanos() as f64);
         delays.push(round_trip.as_nanos() as f64 / 2.0 - usual);
         let (Loss::Bernoulli(usual) | Loss::GilbertElliott { good: usual, .. }) = path.loss;
         losses.push(request.conditions.message_loss - usual.get());
     }
     let median = |values: &mut Vec<f64>| quantile(values, 0.5).filter(|median| *median > 0.0);
-    let delay = median(&mut delays).and_then(|delay| Distribution::constant(delay).ok()).map(|delay| LinkFault::Latency { delay });
+    let delay =
+        median(&mut delays).and_then(|delay| Distribution::constant(delay).ok()).map(|delay| LinkFault::Latency { delay });
     let loss = median(&mut losses).and_then(|share| Ratio::new(share).ok()).map(|share| LinkFault::Loss { share });
     let fault = |(index, link)| Fault {
         name: format!("measured-{index}"),

@@ -296,7 +296,12 @@ mod tests {
             Record::Ejected(agent),
             Record::Readmitted(agent),
             Record::Quarantined { trace: 99 },
-            Record::Change(ChangeRecord { change: ChangeId(3), version: 2, step: ChangeStep::RolledBack, objection: Some(Objection::Worse) }),
+            Record::Change(ChangeRecord {
+                change: ChangeId(3),
+                version: 2,
+                step: ChangeStep::RolledBack,
+                objection: Some(Objection::Worse),
+            }),
             Record::Alerted { severity: Severity::Warning, cause },
         ];
         let row = |record| TraceRow {

@@ -44,7 +44,10 @@ impl Resolver<'_> {
             }
         }
         if values.as_ref().map_or(flaw == Some(Flaw::OutOfRange), PushValues::is_empty) {
-            self.blame(place, Problem::new("", "this push sets nothing").help("give values, such as `set = { retry.attempts = 3 }`"));
+            self.blame(
+                place,
+                Problem::new("", "this push sets nothing").help("give values, such as `set = { retry.attempts = 3 }`"),
+            );
         }
         let mut set = Document::new();
         for (name, value) in values.unwrap_or_default() {

@@ -32,9 +32,10 @@ pub(super) fn admit(history: &History, push: &Push, wall: Instant) -> Result<His
     }
     let impact = Impact::between(&edited, newest, edited.newest().version);
     match impact.new.keys().find(|name| reload(name) == Reload::Boot) {
-        Some(name) => {
-            Err((Objection::Invalid, format!("`{name}` is read when a host boots, so no canary can judge it: set it in the stack file")))
-        }
+        Some(name) => Err((
+            Objection::Invalid,
+            format!("`{name}` is read when a host boots, so no canary can judge it: set it in the stack file"),
+        )),
         None => Ok(edited),
     }
 }

@@ -29,12 +29,22 @@ const BLOCK: usize = 25;
 enum Phase {
     Idle,
     /// `edited` is the history with the change.
-    Rehearsing { change: ChangeId, edited: History, until: Instant },
+    Rehearsing {
+        change: ChangeId,
+        edited: History,
+        until: Instant,
+    },
     /// So many waves were `reported`.
-    Waves { releases: Box<Releases>, reported: usize },
+    Waves {
+        releases: Box<Releases>,
+        reported: usize,
+    },
     /// The nodes that are in no wave get the change.
     Spreading,
-    Watching { until: Instant, losses: Losses },
+    Watching {
+        until: Instant,
+        losses: Losses,
+    },
     RollingBack,
 }
 

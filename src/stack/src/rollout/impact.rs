@@ -27,8 +27,8 @@ fn component(name: &str) -> &str {
 /// When a parameter takes effect.
 pub(crate) fn reload(name: &str) -> Reload {
     match component(name) {
-        "ladder" | "guard" | "placement" | "quarantine" | "origin" | "breaker" | "fallback" | "retry" | "retry_budget" | "hedge"
-        | "balancing" | "outlier" | "throttle" | "rate_limit" | "bulkhead" | "concurrency" | "shedding" => Reload::Live,
+        "ladder" | "guard" | "placement" | "quarantine" | "origin" | "breaker" | "fallback" | "retry" | "retry_budget"
+        | "hedge" | "balancing" | "outlier" | "throttle" | "rate_limit" | "bulkhead" | "concurrency" | "shedding" => Reload::Live,
         "services" | "supervisor" if !name.starts_with("supervisor.leader") => Reload::Restart,
         _ => Reload::Boot,
     }

@@ -55,7 +55,8 @@ impl Store {
     pub(crate) fn decode(bytes: &[u8]) -> Option<Store> {
         let store: Store = postcard::from_bytes(bytes.strip_prefix(MARK)?).ok()?;
         let is_kept = |version: &Version| store.revisions.iter().any(|revision| revision.version == *version);
-        store.versions.values().chain([&store.stable]).all(is_kept).then_some(store)
+        let is_whole = store.versions.values().chain([&store.stable]).all(is_kept);
+        is_whole.then_some(store)
     }
 
     pub(crate) fn version_of(&self, node: NodeId) -> Version {

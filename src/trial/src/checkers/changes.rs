@@ -126,7 +126,15 @@ pub(crate) fn check(world: &World<Node>, unchanged: &dyn Fn(Instant) -> Vec<Seri
 }
 
 fn history(world: &World<Node>) -> Vec<Change> {
-    let new = |id, name: &str, flaw, at| Change { id, name: name.to_owned(), flaw, at, steps: Vec::new(), reached: 0, is_restored: None };
+    let new = |id, name: &str, flaw, at| Change {
+        id,
+        name: name.to_owned(),
+        flaw,
+        at,
+        steps: Vec::new(),
+        reached: 0,
+        is_restored: None,
+    };
     let pushes = world.schedule.faults.iter().filter(|fault| fault.start < Instant::MAX);
     let pushes = pushes.filter_map(|fault| Some(new(ChangeId(fault.id.0), &fault.name, fault.kind.push()?.flaw, fault.start)));
     let mut changes: BTreeMap<_, _> = pushes.map(|change| (change.id, change)).collect();
@@ -144,7 +152,9 @@ fn history(world: &World<Node>) -> Vec<Change> {
 /// Finds the nodes that had a change, and whether a rollback restored them.
 fn follow(change: &mut Change, applied: &Applied<'_>, world: &World<Node>) {
     let mut records = change.steps.iter().map(|(_, record, _)| record);
-    let Some(record) = records.find(|record| matches!(record.step, ChangeStep::Committed | ChangeStep::RollingBack)) else { return };
+    let Some(record) = records.find(|record| matches!(record.step, ChangeStep::Committed | ChangeStep::RollingBack)) else {
+        return;
+    };
     let version = u64::from(record.version);
     let reached: Vec<_> = applied.iter().filter(|(_, rows)| rows.iter().any(|row| row.1 == version)).collect();
     change.reached = reached.len();
@@ -206,7 +216,9 @@ fn adaptations(history: &[Change], notices: &[NoticeRow]) -> Vec<Adaptation> {
         if request.is_first && all.last().is_none_or(|last| last.has_converged) {
             all.push(Adaptation { at: row.at, ..Adaptation::default() });
         }
-        let (Some(last), Some(change)) = (all.last_mut(), history.iter().find(|change| change.id == request.change)) else { continue };
+        let (Some(last), Some(change)) = (all.last_mut(), history.iter().find(|change| change.id == request.change)) else {
+            continue;
+        };
         last.losses.push(request.conditions.client_loss);
         last.has_converged = change.step(ChangeStep::Kept).is_some();
         if let Some(finished) = change.step(ChangeStep::Finished) {

@@ -135,7 +135,7 @@ fn random_sequences_under_faults_cause_no_outage_and_every_rollback_succeeds() {
 
 #[test]
 fn the_optimizer_lowers_losses_in_bounded_steps_and_its_advice_changes_nothing() {
-    let first_phase = SHIFTING.split("[[fault]]").next().unwrap().replace("\"20min\"", "\"2min\"");
+    let first_phase = SHIFTING.rsplit_once("[[fault]]").unwrap().0.replace("\"20min\"", "\"2min\"");
     let mut stack = parse_stack(OPTIMIZING).unwrap();
     let applied = run(&first_phase, stack, 1);
     stack.optimizer.apply = false;
@@ -150,5 +150,8 @@ fn the_optimizer_lowers_losses_in_bounded_steps_and_its_advice_changes_nothing()
             shares.push(*share);
         }
     }
-    assert!(shares.len() > 1 && shares.windows(2).all(|pair| (pair[1] - pair[0]).abs() <= stack.optimizer.step + 1e-9), "{shares:?}");
+    assert!(
+        shares.len() > 1 && shares.windows(2).all(|pair| (pair[1] - pair[0]).abs() <= stack.optimizer.step + 1e-9),
+        "{shares:?}"
+    );
 }

@@ -60,7 +60,8 @@ impl Node {
     fn fleet(&self) -> Fleet {
         let place = |node: NodeId| self.directory.nodes[node.index()];
         let works = |node: &NodeId| place(*node).edge || (self.peers.is_member(*node) && !self.peers.suspects(*node));
-        let services = |node| self.assignments.agents_of(node).iter().map(|agent| self.directory.agents[agent.index()].service).collect();
+        let services =
+            |node| self.assignments.agents_of(node).iter().map(|agent| self.directory.agents[agent.index()].service).collect();
         Fleet(self.all_nodes().filter(works).map(|node| (node, (place(node).zone, services(node)))).collect())
     }
 
@@ -76,9 +77,11 @@ impl Node {
         let Some(leader) = changes.leader.as_mut().filter(|leader| leader.term == term) else {
             let committed = Store::decode(data).unwrap_or_default();
             let schema = document::schema(&changes.installed).ok();
-            let controller = schema.and_then(|schema| Controller::resume(self.configuration.rollout, schema, committed.clone(), cx.now));
+            let controller =
+                schema.and_then(|schema| Controller::resume(self.configuration.rollout, schema, committed.clone(), cx.now));
             let optimizer = Optimizer::default();
-            changes.leader = controller.map(|controller| Leader { term, controller, optimizer, committed, poll_at: cx.now, asked: None });
+            changes.leader =
+                controller.map(|controller| Leader { term, controller, optimizer, committed, poll_at: cx.now, asked: None });
             return;
         };
         let Some(store) = (serial > leader.committed.serial).then(|| Store::decode(data)).flatten() else { return };

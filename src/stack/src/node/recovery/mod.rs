@@ -124,7 +124,11 @@ impl Recovery {
 
     /// The agents that may be sent calls.
     pub(crate) fn ready(&self) -> Vec<AgentId> {
-        self.supervised.iter().filter(|(_, supervised)| supervised.lifecycle.admitted() && !supervised.is_draining).map(|(agent, _)| *agent).collect()
+        self.supervised
+            .iter()
+            .filter(|(_, supervised)| supervised.lifecycle.admitted() && !supervised.is_draining)
+            .map(|(agent, _)| *agent)
+            .collect()
     }
 
     /// Reports an agent as not ready from now on, because it is about to be dismissed.
