@@ -305,12 +305,35 @@ impl Histogram {
         for (key, count) in self.buckets() {
             below += count;
             if below >= rank {
-                let middle = if key == 0 { 0.0 } else { self.precision.middle(key.unsigned_abs() - 1) };
-                let value = if key < 0 { -middle } else { middle };
-                return Some(value.clamp(self.least, self.greatest));
+                return Some(self.value_of(key));
             }
         }
         self.max()
+    }
+
+    /// The value that stands for a bucket which is not empty.
+    fn value_of(&self, key: i32) -> f64 {
+        let middle = if key == 0 { 0.0 } else { self.precision.middle(key.unsigned_abs() - 1) };
+        (if key < 0 { -middle } else { middle }).clamp(self.least, self.greatest)
+    }
+
+    /// The values in ascending order, each within the error of the histogram, and how often they were recorded.
+    pub fn counts(&self) -> impl Iterator<Item = (f64, u64)> + '_ {
+        self.buckets().map(|(key, count)| (self.value_of(key), count))
+    }
+
+    /// What was recorded since this histogram was `earlier`. The least and the greatest of these values have the error of a quantile.
+    #[must_use]
+    pub fn since(&self, earlier: &Histogram) -> Histogram {
+        let (mut new, mut known) = (Histogram::new(self.precision), earlier.buckets().peekable());
+        for (key, count) in self.buckets() {
+            let before = known.next_if(|(other, _)| *other == key).map_or(0, |(_, count)| count);
+            if count > before {
+                new.record_times(self.value_of(key), count - before);
+            }
+        }
+        new.sum = self.sum - earlier.sum;
+        new
     }
 
     /// How many values do not exceed `limit`. Exact for zero and the powers of two; otherwise the limit is rounded to that of its bucket.

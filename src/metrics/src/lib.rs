@@ -2,12 +2,13 @@
 //!
 //! - [`Registry`] has the program's counters, gauges and [`Histogram`]s, under names with labels.
 //! - A [`Collector`] copies them into a [`Store`], which keeps them compressed: raw, by minutes and by hours.
-//! - A [`Query`] selects and computes, in a language close to that of Prometheus.
+//! - A [`Query`] selects and computes, in a language close to that of Prometheus. Its [curves](query::Curve) have a trend, a period and correlations.
 //! - [`exposition`] writes and reads the text formats of OpenMetrics and Prometheus.
 //!
 //! The crate is deterministic: it has no clock, thread, file, socket or environment. Time is handed in, and what has to survive a crash is handed
 //! out as bytes.
 
+mod analysis;
 mod collector;
 pub mod exposition;
 mod histogram;
@@ -20,5 +21,5 @@ pub use collector::{Collector, Round};
 pub use histogram::{Histogram, Precision, PrecisionError};
 pub use labels::{Key, Labels, NameError};
 pub use query::{Query, QueryError};
-pub use registry::{CounterId, GaugeId, HistogramId, Registry, RegistryError, Timer};
+pub use registry::{CounterId, GaugeId, HistogramId, Measurement, Registry, RegistryError, Timer};
 pub use store::{Kind, Store, StoreError};

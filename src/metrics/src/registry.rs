@@ -22,6 +22,17 @@ pub struct GaugeId(u32);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HistogramId(u32);
 
+/// The present value of a series.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Measurement {
+    /// What a counter has counted.
+    Counter(u64),
+    /// The value of a gauge.
+    Gauge(f64),
+    /// Everything that a histogram has recorded.
+    Histogram(Histogram),
+}
+
 /// A measurement of time that is under way; see [`Registry::stop`].
 #[derive(Debug)]
 #[must_use = "nothing is recorded until it is stopped"]
@@ -72,6 +83,7 @@ pub enum RegistryError {
 const ENDINGS: [&str; 5] = ["_bucket", "_count", "_sum", "_created", "_info"];
 
 /// What all series of a name have in common.
+#[derive(Clone, Debug)]
 pub(crate) struct Metric {
     pub(crate) kind: Kind,
     pub(crate) help: String,
@@ -80,7 +92,7 @@ pub(crate) struct Metric {
     series: usize,
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 pub(crate) enum Slot {
     Counter(CounterId),
     Gauge(GaugeId),
@@ -88,6 +100,7 @@ pub(crate) enum Slot {
 }
 
 /// Values since the last collection, and those before.
+#[derive(Clone, Debug)]
 struct Recorded {
     recent: Histogram,
     earlier: Histogram,
@@ -98,6 +111,7 @@ struct Recorded {
 /// A metric is registered once, and updated through the small id that this gives. Each name has a limited number of series. When a label takes
 /// ever new values, such as an address, the later ones are counted together in one series with the label `overflow="true"`: memory stays
 /// bounded, and sums over all series stay right.
+#[derive(Clone, Debug)]
 pub struct Registry {
     series_max: usize,
     precision: Precision,
@@ -283,6 +297,20 @@ impl Registry {
         let mut all = earlier.clone();
         all.merge(recent);
         all
+    }
+
+    /// Adds the values of a histogram that was recorded elsewhere; see [`Histogram::merge`].
+    pub fn merge(&mut self, histogram: HistogramId, values: &Histogram) {
+        self.histograms[histogram.0 as usize].recent.merge(values);
+    }
+
+    /// Every series with its present value, in the order of registration.
+    pub fn measurements(&self) -> impl Iterator<Item = (&Key, Measurement)> {
+        self.slots.iter().map(|(key, slot)| match *slot {
+            Slot::Counter(id) => (key, Measurement::Counter(self.counted(id))),
+            Slot::Gauge(id) => (key, Measurement::Gauge(self.value(id))),
+            Slot::Histogram(id) => (key, Measurement::Histogram(self.recorded(id))),
+        })
     }
 
     /// How many registrations went to a series `overflow="true"`.
