@@ -16,7 +16,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("hms-raft", &["hms-machine"]),
     ("hms-rollout", &["hms-machine"]),
     ("hms-metrics", &["hms-machine"]),
-    ("hms-stack", &["hms-machine", "hms-raft"]),
+    ("hms-stack", &["hms-machine", "hms-metrics", "hms-raft"]),
     ("hms-evolve", &["hms-machine"]),
     ("hms-sim", &["hms-machine", "hms-scenario"]),
     ("hms-trial", &["hms-machine", "hms-scenario", "hms-stack", "hms-sim"]),

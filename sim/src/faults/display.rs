@@ -82,6 +82,7 @@ fn describe(kind: &FaultKind) -> String {
         FaultKind::ClockStep { by, forward } => format!("clock {} {by}", if *forward { "forward" } else { "back" }),
         FaultKind::ClockDrift { ppm } => format!("clock drifts {ppm:.1} ppm"),
         FaultKind::ClockStrobe { by, every } => format!("clock strobes {by} every {every}"),
+        FaultKind::Stack(fault) => fault.name().replace('_', " "),
         FaultKind::Disk(failure) => describe_disk(failure),
         FaultKind::MemoryLeak { rate } => format!("memory leak {rate}/s"),
         FaultKind::HandleLeak { rate } => format!("handle leak {rate:.1}/s"),

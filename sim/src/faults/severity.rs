@@ -14,6 +14,7 @@ pub(super) fn scaled(kind: &FaultKind, severity: Ratio) -> FaultKind {
         | FaultKind::AgentCrash
         | FaultKind::CrashLoop { .. }
         | FaultKind::Pause
+        | FaultKind::Stack(_)
         | FaultKind::Hang
         | FaultKind::Partition(_) => kind.clone(),
         FaultKind::SlowCpu { speed } => {

@@ -31,6 +31,7 @@ pub(super) fn scope(kind: &FaultKind) -> Scope {
         | FaultKind::ClockStep { .. }
         | FaultKind::ClockDrift { .. }
         | FaultKind::ClockStrobe { .. }
+        | FaultKind::Stack(_)
         | FaultKind::Disk(_) => Scope::Hosts,
         FaultKind::AgentCrash
         | FaultKind::CrashLoop { .. }

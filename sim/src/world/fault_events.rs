@@ -46,6 +46,12 @@ impl<M: Machine> World<M> {
                     self.pause(node, kernel);
                 }
             }
+            FaultKind::Stack(kind) => {
+                for node in self.nodes_of(fault) {
+                    self.host(node).stack_faults.push((id, *kind));
+                    self.impair(node, kernel);
+                }
+            }
             FaultKind::AgentCrash => {
                 for instance in self.instances_of(fault) {
                     self.end_process(instance, Exit::Abnormal, Some(id), true, kernel);
@@ -193,6 +199,12 @@ impl<M: Machine> World<M> {
             FaultKind::Pause => {
                 for node in self.nodes_of(fault) {
                     self.resume(node, kernel);
+                }
+            }
+            FaultKind::Stack(_) => {
+                for node in self.nodes_of(fault) {
+                    self.host(node).stack_faults.retain(|(known, _)| *known != id);
+                    self.impair(node, kernel);
                 }
             }
             FaultKind::SlowCpu { .. }

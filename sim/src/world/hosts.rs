@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use hms_machine::{
-    AgentId, Boot, Bytes, Duration, Exit, Input, Instant, Machine, Membership, NodeId, NodeRandom, Purpose, Ratio,
+    AgentId, Boot, Bytes, Duration, Exit, Input, Instant, Machine, Membership, NodeId, NodeRandom, Purpose, Ratio, StackFault,
 };
 
 use super::copies::{Copy, Term};
@@ -79,6 +79,7 @@ pub(crate) struct Host {
     pub(super) disk_errors: Vec<(FaultId, Ratio)>,
     pub(super) disk_misdirections: Vec<(FaultId, Ratio)>,
     pub(super) drifts: Vec<(FaultId, i64)>,
+    pub(super) stack_faults: Vec<(FaultId, StackFault)>,
     /// What came while the host was paused.
     postponed: Vec<Event>,
 }
@@ -125,6 +126,7 @@ impl<M: Machine> Node<M> {
                 disk_errors: Vec::new(),
                 disk_misdirections: Vec::new(),
                 drifts: Vec::new(),
+                stack_faults: Vec::new(),
                 postponed: Vec::new(),
             })
         });
@@ -215,6 +217,9 @@ impl<M: Machine> World<M> {
         let state = &mut self.nodes[node.index()];
         let boot = Boot { node, directory, records, lost, now: state.clock.monotonic(kernel.now()) };
         state.machine = Some(M::boot(&self.configuration, boot));
+        if state.host.as_ref().is_some_and(|host| !host.stack_faults.is_empty()) {
+            self.impair(node, kernel);
+        }
         self.feed(node, Input::Booted, kernel);
     }
 

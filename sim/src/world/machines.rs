@@ -66,7 +66,7 @@ impl<M: Machine> World<M> {
         let mut cx = Context::new(state.clock.monotonic(now), state.clock.wall(now), node, &mut state.random, &mut effects)
             .reporting_to(&mut self.reported);
         machine.handle(input, &mut cx);
-        let spent = cx.spent();
+        let (spent, on_metrics) = (cx.spent(), cx.spent_on_metrics());
         let component = cx.component();
         let reason = cx.reason();
         if !self.reported.is_empty() {
@@ -80,7 +80,11 @@ impl<M: Machine> World<M> {
                 host.cpu.submit(now, Task::Overhead, spent, Class::Stack);
                 self.rearm_cpu(node, kernel);
             }
-            self.count_stack(node, component, fixed + spent);
+            self.count_stack(node, component, fixed + spent - on_metrics);
+            if !on_metrics.is_zero() {
+                self.count_stack(node, Component::Health, on_metrics);
+                self.recorder.metrics_cpu += (fixed + on_metrics).mul_f64(1.0 / self.scenario.cluster.hosts[node.index()].speed);
+            }
         }
         for effect in effects.drain(..) {
             self.carry_out(node, effect, reason, kernel);
@@ -112,6 +116,9 @@ impl<M: Machine> World<M> {
         match effect {
             Effect::Send { to, message } => {
                 self.recorder.stack_bytes_by[message.component().index()] += message.bytes().0;
+                if message.carries_metrics() {
+                    self.recorder.metrics_bytes += message.bytes().0;
+                }
                 self.transmit(node, to, Payload::Stack(message), kernel);
             }
             Effect::Persist { record, token } => self.persist(node, record, token, kernel),

@@ -31,6 +31,7 @@ mod replication;
 mod requests;
 mod retransmission;
 mod sampling;
+mod stack_faults;
 mod state;
 
 #[cfg(test)]

@@ -257,6 +257,10 @@ pub struct Recorder {
     pub stack_bytes_by: [u64; COMPONENTS],
     /// Attempts of calls around those that did not end well.
     pub harm: Harm,
+    /// The part of the CPU time of monitoring that metrics took, with the inputs in which they did.
+    pub metrics_cpu: Duration,
+    /// The part of its bytes that carried metrics.
+    pub metrics_bytes: u64,
     /// Requests of clients and calls of services, by when they were made, warm-up included.
     pub answers: Answers,
     /// Why calls and requests were not answered, and how time was spent.
@@ -316,6 +320,8 @@ impl Recorder {
             stack_cpu_by: [Duration::ZERO; COMPONENTS],
             stack_bytes_by: [0; COMPONENTS],
             harm: Harm::default(),
+            metrics_cpu: Duration::ZERO,
+            metrics_bytes: 0,
             answers: Answers::default(),
             reasons: Reasons::new(Instant::ZERO + warmup),
             total: Requests::default(),

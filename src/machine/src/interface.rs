@@ -14,7 +14,8 @@ use std::sync::Arc;
 
 use crate::{
     AgentEvent, AgentId, Bytes, Call, CallEnd, CallId, CallOutcome, Component, ConsensusEvent, Directory, Draw, Duration,
-    Instant, NodeId, Probe, Purpose, Reading, Reason, Record, Replication, Request, RequestId, StateSource, Streams, Substitute,
+    Instant, NodeId, Probe, Purpose, Reading, Reason, Record, Replication, Request, RequestId, StackFault, StateSource, Streams,
+    Substitute,
 };
 
 /// The software of one node: a state machine without IO.
@@ -36,6 +37,9 @@ pub trait Machine: Clone {
     /// The operator has added, drained or removed a host ([`Directory::changes`]). [`Machine::deadline`] is asked again afterwards.
     fn redeploy(&mut self, _directory: &Arc<Directory>, _now: Instant) {}
 
+    /// From now on exactly these faults are injected into the machine itself. [`Machine::deadline`] is asked again afterwards.
+    fn impair(&mut self, _faults: &[StackFault], _now: Instant) {}
+
     /// The prefix of the earlier records that `record` replaces, if it does. The driver deletes them once `record` is durable.
     fn replaces(_record: &[u8]) -> Option<&'static [u8]> {
         None
@@ -49,6 +53,11 @@ pub trait Message: Clone + Debug {
 
     /// The component of the stack that sends it; its bytes are counted there.
     fn component(&self) -> Component;
+
+    /// Whether it carries metrics, whose part in the cost of monitoring is also counted on its own.
+    fn carries_metrics(&self) -> bool {
+        false
+    }
 }
 
 /// What a node knows when it starts.
@@ -234,6 +243,7 @@ pub struct Context<'a, M> {
     random: &'a mut NodeRandom,
     effects: &'a mut Vec<Effect<M>>,
     cpu: Duration,
+    metrics_cpu: Duration,
     component: Component,
     reason: Option<Reason>,
     consensus: Option<&'a mut Vec<ConsensusEvent>>,
@@ -263,6 +273,7 @@ impl<'a, M> Context<'a, M> {
             random,
             effects,
             cpu: Duration::ZERO,
+            metrics_cpu: Duration::ZERO,
             component: Component::Health,
             reason: None,
             consensus: None,
@@ -407,6 +418,22 @@ impl<'a, M> Context<'a, M> {
     /// CPU time used through [`Context::spend`].
     pub fn spent(&self) -> Duration {
         self.cpu
+    }
+
+    /// Like [`Context::spend`], for metrics. The time counts for [`Component::Health`], whatever the input is charged to.
+    pub fn spend_on_metrics(&mut self, cpu: Duration) {
+        self.cpu += cpu;
+        self.metrics_cpu += cpu;
+    }
+
+    /// The part of [`Context::spent`] that metrics have used.
+    pub fn spent_on_metrics(&self) -> Duration {
+        self.metrics_cpu
+    }
+
+    /// The effects so far.
+    pub fn effects(&self) -> &[Effect<M>] {
+        self.effects
     }
 
     /// The next draw of this node's stream for `purpose`.

@@ -15,6 +15,7 @@ mod process;
 mod random;
 mod reason;
 mod record;
+mod stack_fault;
 mod units;
 
 pub use call::{Call, CallEnd, CallId, CallOutcome, Origin, Priority, Request, RequestId, Substitute};
@@ -28,6 +29,7 @@ pub use process::{AgentEvent, AgentReading, DiskReading, Exit, Probe, Reading, R
 pub use random::{Draw, Purpose, Seed, Stream, Streams};
 pub use reason::Reason;
 pub use record::{BreakerState, Cause, Level, Record, Rung, Severity, Whole};
+pub use stack_fault::StackFault;
 pub use units::{Bytes, Duration, Instant, Ratio, RatioError};
 
 /// The former name of [`StateReplicas`].

@@ -9,7 +9,8 @@ use crate::health::checks::CheckConfiguration;
 use crate::health::detector::contract::ContractConfiguration;
 use crate::health::links::LinkConfiguration;
 use crate::health::swim::SwimConfiguration;
-use crate::health::{AggregationConfiguration, HealthConfiguration, HistoryConfiguration, PredictionConfiguration};
+use crate::health::{AggregationConfiguration, HealthConfiguration, PredictionConfiguration};
+use crate::metrics::{HistoryConfiguration, MetricsConfiguration};
 use crate::overload::{
     BudgetConfiguration, BulkheadConfiguration, ConcurrencyConfiguration, HedgeConfiguration, RateConfiguration,
     RetryConfiguration, SheddingConfiguration, ThrottleConfiguration,
@@ -57,6 +58,8 @@ components! {
     anomaly: AnomalyConfiguration,
     /// What readings were.
     history: HistoryConfiguration,
+    /// Counters, gauges and histograms over time.
+    metrics: MetricsConfiguration,
     /// Health of services, zones and the cluster.
     aggregation: AggregationConfiguration,
     /// Alerts to people.

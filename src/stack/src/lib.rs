@@ -11,6 +11,7 @@ pub mod breaker;
 mod configuration;
 pub mod coordination;
 pub mod health;
+pub mod metrics;
 mod node;
 pub mod overload;
 mod reasons;

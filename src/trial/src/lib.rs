@@ -228,7 +228,7 @@ impl Trial {
                 .then(|| checkers::consensus::check(&recorder.consensus, trace, &timeline, &separated)),
             quorum_lost: checkers::quorum::check(&voters, trace),
             breakers: checkers::breakers::check(trace, end),
-            overhead: checkers::overhead::check(scenario, &spent),
+            overhead: checkers::overhead::check(scenario, &spent, &recorder),
         };
         let slos = slos::read(scenario, &recorder, &incidents);
         let objectives = objectives::read(scenario, &recorder, &spent, &incidents, &findings, &slos);

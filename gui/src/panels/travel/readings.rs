@@ -61,7 +61,7 @@ fn name(run: &RunView, readings: &Readings) -> String {
 }
 
 fn chart(name: &str, readings: &Readings) -> Chart {
-    let curve = |title: &str, value: fn(&hms_lab::stack::health::Sample) -> f64| ChartCurve {
+    let curve = |title: &str, value: fn(&hms_lab::stack::metrics::Sample) -> f64| ChartCurve {
         name: title.to_owned(),
         points: readings.samples.iter().map(|sample| [sample.start.as_secs_f64(), value(sample)]).collect(),
         dots: false,

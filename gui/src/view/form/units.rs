@@ -14,7 +14,7 @@ enum Measure {
 }
 
 /// Parameters that count something, by what they count.
-const COUNTS: [(&str, &[&str]); 43] = [
+const COUNTS: [(&str, &[&str]); 44] = [
     ("agents", &["guard.starts_at_once"]),
     ("answered requests", &["supervisor.verify_successes"]),
     ("attempts", &["retry.attempts", "retry.poison_resets"]),
@@ -76,6 +76,7 @@ const COUNTS: [(&str, &[&str]); 43] = [
     ("restores", &["ladder.restore_limit"]),
     ("retries", &["ladder.retry_limit", "retry_budget.retries_least"]),
     ("seconds", &["history.seconds"]),
+    ("series", &["metrics.budget", "metrics.series_max"]),
     (
         "standard deviations",
         &[
@@ -100,7 +101,7 @@ const COUNTS: [(&str, &[&str]); 43] = [
 ];
 
 /// Parameters that are shares of one.
-const SHARES: [&str; 37] = [
+const SHARES: [&str; 38] = [
     "anomaly.error_bad",
     "anomaly.error_usual",
     "anomaly.ewma_weight",
@@ -126,6 +127,7 @@ const SHARES: [&str; 37] = [
     "links.late_usual",
     "links.loss_bad",
     "links.loss_usual",
+    "metrics.error",
     "outlier.ejected_share",
     "outlier.success_margin",
     "placement.headroom",

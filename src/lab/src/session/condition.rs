@@ -76,6 +76,7 @@ pub fn effects(fault: &ScheduledFault, places: &Placement, hosts: usize, seed: S
         )
         | FaultKind::ClockDrift { .. }
         | FaultKind::ClockStrobe { .. }
+        | FaultKind::Stack(_)
         | FaultKind::Disk(
             DiskFailure::Stall | DiskFailure::Full | DiskFailure::Errors { .. } | DiskFailure::Misdirected { .. },
         ) => nodes(Condition::Degraded),

@@ -1,8 +1,8 @@
 //! What a node has measured of itself and of its agents up to an instant, from the history that its stack keeps.
 
 use hms_machine::{AgentId, Instant, NodeId};
-use hms_stack::health::Sample;
 use hms_stack::health::checks::{ReadingKind, Subject};
+use hms_stack::metrics::Sample;
 use hms_trial::ClusterSimulation;
 
 /// A series of readings.
@@ -47,7 +47,7 @@ pub fn readings(simulation: &ClusterSimulation, node: NodeId, from: Instant) -> 
     for agent in subjects {
         let subject = agent.map_or(Subject::Node(node), Subject::Agent);
         for (kind, name, unit) in KINDS {
-            let samples = history.series(subject, kind).map(|series| series.query(from, Instant::MAX)).unwrap_or_default();
+            let samples = history.series((subject, kind)).map(|series| series.query(from, Instant::MAX)).unwrap_or_default();
             if !samples.is_empty() {
                 found.push(Readings { agent, name, unit, samples });
             }

@@ -325,6 +325,14 @@ pub(crate) fn memory_leak() -> ByteRate {
     ByteRate(10 << 20)
 }
 
+pub(crate) fn monitor_delay() -> Time {
+    millis(2_000)
+}
+
+pub(crate) fn alert_storm() -> Rate {
+    Rate(1_000.0)
+}
+
 pub(crate) fn handle_leak() -> Rate {
     Rate(10.0)
 }

@@ -209,6 +209,26 @@ fault_kinds! {
         #[serde(default = "defaults::clock_strobe_period")]
         period: Time,
     }
+    /// The health monitor of a host gets heartbeats, gossip and readings of the host late.
+    MonitorLate = "monitor_late" {
+        /// By how much; above 0.
+        #[serde(default = "defaults::monitor_delay")]
+        delay: Time,
+    }
+    /// The health monitor of a host gets no heartbeats, gossip or readings of the host. It still sends its own heartbeats.
+    MonitorBlind = "monitor_blind" {}
+    /// A host loses its metrics and its history of readings, and counts nothing until the fault ends.
+    MetricsLost = "metrics_lost" {}
+    /// The supervisor of a host starts and repairs no agent until the fault ends. Running agents go on.
+    SupervisorDead = "supervisor_dead" {}
+    /// A broken check on a host raises false warnings and takes them back.
+    AlertStorm = "alert_storm" {
+        /// Signals per second; above 0, at most 10000.
+        #[serde(default = "defaults::alert_storm")]
+        rate: Rate,
+    }
+    /// Hosts get no requests for votes and no votes. Without a target it strikes all hosts, so that no leader is elected.
+    ElectionsStuck = "elections_stuck" {}
     /// Disk operations do not complete until the fault ends.
     DiskStall = "disk_stall" {}
     /// The disk is full: writes fail.

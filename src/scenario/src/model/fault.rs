@@ -1,7 +1,7 @@
 //! What goes wrong: kinds, targets, starts, durations (field ranges: datasets/parameters).
 
 use crate::file::SwarmKind;
-use hms_machine::{Bytes, Distribution, Duration, Instant, NodeId, Ratio, ServiceId};
+use hms_machine::{Bytes, Distribution, Duration, Instant, NodeId, Ratio, ServiceId, StackFault};
 
 /// A rule that yields faults; the seed turns it into scheduled occurrences.
 #[derive(Clone, Debug, PartialEq)]
@@ -185,6 +185,8 @@ pub enum FaultKind {
         /// Share of requests.
         share: Ratio,
     },
+    /// A part of the stack on a host fails.
+    Stack(StackFault),
     /// Gray failure: probes pass, a share of the work fails.
     Gray {
         /// Share of requests answered with an error.
@@ -216,6 +218,7 @@ impl FaultKind {
             | FaultKind::AgentCrash
             | FaultKind::CrashLoop { .. }
             | FaultKind::Pause
+            | FaultKind::Stack(_)
             | FaultKind::Hang
             | FaultKind::Link(LinkFault::Clog)
             | FaultKind::Partition(_)

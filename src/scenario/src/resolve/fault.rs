@@ -1,6 +1,6 @@
 //! Rules of faults.
 
-use hms_machine::{Bytes, Distribution};
+use hms_machine::{Bytes, Distribution, StackFault};
 
 use super::Resolver;
 use super::partition::Cut;
@@ -51,6 +51,7 @@ impl Resolver<'_> {
         let by_node = matches!(scope, Scope::Host | Scope::Agent | Scope::Links);
         let target = match (&trace, target) {
             (Some(_), None) if by_node => model::Target::Cluster,
+            (None, None) if kind == FaultKind::Stack(StackFault::ElectionsStuck) => model::Target::Cluster,
             (_, target) => self.target(target, scope, kind_name, services, place),
         };
         let on_nodes = match &target {
@@ -176,6 +177,19 @@ impl Resolver<'_> {
                 self.positive(period, &place.key("period"));
                 FaultKind::ClockStrobe { by: by.0, every: period.0 }
             }
+            Detail::MonitorLate { delay } => {
+                self.positive(delay, &place.key("delay"));
+                FaultKind::Stack(StackFault::MonitorLate { delay: delay.0 })
+            }
+            Detail::MonitorBlind {} => FaultKind::Stack(StackFault::MonitorBlind),
+            Detail::MetricsLost {} => FaultKind::Stack(StackFault::MetricsLost),
+            Detail::SupervisorDead {} => FaultKind::Stack(StackFault::SupervisorDead),
+            Detail::AlertStorm { rate } => {
+                let expected = format!("a rate above 0, of at most {}/s", limits::SIGNALS_MAX);
+                self.require(rate.0 > 0.0 && rate.0 <= limits::SIGNALS_MAX, rate.0, &expected, &place.key("rate"));
+                FaultKind::Stack(StackFault::AlertStorm { rate: rate.0 })
+            }
+            Detail::ElectionsStuck {} => FaultKind::Stack(StackFault::ElectionsStuck),
             Detail::DiskStall {} => FaultKind::Disk(DiskFailure::Stall),
             Detail::DiskFull {} => FaultKind::Disk(DiskFailure::Full),
             Detail::DiskErrors { share } => FaultKind::Disk(DiskFailure::Errors { share: share.0 }),
@@ -213,6 +227,12 @@ fn scope(detail: &Detail) -> Scope {
         | Detail::ClockStep { .. }
         | Detail::ClockDrift { .. }
         | Detail::ClockStrobe { .. }
+        | Detail::MonitorLate { .. }
+        | Detail::MonitorBlind {}
+        | Detail::MetricsLost {}
+        | Detail::SupervisorDead {}
+        | Detail::AlertStorm { .. }
+        | Detail::ElectionsStuck {}
         | Detail::DiskStall {}
         | Detail::DiskFull {}
         | Detail::DiskErrors { .. }

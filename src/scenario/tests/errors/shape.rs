@@ -160,7 +160,7 @@ fn an_unknown_kind_is_reported_with_the_nearest() {
     17 | kind = "slowcpu"
        |        ^^^^^^^^^
        = at: fault[0].kind
-       = expected: one of `crash`, `agent_crash`, `crash_loop`, `pause`, `hang`, `slow_cpu`, `slow_disk`, `slow_nic`, `latency`, `loss`, `duplicate`, `reorder`, `corrupt`, `clog`, `throttle`, `partition`, `clock_step`, `clock_drift`, `clock_strobe`, `disk_stall`, `disk_full`, `disk_errors`, `bit_flips`, `misdirected`, `memory_leak`, `handle_leak`, `surge`, `herd`, `regression`, `poison`, `gray`, `outage`
+       = expected: one of `crash`, `agent_crash`, `crash_loop`, `pause`, `hang`, `slow_cpu`, `slow_disk`, `slow_nic`, `latency`, `loss`, `duplicate`, `reorder`, `corrupt`, `clog`, `throttle`, `partition`, `clock_step`, `clock_drift`, `clock_strobe`, `monitor_late`, `monitor_blind`, `metrics_lost`, `supervisor_dead`, `alert_storm`, `elections_stuck`, `disk_stall`, `disk_full`, `disk_errors`, `bit_flips`, `misdirected`, `memory_leak`, `handle_leak`, `surge`, `herd`, `regression`, `poison`, `gray`, `outage`
        = help: did you mean `slow_cpu`?
 
     test.toml: 1 error

@@ -6,7 +6,6 @@ pub mod anomaly;
 pub mod checks;
 pub mod detector;
 mod heartbeats;
-mod history;
 pub mod links;
 mod prediction;
 pub(crate) mod sequential_test;
@@ -16,7 +15,6 @@ mod threshold;
 pub use aggregation::{AggregationConfiguration, LevelChange, Rollup};
 pub use detector::{Detector, Heartbeat, Verdict};
 pub use heartbeats::Heartbeats;
-pub use history::{History, HistoryConfiguration, Retention, Sample, Series};
 pub use prediction::{Exhaustion, PredictionConfiguration, Predictor, Trend};
 pub use threshold::{Gate, Grade, Grader, Side, Threshold};
 

@@ -17,7 +17,8 @@ use crate::configuration::Configuration;
 use crate::health::anomaly::AnomalyDetector;
 use crate::health::checks::{Reading, ReadingKind, Subject};
 use crate::health::sequential_test::{Event, SequentialTest, Weights};
-use crate::health::{History, Predictor, Rollup};
+use crate::health::{Predictor, Rollup};
+use crate::metrics::History;
 
 /// How long after an anomaly a series counts as unusual.
 const UNUSUAL: Duration = Duration::from_secs(5);
@@ -29,7 +30,7 @@ const WEIGHT: f64 = 0.1;
 /// History, anomalies and rollup of one node.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Chart {
-    history: Option<History>,
+    history: Option<History<(Subject, ReadingKind)>>,
     watched: BTreeMap<(Subject, ReadingKind), Watched>,
     slow: BTreeMap<(Subject, ReadingKind), Slow>,
     /// Weights of the test whether more requests fail than usual; `None` if it is off.
@@ -80,8 +81,14 @@ impl Chart {
     }
 
     /// The history of readings, if it is kept.
-    pub(crate) fn history(&self) -> Option<&History> {
+    pub(crate) fn history(&self) -> Option<&History<(Subject, ReadingKind)>> {
         self.history.as_ref()
+    }
+
+    /// Drops the history, or begins a new one if there is none.
+    pub(crate) fn keep_history(&mut self, keep: bool, configuration: &Configuration) {
+        let (known, history) = (self.history.take(), configuration.history);
+        self.history = (keep && history.enabled).then(|| known.unwrap_or_else(|| History::new(history.retention())));
     }
 
     /// The health of services, zones and the cluster, on a node that leads.
@@ -97,8 +104,10 @@ impl Chart {
         configuration: &Configuration,
         now: Instant,
     ) -> Option<Anomaly> {
-        if let Some(history) = self.history.as_mut().filter(|_| !matches!(subject, Subject::Peer(_))) {
-            history.record(subject, reading, now);
+        if let Some(history) = self.history.as_mut().filter(|_| !matches!(subject, Subject::Peer(_)))
+            && let Some(value) = reading.value()
+        {
+            history.record((subject, reading.kind()), value, now);
         }
         if let Some(anomaly) = self.fail(subject, reading, now) {
             return Some(anomaly);

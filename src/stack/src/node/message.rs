@@ -8,6 +8,7 @@ use hms_machine::{AgentId, Bytes, Component, Instant, Message, NodeId};
 use super::assignments::Moves;
 use crate::coordination::{self, Command};
 use crate::health::swim::SwimMessage;
+use crate::metrics::Report;
 
 /// UDP and IP headers.
 const HEADERS: u64 = 28;
@@ -24,6 +25,8 @@ pub enum StackMessage {
         /// What is said.
         message: SwimMessage,
     },
+    /// To the believed leader: what the sender has counted.
+    Metrics(Arc<Report>),
     /// The moves of agents that the sender knows.
     Moves(Arc<Moves>),
     /// The same, sent when the sender has just moved some agents.
@@ -145,6 +148,7 @@ impl Message for StackMessage {
                 // Kind, incarnation, sequence, clock, digest, flag, count; four bytes for each agent.
                 StackMessage::Heartbeat(beat) => Bytes(1 + 8 + 8 + 8 + 4 + 1 + 2 + 4 * beat.ready.len() as u64),
                 StackMessage::Swim { .. } => Bytes::ZERO,
+                StackMessage::Metrics(report) => Bytes(1) + report.bytes(),
                 StackMessage::Moves(moves) => Bytes(1 + 2) + moves.bytes(),
                 StackMessage::Order { moves, .. } => Bytes(1 + 2 + 8) + moves.bytes(),
                 StackMessage::Ask => Bytes(1),
@@ -161,9 +165,15 @@ impl Message for StackMessage {
             }
     }
 
+    fn carries_metrics(&self) -> bool {
+        matches!(self, StackMessage::Metrics(_))
+    }
+
     fn component(&self) -> Component {
         match self {
-            StackMessage::Heartbeat(_) | StackMessage::Swim { .. } | StackMessage::Report { .. } => Component::Health,
+            StackMessage::Heartbeat(_) | StackMessage::Swim { .. } | StackMessage::Report { .. } | StackMessage::Metrics(_) => {
+                Component::Health
+            }
             StackMessage::Moves(_)
             | StackMessage::Order { .. }
             | StackMessage::Ask

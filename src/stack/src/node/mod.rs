@@ -15,6 +15,9 @@
 //! | [`health_checks`] | checks, trends, alerts |
 //! | [`clocks`] | clocks of other nodes that are off |
 //! | [`chart`] | history, anomalies, slow leaks, and the health of services, zones and the cluster |
+//! | [`metrics`] | counting, collection, reports to the leader |
+//! | [`impairment`] | injected faults of the stack itself |
+//! | [`inspection`] | what a node shows to those who look at it |
 //! | [`reactions`] | reactions to the findings of the checks |
 //! | [`recovery`] | lifecycles, supervision trees, ladder, guard, gate for starts |
 //! | [`state`] | checkpoints and shipped copies |
@@ -39,9 +42,12 @@ mod cluster_view;
 mod comparisons;
 mod coordination;
 mod health_checks;
+mod impairment;
+mod inspection;
 mod life;
 mod membership;
 mod message;
+mod metrics;
 mod moves;
 mod peers;
 mod reactions;
@@ -54,15 +60,13 @@ mod watch;
 use std::sync::Arc;
 
 use hms_machine::{
-    AgentEvent, AgentId, Boot, CallOutcome, Cause, Component, Context, Directory, Exit, Input, Instant, Machine, NodeId, Probe,
-    Record, ServiceId, StateSource,
+    AgentEvent, AgentId, Boot, CallOutcome, Component, Context, Directory, Exit, Input, Instant, Machine, NodeId, Probe, Record,
+    ServiceId, StackFault, StateSource,
 };
 
 use crate::Configuration;
-use crate::breaker;
 use crate::health::checks::Reading;
 use crate::health::swim::Facts;
-use crate::health::{History, Rollup};
 use assignments::Assignments;
 use calls::Calls;
 use cluster::{Cluster, LeaderView};
@@ -94,6 +98,10 @@ pub struct Node {
     peers: Peers,
     assignments: Assignments,
     health_checks: HealthChecks,
+    /// `None` while metrics are off.
+    measured: Option<Box<metrics::Measured>>,
+    /// `None` unless a fault of the stack is injected.
+    impairment: Option<Box<impairment::Impairment>>,
     recovery: Recovery,
     states: States,
     cluster: Cluster,
@@ -130,6 +138,8 @@ impl Machine for Node {
             peers: Peers::new(&directory),
             assignments: Assignments::new(Arc::clone(&directory)),
             health_checks: HealthChecks::new(node, &configuration),
+            measured: None,
+            impairment: None,
             recovery: Recovery::new(&directory, node),
             states: States::default(),
             cluster: Cluster::new(node, &configuration, now),
@@ -146,6 +156,45 @@ impl Machine for Node {
     }
 
     fn handle(&mut self, input: Input<StackMessage>, cx: &mut Cx<'_>) {
+        if self.impairment.is_some() { self.handle_impaired(input, cx) } else { self.dispatch(input, cx) }
+    }
+
+    fn deadline(&self) -> Option<Instant> {
+        let parts = [
+            self.life.write_at,
+            self.life.wait_until,
+            self.watch.deadline(),
+            self.health_checks.deadline(),
+            self.metrics_deadline(),
+            self.impairment.as_ref().and_then(|impairment| impairment.deadline()),
+            self.recovery_at,
+            self.cluster.deadline(),
+            self.leaving.deadline(),
+            self.reconcile_deadline(),
+            self.coordination.as_ref().and_then(Coordination::deadline),
+            self.calls.deadline(),
+        ];
+        parts.into_iter().fold(None, earlier)
+    }
+
+    fn redeploy(&mut self, directory: &Arc<Directory>, now: Instant) {
+        self.directory = Arc::clone(directory);
+        self.reconcile_at = Some(now);
+    }
+
+    fn impair(&mut self, faults: &[StackFault], now: Instant) {
+        self.set_faults(faults, now);
+    }
+
+    fn replaces(record: &[u8]) -> Option<&'static [u8]> {
+        crate::coordination::replaces(record)
+    }
+}
+
+impl Node {
+    /// Passes an input to the components that it concerns.
+    fn dispatch(&mut self, input: Input<StackMessage>, cx: &mut Cx<'_>) {
+        let counted = self.count_input(&input, cx);
         match input {
             Input::Booted => self.begin(cx),
             Input::Message { from, message } => self.hear(from, message, cx),
@@ -187,74 +236,9 @@ impl Machine for Node {
                 }
             }
         }
-    }
-
-    fn deadline(&self) -> Option<Instant> {
-        let parts = [
-            self.life.write_at,
-            self.life.wait_until,
-            self.watch.deadline(),
-            self.health_checks.deadline(),
-            self.recovery_at,
-            self.cluster.deadline(),
-            self.leaving.deadline(),
-            self.reconcile_deadline(),
-            self.coordination.as_ref().and_then(Coordination::deadline),
-            self.calls.deadline(),
-        ];
-        parts.into_iter().fold(None, earlier)
-    }
-
-    fn redeploy(&mut self, directory: &Arc<Directory>, now: Instant) {
-        self.directory = Arc::clone(directory);
-        self.reconcile_at = Some(now);
-    }
-
-    fn replaces(record: &[u8]) -> Option<&'static [u8]> {
-        crate::coordination::replaces(record)
-    }
-}
-
-impl Node {
-    /// The id of this node.
-    pub fn id(&self) -> NodeId {
-        self.id
-    }
-
-    /// The incarnation of this node: larger is later. Without records of earlier incarnations it is the wall clock's nanoseconds,
-    /// at least 1.
-    pub fn incarnation(&self) -> u64 {
-        self.watch.incarnation().unwrap_or(self.life.incarnation)
-    }
-
-    /// Whether this node believes that `peer` has failed. A node that it does not monitor is believed alive.
-    pub fn suspects(&self, peer: NodeId) -> bool {
-        self.peers.suspects(peer)
-    }
-
-    /// Where this node believes that an agent is to run.
-    pub fn place_of(&self, agent: AgentId) -> NodeId {
-        self.assignments.node_of(agent)
-    }
-
-    /// The breakers of this node.
-    pub fn breakers(&self) -> &breaker::Registry {
-        self.calls.breakers()
-    }
-
-    /// Why this node reports itself as degraded; `None` if it does not.
-    pub fn degraded(&self) -> Option<Cause> {
-        self.health_checks.degraded()
-    }
-
-    /// The history of readings of this node and its agents, if it is kept.
-    pub fn history(&self) -> Option<&History> {
-        self.health_checks.chart().history()
-    }
-
-    /// The health of services, zones and the cluster as this node believes, if it leads.
-    pub fn rollup(&self) -> Option<&Rollup> {
-        self.health_checks.chart().rollup()
+        if let Some(first) = counted {
+            self.count_effects(first, cx);
+        }
     }
 
     fn is_edge(&self) -> bool {
@@ -268,6 +252,7 @@ impl Node {
 
     /// Calls `decide` with the recovery and the information that it needs for decisions.
     fn with_situation<T>(&mut self, decide: impl FnOnce(&mut Recovery, Situation<'_>) -> T) -> T {
+        let runs = !self.suffers(StackFault::SupervisorDead);
         let Node { recovery, recovery_at, configuration, directory, peers, assignments, states, health_checks, id, .. } = self;
         let replicas = |service: ServiceId| directory.services[service.index()].agents.iter();
         let situation = Situation {
@@ -280,11 +265,12 @@ impl Node {
             within_reach: &|agent| state::is_within_reach(agent, configuration, assignments, |node| !peers.suspects(node)),
             ready: &|service| replicas(service).any(|agent| peers.standing(*agent) != Standing::Out),
             checkpoint: &|agent| states.checkpoint(agent),
+            runs,
             disk: health_checks.disk(),
             work_time: &|agent| health_checks.work_time(agent),
         };
         let decided = decide(recovery, situation);
-        *recovery_at = recovery.deadline(configuration);
+        *recovery_at = recovery.deadline(configuration).filter(|_| runs);
         decided
     }
 
@@ -317,6 +303,7 @@ impl Node {
                 let news = self.watch.gossip(from, &message, cx);
                 self.learn(news, cx);
             }
+            StackMessage::Metrics(report) => self.take_report(from, report, cx),
             StackMessage::Ask => {
                 cx.charge(Component::Supervisor);
                 self.asked_for_moves(from, cx);
@@ -455,6 +442,7 @@ impl Node {
         if self.health_checks.deadline().is_some_and(|due| due <= cx.now) {
             self.run_health_checks(cx);
         }
+        self.collect_metrics(cx);
         if self.recovery_at.is_some_and(|due| due <= cx.now) {
             cx.charge(Component::Supervisor);
             let outcomes = self.with_situation(|recovery, situation| recovery.wake(situation, cx));

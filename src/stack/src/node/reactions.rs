@@ -10,7 +10,7 @@ use super::{Cx, Node};
 impl Node {
     /// Acts on findings about the node's own agents and the node itself.
     pub(super) fn act_on(&mut self, findings: Vec<Finding>, cx: &mut Cx<'_>) {
-        for finding in findings {
+        for finding in self.unless_supervisor_is_dead(findings) {
             let outcomes = match finding {
                 // A restart does not help against these causes.
                 Finding::Degraded(_, Cause::Latency | Cause::Queue | Cause::Clock) => Vec::new(),

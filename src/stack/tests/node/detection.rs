@@ -114,7 +114,7 @@ fn what_was_read_is_kept_and_is_not_with_history_off() {
         let mut cluster = Cluster::new(configuration);
         cluster.run(secs(10));
         let history = cluster.node(0).history()?;
-        let series = history.series(Subject::Node(NodeId(0)), ReadingKind::Processor)?;
+        let series = history.series((Subject::Node(NodeId(0)), ReadingKind::Processor))?;
         Some(series.query(Instant::ZERO, Instant::ZERO + secs(10)).len())
     };
     assert!(kept(Configuration::default()).is_some_and(|seconds| seconds >= 9));

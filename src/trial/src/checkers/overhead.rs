@@ -2,7 +2,7 @@
 
 use hms_machine::Component;
 use hms_scenario::model::Scenario;
-use hms_sim::world::Totals;
+use hms_sim::world::{Recorder, Totals};
 
 use crate::statistics::ratio;
 
@@ -15,6 +15,8 @@ pub struct Overhead {
     pub bytes: Option<f64>,
     /// The same, for each of [`Component::ALL`]; `None` where there is no capacity, or no message.
     pub by_component: [Shares; Component::ALL.len()],
+    /// The part of health monitoring that metrics take; `None` if none were collected.
+    pub metrics: Option<Shares>,
 }
 
 /// Shares of one component.
@@ -27,7 +29,7 @@ pub struct Shares {
 }
 
 /// Reads the figures off what was spent in a whole run.
-pub(crate) fn check(scenario: &Scenario, spent: &Totals) -> Overhead {
+pub(crate) fn check(scenario: &Scenario, spent: &Totals, recorder: &Recorder) -> Overhead {
     let cores: u32 = scenario.cluster.hosts.iter().map(|host| host.cores).sum();
     let capacity = f64::from(cores) * scenario.run.duration.as_secs_f64();
     let bytes = (spent.stack_bytes + spent.service_bytes) as f64;
@@ -39,6 +41,10 @@ pub(crate) fn check(scenario: &Scenario, spent: &Totals) -> Overhead {
         cpu: ratio(spent.stack_cpu.as_secs_f64(), capacity),
         bytes: ratio(spent.stack_bytes as f64, bytes),
         by_component: Component::ALL.map(share),
+        metrics: (!recorder.metrics_cpu.is_zero()).then(|| Shares {
+            cpu: ratio(recorder.metrics_cpu.as_secs_f64(), capacity),
+            bytes: ratio(recorder.metrics_bytes as f64, bytes),
+        }),
     }
 }
 

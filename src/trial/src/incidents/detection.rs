@@ -124,6 +124,7 @@ pub(super) fn leaves_traces(kind: &FaultKind, seen: Option<Seen>, elapsed: Durat
         | FaultKind::Link(_)
         | FaultKind::Partition(_)
         | FaultKind::ClockStrobe { .. }
+        | FaultKind::Stack(_)
         | FaultKind::Disk(_)
         | FaultKind::MemoryLeak { .. }
         | FaultKind::HandleLeak { .. }

@@ -67,6 +67,8 @@ pub(super) fn first_effect(incident: &Incident, fault: &ScheduledFault, evidence
         FaultKind::ClockDrift { ppm } => after(CLOCK.as_secs_f64() / (ppm.abs() * 1e-6)),
         FaultKind::ClockStep { .. } => at_once(clock_off(fault, evidence) >= CLOCK),
         FaultKind::ClockStrobe { by, .. } => at_once(*by >= CLOCK),
+        // Hosts and agents work as before.
+        FaultKind::Stack(_) => None,
         FaultKind::Pause => at_once(long && !incident.known),
         FaultKind::Link(LinkFault::Clog) => at_once(long),
         FaultKind::Disk(DiskFailure::Stall) => {

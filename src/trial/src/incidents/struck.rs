@@ -102,6 +102,7 @@ pub(super) fn kind_name(kind: &FaultKind) -> &'static str {
         FaultKind::ClockStep { .. } => "clock_step",
         FaultKind::ClockDrift { .. } => "clock_drift",
         FaultKind::ClockStrobe { .. } => "clock_strobe",
+        FaultKind::Stack(fault) => fault.name(),
         FaultKind::Disk(DiskFailure::Stall) => "disk_stall",
         FaultKind::Disk(DiskFailure::Full) => "disk_full",
         FaultKind::Disk(DiskFailure::Errors { .. }) => "disk_errors",
@@ -157,6 +158,7 @@ pub(super) fn promise(kind: &FaultKind) -> Promise {
         | FaultKind::ClockStep { .. }
         | FaultKind::ClockDrift { .. }
         | FaultKind::ClockStrobe { .. }
+        | FaultKind::Stack(_)
         | FaultKind::Surge { .. }
         | FaultKind::Herd { .. }
         | FaultKind::Regression { .. }

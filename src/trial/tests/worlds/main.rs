@@ -9,8 +9,11 @@ mod detection;
 mod evidence;
 mod healing;
 mod incidents;
+mod metrics;
 mod retries;
 mod small;
+mod stack_faults;
+mod switches;
 
 use std::sync::Arc;
 

@@ -15,6 +15,8 @@ use crate::evolution::evaluation::Combination;
 use crate::evolution::genes::Range;
 use crate::parameters::{number, parameters};
 
+/// Components that `all` leaves out, because they change nothing for clients. They are searched if a campaign names them.
+const NAMED_ONLY: &[&str] = &["metrics"];
 /// How far numbers may move if a campaign does not say.
 const REACH: f64 = 10.0;
 /// Probability of stopping a candidate wrongly if a campaign does not say.
@@ -46,7 +48,9 @@ impl Reader<'_> {
         let mut chosen: Vec<&'static str> = Vec::new();
         for (position, name) in file.genes.get_ref().iter().enumerate() {
             let wanted = name.get_ref().as_str();
-            let fits = |other: &&'static str| wanted == "all" || *other == wanted || component(other) == wanted;
+            let fits = |other: &&'static str| {
+                (wanted == "all" && !NAMED_ONLY.contains(&component(other))) || *other == wanted || component(other) == wanted
+            };
             let found: Vec<&'static str> = known.iter().copied().filter(fits).collect();
             if found.is_empty() {
                 let mut components: Vec<&str> = known.iter().map(|name| component(name)).collect();

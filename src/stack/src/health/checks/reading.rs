@@ -184,7 +184,7 @@ impl Reading {
         }
     }
 
-    /// The reading as one number for a series of [`History`](crate::health::History): seconds, a share of the limit, a ratio, or
+    /// The reading as one number for a series of [`History`](crate::metrics::History): seconds, a share of the limit, a ratio, or
     /// 1 for good and 0 for bad. `None` where there is none (no requests, a limit of zero).
     pub fn value(&self) -> Option<f64> {
         let share = |used: u64, limit: u64| (limit > 0).then(|| used as f64 / limit as f64);

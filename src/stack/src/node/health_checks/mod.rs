@@ -5,12 +5,13 @@
 
 mod pace;
 mod reports;
+mod storm;
 
 use std::collections::BTreeMap;
 
 use hms_machine::{
     AgentId, AgentReading, Bytes, Cause, Component, Context, Directory, DiskReading, Duration, Instant, NodeId, Probe, Purpose,
-    Reading as Measured,
+    Reading as Measured, ServiceId,
 };
 
 use pace::Pace;
@@ -153,6 +154,11 @@ impl HealthChecks {
     /// The history of readings, and the health of services, zones and the cluster.
     pub(crate) fn chart(&self) -> &Chart {
         &self.chart
+    }
+
+    /// See [`Chart::keep_history`].
+    pub(crate) fn keep_history(&mut self, keep: bool, configuration: &Configuration) {
+        self.chart.keep_history(keep, configuration);
     }
 
     /// Updates the health of services, zones and the cluster, if this node leads.
@@ -402,6 +408,26 @@ impl HealthChecks {
             standard(configuration).watch_peer(&mut self.checks, subject, cx.now, &mut cx.draw(PHASE));
         }
         self.report(subject, &[reading], configuration, directory, &mut Vec::new(), cx);
+    }
+
+    /// Takes the answered and the failed attempts at a whole service, from the metrics. Too many failures raise an alert.
+    pub(crate) fn check_service(
+        &mut self,
+        service: ServiceId,
+        (ok, errors): (u64, u64),
+        configuration: &Configuration,
+        directory: &Directory,
+        cx: &mut Cx<'_>,
+    ) {
+        let subject = Subject::Service(service);
+        if !configuration.checks.enabled {
+            return;
+        }
+        if self.checks.of(subject).next().is_none() {
+            let (check, schedule) = (Box::new(ErrorRate::new(&configuration.checks)), Schedule::Push { silence: None });
+            self.checks.register(Registration { name: "service errors", subject, schedule, check }, cx.now);
+        }
+        self.report(subject, &[Reading::Outcomes { ok, errors }], configuration, directory, &mut Vec::new(), cx);
     }
 
     fn report(

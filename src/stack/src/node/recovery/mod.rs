@@ -81,6 +81,8 @@ pub(crate) struct Situation<'a> {
     pub(crate) ready: &'a dyn Fn(ServiceId) -> bool,
     /// Whether a checkpoint of an agent was taken here.
     pub(crate) checkpoint: &'a dyn Fn(AgentId) -> bool,
+    /// False while an injected fault has stopped the supervisor.
+    pub(crate) runs: bool,
     /// Health of the host's disk.
     pub(crate) disk: Disk,
     /// How long a synthetic request to an agent usually takes here, if one was ever answered.

@@ -159,6 +159,9 @@ impl Recovery {
 
     /// Starts the agents that the gate releases.
     pub(crate) fn open_gate(&mut self, situation: Situation<'_>, cx: &mut Cx<'_>) {
+        if !situation.runs {
+            return;
+        }
         loop {
             let released = self.gate.release(&situation.configuration.guard, cx.now, situation.ready);
             if released.is_empty() {

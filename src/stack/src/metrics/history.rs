@@ -13,7 +13,6 @@ use std::collections::{BTreeMap, VecDeque};
 
 use hms_machine::{Duration, Instant};
 
-use super::checks::{Reading, ReadingKind, Subject};
 use crate::tunables::parameters;
 
 parameters! {
@@ -248,46 +247,32 @@ impl Series {
     }
 }
 
-/// The series of many subjects.
-#[derive(Clone, Debug, Default)]
-pub struct History {
+/// Many series, each under its key.
+#[derive(Clone, Debug)]
+pub struct History<K> {
     retention: Retention,
-    series: BTreeMap<(Subject, ReadingKind), Series>,
+    series: BTreeMap<K, Series>,
 }
 
-impl History {
+impl<K: Ord + Copy> History<K> {
     /// An empty history.
     pub fn new(retention: Retention) -> Self {
         History { retention, series: BTreeMap::new() }
     }
 
-    /// Adds a reading to its series.
-    pub fn record(&mut self, subject: Subject, reading: &Reading, at: Instant) {
-        let retention = self.retention;
-        if let Some(value) = reading.value() {
-            self.series.entry((subject, reading.kind())).or_insert_with(|| Series::new(retention)).record(value, at);
-        }
+    /// Adds a value to its series.
+    pub fn record(&mut self, key: K, value: f64, at: Instant) {
+        self.series.entry(key).or_insert_with(|| Series::new(self.retention)).record(value, at);
     }
 
-    /// The readings of this kind, as numbers (see [`Reading::value`]), if there were any.
-    pub fn series(&self, subject: Subject, kind: ReadingKind) -> Option<&Series> {
-        self.series.get(&(subject, kind))
-    }
-
-    /// Forgets all series of a subject.
-    pub fn forget(&mut self, subject: Subject) {
-        self.series.retain(|(known, _), _| *known != subject);
-    }
-
-    /// Memory in use by all series, bytes.
-    pub fn bytes(&self) -> usize {
-        self.series.values().map(Series::bytes).sum()
+    /// The series of this key, if it had a value.
+    pub fn series(&self, key: K) -> Option<&Series> {
+        self.series.get(&key)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use hms_machine::NodeId;
     use proptest::prelude::*;
 
     use super::*;
@@ -333,14 +318,13 @@ mod tests {
     }
 
     #[test]
-    fn a_subject_has_a_series_for_each_kind_of_reading_until_it_is_forgotten() {
-        let (mut history, node) = (History::default(), Subject::Node(NodeId(1)));
-        history.record(node, &Reading::Queue { depth: 1, limit: 4 }, at(1));
-        history.record(node, &Reading::Queue { depth: 1, limit: 0 }, at(1));
-        let queue = history.series(node, ReadingKind::Queue).unwrap();
+    fn each_key_has_a_series_of_its_own() {
+        let mut history = History::new(Retention::default());
+        history.record("queue", 0.25, at(1));
+        history.record("memory", 0.5, at(1));
+        let queue = history.series("queue").unwrap();
         assert_eq!(queue.summary(at(0), at(9)).map(|all| (all.mean, all.count)), Some((0.25, 1)));
-        history.forget(node);
-        assert_eq!(history.bytes(), 0);
+        assert!(history.series("disk").is_none());
     }
 
     proptest! {

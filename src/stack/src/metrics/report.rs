@@ -1,0 +1,47 @@
+//! What a node tells the leader about the time since its last report.
+
+use std::collections::BTreeMap;
+
+use hms_machine::Bytes;
+use serde::{Deserialize, Serialize};
+
+/// The counts of one node over a span of time.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Report {
+    /// Length of the span by the sender's clock.
+    pub seconds: f64,
+    /// Times that the sender began to suspect a host.
+    pub suspicions: u64,
+    /// The services for which anything was counted, by their ids.
+    pub services: BTreeMap<u32, ServiceReport>,
+}
+
+/// The counts of one node for one service.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct ServiceReport {
+    /// Calls that began.
+    pub calls: u64,
+    /// Attempts that were answered.
+    pub answered: u64,
+    /// Attempts that were sent and failed.
+    pub failed: u64,
+    /// Sum of the times of answered attempts.
+    pub answered_seconds: f64,
+    /// The same times in buckets: seconds, and how many.
+    pub latencies: Vec<(f32, u64)>,
+    /// Requests that the sender's own agents answered.
+    pub served: u64,
+    /// Sum of their times from admission to answer.
+    pub served_seconds: f64,
+    /// Sum of their times in the queue.
+    pub waited_seconds: f64,
+    /// Failures of the sender's own agents.
+    pub failures: u64,
+}
+
+impl Report {
+    /// Size on the wire: four bytes for each number and for each bucket.
+    pub fn bytes(&self) -> Bytes {
+        Bytes(4 * (3 + self.services.values().map(|service| 10 + service.latencies.len() as u64).sum::<u64>()))
+    }
+}
