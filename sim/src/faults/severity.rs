@@ -15,6 +15,7 @@ pub(super) fn scaled(kind: &FaultKind, severity: Ratio) -> FaultKind {
         | FaultKind::Change(_)
         | FaultKind::CrashLoop { .. }
         | FaultKind::Pause
+        | FaultKind::Stack(_)
         | FaultKind::Hang
         | FaultKind::Partition(_) => kind.clone(),
         FaultKind::SlowCpu { speed } => {

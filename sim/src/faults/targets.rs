@@ -32,6 +32,7 @@ pub(super) fn scope(kind: &FaultKind) -> Scope {
         | FaultKind::ClockStep { .. }
         | FaultKind::ClockDrift { .. }
         | FaultKind::ClockStrobe { .. }
+        | FaultKind::Stack(_)
         | FaultKind::Disk(_) => Scope::Hosts,
         FaultKind::AgentCrash
         | FaultKind::CrashLoop { .. }

@@ -77,7 +77,7 @@ impl<M: Machine> World<M> {
             .reporting_to(&mut self.reported)
             .notifying(&mut self.notices);
         act(machine, &mut cx);
-        let spent = cx.spent();
+        let (spent, on_metrics) = (cx.spent(), cx.spent_on_metrics());
         let component = cx.component();
         let reason = cx.reason();
         if !self.reported.is_empty() {
@@ -91,7 +91,11 @@ impl<M: Machine> World<M> {
                 host.cpu.submit(now, Task::Overhead, spent, Class::Stack);
                 self.rearm_cpu(node, kernel);
             }
-            self.count_stack(node, component, fixed + spent);
+            self.count_stack(node, component, fixed + spent - on_metrics);
+            if !on_metrics.is_zero() {
+                self.count_stack(node, Component::Health, on_metrics);
+                self.recorder.metrics_cpu += (fixed + on_metrics).mul_f64(1.0 / self.scenario.cluster.hosts[node.index()].speed);
+            }
         }
         if !self.notices.is_empty() {
             std::mem::take(&mut self.notices).into_iter().for_each(|notice| self.take_notice(node, notice, kernel));
@@ -127,6 +131,9 @@ impl<M: Machine> World<M> {
             Effect::Send { to, message } if self.is_withheld(node, to, &message) => {}
             Effect::Send { to, message } => {
                 self.recorder.stack_bytes_by[message.component().index()] += message.bytes().0;
+                if message.carries_metrics() {
+                    self.recorder.metrics_bytes += message.bytes().0;
+                }
                 self.transmit(node, to, Payload::Stack(message), kernel);
             }
             Effect::Persist { record, token } => self.persist(node, record, token, kernel),

@@ -9,7 +9,8 @@ use crate::health::checks::CheckConfiguration;
 use crate::health::detector::contract::ContractConfiguration;
 use crate::health::links::LinkConfiguration;
 use crate::health::swim::SwimConfiguration;
-use crate::health::{AggregationConfiguration, HealthConfiguration, HistoryConfiguration, PredictionConfiguration};
+use crate::health::{AggregationConfiguration, HealthConfiguration, PredictionConfiguration};
+use crate::metrics::{HistoryConfiguration, MetricsConfiguration};
 use crate::optimizer::OptimizerConfiguration;
 use crate::overload::{
     BudgetConfiguration, BulkheadConfiguration, ConcurrencyConfiguration, HedgeConfiguration, RateConfiguration,
@@ -59,6 +60,8 @@ components! {
     anomaly: AnomalyConfiguration,
     /// What readings were.
     history: HistoryConfiguration,
+    /// Counters, gauges and histograms over time.
+    metrics: MetricsConfiguration,
     /// Health of services, zones and the cluster.
     aggregation: AggregationConfiguration,
     /// Alerts to people.

@@ -12,6 +12,7 @@ mod configuration;
 pub mod coordination;
 pub mod document;
 pub mod health;
+pub mod metrics;
 mod node;
 pub mod optimizer;
 pub mod overload;

@@ -253,7 +253,7 @@ impl Trial {
             quorum_lost: checkers::quorum::check(&voters, trace),
             changes,
             breakers: checkers::breakers::check(trace, end),
-            overhead: checkers::overhead::check(scenario, &spent),
+            overhead: checkers::overhead::check(scenario, &spent, &recorder),
         };
         let slos = slos::read(scenario, &recorder, &incidents);
         let objectives = objectives::read(scenario, &recorder, &spent, &incidents, &findings, &slos);

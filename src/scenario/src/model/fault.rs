@@ -2,7 +2,7 @@
 
 use super::push::{ChangeFault, Push};
 use crate::file::SwarmKind;
-use hms_machine::{Bytes, Distribution, Duration, Instant, NodeId, Ratio, ServiceId};
+use hms_machine::{Bytes, Distribution, Duration, Instant, NodeId, Ratio, ServiceId, StackFault};
 
 /// A rule that yields faults; the seed turns it into scheduled occurrences.
 #[derive(Clone, Debug, PartialEq)]
@@ -188,6 +188,8 @@ pub enum FaultKind {
     },
     /// A push of configuration, or a fault of its store.
     Change(ChangeFault),
+    /// A part of the stack on a host fails.
+    Stack(StackFault),
     /// Gray failure: probes pass, a share of the work fails.
     Gray {
         /// Share of requests answered with an error.
@@ -226,6 +228,7 @@ impl FaultKind {
             | FaultKind::Change(_)
             | FaultKind::CrashLoop { .. }
             | FaultKind::Pause
+            | FaultKind::Stack(_)
             | FaultKind::Hang
             | FaultKind::Link(LinkFault::Clog)
             | FaultKind::Partition(_)

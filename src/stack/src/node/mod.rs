@@ -15,6 +15,9 @@
 //! | [`health_checks`] | checks, trends, alerts |
 //! | [`clocks`] | clocks of other nodes that are off |
 //! | [`chart`] | history, anomalies, slow leaks, and the health of services, zones and the cluster |
+//! | [`metrics`] | counting, collection, reports to the leader |
+//! | [`impairment`] | injected faults of the stack itself |
+//! | [`inspection`] | what a node shows to those who look at it |
 //! | [`reactions`] | reactions to the findings of the checks |
 //! | [`recovery`] | lifecycles, supervision trees, ladder, guard, gate for starts |
 //! | [`state`] | checkpoints and shipped copies |
@@ -41,9 +44,12 @@ mod cluster_view;
 mod comparisons;
 mod coordination;
 mod health_checks;
+mod impairment;
+mod inspection;
 mod life;
 mod membership;
 mod message;
+mod metrics;
 mod moves;
 mod peers;
 mod reactions;
@@ -57,15 +63,13 @@ use std::sync::Arc;
 
 use hms_machine::change::Instruction;
 use hms_machine::{
-    AgentEvent, AgentId, Boot, CallOutcome, Cause, Component, Context, Directory, Exit, Input, Instant, Machine, NodeId, Probe,
-    Record, ServiceId, StateSource,
+    AgentEvent, AgentId, Boot, CallOutcome, Component, Context, Directory, Exit, Input, Instant, Machine, NodeId, Probe, Record,
+    ServiceId, StackFault, StateSource,
 };
 
 use crate::Configuration;
-use crate::breaker;
 use crate::health::checks::Reading;
 use crate::health::swim::Facts;
-use crate::health::{History, Rollup};
 use assignments::Assignments;
 use calls::Calls;
 use changes::Changes;
@@ -98,6 +102,10 @@ pub struct Node {
     peers: Peers,
     assignments: Assignments,
     health_checks: HealthChecks,
+    /// `None` while metrics are off.
+    measured: Option<Box<metrics::Measured>>,
+    /// `None` unless a fault of the stack is injected.
+    impairment: Option<Box<impairment::Impairment>>,
     recovery: Recovery,
     states: States,
     cluster: Cluster,
@@ -136,6 +144,8 @@ impl Machine for Node {
             peers: Peers::new(&directory),
             assignments: Assignments::new(Arc::clone(&directory)),
             health_checks: HealthChecks::new(node, &configuration),
+            measured: None,
+            impairment: None,
             recovery: Recovery::new(&directory, node),
             states: States::default(),
             cluster: Cluster::new(node, &configuration, now),
@@ -153,6 +163,54 @@ impl Machine for Node {
     }
 
     fn handle(&mut self, input: Input<StackMessage>, cx: &mut Cx<'_>) {
+        if self.impairment.is_some() { self.handle_impaired(input, cx) } else { self.dispatch(input, cx) }
+    }
+
+    fn deadline(&self) -> Option<Instant> {
+        let parts = [
+            self.life.write_at,
+            self.life.wait_until,
+            self.watch.deadline(),
+            self.health_checks.deadline(),
+            self.metrics_deadline(),
+            self.impairment.as_ref().and_then(|impairment| impairment.deadline()),
+            self.recovery_at,
+            self.cluster.deadline(),
+            self.leaving.deadline(),
+            self.reconcile_deadline(),
+            self.coordination.as_ref().and_then(Coordination::deadline),
+            self.changes.as_deref().and_then(Changes::deadline),
+            self.calls.deadline(),
+        ];
+        parts.into_iter().fold(None, earlier)
+    }
+
+    fn redeploy(&mut self, directory: &Arc<Directory>, now: Instant) {
+        self.directory = Arc::clone(directory);
+        self.reconcile_at = Some(now);
+    }
+
+    fn impair(&mut self, faults: &[StackFault], now: Instant) {
+        self.set_faults(faults, now);
+    }
+
+    fn instruct(&mut self, instruction: &Instruction, cx: &mut Cx<'_>) {
+        self.take_instruction(instruction, cx);
+    }
+
+    fn release(&self) -> u32 {
+        self.changes.as_ref().map_or(0, |changes| changes.release(self.id))
+    }
+
+    fn replaces(record: &[u8]) -> Option<&'static [u8]> {
+        crate::coordination::replaces(record).or(Some(crate::rollout::MARK).filter(|mark| record.starts_with(mark)))
+    }
+}
+
+impl Node {
+    /// Passes an input to the components that it concerns.
+    fn dispatch(&mut self, input: Input<StackMessage>, cx: &mut Cx<'_>) {
+        let counted = self.count_input(&input, cx);
         self.observe_for_changes(&input, cx);
         match input {
             Input::Booted => self.begin(cx),
@@ -201,83 +259,9 @@ impl Machine for Node {
                 }
             }
         }
-    }
-
-    fn deadline(&self) -> Option<Instant> {
-        let parts = [
-            self.life.write_at,
-            self.life.wait_until,
-            self.watch.deadline(),
-            self.health_checks.deadline(),
-            self.recovery_at,
-            self.cluster.deadline(),
-            self.leaving.deadline(),
-            self.reconcile_deadline(),
-            self.coordination.as_ref().and_then(Coordination::deadline),
-            self.changes.as_deref().and_then(Changes::deadline),
-            self.calls.deadline(),
-        ];
-        parts.into_iter().fold(None, earlier)
-    }
-
-    fn redeploy(&mut self, directory: &Arc<Directory>, now: Instant) {
-        self.directory = Arc::clone(directory);
-        self.reconcile_at = Some(now);
-    }
-
-    fn instruct(&mut self, instruction: &Instruction, cx: &mut Cx<'_>) {
-        self.take_instruction(instruction, cx);
-    }
-
-    fn release(&self) -> u32 {
-        self.changes.as_ref().map_or(0, |changes| changes.release(self.id))
-    }
-
-    fn replaces(record: &[u8]) -> Option<&'static [u8]> {
-        crate::coordination::replaces(record).or(Some(crate::rollout::MARK).filter(|mark| record.starts_with(mark)))
-    }
-}
-
-impl Node {
-    /// The id of this node.
-    pub fn id(&self) -> NodeId {
-        self.id
-    }
-
-    /// The incarnation of this node: larger is later. Without records of earlier incarnations it is the wall clock's nanoseconds,
-    /// at least 1.
-    pub fn incarnation(&self) -> u64 {
-        self.watch.incarnation().unwrap_or(self.life.incarnation)
-    }
-
-    /// Whether this node believes that `peer` has failed. A node that it does not monitor is believed alive.
-    pub fn suspects(&self, peer: NodeId) -> bool {
-        self.peers.suspects(peer)
-    }
-
-    /// Where this node believes that an agent is to run.
-    pub fn place_of(&self, agent: AgentId) -> NodeId {
-        self.assignments.node_of(agent)
-    }
-
-    /// The breakers of this node.
-    pub fn breakers(&self) -> &breaker::Registry {
-        self.calls.breakers()
-    }
-
-    /// Why this node reports itself as degraded; `None` if it does not.
-    pub fn degraded(&self) -> Option<Cause> {
-        self.health_checks.degraded()
-    }
-
-    /// The history of readings of this node and its agents, if it is kept.
-    pub fn history(&self) -> Option<&History> {
-        self.health_checks.chart().history()
-    }
-
-    /// The health of services, zones and the cluster as this node believes, if it leads.
-    pub fn rollup(&self) -> Option<&Rollup> {
-        self.health_checks.chart().rollup()
+        if let Some(first) = counted {
+            self.count_effects(first, cx);
+        }
     }
 
     fn is_edge(&self) -> bool {
@@ -291,6 +275,7 @@ impl Node {
 
     /// Calls `decide` with the recovery and the information that it needs for decisions.
     fn with_situation<T>(&mut self, decide: impl FnOnce(&mut Recovery, Situation<'_>) -> T) -> T {
+        let runs = !self.suffers(StackFault::SupervisorDead);
         let Node { recovery, recovery_at, configuration, directory, peers, assignments, states, health_checks, id, .. } = self;
         let replicas = |service: ServiceId| directory.services[service.index()].agents.iter();
         let situation = Situation {
@@ -303,11 +288,12 @@ impl Node {
             within_reach: &|agent| state::is_within_reach(agent, configuration, assignments, |node| !peers.suspects(node)),
             ready: &|service| replicas(service).any(|agent| peers.standing(*agent) != Standing::Out),
             checkpoint: &|agent| states.checkpoint(agent),
+            runs,
             disk: health_checks.disk(),
             work_time: &|agent| health_checks.work_time(agent),
         };
         let decided = decide(recovery, situation);
-        *recovery_at = recovery.deadline(configuration);
+        *recovery_at = recovery.deadline(configuration).filter(|_| runs);
         decided
     }
 
@@ -340,6 +326,7 @@ impl Node {
                 let news = self.watch.gossip(from, &message, cx);
                 self.learn(news, cx);
             }
+            StackMessage::Metrics(report) => self.take_report(from, report, cx),
             StackMessage::Ask => {
                 cx.charge(Component::Supervisor);
                 self.asked_for_moves(from, cx);
@@ -479,6 +466,7 @@ impl Node {
         if self.health_checks.deadline().is_some_and(|due| due <= cx.now) {
             self.run_health_checks(cx);
         }
+        self.collect_metrics(cx);
         if self.recovery_at.is_some_and(|due| due <= cx.now) {
             cx.charge(Component::Supervisor);
             let outcomes = self.with_situation(|recovery, situation| recovery.wake(situation, cx));

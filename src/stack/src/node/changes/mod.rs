@@ -61,11 +61,6 @@ impl Changes {
 }
 
 impl Node {
-    /// The configuration that the node works with now.
-    pub fn configuration(&self) -> &Configuration {
-        &self.configuration
-    }
-
     /// Takes from an input what changes are judged by.
     pub(super) fn observe_for_changes(&mut self, input: &Input<StackMessage>, cx: &mut Cx<'_>) {
         let Some(changes) = &mut self.changes else { return };
