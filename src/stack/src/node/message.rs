@@ -9,8 +9,8 @@ use hms_machine::{AgentId, Bytes, Component, Instant, Message, NodeId};
 use super::assignments::Moves;
 use crate::coordination::{self, Command};
 use crate::health::swim::SwimMessage;
-use crate::rollout::RolloutMessage;
 use crate::metrics::Report;
+use crate::rollout::RolloutMessage;
 
 /// UDP and IP headers.
 const HEADERS: u64 = 28;

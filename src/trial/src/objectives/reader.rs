@@ -115,7 +115,8 @@ impl<'a> Reader<'a> {
 
     /// Objectives of healing and of what it must not do.
     fn healing(&self, name: &str) -> Option<f64> {
-        let Findings { changes: _,
+        let Findings {
+            changes: _,
             detectors,
             alarms: _,
             recoveries,
