@@ -56,9 +56,10 @@ fn late_monitors_detect_a_crash_later() {
 }
 
 #[test]
-fn blind_monitors_suspect_everybody_and_move_nothing() {
+fn blind_monitors_suspect_everybody_and_a_leader_that_doubts_its_own_moves_nothing() {
+    assert!(graceful(&[&fault("monitor_blind", ALL)], Configuration::default()).objective("moved") > Some(0.0));
     for (target, blind) in [("target = { node = 0 }", 1), (ALL, 5)] {
-        let outcome = graceful(&[&fault("monitor_blind", target)], Configuration::default());
+        let outcome = graceful(&[&fault("monitor_blind", target)], with(|all| all.guard.doubt_monitor = true));
         assert_eq!(times(&outcome, |record| matches!(record, Record::Suspected(_))).len(), 4 * blind);
         assert_eq!(outcome.objective("moved"), Some(0.0));
     }

@@ -15,8 +15,8 @@ use crate::evolution::evaluation::Combination;
 use crate::evolution::genes::Range;
 use crate::parameters::{number, parameters};
 
-/// Components that `all` leaves out, because they change nothing for clients. They are searched if a campaign names them.
-const NAMED_ONLY: &[&str] = &["metrics"];
+/// Components and parameters that are searched only if a campaign names them: in most scenarios they change nothing for clients.
+const NAMED_ONLY: &[&str] = &["metrics", "guard.doubt_monitor"];
 /// How far numbers may move if a campaign does not say.
 const REACH: f64 = 10.0;
 /// Probability of stopping a candidate wrongly if a campaign does not say.
@@ -51,7 +51,8 @@ impl Reader<'_> {
             let fits = |other: &&'static str| {
                 (wanted == "all" && !NAMED_ONLY.contains(&component(other))) || *other == wanted || component(other) == wanted
             };
-            let found: Vec<&'static str> = known.iter().copied().filter(fits).collect();
+            let found: Vec<&'static str> =
+                known.iter().copied().filter(fits).filter(|other| *other == wanted || !NAMED_ONLY.contains(other)).collect();
             if found.is_empty() {
                 let mut components: Vec<&str> = known.iter().map(|name| component(name)).collect();
                 components.dedup();

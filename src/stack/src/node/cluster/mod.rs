@@ -257,7 +257,7 @@ impl Cluster {
             self.refused.clear();
         }
         self.note_leadership(view, cx);
-        if all_answered && self.is_cut_off(view) {
+        if all_answered && (self.is_cut_off(view) || doubts_monitor(view)) {
             // When the other nodes can be reached again, they return one by one. None may be taken for failed in the meantime.
             self.down.values_mut().for_each(|since| *since = cx.now);
         } else if all_answered && has_to_move && self.leads {
@@ -474,6 +474,12 @@ fn count(nodes: impl Iterator<Item = NodeId>, is_such: impl Fn(NodeId) -> bool) 
         of_them: sum.of_them + u32::from(is_such(node)),
         all: sum.all + 1,
     })
+}
+
+/// Whether this node suspects so many hosts that its own monitor is more likely at fault.
+fn doubts_monitor(view: LeaderView<'_>) -> bool {
+    let (guard, Count { of_them, all }) = (&view.configuration.guard, view.peers.suspected());
+    guard.enabled && guard.doubt_monitor && f64::from(of_them) > guard.majority * f64::from(all)
 }
 
 /// Whether the configuration lets a leader move agents.

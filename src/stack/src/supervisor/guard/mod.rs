@@ -43,6 +43,8 @@ parameters! {
             "Time after which a service may have one more recovery in a zone.";
         majority: f64 = real(0.0, 1.0, 0.5),
             "When more than this share of the nodes seem to be down, nothing is moved or isolated; in a zone, only if a quorum agrees.";
+        doubt_monitor: bool = switch(false),
+            "A leader that suspects more than `majority` of the hosts moves no agent, even if they answer it: its own monitor is more likely at fault. Off: a leader whose monitor is late or blind moves their agents to itself.";
         quorum: f64 = real(0.0, 1.0, 0.5),
             "More than this share of the nodes that were asked must agree before an agent is isolated.";
         recovery_timeout: Duration = duration(ms(100), hours(1), mins(2)),
