@@ -26,8 +26,10 @@ fn json_has_a_row_for_each_promise_with_the_documented_keys() {
     let report: serde_json::Value = serde_json::from_str(&ended.stdout).unwrap();
     let rows = report["rows"].as_array().unwrap();
     let ids: Vec<_> = rows.iter().map(|row| row["id"].as_str().unwrap()).collect();
-    for id in ["HM-S1", "HM-S2", "HM-S3", "AS-S1", "AS-S2", "AS-S3", "AS-S4", "CB-S1", "CB-S3", "CB-S4"] {
-        assert!(ids.contains(&id), "no {id} in {ids:?}");
+    let criteria =
+        ["HM", "AS", "PM", "DC", "CB"].into_iter().flat_map(|part| (1..=4).map(move |number| format!("{part}-S{number}")));
+    for id in criteria.chain(["IN-S1".to_owned()]) {
+        assert!(ids.contains(&id.as_str()), "no {id} in {ids:?}");
     }
     for row in rows {
         let mut keys: Vec<_> = row.as_object().unwrap().keys().map(String::as_str).collect();

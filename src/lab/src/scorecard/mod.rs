@@ -3,12 +3,15 @@
 //! Many seeds are run in one or several scenarios. Their results are pooled, so that a percentile is one of all incidents and not a mean
 //! of percentiles.
 //!
-//! **Contract.** The same inputs give the same scorecard on any number of threads. A figure counts as reached or missed only if its whole
+//! **Contract.** The same inputs give the same scorecard on any number of threads; only the speed of queries depends on the machine.
+//! A figure counts as reached or missed only if its whole
 //! interval does; a figure that no run could measure has no value and no verdict.
 
 mod figures;
 mod reading;
 mod sample;
+mod storage;
+mod whole;
 
 use std::borrow::Cow;
 use std::sync::OnceLock;
@@ -176,6 +179,7 @@ fn scored(cells: Vec<Option<Result<Sample, ScorecardError>>>, scenarios: &[Input
         found.extend(own(inputs.scenario(), runs, scenarios.len() > 1));
     }
     found.extend(rows(&samples, whole.len()));
+    found.extend(scenarios.iter().take(1).flat_map(|first| storage::rows(first.stack())));
     Ok(Scored { seeds: whole.len() as u64, rows: found })
 }
 
@@ -216,7 +220,7 @@ fn pass(verdict: Verdict) -> Option<bool> {
 
 /// The rows of these runs, of which so many are of one scenario.
 fn rows(samples: &[Sample], seeds: usize) -> Vec<Row> {
-    FIGURES.iter().enumerate().map(|(place, figure)| row(figure, place as u64, samples, seeds)).collect()
+    FIGURES.iter().chain(&whole::FIGURES).enumerate().map(|(place, figure)| row(figure, place as u64, samples, seeds)).collect()
 }
 
 fn row(figure: &Figure, place: u64, samples: &[Sample], seeds: usize) -> Row {

@@ -122,7 +122,7 @@ fn wider(one: (f64, f64), other: Option<(f64, f64)>) -> (f64, f64) {
 }
 
 /// The interval of a share of so many (Wilson 1927, "Probable inference, the law of succession, and statistical inference").
-fn wilson(share: f64, count: f64) -> (f64, f64) {
+pub(super) fn wilson(share: f64, count: f64) -> (f64, f64) {
     let square = ERRORS * ERRORS;
     let middle = (share + square / (2.0 * count)) / (1.0 + square / count);
     let half = ERRORS / (1.0 + square / count) * (share * (1.0 - share) / count + square / (4.0 * count * count)).sqrt();

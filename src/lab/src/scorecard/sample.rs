@@ -6,6 +6,8 @@ use hms_trial::checkers::cascades::Kind;
 use hms_trial::checkers::consensus::Consensus;
 use hms_trial::{Incident, Outcome};
 
+use super::whole::StackSample;
+
 /// The contribution of one run to the figures.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Sample {
@@ -31,6 +33,7 @@ pub(super) struct Sample {
     pub(super) cpu: Option<f64>,
     pub(super) bytes: Option<f64>,
     pub(super) breaker_cpu: Option<f64>,
+    pub(super) stack: StackSample,
     pub(super) whole: f64,
     pub(super) rebuilt: f64,
     pub(super) entries_kept: f64,
@@ -86,6 +89,7 @@ impl Sample {
             cpu: overhead.by_component[Component::Health.index()].cpu,
             bytes: overhead.by_component[Component::Health.index()].bytes,
             breaker_cpu: overhead.cpu_of(Component::Breaker),
+            stack: StackSample::new(outcome, run.sample_every),
             whole: findings.state.whole as f64,
             rebuilt: findings.state.rebuilt as f64,
             entries_kept: findings.state.acknowledged.saturating_sub(findings.state.lost) as f64,
