@@ -5,8 +5,8 @@ use clap::builder::styling::{AnsiColor, Styles};
 use clap::{Parser, Subcommand};
 
 use crate::commands::{
-    advise, bench, bundle, check, compare, completions, conformance, dataset, doctor, evolve, export, gui, init, merge, plan,
-    plot, presets, query, replay, run, schema, scorecard, status, submit, swarm, sweep,
+    advise, bench, bundle, check, compare, completions, conformance, dataset, doctor, evolve, export, gui, init, merge, metrics,
+    plan, plot, presets, query, replay, run, schema, scorecard, status, submit, swarm, sweep,
 };
 use crate::version::VERSION;
 
@@ -72,6 +72,7 @@ pub(crate) enum Command {
     Schema(schema::Arguments),
     Replay(replay::Arguments),
     Export(export::Arguments),
+    Metrics(metrics::Arguments),
     Dataset(dataset::Arguments),
     Plot(plot::Arguments),
     Bench(bench::Arguments),

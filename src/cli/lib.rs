@@ -65,6 +65,7 @@ pub fn main(words: Vec<OsString>, host: Option<Host>) -> u8 {
         Command::Schema(arguments) => commands::schema::run(&arguments),
         Command::Replay(arguments) => commands::replay::run(&arguments),
         Command::Export(arguments) => commands::export::run(&arguments),
+        Command::Metrics(arguments) => commands::metrics::run(&arguments),
         Command::Conformance(arguments) => commands::conformance::run(&arguments),
         Command::Swarm(arguments) => commands::swarm::run(&arguments),
         Command::Dataset(arguments) => commands::dataset::run(&arguments),

@@ -7,6 +7,7 @@ use std::fmt::Write as _;
 use comfy_table::presets::NOTHING;
 use comfy_table::{CellAlignment, Table};
 use hms_lab::machine::{Cause, Component, Duration, Instant, NodeId};
+use hms_lab::operation::Operation;
 use hms_lab::scenario::model::{Scenario, SloGoal};
 use hms_lab::scorecard::{Promised, promised};
 use hms_lab::trial::{DetectionKind, Incident, Outcome, Recovery, SeriesRow, Unit};
@@ -26,7 +27,7 @@ pub(crate) fn summary(scenario: &Scenario, outcome: &Outcome, wall: std::time::D
     losses::losses(&mut text, scenario, outcome);
     checks(&mut text, scenario, outcome);
     charts(&mut text, scenario, outcome);
-    figures(&mut text, outcome);
+    figures(&mut text, scenario, outcome);
     text
 }
 
@@ -284,7 +285,7 @@ fn fault_marks(scenario: &Scenario, outcome: &Outcome, width: usize) -> String {
     marks.into_iter().collect()
 }
 
-fn figures(text: &mut String, outcome: &Outcome) {
+fn figures(text: &mut String, scenario: &Scenario, outcome: &Outcome) {
     const SHOWN: [(&str, &str); 15] = [
         ("client_loss", "requests lost"),
         ("client_outage", "outage per fault"),
@@ -306,14 +307,26 @@ fn figures(text: &mut String, outcome: &Outcome) {
     const RARE: [(&str, &str); 3] =
         [("state_lost", "state entries lost"), ("started_twice", "duplicate processes"), ("cascades", "cascades")];
     let happened = RARE.iter().filter(|(name, _)| outcome.objective(name).is_some_and(|value| value != 0.0));
+    let Operation { utilization, utilization_peak, faults_per_hour, outages_per_hour, degraded_time, loss_peak } =
+        Operation::of(scenario, outcome);
+    let share = |value| with_unit(value, Unit::Ratio);
+    let operation = [
+        ("CPU in use", utilization.map(share)),
+        ("CPU at the peak", utilization_peak.map(share)),
+        ("faults per hour", faults_per_hour.map(figure)),
+        ("outages per hour", outages_per_hour.map(figure)),
+        ("time degraded", degraded_time.map(share)),
+        ("lost at the worst", loss_peak.map(share)),
+    ];
     let cells: Vec<String> = SHOWN
         .iter()
         .chain(happened)
         .filter_map(|(name, label)| {
             let objective = outcome.objectives.iter().find(|objective| objective.definition.name == *name)?;
-            let shown = objective.value.map_or_else(|| "–".to_owned(), |value| with_unit(value, objective.definition.unit));
-            Some(format!("{label:>22}  {shown:<18}"))
+            Some((*label, objective.value.map(|value| with_unit(value, objective.definition.unit))))
         })
+        .chain(operation)
+        .map(|(label, shown)| format!("{label:>22}  {:<18}", shown.as_deref().unwrap_or("–")))
         .collect();
     for row in cells.chunks(2) {
         let _ = writeln!(text, "{}", row.concat().trim_end());

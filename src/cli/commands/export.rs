@@ -106,7 +106,7 @@ pub(super) fn to_stdout<T>(write: impl FnOnce(&mut dyn Write) -> Result<T, Expor
 }
 
 /// Writes under a temporary name and renames, so that the file is complete or missing.
-fn to_file(path: &Path, write: impl FnOnce(&mut BufWriter<File>) -> Result<u64, ExportError>) -> Result<u64, Failure> {
+pub(super) fn to_file<T>(path: &Path, write: impl FnOnce(&mut BufWriter<File>) -> Result<T, ExportError>) -> Result<T, Failure> {
     let mut name = path.as_os_str().to_owned();
     name.push(format!(".partial-{}", std::process::id()));
     let partial = PathBuf::from(name);

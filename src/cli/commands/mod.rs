@@ -14,6 +14,7 @@ pub(crate) mod export;
 pub(crate) mod gui;
 pub(crate) mod init;
 pub(crate) mod merge;
+pub(crate) mod metrics;
 pub(crate) mod plan;
 pub(crate) mod plot;
 pub(crate) mod presets;

@@ -34,6 +34,7 @@ then results/NAME-SEED-2 and so on for other values or files. results/latest poi
 --json prints one object:
   name, seed, run_id, trace_hash, events, incidents, simulated_seconds, wall_seconds, out (null if it could not be written),
   objectives: { name: { value (null where the run gives nothing to measure), unit } },
+  operation: { utilization, utilization_peak, faults_per_hour, outages_per_hour, degraded_time, loss_peak },
   lost: [{ requests, load, service, reason, substituted, not_retried, component, parameter }] (what clients lost, and why),
   slos: [{ name, limit, value, kept }] (objectives of the scenario's own; times in seconds)";
 
@@ -232,6 +233,7 @@ fn report(inputs: &Inputs, outcome: &Outcome, wall: std::time::Duration, out: Op
         "wall_seconds": wall.as_secs_f64(),
         "out": out.map(|out| out.display().to_string()),
         "objectives": objectives,
+        "operation": hms_lab::operation::Operation::of(scenario, outcome),
         "lost": summary::losses::report(scenario, outcome),
         "slos": slos.collect::<Vec<Value>>(),
     })

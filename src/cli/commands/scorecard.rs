@@ -140,7 +140,7 @@ fn table(rows: &[Row]) -> String {
 }
 
 /// Up to four significant digits.
-fn figure(value: f64) -> String {
+pub(super) fn figure(value: f64) -> String {
     let lead = if value == 0.0 { 0 } else { value.abs().log10().floor() as i32 };
     format!("{value:.*}", usize::try_from(3 - lead).unwrap_or(0).min(6))
 }

@@ -1,0 +1,90 @@
+//! `hms metrics`.
+
+use std::fs::File;
+use std::process::Command;
+
+use super::Bench;
+
+/// The name of the load has what formats must escape.
+const WORLD: &str = r#"version = 1
+run.duration = "60s"
+cluster.nodes = 2
+[[service]]
+name = "api"
+replicas = 2
+[[load]]
+name = '=a"b\c'
+arrivals = { kind = "regular", rate = "20/s" }
+service = "api"
+[[fault]]
+kind = "surge"
+at = ["5s", "15s", "25s", "35s", "45s", "55s"]
+for = "4s"
+factor = 2
+[[fault]]
+kind = "agent_crash"
+at = "20s"
+"#;
+
+fn with_a_run() -> Bench {
+    let bench = Bench::new();
+    bench.write("world.toml", WORLD);
+    bench.hms(&["run", "world.toml", "--out", "run"]).ok();
+    bench
+}
+
+#[test]
+fn a_query_finds_the_load_of_a_run_without_metrics_its_period_and_what_follows_it() {
+    let (calls, served) = ("rate(hms_calls_total[1s])", "sum(rate(hms_requests_total[1s]))");
+    let found = with_a_run().hms(&["metrics", "run", calls, "--correlate", served, "--json"]).json();
+    let series = &found["series"][0];
+    assert_eq!((&series["labels"]["service"], &series["points"][2]), (&"api".into(), &serde_json::json!([3.0, 20.0])));
+    assert_eq!(series["period_seconds"], 10.0);
+    assert!(series["correlation"].as_f64().unwrap() > 0.9, "{series}");
+}
+
+#[test]
+fn every_format_has_the_same_points_and_names_stay_text() {
+    let bench = with_a_run();
+    let export = |more: &[&str]| bench.hms(&[&["metrics", "run", "--at", "30s", "--format"], more].concat()).ok().to_owned();
+    let csv = export(&["csv"]);
+    assert!(csv.contains("hms_attempt_seconds:p99,") && csv.contains(r#""'=a""b\c""#), "{csv}");
+    export(&["parquet", "--out", "all.parquet"]);
+    let rows = hms_lab::results::Columns::read(&bench.path("all.parquet")).unwrap().rows;
+    assert_eq!((csv.lines().count() - 1, export(&["jsonl"]).lines().count()), (rows, rows));
+}
+
+#[test]
+fn promtool_accepts_both_text_formats() {
+    if Command::new("promtool").arg("--version").output().is_err() {
+        return eprintln!("skipped: there is no promtool (apt-get install prometheus)");
+    }
+    let bench = with_a_run();
+    let promtool = |arguments: &[&str], page: &str| {
+        bench.write("page", page);
+        let page = File::open(bench.path("page")).unwrap();
+        let ended = Command::new("promtool").args(arguments).current_dir(bench.path("")).stdin(page).output().unwrap();
+        assert!(ended.status.success(), "{}", String::from_utf8_lossy(&ended.stderr));
+    };
+    promtool(&["check", "metrics"], bench.hms(&["metrics", "run", "--format", "prometheus"]).ok());
+    // `check metrics` knows only the older format. The importer has the parser of OpenMetrics, and needs a time for each value.
+    let timed = |line: &str| format!("{line}{}\n", if line.starts_with('#') { "" } else { " 60" });
+    let page: String = bench.hms(&["metrics", "run", "--format", "openmetrics"]).ok().lines().map(timed).collect();
+    promtool(&["tsdb", "create-blocks-from", "openmetrics", "page", "blocks"], &page);
+}
+
+#[test]
+fn mistakes_are_refused_with_their_place_and_fix() {
+    let bench = with_a_run();
+    let cases: [(&[&str], &str); 6] = [
+        (&["sum("], "column 5"),
+        (&["rate(hms_up[1m])"], "is a gauge"),
+        (&["--at", "2min"], "--at: the run ends"),
+        (&["--step", "0s"], "at least 1ms"),
+        (&["hms_up", "--format", "openmetrics"], "leave the query out"),
+        (&["hms_up", "--correlate", "hms_up"], "one series, not 3"),
+    ];
+    for (arguments, told) in cases {
+        bench.hms(&[&["metrics", "run"], arguments].concat()).fails(2, &[told]);
+    }
+}
