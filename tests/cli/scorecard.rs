@@ -26,8 +26,9 @@ fn json_has_a_row_for_each_promise_with_the_documented_keys() {
     let report: serde_json::Value = serde_json::from_str(&ended.stdout).unwrap();
     let rows = report["rows"].as_array().unwrap();
     let ids: Vec<_> = rows.iter().map(|row| row["id"].as_str().unwrap()).collect();
-    let criteria =
-        ["HM", "AS", "PM", "DC", "CB"].into_iter().flat_map(|part| (1..=4).map(move |number| format!("{part}-S{number}")));
+    let criteria = ["HM", "AS", "PM", "DC", "CB", "AC", "GA"]
+        .into_iter()
+        .flat_map(|part| (1..=4).map(move |number| format!("{part}-S{number}")));
     for id in criteria.chain(["IN-S1".to_owned()]) {
         assert!(ids.contains(&id.as_str()), "no {id} in {ids:?}");
     }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use hms_machine::change::{ChangeId, Conditions, Losses, Proposal};
+use hms_machine::change::{ChangeId, ChangeStep, Conditions, Losses, Proposal};
 use hms_machine::{Duration, Instant, NodeId};
 
 use crate::tunables::{Scale, Tunable, Value, choices, hours, mins, parameters, secs};
@@ -59,10 +59,12 @@ const GENES: [&str; 7] = [
     "shedding.margin",
     "shedding.target_services",
 ];
+/// A step may be stopped by chance, or because a fault came between. So many are tried in a row.
+const TRIES: u32 = 3;
 /// Smaller differences of a share are taken for chance.
-const SHARE_MIN: f64 = 0.03;
+const SHARE_MIN: f64 = 0.06;
 /// The same for round trips, in seconds.
-const ROUND_TRIP_MIN: f64 = 0.005;
+const ROUND_TRIP_MIN: f64 = 0.02;
 /// The same for rates, per second.
 const RATE_MIN: f64 = 5.0;
 
@@ -163,8 +165,8 @@ pub(crate) struct Optimizer {
     since: Option<Instant>,
     /// The conditions of the last plan.
     planned: Option<Conditions>,
-    /// Whether the last plan has led to a step that stayed, or was not answered.
-    goes_on: bool,
+    /// Plans that may still be made under these conditions without a step that stays.
+    tries: u32,
 }
 
 impl Optimizer {
@@ -199,17 +201,19 @@ impl Optimizer {
             ..measured
         };
         let are_new = self.planned.as_ref().is_none_or(|planned| configuration.differ(planned, &conditions));
-        if !are_new && !self.goes_on {
-            return None;
-        }
-        (self.planned, self.goes_on) = (Some(conditions.clone()), true);
+        self.tries = if are_new { TRIES } else { self.tries }.checked_sub(1)?;
+        self.planned = Some(conditions.clone());
         Some((conditions, are_new))
     }
 
-    /// A plan has come to its end, with a change that `stayed` or without.
-    pub(crate) fn ended(&mut self, change: ChangeId, stayed: bool) {
+    /// A plan has come to its end with this step.
+    pub(crate) fn ended(&mut self, change: ChangeId, step: ChangeStep) {
         if change >= ChangeId::OPTIMIZER {
-            self.goes_on = stayed;
+            self.tries = match step {
+                ChangeStep::Finished => TRIES,
+                ChangeStep::Kept | ChangeStep::Advised => 0,
+                _ => self.tries,
+            };
         }
     }
 }
@@ -226,7 +230,7 @@ mod tests {
             let measured = Conditions { loads: [(NodeId(1), rate)].into(), ..Conditions::default() };
             let asks =
                 optimizer.poll(&OptimizerConfiguration::default(), Some(measured), Instant::ZERO + secs(*second)).is_some();
-            optimizer.ended(ChangeId::OPTIMIZER, false);
+            optimizer.ended(ChangeId::OPTIMIZER, ChangeStep::Kept);
             optimizer.hear(NodeId(1), Duration::ZERO, Losses::default());
             asks
         };

@@ -214,6 +214,7 @@ impl Trial {
             persistence: &self.stack.state,
         });
         let nodes = scenario.cluster.hosts.len() + scenario.loads.len();
+        let history = changes.as_ref().map_or(&[][..], |changes| &changes.history);
         let evidence = checkers::cascades::Evidence {
             scenario,
             places: &places,
@@ -222,6 +223,7 @@ impl Trial {
             answers: &recorder.answers,
             kills: &recorder.harm.kills,
             incidents: &incidents,
+            changes: history,
         };
         let separated = |hosts, from, until| checkers::consensus::separated(scenario, &schedule, hosts, from, until);
         let findings = Findings {
@@ -238,7 +240,7 @@ impl Trial {
                 trace,
                 harm: &harm,
                 incidents: &incidents,
-                changes: changes.as_ref().map_or(&[], |changes| &changes.history),
+                changes: history,
                 timeline: &timeline,
             }),
             recoveries: checkers::recoveries::check(&recoveries),

@@ -48,7 +48,7 @@ pub fn search(
         // A low index spreads children widely, which suits few generations.
         let variation = real_variation(&space, 0.9, 2.0);
         let mut evolution = Evolution::new(space, variation, Tournament { size: 2 }, Elitist, settings, seed)
-            .starting_from(&[vec![0.0; genes.len()]]);
+            .starting_from(&starts(genes.len(), population));
         for _ in 0..population * present.optimizer.generations as usize {
             let Some(asked) = evolution.ask() else { break };
             let values = genes.iter().zip(asked.genome);
@@ -63,6 +63,13 @@ pub fn search(
     }
     let after = if best.1 == present { before } else { losses(&best.1, unseen) };
     Proposal { change: request.change, set: document::difference(&present, &best.1), before, after }
+}
+
+/// The present configuration, and whole steps of single genes if the first generation has room for all of them.
+fn starts(genes: usize, population: usize) -> Vec<Vec<f64>> {
+    let step = |gene: usize, part: f64| (0..genes).map(|other| if other == gene { part } else { 0.0 }).collect();
+    let steps = (0..genes).filter(|_| 2 * genes < population).flat_map(|gene| [step(gene, -1.0), step(gene, 1.0)]);
+    std::iter::once(vec![0.0; genes]).chain(steps).collect()
 }
 
 /// A cluster under measured conditions.
@@ -98,7 +105,7 @@ impl Twin {
     /// What clients lose with a configuration; everything if the run exceeds its budget.
     pub fn losses(&self, configuration: &Configuration, seed: Seed) -> Losses {
         let mut fixed = *configuration;
-        (fixed.optimizer.enabled, fixed.rollout.enabled) = (false, false);
+        (fixed.optimizer.enabled, fixed.rollout.enabled, fixed.metrics.enabled) = (false, false, false);
         let run = &self.0.run;
         let limits = Limits {
             until: Instant::ZERO + run.duration,

@@ -49,7 +49,7 @@ const COUNTS: [(&str, &[&str]); 44] = [
     ("members", &["swim.confirmations", "swim.gossip_fanout", "swim.indirect"]),
     ("minutes", &["history.minutes"]),
     ("moves", &["ladder.relocate_limit"]),
-    ("nodes", &["health.monitors"]),
+    ("nodes", &["health.monitors", "rollout.abreast"]),
     ("notifications", &["alerts.rate_max"]),
     ("others", &["checks.peers_min"]),
     ("probes", &["breaker.permits", "breaker.successes", "outlier.probes"]),
@@ -101,7 +101,7 @@ const COUNTS: [(&str, &[&str]); 44] = [
 ];
 
 /// Parameters that are shares of one.
-const SHARES: [&str; 38] = [
+const SHARES: [&str; 44] = [
     "anomaly.error_bad",
     "anomaly.error_usual",
     "anomaly.ewma_weight",
@@ -128,6 +128,12 @@ const SHARES: [&str; 38] = [
     "links.loss_bad",
     "links.loss_usual",
     "metrics.error",
+    "optimizer.change",
+    "optimizer.gain",
+    "optimizer.step",
+    "rollout.harm",
+    "rollout.loss",
+    "rollout.tolerance",
     "outlier.ejected_share",
     "outlier.success_margin",
     "placement.headroom",

@@ -3,11 +3,13 @@
 //! Many seeds are run in one or several scenarios. Their results are pooled, so that a percentile is one of all incidents and not a mean
 //! of percentiles.
 //!
-//! **Contract.** The same inputs give the same scorecard on any number of threads; only the speed of queries depends on the machine.
+//! **Contract.** The same inputs give the same scorecard on any number of threads; only the speeds of queries and of plans depend on the machine.
 //! A figure counts as reached or missed only if its whole
 //! interval does; a figure that no run could measure has no value and no verdict.
 
+mod changes;
 mod figures;
+mod optimization;
 mod reading;
 mod sample;
 mod storage;
@@ -28,6 +30,7 @@ use crate::inputs::Inputs;
 use crate::statistics::{CONFIDENCE, estimate};
 use crate::verdict::{Target, Verdict, judge_mean};
 use figures::{FIGURES, Figure};
+use optimization::Optimized;
 use reading::Read;
 use sample::Sample;
 
@@ -141,7 +144,8 @@ pub fn measure(
         }
         let failed = |source| ScorecardError::Run { scenario: inputs.scenario().name.clone(), seed: seed.0, source };
         let outcome = trial.run_watched(&mut |_| watch()).map_err(failed)?;
-        Ok(Sample::new(&outcome, &inputs.scenario().run))
+        let optimized = Optimized::measure(&trial, &outcome, watch).map_err(failed)?;
+        Ok(Sample { optimized, ..Sample::new(&outcome, &inputs.scenario().run) })
     };
     let cells: Vec<OnceLock<Result<Sample, ScorecardError>>> = (0..runs).map(|_| OnceLock::new()).collect();
     let (next, over) = (AtomicUsize::new(0), AtomicBool::new(false));
@@ -179,6 +183,7 @@ fn scored(cells: Vec<Option<Result<Sample, ScorecardError>>>, scenarios: &[Input
         found.extend(own(inputs.scenario(), runs, scenarios.len() > 1));
     }
     found.extend(rows(&samples, whole.len()));
+    found.push(changes::validation());
     found.extend(scenarios.iter().take(1).flat_map(|first| storage::rows(first.stack())));
     Ok(Scored { seeds: whole.len() as u64, rows: found })
 }
@@ -220,7 +225,8 @@ fn pass(verdict: Verdict) -> Option<bool> {
 
 /// The rows of these runs, of which so many are of one scenario.
 fn rows(samples: &[Sample], seeds: usize) -> Vec<Row> {
-    FIGURES.iter().chain(&whole::FIGURES).enumerate().map(|(place, figure)| row(figure, place as u64, samples, seeds)).collect()
+    let figures = FIGURES.iter().chain(&whole::FIGURES).chain(&optimization::FIGURES).chain(&changes::FIGURES);
+    figures.enumerate().map(|(place, figure)| row(figure, place as u64, samples, seeds)).collect()
 }
 
 fn row(figure: &Figure, place: u64, samples: &[Sample], seeds: usize) -> Row {

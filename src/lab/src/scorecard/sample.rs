@@ -3,9 +3,11 @@
 use hms_machine::{Component, Duration, Instant};
 use hms_scenario::model::Run;
 use hms_trial::checkers::cascades::Kind;
+use hms_trial::checkers::changes::Changes;
 use hms_trial::checkers::consensus::Consensus;
 use hms_trial::{Incident, Outcome};
 
+use super::optimization::Optimized;
 use super::whole::StackSample;
 
 /// The contribution of one run to the figures.
@@ -47,6 +49,8 @@ pub(super) struct Sample {
     pub(super) spread: f64,
     pub(super) reaction: Option<f64>,
     pub(super) consensus: Option<Consensus>,
+    pub(super) changes: Changes,
+    pub(super) optimized: Optimized,
     /// Values of the scenario's own objectives.
     pub(super) slos: Vec<Option<f64>>,
 }
@@ -102,6 +106,8 @@ impl Sample {
             spread: findings.cascades.iter().filter(|cascade| spread(&cascade.kind)).count() as f64,
             reaction: findings.breakers.reaction_max,
             consensus: findings.consensus.clone(),
+            changes: findings.changes.clone().unwrap_or_default(),
+            optimized: Optimized::default(),
             slos: outcome.slos.clone(),
         }
     }

@@ -81,7 +81,7 @@ impl Session {
             reschedule(&mut simulation, &future, at)?;
         }
         if let Some(stack) = fork.stack {
-            simulation.model.reconfigure(Arc::new(stack), Node::reconfigure);
+            simulation.model.reconfigure(Arc::new(hms_trial::effective_stack(inputs.scenario(), stack)), Node::reconfigure);
         }
         Ok(Recording::of(inputs, simulation))
     }

@@ -57,7 +57,7 @@ impl Callees {
                 callee.resort = Throttle::new(last_resort(&new.breaker));
             }
             if old.hedge != new.hedge {
-                callee.hedger = Hedger::new(new.hedge);
+                callee.hedger.reconfigure(new.hedge);
             }
             if old.concurrency != new.concurrency {
                 callee.limiter.reconfigure(new.concurrency);

@@ -60,6 +60,12 @@ impl Hedger {
         Hedger { latency: RecentQuantile::new(configuration.quantile), window: Window::new(WINDOW), configuration }
     }
 
+    /// Takes other parameters, and keeps what was measured: without it nothing would be hedged for a while.
+    pub fn reconfigure(&mut self, configuration: HedgeConfiguration) {
+        self.configuration = configuration;
+        self.latency.follow(configuration.quantile);
+    }
+
     /// A call goes out (its first copy).
     pub fn sent(&mut self, now: Instant) {
         // Without hedging, neither the share nor the quantile below is used.

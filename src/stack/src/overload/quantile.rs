@@ -38,6 +38,12 @@ impl RecentQuantile {
         RecentQuantile { quantile, counts: Vec::new(), weight: 0, seen: 0, value: None }
     }
 
+    /// Follows another quantile of the same values.
+    pub(crate) fn follow(&mut self, quantile: f64) {
+        self.quantile = quantile;
+        self.value = self.look_up();
+    }
+
     /// Adds a value.
     pub(crate) fn observe(&mut self, value: Duration) {
         self.counts.resize(BUCKETS, 0);

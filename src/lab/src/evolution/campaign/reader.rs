@@ -15,7 +15,7 @@ use crate::evolution::evaluation::Combination;
 use crate::evolution::genes::Range;
 use crate::parameters::{number, parameters};
 
-/// Components and parameters that are searched only if a campaign names them: in most scenarios they change nothing for clients.
+/// Components and parameters that are searched only if a campaign names them: in most scenarios they only measure or configure the others.
 const NAMED_ONLY: &[&str] = &["metrics", "guard.doubt_monitor"];
 /// How far numbers may move if a campaign does not say.
 const REACH: f64 = 10.0;

@@ -10,7 +10,7 @@ use crate::node::{Cx, Node};
 use crate::optimizer::{Optimizer, describe};
 use crate::rollout::{Controller, Fleet, RolloutMessage, Status, Store};
 
-/// Time between two polls during a change.
+/// Time between two polls during a change, and while the optimizer measures the network by them.
 const POLL_BUSY: Duration = Duration::from_millis(200);
 /// The same at other times.
 const POLL_IDLE: Duration = Duration::from_secs(1);
@@ -41,7 +41,7 @@ impl Leader {
             if let Notice::Step(record, _) = notice
                 && record.step.is_last()
             {
-                self.optimizer.ended(record.change, record.step == ChangeStep::Finished);
+                self.optimizer.ended(record.change, record.step);
             }
             tell(notice, cx);
         }
@@ -127,7 +127,7 @@ impl Node {
             ..Conditions::default()
         });
         let Some(leader) = self.leader_mut() else { return };
-        leader.poll_at = cx.now.saturating_add(POLL_IDLE);
+        leader.poll_at = cx.now.saturating_add(if configuration.enabled { POLL_BUSY } else { POLL_IDLE });
         if configuration.enabled
             && let Some((conditions, is_first)) = leader.optimizer.poll(&configuration, measured, cx.now)
         {
@@ -172,7 +172,7 @@ impl Node {
         let Some((change, version)) = leader.asked.take_if(|(change, _)| *change == proposal.change) else { return };
         let (before, after) = (100.0 * proposal.before.share(), 100.0 * proposal.after.share());
         if set.is_empty() || !configuration.is_worthwhile(proposal) {
-            leader.optimizer.ended(change, false);
+            leader.optimizer.ended(change, ChangeStep::Kept);
             let text = format!("the twin loses {before:.1} %, and nothing is clearly better");
             return tell(Notice::Step(record(change, version, ChangeStep::Kept), text), cx);
         }
@@ -183,7 +183,7 @@ impl Node {
             let push = Push { change, based_on: Some(version), edit: Edit::Set(set), at_once: false };
             leader.controller.push(&push, fleet, (cx.now, cx.wall));
         } else {
-            leader.optimizer.ended(change, false);
+            leader.optimizer.ended(change, ChangeStep::Advised);
         }
     }
 

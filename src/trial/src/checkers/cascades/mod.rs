@@ -31,6 +31,7 @@ use hms_sim::faults::FaultId;
 use hms_sim::services::placement::Placement;
 use hms_sim::world::{AnswerRow, Answers, BUCKET, HarmRow, Kill, TraceKind, TraceRow};
 
+use super::changes::Change;
 use crate::graph::{calls_into, neighbours};
 use crate::incidents::Incident;
 pub use crate::incidents::RECENT;
@@ -92,6 +93,7 @@ pub(crate) struct Evidence<'a> {
     pub(crate) answers: &'a Answers,
     pub(crate) kills: &'a [Kill],
     pub(crate) incidents: &'a [Incident],
+    pub(crate) changes: &'a [Change],
 }
 
 /// Finds all cascades, in order of time.
@@ -137,7 +139,9 @@ fn collateral(evidence: &Evidence<'_>) -> Vec<Cascade> {
             TraceKind::AgentDown { agent, node, exit, fault } => {
                 let took = ready[agent.index()].contains(&node);
                 ready[agent.index()].retain(|known| *known != node);
-                let needless = exit == Exit::Stopped && took && ready[agent.index()].is_empty();
+                // While a change is under way, agents are stopped for it or because of its harm.
+                let is_planned = evidence.changes.iter().any(|change| change.acts_at(row.at));
+                let needless = exit == Exit::Stopped && took && !is_planned && ready[agent.index()].is_empty();
                 if fault.is_some() || !(needless || exit == Exit::OutOfMemory) {
                     continue;
                 }

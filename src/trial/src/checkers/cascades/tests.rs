@@ -25,6 +25,7 @@ fn found(given: Given<'_>) -> Vec<Cascade> {
         harm: &made.harm,
         kills: &kills,
         incidents: &made.incidents,
+        changes: &[],
     })
 }
 
