@@ -2,6 +2,7 @@
 
 mod advise;
 mod bench;
+mod changes;
 mod compare;
 mod conformance;
 mod consensus;
@@ -10,6 +11,7 @@ mod doctor;
 mod files;
 mod gui;
 mod interrupt;
+mod metrics;
 mod plans;
 mod presets;
 mod replay;

@@ -82,6 +82,7 @@ fn describe(kind: &FaultKind) -> String {
         FaultKind::ClockStep { by, forward } => format!("clock {} {by}", if *forward { "forward" } else { "back" }),
         FaultKind::ClockDrift { ppm } => format!("clock drifts {ppm:.1} ppm"),
         FaultKind::ClockStrobe { by, every } => format!("clock strobes {by} every {every}"),
+        FaultKind::Stack(fault) => fault.name().replace('_', " "),
         FaultKind::Disk(failure) => describe_disk(failure),
         FaultKind::MemoryLeak { rate } => format!("memory leak {rate}/s"),
         FaultKind::HandleLeak { rate } => format!("handle leak {rate:.1}/s"),
@@ -90,6 +91,10 @@ fn describe(kind: &FaultKind) -> String {
         FaultKind::Regression { factor, errors, replicas } => {
             format!("regression {factor:.2}, {} errors, {} of replicas", percent(errors.get()), percent(replicas.get()))
         }
+        FaultKind::Change(change) => match kind.push().and_then(|push| push.flaw) {
+            Some(flaw) => format!("push, {}", flaw.name()),
+            None => change.name().to_owned(),
+        },
         FaultKind::Poison { share } => format!("poison {}", percent(share.get())),
         FaultKind::Gray { errors } => format!("gray, {} errors", percent(errors.get())),
         FaultKind::Outage { severity } => format!("outage for {}", percent(severity.get())),

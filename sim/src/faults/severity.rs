@@ -12,8 +12,10 @@ pub(super) fn scaled(kind: &FaultKind, severity: Ratio) -> FaultKind {
     match kind {
         FaultKind::Crash { .. }
         | FaultKind::AgentCrash
+        | FaultKind::Change(_)
         | FaultKind::CrashLoop { .. }
         | FaultKind::Pause
+        | FaultKind::Stack(_)
         | FaultKind::Hang
         | FaultKind::Partition(_) => kind.clone(),
         FaultKind::SlowCpu { speed } => {

@@ -26,11 +26,13 @@ pub(super) fn scope(kind: &FaultKind) -> Scope {
         FaultKind::Crash { .. }
         | FaultKind::Pause
         | FaultKind::SlowCpu { .. }
+        | FaultKind::Change(_)
         | FaultKind::SlowDisk { .. }
         | FaultKind::SlowNic { .. }
         | FaultKind::ClockStep { .. }
         | FaultKind::ClockDrift { .. }
         | FaultKind::ClockStrobe { .. }
+        | FaultKind::Stack(_)
         | FaultKind::Disk(_) => Scope::Hosts,
         FaultKind::AgentCrash
         | FaultKind::CrashLoop { .. }

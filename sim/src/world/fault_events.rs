@@ -46,6 +46,12 @@ impl<M: Machine> World<M> {
                     self.pause(node, kernel);
                 }
             }
+            FaultKind::Stack(kind) => {
+                for node in self.nodes_of(fault) {
+                    self.host(node).stack_faults.push((id, *kind));
+                    self.impair(node, kernel);
+                }
+            }
             FaultKind::AgentCrash => {
                 for instance in self.instances_of(fault) {
                     self.end_process(instance, Exit::Abnormal, Some(id), true, kernel);
@@ -103,6 +109,7 @@ impl<M: Machine> World<M> {
                 let Victims::Service(service) = fault.victims else { unreachable_victims(fault) };
                 self.outages[service.index()].push((id, *severity));
             }
+            FaultKind::Change(change) => self.begin_change_fault(id, change, kernel),
             FaultKind::Poison { share } => {
                 let Victims::Load(load) = fault.victims else { unreachable_victims(fault) };
                 self.clients[load].poison.push((id, *share));
@@ -195,6 +202,12 @@ impl<M: Machine> World<M> {
                     self.resume(node, kernel);
                 }
             }
+            FaultKind::Stack(_) => {
+                for node in self.nodes_of(fault) {
+                    self.host(node).stack_faults.retain(|(known, _)| *known != id);
+                    self.impair(node, kernel);
+                }
+            }
             FaultKind::SlowCpu { .. }
             | FaultKind::SlowDisk { .. }
             | FaultKind::ClockDrift { .. }
@@ -215,6 +228,7 @@ impl<M: Machine> World<M> {
             FaultKind::Poison { .. } => {
                 self.clients.iter_mut().for_each(|client| client.poison.retain(|(known, _)| *known != id));
             }
+            FaultKind::Change(_) => self.operator.cuts.retain(|known| *known != id),
             // What has happened at once stays; clients have it built in.
             FaultKind::AgentCrash | FaultKind::ClockStep { .. } | FaultKind::Surge { .. } | FaultKind::Herd { .. } => {}
         }

@@ -6,6 +6,7 @@ use hms_machine::{AgentId, Bytes, CallOutcome, Component, ConsensusEvent, Durati
 use super::answers::{Answers, Asked};
 use super::calls::Ending;
 use super::harm::Harm;
+use super::operator::NoticeRow;
 use super::reasons::Reasons;
 use crate::faults::FaultId;
 
@@ -247,6 +248,8 @@ pub struct Recorder {
     pub trace: Vec<TraceRow>,
     /// Steps of consensus, in order.
     pub consensus: Vec<ConsensusRow>,
+    /// What nodes have told about the configuration, in order.
+    pub notices: Vec<NoticeRow>,
     /// Rows of the series, in order.
     pub series: Vec<SeriesRow>,
     /// Per load.
@@ -257,6 +260,10 @@ pub struct Recorder {
     pub stack_bytes_by: [u64; COMPONENTS],
     /// Attempts of calls around those that did not end well.
     pub harm: Harm,
+    /// The part of the CPU time of monitoring that metrics took, with the inputs in which they did.
+    pub metrics_cpu: Duration,
+    /// The part of its bytes that carried metrics.
+    pub metrics_bytes: u64,
     /// Requests of clients and calls of services, by when they were made, warm-up included.
     pub answers: Answers,
     /// Why calls and requests were not answered, and how time was spent.
@@ -311,11 +318,14 @@ impl Recorder {
         Recorder {
             trace: Vec::new(),
             consensus: Vec::new(),
+            notices: Vec::new(),
             series: Vec::new(),
             loads: (0..loads).map(|_| load()).collect(),
             stack_cpu_by: [Duration::ZERO; COMPONENTS],
             stack_bytes_by: [0; COMPONENTS],
             harm: Harm::default(),
+            metrics_cpu: Duration::ZERO,
+            metrics_bytes: 0,
             answers: Answers::default(),
             reasons: Reasons::new(Instant::ZERO + warmup),
             total: Requests::default(),

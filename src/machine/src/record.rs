@@ -1,9 +1,10 @@
 //! The records of the trace that machines write: beliefs, decisions and actions. No machine reads them.
 
+use crate::change::ChangeRecord;
 use crate::{AgentId, NodeId, ServiceId};
 
 /// A row that a machine adds to the trace.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Record {
     /// The node believes that a peer has failed.
     Suspected(NodeId),
@@ -101,6 +102,8 @@ pub enum Record {
         /// Its level.
         level: Level,
     },
+    /// A step of a change of configuration.
+    Change(ChangeRecord),
     /// An alert was sent to the operators.
     Alerted {
         /// How serious it is.
@@ -111,7 +114,7 @@ pub enum Record {
 }
 
 /// What the stack has seen of a failure. It cannot see the fault behind it. Recoveries are chosen by this.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub enum Cause {
     /// The process has ended.
     Crash,
@@ -212,7 +215,7 @@ impl Cause {
 }
 
 /// Something whose parts can fail one by one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub enum Whole {
     /// A service, of its replicas.
     Service(ServiceId),
@@ -224,7 +227,7 @@ pub enum Whole {
 
 /// How healthy an agent, a node or a [`Whole`] is. The order is from good to bad: unknown is worse than healthy and better than
 /// degraded.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub enum Level {
     /// It works. Of a whole: all its parts do.
     Healthy,
@@ -238,7 +241,7 @@ pub enum Level {
 }
 
 /// A recovery action: a rung of the ladder, mildest first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub enum Rung {
     /// Wait and look again.
     Retry,
@@ -272,7 +275,7 @@ impl Rung {
 }
 
 /// State of a circuit breaker.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub enum BreakerState {
     /// Calls pass.
     Closed,
@@ -283,7 +286,7 @@ pub enum BreakerState {
 }
 
 /// How serious a fault or an alert is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub enum Severity {
     /// Worth knowing.
     Info,

@@ -9,11 +9,14 @@ use crate::health::checks::CheckConfiguration;
 use crate::health::detector::contract::ContractConfiguration;
 use crate::health::links::LinkConfiguration;
 use crate::health::swim::SwimConfiguration;
-use crate::health::{AggregationConfiguration, HealthConfiguration, HistoryConfiguration, PredictionConfiguration};
+use crate::health::{AggregationConfiguration, HealthConfiguration, PredictionConfiguration};
+use crate::metrics::{HistoryConfiguration, MetricsConfiguration};
+use crate::optimizer::OptimizerConfiguration;
 use crate::overload::{
     BudgetConfiguration, BulkheadConfiguration, ConcurrencyConfiguration, HedgeConfiguration, RateConfiguration,
     RetryConfiguration, SheddingConfiguration, ThrottleConfiguration,
 };
+use crate::rollout::RolloutConfiguration;
 use crate::supervisor::SupervisorConfiguration;
 use crate::supervisor::guard::GuardConfiguration;
 use crate::supervisor::ladder::LadderConfiguration;
@@ -57,6 +60,8 @@ components! {
     anomaly: AnomalyConfiguration,
     /// What readings were.
     history: HistoryConfiguration,
+    /// Counters, gauges and histograms over time.
+    metrics: MetricsConfiguration,
     /// Health of services, zones and the cluster.
     aggregation: AggregationConfiguration,
     /// Alerts to people.
@@ -101,9 +106,23 @@ components! {
     concurrency: ConcurrencyConfiguration,
     /// Requests that a server turns away.
     shedding: SheddingConfiguration,
+    /// Changes of configuration at run time.
+    rollout: RolloutConfiguration,
+    /// Continuous optimization.
+    optimizer: OptimizerConfiguration,
 }
 
 impl Configuration {
+    /// The same with those components on that others need.
+    #[must_use]
+    pub fn with_prerequisites(mut self) -> Self {
+        self.metrics.enabled |= self.optimizer.enabled;
+        self.metrics.passive &= !self.optimizer.enabled;
+        self.rollout.enabled |= self.optimizer.enabled;
+        self.coordination.enabled |= self.rollout.enabled;
+        self
+    }
+
     /// Rules that concern more than one parameter; each violation names the parameters, what was expected, and the fix.
     pub fn conflicts(&self) -> Vec<Conflict> {
         let mut conflicts = self.health.conflicts();

@@ -10,10 +10,14 @@ pub mod balancing;
 pub mod breaker;
 mod configuration;
 pub mod coordination;
+pub mod document;
 pub mod health;
+pub mod metrics;
 mod node;
+pub mod optimizer;
 pub mod overload;
 mod reasons;
+pub mod rollout;
 pub mod supervisor;
 mod tunables;
 

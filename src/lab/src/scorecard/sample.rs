@@ -3,8 +3,12 @@
 use hms_machine::{Component, Duration, Instant};
 use hms_scenario::model::Run;
 use hms_trial::checkers::cascades::Kind;
+use hms_trial::checkers::changes::Changes;
 use hms_trial::checkers::consensus::Consensus;
 use hms_trial::{Incident, Outcome};
+
+use super::optimization::Optimized;
+use super::whole::StackSample;
 
 /// The contribution of one run to the figures.
 #[derive(Clone, Debug, Default)]
@@ -31,6 +35,7 @@ pub(super) struct Sample {
     pub(super) cpu: Option<f64>,
     pub(super) bytes: Option<f64>,
     pub(super) breaker_cpu: Option<f64>,
+    pub(super) stack: StackSample,
     pub(super) whole: f64,
     pub(super) rebuilt: f64,
     pub(super) entries_kept: f64,
@@ -44,6 +49,8 @@ pub(super) struct Sample {
     pub(super) spread: f64,
     pub(super) reaction: Option<f64>,
     pub(super) consensus: Option<Consensus>,
+    pub(super) changes: Changes,
+    pub(super) optimized: Optimized,
     /// Values of the scenario's own objectives.
     pub(super) slos: Vec<Option<f64>>,
 }
@@ -86,6 +93,7 @@ impl Sample {
             cpu: overhead.by_component[Component::Health.index()].cpu,
             bytes: overhead.by_component[Component::Health.index()].bytes,
             breaker_cpu: overhead.cpu_of(Component::Breaker),
+            stack: StackSample::new(outcome, run.sample_every),
             whole: findings.state.whole as f64,
             rebuilt: findings.state.rebuilt as f64,
             entries_kept: findings.state.acknowledged.saturating_sub(findings.state.lost) as f64,
@@ -98,6 +106,8 @@ impl Sample {
             spread: findings.cascades.iter().filter(|cascade| spread(&cascade.kind)).count() as f64,
             reaction: findings.breakers.reaction_max,
             consensus: findings.consensus.clone(),
+            changes: findings.changes.clone().unwrap_or_default(),
+            optimized: Optimized::default(),
             slos: outcome.slos.clone(),
         }
     }

@@ -76,6 +76,7 @@ pub fn effects(fault: &ScheduledFault, places: &Placement, hosts: usize, seed: S
         )
         | FaultKind::ClockDrift { .. }
         | FaultKind::ClockStrobe { .. }
+        | FaultKind::Stack(_)
         | FaultKind::Disk(
             DiskFailure::Stall | DiskFailure::Full | DiskFailure::Errors { .. } | DiskFailure::Misdirected { .. },
         ) => nodes(Condition::Degraded),
@@ -99,6 +100,7 @@ pub fn effects(fault: &ScheduledFault, places: &Placement, hosts: usize, seed: S
         FaultKind::AgentCrash
         | FaultKind::ClockStep { .. }
         | FaultKind::Herd { .. }
+        | FaultKind::Change(_)
         | FaultKind::Poison { .. }
         | FaultKind::Disk(DiskFailure::BitFlips { .. }) => (Vec::new(), Vec::new()),
     }

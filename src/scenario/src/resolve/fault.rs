@@ -1,14 +1,15 @@
 //! Rules of faults.
 
-use hms_machine::{Bytes, Distribution};
+use hms_machine::{Bytes, Distribution, StackFault};
 
 use super::Resolver;
 use super::partition::Cut;
+use super::push::PushKeys;
 use super::target::Scope;
 use super::trace::Replay;
 use crate::file::{self, Detail, Instants, Rule};
 use crate::limits;
-use crate::model::{self, DiskFailure, FaultKind, LinkFault};
+use crate::model::{self, ChangeFault, DiskFailure, FaultKind, Flaw, LinkFault};
 use crate::place::Place;
 use crate::problem::Problem;
 use crate::quantity::Time;
@@ -49,8 +50,15 @@ impl Resolver<'_> {
         let duration = r#for.map(|time| self.positive_distribution(time, &place.key("for")));
         // Rows of a trace name nodes: what strikes hosts, agents or links needs no other target.
         let by_node = matches!(scope, Scope::Host | Scope::Agent | Scope::Links);
+        let is_for_all = kind.push().is_some_and(|push| !matches!(push.flaw, Some(Flaw::Partial | Flaw::SchemaSkew)));
+        if is_for_all && target.is_some() {
+            let problem = Problem::new("", "this push goes to all nodes").expected("the flaw `partial` or `schema_skew`");
+            self.blame(&place.key("target"), problem.help("remove `target`"));
+        }
         let target = match (&trace, target) {
+            (_, None) if is_for_all || kind == FaultKind::Change(ChangeFault::StoreCutOff) => model::Target::Cluster,
             (Some(_), None) if by_node => model::Target::Cluster,
+            (None, None) if kind == FaultKind::Stack(StackFault::ElectionsStuck) => model::Target::Cluster,
             (_, target) => self.target(target, scope, kind_name, services, place),
         };
         let on_nodes = match &target {
@@ -176,6 +184,19 @@ impl Resolver<'_> {
                 self.positive(period, &place.key("period"));
                 FaultKind::ClockStrobe { by: by.0, every: period.0 }
             }
+            Detail::MonitorLate { delay } => {
+                self.positive(delay, &place.key("delay"));
+                FaultKind::Stack(StackFault::MonitorLate { delay: delay.0 })
+            }
+            Detail::MonitorBlind {} => FaultKind::Stack(StackFault::MonitorBlind),
+            Detail::MetricsLost {} => FaultKind::Stack(StackFault::MetricsLost),
+            Detail::SupervisorDead {} => FaultKind::Stack(StackFault::SupervisorDead),
+            Detail::AlertStorm { rate } => {
+                let expected = format!("a rate above 0, of at most {}/s", limits::SIGNALS_MAX);
+                self.require(rate.0 > 0.0 && rate.0 <= limits::SIGNALS_MAX, rate.0, &expected, &place.key("rate"));
+                FaultKind::Stack(StackFault::AlertStorm { rate: rate.0 })
+            }
+            Detail::ElectionsStuck {} => FaultKind::Stack(StackFault::ElectionsStuck),
             Detail::DiskStall {} => FaultKind::Disk(DiskFailure::Stall),
             Detail::DiskFull {} => FaultKind::Disk(DiskFailure::Full),
             Detail::DiskErrors { share } => FaultKind::Disk(DiskFailure::Errors { share: share.0 }),
@@ -195,6 +216,10 @@ impl Resolver<'_> {
                 self.require(factor.is_finite() && factor >= 1.0, factor, "a number of 1 or more", &place.key("factor"));
                 FaultKind::Regression { factor, errors: errors.0, replicas: replicas.0 }
             }
+            Detail::Push { flaw, set, factor, errors, after } => {
+                FaultKind::Change(ChangeFault::Push(self.push(PushKeys { flaw, set, factor, errors, after }, place)))
+            }
+            Detail::StoreCutOff {} => FaultKind::Change(ChangeFault::StoreCutOff),
             Detail::Poison { share } => FaultKind::Poison { share: share.0 },
             Detail::Gray { errors } => FaultKind::Gray { errors: errors.0 },
             Detail::Outage { severity } => FaultKind::Outage { severity: severity.0 },
@@ -208,11 +233,19 @@ fn scope(detail: &Detail) -> Scope {
         Detail::Crash { .. }
         | Detail::Pause {}
         | Detail::SlowCpu { .. }
+        | Detail::Push { .. }
+        | Detail::StoreCutOff {}
         | Detail::SlowDisk { .. }
         | Detail::SlowNic { .. }
         | Detail::ClockStep { .. }
         | Detail::ClockDrift { .. }
         | Detail::ClockStrobe { .. }
+        | Detail::MonitorLate { .. }
+        | Detail::MonitorBlind {}
+        | Detail::MetricsLost {}
+        | Detail::SupervisorDead {}
+        | Detail::AlertStorm { .. }
+        | Detail::ElectionsStuck {}
         | Detail::DiskStall {}
         | Detail::DiskFull {}
         | Detail::DiskErrors { .. }

@@ -3,17 +3,20 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use hms_machine::change::ChangeId;
 use hms_machine::{AgentId, Bytes, Component, Instant, Message, NodeId};
 
 use super::assignments::Moves;
 use crate::coordination::{self, Command};
 use crate::health::swim::SwimMessage;
+use crate::metrics::Report;
+use crate::rollout::RolloutMessage;
 
 /// UDP and IP headers.
 const HEADERS: u64 = 28;
 
 /// A message of the stack.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
 pub enum StackMessage {
     /// A heartbeat with the sender's status. Shared by all its receivers.
     Heartbeat(Arc<Beat>),
@@ -24,6 +27,8 @@ pub enum StackMessage {
         /// What is said.
         message: SwimMessage,
     },
+    /// To the believed leader: what the sender has counted.
+    Metrics(Arc<Report>),
     /// The moves of agents that the sender knows.
     Moves(Arc<Moves>),
     /// The same, sent when the sender has just moved some agents.
@@ -81,6 +86,8 @@ pub enum StackMessage {
         /// Version of its state replicas.
         version: u32,
     },
+    /// Between that leader and all nodes, about the configuration.
+    Rollout(Box<RolloutMessage>),
     /// From a candidate for leadership: asks for the receiver's vote.
     RequestVote {
         /// Reading of the sender's monotonic clock.
@@ -118,7 +125,7 @@ pub enum StackMessage {
 }
 
 /// The content of a heartbeat.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Beat {
     /// The sender's incarnation; larger is later.
     pub incarnation: u64,
@@ -145,12 +152,14 @@ impl Message for StackMessage {
                 // Kind, incarnation, sequence, clock, digest, flag, count; four bytes for each agent.
                 StackMessage::Heartbeat(beat) => Bytes(1 + 8 + 8 + 8 + 4 + 1 + 2 + 4 * beat.ready.len() as u64),
                 StackMessage::Swim { .. } => Bytes::ZERO,
+                StackMessage::Metrics(report) => Bytes(1) + report.bytes(),
                 StackMessage::Moves(moves) => Bytes(1 + 2) + moves.bytes(),
                 StackMessage::Order { moves, .. } => Bytes(1 + 2 + 8) + moves.bytes(),
                 StackMessage::Ask => Bytes(1),
                 StackMessage::Answer { moves, .. } | StackMessage::Agreed { moves, .. } => Bytes(1 + 2 + 8) + moves.bytes(),
                 StackMessage::Raft(message) => Bytes(1) + coordination::bytes(message),
                 StackMessage::Leads { avoided, group, .. } => Bytes(1 + 8 + 2 + 1 + 4 * (avoided.len() + group.len()) as u64),
+                StackMessage::Rollout(message) => message.bytes(),
                 StackMessage::Copied { .. } => Bytes(1 + 4 + 4 + 4),
                 StackMessage::Avoid { agents } => Bytes(1 + 2 + 4 * agents.len() as u64),
                 StackMessage::TakeBack { .. } => Bytes(1 + 4 + 4),
@@ -161,9 +170,24 @@ impl Message for StackMessage {
             }
     }
 
+    fn is_about_configuration(&self) -> bool {
+        matches!(self, StackMessage::Rollout(_))
+    }
+
+    fn change(&self) -> Option<ChangeId> {
+        let StackMessage::Rollout(message) = self else { return None };
+        if let RolloutMessage::Store { change, .. } = **message { change } else { None }
+    }
+
+    fn carries_metrics(&self) -> bool {
+        matches!(self, StackMessage::Metrics(_))
+    }
+
     fn component(&self) -> Component {
         match self {
-            StackMessage::Heartbeat(_) | StackMessage::Swim { .. } | StackMessage::Report { .. } => Component::Health,
+            StackMessage::Heartbeat(_) | StackMessage::Swim { .. } | StackMessage::Report { .. } | StackMessage::Metrics(_) => {
+                Component::Health
+            }
             StackMessage::Moves(_)
             | StackMessage::Order { .. }
             | StackMessage::Ask
@@ -172,6 +196,7 @@ impl Message for StackMessage {
             | StackMessage::Answer { .. }
             | StackMessage::Agreed { .. }
             | StackMessage::Raft(_)
+            | StackMessage::Rollout(_)
             | StackMessage::Leads { .. }
             | StackMessage::Avoid { .. }
             | StackMessage::TakeBack { .. }

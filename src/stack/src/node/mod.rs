@@ -15,11 +15,15 @@
 //! | [`health_checks`] | checks, trends, alerts |
 //! | [`clocks`] | clocks of other nodes that are off |
 //! | [`chart`] | history, anomalies, slow leaks, and the health of services, zones and the cluster |
+//! | [`metrics`] | counting, collection, reports to the leader |
+//! | [`impairment`] | injected faults of the stack itself |
+//! | [`inspection`] | what a node shows to those who look at it |
 //! | [`reactions`] | reactions to the findings of the checks |
 //! | [`recovery`] | lifecycles, supervision trees, ladder, guard, gate for starts |
 //! | [`state`] | checkpoints and shipped copies |
 //! | [`cluster`] | leadership, placement, the guard for the cluster |
 //! | [`coordination`] | the hosts that agree: one of them, the leader, and everybody else |
+//! | [`changes`] | changes of configuration, and the optimizer |
 //! | [`membership`] | hosts that join and leave |
 //! | [`calls`] | balancing, outliers, breakers, retries, budgets, hedges, limits, fallbacks |
 //! | [`comparisons`] | which replicas take longer than others |
@@ -32,6 +36,7 @@
 mod assignments;
 mod callee;
 mod calls;
+mod changes;
 mod chart;
 mod clocks;
 mod cluster;
@@ -39,9 +44,12 @@ mod cluster_view;
 mod comparisons;
 mod coordination;
 mod health_checks;
+mod impairment;
+mod inspection;
 mod life;
 mod membership;
 mod message;
+mod metrics;
 mod moves;
 mod peers;
 mod reactions;
@@ -53,18 +61,18 @@ mod watch;
 
 use std::sync::Arc;
 
+use hms_machine::change::Instruction;
 use hms_machine::{
-    AgentEvent, AgentId, Boot, CallOutcome, Cause, Component, Context, Directory, Exit, Input, Instant, Machine, NodeId, Probe,
-    Record, ServiceId, StateSource,
+    AgentEvent, AgentId, Boot, CallOutcome, Component, Context, Directory, Exit, Input, Instant, Machine, NodeId, Probe, Record,
+    ServiceId, StackFault, StateSource,
 };
 
 use crate::Configuration;
-use crate::breaker;
 use crate::health::checks::Reading;
 use crate::health::swim::Facts;
-use crate::health::{History, Rollup};
 use assignments::Assignments;
 use calls::Calls;
+use changes::Changes;
 use cluster::{Cluster, LeaderView};
 use cluster_view::ClusterView;
 use coordination::Coordination;
@@ -94,11 +102,17 @@ pub struct Node {
     peers: Peers,
     assignments: Assignments,
     health_checks: HealthChecks,
+    /// `None` while metrics are off.
+    measured: Option<Box<metrics::Measured>>,
+    /// `None` unless a fault of the stack is injected.
+    impairment: Option<Box<impairment::Impairment>>,
     recovery: Recovery,
     states: States,
     cluster: Cluster,
     /// `None` if no hosts agree, and the lowest working node leads.
     coordination: Option<Coordination>,
+    /// `None` if the configuration is fixed.
+    changes: Option<Box<Changes>>,
     calls: Calls,
     requests: Requests,
     /// When the recovery is due next, as of its last decision. It is stored because finding it out means looking at every agent.
@@ -130,10 +144,13 @@ impl Machine for Node {
             peers: Peers::new(&directory),
             assignments: Assignments::new(Arc::clone(&directory)),
             health_checks: HealthChecks::new(node, &configuration),
+            measured: None,
+            impairment: None,
             recovery: Recovery::new(&directory, node),
             states: States::default(),
             cluster: Cluster::new(node, &configuration, now),
             coordination,
+            changes: Changes::new(&configuration, &records),
             calls: Calls::new(&directory, node, now),
             requests: Requests::default(),
             said: Statement::default(),
@@ -146,12 +163,62 @@ impl Machine for Node {
     }
 
     fn handle(&mut self, input: Input<StackMessage>, cx: &mut Cx<'_>) {
+        if self.impairment.is_some() { self.handle_impaired(input, cx) } else { self.dispatch(input, cx) }
+    }
+
+    fn deadline(&self) -> Option<Instant> {
+        let parts = [
+            self.life.write_at,
+            self.life.wait_until,
+            self.watch.deadline(),
+            self.health_checks.deadline(),
+            self.metrics_deadline(),
+            self.impairment.as_ref().and_then(|impairment| impairment.deadline()),
+            self.recovery_at,
+            self.cluster.deadline(),
+            self.leaving.deadline(),
+            self.reconcile_deadline(),
+            self.coordination.as_ref().and_then(Coordination::deadline),
+            self.changes.as_deref().and_then(Changes::deadline),
+            self.calls.deadline(),
+        ];
+        parts.into_iter().fold(None, earlier)
+    }
+
+    fn redeploy(&mut self, directory: &Arc<Directory>, now: Instant) {
+        self.directory = Arc::clone(directory);
+        self.reconcile_at = Some(now);
+    }
+
+    fn impair(&mut self, faults: &[StackFault], now: Instant) {
+        self.set_faults(faults, now);
+    }
+
+    fn instruct(&mut self, instruction: &Instruction, cx: &mut Cx<'_>) {
+        self.take_instruction(instruction, cx);
+    }
+
+    fn release(&self) -> u32 {
+        self.changes.as_ref().map_or(0, |changes| changes.release(self.id))
+    }
+
+    fn replaces(record: &[u8]) -> Option<&'static [u8]> {
+        crate::coordination::replaces(record).or(Some(crate::rollout::MARK).filter(|mark| record.starts_with(mark)))
+    }
+}
+
+impl Node {
+    /// Passes an input to the components that it concerns.
+    fn dispatch(&mut self, input: Input<StackMessage>, cx: &mut Cx<'_>) {
+        let counted = self.count_input(&input, cx);
+        self.observe_for_changes(&input, cx);
         match input {
             Input::Booted => self.begin(cx),
             Input::Message { from, message } => self.hear(from, message, cx),
             Input::Timeout => self.wake(cx),
             Input::Persisted { token: coordination::RECORD } => self.vote_persisted(cx),
             Input::PersistFailed { token: coordination::RECORD } => drop(self.vote(cx, |member, now| member.not_persisted(now))),
+            Input::Persisted { token: changes::RECORD } | Input::PersistFailed { token: changes::RECORD } => {}
             Input::Persisted { token } => self.persisted(token, cx),
             Input::PersistFailed { token: TRIAL } => {}
             // The retry waits for a heartbeat's period: immediate retries would flood a broken disk.
@@ -166,7 +233,12 @@ impl Machine for Node {
                 calls.ended(end, view, cx);
                 self.complain(cx);
             }
-            Input::Request(request) => self.requests.arrived(request, &self.configuration, &self.directory, cx),
+            Input::Request(request) => {
+                self.requests.arrived(request, &self.configuration, &self.directory, cx);
+                if cx.reason().is_some() {
+                    self.sample(request.agent, f32::INFINITY);
+                }
+            }
             Input::RequestEnded { request, agent, outcome, waited, elapsed } => {
                 self.requests.ended(request, agent, outcome, waited, elapsed, cx);
                 // Only agents on trial need the outcome of a request. A request that was dropped before it was worked on proves
@@ -187,74 +259,9 @@ impl Machine for Node {
                 }
             }
         }
-    }
-
-    fn deadline(&self) -> Option<Instant> {
-        let parts = [
-            self.life.write_at,
-            self.life.wait_until,
-            self.watch.deadline(),
-            self.health_checks.deadline(),
-            self.recovery_at,
-            self.cluster.deadline(),
-            self.leaving.deadline(),
-            self.reconcile_deadline(),
-            self.coordination.as_ref().and_then(Coordination::deadline),
-            self.calls.deadline(),
-        ];
-        parts.into_iter().fold(None, earlier)
-    }
-
-    fn redeploy(&mut self, directory: &Arc<Directory>, now: Instant) {
-        self.directory = Arc::clone(directory);
-        self.reconcile_at = Some(now);
-    }
-
-    fn replaces(record: &[u8]) -> Option<&'static [u8]> {
-        crate::coordination::replaces(record)
-    }
-}
-
-impl Node {
-    /// The id of this node.
-    pub fn id(&self) -> NodeId {
-        self.id
-    }
-
-    /// The incarnation of this node: larger is later. Without records of earlier incarnations it is the wall clock's nanoseconds,
-    /// at least 1.
-    pub fn incarnation(&self) -> u64 {
-        self.watch.incarnation().unwrap_or(self.life.incarnation)
-    }
-
-    /// Whether this node believes that `peer` has failed. A node that it does not monitor is believed alive.
-    pub fn suspects(&self, peer: NodeId) -> bool {
-        self.peers.suspects(peer)
-    }
-
-    /// Where this node believes that an agent is to run.
-    pub fn place_of(&self, agent: AgentId) -> NodeId {
-        self.assignments.node_of(agent)
-    }
-
-    /// The breakers of this node.
-    pub fn breakers(&self) -> &breaker::Registry {
-        self.calls.breakers()
-    }
-
-    /// Why this node reports itself as degraded; `None` if it does not.
-    pub fn degraded(&self) -> Option<Cause> {
-        self.health_checks.degraded()
-    }
-
-    /// The history of readings of this node and its agents, if it is kept.
-    pub fn history(&self) -> Option<&History> {
-        self.health_checks.chart().history()
-    }
-
-    /// The health of services, zones and the cluster as this node believes, if it leads.
-    pub fn rollup(&self) -> Option<&Rollup> {
-        self.health_checks.chart().rollup()
+        if let Some(first) = counted {
+            self.count_effects(first, cx);
+        }
     }
 
     fn is_edge(&self) -> bool {
@@ -268,6 +275,7 @@ impl Node {
 
     /// Calls `decide` with the recovery and the information that it needs for decisions.
     fn with_situation<T>(&mut self, decide: impl FnOnce(&mut Recovery, Situation<'_>) -> T) -> T {
+        let runs = !self.suffers(StackFault::SupervisorDead);
         let Node { recovery, recovery_at, configuration, directory, peers, assignments, states, health_checks, id, .. } = self;
         let replicas = |service: ServiceId| directory.services[service.index()].agents.iter();
         let situation = Situation {
@@ -280,11 +288,12 @@ impl Node {
             within_reach: &|agent| state::is_within_reach(agent, configuration, assignments, |node| !peers.suspects(node)),
             ready: &|service| replicas(service).any(|agent| peers.standing(*agent) != Standing::Out),
             checkpoint: &|agent| states.checkpoint(agent),
+            runs,
             disk: health_checks.disk(),
             work_time: &|agent| health_checks.work_time(agent),
         };
         let decided = decide(recovery, situation);
-        *recovery_at = recovery.deadline(configuration);
+        *recovery_at = recovery.deadline(configuration).filter(|_| runs);
         decided
     }
 
@@ -317,11 +326,13 @@ impl Node {
                 let news = self.watch.gossip(from, &message, cx);
                 self.learn(news, cx);
             }
+            StackMessage::Metrics(report) => self.take_report(from, report, cx),
             StackMessage::Ask => {
                 cx.charge(Component::Supervisor);
                 self.asked_for_moves(from, cx);
             }
             StackMessage::Raft(message) => self.hear_voter(*message, cx),
+            StackMessage::Rollout(message) => self.hear_of_changes(from, *message, cx),
             StackMessage::Copied { agent, epoch, version } => self.copied(agent, epoch, version, cx),
             StackMessage::Leads { term, avoided, group } => {
                 cx.charge(Component::Supervisor);
@@ -455,6 +466,7 @@ impl Node {
         if self.health_checks.deadline().is_some_and(|due| due <= cx.now) {
             self.run_health_checks(cx);
         }
+        self.collect_metrics(cx);
         if self.recovery_at.is_some_and(|due| due <= cx.now) {
             cx.charge(Component::Supervisor);
             let outcomes = self.with_situation(|recovery, situation| recovery.wake(situation, cx));
@@ -463,6 +475,7 @@ impl Node {
         self.ask_for_relief(cx);
         self.coordinate(cx);
         self.reconcile(cx);
+        self.wake_changes(cx);
         self.lead(cx);
         if self.calls.deadline().is_some_and(|due| due <= cx.now) {
             let (calls, view) = self.calls_and_view();
@@ -546,6 +559,7 @@ impl Node {
             AgentEvent::Shipped { to, entries } => self.shipped(agent, to, entries, cx),
         }
         let outcomes = self.with_situation(|recovery, situation| recovery.event(agent, event, poisoned, situation, cx));
+        self.start_again(agent, cx);
         // The agent was moved away and back before its process here had stopped.
         if matches!(event, AgentEvent::Exited(_)) && self.life.wait_until.is_none() && self.assignments.node_of(agent) == self.id
         {

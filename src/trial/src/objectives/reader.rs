@@ -116,6 +116,7 @@ impl<'a> Reader<'a> {
     /// Objectives of healing and of what it must not do.
     fn healing(&self, name: &str) -> Option<f64> {
         let Findings {
+            changes: _,
             detectors,
             alarms: _,
             recoveries,

@@ -2,6 +2,7 @@
 
 mod breakers;
 mod calm;
+mod changes;
 mod checkers;
 mod consensus;
 mod cost;
@@ -9,8 +10,11 @@ mod detection;
 mod evidence;
 mod healing;
 mod incidents;
+mod metrics;
 mod retries;
 mod small;
+mod stack_faults;
+mod switches;
 
 use std::sync::Arc;
 

@@ -81,6 +81,8 @@ pub(crate) struct Situation<'a> {
     pub(crate) ready: &'a dyn Fn(ServiceId) -> bool,
     /// Whether a checkpoint of an agent was taken here.
     pub(crate) checkpoint: &'a dyn Fn(AgentId) -> bool,
+    /// False while an injected fault has stopped the supervisor.
+    pub(crate) runs: bool,
     /// Health of the host's disk.
     pub(crate) disk: Disk,
     /// How long a synthetic request to an agent usually takes here, if one was ever answered.
@@ -124,7 +126,16 @@ impl Recovery {
 
     /// The agents that may be sent calls.
     pub(crate) fn ready(&self) -> Vec<AgentId> {
-        self.supervised.iter().filter(|(_, supervised)| supervised.lifecycle.admitted()).map(|(agent, _)| *agent).collect()
+        self.supervised
+            .iter()
+            .filter(|(_, supervised)| supervised.lifecycle.admitted() && !supervised.is_draining)
+            .map(|(agent, _)| *agent)
+            .collect()
+    }
+
+    /// Reports an agent as not ready from now on, because it is about to be dismissed.
+    pub(crate) fn drain(&mut self, agent: AgentId) {
+        self.supervised.entry(agent).and_modify(|supervised| supervised.is_draining = true);
     }
 
     /// Takes agents in: those of one service get one common supervisor. Each is started with its state from `source`; one that
@@ -150,6 +161,7 @@ impl Recovery {
                     held: None,
                     isolated: None,
                     with_sibling: false,
+                    is_draining: false,
                     degraded_by: None,
                     disk_degraded_since: None,
                     used: 0.0,

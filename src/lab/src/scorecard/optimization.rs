@@ -1,0 +1,105 @@
+//! Figures about the genetic engine, where it plans for a running cluster.
+
+use std::time::{Duration, Instant};
+
+use hms_machine::change::Notice;
+use hms_sim::kernel::RunError;
+use hms_stack::Configuration;
+use hms_trial::checkers::changes::Adaptation;
+use hms_trial::planner::{Twin, search};
+use hms_trial::{Outcome, Trial};
+
+use super::figures::Figure;
+use super::reading::Reading;
+use crate::verdict::Target;
+
+pub(super) const FIGURES: [Figure; 5] = [
+    Figure {
+        id: "GA-S1",
+        criterion: "with the optimizer: generations until a plan finds nothing better, most",
+        objective: None,
+        target: Target::AtMost(100.0),
+        unit: "",
+        reading: Reading::Longest(|run| run.optimized.convergence),
+    },
+    Figure {
+        id: "GA-S1",
+        criterion: "with the optimizer: runs that end before that",
+        objective: None,
+        target: Target::AtMost(0.0),
+        unit: "",
+        reading: Reading::Never(|run| run.changes.adaptations.first().map(|first| f64::from(!first.has_converged))),
+    },
+    Figure {
+        id: "GA-S2",
+        criterion: "with the optimizer: time of the engine / time of a plan, on this machine",
+        objective: None,
+        target: Target::Below(0.05),
+        unit: "",
+        reading: Reading::Mean(|run| run.optimized.engine),
+    },
+    Figure {
+        id: "GA-S3",
+        criterion: "with the optimizer: lost requests saved, against the default stack",
+        objective: None,
+        target: Target::AtLeast(0.15),
+        unit: "",
+        reading: Reading::Mean(|run| run.optimized.gain),
+    },
+    Figure {
+        id: "GA-S4",
+        criterion: "with the optimizer: generations from new conditions to the last step, mean",
+        objective: None,
+        target: Target::AtMost(10.0),
+        unit: "",
+        reading: Reading::Mean(|run| run.optimized.adaptation),
+    },
+];
+
+/// The contribution of one run to these figures; nothing unless the optimizer applies its plans.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Optimized {
+    convergence: Option<f64>,
+    engine: Option<f64>,
+    gain: Option<f64>,
+    adaptation: Option<f64>,
+}
+
+impl Optimized {
+    /// Runs the default stack on the same seed, which no twin has, and times the first plan.
+    pub(super) fn measure(trial: &Trial, outcome: &Outcome, watch: &dyn Fn() -> bool) -> Result<Optimized, RunError> {
+        let optimizer = trial.stack.optimizer;
+        let Some(changes) = outcome.findings.changes.as_ref().filter(|_| optimizer.enabled && optimizer.apply) else {
+            return Ok(Optimized::default());
+        };
+        let default = Trial::new(trial.scenario.clone(), Configuration::default(), trial.seed).run_watched(&mut |_| watch())?;
+        let losses = default.objective("client_loss").filter(|loss| *loss > 0.0).zip(outcome.objective("client_loss"));
+        let generations = f64::from(optimizer.generations);
+        // Conditions that needed no step would flatter the mean.
+        let later: Vec<&Adaptation> = changes.adaptations.iter().skip(1).filter(|one| one.steps > 0).collect();
+        let plans: usize = later.iter().map(|one| one.losses.len() - usize::from(one.has_converged)).sum();
+        Ok(Optimized {
+            convergence: changes.adaptations.iter().map(|one| one.losses.len() as f64 * generations).reduce(f64::max),
+            engine: engine_share(trial, outcome),
+            gain: losses.map(|(default, optimized)| 1.0 - optimized / default),
+            adaptation: (!later.is_empty()).then(|| plans as f64 * generations / later.len() as f64),
+        })
+    }
+}
+
+/// The share of a plan's time that is not spent in runs of the twin.
+fn engine_share(trial: &Trial, outcome: &Outcome) -> Option<f64> {
+    let request = outcome.recorder.notices.iter().find_map(|row| match &row.notice {
+        Notice::Plan(request) if request.conditions.client_loss > 0.0 => Some(request),
+        _ => None,
+    })?;
+    let twin = Twin::new(&trial.scenario, request, trial.stack.optimizer.horizon);
+    let (began, mut simulating) = (Instant::now(), Duration::ZERO);
+    search(&trial.stack, request, trial.seed, &mut |candidate, seed| {
+        let began = Instant::now();
+        let losses = twin.losses(candidate, seed);
+        simulating += began.elapsed();
+        losses
+    });
+    Some(1.0 - simulating.div_duration_f64(began.elapsed()))
+}
