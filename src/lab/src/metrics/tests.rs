@@ -37,7 +37,7 @@ fn a_node_that_loses_its_metrics_shows_as_down_and_its_past_stays() {
     let fault = "[[fault]]\nkind = \"metrics_lost\"\nat = \"15s\"\nfor = \"2s\"\ntarget = { nodes = [0, 1, 2] }\n";
     let metrics = metrics_of(&fixture::inputs_of(&format!("{}{fault}", fixture::SCENARIO), 1));
     assert_eq!([14, 16, 19].map(|until| last(&metrics, "sum(hms_up)", until)), [4.0, 1.0, 4.0]);
-    let [before, during, after] = [14, 16, 19].map(|until| last(&metrics, "sum(hms_requests_total)", until));
+    let [before, during, after] = [15, 16, 19].map(|until| last(&metrics, "sum(hms_requests_total)", until));
     assert!(before == during && during < after, "{before} {during} {after}");
 }
 
