@@ -53,7 +53,7 @@ pub struct CallEnd {
 }
 
 /// How an attempt of a call ended, as its caller sees it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum CallOutcome {
     /// Answered.
     Ok,
@@ -75,7 +75,7 @@ impl CallOutcome {
 
 /// Where an error comes from, as reported to its caller. An answer can say so: HTTP has 502 and 504 beside 500 and 503, gRPC the details of
 /// a status.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Origin {
     /// The callee itself, or the answer does not say.
     #[default]
@@ -119,5 +119,5 @@ pub struct Request {
 pub struct RequestId(pub u64);
 
 /// How important a request is: 0 most, 3 least.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub struct Priority(pub u8);

@@ -3,7 +3,7 @@
 use crate::NodeId;
 
 /// A step of a node in a consensus protocol.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[non_exhaustive]
 pub enum ConsensusEvent {
     /// The node leads and has committed an entry of its term. Repeated when the voters change.

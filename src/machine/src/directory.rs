@@ -20,7 +20,7 @@ pub struct Directory {
 }
 
 /// Whether a host belongs to the cluster.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub enum Membership {
     /// It does.
     Member,
@@ -31,7 +31,7 @@ pub enum Membership {
 }
 
 /// The membership of a host after a change. Of two, the greater one is the later.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub struct Registration {
     /// Number of the change for this host, from 1.
     pub version: u32,

@@ -35,7 +35,7 @@ pub enum AgentEvent {
 }
 
 /// A kind of probe.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub enum Probe {
     /// Whether the process is there and answers. Costs nothing.
     Liveness,
@@ -46,7 +46,7 @@ pub enum Probe {
 }
 
 /// Why a process ended, as far as its parent can see.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Exit {
     /// By a signal or with an error.
     Abnormal,
@@ -59,7 +59,7 @@ pub enum Exit {
 }
 
 /// From where an agent takes its state when it starts.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum StateSource {
     /// The newest checkpoint and the journal behind it. Half an entry at the end is cut off; other damage ends the process with
     /// [`Exit::CorruptState`].
@@ -76,7 +76,7 @@ pub enum StateSource {
 }
 
 /// Nodes that hold copies of an agent's state, in order of preference.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct StateReplicas {
     nodes: [NodeId; StateReplicas::MAX],
     count: u8,

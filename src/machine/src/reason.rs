@@ -5,7 +5,7 @@
 use crate::Component;
 
 /// Why an attempt of a call, or a request, was not answered.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 #[repr(u8)]
 pub enum Reason {
     /// The callee worked on it and failed.

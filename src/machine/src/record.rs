@@ -3,7 +3,7 @@
 use crate::{AgentId, NodeId, ServiceId};
 
 /// A row that a machine adds to the trace.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Record {
     /// The node believes that a peer has failed.
     Suspected(NodeId),
@@ -111,7 +111,7 @@ pub enum Record {
 }
 
 /// What the stack has seen of a failure. It cannot see the fault behind it. Recoveries are chosen by this.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub enum Cause {
     /// The process has ended.
     Crash,
@@ -212,7 +212,7 @@ impl Cause {
 }
 
 /// Something whose parts can fail one by one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub enum Whole {
     /// A service, of its replicas.
     Service(ServiceId),
@@ -224,7 +224,7 @@ pub enum Whole {
 
 /// How healthy an agent, a node or a [`Whole`] is. The order is from good to bad: unknown is worse than healthy and better than
 /// degraded.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub enum Level {
     /// It works. Of a whole: all its parts do.
     Healthy,
@@ -238,7 +238,7 @@ pub enum Level {
 }
 
 /// A recovery action: a rung of the ladder, mildest first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub enum Rung {
     /// Wait and look again.
     Retry,
@@ -272,7 +272,7 @@ impl Rung {
 }
 
 /// State of a circuit breaker.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub enum BreakerState {
     /// Calls pass.
     Closed,
@@ -283,7 +283,7 @@ pub enum BreakerState {
 }
 
 /// How serious a fault or an alert is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub enum Severity {
     /// Worth knowing.
     Info,

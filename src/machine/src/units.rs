@@ -10,11 +10,11 @@ const NANOS_PER_SECOND: u64 = 1_000_000_000;
 /// A point of simulated time: nanoseconds since the start of the run, 0 to 2^64-1 (584 years).
 ///
 /// Readings of a node's own clock are `Instant`s, too, but that clock may be off or drift.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub struct Instant(u64);
 
 /// A span of time in nanoseconds, 0 to 2^64-1 (584 years).
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub struct Duration(u64);
 
 impl Instant {

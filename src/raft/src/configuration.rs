@@ -10,7 +10,7 @@ use hms_machine::NodeId;
 use crate::quorum::{self, Tally};
 
 /// The members of a group.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub struct Configuration {
     /// Servers that elect leaders and commit entries.
     pub voters: BTreeSet<NodeId>,

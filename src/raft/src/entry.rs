@@ -8,17 +8,17 @@ use hms_machine::NodeId;
 use crate::configuration::Configuration;
 
 /// A period with at most one leader, numbered from 1; 0 is before the first (Raft §5.1).
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub struct Term(pub u64);
 
 /// The place of an entry in the log, from 1; 0 is before the first entry.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub struct Index(pub u64);
 
 /// The term and index of an entry, which together identify it in every log (Raft §5.3).
 ///
 /// Positions are ordered by term, then by index: a log whose last position is not lower is *at least as up-to-date* (Raft §5.4.1).
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub struct Position {
     /// Term of the leader that created the entry.
     pub term: Term,
@@ -27,7 +27,7 @@ pub struct Position {
 }
 
 /// An entry of the log.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
 pub struct Entry<C> {
     /// Where it stands.
     pub position: Position,
@@ -36,7 +36,7 @@ pub struct Entry<C> {
 }
 
 /// What an entry says.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
 pub enum Payload<C> {
     /// Nothing. A leader begins its term with it, since it may commit earlier entries only together with one of its own (Raft §5.4.2).
     Empty,

@@ -8,7 +8,7 @@ use crate::configuration::Configuration;
 use crate::entry::{Entry, Index, Position, Term};
 
 /// A message from one server to another. Messages may be lost, repeated, and arrive late and in any order.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Message<C> {
     /// The sender.
     pub from: NodeId,
@@ -21,7 +21,7 @@ pub struct Message<C> {
 }
 
 /// What a message says.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Body<C> {
     /// A candidate asks for a vote.
     Vote {
@@ -92,7 +92,7 @@ pub enum Body<C> {
 }
 
 /// Why a candidate asks.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Campaign {
     /// It wants to know whether it would win, and no term begins (pre-vote, thesis §9.6).
     Trial,
@@ -103,7 +103,7 @@ pub enum Campaign {
 }
 
 /// Which part of a leader's dealings with a follower a message belongs to.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Contact {
     /// Counts anew whenever the leader forgets what it knew about the follower, so that answers from before do not count: the follower was
     /// removed and added again, or lost its disk.
@@ -113,7 +113,7 @@ pub struct Contact {
 }
 
 /// How far a follower is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Outcome {
     /// Its disk has the leader's log up to here.
     Matched(Index),

@@ -7,7 +7,7 @@ use hms_machine::{AgentId, NodeId};
 use super::registry::Registry;
 
 /// A command of the log.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Command {
     /// An agent is to run on another node. It has no effect unless the agent has been moved `epoch - 1` times: the leader that ordered it
     /// did not know of another move.
@@ -24,7 +24,7 @@ pub enum Command {
 }
 
 /// A move of an agent.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub struct Change {
     /// The agent.
     pub agent: AgentId,

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use hms_machine::{AgentId, NodeId, Registration};
 
 /// Hosts and state replicas that have changed.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Registry {
     /// The last change of each host.
     pub hosts: BTreeMap<NodeId, Registration>,
@@ -16,7 +16,7 @@ pub struct Registry {
 }
 
 /// The state replicas of an agent.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub struct Holders {
     /// Orders the entries: completed changes in the upper 16 bits, attempts at the next one in the lower.
     pub version: u32,
@@ -27,7 +27,7 @@ pub struct Holders {
 }
 
 /// A change of one state replica.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub struct Swap {
     /// The host that is getting a copy.
     pub incoming: NodeId,

@@ -14,7 +14,7 @@ use hms_machine::{AgentId, Bytes, Directory, Membership, NodeId};
 use crate::coordination::{Change, Registry, digest_of};
 
 /// A move of an agent.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub(crate) struct Assignment {
     /// How often the agent has been moved.
     pub(crate) epoch: u32,
@@ -23,7 +23,7 @@ pub(crate) struct Assignment {
 }
 
 /// The moves that a node knows of, and the registry of hosts, which spreads with them.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Moves {
     agents: BTreeMap<AgentId, Assignment>,
     registry: Registry,

@@ -13,7 +13,7 @@ use crate::health::swim::SwimMessage;
 const HEADERS: u64 = 28;
 
 /// A message of the stack.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
 pub enum StackMessage {
     /// A heartbeat with the sender's status. Shared by all its receivers.
     Heartbeat(Arc<Beat>),
@@ -118,7 +118,7 @@ pub enum StackMessage {
 }
 
 /// The content of a heartbeat.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Beat {
     /// The sender's incarnation; larger is later.
     pub incarnation: u64,

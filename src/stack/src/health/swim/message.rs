@@ -24,7 +24,7 @@ pub enum Standing {
 }
 
 /// What a member reports about itself, besides that it is alive. The protocol carries it without using it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Facts {
     /// Version of its configuration.
     pub version: u32,
@@ -33,7 +33,7 @@ pub struct Facts {
 }
 
 /// A claim about a member.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Claim {
     /// By the member itself.
     Alive(Facts),
@@ -50,7 +50,7 @@ pub enum Claim {
 }
 
 /// A claim about one life (or refutation) of a member.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Update {
     /// The member.
     pub node: NodeId,
@@ -84,7 +84,7 @@ impl Update {
 }
 
 /// A message of the protocol.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum SwimMessage {
     /// "Are you there?"
     Ping {
@@ -129,7 +129,7 @@ pub enum SwimMessage {
 }
 
 /// How much of the receiver's table a [`SwimMessage::Sync`] asks for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Want {
     /// This is an answer.
     Nothing,
