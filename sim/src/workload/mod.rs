@@ -16,5 +16,4 @@ mod wave;
 
 pub use arrivals::ArrivalProcess;
 pub use backoff::backoff;
-pub(crate) use surge::Surges;
-pub use surge::{Herd, Surge};
+pub use surge::{Herd, Surge, Surges};

@@ -24,14 +24,14 @@ pub struct Herd {
 
 /// The product of all surges as a function of time: constant between the instants at which one begins or ends.
 #[derive(Clone, Debug)]
-pub(crate) struct Surges {
+pub struct Surges {
     /// From each instant on, this factor; the first is the start of the run.
     steps: Vec<(Instant, f64)>,
 }
 
 impl Surges {
     /// Windows may overlap: their factors multiply.
-    pub(crate) fn new(windows: &[Surge]) -> Self {
+    pub fn new(windows: &[Surge]) -> Self {
         let mut bounds = vec![Instant::ZERO];
         bounds.extend(windows.iter().flat_map(|surge| [surge.start, surge.end]));
         bounds.retain(|bound| *bound < Instant::MAX);
@@ -51,7 +51,7 @@ impl Surges {
 
     /// When something is over that begins at `at` and takes `span` without surges, if time passes `factor` times as fast for it: a client's
     /// thinking. [`Instant::MAX`] if it never is.
-    pub(crate) fn bend(&self, mut at: Instant, mut span: Duration) -> Instant {
+    pub fn bend(&self, mut at: Instant, mut span: Duration) -> Instant {
         let first = self.steps.partition_point(|step| step.0 <= at) - 1;
         for index in first..self.steps.len() {
             let (factor, end) = self.step(index);

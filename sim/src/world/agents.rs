@@ -28,8 +28,10 @@ use crate::cluster::usage::Class;
 use crate::faults::FaultId;
 use crate::kernel::TimerId;
 
-const STARTUP: Purpose = Purpose::named("agent/startup");
-const CRASH_LOOP: Purpose = Purpose::named("agent/crash-loop");
+/// Start-up time, by agent and number of its start.
+pub const STARTUP: Purpose = Purpose::named("agent/startup");
+/// Lifetime in a crash loop, by agent and number of its start.
+pub const CRASH_LOOP: Purpose = Purpose::named("agent/crash-loop");
 
 /// An agent whose dependency does not answer asks again after this (a usual period of start-up checks).
 const NEEDS_RETRY: Duration = Duration::from_millis(200);

@@ -21,7 +21,8 @@ use super::reasons::Blame;
 use super::{Asked, Detail, Ended, Kernel, TraceKind, World};
 use crate::kernel::TimerId;
 
-const OUTAGE: Purpose = Purpose::named("call/outage");
+/// Whether an outage hits a call, by trace id and copy.
+pub const OUTAGE: Purpose = Purpose::named("call/outage");
 
 /// Copies of one attempt at most, the first included: more would be a flood in the name of latency (Dean and Barroso, "The Tail at Scale",
 /// 2013, send two).
@@ -125,16 +126,17 @@ pub(crate) enum Answer {
 
 /// How a call ended for its caller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Ending {
+pub enum Ending {
     /// Answered by the service.
     Answered,
     /// Answered with the help of a substitute, here or further down.
     Degraded,
+    /// Not answered.
     Failed,
 }
 
 /// The trace id of the `index`-th call made for the request `parent` (the finaliser of SplitMix64: Steele, Lea and Flood 2014).
-pub(super) fn child_trace(parent: u64, index: u64) -> u64 {
+pub fn child_trace(parent: u64, index: u64) -> u64 {
     let mut z = parent.wrapping_add((index + 1).wrapping_mul(0x9E37_79B9_7F4A_7C15));
     z = (z ^ z >> 30).wrapping_mul(0xBF58_476D_1CE4_E5B9);
     z = (z ^ z >> 27).wrapping_mul(0x94D0_49BB_1331_11EB);

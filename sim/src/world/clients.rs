@@ -11,7 +11,8 @@ use super::{Kernel, World};
 use crate::faults::FaultId;
 use crate::workload::{ArrivalProcess, Surges, closed};
 
-const POISON: Purpose = Purpose::named("load/poison");
+/// Whether a request is poisonous, by load and ordinal.
+pub const POISON: Purpose = Purpose::named("load/poison");
 
 /// A client without think time that is refused at once asks again after this time. Otherwise simulated time would stand still.
 /// (A connection that is refused on the same machine takes tens of microseconds.)

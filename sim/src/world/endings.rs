@@ -11,8 +11,10 @@ use super::reasons::{Blame, Stage};
 use super::{Kernel, World};
 use crate::workload::backoff;
 
-const BACKOFF: Purpose = Purpose::named("call/backoff");
-const CACHE: Purpose = Purpose::named("call/cache");
+/// The pause before a retry, by trace id and attempt.
+pub const BACKOFF: Purpose = Purpose::named("call/backoff");
+/// Whether a cache has the answer, by trace id.
+pub const CACHE: Purpose = Purpose::named("call/cache");
 
 /// The shortest pause that a node can order. Nothing in a process happens in no time (a system call and a scheduling take microseconds), and a node
 /// that puts off a call again and again would stop the clock.

@@ -19,8 +19,10 @@ use crate::cluster::usage::Class;
 use crate::faults::FaultId;
 use crate::kernel::TimerId;
 
-const BOOT: Purpose = Purpose::named("host/boot");
-const CLOCK: Purpose = Purpose::named("host/clock");
+/// Boot time, by host and life.
+pub const BOOT: Purpose = Purpose::named("host/boot");
+/// Offset and drift of a clock, by host.
+pub const CLOCK: Purpose = Purpose::named("host/clock");
 
 /// The state of a node in the world.
 #[derive(Clone)]

@@ -13,10 +13,14 @@ use crate::cluster::disk::{DiskOutcome, OperationKind};
 use crate::cluster::usage::Class;
 use crate::faults::FaultId;
 
-const WORK: Purpose = Purpose::named("service/work");
-const ERRORS: Purpose = Purpose::named("service/errors");
-const CALLS: Purpose = Purpose::named("service/calls");
-const WRITES: Purpose = Purpose::named("service/writes");
+/// CPU time of a request, by trace id and copy.
+pub const WORK: Purpose = Purpose::named("service/work");
+/// Whether the work fails, by trace id and copy.
+pub const ERRORS: Purpose = Purpose::named("service/errors");
+/// Whether a call is made, by trace id and position of the call.
+pub const CALLS: Purpose = Purpose::named("service/calls");
+/// Whether a request appends to the journal, by trace id.
+pub const WRITES: Purpose = Purpose::named("service/writes");
 
 /// A request at an agent.
 #[derive(Clone, Debug)]

@@ -13,7 +13,7 @@ use crate::cluster::storage::Entries;
 
 /// The entries of one agent.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Ledger {
+pub struct Ledger {
     /// Serials given so far.
     handed_out: u64,
     /// Every entry that was acknowledged to a caller.
@@ -24,9 +24,11 @@ pub(crate) struct Ledger {
 
 /// How many acknowledged entries a new state should have, and how many it has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Audit {
-    pub(super) acknowledged: u64,
-    pub(super) kept: u64,
+pub struct Audit {
+    /// Entries that it should have.
+    pub acknowledged: u64,
+    /// Entries that it has.
+    pub kept: u64,
 }
 
 impl Ledger {
@@ -37,13 +39,13 @@ impl Ledger {
     }
 
     /// The entry is acknowledged to its caller.
-    pub(super) fn acknowledge(&mut self, serial: u64) {
+    pub fn acknowledge(&mut self, serial: u64) {
         self.acknowledged.insert(serial);
         self.standing.insert(serial);
     }
 
     /// An instance has built its state.
-    pub(super) fn rebuilt(&mut self, state: &Entries) -> Audit {
+    pub fn rebuilt(&mut self, state: &Entries) -> Audit {
         let found = state.common(&self.acknowledged);
         let kept = found.len();
         let lost = self.standing.len() - self.standing.common(&found).len();

@@ -52,12 +52,15 @@ use crate::network::Network;
 use crate::services::placement::Placement;
 
 pub use answers::{AnswerRow, Answers, Asked};
+pub use calls::Ending;
 pub use event::Event;
 pub use fault_events::has_new_version;
 pub use harm::{BUCKET, Ended, Harm, HarmRow, Hindered, Kill, REACH};
+pub use ledger::{Audit, Ledger};
 pub use messages::{Carries, InFlight};
 pub use reasons::{Blame, LostRequests, Reasons, ServiceTally, Stage};
 pub use record::{ConsensusRow, Detail, LoadRecord, Recorder, Requests, SeriesRow, Totals, TraceKind, TraceRow};
+pub use sampling::Gauges;
 
 use agents::{Agent, Instance, InstancePlace};
 use calls::CallState;
@@ -67,6 +70,16 @@ use event::{BlockKey, CallKey, Flight, FlightKey, InstanceId, JobKey, LostKey};
 use hosts::Node;
 use jobs::Job;
 use retransmission::Lost;
+
+/// The random streams of the world, for another driver that is to meet the same requests, work and start-up times.
+pub mod draws {
+    pub use super::agents::{CRASH_LOOP, STARTUP};
+    pub use super::calls::{OUTAGE, child_trace};
+    pub use super::clients::POISON;
+    pub use super::endings::{BACKOFF, CACHE};
+    pub use super::hosts::{BOOT, CLOCK};
+    pub use super::jobs::{CALLS, ERRORS, WORK, WRITES};
+}
 
 /// All state of a simulated cluster whose nodes run the machine `M`. A clone is a snapshot.
 #[derive(Clone)]
@@ -243,7 +256,8 @@ impl<M: Machine> World<M> {
     }
 }
 
-fn directory(scenario: &Scenario, topology: &Topology, placement: &Placement) -> Directory {
+/// The deployment of a scenario, as its nodes know it.
+pub fn directory(scenario: &Scenario, topology: &Topology, placement: &Placement) -> Directory {
     let nodes = scenario.cluster.hosts.len() + scenario.loads.len();
     let places = (0..nodes).map(NodeId::from_index).map(|node| NodePlace {
         region: topology.region_of(node) as u32,

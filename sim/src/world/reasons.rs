@@ -24,7 +24,8 @@ pub struct Blame {
 }
 
 impl Blame {
-    pub(super) fn new(service: ServiceId, reason: Reason) -> Self {
+    /// The blame for an attempt after which nothing kept the caller from trying again.
+    pub fn new(service: ServiceId, reason: Reason) -> Self {
         Blame { service, reason, stopped: None }
     }
 }
@@ -128,7 +129,7 @@ impl Reasons {
     }
 
     /// The counts to which something that began at `since` is added; `None` during the warm-up.
-    pub(super) fn tally(&mut self, service: ServiceId, since: Instant) -> Option<&mut ServiceTally> {
+    pub fn tally(&mut self, service: ServiceId, since: Instant) -> Option<&mut ServiceTally> {
         if since < self.warmup {
             return None;
         }
@@ -139,7 +140,7 @@ impl Reasons {
     }
 
     /// A client's request has ended.
-    pub(super) fn request_ended(&mut self, load: usize, started: Instant, ending: Ending, blame: Blame) {
+    pub fn request_ended(&mut self, load: usize, started: Instant, ending: Ending, blame: Blame) {
         let degraded = match ending {
             Ending::Answered => return,
             Ending::Degraded => true,
@@ -176,11 +177,13 @@ impl ServiceTally {
         self.time[stage as usize]
     }
 
-    pub(super) fn fail(&mut self, reason: Reason) {
+    /// Counts an attempt that was not answered.
+    pub fn fail(&mut self, reason: Reason) {
         self.failed[reason.index()] += 1;
     }
 
-    pub(super) fn spend(&mut self, stage: Stage, time: Duration) {
+    /// Adds to the time of a stage.
+    pub fn spend(&mut self, stage: Stage, time: Duration) {
         self.time[stage as usize] += time;
     }
 }

@@ -262,7 +262,7 @@ pub struct Recorder {
     /// Why calls and requests were not answered, and how time was spent.
     pub reasons: Reasons,
     /// What has happened since the start, warm-up included.
-    pub(crate) total: Requests,
+    pub total: Requests,
     /// Requests that the stack has turned away.
     pub(crate) shed: u64,
     /// Latencies since the last row of the series.
@@ -306,7 +306,8 @@ fn histogram(significant_digits: u8) -> Histogram<u64> {
 }
 
 impl Recorder {
-    pub(crate) fn new(detail: Detail, warmup: Duration, loads: usize) -> Self {
+    /// A recorder without records.
+    pub fn new(detail: Detail, warmup: Duration, loads: usize) -> Self {
         let load = || LoadRecord { requests: Requests::default(), answered: histogram(3), ended: histogram(3), degraded: None };
         Recorder {
             trace: Vec::new(),
@@ -327,7 +328,8 @@ impl Recorder {
         }
     }
 
-    pub(crate) fn request_started(&mut self, load: usize, at: Instant) {
+    /// A client has made a request. Instants do not go back.
+    pub fn request_started(&mut self, load: usize, at: Instant) {
         self.total.started += 1;
         self.answers.ask(Asked::By(load), at);
         if at >= self.warmup {
@@ -335,7 +337,8 @@ impl Recorder {
         }
     }
 
-    pub(crate) fn request_ended(&mut self, load: usize, started: Instant, now: Instant, ending: Ending) {
+    /// A client's request has ended.
+    pub fn request_ended(&mut self, load: usize, started: Instant, now: Instant, ending: Ending) {
         let latency = (now - started).as_nanos().min(LATENCY_MAX);
         self.window.saturating_record(latency);
         self.answers.end(Asked::By(load), started, now, ending == Ending::Answered);

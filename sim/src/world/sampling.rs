@@ -3,29 +3,41 @@
 use hms_machine::{Duration, Instant, Machine};
 
 use super::event::Event;
-use super::record::{SeriesRow, Totals};
+use super::record::{Recorder, SeriesRow, Totals};
 use super::{Kernel, World};
 
-impl<M: Machine> World<M> {
-    pub(super) fn sample(&mut self, kernel: &mut Kernel) {
-        let now = kernel.now();
-        let totals = self.totals(now);
-        let last = std::mem::replace(&mut self.recorder.last, totals);
-        let window = &mut self.recorder.window;
+/// The columns of a [`SeriesRow`] that describe its instant, not its interval.
+#[derive(Clone, Copy, Debug)]
+pub struct Gauges {
+    /// Hosts that are up and not paused.
+    pub nodes_up: u32,
+    /// Agents that take requests.
+    pub agents_ready: u32,
+    /// Requests waiting or worked on at agents.
+    pub jobs: u32,
+    /// Pairs (node, peer) in which the node suspects the peer.
+    pub suspicions: u32,
+}
+
+impl Recorder {
+    /// Adds a row to the series.
+    pub fn sample(&mut self, now: Instant, totals: Totals, gauges: Gauges) {
+        let Gauges { nodes_up, agents_ready, jobs, suspicions } = gauges;
+        let last = std::mem::replace(&mut self.last, totals);
+        let window = &mut self.window;
         let percentile = |quantile| Duration::from_nanos(if window.is_empty() { 0 } else { window.value_at_quantile(quantile) });
         let (latency_p50, latency_p99) = (percentile(0.5), percentile(0.99));
         window.reset();
-        self.network.counters().check_conservation();
         let row = SeriesRow {
             at: now,
             requests: totals.requests.since(&last.requests),
             latency_p50,
             latency_p99,
             shed: totals.shed - last.shed,
-            nodes_up: self.nodes[..self.hosts()].iter().filter(|node| node.works()).count() as u32,
-            agents_ready: self.agents_ready(),
-            jobs: self.jobs.len() as u32,
-            suspicions: self.nodes.iter().map(|node| node.suspicions).sum(),
+            nodes_up,
+            agents_ready,
+            jobs,
+            suspicions,
             stack_messages: totals.stack_messages - last.stack_messages,
             stack_bytes: totals.stack_bytes - last.stack_bytes,
             service_messages: totals.service_messages - last.service_messages,
@@ -36,7 +48,22 @@ impl<M: Machine> World<M> {
             stack_cpu_by: std::array::from_fn(|component| totals.stack_cpu_by[component] - last.stack_cpu_by[component]),
             stack_bytes_by: std::array::from_fn(|component| totals.stack_bytes_by[component] - last.stack_bytes_by[component]),
         };
-        self.recorder.series.push(row);
+        self.series.push(row);
+    }
+}
+
+impl<M: Machine> World<M> {
+    pub(super) fn sample(&mut self, kernel: &mut Kernel) {
+        let now = kernel.now();
+        let totals = self.totals(now);
+        self.network.counters().check_conservation();
+        let gauges = Gauges {
+            nodes_up: self.nodes[..self.hosts()].iter().filter(|node| node.works()).count() as u32,
+            agents_ready: self.agents_ready(),
+            jobs: self.jobs.len() as u32,
+            suspicions: self.nodes.iter().map(|node| node.suspicions).sum(),
+        };
+        self.recorder.sample(now, totals, gauges);
         kernel.schedule_in(self.scenario.run.sample_every, Event::Sample);
     }
 

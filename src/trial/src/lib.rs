@@ -29,7 +29,7 @@ use hms_scenario::model::Scenario;
 use hms_sim::faults::Schedule;
 use hms_sim::kernel::{Limits, RunError, Simulation};
 use hms_sim::services::placement::Placement;
-use hms_sim::world::{Recorder, Setup, World};
+use hms_sim::world::{Recorder, Setup, Totals, World};
 use hms_stack::{Configuration, Node};
 
 use timeline::Timeline;
@@ -38,7 +38,7 @@ pub use checkers::Findings;
 pub use cost::Cost;
 pub use hms_sim::kernel::{QueueKind, TraceHash};
 pub use hms_sim::world::{Detail, LoadRecord, Requests, SeriesRow, TraceKind, TraceRow};
-pub use incidents::{DetectionKind, Incident, Promise, fault_label, struck};
+pub use incidents::{DetectionKind, Incident, Promise, fault_label, kind_name, struck};
 pub use objectives::{DEFINITIONS, Definition, Objective, Unit};
 pub use random_streams::RandomStream;
 pub use reasons::{ReasonRow, Subject};
@@ -77,6 +77,25 @@ pub struct Progress {
     pub end: Instant,
     /// Events dispatched.
     pub events: u64,
+}
+
+/// What a driver has recorded of a run that has ended.
+#[derive(Clone, Debug)]
+pub struct Observed {
+    /// Hash over every event.
+    pub hash: TraceHash,
+    /// Rolling hash after each chunk of events.
+    pub chunks: Vec<u64>,
+    /// Number of events.
+    pub events: u64,
+    /// The faults that were scheduled.
+    pub schedule: Arc<Schedule>,
+    /// Trace, series and requests.
+    pub recorder: Recorder,
+    /// CPU time and messages of the whole run.
+    pub spent: Totals,
+    /// The hosts that agree, and whether each can vote at the end.
+    pub voters: Vec<(NodeId, bool)>,
 }
 
 /// What came out of a trial.
@@ -170,6 +189,12 @@ impl Trial {
         let spent = simulation.model.totals(simulation.now());
         let voters: Vec<_> = self.voters(&simulation);
         let World { schedule, recorder, .. } = simulation.model;
+        self.judge(Observed { hash, chunks, events, schedule, recorder, spent, voters })
+    }
+
+    /// Reads the figures off the records of a run, whichever driver has made them.
+    pub fn judge(&self, observed: Observed) -> Outcome {
+        let Observed { hash, chunks, events, schedule, recorder, spent, voters } = observed;
         let (scenario, trace) = (self.scenario.as_ref(), &recorder.trace);
         let (places, harm, end) = (Placement::new(scenario), recorder.harm.rows(), Instant::ZERO + scenario.run.duration);
         let timeline = Timeline::new(&places, trace, end);

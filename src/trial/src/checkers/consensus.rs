@@ -39,7 +39,7 @@ pub struct Consensus {
 }
 
 /// The voters of the latest leader, if there was one.
-pub(crate) fn last_voters(rows: &[ConsensusRow]) -> Option<Vec<NodeId>> {
+pub fn last_voters(rows: &[ConsensusRow]) -> Option<Vec<NodeId>> {
     leaders(rows).max_by_key(|(_, term, _)| *term).map(|(_, _, voters)| voters.to_vec())
 }
 

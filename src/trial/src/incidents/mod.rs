@@ -29,7 +29,7 @@ use outage::{Callers, Outage};
 pub use detection::DetectionKind;
 pub(crate) use detection::{Seen, Subject, seen};
 pub(crate) use outage::over;
-pub use struck::{Promise, struck};
+pub use struck::{Promise, kind_name, struck};
 
 /// How long after an action or an incident a neighbouring failure is attributed to it: the ten seconds in which clients' retries
 /// are over.

@@ -81,7 +81,7 @@ fn partitioned(shape: &PartitionShape) -> Option<Vec<NodeId>> {
 }
 
 /// The kind as it is written in a scenario file.
-pub(super) fn kind_name(kind: &FaultKind) -> &'static str {
+pub fn kind_name(kind: &FaultKind) -> &'static str {
     match kind {
         FaultKind::Crash { .. } => "crash",
         FaultKind::AgentCrash => "agent_crash",
