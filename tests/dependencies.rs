@@ -20,6 +20,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("hms-evolve", &["hms-machine"]),
     ("hms-sim", &["hms-machine", "hms-scenario"]),
     ("hms-trial", &["hms-machine", "hms-scenario", "hms-stack", "hms-sim"]),
+    ("hms-live", &["hms-machine", "hms-scenario", "hms-stack", "hms-sim", "hms-trial"]),
     (
         "hms-lab",
         &[
@@ -33,6 +34,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "hms-evolve",
             "hms-sim",
             "hms-trial",
+            "hms-live",
         ],
     ),
     ("hms", &["hms-lab"]),

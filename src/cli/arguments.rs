@@ -5,8 +5,8 @@ use clap::builder::styling::{AnsiColor, Styles};
 use clap::{Parser, Subcommand};
 
 use crate::commands::{
-    advise, bench, bundle, check, compare, completions, conformance, dataset, doctor, evolve, export, gui, init, merge, plan,
-    plot, presets, query, replay, run, schema, scorecard, status, submit, swarm, sweep,
+    advise, bench, bundle, check, compare, completions, conformance, dataset, doctor, evolve, export, gui, init, live, merge,
+    plan, plot, presets, query, replay, run, schema, scorecard, status, submit, swarm, sweep,
 };
 use crate::version::VERSION;
 
@@ -36,6 +36,7 @@ A short tour, which works in an empty folder:
   hms evolve quickstart                     a search for a better configuration
   hms scorecard lan-3-zones                 are the targets for healing reached
   hms advise election etcd-3-members        the election time-out for an etcd cluster, from its metrics
+  hms live quickstart-small                 the same stack for real, as processes on this machine
   hms gui                                   the desktop app
   hms doctor                                is this machine deterministic
 
@@ -62,6 +63,8 @@ pub(crate) enum Command {
     Compare(compare::Arguments),
     Presets(presets::Arguments),
     Advise(advise::Arguments),
+    Live(live::Arguments),
+    Calibrate(live::CalibrateArguments),
     Plan(plan::Arguments),
     Submit(submit::Arguments),
     Status(status::Arguments),

@@ -39,7 +39,8 @@ pub(crate) fn is_free(folder: &Path) -> bool {
 /// [`Failure`] if they cannot be written.
 pub(crate) fn write(inputs: &Inputs, outcome: &Outcome, build: &Build) -> Result<PathBuf, Failure> {
     let _lock = lock();
-    let name = format!("{}-{}", inputs.scenario().name, inputs.seed().0);
+    let live = if inputs.is_live() { "-live" } else { "" };
+    let name = format!("{}{live}-{}", inputs.scenario().name, inputs.seed().0);
     let ours =
         |folder: &PathBuf| is_free(folder) || manifest(folder).is_some_and(|stored| is_same(&stored, inputs, outcome, build));
     let folder = numbered(&name).find(ours).expect("there are more numbers than folders");

@@ -45,6 +45,8 @@ pub fn main(words: Vec<OsString>, host: Option<Host>) -> u8 {
     }
     let typed: Vec<String> = words.iter().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
     panic::set_hook(Box::new(move |info| report_bug(info, &typed)));
+    #[cfg(target_os = "linux")]
+    hms_lab::live::enter(&words, |_| None);
     let _at_the_end = built_in::Cleanup;
     let ended = match Arguments::parse_from(words).command {
         Command::Init(arguments) => commands::init::run(&arguments),
@@ -55,6 +57,8 @@ pub fn main(words: Vec<OsString>, host: Option<Host>) -> u8 {
         Command::Compare(arguments) => commands::compare::run(&arguments),
         Command::Presets(arguments) => commands::presets::run(&arguments),
         Command::Advise(arguments) => commands::advise::run(&arguments),
+        Command::Live(arguments) => commands::live::run(&arguments),
+        Command::Calibrate(arguments) => commands::live::calibrate(&arguments),
         Command::Plan(arguments) => commands::plan::run(&arguments),
         Command::Submit(arguments) => commands::submit::run(&arguments),
         Command::Status(arguments) => commands::status::run(&arguments),

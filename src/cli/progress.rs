@@ -57,7 +57,8 @@ impl RunBar {
         self.shown.set(Some(WallInstant::now()));
         let done = progress.now.as_nanos() as f64 / progress.end.as_nanos().max(1) as f64;
         let rate = progress.events as f64 / self.began.elapsed().as_secs_f64().max(1e-9);
-        self.bar.set_message(format!("{} of {}  {} events/s", progress.now, progress.end, grouped(rate as u64)));
+        let speed = if progress.events > 0 { format!("  {} events/s", grouped(rate as u64)) } else { String::new() };
+        self.bar.set_message(format!("{} of {}{speed}", progress.now, progress.end));
         self.bar.set_position((done * STEPS as f64) as u64);
         !interrupt::asked()
     }

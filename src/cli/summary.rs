@@ -22,6 +22,18 @@ const INCIDENTS_SHOWN: usize = 24;
 pub(crate) fn summary(scenario: &Scenario, outcome: &Outcome, wall: std::time::Duration) -> String {
     let mut text = String::new();
     headline(&mut text, scenario, outcome, wall);
+    findings(text, scenario, outcome)
+}
+
+/// The same of a live run, which has no speed and no hash that could be repeated.
+#[cfg(target_os = "linux")]
+pub(crate) fn of_live_run(scenario: &Scenario, outcome: &Outcome) -> String {
+    let (title, hosts, services) = (paint(Style::Strong, &scenario.name), scenario.cluster.hosts.len(), scenario.services.len());
+    let (seed, duration) = (outcome.seed.0, scenario.run.duration);
+    findings(format!("{title}  seed {seed}  {duration} live\n{hosts} hosts, {services} services\n\n"), scenario, outcome)
+}
+
+fn findings(mut text: String, scenario: &Scenario, outcome: &Outcome) -> String {
     incidents(&mut text, scenario, outcome);
     losses::losses(&mut text, scenario, outcome);
     checks(&mut text, scenario, outcome);

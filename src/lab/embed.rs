@@ -6,10 +6,11 @@ use std::path::{Path, PathBuf};
 
 /// Folders of the repository whose files are part of the program, in the order in which they are listed. A new file in them needs no entry
 /// anywhere.
-const BUILT_IN: [&str; 10] = [
+const BUILT_IN: [&str; 11] = [
     "experiments/scenarios",
     "experiments/papers",
     "experiments/consensus/scenarios",
+    "experiments/live/scenarios",
     "experiments/stacks",
     "experiments/papers/stacks",
     "experiments/consensus/stacks",

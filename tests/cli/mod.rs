@@ -10,6 +10,7 @@ mod doctor;
 mod files;
 mod gui;
 mod interrupt;
+mod live;
 mod plans;
 mod presets;
 mod replay;

@@ -36,6 +36,8 @@ fn help_fits_a_terminal_of_a_hundred_columns() {
         "advise",
         "conformance",
         "swarm",
+        "live",
+        "calibrate",
         "check",
         "schema",
         "replay",

@@ -82,6 +82,9 @@ impl App {
         if run.forked.is_some() {
             return self.view.say(true, "A fork cannot be made again from its inputs alone: fork once more from its original.");
         }
+        if run.chronicle.inputs.is_live() {
+            return self.view.say(true, "A live run cannot be replayed, so it has no time travel and no forks.");
+        }
         self.view.restoring = Some(0.0);
         self.restoring = Some((id, self.workers.start(move |desk| restore(desk, &run))));
     }

@@ -13,6 +13,7 @@ pub(crate) mod evolve;
 pub(crate) mod export;
 pub(crate) mod gui;
 pub(crate) mod init;
+pub(crate) mod live;
 pub(crate) mod merge;
 pub(crate) mod plan;
 pub(crate) mod plot;

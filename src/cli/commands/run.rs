@@ -185,7 +185,7 @@ fn refuse_other_results(out: &Path, inputs: &Inputs, force: bool) -> Result<(), 
     )))
 }
 
-fn died(error: RunError, inputs: &Inputs) -> Failure {
+pub(crate) fn died(error: RunError, inputs: &Inputs) -> Failure {
     match error {
         RunError::Interrupted { events, now } => {
             Failure::Interrupted(format!("interrupted at {now} of simulated time, after {events} events; nothing was written"))
@@ -205,7 +205,7 @@ fn died(error: RunError, inputs: &Inputs) -> Failure {
 }
 
 /// The object of `--json`.
-fn report(inputs: &Inputs, outcome: &Outcome, wall: std::time::Duration, out: Option<&Path>) -> Value {
+pub(crate) fn report(inputs: &Inputs, outcome: &Outcome, wall: std::time::Duration, out: Option<&Path>) -> Value {
     let scenario = inputs.scenario();
     let objectives: Map<String, Value> = outcome
         .objectives

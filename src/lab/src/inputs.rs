@@ -78,6 +78,7 @@ pub struct Inputs {
     /// Digest of all but seed and detail.
     world: blake3::Hash,
     run_id: String,
+    live: bool,
 }
 
 impl Inputs {
@@ -147,13 +148,14 @@ impl Inputs {
             detail,
             world,
             run_id: run_id(world, seed),
+            live: false,
         }
     }
 
     /// The same with another seed.
     #[must_use]
     pub fn with_seed(&self, seed: Seed) -> Inputs {
-        Inputs { seed, run_id: run_id(self.world, seed), ..self.clone() }
+        Inputs { seed, run_id: run_id(self.world, seed), live: false, ..self.clone() }
     }
 
     /// The same with another configuration of the stack.
@@ -161,7 +163,32 @@ impl Inputs {
     pub fn with_stack(&self, stack: Configuration) -> Inputs {
         let stack_text = hms_trial::render_stack(&stack);
         let world = world_digest(&self.scenario_text, &self.files, &stack_text);
-        Inputs { stack, stack_text: stack_text.into(), world, run_id: run_id(world, self.seed), ..self.clone() }
+        Inputs { stack, stack_text: stack_text.into(), world, run_id: run_id(world, self.seed), live: false, ..self.clone() }
+    }
+
+    /// The same with other values of the scenario: path and TOML value.
+    ///
+    /// # Errors
+    /// [`InputError`].
+    pub fn with_values(&self, overrides: &[(String, String)]) -> Result<Inputs, InputError> {
+        let scenario = changed(EDITED_SCENARIO, self.scenario_text.to_string(), overrides)?;
+        Inputs::from_texts(
+            Texts { scenario, files: self.files.to_vec(), stack: self.stack_text.to_string() },
+            self.seed,
+            self.detail,
+        )
+    }
+
+    /// The same as the inputs of a live run. They do not decide its outcome, so its trace hash is part of its id.
+    #[must_use]
+    pub fn of_live_run(&self, trace_hash: &str) -> Inputs {
+        let run_id = run_id(blake3::keyed_hash(self.world.as_bytes(), trace_hash.as_bytes()), self.seed);
+        Inputs { run_id, live: true, ..self.clone() }
+    }
+
+    /// Whether they are those of a live run, which no simulation repeats.
+    pub fn is_live(&self) -> bool {
+        self.live
     }
 
     /// What is run.

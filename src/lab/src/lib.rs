@@ -19,6 +19,8 @@ pub mod files;
 pub mod folders;
 pub mod input_files;
 pub mod inputs;
+#[cfg(target_os = "linux")]
+pub mod live;
 pub mod markdown;
 pub mod objectives;
 pub mod paired_comparison;

@@ -76,7 +76,8 @@ fn from_texts(results: &Results, scenario: String, stack: String) -> Result<Inpu
         manifest.side_files.iter().map(|file| Ok(SideFile { name: file.name.clone(), content: text(results, &file.path)? }));
     let files = files.collect::<Result<_, InputError>>()?;
     let detail = detail_from_name(&manifest.detail).unwrap_or_default();
-    Inputs::from_texts(Texts { scenario, files, stack }, Seed(manifest.seed), detail)
+    let inputs = Inputs::from_texts(Texts { scenario, files, stack }, Seed(manifest.seed), detail)?;
+    Ok(if manifest.live { inputs.of_live_run(&manifest.trace_hash) } else { inputs })
 }
 
 fn text(results: &Results, name: &str) -> Result<String, InputError> {

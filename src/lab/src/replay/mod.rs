@@ -43,6 +43,11 @@ pub enum ReplayError {
         /// What is wrong with them.
         source: InputError,
     },
+    /// Real processes have made the run.
+    #[error(
+        "a live run cannot be replayed: real processes never run the same way twice. `hms run` simulates the scenario.toml in its folder"
+    )]
+    Live,
     /// The run was stopped.
     #[error(transparent)]
     Run(#[from] RunError),
@@ -55,6 +60,9 @@ pub enum ReplayError {
 pub fn replay(folder: &Path, watch: &mut Watch<'_>) -> Result<ReplayReport, ReplayError> {
     let results = Results::open(folder)?;
     let manifest = results.manifest().clone();
+    if manifest.live {
+        return Err(ReplayError::Live);
+    }
     let changes = audit::changes(&results)?;
     let stored = audit::stored_inputs(&results);
     let mut report = ReplayReport {

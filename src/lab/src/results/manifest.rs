@@ -21,6 +21,9 @@ pub struct Manifest {
     pub scenario: String,
     /// Seed of every draw.
     pub seed: u64,
+    /// Whether real processes have made the run; left out for a simulated one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub live: bool,
     /// `changes` or `full`.
     pub detail: String,
     /// Hash over every dispatched event, 16 hexadecimal digits.

@@ -44,6 +44,7 @@ pub fn write(folder: &Path, inputs: &Inputs, outcome: &Outcome, build: &Build) -
         run_id: inputs.run_id().to_owned(),
         scenario: inputs.scenario().name.clone(),
         seed: outcome.seed.0,
+        live: inputs.is_live(),
         detail: detail_name(inputs.detail()).to_owned(),
         trace_hash: outcome.hash.to_string(),
         events: outcome.events,

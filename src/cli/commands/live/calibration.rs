@@ -1,0 +1,59 @@
+//! `hms calibrate`: a live run without faults, whose times go back into the scenario.
+
+use comfy_table::Table;
+use comfy_table::presets::NOTHING;
+use hms_lab::inputs::{Inputs, Paths};
+use hms_lab::live::{self, Setting};
+use hms_lab::shell::quoted;
+use hms_lab::trial::Unit;
+use hms_lab::{files, results};
+use serde_json::json;
+
+use super::CalibrateArguments;
+use crate::failure::Failure;
+use crate::summary::with_unit;
+use crate::{interrupt, output};
+
+/// Measures, prints what was measured, and writes the scenario.
+pub(crate) fn calibrate(arguments: &CalibrateArguments) -> Result<(), Failure> {
+    let CalibrateArguments { shared, duration, out } = arguments;
+    let inputs = shared.load()?;
+    if out.is_dir() || out.parent().is_some_and(|folder| !folder.as_os_str().is_empty() && !folder.is_dir()) {
+        return Err(Failure::Invalid(format!("--out {}: name a file in a folder that exists", out.display())));
+    }
+    if out.exists() && !shared.force {
+        return Err(Failure::Invalid(format!(
+            "{} exists: choose another file with --out, or replace it with --force",
+            out.display()
+        )));
+    }
+    results::check_writable(out)?;
+    let length = format!("{}ns", duration.as_nanos());
+    let calm = [("fault", "[]"), ("run.warmup", "0s"), ("run.sample_every", "250ms"), ("run.duration", &length)];
+    let calm = calm.into_iter().chain(inputs.scenario().swarm.is_some().then_some(("swarm", "")));
+    let calm = inputs.with_values(&calm.map(|(path, value)| (path.to_owned(), value.to_owned())).collect::<Vec<_>>())?;
+
+    interrupt::listen()?;
+    let settings = shared.run(&calm)?.measurements.settings(inputs.scenario());
+    interrupt::finish();
+    let calibrated = live::calibrated(&inputs, &settings)?;
+    files::replace(out, calibrated.scenario_text().as_bytes()).map_err(|error| Failure::Failed(error.to_string()))?;
+    if Inputs::load(&Paths { scenario: out, stack: None, overrides: &[] }, inputs.seed(), inputs.detail()).is_err() {
+        output::message(&format!("warning: the scenario names files that are not beside {}: copy them there", out.display()));
+    }
+    if shared.json {
+        let entry = |Setting { path, value, stated, measured, samples }| json!({ "path": path, "value": value, "stated": stated, "measured": measured, "samples": samples });
+        let settings: Vec<_> = settings.into_iter().map(entry).collect();
+        return output::print_json(&json!({ "out": out.display().to_string(), "settings": settings }));
+    }
+    let mut table = Table::new();
+    table.load_style(NOTHING).set_header(["mean of", "stated", "measured", "samples"]);
+    for Setting { path, stated, measured, samples, .. } in settings {
+        table.add_row([path, with_unit(stated, Unit::Seconds), with_unit(measured, Unit::Seconds), samples.to_string()]);
+    }
+    output::print(&format!("{}\n", table.trim_fmt()))?;
+    if !shared.quiet {
+        output::next(&format!("The scenario is in {}.", out.display()), &[format!("hms run {}", quoted(out))]);
+    }
+    Ok(())
+}

@@ -1,0 +1,101 @@
+//! `hms live` and `hms calibrate`: their arguments on every system, and the commands on Linux.
+#![cfg_attr(not(target_os = "linux"), expect(dead_code, reason = "the arguments are only parsed there"))]
+
+#[cfg(target_os = "linux")]
+mod calibration;
+#[cfg(target_os = "linux")]
+mod comparison;
+#[cfg(target_os = "linux")]
+mod running;
+
+use std::path::PathBuf;
+
+use crate::folders;
+use crate::input_arguments::InputArguments;
+
+#[cfg(target_os = "linux")]
+pub(crate) use {calibration::calibrate, running::run};
+#[cfg(not(target_os = "linux"))]
+pub(crate) use {unsupported as calibrate, unsupported as run};
+
+const EXAMPLES: &str = "\
+Examples:
+  hms live quickstart-small
+  hms live quickstart-small --compare 5       five seeds, simulated and live
+  hms live my.toml --stack envoy --dry-run    does it fit this machine
+
+Hosts and replicas are processes on 127.0.0.1, and the run takes as long as the scenario says. It needs Linux. Results are those of \
+`hms run`, in results/NAME-live-SEED; they cannot be replayed.
+
+--json prints the object of `hms run` with
+  live: { cpu_per_node (share of a core), timer_lateness_p99, fault_lateness (seconds) }
+and with --compare
+  runs: [such objects], figures: [{ figure, fault, verdict,
+    simulated, live, difference, calibrated: { mean, half_width, count } }]";
+
+const CALIBRATE_EXAMPLES: &str = "\
+Examples:
+  hms calibrate quickstart-small --out here.toml
+  hms calibrate my.toml --duration 2min --out my.toml --force
+
+Runs the scenario live without its faults. Network latencies, flushes, start-up times and the CPU time of requests and of the stack \
+replace the stated ones; the rest of the file stays.
+
+--json prints one object: out, settings: [{ path, value, stated, measured (mean seconds), samples }]";
+
+/// Runs a scenario for real, as processes on this machine.
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct Arguments {
+    #[command(flatten)]
+    shared: Shared,
+    /// Runs this many seeds both simulated and live, and prints the differences.
+    #[arg(long, value_name = "SEEDS", value_parser = clap::value_parser!(u64).range(2..=100), conflicts_with = "out")]
+    compare: Option<u64>,
+    /// Folder for the results; default: a new one in results/.
+    #[arg(long, value_name = "DIR", value_parser = folders::not_latest(), value_hint = clap::ValueHint::DirPath)]
+    out: Option<PathBuf>,
+    /// Only checks that the scenario can run live here.
+    #[arg(long, conflicts_with = "json")]
+    dry_run: bool,
+}
+
+/// Measures the times of this machine in a live run, and writes them into a scenario.
+#[derive(Debug, clap::Args)]
+#[command(after_help = CALIBRATE_EXAMPLES)]
+pub(crate) struct CalibrateArguments {
+    #[command(flatten)]
+    shared: Shared,
+    /// How long to measure.
+    #[arg(long, value_name = "TIME", default_value = "20s", value_parser = hms_lab::scenario::parse_time)]
+    duration: hms_lab::machine::Duration,
+    /// The scenario file to write.
+    #[arg(long, value_name = "FILE", value_parser = folders::not_latest(), value_hint = clap::ValueHint::FilePath)]
+    out: PathBuf,
+}
+
+#[derive(Debug, clap::Args)]
+struct Shared {
+    #[command(flatten)]
+    inputs: InputArguments,
+    /// Most processes at a time.
+    #[arg(long, value_name = "N", default_value_t = 64, value_parser = clap::value_parser!(u16).range(1..=1024))]
+    processes: u16,
+    /// Most memory of all processes with their files, in MiB.
+    #[arg(long, value_name = "MIB", default_value_t = 2048, value_parser = clap::value_parser!(u64).range(1..=16_384))]
+    memory: u64,
+    /// Replaces what is at --out.
+    #[arg(long, requires = "out")]
+    force: bool,
+    /// Prints one JSON object instead of tables.
+    #[arg(long)]
+    json: bool,
+    /// No progress bar, and no hints at the end.
+    #[arg(long, short)]
+    quiet: bool,
+}
+
+#[cfg(not(target_os = "linux"))]
+pub(crate) fn unsupported<T>(_arguments: &T) -> Result<(), crate::failure::Failure> {
+    Err(crate::failure::Failure::Invalid("live runs need Linux: use a container or WSL, or simulate with `hms run`".to_owned()))
+}

@@ -1,0 +1,59 @@
+//! A shop asks for prices. The shop is killed, and later the prices are out of reach.
+
+use hms_live::{Answer, Limits, LiveError, Plan, Program, Request, Service};
+use hms_machine::{BreakerState, Record};
+use hms_trial::TraceKind;
+
+const SCENARIO: &str = r#"
+version = 1
+run = { duration = "10s" }
+cluster = { nodes = 3 }
+service = [
+  { name = "shop", replicas = 1, startup = "0s", call = [{ service = "prices", timeout = "200ms" }] },
+  { name = "prices", replicas = 2, startup = "0s", work = "0.1ms" },
+]
+load = [{ service = "shop", arrivals = "60/s" }]
+fault = [
+  { kind = "agent_crash", at = "3s", target = { service = "shop" } },
+  { kind = "outage", at = "5s", target = { service = "prices" } },
+]
+"#;
+
+struct Shop;
+
+impl Service for Shop {
+    fn handle(&self, request: Request) -> Answer<'_> {
+        Box::pin(async move {
+            if request.is_probe() {
+                return Ok(Vec::new());
+            }
+            // The node chooses the replica, retries, and keeps the breakers.
+            let price = request.call("prices", b"tea".to_vec()).await;
+            Ok(price.unwrap_or_else(|_| b"price on request".to_vec()))
+        })
+    }
+}
+
+pub(crate) fn main() -> Result<(), LiveError> {
+    // Nodes and agents are this program again; in them, `enter` does not return.
+    let words: Vec<_> = std::env::args_os().collect();
+    hms_live::enter(&words, |name| if name == "shop" { Some(Box::new(Shop)) } else { None });
+
+    let plan = Plan { scenario: SCENARIO.to_owned(), seed: 1, ..Plan::default() };
+    let run = hms_live::run(&plan, &Program::current()?, &Limits::default(), &mut |_| true)?;
+
+    let (mut recovered, mut opened) = (false, false);
+    for row in &run.outcome.recorder.trace {
+        let TraceKind::Stack { node, record, .. } = row.kind else { continue };
+        match record {
+            Record::RecoveryVerified { .. } => recovered = true,
+            Record::Breaker { state: BreakerState::Open, .. } => opened = true,
+            _ => continue,
+        }
+        println!("{:6.3} s  {node}  {record:?}", row.at.as_secs_f64());
+    }
+    let last = run.outcome.recorder.series.iter().rev().take(3).map(|row| row.requests.succeeded).sum::<u64>();
+    println!("{last} requests were answered in the last three seconds, without prices");
+    assert!(recovered && opened && last > 0);
+    Ok(())
+}

@@ -1,0 +1,144 @@
+//! Follows each call across the records of its nodes, counts how it ended, and finds who is to blame.
+
+use std::collections::BTreeMap;
+
+use hms_machine::{AgentId, CallOutcome, Duration, Instant, NodeId, Reason, ServiceId};
+use hms_sim::world::{Asked, Blame, Ended, Ending, Recorder, ServiceTally, Stage};
+
+use super::Collector;
+use crate::observation::{CallStep, CopyId, Source};
+
+/// The calls in progress, by node and number.
+pub(super) type Calls = BTreeMap<(NodeId, u64), Call>;
+
+pub(super) struct Call {
+    service: ServiceId,
+    source: Source,
+    started: Instant,
+    /// Of its last attempt.
+    blame: Option<Blame>,
+    /// What has happened to its copies on other nodes, by ordinal.
+    copies: BTreeMap<u32, Elsewhere>,
+}
+
+#[derive(Default)]
+struct Elsewhere {
+    dropped: bool,
+    /// Its refusal, or the first call for it that failed.
+    failed: Option<Blame>,
+    /// The first call for it that got a substitute.
+    degraded: Option<Blame>,
+}
+
+impl Call {
+    /// `None` during the warm-up, and for the questions of an agent that starts.
+    fn tally<'a>(&self, recorder: &'a mut Recorder) -> Option<&'a mut ServiceTally> {
+        recorder.reasons.tally(self.service, self.started).filter(|_| !matches!(self.source, Source::Startup))
+    }
+}
+
+impl Collector<'_> {
+    /// `None` if the step does not count, for example because its call has ended.
+    pub(super) fn call(&mut self, node: NodeId, step: CallStep) -> Option<()> {
+        match step {
+            CallStep::Began { call, service, source } => {
+                self.calls
+                    .insert((node, call), Call { service, source, started: self.now, blame: None, copies: BTreeMap::new() });
+                match source {
+                    Source::Load(load) => self.recorder.request_started(load, self.now),
+                    Source::Request(_) => self.recorder.answers.ask(Asked::Service(service), self.now),
+                    Source::Startup => {}
+                }
+            }
+            CallStep::NotSent { call, reason, refused } => {
+                let call = self.calls.get_mut(&(node, call))?;
+                call.blame = Some(Blame::new(call.service, reason));
+                if refused {
+                    self.recorder.harm.count(self.now, call.service, None, Ended::Otherwise);
+                }
+                call.tally(&mut self.recorder)?.fail(reason);
+            }
+            CallStep::Repeated { call, hedge } => {
+                let tally = self.calls.get(&(node, call))?.tally(&mut self.recorder)?;
+                *(if hedge { &mut tally.hedges } else { &mut tally.retries }) += 1;
+            }
+            CallStep::Dropped(copy) => self.elsewhere(copy)?.dropped = true,
+            CallStep::Refused(copy, reason) => {
+                self.elsewhere(copy)?.failed = Some(Blame::new(self.calls.get(&copy.call)?.service, reason))
+            }
+            CallStep::CopyEnded { copy, agent, to, outcome, elapsed, held } => {
+                let tally = self.copy_ended(copy, agent, to, outcome)?;
+                let stage = if held.is_some() { Stage::Network } else { Stage::Unanswered };
+                tally.spend(stage, elapsed.saturating_sub(held.unwrap_or(Duration::ZERO)));
+            }
+            CallStep::Paused { call, pause } => {
+                self.calls.get(&(node, call))?.tally(&mut self.recorder)?.spend(Stage::Pause, pause)
+            }
+            CallStep::Ended { call, answered, degraded, stopped, awaited } => {
+                let call = self.calls.remove(&(node, call))?;
+                let blame = call.blame.unwrap_or(Blame::new(call.service, Reason::Deadline));
+                let ending = match (answered, degraded) {
+                    (true, false) => Ending::Answered,
+                    (true, true) => Ending::Degraded,
+                    (false, _) => Ending::Failed,
+                };
+                self.call_ended(&call, ending, Blame { stopped: stopped.or(blame.stopped), ..blame }, awaited);
+            }
+        }
+        Some(())
+    }
+
+    fn elsewhere(&mut self, copy: CopyId) -> Option<&mut Elsewhere> {
+        Some(self.calls.get_mut(&copy.call)?.copies.entry(copy.ordinal).or_default())
+    }
+
+    fn copy_ended(&mut self, copy: CopyId, agent: AgentId, to: NodeId, outcome: CallOutcome) -> Option<&mut ServiceTally> {
+        let call = self.calls.get_mut(&copy.call)?;
+        let (service, elsewhere) = (call.service, call.copies.remove(&copy.ordinal).unwrap_or_default());
+        let own = |reason| Some(Blame::new(service, reason));
+        let failure = match outcome {
+            CallOutcome::Ok => None,
+            CallOutcome::Error | CallOutcome::Refused => elsewhere.failed.or(own(Reason::Error)),
+            CallOutcome::Reset => own(Reason::Reset),
+            CallOutcome::TimedOut if elsewhere.dropped => own(Reason::Network),
+            CallOutcome::TimedOut => own(self.truth.why_silent(agent, to)),
+        };
+        call.blame = failure.or(elsewhere.degraded);
+        let ended =
+            failure.map_or(Ended::Well, |blame| if blame.reason == Reason::Network { Ended::Lost } else { Ended::Otherwise });
+        self.recorder.harm.count(self.now, service, Some(agent), ended);
+        let tally = call.tally(&mut self.recorder)?;
+        match failure {
+            None => tally.answered += 1,
+            Some(blame) => tally.fail(if blame.service == service { blame.reason } else { Reason::Dependency }),
+        }
+        Some(tally)
+    }
+
+    fn call_ended(&mut self, call: &Call, ending: Ending, blame: Blame, awaited: bool) {
+        let (asked, well) = (Asked::Service(call.service), ending == Ending::Answered);
+        match call.source {
+            Source::Load(load) => {
+                self.recorder.reasons.request_ended(load, call.started, ending, blame);
+                self.recorder.request_ended(load, call.started, self.now, ending);
+            }
+            Source::Request(_) if !well && !awaited => self.recorder.answers.withdraw(asked, call.started),
+            Source::Request(parent) => {
+                self.recorder.answers.end(asked, call.started, self.now, well);
+                if let Some(parent) = self.elsewhere(parent).filter(|_| !well) {
+                    (if ending == Ending::Failed { &mut parent.failed } else { &mut parent.degraded }).get_or_insert(blame);
+                }
+            }
+            Source::Startup => {}
+        }
+    }
+
+    /// The callers on a host that was killed wait for nothing any more.
+    pub(super) fn withdraw_calls(&mut self, node: NodeId) {
+        for (_, call) in self.calls.extract_if((node, 0)..=(node, u64::MAX), |_, _| true) {
+            if let Source::Request(_) = call.source {
+                self.recorder.answers.withdraw(Asked::Service(call.service), call.started);
+            }
+        }
+    }
+}

@@ -1,0 +1,72 @@
+//! Gives inputs to the stack and carries out its effects, in order.
+
+use hms_machine::{Context, Effect, Input, Machine, Reason};
+use hms_stack::StackMessage;
+
+use super::Driver;
+use super::disk::Then;
+use super::links::Payload;
+use super::store::Stored;
+use crate::observation::Observation;
+
+/// The first thing that the stack has decided about the call or request of an input, and why.
+pub(super) struct Decision {
+    pub(super) effect: Option<Effect<StackMessage>>,
+    pub(super) reason: Option<Reason>,
+}
+
+impl Driver {
+    pub(super) fn feed_waiting(&mut self) {
+        while let Some(input) = self.inputs.pop_front() {
+            self.feed(input);
+        }
+    }
+
+    /// No effect feeds the stack, ends a call or leaves an agent without its process, so callers still find theirs.
+    pub(super) fn feed(&mut self, input: Input<StackMessage>) -> Decision {
+        let subject = match &input {
+            Input::Call(call) => Some(call.id.0),
+            Input::CallEnded(end) => Some(end.call.0),
+            Input::Request(request) => Some(request.id.0),
+            _ => None,
+        };
+        let (now, mut effects, mut steps) = (self.now(), Vec::new(), Vec::new());
+        let mut cx = Context::new(self.local.monotonic(now), self.local.wall(now), self.id, &mut self.random, &mut effects)
+            .reporting_to(&mut steps);
+        self.stack.handle(input, &mut cx);
+        self.usage.inputs[cx.component().index()] += 1;
+        let mut decision = Decision { effect: None, reason: cx.reason() };
+        steps.into_iter().for_each(|step| self.observe_at(now, Observation::Consensus(step)));
+        for effect in effects {
+            let mut decide = |about: u64, effect| {
+                if subject == Some(about) {
+                    decision.effect.get_or_insert(effect);
+                }
+            };
+            match effect {
+                Effect::Send { to, message } => self.send(to, Payload::Stack(message)),
+                // An edge keeps nothing that a fault could destroy.
+                Effect::Persist { token, .. } if self.setup.topology.is_edge(self.id) => {
+                    self.inputs.push_back(Input::Persisted { token });
+                }
+                Effect::Persist { record, token } => self.write(Some(Stored::Stack(record.into())), true, Then::Persisted(token)),
+                Effect::Start { agent, source } => self.failure = self.failure.take().or(self.start(agent, source).err()),
+                Effect::Stop { agent, grace } => self.stop(agent, grace),
+                Effect::Probe { agent, probe } => self.probe(agent, probe),
+                Effect::Measure => self.measure(),
+                Effect::Checkpoint(agent) => self.checkpoint(agent),
+                Effect::Ship { agent, to } => self.ship(agent, to),
+                Effect::Replicate { agent, replication } => self.replicate(agent, replication),
+                Effect::Hedge { call, agent, node } => self.hedge(call.0, agent, node),
+                Effect::Record(record) => self.observe(Observation::Stack(record)),
+                Effect::Route { call, .. }
+                | Effect::Refuse(call)
+                | Effect::Retry { call, .. }
+                | Effect::GiveUp(call)
+                | Effect::FallBack { call, .. } => decide(call.0, effect),
+                Effect::Admit(request) | Effect::AdmitInTime(request) | Effect::Shed(request) => decide(request.0, effect),
+            }
+        }
+        decision
+    }
+}

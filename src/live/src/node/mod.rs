@@ -1,0 +1,268 @@
+//! The process of a node: one task that owns the stack, feeds it, and carries out its effects.
+//!
+//! Sockets, agents and the disk report to that task through one queue, and it never waits for any of them. It knows the schedule of faults
+//! in order to carry them out; the stack does not.
+
+mod agents;
+mod calls;
+mod clients;
+mod disk;
+mod effects;
+mod faults;
+mod links;
+mod readings;
+mod replication;
+mod requests;
+mod state;
+mod store;
+mod transport;
+
+use std::collections::{BTreeMap, VecDeque};
+use std::fs::File;
+use std::io::{self, Write};
+use std::os::unix::net::UnixStream;
+use std::sync::Arc;
+
+use hms_machine::{AgentId, Boot, Duration, Input, Instant, Machine, NodeId, NodeRandom};
+use hms_sim::cluster::clock::Clock;
+use hms_sim::network::Network;
+use hms_stack::{Configuration, Node, StackMessage};
+use tokio::sync::mpsc;
+
+use crate::control::{FromAgent, NodeRole, Status, receive_handles};
+use crate::observation::{CopyId, Observation, Row, Usage, sample};
+use crate::plan::{Plan, Setup, Transition};
+use crate::system::{RunClock, process_cpu};
+use crate::wire;
+use agents::{Process, ProcessId, ProcessTimer, Slot};
+use disk::{Disk, Written};
+use links::{Outgoing, Packet};
+use store::Store;
+use transport::Transport;
+
+/// What the other tasks and the disk report.
+enum Event {
+    Packet(Packet),
+    /// `None`: the process has closed its socket.
+    Agent(ProcessId, Option<FromAgent>),
+    Written(Written),
+}
+
+type Events = mpsc::UnboundedSender<Event>;
+
+enum Timer {
+    Fault(Transition),
+    Deliver(Packet),
+    Resend(Outgoing),
+    Attempt {
+        call: u64,
+    },
+    Timeout(CopyId),
+    /// `client` is the number in a closed load.
+    Arrival {
+        client: Option<u32>,
+        ordinal: u64,
+    },
+    Process(ProcessId, ProcessTimer),
+    Report,
+}
+
+type TimerKey = (Instant, u64);
+
+struct Driver {
+    id: NodeId,
+    role: NodeRole,
+    /// What agents are told.
+    plan: Plan,
+    setup: Arc<Setup>,
+    clock: RunClock,
+    /// The clock that the stack reads, with the offset and drift of the scenario.
+    local: Clock,
+    booted: Instant,
+    stack: Node,
+    random: NodeRandom,
+    /// Inputs that arose while another was handled.
+    inputs: VecDeque<Input<StackMessage>>,
+    timers: BTreeMap<TimerKey, Timer>,
+    /// The last number given to a timer, call, request or process. It begins with the time of the boot, so that no life repeats one.
+    serial: u64,
+    events: Events,
+    transport: Transport,
+    network: Network,
+    disk: Disk,
+    store: Store,
+    slots: BTreeMap<AgentId, Slot>,
+    processes: BTreeMap<AgentId, Process>,
+    calls: BTreeMap<u64, calls::Open>,
+    clients: Option<clients::Clients>,
+    usage: Usage,
+    /// Time and CPU time of the last report.
+    reported: (Instant, Duration),
+    /// Rows that are not in the log yet.
+    rows: Vec<u8>,
+    parent: UnixStream,
+    /// What the operating system has refused; it ends the run.
+    failure: Option<io::Error>,
+}
+
+/// Works as a node until the run is over.
+pub(crate) async fn serve(
+    mut parent: UnixStream,
+    configuration: Arc<Configuration>,
+    plan: Plan,
+    setup: Arc<Setup>,
+    role: NodeRole,
+) -> io::Result<()> {
+    let [udp, tcp, disk, log] = receive_handles(&parent)?;
+    let disk = File::from(disk);
+    let (store, records) = Store::recover(&disk)?;
+    parent.write_all(&wire::frame(&Status::default()))?;
+    let clock: RunClock = wire::read(&mut parent)?;
+    let (id, now) = (role.node, clock.now());
+    let booted = if role.rebooted { now } else { Instant::ZERO };
+    let (past, coming): (Vec<_>, Vec<_>) = setup.transitions().into_iter().partition(|transition| transition.at < booted);
+    let (local, network) = faults::after(&setup, id, &past);
+    let lost = role.rebooted && records.is_empty();
+    let boot = Boot { node: id, directory: Arc::clone(&setup.directory), records, lost, now: local.monotonic(now) };
+    let (events, inbox) = mpsc::unbounded_channel();
+    let mut driver = Box::new(Driver {
+        stack: Node::boot(&configuration, boot),
+        random: NodeRandom::new(setup.streams),
+        transport: Transport::open(udp.into(), tcp.into(), role.secret, role.ports.clone(), &events)?,
+        disk: Disk::open(disk, id, Arc::clone(&setup), clock, events.clone())?,
+        plan: Plan { stack: String::new(), ..plan },
+        inputs: VecDeque::from([Input::Booted]),
+        timers: BTreeMap::new(),
+        serial: booted.as_nanos(),
+        slots: BTreeMap::new(),
+        processes: BTreeMap::new(),
+        calls: BTreeMap::new(),
+        clients: None,
+        usage: Usage::default(),
+        reported: (now, process_cpu()),
+        rows: Vec::new(),
+        failure: None,
+        id,
+        role,
+        setup,
+        clock,
+        local,
+        booted,
+        events,
+        network,
+        store,
+        parent,
+    });
+    driver.observe_at(booted, Observation::Booted);
+    for transition in coming {
+        driver.at(transition.at, Timer::Fault(transition));
+    }
+    driver.start_clients();
+    driver.plan_report();
+    driver.drive(inbox, log.into()).await
+}
+
+impl Driver {
+    async fn drive(&mut self, mut inbox: mpsc::UnboundedReceiver<Event>, mut log: File) -> io::Result<()> {
+        let end = self.setup.end();
+        let mut alarm = Box::pin(tokio::time::sleep(std::time::Duration::ZERO));
+        let mut set_to = None;
+        while self.now() < end {
+            let next = self.catch_up().min(end);
+            log.write_all(&std::mem::take(&mut self.rows))?;
+            self.failure.take().map_or(Ok(()), Err)?;
+            let mut event = if next <= self.now() {
+                tokio::task::yield_now().await;
+                inbox.try_recv().ok()
+            } else {
+                if set_to.replace(next) != Some(next) {
+                    alarm.as_mut().reset(tokio::time::Instant::now() + self.clock.until(next));
+                }
+                tokio::select! {
+                    biased;
+                    event = inbox.recv() => event,
+                    () = &mut alarm => { set_to = None; None }
+                }
+            };
+            while let Some(present) = event {
+                self.take(present);
+                event = inbox.try_recv().ok();
+            }
+        }
+        let status = self.report(end);
+        log.write_all(&self.rows)?;
+        self.parent.write_all(&wire::frame(&Status { done: true, ..status }))
+    }
+
+    fn take(&mut self, event: Event) {
+        match event {
+            Event::Packet(packet) => self.receive(packet),
+            Event::Agent(process, _) if !self.runs(process) => {}
+            Event::Agent(process, Some(message)) => self.hear_agent(process.agent, message),
+            Event::Agent(process, None) => self.reap(process.agent),
+            Event::Written(written) => self.written(written),
+        }
+        self.feed_waiting();
+    }
+
+    /// Does what is due, and returns when there is more.
+    fn catch_up(&mut self) -> Instant {
+        self.feed_waiting();
+        let now = self.now();
+        while let Some(first) = self.timers.first_entry().filter(|first| first.key().0 <= now) {
+            let ((at, _), timer) = first.remove_entry();
+            self.fire(at, timer);
+            self.feed_waiting();
+        }
+        let reading = self.local.monotonic(self.now());
+        if let Some(late) = self.stack.deadline().and_then(|deadline| reading.checked_since(deadline)) {
+            sample(&mut self.usage.lateness, late);
+            self.feed(Input::Timeout);
+            self.feed_waiting();
+        }
+        let stack = self.stack.deadline().map_or(Instant::MAX, |deadline| self.local.when(deadline, self.now()));
+        self.timers.keys().next().map_or(stack, |(at, _)| stack.min(*at))
+    }
+
+    fn fire(&mut self, at: Instant, timer: Timer) {
+        match timer {
+            Timer::Fault(transition) => self.strike(transition),
+            Timer::Deliver(packet) => self.deliver(packet),
+            Timer::Resend(outgoing) => self.transmit(outgoing),
+            Timer::Attempt { call } => self.attempt(call),
+            Timer::Timeout(copy) => self.copy_ended(copy, None),
+            Timer::Arrival { client, ordinal } => self.arrival(at, client, ordinal),
+            Timer::Process(process, timer) if self.runs(process) => self.process_due(process.agent, timer),
+            Timer::Process(..) => {}
+            Timer::Report => {
+                self.reap_ended();
+                let status = self.report(at);
+                self.failure = self.failure.take().or(self.parent.write_all(&wire::frame(&status)).err());
+                self.plan_report();
+            }
+        }
+    }
+
+    fn now(&self) -> Instant {
+        self.clock.now()
+    }
+
+    fn number(&mut self) -> u64 {
+        self.serial += 1;
+        self.serial
+    }
+
+    fn at(&mut self, at: Instant, timer: Timer) -> TimerKey {
+        let key = (at, self.number());
+        self.timers.insert(key, timer);
+        key
+    }
+
+    fn observe(&mut self, seen: Observation) {
+        self.observe_at(self.now(), seen);
+    }
+
+    fn observe_at(&mut self, at: Instant, seen: Observation) {
+        self.rows.extend_from_slice(&wire::frame(&Row { at, node: self.id, seen }));
+    }
+}

@@ -1,0 +1,239 @@
+//! Requests and probes for local agents: admission by the stack, the bounded queue, and the answer.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use hms_machine::{
+    AgentEvent, AgentId, CallOutcome, Duration, Effect, Input, Instant, Origin, Priority, Probe, Reason, RequestId,
+};
+use hms_sim::world::draws::child_trace;
+use serde::{Deserialize, Serialize};
+
+use super::Driver;
+use super::calls::{Caller, NewCall};
+use super::links::Payload;
+use crate::control::{ToAgent, Work};
+use crate::observation::{AgentStep, CallStep, CopyId, Observation};
+use crate::wire::Blob;
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Request {
+    pub(super) copy: CopyId,
+    pub(super) agent: AgentId,
+    pub(super) priority: Priority,
+    /// Time until the caller gives up.
+    pub(super) left: Duration,
+    pub(super) poison: bool,
+    /// It only asks whether the agent takes requests.
+    pub(super) ping: bool,
+    pub(super) body: Blob,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Reply {
+    pub(super) copy: CopyId,
+    pub(super) outcome: CallOutcome,
+    pub(super) origin: Origin,
+    pub(super) degraded: bool,
+    pub(super) held: Duration,
+    pub(super) body: Blob,
+}
+
+impl Reply {
+    pub(super) fn empty(copy: CopyId, outcome: CallOutcome) -> Reply {
+        Reply { copy, outcome, origin: Origin::Callee, degraded: false, held: Duration::ZERO, body: Blob::default() }
+    }
+}
+
+/// The requests of one process.
+#[derive(Default)]
+pub(super) struct Jobs {
+    pub(super) waiting: VecDeque<Job>,
+    pub(super) busy: BTreeMap<u64, Job>,
+    pub(super) succeeded: u64,
+    pub(super) failed: u64,
+}
+
+pub(super) struct Job {
+    pub(super) work: Work,
+    priority: Priority,
+    pub(super) deadline: Instant,
+    /// It is dropped if its deadline passes in the queue.
+    in_time: bool,
+    arrived: Instant,
+    taken: Option<Instant>,
+    /// When it made its first call, and its first append.
+    called: Option<Instant>,
+    pub(super) appended: Option<Instant>,
+    calls: u64,
+    origin: Origin,
+    degraded: bool,
+}
+
+impl Job {
+    fn new(work: Work, priority: Priority, arrived: Instant, left: Duration) -> Job {
+        let (deadline, origin) = (arrived.saturating_add(left), Origin::Callee);
+        Job {
+            work,
+            priority,
+            deadline,
+            in_time: false,
+            arrived,
+            taken: None,
+            called: None,
+            appended: None,
+            calls: 0,
+            origin,
+            degraded: false,
+        }
+    }
+}
+
+impl Driver {
+    /// Why an agent cannot take one more request.
+    fn obstacle(&self, agent: AgentId) -> Option<Reason> {
+        let Some(process) = self.processes.get(&agent).filter(|process| process.is_ready()) else {
+            return Some(Reason::NotReady);
+        };
+        let (service, jobs) = (self.setup.service(agent), &process.jobs);
+        (jobs.busy.len() >= service.workers as usize && jobs.waiting.len() >= service.queue as usize).then_some(Reason::QueueFull)
+    }
+
+    pub(super) fn request_arrives(&mut self, request: Request) {
+        let Request { copy, agent, priority, left, poison, ping, body } = request;
+        let mut job = Job::new(Work { job: self.number(), copy, probe: false, poison, body }, priority, self.now(), left);
+        match self.obstacle(agent) {
+            Some(reason) if ping || reason == Reason::NotReady => return self.turn_away(&job, reason),
+            None if ping => return self.reply(&job, Reply::empty(copy, CallOutcome::Ok)),
+            Some(_) | None => {}
+        }
+        let (id, jobs) = (RequestId(job.work.job), &self.processes[&agent].jobs);
+        let decision = self.feed(Input::Request(hms_machine::Request {
+            id,
+            agent,
+            from: copy.call.0,
+            trace: copy.trace,
+            priority,
+            deadline: self.local.monotonic(job.arrived).saturating_add(left),
+            waiting: jobs.waiting.len() as u32,
+            busy: jobs.busy.len() as u32,
+        }));
+        let reason = if let Some(Effect::Shed(_)) = decision.effect {
+            self.usage.shed += 1;
+            decision.reason.unwrap_or(Reason::Unstated)
+        } else if let Some(reason) = self.obstacle(agent) {
+            let (outcome, none) = (CallOutcome::Refused, Duration::ZERO);
+            self.inputs.push_back(Input::RequestEnded { request: id, agent, outcome, waited: none, elapsed: none });
+            reason
+        } else {
+            job.in_time = matches!(decision.effect, Some(Effect::AdmitInTime(_)));
+            self.process(agent).jobs.waiting.push_back(job);
+            return self.dispatch(agent);
+        };
+        self.process(agent).jobs.failed += 1;
+        self.turn_away(&job, reason);
+    }
+
+    fn turn_away(&mut self, job: &Job, reason: Reason) {
+        self.observe(Observation::Call(CallStep::Refused(job.work.copy, reason)));
+        self.reply(job, Reply::empty(job.work.copy, CallOutcome::Refused));
+    }
+
+    fn reply(&mut self, job: &Job, reply: Reply) {
+        self.send_until(reply.copy.call.0, Payload::Reply(reply), job.deadline);
+    }
+
+    pub(super) fn probe(&mut self, agent: AgentId, probe: Probe) {
+        let Some(process) = self.processes.get(&agent) else { return };
+        if probe != Probe::Work {
+            return process.socket.send(&ToAgent::Probe { probe, asked: self.now() });
+        }
+        if self.obstacle(agent).is_some() {
+            return self.tell(agent, AgentEvent::Probed { probe, ok: false, elapsed: Duration::ZERO });
+        }
+        let job = self.number();
+        let copy = CopyId { trace: child_trace(!u64::from(agent.0), job), ordinal: 0, call: (self.id, job) };
+        let work = Work { job, copy, probe: true, poison: false, body: Blob::default() };
+        let job = Job::new(work, Priority(0), self.now(), Duration::MAX);
+        self.process(agent).jobs.waiting.push_back(job);
+        self.dispatch(agent);
+    }
+
+    /// Gives waiting requests to free workers.
+    fn dispatch(&mut self, agent: AgentId) {
+        let (now, workers) = (self.now(), self.setup.service(agent).workers as usize);
+        while self.process(agent).jobs.busy.len() < workers {
+            let process = self.process(agent);
+            let Some(job) = process.jobs.waiting.pop_front() else { return };
+            if job.in_time && job.deadline <= now {
+                process.jobs.failed += 1;
+                self.usage.shed += 1;
+                self.finish(agent, &job, CallOutcome::TimedOut, None);
+            } else {
+                process.socket.send(&ToAgent::Work(job.work.clone()));
+                process.jobs.busy.insert(job.work.job, Job { taken: Some(now), ..job });
+            }
+        }
+    }
+
+    pub(super) fn job_calls(&mut self, agent: AgentId, number: u64, token: u64, call: usize, body: Blob) {
+        let (now, call) = (self.now(), self.setup.service(agent).calls[call].clone());
+        let process = self.process(agent);
+        let Some(job) = process.jobs.busy.get_mut(&number) else {
+            return process.socket.send(&ToAgent::Result { token, body: None });
+        };
+        let wish = NewCall {
+            caller: Caller::Job { process: process.id, job: number, token, copy: job.work.copy },
+            service: call.service,
+            trace: child_trace(job.work.copy.trace, job.calls),
+            priority: job.priority,
+            deadline: now.saturating_add(call.policy.longest()).min(job.deadline),
+            policy: call.policy,
+            poison: false,
+            body,
+        };
+        job.calls += 1;
+        job.called.get_or_insert(now);
+        self.start_call(now, wish);
+    }
+
+    pub(super) fn job_call_ended(&mut self, agent: AgentId, job: u64, token: u64, body: Option<Blob>, degraded: bool) {
+        let process = self.process(agent);
+        if let Some(job) = process.jobs.busy.get_mut(&job) {
+            job.degraded |= degraded;
+            job.origin = if body.is_none() { Origin::Dependency } else { job.origin };
+        }
+        process.socket.send(&ToAgent::Result { token, body });
+    }
+
+    pub(super) fn job_answered(&mut self, agent: AgentId, job: u64, body: Option<Blob>, cpu: Duration) {
+        let (jobs, ok) = (&mut self.process(agent).jobs, body.is_some());
+        let Some(job) = jobs.busy.remove(&job) else { return };
+        if job.work.probe {
+            self.usage.probe_cpu += cpu;
+            self.tell(agent, AgentEvent::Probed { probe: Probe::Work, ok, elapsed: self.now() - job.arrived });
+        } else {
+            jobs.succeeded += u64::from(ok);
+            jobs.failed += u64::from(!ok);
+            self.usage.service_cpu += cpu;
+            self.finish(agent, &job, if ok { CallOutcome::Ok } else { CallOutcome::Error }, body.map(|body| (body, cpu)));
+        }
+        self.dispatch(agent);
+        self.stop_if_idle(agent);
+    }
+
+    /// Tells caller and stack how an admitted request has ended; `answer` has the CPU time that it took.
+    pub(super) fn finish(&mut self, agent: AgentId, job: &Job, outcome: CallOutcome, answer: Option<(Blob, Duration)>) {
+        let now = self.now();
+        let (taken, appended) = (job.taken.unwrap_or(now), job.appended.unwrap_or(now));
+        let called = job.called.unwrap_or(now).min(appended);
+        let stages = [taken - job.arrived, called - taken, appended - called, now - appended];
+        let (body, cpu) = answer.unzip();
+        self.observe(Observation::Agent(agent, AgentStep::Finished { ok: outcome == CallOutcome::Ok, stages, cpu }));
+        let (request, held) = (RequestId(job.work.job), now - job.arrived);
+        self.inputs.push_back(Input::RequestEnded { request, agent, outcome, waited: stages[0], elapsed: held });
+        if outcome != CallOutcome::TimedOut {
+            let (Job { origin, degraded, .. }, body) = (job, body.unwrap_or_default());
+            self.reply(job, Reply { copy: job.work.copy, outcome, origin: *origin, degraded: *degraded, held, body });
+        }
+    }
+}

@@ -1,0 +1,158 @@
+//! What the processes of a run record. Each node appends to a file in memory, which outlives it.
+
+use hms_machine::{
+    AgentId, CallOutcome, Component, ConsensusEvent, Duration, Exit, Instant, NodeId, Reason, Record, ServiceId, StateSource,
+};
+use serde::{Deserialize, Serialize};
+
+/// One request on the network: an attempt of a call, or a hedge.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct CopyId {
+    pub(crate) trace: u64,
+    /// The number of the attempt; hedges have a range of their own.
+    pub(crate) ordinal: u32,
+    /// The caller's node and its number for the call. The trace id repeats when a request further up is retried.
+    pub(crate) call: (NodeId, u64),
+}
+
+/// For whom a call is made.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) enum Source {
+    Load(usize),
+    Request(CopyId),
+    Startup,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Row {
+    pub(crate) at: Instant,
+    pub(crate) node: NodeId,
+    pub(crate) seen: Observation,
+}
+
+/// Faults are named by their position in the schedule.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum Observation {
+    Booted,
+    Killed {
+        fault: u32,
+    },
+    Paused(bool),
+    Agent(AgentId, AgentStep),
+    Call(CallStep),
+    Stack(Record),
+    Consensus(ConsensusEvent),
+    /// A disk that a fault strikes was used.
+    Hindered {
+        failed: bool,
+    },
+    Usage(Box<Usage>),
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum AgentStep {
+    Starting,
+    StartedUp {
+        took: Duration,
+    },
+    Rebuilt {
+        entries: Vec<u64>,
+        source: StateSource,
+    },
+    Ready,
+    Hangs(bool),
+    Acknowledged {
+        entry: u64,
+    },
+    /// A request has ended, after these times in the queue, at work, in calls and in the journal.
+    Finished {
+        ok: bool,
+        stages: [Duration; 4],
+        cpu: Option<Duration>,
+    },
+    Poisoned {
+        trace: u64,
+    },
+    Down {
+        exit: Exit,
+        fault: Option<u32>,
+    },
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum CallStep {
+    Began {
+        call: u64,
+        service: ServiceId,
+        source: Source,
+    },
+    /// The caller's node has kept an attempt back; `refused`: without ending the call.
+    NotSent {
+        call: u64,
+        reason: Reason,
+        refused: bool,
+    },
+    /// A copy other than the first was sent.
+    Repeated {
+        call: u64,
+        hedge: bool,
+    },
+    /// The transport has dropped the request or its answer.
+    Dropped(CopyId),
+    Refused(CopyId, Reason),
+    /// `held`: how long the callee had it, if it answered.
+    CopyEnded {
+        copy: CopyId,
+        agent: AgentId,
+        to: NodeId,
+        outcome: CallOutcome,
+        elapsed: Duration,
+        held: Option<Duration>,
+    },
+    Paused {
+        call: u64,
+        pause: Duration,
+    },
+    /// `stopped`: what kept the caller from retrying; `awaited`: whether its process still runs.
+    Ended {
+        call: u64,
+        answered: bool,
+        degraded: bool,
+        stopped: Option<Reason>,
+        awaited: bool,
+    },
+}
+
+/// What a node has counted since its last such record.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Usage {
+    pub(crate) elapsed: Duration,
+    /// Of the whole process of the node.
+    pub(crate) node_cpu: Duration,
+    pub(crate) probe_cpu: Duration,
+    pub(crate) service_cpu: Duration,
+    pub(crate) inputs: [u64; Component::ALL.len()],
+    pub(crate) stack_messages: u64,
+    pub(crate) stack_bytes: [u64; Component::ALL.len()],
+    pub(crate) service_messages: u64,
+    pub(crate) service_bytes: u64,
+    pub(crate) shed: u64,
+    /// Requests at its agents now.
+    pub(crate) jobs: u32,
+    /// Whether it can vote now.
+    pub(crate) votes: bool,
+    /// Samples: from sending to handling a request or an answer, with its sender.
+    pub(crate) latencies: Vec<(NodeId, Duration)>,
+    /// Samples: flushes of its disk.
+    pub(crate) fsyncs: Vec<Duration>,
+    /// Samples: how late the stack was woken.
+    pub(crate) lateness: Vec<Duration>,
+}
+
+/// Keeps a value if it is among the first of its interval.
+pub(crate) fn sample<T>(samples: &mut Vec<T>, value: T) {
+    const SAMPLES_MAX: usize = 32;
+    if samples.len() < SAMPLES_MAX {
+        samples.push(value);
+    }
+}
