@@ -5,7 +5,7 @@ use std::fs;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use hms_lab::machine::{NodeId, Record, StateSource};
+use hms_lab::machine::{NodeId, Reason, Record, StateSource};
 use hms_lab::session::Chronicle;
 use hms_lab::trial::TraceKind;
 use rustix::process::{Pid, Signal, kill_process};
@@ -108,6 +108,25 @@ fn a_stopped_replica_is_replaced_and_a_killed_host_boots_with_its_disk() {
         TraceKind::NodeUp(NodeId(1)),
         TraceKind::StateRebuilt { node: NodeId(1), acknowledged, kept, .. } if kept == acknowledged && kept > 0,
     );
+}
+
+#[test]
+fn requests_are_lost_to_a_cut_link_a_full_disk_and_a_full_queue() {
+    let cases = [
+        (r#"fault=[{ kind = "loss", share = 1, at = "2s" }]"#, Reason::Network),
+        (r#"fault=[{ kind = "disk_full", at = "2s", target = { nodes = [0, 1, 2] } }]"#, Reason::Error),
+        (r#"fault=[{ kind = "disk_stall", at = "2s", target = { nodes = [0, 1, 2] } }]"#, Reason::QueueFull),
+    ];
+    std::thread::scope(|scope| {
+        for (fault, reason) in cases {
+            scope.spawn(move || {
+                let values = ["run.duration=5s", "service[0].queue=1", "service[0].workers=2", "load[0].retries=0", fault];
+                let lost = &hms(&Bench::new(), "live three.toml --stack off --json", &values).json()["lost"];
+                let many = |row: &serde_json::Value| row["reason"] == reason.name() && row["requests"].as_u64() > Some(10);
+                assert!(lost.as_array().unwrap().iter().any(many), "{fault}: {lost}");
+            });
+        }
+    });
 }
 
 #[test]

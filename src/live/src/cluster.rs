@@ -33,7 +33,7 @@ const POLL: Duration = Duration::from_millis(50);
 /// How long a node may take to start or to finish; a busy machine takes seconds.
 const PATIENCE: Duration = Duration::from_secs(30);
 /// Records take about this many times their encoded size while they are judged.
-const DECODED: u64 = 4;
+const DECODED: u64 = 10;
 
 /// Runs a plan, which takes as long as its scenario says. `watch` gets the time of the run, and returns false to stop it.
 ///

@@ -136,7 +136,7 @@ pub(crate) enum FromAgent {
         token: u64,
         entry: Blob,
     },
-    /// `body` is `None` for an error; `cpu` is what the process has used since its last answer.
+    /// `body` is `None` for an error; `cpu` is what the process has used for the request.
     Answer {
         job: u64,
         body: Option<Blob>,

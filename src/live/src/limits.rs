@@ -29,7 +29,7 @@ const CORES_SHARE: f64 = 0.7;
 /// Estimates, on the high side: memory of a process, and of the records of a call, in bytes; CPU time that nodes need for a call, in
 /// seconds; and cores that an idle node needs.
 const PROCESS_MEMORY: f64 = 16e6;
-const CALL_MEMORY: f64 = 600.0;
+const CALL_MEMORY: f64 = 1500.0;
 const CALL_CPU: f64 = 0.0005;
 const NODE_CORES: f64 = 0.02;
 /// An entry is on up to four hosts, in memory and in a file.
@@ -292,7 +292,7 @@ mod tests {
         for (wrong, advice, mended) in [
             ("cluster.nodes=1000", "cluster.nodes=45 ", "cluster.nodes=45"),
             ("load[0].arrivals=9000/s", "604.5/s", "load[0].arrivals=604.5/s"),
-            ("run.duration=1h", "run.duration=2332s", "run.duration=2332s"),
+            ("run.duration=1h", "run.duration=1339s", "run.duration=1339s"),
             ("fault[2].kind=memory_leak", "'fault[2]='", "fault[2]="),
             (r#"swarm.kinds=["disk", "clock"]"#, r#"'swarm.kinds=["clock"]'"#, r#"swarm.kinds=["clock"]"#),
             ("service[0].reply=1 GiB", "service[0].reply", "service[0].reply=16 MiB"),

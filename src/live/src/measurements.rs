@@ -15,7 +15,7 @@ pub struct Measurements {
     pub fsync: Vec<f64>,
     /// By service: from the start of a process until it can load its state.
     pub startup: Vec<Vec<f64>>,
-    /// By service: CPU time of the process from one answer to the next.
+    /// By service: CPU time of the process for a request.
     pub work: Vec<Vec<f64>>,
     /// How long after its deadline the stack was woken.
     pub timer_lateness: Vec<f64>,

@@ -18,6 +18,9 @@ use crate::{interrupt, output};
 pub(crate) fn calibrate(arguments: &CalibrateArguments) -> Result<(), Failure> {
     let CalibrateArguments { shared, duration, out } = arguments;
     let inputs = shared.load()?;
+    if !(1.0..=3600.0).contains(&duration.as_secs_f64()) {
+        return Err(Failure::Invalid(format!("--duration {duration}: choose a time from 1s to 1h")));
+    }
     if out.is_dir() || out.parent().is_some_and(|folder| !folder.as_os_str().is_empty() && !folder.is_dir()) {
         return Err(Failure::Invalid(format!("--out {}: name a file in a folder that exists", out.display())));
     }

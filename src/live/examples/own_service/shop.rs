@@ -19,6 +19,8 @@ fault = [
 ]
 "#;
 
+const STACK: &str = "breaker = { window_calls = 20, minimum_calls = 10 }";
+
 struct Shop;
 
 impl Service for Shop {
@@ -39,7 +41,7 @@ pub(crate) fn main() -> Result<(), LiveError> {
     let words: Vec<_> = std::env::args_os().collect();
     hms_live::enter(&words, |name| if name == "shop" { Some(Box::new(Shop)) } else { None });
 
-    let plan = Plan { scenario: SCENARIO.to_owned(), seed: 1, ..Plan::default() };
+    let plan = Plan { scenario: SCENARIO.to_owned(), stack: STACK.to_owned(), seed: 1, ..Plan::default() };
     let run = hms_live::run(&plan, &Program::current()?, &Limits::default(), &mut |_| true)?;
 
     let (mut recovered, mut opened) = (false, false);

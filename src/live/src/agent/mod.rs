@@ -68,7 +68,7 @@ struct Agent {
 struct Pending {
     tokens: u64,
     results: BTreeMap<u64, oneshot::Sender<Option<Blob>>>,
-    /// CPU time at the last answer.
+    /// CPU time that has been charged.
     cpu: Duration,
 }
 
@@ -141,8 +141,17 @@ impl Agent {
 
     async fn answer(self: Arc<Self>, work: Work, own_code: bool) {
         let (job, request) = (work.job, Request { work, agent: Arc::clone(&self) });
-        let body = if own_code && stated::goes_wrong(&request) { Err(Failed) } else { self.service.handle(request).await };
-        self.node.send(&FromAgent::Answer { job, body: body.ok().map(Blob::from), cpu: self.spent() });
+        let fails = own_code && stated::goes_wrong(&request);
+        let mut answer: Answer<'_> = if fails { Box::pin(async { Err(Failed) }) } else { self.service.handle(request) };
+        // Requests take turns. Each is charged for its own turns and for the input and output before them.
+        let mut cpu = Duration::ZERO;
+        let timed = std::future::poll_fn(|cx| {
+            let progress = answer.as_mut().poll(cx);
+            cpu += self.spent();
+            progress
+        });
+        let body = timed.await;
+        self.node.send(&FromAgent::Answer { job, body: body.ok().map(Blob::from), cpu });
     }
 }
 

@@ -52,6 +52,8 @@ pub(super) struct Process {
     pub(super) jobs: Jobs,
     pub(super) copying: Copying,
     pub(super) hangs: Vec<FaultId>,
+    /// It has spoken, so it has asked the kernel to end it with its parent.
+    heard: bool,
 }
 
 pub(super) enum Phase {
@@ -83,6 +85,13 @@ impl Process {
     pub(super) fn signal(&self, signal: Signal) {
         // It fails only if the process has ended.
         let _ = kill_process(Pid::from_child(&self.child), signal);
+    }
+
+    /// Stops it if it is to hang, but not before it is sure to end with its parent.
+    pub(super) fn stop_if_hung(&self) {
+        if self.heard && !self.hangs.is_empty() {
+            self.signal(Signal::STOP);
+        }
     }
 
     pub(super) fn end(&mut self, exit: Exit) {
@@ -138,13 +147,18 @@ impl Driver {
             events.send(Event::Agent(id, None)).ok()
         });
         let (jobs, copying) = (Jobs::default(), Copying::default());
-        self.processes
-            .insert(agent, Process { id, child, socket, phase: Phase::Starting, source, jobs, copying, hangs: Vec::new() });
+        self.processes.insert(
+            agent,
+            Process { id, child, socket, phase: Phase::Starting, source, jobs, copying, hangs: Vec::new(), heard: false },
+        );
         self.strike_new_process(agent, start);
         Ok(())
     }
 
     pub(super) fn hear_agent(&mut self, agent: AgentId, message: FromAgent) {
+        let process = self.process(agent);
+        process.heard = true;
+        process.stop_if_hung();
         let (now, process) = (self.now(), &self.processes[&agent]);
         match message {
             _ if matches!(process.phase, Phase::Ending(_)) => {}

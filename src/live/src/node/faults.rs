@@ -61,7 +61,7 @@ impl Driver {
                 (FaultKind::Hang, false) if struck => self.hang(agent, fault.id, true),
                 (FaultKind::Hang, true) if process.hangs.contains(&fault.id) => self.hang(agent, fault.id, false),
                 // The whole process group was continued.
-                (FaultKind::Pause, true) if !process.hangs.is_empty() => process.signal(Signal::STOP),
+                (FaultKind::Pause, true) => process.stop_if_hung(),
                 _ => {}
             }
         }
@@ -97,7 +97,11 @@ impl Driver {
         process.hangs.retain(|known| *known != fault);
         process.hangs.extend(begins.then_some(fault));
         let hangs = !process.hangs.is_empty();
-        process.signal(if hangs { Signal::STOP } else { Signal::CONT });
+        if hangs {
+            process.stop_if_hung()
+        } else {
+            process.signal(Signal::CONT)
+        }
         self.observe(Observation::Agent(agent, AgentStep::Hangs(hangs)));
     }
 }
