@@ -11,6 +11,7 @@ mod doctor;
 mod files;
 mod gui;
 mod interrupt;
+mod live;
 mod metrics;
 mod plans;
 mod presets;
