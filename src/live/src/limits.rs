@@ -105,6 +105,10 @@ pub(crate) fn fitting(plan: &Plan, limits: &Limits, capacity: &Capacity) -> Resu
     // The schedule of a large scenario takes long to make.
     let small = reasons.is_empty();
     reasons.extend(unsupported(&scenario));
+    if plan.parse_stack()?.optimizer.enabled {
+        reasons
+            .push("optimizer.enabled: its planner is only simulated; --set stack.optimizer.enabled=false would fit".to_owned());
+    }
     reasons.extend(too_busy(&scenario, capacity));
     let setup = small.then(|| Setup::new(scenario, plan.seed));
     reasons.extend(setup.iter().flat_map(|setup| too_heavy(setup, limits, capacity)));

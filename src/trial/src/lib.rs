@@ -212,11 +212,15 @@ impl Trial {
         let unchanged = |until| self.series_without_changes(&simulation.model.schedule, until);
         let changes = self.stack.rollout.enabled.then(|| checkers::changes::check(&simulation.model, &unchanged));
         let World { schedule, recorder, .. } = simulation.model;
-        self.judge(Observed { hash, chunks, events, schedule, recorder, spent, voters })
+        self.judge_with(Observed { hash, chunks, events, schedule, recorder, spent, voters }, changes)
     }
 
     /// Reads the figures off the records of a run, whichever driver has made them.
     pub fn judge(&self, observed: Observed) -> Outcome {
+        self.judge_with(observed, None)
+    }
+
+    fn judge_with(&self, observed: Observed, changes: Option<checkers::changes::Changes>) -> Outcome {
         let Observed { hash, chunks, events, schedule, recorder, spent, voters } = observed;
         let (scenario, trace) = (self.scenario.as_ref(), &recorder.trace);
         let (places, harm, end) = (Placement::new(scenario), recorder.harm.rows(), Instant::ZERO + scenario.run.duration);
