@@ -18,9 +18,9 @@ impl Fleet {
         self.0.get(&node).map_or(&[], |(_, services)| services)
     }
 
-    /// Whether a service has a replica on a host that is not excepted.
-    pub(super) fn serves(&self, service: ServiceId, except: impl Fn(NodeId) -> bool) -> bool {
-        self.0.iter().any(|(node, (_, services))| !except(*node) && services.contains(&service))
+    /// The number of hosts with a replica of a service, but for those that are excepted.
+    pub(super) fn hosts_of(&self, service: ServiceId, except: impl Fn(NodeId) -> bool) -> usize {
+        self.0.iter().filter(|(node, (_, services))| !except(**node) && services.contains(&service)).count()
     }
 
     /// A canary, then zone by zone. The baseline has a replica of each service that has several. Nodes that share no service with it cannot
@@ -28,7 +28,7 @@ impl Fleet {
     pub(super) fn waves(&self, pause: Duration) -> Vec<Wave> {
         let (mut baseline, mut covered) = (Vec::new(), BTreeSet::new());
         for host in self.nodes().rev() {
-            let lacks = |service: &ServiceId| !covered.contains(service) && self.serves(*service, |node| node == host);
+            let lacks = |service: &ServiceId| !covered.contains(service) && self.hosts_of(*service, |node| node == host) > 0;
             if self.services(host).iter().any(lacks) {
                 baseline.push(host);
                 covered.extend(self.services(host).iter().copied());

@@ -44,7 +44,7 @@ parameters! {
         confirmation: Duration = duration(secs(1), hours(1), secs(20)),
             "Time for a node to confirm a change, restarts of its agents included.";
         abreast: u32 = integer(2, 1000, 2),
-            "Hosts that restart their agents at a time, also in a rollback; fewer where a service would have no replica left.";
+            "Hosts that restart their agents at a time, also in a rollback; fewer where a service would be left on fewer than two hosts.";
         tolerance: f64 = real(0.0, 10.0, 0.25),
             "Share by which requests may take longer on changed hosts than on the baseline. Less: hosts that differ anyway cause rollbacks.";
         harm: f64 = real(0.001, 1.0, 0.2),

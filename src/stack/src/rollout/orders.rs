@@ -31,12 +31,15 @@ impl Orders {
         self.under_way.retain(|node, _| !self.waiting.contains(&(*node, version)));
     }
 
-    /// Writes the orders that may begin into the next store: all, or `abreast` at a time while each service keeps a replica.
+    /// Writes the orders that may begin into the next store: all, or `abreast` at a time. Hosts of one service restart together
+    /// only if two others have it, since one of those may fail meanwhile.
     pub(super) fn release(&mut self, store: &mut Store, fleet: &Fleet, abreast: Option<usize>, until: Instant) {
         let Orders { waiting, under_way } = self;
         waiting.retain(|&(node, version)| {
             let is_out = |other| other == node || under_way.contains_key(&other);
-            let is_spare = || under_way.is_empty() || fleet.services(node).iter().all(|service| fleet.serves(*service, is_out));
+            let is_restarting = |service| under_way.keys().any(|other| fleet.services(*other).contains(service));
+            let is_spare =
+                || fleet.services(node).iter().all(|service| !is_restarting(service) || fleet.hosts_of(*service, is_out) >= 2);
             if abreast.is_some_and(|abreast| under_way.len() >= abreast || !is_spare()) {
                 return true;
             }

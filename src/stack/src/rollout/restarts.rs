@@ -6,18 +6,25 @@ use hms_machine::{AgentEvent, AgentId, Duration, Exit, Instant, Probe};
 
 /// Time for callers to learn that an agent takes no calls (a few heartbeats), and between two work probes.
 const STEP: Duration = Duration::from_millis(300);
+/// An agent waits at most this long for another replica to be ready, which may be never with a bad version.
+const WAIT_MAX: Duration = Duration::from_secs(10);
 /// So many failed probes, or crashes of agents that had worked, are blamed on the version.
 const FAILURES_MAX: u32 = 3;
 
 /// What the node has to do with an agent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RestartStep {
+    /// Tell callers, if another replica is ready or the wait is over; then call [`Restarts::drained`].
+    Drain {
+        is_overdue: bool,
+    },
     Stop,
     Probe,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
+    Waiting { until: Instant },
     Draining,
     Stopping,
     Starting,
@@ -36,8 +43,8 @@ pub(crate) struct Restarts {
 impl Restarts {
     /// The node has another version, for which these agents restart.
     pub(crate) fn begin(&mut self, agents: &[AgentId], now: Instant) {
-        self.agents.extend(agents.iter().map(|agent| (*agent, State::Draining)));
-        self.due = (!self.agents.is_empty()).then(|| now.saturating_add(STEP));
+        self.agents.extend(agents.iter().map(|agent| (*agent, State::Waiting { until: now.saturating_add(WAIT_MAX) })));
+        self.due = (!self.agents.is_empty()).then_some(now);
         (self.crashes, self.failure) = (0, None);
     }
 
@@ -53,6 +60,7 @@ impl Restarts {
         self.agents.retain(|agent, _| here(*agent));
         self.due = (!self.agents.is_empty()).then(|| now.saturating_add(STEP));
         let step = |(agent, state): (&AgentId, &mut State)| match state {
+            State::Waiting { until } => Some((*agent, RestartStep::Drain { is_overdue: *until <= now })),
             State::Draining => {
                 *state = State::Stopping;
                 Some((*agent, RestartStep::Stop))
@@ -61,6 +69,10 @@ impl Restarts {
             State::Stopping | State::Starting => None,
         };
         self.agents.iter_mut().filter_map(step).collect()
+    }
+
+    pub(crate) fn drained(&mut self, agent: AgentId) {
+        self.agents.insert(agent, State::Draining);
     }
 
     /// An agent has no process. True if it is to be started now.

@@ -15,8 +15,8 @@ use crate::evolution::evaluation::Combination;
 use crate::evolution::genes::Range;
 use crate::parameters::{number, parameters};
 
-/// Components and parameters that are searched only if a campaign names them: in most scenarios they only measure or configure the others.
-const NAMED_ONLY: &[&str] = &["metrics", "guard.doubt_monitor"];
+/// Components and parameters that are searched only if a campaign names them: in most scenarios they change nothing for clients.
+const NAMED_ONLY: &[&str] = &["metrics", "rollout", "optimizer", "guard.doubt_monitor"];
 /// How far numbers may move if a campaign does not say.
 const REACH: f64 = 10.0;
 /// Probability of stopping a candidate wrongly if a campaign does not say.

@@ -11,6 +11,7 @@ use hms_machine::change::{ChangeId, ChangeRecord, ChangeStep, Notice, RELEASE, S
 use hms_machine::{AgentId, CallOutcome, Component, Input, Instant, NodeId, Probe, Record, ServiceId, StateSource};
 
 use super::message::StackMessage;
+use super::peers::Standing;
 use super::{Cx, Node, earlier};
 use crate::configuration::Configuration;
 use crate::document;
@@ -125,8 +126,6 @@ impl Node {
         let agents: Vec<_> = self.recovery.agents().filter(|agent| restarts && self.assignments.node_of(*agent) == id).collect();
         changes.restarts.begin(&agents, cx.now);
         changes.samples.clear();
-        agents.into_iter().for_each(|agent| self.recovery.drain(agent));
-        self.say(cx);
         if is_other {
             self.apply_version(cx);
         }
@@ -153,6 +152,7 @@ impl Node {
         let Some(changes) = &mut self.changes else { return };
         for (agent, step) in changes.restarts.wake(cx.now, |agent| self.assignments.node_of(agent) == self.id) {
             match step {
+                RestartStep::Drain { is_overdue } => self.drain_for_change(agent, is_overdue, cx),
                 RestartStep::Probe => cx.probe(agent, Probe::Work),
                 RestartStep::Stop => {
                     if let Some(changes) = self.changes.as_mut().filter(|_| self.recovery.serves(agent)) {
@@ -164,6 +164,18 @@ impl Node {
             }
         }
         self.poll_nodes(cx);
+    }
+
+    /// Takes an agent out of service, unless it is the last of several replicas that works.
+    fn drain_for_change(&mut self, agent: AgentId, is_overdue: bool, cx: &mut Cx<'_>) {
+        let replicas = &self.directory.services[self.directory.agents[agent.index()].service.index()].agents;
+        let is_last =
+            replicas.len() > 1 && replicas.iter().all(|one| (self.peers.standing(*one) != Standing::Out) == (*one == agent));
+        if let Some(changes) = self.changes.as_mut().filter(|_| is_overdue || !is_last) {
+            changes.restarts.drained(agent);
+            self.recovery.drain(agent);
+            self.say(cx);
+        }
     }
 
     /// Starts an agent that was stopped for a change, if its process has ended.
