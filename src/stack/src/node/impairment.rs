@@ -1,10 +1,10 @@
 //! Injected faults of the stack itself: inputs of a component are dropped or held back, or false alerts are raised.
 //!
-//! No decision takes a fault into account: the other components meet only its consequences.
+//! The other components do not know of a fault: they meet only its consequences.
 
 use std::collections::VecDeque;
 
-use hms_machine::{AgentEvent, Duration, Input, Instant, Probe, StackFault};
+use hms_machine::{AgentEvent, Cause, Duration, Input, Instant, Probe, StackFault};
 use hms_raft::Body;
 
 use super::health_checks::Finding;
@@ -121,6 +121,8 @@ impl Node {
         if is_back {
             inputs.append(&mut impairment.supervisor);
             findings.append(&mut impairment.findings);
+            // A dead supervisor sends no liveness probes, so every agent has seemed to hang. Its next probes find those that do.
+            findings.retain(|finding| !matches!(finding, Finding::Degraded(_, Cause::Hang)));
             // What was found about a process that has ended says nothing about the next one.
             for input in &inputs {
                 if let Input::Agent { agent, event: AgentEvent::Exited(_) } = input {
