@@ -17,6 +17,8 @@ pub struct Measurements {
     pub startup: Vec<Vec<f64>>,
     /// By service: CPU time of the process for a request.
     pub work: Vec<Vec<f64>>,
+    /// The time that a worker had a request without computing, up to its first call or entry. The stated services wait for a core then.
+    pub core_wait: Vec<f64>,
     /// How long after its deadline the stack was woken.
     pub timer_lateness: Vec<f64>,
     /// The longest that the beginning or end of a fault came after its time.
@@ -53,6 +55,11 @@ impl Measurements {
     /// The share of a core that the node of a host has used on average.
     pub fn cpu_per_node(&self) -> Option<f64> {
         (self.node_time > 0.0).then(|| self.node_cpu / self.node_time)
+    }
+
+    /// The mean of [`Measurements::core_wait`].
+    pub fn core_wait_mean(&self) -> Option<f64> {
+        (!self.core_wait.is_empty()).then(|| self.core_wait.iter().sum::<f64>() / self.core_wait.len() as f64)
     }
 
     /// The 99th percentile of [`Measurements::timer_lateness`].

@@ -11,7 +11,7 @@ use crate::summary::{clipped, with_unit};
 const LEGEND: &str = "\
 difference: live minus simulated, seed by seed, with its 95 % interval; n: seeds on which both have the figure
 calibrated: simulated with the latencies, flushes, start-up times and CPU costs that each live run has measured;
-where that removes a difference, the times of this machine explain it";
+where that removes a difference, the times of this machine explain it. Waiting for a core is not calibrated";
 
 pub(super) fn table(figures: &[Difference]) -> String {
     let mut table = Table::new();

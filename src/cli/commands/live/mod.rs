@@ -28,7 +28,7 @@ Hosts and replicas are processes on 127.0.0.1, and the run takes as long as the 
 `hms run`, in results/NAME-live-SEED; they cannot be replayed.
 
 --json prints the object of `hms run` with
-  live: { cpu_per_node (share of a core), timer_lateness_p99, fault_lateness (seconds) }
+  live: { cpu_per_node (share of a core), core_wait, timer_lateness_p99, fault_lateness (seconds) }
 and with --compare
   runs: [such objects], figures: [{ figure, fault, verdict,
     simulated, live, difference, calibrated: { mean, half_width, count } }]";

@@ -148,6 +148,7 @@ fn keep(inputs: &Inputs, run: &LiveRun, wall: Duration, out: Option<&Path>) -> (
     let mut report = simulated::report(&inputs, outcome, wall, written.as_deref().ok());
     report["live"] = json!({
         "cpu_per_node": measurements.cpu_per_node(),
+        "core_wait": measurements.core_wait_mean(),
         "timer_lateness_p99": measurements.timer_lateness_p99(),
         "fault_lateness": measurements.fault_lateness,
     });
@@ -157,5 +158,6 @@ fn keep(inputs: &Inputs, run: &LiveRun, wall: Duration, out: Option<&Path>) -> (
 fn machine(measurements: &Measurements) -> String {
     let shown = |value: Option<f64>, unit| value.map_or_else(|| "–".to_owned(), |value| with_unit(value, unit));
     let (cpu, late) = (shown(measurements.cpu_per_node(), Unit::Ratio), shown(measurements.timer_lateness_p99(), Unit::Seconds));
-    format!("A node used {cpu} of a core. Timers came {late} late (p99).")
+    let wait = shown(measurements.core_wait_mean(), Unit::Seconds);
+    format!("A node used {cpu} of a core. Timers came {late} late (p99). Replicas waited {wait} a request for a core.")
 }

@@ -36,11 +36,12 @@ impl Service for Shop {
     }
 }
 
-pub(crate) fn main() -> Result<(), LiveError> {
-    // Nodes and agents are this program again; in them, `enter` does not return.
-    let words: Vec<_> = std::env::args_os().collect();
-    hms_live::enter(&words, |name| if name == "shop" { Some(Box::new(Shop)) } else { None });
+/// Other services do the work that the scenario states.
+pub(crate) fn services(name: &str) -> Option<Box<dyn Service>> {
+    if name == "shop" { Some(Box::new(Shop)) } else { None }
+}
 
+pub(crate) fn run() -> Result<(), LiveError> {
     let plan = Plan { scenario: SCENARIO.to_owned(), stack: STACK.to_owned(), seed: 1, ..Plan::default() };
     let run = hms_live::run(&plan, &Program::current()?, &Limits::default(), &mut |_| true)?;
 

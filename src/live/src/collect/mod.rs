@@ -199,6 +199,7 @@ impl Collector<'_> {
                 if let Some(cpu) = cpu.filter(|_| self.was_calm(stages[1])) {
                     let speed = self.setup.scenario.cluster.hosts[node.index()].speed;
                     self.measurements.work[service.index()].push(cpu.as_secs_f64() * speed);
+                    self.measurements.core_wait.push(stages[1].saturating_sub(cpu).as_secs_f64());
                 }
             }
             // A fault has ended the process, and its node has not noticed yet.
