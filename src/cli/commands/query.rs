@@ -49,6 +49,7 @@ impl From<QueryError> for Failure {
     fn from(error: QueryError) -> Self {
         match error {
             QueryError::Plan(error) => error.into(),
+            QueryError::Damaged(error) => error.into(),
             QueryError::Table(..) => Failure::Invalid(error.to_string()),
         }
     }

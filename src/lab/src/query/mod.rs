@@ -17,7 +17,7 @@ use thiserror::Error;
 
 use crate::campaign::distributed::{PlanError, PlanFolder};
 use crate::export::{ExportError, Format, write_table};
-use crate::results::decode;
+use crate::results::{ResultsError, check_table, decode};
 pub use filter::Filter;
 use groups::Groups;
 
@@ -38,6 +38,9 @@ pub enum QueryError {
     /// The table at this place cannot be read, or does not fit the query.
     #[error("cannot query {0}: {1}")]
     Table(String, PolarsError),
+    /// The table is not as it was written.
+    #[error(transparent)]
+    Damaged(#[from] ResultsError),
     /// A shard cannot be read.
     #[error(transparent)]
     Plan(#[from] PlanError),
@@ -51,8 +54,9 @@ impl Query {
     /// Answers from a Parquet file.
     ///
     /// # Errors
-    /// [`QueryError::Table`].
+    /// [`QueryError`].
     pub fn of_file(&self, path: &Path) -> Result<Answer, QueryError> {
+        check_table(path)?;
         let mut groups = Groups::default();
         let table = self.read(|| Ok(File::open(path)?), &mut groups).and_then(|()| groups.table(self));
         table.map(Answer).map_err(|error| QueryError::Table(path.display().to_string(), error))

@@ -2,7 +2,8 @@
 //! notices only some damage, and ends the process on some other.
 
 use std::fs::{self, File};
-use std::io;
+use std::io::{self, Read, Seek, SeekFrom};
+use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -33,23 +34,35 @@ pub fn is_decoding() -> bool {
 /// Stands before the digest in the metadata of a table.
 const LABEL: &str = "blake3 of this file with zeros here: ";
 const DIGITS: usize = 64;
+/// The digest is the last entry of the metadata, within so many bytes of the end of the file.
+const TAIL: u64 = 1 << 16;
 
 /// The entry of metadata that [`fill_digest`] completes.
 pub(super) fn blank_digest() -> (String, String) {
     ("hms.digest".to_owned(), format!("{LABEL}{}", "0".repeat(DIGITS)))
 }
 
-/// Writes the digest of a table into its place; returns whether another one stood there.
-pub(super) fn fill_digest(table: &mut [u8]) -> bool {
-    let Some(label) = table.windows(LABEL.len() + DIGITS).rposition(|bytes| bytes.starts_with(LABEL.as_bytes())) else {
-        return false;
-    };
-    let place = label + LABEL.len()..label + LABEL.len() + DIGITS;
-    let before = table[place.clone()].to_vec();
-    table[place.clone()].fill(b'0');
-    let digest = blake3::hash(table).to_hex();
+/// Writes the digest of a table into its place.
+pub(super) fn fill_digest(table: &mut [u8]) {
+    let (place, digest) = (place_of_digest(table).expect("the table has a blank digest"), blake3::hash(table).to_hex());
     table[place].copy_from_slice(digest.as_bytes());
-    before != digest.as_bytes()
+}
+
+fn place_of_digest(bytes: &[u8]) -> Option<Range<usize>> {
+    let label = bytes.windows(LABEL.len() + DIGITS).rposition(|bytes| bytes.starts_with(LABEL.as_bytes()))?;
+    Some(label + LABEL.len()..label + LABEL.len() + DIGITS)
+}
+
+/// Whether a table has a digest, and is not what that says.
+fn differs(path: &Path) -> io::Result<bool> {
+    let (mut file, mut tail) = (File::open(path)?, Vec::new());
+    let before = file.metadata()?.len().saturating_sub(TAIL);
+    file.seek(SeekFrom::Start(before))?;
+    (&file).take(TAIL).read_to_end(&mut tail)?;
+    let Some(place) = place_of_digest(&tail) else { return Ok(false) };
+    let stated: Vec<u8> = tail.splice(place, [b'0'; DIGITS]).collect();
+    file.rewind()?;
+    Ok(digest(&mut file.take(before).chain(tail.as_slice()))?.as_bytes() != stated)
 }
 
 /// Checks a table against the manifest beside it, or else against its own digest. One that has neither passes.
@@ -65,8 +78,8 @@ pub(crate) fn check_table(path: &Path) -> Result<(), ResultsError> {
     let listed = fs::read(folder.join(MANIFEST)).ok().and_then(|bytes| serde_json::from_slice::<Listed>(&bytes).ok());
     let entry = listed.iter().flat_map(|listed| &listed.files).find(|entry| folder.join(&entry.path) == path);
     let Some(entry) = entry else {
-        let differs = fs::read(path).is_ok_and(|mut table| fill_digest(&mut table));
-        return if differs { Err(ResultsError::Changed { path: path.to_owned() }) } else { Ok(()) };
+        // Why a file cannot be read is reported by its reader.
+        return if differs(path).unwrap_or(false) { Err(ResultsError::Changed { path: path.to_owned() }) } else { Ok(()) };
     };
     match check(folder, entry) {
         Err(ResultsError::Damaged { path, .. }) => Err(ResultsError::Changed { path }),
@@ -95,7 +108,7 @@ pub(super) fn check(folder: &Path, entry: &FileEntry) -> Result<(), ResultsError
     Ok(())
 }
 
-fn digest(file: &mut impl io::Read) -> io::Result<String> {
+fn digest(file: &mut impl Read) -> io::Result<String> {
     let mut hasher = blake3::Hasher::new();
     let mut buffer = vec![0; 1 << 16];
     loop {

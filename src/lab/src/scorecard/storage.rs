@@ -52,7 +52,7 @@ pub(super) fn rows(stack: &Configuration) -> Vec<Row> {
             seeds_needed: None,
         }
     };
-    let (history, error) = (history_days(&stack.history), Target::AtMost(stack.metrics.error));
+    let (history, error) = (history_days(&stack.history), Target::AtMost(MetricsConfiguration::default().error));
     let interval = Some(wilson(quick, asked));
     vec![
         row("HM-S4", "made-up data: of 30 days of readings, still in the history", Target::AtLeast(30.0), " d", history, None),
