@@ -1,5 +1,4 @@
 //! `hms live` and `hms calibrate`: their arguments on every system, and the commands on Linux.
-#![cfg_attr(not(target_os = "linux"), expect(dead_code, reason = "the arguments are only parsed there"))]
 
 #[cfg(target_os = "linux")]
 mod calibration;
