@@ -87,7 +87,9 @@ pub(crate) fn check(evidence: &Evidence<'_>) -> Alarms {
             _ => continue,
         };
         let Some(seen) = seen(record).filter(|_| row.at >= warmup) else { continue };
-        let wrong = usize::from(!justified && !judge.explains(&seen, row.at));
+        // The simulator judges suspicions only; all other records carry the mark in any case.
+        let is_right = justified && seen.kind == DetectionKind::Suspicion;
+        let wrong = usize::from(!is_right && !judge.explains(&seen, row.at));
         match alarms.kinds.iter_mut().find(|kind| kind.of == seen.kind) {
             Some(kind) => (kind.raised, kind.wrong) = (kind.raised + 1, kind.wrong + wrong),
             None => alarms.kinds.push(Kind { of: seen.kind, raised: 1, wrong }),

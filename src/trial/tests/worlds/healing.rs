@@ -160,3 +160,11 @@ fn what_is_detected_after_the_recovery_belongs_to_the_next_fault() {
     assert_eq!(outcome.incidents[0].detected, None);
     assert!(seconds(outcome.incidents[1].detection_time()) < 1.0);
 }
+
+#[test]
+fn alarms_of_nervous_checks_in_a_run_without_faults_are_false() {
+    let stack = hms_trial::parse_stack("[checks]\nbad_in_a_row = 1\nlatency_ratio = 1.1\ndisk_ratio = 1.1\n").unwrap();
+    let outcome = run("", stack, 1);
+    assert!(outcome.findings.alarms.wrong_but_suspicions() > 0, "{:?}", outcome.findings.alarms);
+    assert!(outcome.objective("false_alarms") > Some(0.0));
+}
