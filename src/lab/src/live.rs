@@ -12,7 +12,7 @@ pub use hms_live::{Capacity, Limits, LiveError, LiveRun, Measurements, Plan, Pro
 /// Figures agree if they differ by at most this share of the simulated one.
 pub const TOLERANCE: f64 = 0.2;
 
-/// The objectives that are compared. Lost requests stand beside answered ones, of which a fifth would be far too much.
+/// The objectives that are compared.
 const OBJECTIVES: [&str; 12] = [
     "detected",
     "detection_p50",
@@ -91,21 +91,36 @@ pub struct Difference {
     pub difference: Estimate,
     /// In the calibrated simulation.
     pub calibrated: Option<Estimate>,
-    /// Whether they agree.
+    /// Seeds on which only one side has the figure, such as a fault that only one detects.
+    pub one_sided: usize,
+    /// Whether they agree on the other seeds.
     pub verdict: Verdict,
 }
 
 /// Compares runs of this length: the objectives, then detection and outage for each fault. A fault that was not detected shows in `detected`.
 pub fn compare(replicates: &[Replicate], length: Duration) -> Vec<Difference> {
-    let row = |figure, fault: Option<&str>, unit, read: &dyn Fn(&Outcome) -> Option<f64>| {
+    let row = |figure: &'static str, fault: Option<&str>, unit, read: &dyn Fn(&Outcome) -> Option<f64>| {
         let values = replicates.iter().map(|seed| [&seed.simulated, &seed.live, &seed.calibrated].map(read));
+        let one_sided = values.clone().filter(|[simulated, live, _]| simulated.is_some() != live.is_some()).count();
         let values: Vec<_> = values.filter(|[simulated, live, _]| simulated.is_some() && live.is_some()).collect();
         let side = |index: usize| values.iter().map(|all| all[index]).collect::<Vec<_>>();
         let mean = |index| estimate(&side(index).into_iter().flatten().collect::<Vec<_>>(), CONFIDENCE);
         let (simulated, live, calibrated) = (mean(0)?, mean(1)?, mean(2));
         let difference = paired_difference(&side(0), &side(1), CONFIDENCE)?;
-        let verdict = verdict(simulated.mean, difference, calibrated.map(|calibrated| calibrated.mean));
-        Some(Difference { figure, fault: fault.map(str::to_owned), unit, simulated, live, difference, calibrated, verdict })
+        // These shares are near one: they are judged by what is missing.
+        let origin = f64::from(matches!(figure, "detected" | "availability"));
+        let verdict = verdict(simulated.mean - origin, difference, calibrated.map(|calibrated| calibrated.mean - origin));
+        Some(Difference {
+            figure,
+            fault: fault.map(str::to_owned),
+            unit,
+            simulated,
+            live,
+            difference,
+            calibrated,
+            one_sided,
+            verdict,
+        })
     };
     let definitions = OBJECTIVES.iter().filter_map(|name| hms_trial::DEFINITIONS.iter().find(|known| known.name == *name));
     let mut rows: Vec<_> =

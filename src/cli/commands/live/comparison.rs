@@ -33,6 +33,7 @@ pub(super) fn table(figures: &[Difference]) -> String {
             format!("{sign}{}{interval}", shown(row.difference.mean.abs())),
             row.calibrated.map_or_else(|| "–".to_owned(), |calibrated| shown(calibrated.mean)),
             match row.verdict {
+                _ if row.one_sided > 0 => paint(Style::Bad, &format!("differs: on one side only in {}", row.one_sided)),
                 Verdict::Close => paint(Style::Good, "within 20 %"),
                 Verdict::WithinInterval => "within the interval".to_owned(),
                 Verdict::Explained => paint(Style::Bad, "differs: machine's times"),
