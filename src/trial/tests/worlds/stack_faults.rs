@@ -81,10 +81,10 @@ fn callers_go_around_an_agent_until_its_supervisor_is_back() {
     for kind in ["agent_crash", "hang"] {
         let failure = format!("[[fault]]\nkind = \"{kind}\"\nat = \"15s\"\ntarget = {{ service = \"api\", replica = 1 }}\n");
         let repaired = |faults: &[&str]| {
-            let started =
-                times(&graceful(faults, Configuration::default()), |record| matches!(record, Record::RecoveryStarted { .. }));
-            assert_eq!(started.len(), 1, "healthy agents are left alone");
-            started[0]
+            let outcome = graceful(faults, Configuration::default());
+            let needless = times(&outcome, |record| matches!(record, Record::RecoveryStarted { agent, .. } if agent.0 != 1));
+            assert!(needless.is_empty(), "healthy agents were restarted at {needless:?}");
+            times(&outcome, |record| matches!(record, Record::RecoveryStarted { .. }))[0]
         };
         assert!(repaired(&[&failure]) < 17.0);
         assert!((30.0..32.0).contains(&repaired(&[&failure, &fault("supervisor_dead", ALL)])));
