@@ -80,14 +80,17 @@ impl Query {
         let mut reader = ParquetReader::new(open()?);
         let columns = self.columns(&*decode(|| reader.schema())?)?;
         let metadata = reader.get_metadata()?;
-        let mut first = 0;
+        let (mut first, mut decoded) = (0, None);
+        let mut add = |frame: Option<DataFrame>| frame.map_or(Ok(()), |frame| groups.add(self, &frame));
         for rows in metadata.row_groups.iter().map(|group| group.num_rows()) {
             let mut part = ParquetReader::new(open()?).with_columns(Some(columns.clone())).with_slice(Some((first, rows)));
             part.set_metadata(metadata.clone());
-            groups.add(self, &decode(|| part.read_parallel(ParallelStrategy::Columns).finish())?)?;
-            first += rows;
+            // One row group is counted while the next is decoded.
+            let (added, next) = rayon::join(|| add(decoded), || decode(|| part.read_parallel(ParallelStrategy::None).finish()));
+            added?;
+            (first, decoded) = (first + rows, Some(next?));
         }
-        Ok(())
+        add(decoded)
     }
 
     /// The columns to read; at least one, so that rows can be counted.
