@@ -32,7 +32,10 @@ pub(super) fn changes(text: &mut String, scenario: &Scenario, outcome: &Outcome)
     for (label, (part, all)) in counts.into_iter().filter(|(_, (_, all))| *all > 0) {
         let _ = writeln!(text, "{label:>22}  {part} of {all}");
     }
-    let _ = writeln!(text, "{:>22}  {}", "outages from changes", changes.failures);
+    if changes.open() > 0 {
+        let _ = writeln!(text, "{:>22}  {}, on nodes at the end: run for longer", "bad pushes still open", changes.open());
+    }
+    let _ = writeln!(text, "{:>22}  {} in which most requests were lost", "outages from changes", changes.failures);
     let _ = writeln!(text, "{:>22}  {:.1}", "changes per hour", per_hour(scenario, changes));
     if let Some(seconds) = applied_p99(changes) {
         let _ = writeln!(text, "{:>22}  {}", "commit to applied, p99", short(Duration::from_secs_f64(seconds)));
@@ -98,6 +101,7 @@ pub(crate) fn report(scenario: &Scenario, outcome: &Outcome) -> Value {
         "history": Value::from_iter(history),
         "adaptations": Value::from_iter(adaptations),
         "outages": changes.failures,
+        "open": changes.open(),
         "per_hour": per_hour(scenario, changes),
         "applied_p99": applied_p99(changes),
     })

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use hms_machine::change::ChangeStep;
 use hms_stack::document::{CRITICAL, is_guarded};
 use hms_trial::checkers::changes::Changes;
 
@@ -15,7 +16,7 @@ use crate::verdict::{Target, Verdict};
 pub(super) const FIGURES: [Figure; 5] = [
     Figure {
         id: "AC-S1",
-        criterion: "with changes: outages of clients that they caused, per run",
+        criterion: "with changes: outages of most requests that they caused, per run",
         objective: None,
         target: Target::AtMost(0.0),
         unit: "",
@@ -23,15 +24,15 @@ pub(super) const FIGURES: [Figure; 5] = [
     },
     Figure {
         id: "AC-S1",
-        criterion: "bad pushes that were not caught, per run (0: recall 100 %)",
+        criterion: "bad pushes that stayed or are still on nodes, per run (0: recall 100 %)",
         objective: None,
         target: Target::AtMost(0.0),
         unit: "",
-        reading: Reading::Never(|run| exceptions(run.changes.caught(true))),
+        reading: Reading::Never(|run| missed(&run.changes)),
     },
     Figure {
         id: "AC-S1",
-        criterion: "bad pushes / pushes that were caught (precision)",
+        criterion: "bad pushes / valid pushes that were stopped (precision)",
         objective: None,
         target: Target::AtLeast(0.924),
         unit: "",
@@ -59,9 +60,16 @@ fn exceptions((part, all): (usize, usize)) -> Option<f64> {
     (all > 0).then(|| (all - part) as f64)
 }
 
+fn missed(changes: &Changes) -> Option<f64> {
+    let (caught, decided) = changes.caught(true);
+    exceptions((caught, decided + changes.open()))
+}
+
+/// What validation refuses is left out: it is never wrong.
 fn precision(changes: &Changes) -> (f64, f64) {
-    let (bad, good) = (changes.caught(true).0, changes.caught(false).0);
-    (bad as f64, (bad + good) as f64)
+    let stopped =
+        changes.history.iter().filter(|change| change.step(ChangeStep::Validated).is_some() && change.is_caught() == Some(true));
+    (stopped.clone().filter(|change| change.flaw.is_some()).count() as f64, stopped.count() as f64)
 }
 
 /// The row on critical parameters. It needs no run: each is tried with the ends of its range.

@@ -4,7 +4,6 @@ use std::time::{Duration, Instant};
 
 use hms_machine::change::Notice;
 use hms_sim::kernel::RunError;
-use hms_stack::Configuration;
 use hms_trial::checkers::changes::Adaptation;
 use hms_trial::planner::{Twin, search};
 use hms_trial::{Outcome, Trial};
@@ -28,7 +27,7 @@ pub(super) const FIGURES: [Figure; 5] = [
         objective: None,
         target: Target::AtMost(0.0),
         unit: "",
-        reading: Reading::Never(|run| run.changes.adaptations.first().map(|first| f64::from(!first.has_converged))),
+        reading: Reading::Never(|run| run.changes.adaptations.last().map(|last| f64::from(!last.has_converged))),
     },
     Figure {
         id: "GA-S2",
@@ -40,7 +39,7 @@ pub(super) const FIGURES: [Figure; 5] = [
     },
     Figure {
         id: "GA-S3",
-        criterion: "with the optimizer: lost requests saved, against the default stack",
+        criterion: "with the optimizer: lost requests saved, against the same stack without it",
         objective: None,
         target: Target::AtLeast(0.15),
         unit: "",
@@ -66,14 +65,16 @@ pub(super) struct Optimized {
 }
 
 impl Optimized {
-    /// Runs the default stack on the same seed, which no twin has, and times the first plan.
+    /// Runs the stack without the optimizer on the same seed, which no twin has, and times the first plan.
     pub(super) fn measure(trial: &Trial, outcome: &Outcome, watch: &dyn Fn() -> bool) -> Result<Optimized, RunError> {
         let optimizer = trial.stack.optimizer;
         let Some(changes) = outcome.findings.changes.as_ref().filter(|_| optimizer.enabled && optimizer.apply) else {
             return Ok(Optimized::default());
         };
-        let default = Trial::new(trial.scenario.clone(), Configuration::default(), trial.seed).run_watched(&mut |_| watch())?;
-        let losses = default.objective("client_loss").filter(|loss| *loss > 0.0).zip(outcome.objective("client_loss"));
+        let mut fixed = trial.clone();
+        fixed.stack.optimizer.enabled = false;
+        let fixed = fixed.run_watched(&mut |_| watch())?;
+        let losses = fixed.objective("client_loss").filter(|loss| *loss > 0.0).zip(outcome.objective("client_loss"));
         let generations = f64::from(optimizer.generations);
         // Conditions that needed no step would flatter the mean.
         let later: Vec<&Adaptation> = changes.adaptations.iter().skip(1).filter(|one| one.steps > 0).collect();
@@ -81,7 +82,7 @@ impl Optimized {
         Ok(Optimized {
             convergence: changes.adaptations.iter().map(|one| one.losses.len() as f64 * generations).reduce(f64::max),
             engine: engine_share(trial, outcome),
-            gain: losses.map(|(default, optimized)| 1.0 - optimized / default),
+            gain: losses.map(|(fixed, optimized)| 1.0 - optimized / fixed),
             adaptation: (!later.is_empty()).then(|| plans as f64 * generations / later.len() as f64),
         })
     }

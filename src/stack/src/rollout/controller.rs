@@ -215,7 +215,13 @@ impl Controller {
         match &self.phase {
             Phase::Rehearsing { change, edited, until } if *until <= now => self.begin(*change, edited.clone(), fleet, now),
             Phase::Waves { .. } | Phase::Spreading if !late.is_empty() => {
-                self.roll_back((Objection::Unconfirmed, RollbackCause::Unconfirmed(late).to_string()), now);
+                self.roll_back(
+                    (
+                        Objection::Unconfirmed,
+                        format!("{} (rollout.confirmation is {confirmation})", RollbackCause::Unconfirmed(late)),
+                    ),
+                    now,
+                );
             }
             Phase::Waves { .. } => self.follow_waves(fleet, now),
             Phase::Spreading if self.orders.are_done() => {
@@ -242,9 +248,12 @@ impl Controller {
         let Phase::Waves { releases, reported } = &mut self.phase else { return };
         releases.tick(now);
         if let Some(cause) = releases.cause() {
-            let objection = if matches!(cause, RollbackCause::Worse { .. }) { Objection::Worse } else { Objection::Inconclusive };
-            let why = cause.to_string();
-            return self.roll_back((objection, why), now);
+            let objection = if matches!(cause, RollbackCause::Worse { .. }) {
+                (Objection::Worse, cause.to_string())
+            } else {
+                (Objection::Inconclusive, format!("{cause} (rollout.patience is {})", self.configuration.patience))
+            };
+            return self.roll_back(objection, now);
         }
         if releases.stage() == Some(Stage::Finishing) {
             return self.spread(fleet);

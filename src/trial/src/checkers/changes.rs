@@ -73,10 +73,12 @@ impl Change {
         self.steps.iter().find(|(_, record, _)| record.step.is_last()).map(|(at, ..)| *at)
     }
 
-    /// Of a push: whether it was refused, rolled back or paced; `None` while that is open.
+    /// Of a push: whether it was refused or rolled back; `None` while that is open. A restart herd needs no detection, since staged
+    /// restarts are always paced: it shows in [`Changes::failures`] if they are not.
     pub fn is_caught(&self) -> Option<bool> {
-        let is_caught = self.steps.iter().any(|(_, record, _)| record.objection.is_some() || record.step == ChangeStep::Paced);
-        (self.id < ChangeId::OPTIMIZER && (is_caught || self.end().is_some())).then_some(is_caught)
+        let is_caught = self.steps.iter().any(|(_, record, _)| record.objection.is_some());
+        let is_judged = self.id < ChangeId::OPTIMIZER && self.flaw != Some(Flaw::RestartHerd);
+        (is_judged && (is_caught || self.end().is_some())).then_some(is_caught)
     }
 
     /// Whether it may affect the cluster at this time.
@@ -92,6 +94,11 @@ impl Changes {
     /// Of the bad pushes, or of the good ones: how many were caught, and how many were decided.
     pub fn caught(&self, bad: bool) -> (usize, usize) {
         tally(self.history.iter().filter(|change| change.flaw.is_some() == bad).filter_map(Change::is_caught))
+    }
+
+    /// Bad pushes that nodes have taken, and that were neither finished nor rolled back when the run ended.
+    pub fn open(&self) -> usize {
+        self.history.iter().filter(|change| change.flaw.is_some() && change.reached > 0 && change.end().is_none()).count()
     }
 
     /// Rollbacks that succeeded, and all that are judged.

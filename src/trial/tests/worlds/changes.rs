@@ -54,7 +54,7 @@ fn loss(outcome: &Outcome) -> f64 {
 fn every_kind_of_bad_push_is_caught_without_rehearsal_and_the_good_ones_stay() {
     let outcome = run(PUSHES, stack(false, true), 1);
     let found = changes(&outcome);
-    assert_eq!((found.caught(true), found.caught(false), found.failures), ((12, 12), (0, 8), 0), "{:#?}", found.history);
+    assert_eq!((found.caught(true), found.caught(false), found.failures), ((11, 11), (0, 8), 0), "{:#?}", found.history);
     assert_eq!(found.rollbacks(), (7, 7));
     assert!(found.latencies.len() > 100 && found.latencies.iter().all(|seconds| *seconds < 0.5));
 }
