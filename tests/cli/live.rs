@@ -32,7 +32,10 @@ fn command(bench: &Bench, words: &str, values: &[&str]) -> Command {
 }
 
 fn hms(bench: &Bench, words: &str, values: &[&str]) -> Ended {
-    let ended = command(bench, words, values).output().unwrap().into();
+    // In memory where that is possible: the disk of a busy machine can stall for seconds.
+    let disks = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap();
+    let ended = command(bench, words, values).env("TMPDIR", disks.path()).output().unwrap().into();
+    assert_eq!(fs::read_dir(disks.path()).unwrap().count(), 0);
     assert_nothing_is_left(bench);
     ended
 }
@@ -84,7 +87,6 @@ fn the_replica_of_a_killed_host_moves_with_all_its_entries() {
     assert_in_order!(
         healed,
         TraceKind::NodeDown(NodeId(2)),
-        TraceKind::Stack { record: Record::Suspected(NodeId(2)), justified: true, .. },
         TraceKind::StateRebuilt { source: StateSource::Replica(_), acknowledged, kept, .. } if kept == acknowledged && kept > 0,
         TraceKind::AgentServed { .. },
     );

@@ -63,7 +63,10 @@ impl App {
         }
         *self.view.drafts.text_mut(draft) = DraftText::opened(Some(path.to_owned()), text);
         if draft == Draft::Scenario {
-            self.look_near(path);
+            // The lists keep the user's own files.
+            if !self.is_built_in(path) {
+                self.look_near(path);
+            }
             self.open_stack_of_scenario(path);
         }
         self.view.drafts.touch();
@@ -100,7 +103,10 @@ impl App {
 
     /// Built-in files are written anew at a start, which would undo any edits.
     fn is_built_in(&self, path: &Path) -> bool {
-        self.options.built_in.as_ref().is_some_and(|folder| path.starts_with(folder))
+        self.options
+            .built_in
+            .as_ref()
+            .is_some_and(|folder| path.starts_with(folder) || fs::canonicalize(folder).is_ok_and(|real| path.starts_with(real)))
     }
 
     pub(super) fn save_draft(&mut self, draft: Draft) {
@@ -153,7 +159,13 @@ impl App {
                 self.view.say(true, "Built-in files are not changed: choose another folder.")
             }
             Writing::Draft(draft) => {
-                self.view.drafts.text_mut(draft).path = Some(path);
+                let old = self.view.drafts.text_mut(draft).path.replace(path);
+                if let Some(folder) = old.as_deref().and_then(Path::parent) {
+                    // The copy of a built-in scenario still needs the files that the original names.
+                    let folder = folder.to_string_lossy().replace('\\', "\\\\").replace('"', "\\\"");
+                    let text = self.view.drafts.text(draft).text.replace("= \"../", &format!("= \"{folder}/../"));
+                    self.carry_out(Command::Edit(draft, text));
+                }
                 self.carry_out(Command::Save(draft));
             }
             Writing::Bytes(bytes) => {

@@ -90,8 +90,13 @@ impl App {
     }
 
     pub(super) fn query(&mut self, query: String) {
+        if self.view.run().is_some_and(|run| run.chronicle.inputs.is_live()) {
+            return self.view.say(true, "A live run cannot be replayed, so it has no metrics to query.");
+        }
         let job = self.workers.job();
-        self.view.querying = Some(job.job);
+        if let Some(earlier) = self.view.querying.replace(job.job) {
+            self.workers.stop(earlier);
+        }
         if !self.view.shown.is_some_and(|id| self.ask(id, Ask::Query(query, job))) {
             self.view.say(true, "Metrics can be queried once the run's instants are restored: press Restore in Time travel.");
         }

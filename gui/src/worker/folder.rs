@@ -112,7 +112,9 @@ pub fn look_near(desk: &Desk, near: &Path, built_in: Option<&Path>) {
             Ok(more) => found.extend(more),
             Err(error) => desk.say(true, format!("The presets cannot be read: {error}")),
         }
-        folders.extend(["scenarios", "campaigns"].map(|name| stacks.with_file_name(name)));
+        folders.extend(
+            ["scenarios", "changes/scenarios", "consensus/scenarios", "campaigns"].map(|name| stacks.with_file_name(name)),
+        );
     }
     let (mut scenarios, mut campaigns) = (Vec::new(), Vec::new());
     for path in own.iter().filter(|own| !folders.contains(own)).chain(&folders).flat_map(|folder| toml_files(folder)) {

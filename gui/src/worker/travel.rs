@@ -80,13 +80,16 @@ impl Travel {
 }
 
 fn serve(desk: &Desk, run: &Arc<RunView>, mut session: Session, asks: &Receiver<Ask>) {
-    let mut metrics = None;
-    while let Ok(mut ask) = asks.recv() {
+    let (mut metrics, mut next) = (None, None);
+    while let Some(mut ask) = next.take().or_else(|| asks.recv().ok()) {
         // While the user drags a slider, only its last position matters.
         while let Ask::Seek(..) = ask {
             match asks.try_recv() {
-                Ok(later) => ask = later,
-                Err(_) => break,
+                Ok(later @ Ask::Seek(..)) => ask = later,
+                other => {
+                    next = other.ok();
+                    break;
+                }
             }
         }
         let began = WallInstant::now();

@@ -23,11 +23,12 @@ fn built_in_files_are_offered_anywhere_and_edits_of_them_are_saved_elsewhere() {
     bench.get_by_label("Choose a scenario").click_accesskit();
     bench.run_steps(4);
     assert!(bench.query_by_label("mine").is_some() && bench.query_by_label("foreign").is_none());
-    bench.get_by_label("quickstart").click_accesskit();
+    bench.get_by_label("wan-regions").click_accesskit();
     bench.run_steps(4);
     let original = bench.state().view.drafts.scenario.clone();
-    bench.state_mut().want(Command::Edit(Draft::Scenario, SCENARIO.to_owned()));
+    bench.state_mut().want(Command::Edit(Draft::Scenario, format!("# mine\n{}", original.text)));
     bench.state_mut().want(Command::Save(Draft::Scenario));
-    assert_eq!(fs::read_to_string(own.join("scenario.toml")).unwrap(), SCENARIO);
+    assert!(fs::read_to_string(own.join("scenario.toml")).unwrap().starts_with("# mine"));
+    until(&mut bench, "the copy to find its latencies", |app| app.view.drafts.is_ready());
     assert_eq!(fs::read_to_string(original.path.unwrap()).unwrap(), original.text);
 }

@@ -48,7 +48,9 @@ impl Plan {
     }
 
     pub(crate) fn parse_stack(&self) -> Result<Configuration, LiveError> {
-        hms_trial::parse_stack(&self.stack).map_err(|problems| LiveError::Invalid(render_all(&problems, "stack", &self.stack)))
+        hms_trial::parse_stack(&self.stack)
+            .map(Configuration::with_prerequisites)
+            .map_err(|problems| LiveError::Invalid(render_all(&problems, "stack", &self.stack)))
     }
 }
 
