@@ -6,8 +6,11 @@
 
 use std::fmt::Display;
 use std::fs;
+use std::io::Read;
 use std::path::Path;
+use std::sync::Arc;
 
+use flate2::read::GzDecoder;
 use hms_lab::dataset::import::{FORMATS, Source, import};
 use hms_lab::dataset::monitoring::{TimeUnit, request_rates, round_trip_times};
 use hms_lab::dataset::parameters::ParameterFile;
@@ -15,6 +18,8 @@ use hms_lab::dataset::rates::{Arrivals, CountSeries};
 use hms_lab::dataset::rtt::RttMatrix;
 use hms_lab::dataset::trace::{FaultTrace, TraceMeta};
 use hms_lab::evolution::report::summary::Summary;
+use hms_lab::machine::{Duration, Seed};
+use hms_lab::metrics::Query;
 use hms_lab::results::Table;
 use hms_lab::scenario::Problem;
 use hms_lab::{campaign, comparison, conformance, evolution, results, scenario, text_files, trial};
@@ -23,7 +28,7 @@ use hms_lab::{campaign, comparison, conformance, evolution, results, scenario, t
 pub(crate) type Parser = fn(&[u8]) -> bool;
 
 /// Every parser by name. The seeds of each are in the folder of its name.
-pub(crate) const ALL: [(&str, Parser); 12] = [
+pub(crate) const ALL: [(&str, Parser); 15] = [
     ("arrivals", arrivals),
     ("campaign", campaign),
     ("conformance", conformance),
@@ -31,11 +36,14 @@ pub(crate) const ALL: [(&str, Parser); 12] = [
     ("folder", folder),
     ("latencies", latencies),
     ("original", original),
+    ("query", query),
     ("rates", rates),
     ("scenario", scenario),
     ("stack", stack),
+    ("stored", stored),
     ("text", text),
     ("trace", trace),
+    ("trial", trial),
 ];
 
 /// The files of an input: the first without a name.
@@ -85,6 +93,29 @@ fn stack(bytes: &[u8]) -> bool {
         }
         Err(problems) => refused(&problems, &text),
     }
+}
+
+/// A scenario and a stack. If they are taken and small, they also have to run: a value that no parser refuses must not break the simulator.
+fn trial(bytes: &[u8]) -> bool {
+    const EVENTS: u64 = 5_000;
+    let text = text_of(bytes);
+    let parts = parts(&text);
+    let Ok(document) = scenario::parse(parts[0].1, &|_| Err("there is no such file".to_owned())) else { return false };
+    let Ok(stack) = trial::parse_stack(parts.get(1).map_or("version = 1", |(_, text)| text)) else { return false };
+    let mut world = document.scenario;
+    let is_small = world.cluster.hosts.len() <= 16
+        && world.services.iter().all(|service| service.replicas <= 16)
+        && world.run.duration <= Duration::from_secs(60);
+    if is_small {
+        world.run.events_max = world.run.events_max.min(EVENTS);
+        told(trial::Trial::new(Arc::new(world), stack, Seed(1)).run());
+    }
+    true
+}
+
+/// A query of metrics.
+fn query(bytes: &[u8]) -> bool {
+    told(Query::parse(&text_of(bytes)))
 }
 
 /// A world for campaigns.
@@ -184,6 +215,36 @@ fn folder(bytes: &[u8]) -> bool {
         }
     }
     open(place.path())
+}
+
+/// A folder of `tests/stored` in which one file is replaced. The first line names it, as in `sweep/runs.parquet`.
+fn stored(bytes: &[u8]) -> bool {
+    let mut parts = bytes.splitn(2, |byte| *byte == b'\n');
+    let name = text_of(parts.next().unwrap_or_default());
+    let Some((kind @ ("run" | "sweep" | "search"), name)) = name.split_once('/') else { return false };
+    let all = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().map(|above| above.join("tests/stored")).find(|all| all.is_dir());
+    let place = tempfile::tempdir().expect("there is a folder for temporary files");
+    unpack(&all.expect("the repository has them").join(kind), place.path(), (name, parts.next().unwrap_or_default()))
+        .expect("stored files can be copied");
+    open(place.path())
+}
+
+fn unpack(from: &Path, to: &Path, (replaced, bytes): (&str, &[u8])) -> std::io::Result<()> {
+    fs::create_dir_all(to)?;
+    for entry in fs::read_dir(from)? {
+        let path = entry?.path();
+        let name = path.file_stem().unwrap_or_default();
+        if path.is_dir() {
+            unpack(&path, &to.join(name), (replaced, bytes))?;
+        } else if name == replaced {
+            fs::write(to.join(name), bytes)?;
+        } else {
+            let mut original = Vec::new();
+            GzDecoder::new(fs::File::open(&path)?).read_to_end(&mut original)?;
+            fs::write(to.join(name), original)?;
+        }
+    }
+    Ok(())
 }
 
 fn open(folder: &Path) -> bool {
