@@ -235,6 +235,7 @@ impl Histogram {
     }
 
     /// Adds to one bucket of a histogram of this precision, which is not coarser than its own.
+    #[inline]
     pub(crate) fn add_bucket(&mut self, key: i32, count: u64, precision: Precision) {
         let bucket = (key.unsigned_abs().saturating_sub(1)) >> (precision.0 - self.precision.0);
         match key.signum() {

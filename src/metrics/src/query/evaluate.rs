@@ -6,7 +6,7 @@ use hms_machine::{Duration, Instant};
 
 use super::classic;
 use super::error::Wrong;
-use super::load::{Samples, Summaries, Wanted, before, load};
+use super::load::{Summaries, Wanted, before, load, summaries_of};
 use super::over::{LOOKBACK, View, ranked};
 use super::tree::*;
 use super::value::{Answer, Row, Spread, Value};
@@ -76,15 +76,10 @@ fn select(
     // The value before the range is needed, too.
     let after = shifted(*first).and_then(|first| before(first, range.saturating_add(LOOKBACK)));
     let wanted = Wanted { after, until, range, detail };
-    let loaded: Vec<(&Series, Samples, Summaries)> = store_series(store, selector)
-        .map(|series| {
-            let (samples, summaries) = load(series, wanted);
-            (series, samples, summaries)
-        })
-        .collect();
-    let summaries = loaded.iter().fold(Summaries::default(), |all, (_, _, summaries)| all.max(*summaries));
-    let rows = loaded.iter().map(|(series, samples, _)| {
-        let view = View { samples, kind: series.kind(), precision: series.precision, summaries };
+    let summaries = store_series(store, selector).fold(Summaries::default(), |all, series| all.max(summaries_of(series, range)));
+    // One series is in memory at a time.
+    let rows = store_series(store, selector).map(|series| {
+        let view = View { samples: &load(series, wanted), kind: series.kind(), precision: series.precision, summaries };
         let values = times.iter().map(|at| shifted(*at).map_or(Value::Nothing, |at| value(&view, at))).collect();
         Row { name: series.key.name().to_owned(), labels: series.key.labels().clone(), values }
     });

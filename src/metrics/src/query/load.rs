@@ -78,30 +78,37 @@ pub(super) fn before(at: Instant, range: Duration) -> Option<Instant> {
     at.as_nanos().checked_sub(range.as_nanos()).map(Instant::from_nanos)
 }
 
+/// The summaries from which a series is read, for functions of `range`.
+pub(super) fn summaries_of(series: &Series, range: Duration) -> Summaries {
+    match &series.data {
+        Data::Counter(levels) => Summaries::of(levels, range),
+        Data::Gauge(levels) => Summaries::of(levels, range),
+        Data::Histogram(levels) => Summaries::of(levels, range),
+    }
+}
+
 /// Reads a series.
-pub(super) fn load(series: &Series, wanted: Wanted) -> (Samples, Summaries) {
+pub(super) fn load(series: &Series, wanted: Wanted) -> Samples {
+    let summaries = summaries_of(series, wanted.range);
     match &series.data {
         Data::Counter(levels) => {
-            let summaries = Summaries::of(levels, wanted.range);
             let (mut points, raw) = summaries.read(levels, wanted);
             points.extend(raw);
-            (Samples::Points(points), summaries)
+            Samples::Points(points)
         }
         Data::Gauge(levels) => {
-            let summaries = Summaries::of(levels, wanted.range);
             let (mut windows, points) = summaries.read(levels, wanted);
             if windows.is_empty() {
-                return (Samples::Points(points), summaries);
+                return Samples::Points(points);
             }
             let single = |point: &Point| Window::of_values(point.at, std::iter::once(point.value), series.precision);
             windows.extend(points.iter().filter_map(single));
-            (Samples::Windows(windows), summaries)
+            Samples::Windows(windows)
         }
         Data::Histogram(levels) => {
-            let summaries = Summaries::of(levels, wanted.range);
             let (mut windows, raw) = summaries.read(levels, wanted);
             windows.extend(raw);
-            (Samples::Windows(windows), summaries)
+            Samples::Windows(windows)
         }
     }
 }

@@ -106,9 +106,12 @@ impl<'a> BitReader<'a> {
     /// Reads so many bits, 0 to 64.
     #[inline]
     pub(crate) fn read(&mut self, count: u32) -> u64 {
-        if count > 56 {
-            return (self.read(count - 32) << 32) | self.read(32);
-        }
+        if count > 56 { (self.short(count - 32) << 32) | self.short(32) } else { self.short(count) }
+    }
+
+    /// Reads up to 56 bits.
+    #[inline]
+    fn short(&mut self, count: u32) -> u64 {
         if self.ready < count {
             self.fill();
         }
@@ -144,6 +147,29 @@ impl<'a> BitReader<'a> {
             return self.read(2 * length + 1) - 1;
         }
         self.long_gamma()
+    }
+
+    /// Fills `codes`. Each was written as the gamma code of its high bits, followed by its `low` bits.
+    pub(crate) fn codes(&mut self, low: u32, codes: &mut [i64]) {
+        let mut done = 0;
+        while done < codes.len() {
+            self.fill();
+            // Most of the time of a long query is spent here, so the bits that are ready stay in registers.
+            let (mut bits, mut ready, begun) = (self.bits, self.ready, done);
+            for code in &mut codes[begun..] {
+                let length = 2 * bits.leading_zeros() + 1 + low;
+                if length >= ready {
+                    break;
+                }
+                *code = ((bits >> (64 - length)) - (1 << low)) as i64;
+                (bits, ready, done) = (bits << length, ready - length, done + 1);
+            }
+            (self.bits, self.ready) = (bits, ready);
+            if done == begun {
+                codes[done] = ((self.gamma() << low) | self.read(low)) as i64;
+                done += 1;
+            }
+        }
     }
 
     #[cold]

@@ -98,11 +98,16 @@ pub(super) fn read_integers(from: &mut BitReader, count: usize) -> Vec<i64> {
         numbers.push(last);
     }
     let low = from.read(6) as u32;
-    for _ in numbers.len()..count {
-        let difference = if low == NONE { 0 } else { unfold((from.gamma() << low) | from.read(low)) };
+    let known = numbers.len();
+    numbers.resize(count, 0);
+    if low != NONE {
+        from.codes(low, &mut numbers[known..]);
+    }
+    for number in &mut numbers[known..] {
+        let difference = unfold(*number as u64);
         step = if is_second { step.wrapping_add(difference) } else { difference };
         last = last.wrapping_add(step);
-        numbers.push(last);
+        *number = last;
     }
     numbers
 }

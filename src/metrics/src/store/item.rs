@@ -202,9 +202,12 @@ impl Item for Window {
             let all = lengths.iter().map(|length| *length as usize).fold(0, usize::saturating_add);
             // More are in no block, and damaged numbers must not take memory.
             let all = if all <= 1 << 24 { all } else { 0 };
-            let mut buckets = read_integers(from, all).into_iter().zip(read_integers(from, all));
+            let (keys, counts, mut begin) = (read_integers(from, all), read_integers(from, all), 0);
             for (window, length) in windows.iter_mut().zip(lengths) {
-                window.buckets = buckets.by_ref().take(length as usize).map(|(key, count)| (key as i32, count as u64)).collect();
+                let end = all.min((length as usize).saturating_add(begin));
+                window.buckets =
+                    keys[begin..end].iter().zip(&counts[begin..end]).map(|(key, count)| (*key as i32, *count as u64)).collect();
+                begin = end;
             }
         }
         windows
