@@ -124,9 +124,11 @@ impl<M: Machine> World<M> {
         let debt = std::mem::take(&mut host.stack_debt);
         // The cost of a probe counts as the stack's, although an agent does the work.
         let class = if probe { Class::Stack } else { Class::Service };
-        host.cpu.submit(now, Task::Job(key), work + debt, class);
+        host.cpu.submit(now, Task::Job(key), work.saturating_add(debt), class);
         if probe {
-            self.recorder.stack_cpu_by[Component::Health.index()] += work;
+            // A heavy tail can yield centuries of work.
+            let spent = &mut self.recorder.stack_cpu_by[Component::Health.index()];
+            *spent = spent.saturating_add(work.min(self.scenario.run.duration));
         }
         let job = &mut self.jobs[key];
         job.debt = debt;

@@ -22,3 +22,5 @@ pub(crate) const OCCURRENCES_MAX: f64 = 1_000_000.0;
 pub(crate) const PRIORITY_MAX: u8 = 3;
 /// Most joins and leaves of single hosts in a run.
 pub(crate) const HOST_CHANGES_MAX: usize = 10_000;
+/// Most bytes of a request, an answer or an entry of a journal, 64 GiB. All bytes of a run are added up in 64 bits.
+pub(crate) const MESSAGE_BYTES_MAX: u64 = 1 << 36;

@@ -122,13 +122,23 @@ impl Resolver<'_> {
             startup: self.distribution(startup, &place.key("startup")),
             needs,
             memory: model::Memory { base: base.0, per_request: per_request.0, growth: growth.0 },
-            journal: journal.map(journal_of),
-            request: request.0,
-            reply: reply.0,
+            journal: journal
+                .inspect(|journal| _ = self.message(journal.entry, &place.key("journal").key("entry")))
+                .map(journal_of),
+            request: self.message(request, &place.key("request")),
+            reply: self.message(reply, &place.key("reply")),
             errors: errors.0,
             cache: cache.0,
             default_answer,
         }
+    }
+
+    fn message(&mut self, size: Size, place: &Place) -> Bytes {
+        let most = Bytes(limits::MESSAGE_BYTES_MAX);
+        if size.0 > most {
+            self.blame(place, Problem::new("", format!("{size} is too large to be sent")).expected(format!("at most {most}")));
+        }
+        size.0
     }
 
     /// Two checkpoints are kept while a third is written; an agent for which no disk is large enough could never write its third.

@@ -50,10 +50,10 @@ impl Usual {
     pub(super) fn observe(&mut self, difference: i64, least: Least) -> Off {
         if self.differences.len() >= WINDOW_MIN {
             let shift = difference.saturating_sub(self.middle);
-            if shift > (REACHES * self.above).saturating_add(nanos(least.late)) {
+            if shift > self.above.saturating_mul(REACHES).saturating_add(nanos(least.late)) {
                 return Off::Late(shift);
             }
-            if shift < -(REACHES * self.below).saturating_add(nanos(least.early)) {
+            if shift < -self.below.saturating_mul(REACHES).saturating_add(nanos(least.early)) {
                 return Off::Early(shift);
             }
         }
