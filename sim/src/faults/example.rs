@@ -127,5 +127,5 @@ pub(crate) fn load(name: &str, arrivals: Arrivals) -> Load {
 
 /// A rule without a group.
 pub(crate) fn rule(name: &str, kind: FaultKind, target: Target, start: Start, duration: Option<Distribution>) -> Fault {
-    Fault { name: name.to_owned(), kind, target, start, duration, group: None }
+    Fault { name: name.to_owned(), kind, target, start, until: None, duration, group: None }
 }

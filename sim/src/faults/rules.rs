@@ -105,7 +105,7 @@ impl<'a> Rule<'a> {
             assert!(ordinal < OCCURRENCES_MAX, "fault {}: {OCCURRENCES_MAX} occurrences before {free}", self.rule.name);
             let up = gap.sample_duration(&mut self.stage.streams.draw(GAP.part(self.time_key), entity, ordinal));
             let start = free.saturating_add(up);
-            if start >= run_end {
+            if start >= run_end || self.rule.until.is_some_and(|until| start >= until) {
                 break;
             }
             drafts.extend(self.draft(target, entity, ordinal, start, self.end(self.rule, start, entity, ordinal)));

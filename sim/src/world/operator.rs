@@ -124,6 +124,7 @@ impl<M: Machine> World<M> {
         let edit = match push.flaw {
             Some(Flaw::Blank) => Edit::Replace(Document::new()),
             Some(Flaw::CleanUp) => Edit::Remove(newest),
+            _ if let Some(version) = push.restore => Edit::Restore(version.into()),
             _ if push.set.is_empty() => Edit::Set([(RELEASE.to_owned(), Setting::Integer(i64::from(id.0) + 1))].into()),
             _ => Edit::Set(push.set.clone()),
         };

@@ -36,7 +36,7 @@ then results/NAME-SEED-2 and so on for other values or files. results/latest poi
   objectives: { name: { value (null where the run gives nothing to measure), unit } },
   operation: { utilization, utilization_peak, faults_per_hour, outages_per_hour, degraded_time, loss_peak },
   lost: [{ requests, load, service, reason, substituted, not_retried, component, parameter }] (what clients lost, and why),
-  changes: { history, adaptations, outages, per_hour, applied_p99 } (null where the configuration is fixed),
+  changes: { history, blame, adaptations, outages, per_hour, applied_p99 } (null where the configuration is fixed),
   slos: [{ name, limit, value, kept }] (objectives of the scenario's own; times in seconds)";
 
 /// Runs a scenario and keeps the results.

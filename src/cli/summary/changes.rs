@@ -40,6 +40,10 @@ pub(super) fn changes(text: &mut String, scenario: &Scenario, outcome: &Outcome)
     if let Some(seconds) = applied_p99(changes) {
         let _ = writeln!(text, "{:>22}  {}", "commit to applied, p99", short(Duration::from_secs_f64(seconds)));
     }
+    for (line, (name, (value, place))) in changes.blame.iter().enumerate() {
+        let (label, change) = (if line == 0 { "in force at the end" } else { "" }, &changes.history[*place]);
+        let _ = writeln!(text, "{label:>22}  {name} = {value}, by {} ({})", change.name, clock(change.at));
+    }
     for one in changes.adaptations.iter().filter(|one| one.steps > 0).take(SHOWN) {
         let curve: Vec<_> = one.losses.iter().map(|loss| with_unit(*loss, Unit::Ratio)).collect();
         let (label, state) =
@@ -60,8 +64,9 @@ fn entry(text: &mut String, change: &Change) {
         }
     };
     let _ = writeln!(text, "{:>8}  {}{flaw}: {state}", clock(change.at), change.name);
-    use ChangeStep::{Advised, Finished, Kept, Paced, Planning, Refused, RollingBack, Validated};
-    let details = [Planning, Kept, Advised, Validated, Paced, Refused, RollingBack, Finished].map(|step| change.step(step));
+    use ChangeStep::{Advised, Finished, Kept, Paced, Paused, Planning, Refused, RollingBack, Validated};
+    let details =
+        [Planning, Kept, Advised, Validated, Paced, Paused, Refused, RollingBack, Finished].map(|step| change.step(step));
     for (_, detail) in details.into_iter().flatten().filter(|(_, detail)| !detail.is_empty()) {
         let _ = writeln!(text, "{:10}{}", "", paint(Style::Dim, &detail.replace(char::is_control, " ")));
     }
@@ -97,7 +102,11 @@ pub(crate) fn report(scenario: &Scenario, outcome: &Outcome) -> Value {
     let adaptations = changes.adaptations.iter().map(|one| {
         json!({ "at": one.at.as_secs_f64(), "steps": one.steps, "seconds": one.took.as_secs_f64(), "converged": one.has_converged, "losses": one.losses })
     });
+    let blame = changes.blame.iter().map(
+        |(name, (value, place))| json!({ "parameter": name, "value": value.to_string(), "change": changes.history[*place].id.0 }),
+    );
     json!({
+        "blame": Value::from_iter(blame),
         "history": Value::from_iter(history),
         "adaptations": Value::from_iter(adaptations),
         "outages": changes.failures,

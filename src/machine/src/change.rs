@@ -70,6 +70,8 @@ pub enum Edit {
     Set(Document),
     /// Replaces the whole document.
     Replace(Document),
+    /// Goes back to the document of this version.
+    Restore(u64),
     /// Removes a version from the history.
     Remove(u64),
 }
@@ -250,6 +252,10 @@ named! {
         RollingBack = "rolling back",
         /// All nodes that answer have the old document.
         RolledBack = "rolled back",
+        /// No further node gets it until hosts have recovered from a fault. Judging goes on.
+        Paused = "paused",
+        /// It goes on after a pause, or under a new leader.
+        Resumed = "resumed",
     }
 }
 
@@ -281,7 +287,7 @@ named! {
         Unconfirmed = "unconfirmed",
         /// Agents do not work with it.
         Failed = "failed",
-        /// The leader changed while it was judged.
+        /// The leader changed too often while it was judged.
         Interrupted = "interrupted",
     }
 }

@@ -8,7 +8,7 @@ use crate::history::Version;
 use crate::settings::{Settings, Unsuitable};
 
 /// Hosts that get the new version together.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Wave {
     /// What it is called in reports.
     pub name: String,

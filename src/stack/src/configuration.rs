@@ -120,6 +120,7 @@ impl Configuration {
         self.metrics.passive &= !self.optimizer.enabled;
         self.rollout.enabled |= self.optimizer.enabled;
         self.coordination.enabled |= self.rollout.enabled;
+        self.placement.move_back |= self.rollout.enabled;
         self
     }
 

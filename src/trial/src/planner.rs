@@ -97,6 +97,7 @@ impl Twin {
                 start: Start::Every(gap),
                 duration: None,
                 group: None,
+                until: None,
             }));
         }
         Twin(Arc::new(twin))
@@ -147,6 +148,7 @@ fn network_faults(scenario: &Scenario, request: &PlanRequest) -> Vec<Fault> {
         start: Start::At(vec![Instant::ZERO]),
         duration: None,
         group: None,
+        until: None,
     };
     delay.into_iter().chain(loss).enumerate().map(fault).collect()
 }

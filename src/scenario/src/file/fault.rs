@@ -17,6 +17,8 @@ pub struct Rule {
     pub at: Option<Instants>,
     /// Time between occurrences.
     pub every: Option<RandomValue<Time>>,
+    /// End of the occurrences.
+    pub until: Option<Time>,
     /// A file of occurrences.
     pub trace: Option<TraceSource>,
     /// Duration.
@@ -48,6 +50,8 @@ macro_rules! fault_kinds {
                     /// Time from the end of a fault (or the start of the run) to the next one. Each target has times of its
                     /// own.
                     every: Option<RandomValue<Time>>,
+                    /// With `every`: no fault starts from this time on, which leaves time to recover. Default: the end of the run.
+                    until: Option<Time>,
                     /// File of recorded faults, each with node, start and duration.
                     trace: Option<TraceSource>,
                     /// Duration. Default: until the end of the run.
@@ -79,8 +83,8 @@ macro_rules! fault_kinds {
             pub fn split(self) -> (Rule, Detail) {
                 match self {
                     $(
-                        Fault::$kind { name, at, every, trace, r#for, target, group, $($field,)* } => (
-                            Rule { name, at, every, trace, r#for, target, group },
+                        Fault::$kind { name, at, every, until, trace, r#for, target, group, $($field,)* } => (
+                            Rule { name, at, every, until, trace, r#for, target, group },
                             Detail::$kind { $($field,)* },
                         ),
                     )+
@@ -303,6 +307,8 @@ fault_kinds! {
         /// Parameters of the stack, such as `{ retry.attempts = 3 }`. Default: the push is a release of the services' own
         /// configuration, for which agents restart.
         set: Option<PushValues>,
+        /// Goes back to the values of this version, in place of `set`. The installed version is 1.
+        restore: Option<u32>,
         /// Of a harmful release: factor for the work of a request. Default: 1.
         factor: Option<f64>,
         /// Of a harmful release: share of requests that fail. Default: 0.2, or none if `factor` is given.

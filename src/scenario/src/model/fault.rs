@@ -15,6 +15,8 @@ pub struct Fault {
     pub target: Target,
     /// When.
     pub start: Start,
+    /// Under [`Start::Every`] no occurrence begins from here on.
+    pub until: Option<Instant>,
     /// How long, ns; `None`: until the end of the run. A fault of zero length (agent crash, clock step, bit flip) ignores it.
     pub duration: Option<Distribution>,
     /// Occurrences of rules with one group share their draws of start and duration, so that they strike together.

@@ -21,6 +21,8 @@ pub struct Push {
     pub flaw: Option<Flaw>,
     /// Parameters of the stack. Without any, it is a release of the services' own configuration.
     pub set: Document,
+    /// The version that it goes back to, in place of either.
+    pub restore: Option<u32>,
     /// Multiplier of the work of a request under the release, at least 1.
     pub factor: f64,
     /// Share of the requests that fail under the release.

@@ -33,7 +33,7 @@ impl Resolver<'_> {
         let kind_name = detail.name();
         let scope = scope(&detail);
         let kind = self.kind(detail, place);
-        let Rule { name, at, every, trace, r#for, target, group } = rule;
+        let Rule { name, at, every, until, trace, r#for, target, group } = rule;
         if kind.is_instantaneous() && r#for.is_some() {
             let problem =
                 Problem::new("", format!("`{kind_name}` happens at an instant and has no duration")).help("remove `for`");
@@ -83,9 +83,13 @@ impl Resolver<'_> {
         let start = self.start(at, every, trace, Replay { kind: &kind, name: kind_name, on_nodes }, place);
         if let model::Start::Every(gap) = &start {
             self.countable(gap, duration.as_ref(), &target, place);
+        } else if until.is_some() {
+            let problem = Problem::new("", "`until` has no effect without `every`");
+            self.blame(&place.key("until"), problem.help("remove it; `for` says how long a fault lasts"));
         }
+        let until = until.map(|until| hms_machine::Instant::ZERO + until.0);
         let name = name.unwrap_or_else(|| format!("{kind_name}-{index}"));
-        model::Fault { name, kind, target, start, duration, group }
+        model::Fault { name, kind, target, start, until, duration, group }
     }
 
     fn start(
@@ -216,8 +220,8 @@ impl Resolver<'_> {
                 self.require(factor.is_finite() && factor >= 1.0, factor, "a number of 1 or more", &place.key("factor"));
                 FaultKind::Regression { factor, errors: errors.0, replicas: replicas.0 }
             }
-            Detail::Push { flaw, set, factor, errors, after } => {
-                FaultKind::Change(ChangeFault::Push(self.push(PushKeys { flaw, set, factor, errors, after }, place)))
+            Detail::Push { flaw, set, restore, factor, errors, after } => {
+                FaultKind::Change(ChangeFault::Push(self.push(PushKeys { flaw, set, restore, factor, errors, after }, place)))
             }
             Detail::StoreCutOff {} => FaultKind::Change(ChangeFault::StoreCutOff),
             Detail::Poison { share } => FaultKind::Poison { share: share.0 },

@@ -20,6 +20,7 @@ const AFTER: Duration = Duration::from_secs(15);
 pub(super) struct PushKeys {
     pub(super) flaw: Option<Flaw>,
     pub(super) set: Option<PushValues>,
+    pub(super) restore: Option<u32>,
     pub(super) factor: Option<f64>,
     pub(super) errors: Option<Share>,
     pub(super) after: Option<Time>,
@@ -27,13 +28,14 @@ pub(super) struct PushKeys {
 
 impl Resolver<'_> {
     pub(super) fn push(&mut self, keys: PushKeys, place: &Place) -> Push {
-        let PushKeys { flaw, set: values, factor, errors, after } = keys;
+        let PushKeys { flaw, set: values, restore, factor, errors, after } = keys;
         let is_slow = flaw == Some(Flaw::SlowPoison);
         let harms = is_slow || (flaw == Some(Flaw::Toxic) && values.is_none());
         let may_set = matches!(flaw, None | Some(Flaw::OutOfRange | Flaw::Toxic | Flaw::Partial | Flaw::StalePlan));
         let harmful = "the flaw `slow_poison`, or `toxic` without `set`";
         for (key, is_idle, needs) in [
             ("set", values.is_some() && !may_set, "no flaw, or `out_of_range`, `toxic`, `partial` or `stale_plan`"),
+            ("restore", restore.is_some() && (flaw.is_some() || values.is_some()), "neither `flaw` nor `set`"),
             ("factor", factor.is_some() && !harms, harmful),
             ("errors", errors.is_some() && !harms, harmful),
             ("after", after.is_some() && !is_slow, "the flaw `slow_poison`"),
@@ -57,7 +59,7 @@ impl Resolver<'_> {
         let factor = factor.unwrap_or(1.0);
         self.require((1.0..=1e6).contains(&factor), factor, "a number from 1 to 1000000", &place.key("factor"));
         let after = after.map_or(if is_slow { AFTER } else { Duration::ZERO }, |time| time.0);
-        Push { flaw, set, factor, errors: errors.map_or(usual, |share| share.0), after }
+        Push { flaw, set, restore, factor, errors: errors.map_or(usual, |share| share.0), after }
     }
 
     fn setting(&mut self, name: String, value: Value, set: &mut Document, place: &Place) {

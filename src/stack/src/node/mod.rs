@@ -157,7 +157,7 @@ impl Machine for Node {
             recovery_at: None,
             kept_at: None,
             leaving: Leaving::default(),
-            reconcile_at: (!directory.changes().is_empty()).then_some(now),
+            reconcile_at: (configuration.placement.move_back || !directory.changes().is_empty()).then_some(now),
             directory,
         }
     }

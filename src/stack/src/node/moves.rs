@@ -66,7 +66,9 @@ impl Node {
         let mut merged = self.assignments.clone();
         let gone =
             merged.merge(moves).into_iter().filter(|agent| merged.node_of(*agent) != self.id && self.recovery.serves(*agent));
-        let gone: Vec<_> = gone.filter(|agent| self.assignments.node_of(*agent) == self.id).collect();
+        let gone: Vec<_> = gone
+            .filter(|agent| self.assignments.node_of(*agent) == self.id && !self.is_return(*agent, merged.node_of(*agent)))
+            .collect();
         let insisted = self.kept_at.is_some_and(|at| cx.now.saturating_since(at) < RECLAIM_AGAIN);
         if gone.is_empty() || insisted || merged.membership(self.id) != Membership::Member {
             return false;
@@ -87,6 +89,11 @@ impl Node {
         gone.into_iter().for_each(|agent| self.replicate(agent, cx));
         self.carry_out_moves(changed, &before, cx);
         false
+    }
+
+    /// Whether a move brings an agent back to its own host. That says nothing against the host that it leaves.
+    fn is_return(&self, agent: AgentId, to: NodeId) -> bool {
+        self.configuration.placement.move_back && self.directory.agents[agent.index()].node == to
     }
 
     /// Sends the known moves to all nodes.
@@ -123,7 +130,12 @@ impl Node {
                 // An agent arrives from a healthy node because no recovery has helped it there. From a failed or degraded node it
                 // arrives because of the node.
                 let left = before.node_of(agent);
-                if left != self.id && self.peers.is_member(left) && !self.peers.suspects(left) && !self.peers.degraded(left) {
+                if left != self.id
+                    && !self.is_return(agent, self.id)
+                    && self.peers.is_member(left)
+                    && !self.peers.suspects(left)
+                    && !self.peers.degraded(left)
+                {
                     self.recovery.refer(agent, cx.now);
                 }
             } else if node == self.id && here {

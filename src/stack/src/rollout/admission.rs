@@ -18,6 +18,7 @@ pub(super) fn admit(history: &History, push: &Push, wall: Instant) -> Result<His
             edited.edit(based_on, changes.collect(), note).map(drop)
         }
         Edit::Replace(values) => edited.replace(based_on, typed(history.schema(), values).collect(), note).map(drop),
+        Edit::Restore(version) => edited.restore(Version(*version), note).map(drop),
         Edit::Remove(version) => edited.forget(Version(*version)),
     };
     if let Err(error) = result {

@@ -1,22 +1,24 @@
 //! The leader's part: takes one change at a time from its validation to its end.
 //!
 //! validated → rehearsed → waves → all other nodes → watched → finished; from the waves on, any objection leads to a rollback. Verdicts live
-//! in memory, so a new leader rolls back what it finds under way. A step is reported when the store that it belongs to is committed.
+//! in memory, so a new leader judges the hosts that have changed anew, as one wave. While hosts are down or lack their agents, a change
+//! neither spreads nor finishes. A step is reported when the store that it belongs to is committed.
 
 use std::collections::VecDeque;
 
 use hms_machine::change::{ChangeId, ChangeRecord, ChangeStep, Edit, Losses, Notice, Objection, Push, Rehearsal};
 use hms_machine::{Duration, Instant, NodeId, Ratio};
-use hms_rollout::{Effect, History, Note, Plan, Releases, RollbackCause, Sample, Schema, Settings, Stage, Version};
+use hms_rollout::{Effect, History, Note, Plan, Releases, RollbackCause, Sample, Schema, Settings, Stage, Version, Wave};
 
 use super::RolloutConfiguration;
 use super::admission::admit;
 use super::clients::worse;
+use super::disturbances::Disturbances;
 use super::fleet::Fleet;
 use super::impact::Impact;
 use super::message::Status;
 use super::orders::Orders;
-use super::store::{Latest, Store};
+use super::store::{Latest, Progress, Store};
 
 /// Versions that the store keeps.
 const KEPT: usize = 8;
@@ -24,11 +26,17 @@ const KEPT: usize = 8;
 const REHEARSAL_MAX: Duration = Duration::from_secs(5);
 /// Requests of each side that are compared at a time: few, because callers avoid a bad canary.
 const BLOCK: usize = 25;
+/// A change that outlasts more leaders than this may be what ends them.
+const TAKEOVERS: u8 = 5;
 
 #[derive(Clone, Debug)]
 enum Phase {
     Idle,
     /// `edited` is the history with the change.
+    Validated {
+        change: ChangeId,
+        edited: History,
+    },
     Rehearsing {
         change: ChangeId,
         edited: History,
@@ -39,6 +47,8 @@ enum Phase {
         releases: Box<Releases>,
         reported: usize,
     },
+    /// The waves are sound, or there are none.
+    Passed,
     /// The nodes that are in no wave get the change.
     Spreading,
     Watching {
@@ -59,6 +69,8 @@ pub(crate) struct Controller {
     proposed: Store,
     phase: Phase,
     orders: Orders,
+    disturbances: Disturbances,
+    is_paused: bool,
     /// Whether the change restarts agents.
     restarts: bool,
     /// Whether this cluster is a fork for a rehearsal.
@@ -81,6 +93,8 @@ impl Controller {
             store,
             phase: Phase::Idle,
             orders: Orders::default(),
+            disturbances: Disturbances::default(),
+            is_paused: false,
             restarts: false,
             is_fork: false,
             recent: VecDeque::new(),
@@ -88,11 +102,24 @@ impl Controller {
             notices: VecDeque::new(),
         };
         if let Some(latest) = controller.store.latest.clone().filter(|latest| !latest.is_over) {
-            controller.hold(latest.version);
-            let interrupted = (Objection::Interrupted, "the leader changed during the roll-out".to_owned());
-            controller.roll_back(latest.objection.unwrap_or(interrupted), now);
+            controller.take_over(latest, now);
         }
         Some(controller)
+    }
+
+    fn take_over(&mut self, latest: Latest, now: Instant) {
+        self.hold(latest.version);
+        if latest.objection.is_some() || latest.takeovers == 0 {
+            let interrupted = (Objection::Interrupted, "the leader changed too often during the roll-out".to_owned());
+            return self.roll_back(latest.objection.unwrap_or(interrupted), now);
+        }
+        self.store.latest = Some(Latest { takeovers: latest.takeovers - 1, ..latest.clone() });
+        self.orders = Orders::inherited(&self.store, now.saturating_add(self.configuration.confirmation));
+        self.report(ChangeStep::Resumed, "by a new leader".to_owned());
+        match latest.progress {
+            Progress::Waves(waves) => self.judge(changed_first(waves, &self.store), now),
+            Progress::Passed(before) => (self.before, self.phase) = (before, Phase::Passed),
+        }
     }
 
     /// Whether a push would be taken up.
@@ -101,7 +128,7 @@ impl Controller {
     }
 
     /// Takes a push up, unless another change is under way; its author repeats it. `wall` dates the version.
-    pub(crate) fn push(&mut self, push: &Push, fleet: &Fleet, (now, wall): (Instant, Instant)) {
+    pub(crate) fn push(&mut self, push: &Push, fleet: &Fleet, wall: Instant) {
         let is_removal = matches!(push.edit, Edit::Remove(_));
         if !(self.is_idle() || is_removal && self.notices.is_empty()) {
             return;
@@ -128,7 +155,15 @@ impl Controller {
             let why = format!("{} hosts restart at a time, not all", self.configuration.abreast);
             self.say((change, version), ChangeStep::Paced, None, why);
         }
-        if self.configuration.rehearsal {
+        self.phase = Phase::Validated { change, edited };
+    }
+
+    fn take_up(&mut self, change: ChangeId, edited: History, fleet: &Fleet, now: Instant) {
+        if self.configuration.staged && fleet.is_crowded() && fleet.waves(Duration::ZERO).is_empty() {
+            self.phase = Phase::Idle;
+            let why = "faults have left no two hosts to compare".to_owned();
+            self.say((change, self.store.stable), ChangeStep::Refused, Some(Objection::Inconclusive), why);
+        } else if self.configuration.rehearsal {
             self.notices.push_back((0, Notice::Rehearse(change)));
             self.phase = Phase::Rehearsing { change, edited, until: now.saturating_add(REHEARSAL_MAX) };
         } else {
@@ -160,19 +195,29 @@ impl Controller {
     }
 
     fn begin(&mut self, change: ChangeId, edited: History, fleet: &Fleet, now: Instant) {
-        let RolloutConfiguration { staged, pause, watch, patience, tolerance, harm, .. } = self.configuration;
-        let (from, to) = (self.store.stable, edited.newest().version);
+        let (to, waves) = (edited.newest().version, fleet.waves(self.configuration.pause));
+        // Another leader would not know that it leads a fork.
+        let takeovers = if self.is_fork { 0 } else { TAKEOVERS };
         self.keep(edited);
         self.hold(to);
-        self.store.latest = Some(Latest { change, version: to, objection: None, is_over: false });
+        self.store.latest = Some(Latest {
+            change,
+            version: to,
+            objection: None,
+            is_over: false,
+            progress: Progress::Waves(waves.clone()),
+            takeovers,
+        });
         self.report(ChangeStep::Committed, String::new());
-        if !staged {
-            return self.end();
-        }
-        let waves = fleet.waves(pause);
+        if self.configuration.staged { self.judge(waves, now) } else { self.end() }
+    }
+
+    fn judge(&mut self, waves: Vec<Wave>, now: Instant) {
         if waves.is_empty() || self.is_fork {
-            return self.spread(fleet);
+            return self.pass();
         }
+        let RolloutConfiguration { watch, patience, tolerance, harm, .. } = self.configuration;
+        let (from, to) = (self.store.stable, self.history.newest().version);
         let harm = Ratio::new(harm).expect("the range of the parameter");
         let judge = Settings { tolerance, harm, block: BLOCK, ..Settings::default() };
         // Pace and time limits are left to the orders, which know where the replicas are.
@@ -180,6 +225,14 @@ impl Controller {
         let plan = Plan { waves, abreast, confirmation, patience, watch, judge, ..Plan::blank(from, to) };
         let mut releases = Box::new(Releases::new(self.history.clone(), from).expect("versions in use are kept"));
         releases.start(now, plan).expect("waves have hosts and a baseline, and no host twice");
+        if !self.store.versions.is_empty() {
+            // An earlier leader has ordered the first wave.
+            for effect in Vec::from_iter(std::iter::from_fn(|| releases.poll())) {
+                if let Effect::Apply { host, version } | Effect::Restart { host, version } = effect {
+                    releases.confirmed(now, host, version);
+                }
+            }
+        }
         self.phase = Phase::Waves { releases, reported: 0 };
     }
 
@@ -190,8 +243,8 @@ impl Controller {
         }
         let is_confirmed = self.orders.confirm(node, status);
         match &mut self.phase {
-            Phase::Idle | Phase::Rehearsing { .. } | Phase::RollingBack => return,
-            Phase::Spreading => {}
+            Phase::Idle | Phase::Validated { .. } | Phase::Rehearsing { .. } | Phase::RollingBack => return,
+            Phase::Passed | Phase::Spreading => {}
             Phase::Watching { losses, .. } => *losses = [*losses, status.losses].into_iter().sum(),
             Phase::Waves { releases, .. } => {
                 for (service, millis) in &status.samples {
@@ -211,10 +264,12 @@ impl Controller {
     pub(crate) fn advance(&mut self, fleet: &Fleet, now: Instant) {
         let RolloutConfiguration { watch, loss, abreast, confirmation, .. } = self.configuration;
         self.recent.retain(|(at, _)| now.saturating_since(*at) <= watch);
+        self.wait_for_hosts(fleet, now);
         let late = self.orders.take_late(now);
         match &self.phase {
+            Phase::Validated { change, edited } if !self.is_paused => self.take_up(*change, edited.clone(), fleet, now),
             Phase::Rehearsing { change, edited, until } if *until <= now => self.begin(*change, edited.clone(), fleet, now),
-            Phase::Waves { .. } | Phase::Spreading if !late.is_empty() => {
+            Phase::Waves { .. } | Phase::Passed | Phase::Spreading if !late.is_empty() => {
                 self.roll_back(
                     (
                         Objection::Unconfirmed,
@@ -223,7 +278,8 @@ impl Controller {
                     now,
                 );
             }
-            Phase::Waves { .. } => self.follow_waves(fleet, now),
+            Phase::Waves { .. } => self.follow_waves(now),
+            Phase::Passed if !self.is_paused => self.spread(fleet),
             Phase::Spreading if self.orders.are_done() => {
                 self.phase = Phase::Watching { until: now.saturating_add(watch), losses: Losses::default() };
                 self.report(ChangeStep::Promoted, String::new());
@@ -231,20 +287,53 @@ impl Controller {
             // A fork is compared with another fork, which is better than with the past.
             Phase::Watching { until, losses } => match worse(self.before, *losses, loss).filter(|_| !self.is_fork) {
                 Some(why) => self.roll_back((Objection::Worse, format!("after promotion {why}")), now),
-                None if *until > now => {}
+                None if *until > now || self.is_paused => {}
                 None if self.is_fork => self.roll_back((Objection::Rehearsal, String::new()), now),
                 None => self.end(),
             },
             // Nodes that do not answer find the old document in the store when they return.
             Phase::RollingBack if self.orders.are_done() => self.end(),
             Phase::RollingBack => self.orders.keep_to(fleet),
-            Phase::Idle | Phase::Rehearsing { .. } | Phase::Spreading => {}
+            Phase::Idle | Phase::Validated { .. } | Phase::Rehearsing { .. } | Phase::Passed | Phase::Spreading => {}
+        }
+        if self.is_paused {
+            return;
         }
         let abreast = self.restarts.then_some(abreast as usize);
         self.orders.release(&mut self.store, fleet, abreast, now.saturating_add(confirmation));
     }
 
-    fn follow_waves(&mut self, fleet: &Fleet, now: Instant) {
+    /// Pauses the change while there are hosts to wait for. A rollback never pauses.
+    fn wait_for_hosts(&mut self, fleet: &Fleet, now: Instant) {
+        let RolloutConfiguration { staged, host_wait, confirmation, .. } = self.configuration;
+        self.disturbances.observe(&fleet.disturbed, now);
+        let change = match &self.phase {
+            _ if !staged || self.is_fork => None,
+            Phase::Idle | Phase::Rehearsing { .. } | Phase::RollingBack => None,
+            Phase::Validated { change, edited } => Some((*change, edited.newest().version)),
+            Phase::Waves { .. } | Phase::Passed | Phase::Spreading | Phase::Watching { .. } => {
+                self.store.latest.as_ref().map(|latest| (latest.change, latest.version))
+            }
+        };
+        let Some(change) = change else { return };
+        let hosts: Vec<_> = self.disturbances.awaited(host_wait, now).collect();
+        hosts
+            .iter()
+            .filter(|host| !fleet.working.contains_key(host))
+            .for_each(|host| self.orders.extend(*host, now.saturating_add(confirmation)));
+        match (std::mem::replace(&mut self.is_paused, !hosts.is_empty()), hosts.first()) {
+            (false, Some(host)) => self.say(
+                change,
+                ChangeStep::Paused,
+                None,
+                format!("waits for host {}, which is down or lacks its agents", host.0),
+            ),
+            (true, None) => self.say(change, ChangeStep::Resumed, None, String::new()),
+            (false, None) | (true, Some(_)) => {}
+        }
+    }
+
+    fn follow_waves(&mut self, now: Instant) {
         let Phase::Waves { releases, reported } = &mut self.phase else { return };
         releases.tick(now);
         if let Some(cause) = releases.cause() {
@@ -256,7 +345,7 @@ impl Controller {
             return self.roll_back(objection, now);
         }
         if releases.stage() == Some(Stage::Finishing) {
-            return self.spread(fleet);
+            return self.pass();
         }
         while let Some(effect) = releases.poll() {
             match effect {
@@ -272,8 +361,13 @@ impl Controller {
         }
     }
 
-    fn spread(&mut self, fleet: &Fleet) {
+    fn pass(&mut self) {
         self.before = self.recent.iter().map(|(_, losses)| *losses).sum();
+        self.store.latest.iter_mut().for_each(|latest| latest.progress = Progress::Passed(self.before));
+        self.phase = Phase::Passed;
+    }
+
+    fn spread(&mut self, fleet: &Fleet) {
         self.orders.replace(fleet.nodes().filter(|node| !self.store.versions.contains_key(node)), self.history.newest().version);
         self.phase = Phase::Spreading;
     }
@@ -286,7 +380,7 @@ impl Controller {
             self.keep(self.history.clone());
         }
         self.orders.replace(self.store.versions.keys().copied(), self.history.newest().version);
-        self.phase = Phase::RollingBack;
+        (self.phase, self.is_paused) = (Phase::RollingBack, false);
         self.report(ChangeStep::RollingBack, why);
     }
 
@@ -348,4 +442,12 @@ impl Controller {
     pub(crate) fn notice(&mut self, committed: u64) -> Option<Notice> {
         self.notices.pop_front_if(|(serial, _)| *serial <= committed).map(|(_, notice)| notice)
     }
+}
+
+/// The waves, with the hosts that have changed already taken out of theirs and put before them.
+fn changed_first(mut waves: Vec<Wave>, store: &Store) -> Vec<Wave> {
+    let hosts = store.versions.keys().copied().collect();
+    let changed = waves.first().map(|first| Wave { name: "changed hosts".to_owned(), hosts, ..first.clone() });
+    waves.iter_mut().for_each(|wave| wave.hosts.retain(|host| !store.versions.contains_key(host)));
+    changed.into_iter().chain(waves).filter(|wave| !wave.hosts.is_empty()).collect()
 }

@@ -5,22 +5,33 @@ use std::collections::{BTreeMap, BTreeSet};
 use hms_machine::{Duration, NodeId, ServiceId};
 use hms_rollout::Wave;
 
-/// Each node with its zone and the services of its agents.
+/// The cluster, as the leader sees it.
 #[derive(Clone, Debug)]
-pub(crate) struct Fleet(pub(crate) BTreeMap<NodeId, (u32, Vec<ServiceId>)>);
+pub(crate) struct Fleet {
+    /// Each node that works, with its zone and the services of its agents.
+    pub(crate) working: BTreeMap<NodeId, (u32, Vec<ServiceId>)>,
+    /// Members that are down, or whose agents were moved away.
+    pub(crate) disturbed: Vec<NodeId>,
+}
 
 impl Fleet {
     pub(super) fn nodes(&self) -> impl DoubleEndedIterator<Item = NodeId> {
-        self.0.keys().copied()
+        self.working.keys().copied()
     }
 
     pub(super) fn services(&self, node: NodeId) -> &[ServiceId] {
-        self.0.get(&node).map_or(&[], |(_, services)| services)
+        self.working.get(&node).map_or(&[], |(_, services)| services)
     }
 
     /// The number of hosts with a replica of a service, but for those that are excepted.
     pub(super) fn hosts_of(&self, service: ServiceId, except: impl Fn(NodeId) -> bool) -> usize {
-        self.0.iter().filter(|(node, (_, services))| !except(**node) && services.contains(&service)).count()
+        self.working.iter().filter(|(node, (_, services))| !except(**node) && services.contains(&service)).count()
+    }
+
+    /// Whether faults have left several replicas of a service on one host.
+    pub(super) fn is_crowded(&self) -> bool {
+        !self.disturbed.is_empty()
+            && self.working.values().any(|(_, services)| BTreeSet::from_iter(services).len() < services.len())
     }
 
     /// A canary, then zone by zone. The baseline has a replica of each service that has several. Nodes that share no service with it cannot
@@ -38,7 +49,7 @@ impl Fleet {
         let mut hosts = self.nodes().filter(|host| !baseline.contains(host)).filter(is_comparable);
         let canary = hosts.next().map(|host| ("canary".to_owned(), vec![host]));
         let mut zones: BTreeMap<u32, Vec<NodeId>> = BTreeMap::new();
-        hosts.for_each(|host| zones.entry(self.0[&host].0).or_default().push(host));
+        hosts.for_each(|host| zones.entry(self.working[&host].0).or_default().push(host));
         let zones = zones.into_iter().map(|(zone, hosts)| (format!("zone {zone}"), hosts));
         canary.into_iter().chain(zones).map(|(name, hosts)| Wave { name, hosts, baseline: baseline.clone(), pause }).collect()
     }
@@ -51,7 +62,8 @@ mod tests {
     #[test]
     fn the_baseline_has_every_service_and_nodes_without_a_counterpart_are_in_no_wave() {
         let node = |(node, service)| (NodeId(node), (node / 2, vec![ServiceId(service)]));
-        let waves = Fleet((0..).zip([2, 0, 1, 0, 1, 0]).map(node).collect()).waves(Duration::ZERO);
+        let waves =
+            Fleet { working: (0..).zip([2, 0, 1, 0, 1, 0]).map(node).collect(), disturbed: Vec::new() }.waves(Duration::ZERO);
         let hosts: Vec<_> = waves.iter().map(|wave| wave.hosts.clone()).collect();
         assert_eq!(hosts, [vec![NodeId(1)], vec![NodeId(2), NodeId(3)]]);
         assert_eq!(waves[0].baseline, [NodeId(5), NodeId(4)]);

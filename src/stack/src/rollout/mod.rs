@@ -7,6 +7,7 @@
 mod admission;
 mod clients;
 mod controller;
+mod disturbances;
 mod fleet;
 mod impact;
 mod message;
@@ -30,7 +31,7 @@ parameters! {
     /// Parameters of changes at run time.
     pub struct RolloutConfiguration("rollout") {
         enabled: bool = switch(false),
-            "Takes changes of configuration while the cluster runs, through the replicated log; switches `coordination` on. A scenario with pushes switches it on.";
+            "Takes changes of configuration while the cluster runs, through the replicated log; switches `coordination` and `placement.move_back` on. A scenario with pushes switches it on.";
         rehearsal: bool = switch(true),
             "Tries each change and its rollback on a fork of the cluster first; off: the canary is the first to get it.";
         staged: bool = switch(true),
@@ -41,6 +42,8 @@ parameters! {
             "A change is judged for this long after the last wave, and again when all nodes have it. Longer: finds harm that begins later.";
         patience: Duration = duration(secs(1), hours(1), secs(60)),
             "A wave that has too little traffic for a verdict is rolled back after this.";
+        host_wait: Duration = duration(secs(1), hours(1), secs(300)),
+            "A change neither spreads nor finishes while a host is down or lacks its agents, for this long. Shorter: urgent changes get out sooner, and harm to that host goes unseen.";
         confirmation: Duration = duration(secs(1), hours(1), secs(20)),
             "Time for a node to confirm a change, restarts of its agents included.";
         abreast: u32 = integer(2, 1000, 2),

@@ -18,6 +18,17 @@ pub(super) struct Orders {
 }
 
 impl Orders {
+    /// The orders in a store of an earlier leader: all have to be confirmed again.
+    pub(super) fn inherited(store: &Store, until: Instant) -> Self {
+        let nodes = store.versions.keys().chain(store.restarts.keys());
+        Orders { waiting: Vec::new(), under_way: nodes.map(|node| (*node, (store.serial, until))).collect() }
+    }
+
+    /// Gives a node more time.
+    pub(super) fn extend(&mut self, node: NodeId, until: Instant) {
+        self.under_way.entry(node).and_modify(|order| order.1 = until);
+    }
+
     /// Adds an order. One for the stable version is a restart of a baseline.
     pub(super) fn add(&mut self, node: NodeId, version: Version) {
         self.waiting.push((node, version));
@@ -66,7 +77,7 @@ impl Orders {
 
     /// Waits no longer for nodes that are down.
     pub(super) fn keep_to(&mut self, fleet: &Fleet) {
-        self.under_way.retain(|node, _| fleet.0.contains_key(node));
+        self.under_way.retain(|node, _| fleet.working.contains_key(node));
     }
 
     /// Whether an order waits for the store with this serial number.
@@ -87,7 +98,8 @@ mod tests {
 
     #[test]
     fn the_two_replicas_of_a_service_do_not_restart_together() {
-        let fleet = Fleet((0..4).map(|node| (NodeId(node), (0, vec![ServiceId(node / 2)]))).collect());
+        let fleet =
+            Fleet { working: (0..4).map(|node| (NodeId(node), (0, vec![ServiceId(node / 2)]))).collect(), disturbed: Vec::new() };
         let (mut orders, mut store) = (Orders::default(), Store::default());
         orders.replace(fleet.nodes(), Version(2));
         orders.release(&mut store, &fleet, Some(3), Instant::MAX);

@@ -48,6 +48,12 @@ impl Restarts {
         (self.crashes, self.failure) = (0, None);
     }
 
+    /// An agent has become ready in another way: it has arrived, or its host has booted. It has to do work, too.
+    pub(crate) fn prove(&mut self, agent: AgentId, now: Instant) {
+        self.agents.entry(agent).or_insert(State::Proving { failed: 0 });
+        self.due.get_or_insert(now.saturating_add(STEP));
+    }
+
     pub(crate) fn deadline(&self) -> Option<Instant> {
         self.due
     }

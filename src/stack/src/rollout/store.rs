@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use hms_machine::change::{ChangeId, Document, Objection, RELEASE, Setting};
+use hms_machine::change::{ChangeId, Document, Losses, Objection, RELEASE, Setting};
 use hms_machine::{Instant, NodeId};
-use hms_rollout::{Note, Revision, Version};
+use hms_rollout::{Note, Revision, Version, Wave};
 use serde::{Deserialize, Serialize};
 
 /// An encoded store begins with this.
@@ -34,6 +34,18 @@ pub(crate) struct Latest {
     /// Why it is rolled back.
     pub(crate) objection: Option<(Objection, String)>,
     pub(crate) is_over: bool,
+    pub(crate) progress: Progress,
+    /// So many more leaders may go on with it.
+    pub(crate) takeovers: u8,
+}
+
+/// How far a change has come.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) enum Progress {
+    /// It goes through these waves.
+    Waves(Vec<Wave>),
+    /// It has passed them, and clients lost this before the other nodes changed.
+    Passed(Losses),
 }
 
 impl Default for Store {

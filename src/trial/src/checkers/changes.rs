@@ -26,6 +26,8 @@ pub struct Changes {
     pub failures: usize,
     /// How the optimizer followed the first conditions, and each change of them.
     pub adaptations: Vec<Adaptation>,
+    /// Blame: each value that finished changes have left other than it was installed, and the place in `history` of the last to set it.
+    pub blame: BTreeMap<String, (Setting, usize)>,
 }
 
 /// A push, or a plan of the optimizer.
@@ -85,7 +87,7 @@ impl Change {
     pub(crate) fn acts_at(&self, at: Instant) -> bool {
         let stays_bad = self.flaw.is_some() && self.is_caught() == Some(false);
         self.reached > 0
-            && self.steps.first().is_some_and(|(begin, ..)| *begin <= at)
+            && self.steps.first().is_some_and(|(begin, ..)| self.step(ChangeStep::Committed).map_or(*begin, |step| step.0) <= at)
             && (stays_bad || self.end().is_none_or(|end| at <= end.saturating_add(AFTERMATH)))
     }
 }
@@ -128,8 +130,25 @@ pub(crate) fn check(world: &World<Node>, unchanged: &dyn Fn(Instant) -> Vec<Seri
         latencies: latencies(&applied, world),
         failures: failures(&history, &world.recorder.series, unchanged),
         adaptations: adaptations(&history, &world.recorder.notices),
+        blame: blame(&history, &applied),
         history,
     }
+}
+
+fn blame(history: &[Change], applied: &Applied<'_>) -> BTreeMap<String, (Setting, usize)> {
+    let documents: BTreeMap<_, _> = applied.values().flatten().map(|(_, version, document)| (*version, *document)).collect();
+    let version =
+        |change: &Change| change.steps.iter().find(|step| step.1.step == ChangeStep::Finished).map(|step| step.1.version);
+    let reached = history.iter().enumerate().filter(|(_, change)| change.reached > 0);
+    let finished: BTreeMap<_, _> = reached.filter_map(|(place, change)| Some((u64::from(version(change)?), place))).collect();
+    let mut blame: BTreeMap<String, (Setting, usize)> = BTreeMap::new();
+    for (document, place) in finished.into_iter().filter_map(|(version, place)| Some((*documents.get(&version)?, place))) {
+        blame.retain(|name, (value, _)| document.get(name) == Some(value));
+        for (name, value) in document.iter().filter(|(name, value)| *name != RELEASE || **value != Setting::Integer(0)) {
+            blame.entry(name.clone()).or_insert((value.clone(), place));
+        }
+    }
+    blame
 }
 
 fn history(world: &World<Node>) -> Vec<Change> {

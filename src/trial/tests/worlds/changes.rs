@@ -1,10 +1,10 @@
 //! Pushes of configuration and continuous optimization, each with its mechanism on and off.
 
 use hms_machine::change::{ChangeStep, Notice, Objection, Setting};
-use hms_machine::{Duration, Instant};
+use hms_machine::{Duration, Instant, Record};
 use hms_stack::Configuration;
 use hms_trial::checkers::changes::{Change, Changes};
-use hms_trial::{Outcome, parse_stack};
+use hms_trial::{Outcome, TraceKind, TraceRow, parse_stack};
 
 use crate::run;
 
@@ -12,6 +12,14 @@ const PUSHES: &str = include_str!("../../../../experiments/changes/scenarios/bad
 const RANDOM: &str = include_str!("../../../../experiments/changes/scenarios/random-pushes.toml");
 const SHIFTING: &str = include_str!("../../../../experiments/changes/scenarios/shifting-load.toml");
 const OPTIMIZING: &str = include_str!("../../../../experiments/changes/stacks/optimizing.toml");
+
+const WORLD: &str = r#"
+version = 1
+run = { duration = "100s", warmup = "5s" }
+cluster = { zones = 2, nodes = 4, host = { boot = "1s" } }
+service = [{ name = "api", replicas = 4, startup = "3s", work = "20ms", journal = { writes = 0.05 } }]
+load = [{ service = "api", arrivals = "200/s", timeout = "200ms", retries = 0 }]
+"#;
 
 fn stack(rehearsal: bool, staged: bool) -> Configuration {
     let mut stack = Configuration::default();
@@ -21,17 +29,7 @@ fn stack(rehearsal: bool, staged: bool) -> Configuration {
 
 /// A run with a push at 10 s that has these keys; other faults may follow them.
 fn pushed(keys: &str, stack: Configuration) -> Outcome {
-    let world = r#"
-version = 1
-run = { duration = "90s", warmup = "5s" }
-cluster = { zones = 2, nodes = 4, host = { boot = "1s" } }
-service = [{ name = "api", replicas = 4, startup = "3s", work = "20ms", journal = { writes = 0.05 } }]
-load = [{ service = "api", arrivals = "200/s", timeout = "200ms", retries = 0 }]
-[[fault]]
-kind = "push"
-at = "10s"
-"#;
-    run(&format!("{world}{keys}"), stack, 1)
+    run(&format!("{WORLD}[[fault]]\nkind = 'push'\nat = '10s'\n{keys}"), stack, 1)
 }
 
 fn changes(outcome: &Outcome) -> &Changes {
@@ -114,11 +112,67 @@ fn a_rollback_counts_as_failed_unless_the_host_that_was_cut_off_returns() {
     assert_eq!([restored("for = '50s'"), restored("")], [Some(true), Some(false)]);
 }
 
+/// All hosts lose power at these times.
+fn power_cuts(at: &str) -> String {
+    format!("[[fault]]\nkind = 'crash'\nat = {at}\nfor = '2s'\ntarget.nodes = [0, 1, 2, 3]")
+}
+
 #[test]
-fn after_a_power_cut_the_new_leader_rolls_back_what_was_under_way() {
-    let outcome = pushed("[[fault]]\nkind = 'crash'\nat = '16s'\nfor = '2s'\ntarget.nodes = [0, 1, 2, 3]", stack(false, true));
+fn after_a_power_cut_the_new_leader_judges_what_was_under_way() {
+    for (flaw, expected) in [("", None), ("flaw = 'slow_poison'\n", Some(Objection::Worse))] {
+        let outcome = pushed(&format!("{flaw}{}", power_cuts("'16s'")), stack(false, true));
+        let change = first(&outcome);
+        assert_eq!(change.step(ChangeStep::Resumed).unwrap().1, "by a new leader");
+        assert_eq!((objection(change), change.end().is_some()), (expected, true), "{change:#?}");
+        assert_eq!(changes(&outcome).failures, 0, "the outage is that of the power cut");
+    }
+}
+
+#[test]
+fn a_change_that_outlasts_six_leaders_is_rolled_back() {
+    let outcome = pushed(&power_cuts("['16s', '24s', '32s', '40s', '48s', '56s']"), stack(false, true));
     assert_eq!((objection(first(&outcome)), first(&outcome).is_restored), (Some(Objection::Interrupted), Some(true)));
-    assert_eq!(changes(&outcome).failures, 0, "the outage is that of the power cut");
+}
+
+#[test]
+fn a_change_waits_for_a_host_that_is_down_but_not_for_ever() {
+    let skewed = "flaw = 'schema_skew'\ntarget.node = 2\n[[fault]]\nkind = 'crash'\nat = '6s'\ntarget.node = 2\n";
+    let mut stack = stack(false, true);
+    stack.rollout.host_wait = Duration::from_secs(60);
+    let [returns, gone] = ["for = '15s'", ""].map(|lasts| pushed(&format!("{skewed}{lasts}"), stack));
+    let begins = |outcome| first(outcome).step(ChangeStep::Committed).unwrap().0.as_secs_f64();
+    assert!((21.0..40.0).contains(&begins(&returns)) && (66.0..70.0).contains(&begins(&gone)));
+    assert_eq!(objection(first(&returns)), Some(Objection::Failed), "the host has its agent back, and shows the flaw");
+}
+
+#[test]
+fn agents_go_back_to_their_host_without_loss_of_requests_or_state() {
+    let world = format!("{WORLD}[[fault]]\nkind = 'crash'\nat = '6s'\nfor = '15s'\ntarget.node = 2");
+    let [stay, back] = [false, true].map(|on| {
+        let mut stack = Configuration::default();
+        stack.placement.move_back = on;
+        run(&world, stack, 1)
+    });
+    let hosts = |outcome: &Outcome| -> Vec<u32> {
+        let host = |row: &TraceRow| {
+            if let TraceKind::Stack { record: Record::Moved { to, .. }, .. } = row.kind { Some(to.0) } else { None }
+        };
+        outcome.recorder.trace.iter().filter_map(host).collect()
+    };
+    assert_eq!(hosts(&back), [hosts(&stay), vec![2]].concat());
+    assert_eq!((loss(&back), back.findings.state.lost, back.objective("cascades")), (loss(&stay), 0, Some(0.0)));
+}
+
+#[test]
+fn a_push_goes_back_to_a_chosen_version_and_blame_names_what_set_each_value() {
+    let then = |keys: &str| format!("\n[[fault]]\nkind = 'push'\nat = '20s'\n{keys}");
+    let two = format!("set.retry.attempts = 3{}", then("set.breaker.permits = 7"));
+    let blame = |keys: String| {
+        let outcome = pushed(&keys, stack(false, false));
+        Vec::from_iter(changes(&outcome).blame.iter().map(|(name, (value, place))| format!("{name} = {value} by {place}")))
+    };
+    assert_eq!(blame(two.clone() + &then("restore = 9")), ["breaker.permits = 7 by 1", "retry.attempts = 3 by 0"]);
+    assert_eq!(blame(two + &then("restore = 2")), ["retry.attempts = 3 by 0"]);
 }
 
 #[test]
@@ -128,6 +182,9 @@ fn random_sequences_under_faults_cause_no_outage_and_every_rollback_succeeds() {
         let outcome = run(RANDOM, stack(seed % 4 == 0, true), seed);
         let (restored, all) = changes(&outcome).rollbacks();
         assert_eq!((restored, changes(&outcome).failures), (all, 0), "seed {seed}");
+        let (caught, bad) = changes(&outcome).caught(true);
+        assert_eq!((caught, changes(&outcome).open()), (bad, 0), "seed {seed}");
+        assert!(changes(&outcome).history.iter().all(|change| change.at.as_secs_f64() < 90.0), "pushes end at `until`");
         rollbacks += all;
     }
     assert!(rollbacks >= 10, "{rollbacks}");

@@ -26,7 +26,9 @@ impl Rollouts {
                 self.track.mark(if record.step == ChangeStep::Finished { Look::Proof } else { Look::Bad }, at, row);
             }
             ChangeStep::Refused => self.track.mark(Look::Bad, at, row),
-            ChangeStep::Planning | ChangeStep::Kept | ChangeStep::Advised => self.track.mark(Look::Belief, at, row),
+            ChangeStep::Planning | ChangeStep::Kept | ChangeStep::Advised | ChangeStep::Paused | ChangeStep::Resumed => {
+                self.track.mark(Look::Belief, at, row)
+            }
             ChangeStep::Validated | ChangeStep::Paced | ChangeStep::Rehearsed | ChangeStep::Applied => {}
         }
     }

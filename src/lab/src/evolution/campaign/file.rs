@@ -45,7 +45,7 @@ pub(crate) struct File {
     /// Path of the baseline: the stack configuration that gives everything outside the genes; by default all defaults.
     #[schemars(with = "Option<String>")]
     pub(crate) stack: Option<Spanned<String>>,
-    /// What is searched: `all`, components such as `health`, or parameters such as `retry.attempts`. `metrics`, `rollout`, `optimizer` and `guard.doubt_monitor` have to be named.
+    /// What is searched: `all`, components such as `health`, or parameters such as `retry.attempts`. `metrics`, `rollout`, `optimizer`, `guard.doubt_monitor` and `placement.move_back` have to be named.
     #[schemars(with = "Vec<String>")]
     pub(crate) genes: Spanned<Vec<Spanned<String>>>,
     /// How far a number may move from its value in the baseline, as a factor; by default 10. `[ranges]` overrides it for single genes.

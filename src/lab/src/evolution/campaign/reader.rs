@@ -16,7 +16,7 @@ use crate::evolution::genes::Range;
 use crate::parameters::{number, parameters};
 
 /// Components and parameters that are searched only if a campaign names them: in most scenarios they change nothing for clients.
-const NAMED_ONLY: &[&str] = &["metrics", "rollout", "optimizer", "guard.doubt_monitor"];
+const NAMED_ONLY: &[&str] = &["metrics", "rollout", "optimizer", "guard.doubt_monitor", "placement.move_back"];
 /// How far numbers may move if a campaign does not say.
 const REACH: f64 = 10.0;
 /// Probability of stopping a candidate wrongly if a campaign does not say.

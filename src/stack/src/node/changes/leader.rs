@@ -62,7 +62,16 @@ impl Node {
         let works = |node: &NodeId| place(*node).edge || (self.peers.is_member(*node) && !self.peers.suspects(*node));
         let services =
             |node| self.assignments.agents_of(node).iter().map(|agent| self.directory.agents[agent.index()].service).collect();
-        Fleet(self.all_nodes().filter(works).map(|node| (node, (place(node).zone, services(node)))).collect())
+        let lacks_agents =
+            |host: NodeId| self.directory.agents_of(host).iter().any(|agent| self.assignments.node_of(*agent) != host);
+        Fleet {
+            working: self.all_nodes().filter(works).map(|node| (node, (place(node).zone, services(node)))).collect(),
+            disturbed: self
+                .peers
+                .members()
+                .filter(|host| !self.cluster.is_up(*host, &self.peers) || lacks_agents(*host))
+                .collect(),
+        }
     }
 
     /// Begins or ends to lead, and sends a store that was committed to the nodes whose orders it changes.
@@ -158,7 +167,7 @@ impl Node {
         let Some(fleet) = self.leader_mut().is_some().then(|| self.fleet()) else { return };
         let Some(Leader { controller, .. }) = self.leader_mut() else { return };
         match instruction {
-            Instruction::Push(push) => controller.push(push, &fleet, (cx.now, cx.wall)),
+            Instruction::Push(push) => controller.push(push, &fleet, cx.wall),
             Instruction::Rehearse => controller.rehearse(&fleet, cx.now),
             Instruction::Rehearsed(rehearsal) => controller.rehearsed(rehearsal, &fleet, cx.now),
             Instruction::Planned(proposal) => self.take_proposal(proposal, &fleet, cx),
@@ -181,7 +190,7 @@ impl Node {
         tell(Notice::Step(record(change, version, ChangeStep::Advised), text), cx);
         if configuration.apply {
             let push = Push { change, based_on: Some(version), edit: Edit::Set(set), at_once: false };
-            leader.controller.push(&push, fleet, (cx.now, cx.wall));
+            leader.controller.push(&push, fleet, cx.wall);
         } else {
             leader.optimizer.ended(change, ChangeStep::Advised);
         }

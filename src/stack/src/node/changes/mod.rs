@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hms_machine::change::{ChangeId, ChangeRecord, ChangeStep, Notice, RELEASE, Setting};
-use hms_machine::{AgentId, CallOutcome, Component, Input, Instant, NodeId, Probe, Record, ServiceId, StateSource};
+use hms_machine::{AgentEvent, AgentId, CallOutcome, Component, Input, Instant, NodeId, Probe, Record, ServiceId, StateSource};
 
 use super::message::StackMessage;
 use super::peers::Standing;
@@ -68,7 +68,15 @@ impl Node {
         let is_edge = self.directory.nodes[self.id.index()].edge;
         match *input {
             Input::Booted => self.apply_version(cx),
-            Input::Agent { agent, event } => changes.restarts.event(agent, event),
+            Input::Agent { agent, event } => {
+                changes.restarts.event(agent, event);
+                if event == AgentEvent::Ready
+                    && changes.store.rolling_out().is_some()
+                    && changes.store.versions.contains_key(&self.id)
+                {
+                    changes.restarts.prove(agent, cx.now);
+                }
+            }
             Input::Call(call) if is_edge => changes.clients.begin(call.id, call.deadline, cx.now),
             Input::CallEnded(end) if is_edge && end.outcome == CallOutcome::Ok => changes.clients.answered(end.call),
             Input::RequestEnded { agent, outcome, elapsed, .. } => {

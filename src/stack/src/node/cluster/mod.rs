@@ -5,6 +5,7 @@
 //! and records the move in the assignments, which are sent to all nodes.
 
 mod drain;
+mod returns;
 
 use std::collections::BTreeMap;
 use std::mem::{Discriminant, discriminant};
@@ -56,8 +57,9 @@ pub(crate) struct Cluster {
     settling: BTreeMap<AgentId, (NodeId, Instant)>,
     /// Agents whose move was refused, and why; `None`: their state is out of reach.
     refused: BTreeMap<AgentId, Option<Discriminant<Refusal>>>,
-    /// Agents that this leader has moved off a draining host and that may not be ready yet, and when.
+    /// Agents that this leader has moved off a draining host, or back to their own, and that may not be ready yet, and when.
     drained: BTreeMap<AgentId, Instant>,
+    returns: returns::Returns,
     leads: bool,
     look_at: Option<Instant>,
 }
@@ -116,6 +118,7 @@ impl Cluster {
             leaving: BTreeMap::new(),
             settling: BTreeMap::new(),
             drained: BTreeMap::new(),
+            returns: returns::Returns::default(),
             leads: false,
             look_at: None,
         }
