@@ -307,7 +307,7 @@ fault_kinds! {
         /// Parameters of the stack, such as `{ retry.attempts = 3 }`. Default: the push is a release of the services' own
         /// configuration, for which agents restart.
         set: Option<PushValues>,
-        /// Goes back to the values of this version, in place of `set`. The installed version is 1.
+        /// Goes back to the values of this version, in place of `set`. The installed version is 1. If they do harm, say so with the flaw `toxic`.
         restore: Option<u32>,
         /// Of a harmful release: factor for the work of a request. Default: 1.
         factor: Option<f64>,

@@ -82,7 +82,7 @@ impl Resolver<'_> {
         };
         let start = self.start(at, every, trace, Replay { kind: &kind, name: kind_name, on_nodes }, place);
         if let model::Start::Every(gap) = &start {
-            self.countable(gap, duration.as_ref(), &target, place);
+            self.countable(gap, until, duration.as_ref(), &target, place);
         } else if until.is_some() {
             let problem = Problem::new("", "`until` has no effect without `every`");
             self.blame(&place.key("until"), problem.help("remove it; `for` says how long a fault lasts"));
@@ -129,12 +129,20 @@ impl Resolver<'_> {
     }
 
     /// Reports a rule that would yield so many occurrences that a unit must be wrong.
-    fn countable(&mut self, gap: &Distribution, duration: Option<&Distribution>, target: &model::Target, place: &Place) {
+    fn countable(
+        &mut self,
+        gap: &Distribution,
+        until: Option<Time>,
+        duration: Option<&Distribution>,
+        target: &model::Target,
+        place: &Place,
+    ) {
         let targets = if let model::Target::Nodes(nodes) = target { nodes.len().max(1) } else { 1 };
         let round = gap.mean() + duration.map_or(0.0, Distribution::mean);
-        let expected = self.duration.as_nanos() as f64 / round * targets as f64;
+        let span = until.map_or(self.duration, |until| until.0.min(self.duration));
+        let expected = span.as_nanos() as f64 / round * targets as f64;
         if expected > limits::OCCURRENCES_MAX || expected.is_nan() {
-            let problem = Problem::new("", format!("about {expected:.1e} faults in {} are too many", Time(self.duration)));
+            let problem = Problem::new("", format!("about {expected:.1e} faults in {} are too many", Time(span)));
             self.blame(&place.key("every"), problem.expected(format!("at most {}", limits::OCCURRENCES_MAX)));
         }
     }

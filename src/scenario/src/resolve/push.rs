@@ -30,12 +30,16 @@ impl Resolver<'_> {
     pub(super) fn push(&mut self, keys: PushKeys, place: &Place) -> Push {
         let PushKeys { flaw, set: values, restore, factor, errors, after } = keys;
         let is_slow = flaw == Some(Flaw::SlowPoison);
-        let harms = is_slow || (flaw == Some(Flaw::Toxic) && values.is_none());
+        let harms = is_slow || (flaw == Some(Flaw::Toxic) && values.is_none() && restore.is_none());
         let may_set = matches!(flaw, None | Some(Flaw::OutOfRange | Flaw::Toxic | Flaw::Partial | Flaw::StalePlan));
         let harmful = "the flaw `slow_poison`, or `toxic` without `set`";
         for (key, is_idle, needs) in [
             ("set", values.is_some() && !may_set, "no flaw, or `out_of_range`, `toxic`, `partial` or `stale_plan`"),
-            ("restore", restore.is_some() && (flaw.is_some() || values.is_some()), "neither `flaw` nor `set`"),
+            (
+                "restore",
+                restore.is_some() && (flaw.is_some_and(|flaw| flaw != Flaw::Toxic) || values.is_some()),
+                "no `set`, and no flaw or `toxic`",
+            ),
             ("factor", factor.is_some() && !harms, harmful),
             ("errors", errors.is_some() && !harms, harmful),
             ("after", after.is_some() && !is_slow, "the flaw `slow_poison`"),

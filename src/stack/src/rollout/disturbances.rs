@@ -17,6 +17,10 @@ impl Disturbances {
         self.0.retain(|_, (_, last)| now.saturating_since(*last) < CALM);
     }
 
+    pub(super) fn lasted(&self, host: NodeId) -> Duration {
+        self.0.get(&host).map_or(Duration::ZERO, |(first, last)| last.saturating_since(*first))
+    }
+
     /// The hosts to wait for. After `wait` changes go on without a host, which may be gone for good.
     pub(super) fn awaited(&self, wait: Duration, now: Instant) -> impl Iterator<Item = NodeId> {
         self.0.iter().filter(move |(_, (first, _))| now.saturating_since(*first) < wait).map(|(host, _)| *host)

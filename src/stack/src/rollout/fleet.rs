@@ -6,12 +6,14 @@ use hms_machine::{Duration, NodeId, ServiceId};
 use hms_rollout::Wave;
 
 /// The cluster, as the leader sees it.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Fleet {
     /// Each node that works, with its zone and the services of its agents.
     pub(crate) working: BTreeMap<NodeId, (u32, Vec<ServiceId>)>,
-    /// Members that are down, or whose agents were moved away.
+    /// Members that are down, or whose agents were moved away and will return.
     pub(crate) disturbed: Vec<NodeId>,
+    /// Whether any member lacks one of its agents.
+    pub(crate) has_moves: bool,
 }
 
 impl Fleet {
@@ -30,15 +32,14 @@ impl Fleet {
 
     /// Whether faults have left several replicas of a service on one host.
     pub(super) fn is_crowded(&self) -> bool {
-        !self.disturbed.is_empty()
-            && self.working.values().any(|(_, services)| BTreeSet::from_iter(services).len() < services.len())
+        self.has_moves && self.working.values().any(|(_, services)| BTreeSet::from_iter(services).len() < services.len())
     }
 
     /// A canary, then zone by zone. The baseline has a replica of each service that has several. Nodes that share no service with it cannot
     /// be compared, and are in no wave.
-    pub(super) fn waves(&self, pause: Duration) -> Vec<Wave> {
+    pub(super) fn waves(&self, pause: Duration, may_be_baseline: impl Fn(NodeId) -> bool) -> Vec<Wave> {
         let (mut baseline, mut covered) = (Vec::new(), BTreeSet::new());
-        for host in self.nodes().rev() {
+        for host in self.nodes().rev().filter(|host| may_be_baseline(*host)) {
             let lacks = |service: &ServiceId| !covered.contains(service) && self.hosts_of(*service, |node| node == host) > 0;
             if self.services(host).iter().any(lacks) {
                 baseline.push(host);
@@ -62,8 +63,8 @@ mod tests {
     #[test]
     fn the_baseline_has_every_service_and_nodes_without_a_counterpart_are_in_no_wave() {
         let node = |(node, service)| (NodeId(node), (node / 2, vec![ServiceId(service)]));
-        let waves =
-            Fleet { working: (0..).zip([2, 0, 1, 0, 1, 0]).map(node).collect(), disturbed: Vec::new() }.waves(Duration::ZERO);
+        let waves = Fleet { working: (0..).zip([2, 0, 1, 0, 1, 0]).map(node).collect(), ..Fleet::default() }
+            .waves(Duration::ZERO, |_| true);
         let hosts: Vec<_> = waves.iter().map(|wave| wave.hosts.clone()).collect();
         assert_eq!(hosts, [vec![NodeId(1)], vec![NodeId(2), NodeId(3)]]);
         assert_eq!(waves[0].baseline, [NodeId(5), NodeId(4)]);

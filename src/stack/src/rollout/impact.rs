@@ -57,7 +57,7 @@ impl Impact {
     pub(super) fn describe(&self, fleet: &Fleet, configuration: &RolloutConfiguration) -> String {
         let differences: Vec<_> = self.new.iter().map(|(name, new)| format!("{name} {} → {new}", self.old[name])).collect();
         let components: BTreeSet<_> = self.new.keys().map(|name| component(name)).collect();
-        let waves = if configuration.staged { fleet.waves(configuration.pause) } else { Vec::new() };
+        let waves = if configuration.staged { fleet.waves(configuration.pause, |_| true) } else { Vec::new() };
         let agents: usize = fleet.nodes().map(|node| fleet.services(node).len()).sum();
         let baselines: usize = waves.iter().flat_map(|wave| &wave.baseline).map(|host| fleet.services(*host).len()).sum();
         let watches = u64::from(configuration.staged) + u64::from(!waves.is_empty());

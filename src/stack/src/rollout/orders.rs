@@ -18,7 +18,7 @@ pub(super) struct Orders {
 }
 
 impl Orders {
-    /// The orders in a store of an earlier leader: all have to be confirmed again.
+    /// The orders that are in a store: all have to be confirmed again.
     pub(super) fn inherited(store: &Store, until: Instant) -> Self {
         let nodes = store.versions.keys().chain(store.restarts.keys());
         Orders { waiting: Vec::new(), under_way: nodes.map(|node| (*node, (store.serial, until))).collect() }
@@ -99,7 +99,7 @@ mod tests {
     #[test]
     fn the_two_replicas_of_a_service_do_not_restart_together() {
         let fleet =
-            Fleet { working: (0..4).map(|node| (NodeId(node), (0, vec![ServiceId(node / 2)]))).collect(), disturbed: Vec::new() };
+            Fleet { working: (0..4).map(|node| (NodeId(node), (0, vec![ServiceId(node / 2)]))).collect(), ..Fleet::default() };
         let (mut orders, mut store) = (Orders::default(), Store::default());
         orders.replace(fleet.nodes(), Version(2));
         orders.release(&mut store, &fleet, Some(3), Instant::MAX);

@@ -31,7 +31,7 @@ parameters! {
         hand_over: bool = switch(true),
             "A working agent that is moved keeps working until it is ready on its new node, for at most `give_up` if that node cannot be reached; off: it is stopped at once.";
         move_back: bool = switch(false),
-            "An agent goes back to the host on which it was deployed when that has been healthy for `settle`; off: replicas stay where faults have left them, perhaps all on one host.";
+            "An agent goes back to the host on which it was deployed when that has been healthy for `settle`, unless this would interrupt its service or lose state; off: replicas stay where faults have left them, perhaps all on one host.";
         spread: bool = switch(true),
             "Prefers zones with few replicas of the service; off: prefers the node with the least load in any zone.";
         headroom: f64 = real(0.0, 10.0, 0.25),

@@ -145,6 +145,53 @@ fn a_change_waits_for_a_host_that_is_down_but_not_for_ever() {
     assert_eq!(objection(first(&returns)), Some(Objection::Failed), "the host has its agent back, and shows the flaw");
 }
 
+/// A host crashes for good, so long after a time.
+fn crash(host: u32, at: Instant, millis: u64) -> String {
+    format!("\n[[fault]]\nkind = 'crash'\nat = '{}ms'\ntarget.node = {host}", at.as_nanos() / 1_000_000 + millis)
+}
+
+#[test]
+fn harm_at_the_edge_is_rolled_back_though_the_leader_is_lost_at_promotion() {
+    let keys = "set.rate_limit = { enabled = true, rate = 50 }";
+    let undisturbed = pushed(keys, stack(false, true));
+    let promoted = first(&undisturbed).step(ChangeStep::Promoted).unwrap().0;
+    let leader = undisturbed.recorder.notices.iter().find(|row| matches!(row.notice, Notice::Step(..))).unwrap().node;
+    let outcome = pushed(&format!("{keys}{}", crash(leader.0, promoted, 10)), stack(false, true));
+    let (at, why) = first(&outcome).step(ChangeStep::RollingBack).unwrap();
+    assert!(at - promoted < Duration::from_secs(5) && why.starts_with("during a pause"), "{:#?}", first(&outcome));
+}
+
+#[test]
+fn a_lost_baseline_is_replaced_and_a_lost_canary_ends_the_change() {
+    for (keys, host, expected, by) in [("flaw = 'toxic'", 3, Objection::Worse, 40.0), ("", 0, Objection::Inconclusive, 80.0)] {
+        let outcome = pushed(&format!("{keys}{}", crash(host, Instant::ZERO, 11_000)), stack(false, true));
+        assert_eq!(objection(first(&outcome)), Some(expected), "{:#?}", first(&outcome));
+        assert!(first(&outcome).end().unwrap().as_secs_f64() < by);
+    }
+}
+
+#[test]
+fn a_push_is_refused_when_faults_have_left_all_replicas_on_one_host() {
+    let mut stack = stack(false, true);
+    stack.rollout.host_wait = Duration::from_secs(1);
+    let world = WORLD
+        .replace("nodes = 4,", "nodes = 3, override = [{ nodes = [2], host.memory = '1 MiB' }],")
+        .replace("replicas = 4", "replicas = 2, nodes = [0, 1]")
+        .replace(", journal = { writes = 0.05 }", "")
+        .replace("20ms", "2ms");
+    let outcome = run(&format!("{world}[[fault]]\nkind = 'push'\nat = '30s'{}", crash(1, Instant::ZERO, 6_000)), stack, 1);
+    assert!(first(&outcome).step(ChangeStep::Refused).unwrap().1.contains("no two hosts"));
+}
+
+#[test]
+fn the_only_replica_of_a_stateful_service_stays_where_it_is_and_no_change_waits_for_it() {
+    let faults = "[[fault]]\nkind = 'crash'\nat = '6s'\nfor = '10s'\ntarget.node = 0\n[[fault]]\nkind = 'push'\nat = '40s'\nset.retry.attempts = 3";
+    let outcome = run(&(WORLD.replace("replicas = 4", "replicas = 1").replace("20ms", "2ms") + faults), stack(false, true), 1);
+    let moves =
+        outcome.recorder.trace.iter().filter(|row| matches!(row.kind, TraceKind::Stack { record: Record::Moved { .. }, .. }));
+    assert_eq!((moves.count(), first(&outcome).step(ChangeStep::Paused), first(&outcome).is_caught()), (1, None, Some(false)));
+}
+
 #[test]
 fn agents_go_back_to_their_host_without_loss_of_requests_or_state() {
     let world = format!("{WORLD}[[fault]]\nkind = 'crash'\nat = '6s'\nfor = '15s'\ntarget.node = 2");

@@ -6,6 +6,7 @@ use hms_machine::{Component, Duration, Instant, NodeId, Record};
 use super::{record, send};
 use crate::coordination::Command;
 use crate::document;
+use crate::node::cluster::may_return;
 use crate::node::{Cx, Node};
 use crate::optimizer::{Optimizer, describe};
 use crate::rollout::{Controller, Fleet, RolloutMessage, Status, Store};
@@ -62,10 +63,12 @@ impl Node {
         let works = |node: &NodeId| place(*node).edge || (self.peers.is_member(*node) && !self.peers.suspects(*node));
         let services =
             |node| self.assignments.agents_of(node).iter().map(|agent| self.directory.agents[agent.index()].service).collect();
-        let lacks_agents =
-            |host: NodeId| self.directory.agents_of(host).iter().any(|agent| self.assignments.node_of(*agent) != host);
+        let away =
+            |host: NodeId| self.directory.agents_of(host).iter().filter(move |agent| self.assignments.node_of(**agent) != host);
+        let lacks_agents = |host| away(host).any(|agent| may_return(*agent, &self.configuration, &self.directory));
         Fleet {
             working: self.all_nodes().filter(works).map(|node| (node, (place(node).zone, services(node)))).collect(),
+            has_moves: self.peers.members().any(|host| away(host).next().is_some()),
             disturbed: self
                 .peers
                 .members()

@@ -2,6 +2,7 @@
 
 use hms_machine::{AgentId, Instant, Membership};
 
+use super::returns::{is_seamless, may_return};
 use super::{Cluster, LeaderView, decides};
 use crate::coordination::Change;
 use crate::node::assignments::Assignments;
@@ -30,7 +31,7 @@ impl Cluster {
         let home = |agent: AgentId| directory.agents[agent.index()].node;
         let is_fit = |node| peers.is_member(node) && self.is_up(node, peers) && !peers.degraded(node);
         let could_return = |agent: &AgentId| {
-            configuration.placement.move_back && assignments.node_of(*agent) != home(*agent) && is_fit(home(*agent))
+            assignments.node_of(*agent) != home(*agent) && may_return(*agent, configuration, directory) && is_fit(home(*agent))
         };
         let waiting: Vec<_> = (0..directory.agents.len()).map(AgentId::from_index).filter(could_return).collect();
         self.returns.observe(waiting.into_iter(), settle, now);
@@ -42,9 +43,12 @@ impl Cluster {
                 !place.stateful || state::is_within_reach(*agent, configuration, assignments, |node| self.is_up(node, peers))
             };
             let is_drained = |agent: &AgentId| assignments.membership(assignments.node_of(*agent)) == Membership::Draining;
-            // A return is not needed, so it must not cost state that has no copies.
+            let others_work = |agent: &AgentId| {
+                let works = |other: &AgentId| other != agent && peers.standing(*other) == Standing::Ready;
+                place.agents.iter().any(works)
+            };
             let is_due = |agent: &AgentId| {
-                self.returns.is_due(*agent, settle, now) && (!place.stateful || configuration.state.replicates())
+                self.returns.is_due(*agent, settle, now) && (is_seamless(place.stateful, configuration) || others_work(agent))
             };
             let agents = || place.agents.iter().copied();
             let Some(agent) = agents().filter(is_drained).chain(agents().filter(is_due)).find(can_go) else { continue };

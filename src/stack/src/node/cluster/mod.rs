@@ -12,6 +12,8 @@ use std::mem::{Discriminant, discriminant};
 
 use hms_machine::{AgentId, Bytes, Cause, Component, Context, Directory, Duration, Instant, NodeId, Record, Rung};
 
+pub(crate) use returns::may_return;
+
 use super::assignments::Assignments;
 use super::message::StackMessage;
 use super::peers::{Peers, Standing};

@@ -2,10 +2,26 @@
 
 use std::collections::BTreeMap;
 
-use hms_machine::{AgentId, Duration, Instant};
+use hms_machine::{AgentId, Directory, Duration, Instant};
+
+use crate::configuration::Configuration;
 
 /// A return is remembered for this many times `placement.settle`.
 const MEMORY: u64 = 24;
+
+/// Whether an agent ever goes back. No return is needed, so none may cost state that has no copies, or interrupt the only replica.
+pub(crate) fn may_return(agent: AgentId, configuration: &Configuration, directory: &Directory) -> bool {
+    let service = &directory.services[directory.agents[agent.index()].service.index()];
+    configuration.placement.move_back
+        && super::decides(configuration)
+        && (!service.stateful || configuration.state.replicates())
+        && (service.agents.len() > 1 || is_seamless(service.stateful, configuration))
+}
+
+/// Whether an agent answers all requests while it moves. A stateful one acknowledges no write from the start of its replacement on.
+pub(super) fn is_seamless(is_stateful: bool, configuration: &Configuration) -> bool {
+    !is_stateful && configuration.placement.hand_over
+}
 
 /// What a leader knows of agents that are not on their own host.
 #[derive(Clone, Debug, Default)]

@@ -1,8 +1,9 @@
 //! The leader's part: takes one change at a time from its validation to its end.
 //!
-//! validated → rehearsed → waves → all other nodes → watched → finished; from the waves on, any objection leads to a rollback. Verdicts live
-//! in memory, so a new leader judges the hosts that have changed anew, as one wave. While hosts are down or lack their agents, a change
-//! neither spreads nor finishes. A step is reported when the store that it belongs to is committed.
+//! validated → rehearsed → waves → all other nodes → watched → finished; from the waves on, any objection leads to a rollback. A step is
+//! reported when the store that it belongs to is committed.
+
+mod faults;
 
 use std::collections::VecDeque;
 
@@ -107,21 +108,6 @@ impl Controller {
         Some(controller)
     }
 
-    fn take_over(&mut self, latest: Latest, now: Instant) {
-        self.hold(latest.version);
-        if latest.objection.is_some() || latest.takeovers == 0 {
-            let interrupted = (Objection::Interrupted, "the leader changed too often during the roll-out".to_owned());
-            return self.roll_back(latest.objection.unwrap_or(interrupted), now);
-        }
-        self.store.latest = Some(Latest { takeovers: latest.takeovers - 1, ..latest.clone() });
-        self.orders = Orders::inherited(&self.store, now.saturating_add(self.configuration.confirmation));
-        self.report(ChangeStep::Resumed, "by a new leader".to_owned());
-        match latest.progress {
-            Progress::Waves(waves) => self.judge(changed_first(waves, &self.store), now),
-            Progress::Passed(before) => (self.before, self.phase) = (before, Phase::Passed),
-        }
-    }
-
     /// Whether a push would be taken up.
     pub(crate) fn is_idle(&self) -> bool {
         matches!(self.phase, Phase::Idle) && self.notices.is_empty()
@@ -159,7 +145,7 @@ impl Controller {
     }
 
     fn take_up(&mut self, change: ChangeId, edited: History, fleet: &Fleet, now: Instant) {
-        if self.configuration.staged && fleet.is_crowded() && fleet.waves(Duration::ZERO).is_empty() {
+        if self.configuration.staged && fleet.is_crowded() && fleet.waves(Duration::ZERO, |_| true).is_empty() {
             self.phase = Phase::Idle;
             let why = "faults have left no two hosts to compare".to_owned();
             self.say((change, self.store.stable), ChangeStep::Refused, Some(Objection::Inconclusive), why);
@@ -195,7 +181,7 @@ impl Controller {
     }
 
     fn begin(&mut self, change: ChangeId, edited: History, fleet: &Fleet, now: Instant) {
-        let (to, waves) = (edited.newest().version, fleet.waves(self.configuration.pause));
+        let (to, waves) = (edited.newest().version, fleet.waves(self.configuration.pause, |_| true));
         // Another leader would not know that it leads a fork.
         let takeovers = if self.is_fork { 0 } else { TAKEOVERS };
         self.keep(edited);
@@ -226,7 +212,7 @@ impl Controller {
         let mut releases = Box::new(Releases::new(self.history.clone(), from).expect("versions in use are kept"));
         releases.start(now, plan).expect("waves have hosts and a baseline, and no host twice");
         if !self.store.versions.is_empty() {
-            // An earlier leader has ordered the first wave.
+            // The first wave was ordered under an earlier plan.
             for effect in Vec::from_iter(std::iter::from_fn(|| releases.poll())) {
                 if let Effect::Apply { host, version } | Effect::Restart { host, version } = effect {
                     releases.confirmed(now, host, version);
@@ -265,6 +251,12 @@ impl Controller {
         let RolloutConfiguration { watch, loss, abreast, confirmation, .. } = self.configuration;
         self.recent.retain(|(at, _)| now.saturating_since(*at) <= watch);
         self.wait_for_hosts(fleet, now);
+        if self.is_paused {
+            self.replace_baseline(fleet, now);
+            if let Some(objection) = self.objection_in_pause(now) {
+                self.roll_back(objection, now);
+            }
+        }
         let late = self.orders.take_late(now);
         match &self.phase {
             Phase::Validated { change, edited } if !self.is_paused => self.take_up(*change, edited.clone(), fleet, now),
@@ -303,36 +295,6 @@ impl Controller {
         self.orders.release(&mut self.store, fleet, abreast, now.saturating_add(confirmation));
     }
 
-    /// Pauses the change while there are hosts to wait for. A rollback never pauses.
-    fn wait_for_hosts(&mut self, fleet: &Fleet, now: Instant) {
-        let RolloutConfiguration { staged, host_wait, confirmation, .. } = self.configuration;
-        self.disturbances.observe(&fleet.disturbed, now);
-        let change = match &self.phase {
-            _ if !staged || self.is_fork => None,
-            Phase::Idle | Phase::Rehearsing { .. } | Phase::RollingBack => None,
-            Phase::Validated { change, edited } => Some((*change, edited.newest().version)),
-            Phase::Waves { .. } | Phase::Passed | Phase::Spreading | Phase::Watching { .. } => {
-                self.store.latest.as_ref().map(|latest| (latest.change, latest.version))
-            }
-        };
-        let Some(change) = change else { return };
-        let hosts: Vec<_> = self.disturbances.awaited(host_wait, now).collect();
-        hosts
-            .iter()
-            .filter(|host| !fleet.working.contains_key(host))
-            .for_each(|host| self.orders.extend(*host, now.saturating_add(confirmation)));
-        match (std::mem::replace(&mut self.is_paused, !hosts.is_empty()), hosts.first()) {
-            (false, Some(host)) => self.say(
-                change,
-                ChangeStep::Paused,
-                None,
-                format!("waits for host {}, which is down or lacks its agents", host.0),
-            ),
-            (true, None) => self.say(change, ChangeStep::Resumed, None, String::new()),
-            (false, None) | (true, Some(_)) => {}
-        }
-    }
-
     fn follow_waves(&mut self, now: Instant) {
         let Phase::Waves { releases, reported } = &mut self.phase else { return };
         releases.tick(now);
@@ -355,7 +317,7 @@ impl Controller {
                 Effect::Finished(_) | Effect::RolledBack(..) => {}
             }
         }
-        if let Some(name) = releases.verdicts().get(*reported).map(|(name, _)| (*name).to_owned()) {
+        if let Some(name) = releases.verdicts().get(*reported).filter(|_| !self.is_paused).map(|(name, _)| (*name).to_owned()) {
             *reported += 1;
             self.report(ChangeStep::Wave, name);
         }
@@ -442,12 +404,4 @@ impl Controller {
     pub(crate) fn notice(&mut self, committed: u64) -> Option<Notice> {
         self.notices.pop_front_if(|(serial, _)| *serial <= committed).map(|(_, notice)| notice)
     }
-}
-
-/// The waves, with the hosts that have changed already taken out of theirs and put before them.
-fn changed_first(mut waves: Vec<Wave>, store: &Store) -> Vec<Wave> {
-    let hosts = store.versions.keys().copied().collect();
-    let changed = waves.first().map(|first| Wave { name: "changed hosts".to_owned(), hosts, ..first.clone() });
-    waves.iter_mut().for_each(|wave| wave.hosts.retain(|host| !store.versions.contains_key(host)));
-    changed.into_iter().chain(waves).filter(|wave| !wave.hosts.is_empty()).collect()
 }
