@@ -7,35 +7,33 @@ import polars as pl
 from scipy import stats
 
 
-def difference(pairs: pl.DataFrame, objective: str) -> tuple[float, float]:
-    """Mean difference to the default over the scenarios, and half of its 95 % interval (Welch and Satterthwaite)."""
-    change = pl.col(objective) - pl.col(f"{objective}_default")
-    worlds = pairs.group_by("scenario").agg(mean=change.mean(), variance=change.var() / pl.len(), seeds=pl.len())
-    mean, variance = float(worlds["mean"].sum()) / len(worlds), float(worlds["variance"].sum())
-    if variance == 0:
-        return mean, 0
-    freedom = variance**2 / float((worlds["variance"] ** 2 / (worlds["seeds"] - 1)).sum())
-    return mean, float(stats.t.ppf(0.975, freedom)) * variance**0.5 / len(worlds)
+def interval(pairs: pl.DataFrame) -> tuple[float, float, float]:
+    """The mean of `more` with the ends of its 95 % interval (Student). One replicate of all scenarios is one observation."""
+    means = pairs.group_by("replicate").agg(pl.col("more").mean())["more"].to_numpy()
+    half = stats.t.ppf(0.975, len(means) - 1) * stats.sem(means)
+    return means.mean(), means.mean() - half, means.mean() + half
 
 
 def row(pairs: pl.DataFrame) -> str:
-    """The row of one component, from its runs beside those of the default."""
-    mean, half = (1e6 * value for value in difference(pairs, "client_loss"))
-    change = pairs["client_loss"] - pairs["client_loss_default"]
-    worse, better = (change > 0).sum(), (change < 0).sum()
-    verdict = "helps" if mean > half else "**harms**" if mean < -half else "not shown" if worse or better else "no effect"
-    interval = f"{round(mean - half):,} to {round(mean + half):,}"
-    return f"| `{pairs['case'][0]}` | {round(mean):,} | {interval} | {worse}, {better} | {verdict} |"
+    """The row of one case, from its runs beside those of the default."""
+    mean, low, high = interval(pairs)
+    worse, better = (pairs["more"] > 0).sum(), (pairs["more"] < 0).sum()
+    verdict = "helps" if low > 0 else "**harms**" if high < 0 else "not shown" if worse or better else "no effect"
+    most = max(pairs.sort("scenario").partition_by("scenario"), key=lambda world: interval(world)[0])
+    where = f"`{most['scenario'][0]}`" if verdict == "helps" else ""
+    cells = [pairs["case"][0], f"{round(mean):,}", f"{round(low):,} to {round(high):,}", f"{worse}, {better}", verdict, where]
+    return f"| {' | '.join(cells)} |"
 
 
 def main(folder: Path) -> None:
-    """Prints a row for each case, the most useful component first."""
+    """Prints a row for each case, the most useful first."""
     runs = pl.read_parquet(folder / "runs.parquet")
     is_default = pl.col("case") == "default"
     pairs = runs.filter(~is_default).join(runs.filter(is_default), on=["scenario", "seed"], suffix="_default")
-    print("| without | more lost per million requests | 95 % interval | runs worse, better | the component |")
-    print("|---|---|---|---|---|")
-    for case in sorted(pairs.sort("case").partition_by("case"), key=lambda case: -difference(case, "client_loss")[0]):
+    pairs = pairs.with_columns(more=1e6 * (pl.col("client_loss") - pl.col("client_loss_default")))
+    print("| without | more lost per million requests | 95 % interval | runs worse, better | it | most in |")
+    print("|---|---|---|---|---|---|")
+    for case in sorted(pairs.sort("case").partition_by("case"), key=lambda case: -interval(case)[0]):
         print(row(case))
 
 
