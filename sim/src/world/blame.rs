@@ -23,6 +23,9 @@ impl<M: Machine> World<M> {
             tally.fail(not_sent.reason);
         }
         if not_sent.is_refusal() {
+            if let Some(traffic) = &mut self.recorder.traffic {
+                traffic.attempt_failed(kernel.now(), service, not_sent.reason);
+            }
             call.lost = false;
             self.recorder.harm.count(kernel.now(), service, None, Ended::Failed);
             if self.recorder.detail == Detail::Full {
@@ -90,6 +93,12 @@ impl<M: Machine> World<M> {
         };
         let call = &mut self.calls[key];
         call.blame = blame;
+        if let (Some(traffic), Some(blame)) = (&mut self.recorder.traffic, blame)
+            && outcome != CallOutcome::Ok
+            && blame.service == service
+        {
+            traffic.attempt_failed(attempt.sent + elapsed, service, blame.reason);
+        }
         if !call.counts() {
             return;
         }

@@ -166,6 +166,9 @@ impl<M: Machine> World<M> {
                 self.source_of(instance)
             }
         };
+        if let Some(traffic) = &mut self.recorder.traffic {
+            traffic.counts(started, source, service).calls += 1;
+        }
         let mut site = policy.site(source, operation);
         site.replica = replica;
         let machine = CallMachine::new(CallSpec {
@@ -303,6 +306,9 @@ impl<M: Machine> World<M> {
             tally.hedges += u64::from(attempt.is_hedge());
         }
         let CallSpec { service, site, trace, priority, .. } = *self.calls[key].machine.spec();
+        if let Some(traffic) = &mut self.recorder.traffic {
+            traffic.counts(kernel.now(), site.caller, service).attempts += 1;
+        }
         if self.is_hit_by_outage(service, trace, attempt.ordinal) {
             if let Some(trail) = self.calls[key].machine.note_mut(attempt.ordinal) {
                 trail.blame = Some(Blame::new(service, Reason::Outage));

@@ -35,6 +35,10 @@ impl<M: Machine> World<M> {
     pub(super) fn end_call(&mut self, key: CallKey, ending: Ending, kernel: &mut Kernel) {
         let Some(call) = self.calls.remove(key) else { return };
         kernel.free_timer(call.timer);
+        if let Some(traffic) = &mut self.recorder.traffic {
+            let edge = (call.machine.spec().site.caller, call.service());
+            traffic.call_ended(kernel.now(), edge, kernel.now() - call.started, ending);
+        }
         let blame = call.blame.unwrap_or(Blame::new(call.service(), Reason::Unstated));
         match call.caller {
             Caller::Client { load, client } => {

@@ -44,6 +44,7 @@ mod stalls;
 mod startup;
 mod state;
 mod state_replicas;
+mod traffic;
 
 #[cfg(test)]
 mod tests;
@@ -79,6 +80,7 @@ pub use request_log::{Flow, RequestLog, RequestRow};
 pub use sampling::Gauges;
 pub use scaling::ScalingRow;
 pub use stalls::Stalls;
+pub use traffic::{CallCounts, ServiceCounts, Traffic, TrafficRow};
 
 use agents::{Agent, Instance, InstancePlace};
 use calls::CallState;

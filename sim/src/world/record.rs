@@ -14,6 +14,7 @@ use super::reasons::Reasons;
 use super::request_log::{Flow, RequestLog};
 use super::scaling::ScalingRow;
 use super::stalls::{Stalls, Waited};
+use super::traffic::Traffic;
 use crate::faults::FaultId;
 
 /// Number of the stack's components.
@@ -284,6 +285,8 @@ pub struct Recorder {
     pub request_log: RequestLog,
     /// Why calls and requests failed, and how time was spent.
     pub reasons: Reasons,
+    /// Calls between services over time; recorded only if it is set before the run.
+    pub traffic: Option<Box<Traffic>>,
     /// What has happened since the start, warm-up included.
     pub total: Requests,
     /// Requests that the stack has turned away.
@@ -368,6 +371,7 @@ impl Recorder {
             metrics_bytes: 0,
             request_log: RequestLog::default(),
             reasons: Reasons::new(Instant::ZERO + warmup),
+            traffic: None,
             total: Requests::default(),
             shed: 0,
             window: latency_histogram(2),

@@ -12,6 +12,7 @@ use hms_results::{Columns, Results, ResultsError, Table, frame};
 use hms_sim::cluster::topology::Topology;
 use hms_sim::faults::{FaultId, Schedule, Victims};
 use hms_sim::services::placement::Placement;
+use hms_sim::world::Traffic;
 use hms_trial::{DEFINITIONS, Definition, Objective, Outcome, TraceRow};
 use polars::prelude::DataFrame;
 use thiserror::Error;
@@ -43,6 +44,8 @@ pub struct Chronicle {
     pub picture: plots::Run,
     /// The other columns of the series, one value per row: name, unit and values.
     pub columns: Vec<SeriesColumn>,
+    /// Calls between services over time. Only a [`Recording`](super::Recording) has them.
+    pub traffic: Option<Arc<Traffic>>,
     /// Hash over every event, 16 hexadecimal digits.
     pub hash: String,
     /// Events dispatched.
@@ -140,7 +143,11 @@ impl Chronicle {
             objectives: outcome.objectives,
             trace: outcome.recorder.trace,
         };
-        Chronicle::new(inputs, schedule, &tables, rest)
+        let traffic = outcome.recorder.traffic.map(|mut traffic| {
+            traffic.end_interval();
+            Arc::from(traffic)
+        });
+        Chronicle { traffic, ..Chronicle::new(inputs, schedule, &tables, rest) }
     }
 
     /// Reads it from the folder of a run. Every file is checked against the manifest.
@@ -184,6 +191,7 @@ impl Chronicle {
             reasons,
             picture,
             columns: columns(&tables.series),
+            traffic: None,
             hash,
             events,
         };

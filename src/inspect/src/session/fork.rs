@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use hms_inputs::input_files::check_overrides;
+use hms_inputs::parameters::parameters;
 use hms_inputs::{InputError, Inputs, Texts};
 use hms_machine::Instant;
 use hms_scenario::model::Scenario;
@@ -24,6 +25,51 @@ pub struct Fork {
     /// Another configuration, taken by every node at that instant as by an operator's reload (see
     /// [`Node::reconfigure`]).
     pub stack: Option<Configuration>,
+}
+
+/// Components that a node sets up when it boots, and parameters that it reads only then.
+const READ_AT_BOOT: [&str; 21] = [
+    "active_check.",
+    "anomaly.",
+    "bulkhead.",
+    "checks.",
+    "concurrency.",
+    "connections.",
+    "coordination.",
+    "endpoints.",
+    "health.",
+    "hedge.",
+    "history.",
+    "optimizer.",
+    "outlier.",
+    "passive_check.",
+    "rate_limit.",
+    "retry_budget.",
+    "rollout.",
+    "shedding.",
+    "supervisor.leader_stable",
+    "swim.",
+    "throttle.",
+];
+
+impl Fork {
+    /// The settings that it changes from those of `before`, and that a running node may not take
+    /// before it boots again. Only a new run applies them for certain.
+    pub fn delayed_settings(&self, before: &Configuration) -> Vec<&'static str> {
+        let Some(after) = &self.stack else { return Vec::new() };
+        let pairs = parameters(before).into_iter().zip(parameters(after));
+        let changed = pairs.filter(|((_, old), (_, new))| old != new);
+        let mut names: Vec<&'static str> = changed.map(|((tunable, _), _)| tunable.name).collect();
+        for (one, other) in [(before, after), (after, before)] {
+            let known: Vec<_> = other.overrides.settings().collect();
+            let changed = one.overrides.settings().filter(|setting| !known.contains(setting));
+            names.extend(changed.map(|(_, name, _)| name));
+        }
+        names.retain(|name| READ_AT_BOOT.iter().any(|start| name.starts_with(start)));
+        names.sort_unstable();
+        names.dedup();
+        names
+    }
 }
 
 /// Why a fork is impossible.
@@ -92,6 +138,10 @@ impl Session {
         let recorder = &mut simulation.model.recorder;
         recorder.trace = chronicle.trace[..self.rows()].to_vec();
         recorder.series = self.series_so_far().to_vec();
+        if let (Some(traffic), Some(whole)) = (&mut recorder.traffic, &chronicle.traffic) {
+            let past = whole.rows.iter().take_while(|row| row.index < traffic.present_index());
+            traffic.rows = past.cloned().collect();
+        }
         if fork.scenario.is_some() {
             let future = inputs.trial().simulation().model.schedule;
             reschedule(&mut simulation, &future, at)?;
@@ -235,6 +285,24 @@ mod tests {
         assert_eq!(forked.hash, chronicle.hash);
         assert!(forked.trace == chronicle.trace, "the trace");
         assert_eq!(forked.objectives, chronicle.objectives);
+        assert_eq!(forked.traffic.unwrap().rows, chronicle.traffic.unwrap().rows);
+    }
+
+    #[test]
+    fn a_fork_names_the_settings_that_running_nodes_do_not_take() {
+        let mut stack = Configuration::default();
+        stack.supervisor.enabled = false;
+        let delayed = |stack: &Configuration| {
+            let fork = Fork { scenario: None, stack: Some(stack.clone()) };
+            fork.delayed_settings(&Configuration::default())
+        };
+        assert_eq!(delayed(&stack), [""; 0]);
+        stack.health.enabled = false;
+        assert_eq!(delayed(&stack), ["health.enabled"]);
+        let all = parameters(&stack);
+        for start in READ_AT_BOOT {
+            assert!(all.iter().any(|(tunable, _)| tunable.name.starts_with(start)), "{start}");
+        }
     }
 
     #[test]

@@ -4,6 +4,7 @@
 use hms_inputs::Inputs;
 use hms_machine::Instant;
 use hms_sim::kernel::{Dispatched, Limits, RunEnd, RunError};
+use hms_sim::world::Traffic;
 use hms_trial::{ClusterSimulation, SeriesRow, TraceRow, Trial, stepping};
 
 use super::chronicle::Chronicle;
@@ -21,7 +22,9 @@ impl Recording {
     /// A trial at its beginning.
     pub fn new(inputs: Inputs) -> Recording {
         let trial = inputs.trial();
-        let simulation = trial.simulation();
+        let mut simulation = trial.simulation();
+        let traffic = Traffic::new(inputs.scenario().run.duration);
+        simulation.model.recorder.traffic = Some(Box::new(traffic));
         Recording::of(inputs, simulation)
     }
 
@@ -254,6 +257,22 @@ mod tests {
         let (chronicle, session) = session();
         assert_eq!(chronicle.hash, fixture::run(&inputs).hash.to_string());
         assert!(session.snapshots() > 10, "{}", session.snapshots());
+    }
+
+    #[test]
+    fn the_traffic_of_the_clients_adds_up_to_their_requests() {
+        let (chronicle, _) = session();
+        let total = fixture::run(&fixture::inputs(1)).recorder.total;
+        let (mut calls, mut failed) = (0, 0);
+        for row in &chronicle.traffic.unwrap().rows {
+            for ((caller, _), counts) in &row.calls {
+                if let hms_machine::CallSource::Load(_) = caller {
+                    calls += counts.calls;
+                    failed += counts.failed;
+                }
+            }
+        }
+        assert_eq!((calls, failed), (total.started, total.failed));
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Snapshots of a simulation along its run, spread evenly over its events.
 //!
-//! They do not include the rows of the trace and the series: the run that took the snapshots has
+//! They do not include the rows of trace, series and traffic: the run that took the snapshots has
 //! them, and they would make each clone larger than the one before.
 
 use hms_machine::Instant;
@@ -90,11 +90,15 @@ impl Snapshots {
 
 fn take(simulation: &mut ClusterSimulation) -> Snapshot {
     let recorder = &mut simulation.model.recorder;
-    let (trace, series) =
-        (std::mem::take(&mut recorder.trace), std::mem::take(&mut recorder.series));
+    let trace = std::mem::take(&mut recorder.trace);
+    let series = std::mem::take(&mut recorder.series);
+    let intervals = recorder.traffic.as_mut().map(|traffic| std::mem::take(&mut traffic.rows));
     let clone = stepping::copy(simulation);
     let snapshot = Snapshot { simulation: clone, trace: trace.len(), series: series.len() };
     let recorder = &mut simulation.model.recorder;
     (recorder.trace, recorder.series) = (trace, series);
+    if let (Some(traffic), Some(rows)) = (&mut recorder.traffic, intervals) {
+        traffic.rows = rows;
+    }
     snapshot
 }

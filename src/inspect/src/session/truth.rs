@@ -42,6 +42,8 @@ pub struct Truth {
     pub leaders: Vec<NodeId>,
     /// Breakers that are not closed: their node, and the service and agent that they protect.
     pub breakers: Vec<(NodeId, ServiceId, Option<AgentId>, BreakerState)>,
+    /// Agents that a node has ejected from its load balancing, with that node.
+    pub ejected: Vec<(NodeId, AgentId)>,
     /// Recovery actions in progress: the agent, the action, and the cause.
     pub recoveries: Vec<(AgentId, Rung, Cause)>,
     /// Nodes that are reported as degraded, and why.
@@ -100,6 +102,7 @@ impl Truth {
         self.suspicions.retain(|(by, ..)| *by != node);
         self.leaders.retain(|leader| *leader != node);
         self.breakers.retain(|(by, ..)| *by != node);
+        self.ejected.retain(|(by, _)| *by != node);
         self.degraded_nodes.retain(|(known, _)| *known != node);
     }
 
@@ -152,10 +155,10 @@ impl Truth {
             Record::AgentFailed { agent, .. } | Record::AgentHealthy(agent) => {
                 self.degraded.retain(|(known, _)| *known != agent);
             }
+            Record::Ejected(agent) => add(&mut self.ejected, (node, agent)),
+            Record::Readmitted(agent) => self.ejected.retain(|known| *known != (node, agent)),
             Record::RecoveryHeld(_)
             | Record::Moved { .. }
-            | Record::Ejected(_)
-            | Record::Readmitted(_)
             | Record::Quarantined { .. }
             | Record::Whole { .. }
             | Record::Change(_)
