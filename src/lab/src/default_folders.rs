@@ -23,8 +23,13 @@ pub fn first(name: &str) -> PathBuf {
 /// The folders for results of this name, in the order in which they are taken: `results/NAME`,
 /// `results/NAME-2` and so on.
 pub fn numbered(name: &str) -> impl Iterator<Item = PathBuf> {
-    std::iter::once(first(name))
-        .chain((2..).map(move |number: u32| first(&format!("{name}-{number}"))))
+    numbered_in(Path::new(RESULTS), name)
+}
+
+/// The same in another folder than `results`.
+pub fn numbered_in(parent: &Path, name: &str) -> impl Iterator<Item = PathBuf> {
+    let others = (2..).map(move |number: u32| parent.join(format!("{name}-{number}")));
+    std::iter::once(parent.join(name)).chain(others)
 }
 
 /// Whether there is nothing at this place, or an empty folder.

@@ -106,14 +106,17 @@ pub fn run(
     Ok(Outcome { answer, wall: began.elapsed() })
 }
 
-/// The named folder; otherwise the first one of the scenario's name that holds this search or is
-/// free.
+/// The first folder of the scenario's name in `parent` that holds this search or is free.
+pub fn default_folder(plan: &TuningProblem, parent: &Path) -> PathBuf {
+    default_folders::numbered_in(parent, &plan.name())
+        .find(|folder| plan.is_in(folder) || default_folders::is_free(folder))
+        .expect("there are more numbers than folders")
+}
+
+/// The named folder, or else the default one.
 fn choose_folder(plan: &TuningProblem, options: &Options) -> (PathBuf, Opening) {
-    let out = options.out.clone().unwrap_or_else(|| {
-        default_folders::numbered(&plan.name())
-            .find(|folder| plan.is_in(folder) || default_folders::is_free(folder))
-            .expect("there are more numbers than folders")
-    });
+    let results = Path::new(default_folders::RESULTS);
+    let out = options.out.clone().unwrap_or_else(|| default_folder(plan, results));
     let opening = match options.start {
         Start::Fresh => Opening::Fresh,
         Start::Resume => Opening::Resume,

@@ -50,6 +50,8 @@ pub struct Outcome {
     pub stack: PathBuf,
     /// Both, ready to run.
     pub inputs: Inputs,
+    /// The files that have settings, which an export can patch.
+    pub settings_files: Vec<PathBuf>,
     /// What was measured, read, assumed and ignored, in this order.
     pub notes: Vec<Note>,
     /// The scenario beside the traces, or why it could not be simulated; `None` without traces.
@@ -165,7 +167,8 @@ pub fn import(paths: &[PathBuf], options: &Options, stop: Stop<'_>) -> Result<Ou
     write(&texts, &options.out, &stack)?;
     notes.extend(texts.notes);
     notes.sort_by_key(|note| note.kind);
-    Ok(Outcome { scenario: options.out.clone(), stack, inputs, notes, check })
+    let settings_files = found.settings.iter().map(|source| PathBuf::from(&source.name)).collect();
+    Ok(Outcome { scenario: options.out.clone(), stack, inputs, settings_files, notes, check })
 }
 
 /// Compares a scenario with the traces in files and folders, which are the share `sampling` of all

@@ -66,7 +66,7 @@ pub fn draw_chart(chart: &Chart, format: Format, tone: Tone) -> Vec<u8> {
         canvas.rectangle((from, panel.top), (until.max(from + 1.0), panel.bottom), theme.shade);
     }
     let mut legend = Vec::new();
-    for (place, curve) in chart.curves.iter().enumerate() {
+    for (curve, place) in chart.curves.iter().zip(chart.color_places()) {
         let color = color(place);
         for part in curve.points.split(|point| !point[1].is_finite()) {
             if curve.dots {
@@ -94,6 +94,22 @@ fn color(place: usize) -> Color {
 }
 
 impl Chart {
+    /// For each curve, the place of its color in [`CURVE_COLORS`], which repeat. Series of metrics
+    /// with the label `outcome` get cool colors for `ok` and warm ones for failures.
+    pub fn color_places(&self) -> Vec<usize> {
+        let (mut cool, mut warm) =
+            ([2, 0, 5].into_iter().cycle(), [1, 4, 3, 6].into_iter().cycle());
+        let place = |(place, curve): (usize, &ChartCurve)| {
+            let own = match curve.name.split_once("outcome=\"") {
+                Some((_, outcome)) if outcome.starts_with("ok\"") => cool.next(),
+                Some(_) => warm.next(),
+                None => None,
+            };
+            own.unwrap_or(place)
+        };
+        self.curves.iter().enumerate().map(place).collect()
+    }
+
     /// Least and greatest value across and up, with some air.
     fn bounds(&self) -> ((f64, f64), (f64, f64)) {
         let points = || {

@@ -5,12 +5,12 @@
 //! conditions that are derived from the scenario.
 
 use hms_inputs::{InputError, Inputs};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::analysis::alterations::Alteration;
 
 /// The scenario, or a variant of it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Condition {
     /// The scenario as it is.

@@ -24,7 +24,7 @@ const ERROR_RATE_WEIGHT: f64 = 0.2;
 const LOSS_MIN: f64 = 1e-4;
 
 /// The figures of a trial, or their means over several.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Figures {
     /// Failed requests of clients / requests (`client_loss`).
     pub error_rate: f64,
@@ -122,7 +122,7 @@ impl Objective {
 }
 
 /// A figure that a candidate may not make much worse than it is in the baseline.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Constraint {
     /// The error rate: at most a tenth higher, plus one request in 10,000.

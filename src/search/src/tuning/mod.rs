@@ -15,6 +15,7 @@
 //! | `verdict` | the comparison with the baseline, on held-out seeds |
 //! | `problem`, `run` | the inputs, and a complete search in a folder |
 //! | `result`, `report`, `tables` | the result in words, and its files |
+//! | `folder` | the history and the result, read back for display |
 //! | `recommendation` | the result for an export, and the verdict on what that writes |
 //!
 //! **Contract.** The result depends on the scenario, the baseline, the seed, the number of trials
@@ -25,6 +26,7 @@ mod catalog;
 mod choice;
 mod conditions;
 mod figures;
+pub mod folder;
 mod problem;
 mod rating;
 mod recommendation;
@@ -44,7 +46,7 @@ pub use figures::{Constraint, Figures, Objective};
 pub use problem::{TuningError, TuningProblem};
 pub use recommendation::{NoRecommendation, Recommendation, Verdict};
 pub use report::{CANDIDATE, RESULT_FILE};
-pub use result::{Change, Row, TuningResult};
+pub use result::{Change, Row, TuningResult, percent, time_text};
 pub use run::{Phase, TuningOptions, TuningProgress, tune};
 pub use search::{SearchEnd, Step};
 pub use space::Gene;

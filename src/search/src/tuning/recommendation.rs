@@ -37,9 +37,9 @@ pub(super) const RECOMMENDATION_FILE: &str = "recommendation.json";
 /// Everything that an export needs, so that the user's scenario may move or change.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Stored {
-    verdict: Verdict,
+    pub(super) verdict: Verdict,
     /// The winner's `[[override]]` tables.
-    changes: String,
+    pub(super) changes: String,
     objective: Objective,
     seed: u64,
     scenario: String,
@@ -140,6 +140,24 @@ impl Stored {
             baseline: inputs.stack_text().to_owned(),
         }
     }
+
+    /// Reads the file of a folder, and the inputs that it holds.
+    pub(super) fn read(folder: &Path) -> Result<(Stored, Inputs), NoRecommendation> {
+        let path = folder.join(RECOMMENDATION_FILE);
+        let unreadable = |cause: String| NoRecommendation::Unreadable { path: path.clone(), cause };
+        let bytes = fs::read(&path).map_err(|error| unreadable(error.to_string()))?;
+        let stored: Stored =
+            serde_json::from_slice(&bytes).map_err(|error| unreadable(error.to_string()))?;
+        let files = stored.files.iter().cloned().map(|(name, content)| SideFile { name, content });
+        let texts = Texts {
+            scenario: stored.scenario.clone(),
+            files: files.collect(),
+            stack: stored.baseline.clone(),
+        };
+        let inputs = Inputs::from_texts(texts, Seed(stored.seed), Detail::Changes)
+            .map_err(|error| unreadable(error.to_string()))?;
+        Ok((stored, inputs))
+    }
 }
 
 impl Recommendation {
@@ -163,19 +181,13 @@ impl Recommendation {
         if !folder.join(RESULT_FILE).is_file() {
             return Err(NoRecommendation::Unfinished(folder.to_owned()));
         }
-        let path = folder.join(RECOMMENDATION_FILE);
-        let unreadable = |cause: String| NoRecommendation::Unreadable { path: path.clone(), cause };
-        let bytes = fs::read(&path).map_err(|error| unreadable(error.to_string()))?;
-        let Stored { verdict, changes, objective, seed, scenario, files, baseline } =
-            serde_json::from_slice(&bytes).map_err(|error| unreadable(error.to_string()))?;
+        let (Stored { verdict, changes, objective, .. }, inputs) = Stored::read(folder)?;
         if !verdict.finding.is_confirmed() {
             let (folder, conclusion) = (folder.to_owned(), verdict.conclusion);
             return Err(NoRecommendation::NotConfirmed { folder, conclusion });
         }
-        let files = files.into_iter().map(|(name, content)| SideFile { name, content }).collect();
-        let texts = Texts { scenario, files, stack: baseline };
-        let inputs = Inputs::from_texts(texts, Seed(seed), Detail::Changes)
-            .map_err(|error| unreadable(error.to_string()))?;
+        let path = folder.join(RECOMMENDATION_FILE);
+        let unreadable = |cause: String| NoRecommendation::Unreadable { path, cause };
         let stack = parse_stack(&changes)
             .map_err(|_| unreadable("its changes are not valid overrides".to_owned()))?;
         let settings = stack.overrides.settings();

@@ -122,11 +122,7 @@ impl Change {
 
     /// Its share of the gain as text. A change without one keeps the winner within a constraint.
     pub fn share_text(&self) -> String {
-        if self.share < 0.005 {
-            "safeguard".to_owned()
-        } else {
-            format!("{:.0} %", 100.0 * self.share)
-        }
+        share_text(self.share)
     }
 
     fn to_json(&self) -> serde_json::Value {
@@ -145,6 +141,8 @@ impl Change {
         json!({
             "scope": scope, "setting": self.gene.setting.name, "baseline": self.gene.baseline.map(plain), "value": plain(self.value),
             "share": self.share, "text": self.sentence(), "native": self.native(),
+            "place": self.gene.place(), "label": self.gene.setting.label,
+            "before": self.gene.text(self.gene.baseline), "after": self.gene.text(Some(self.value)),
         })
     }
 }
@@ -366,6 +364,7 @@ impl TuningResult {
             "p": confirmation.p,
             "changes": self.changes.iter().map(Change::to_json).collect::<Vec<_>>(),
             "notes": self.notes(),
+            "systems": self.systems,
             "conditions": confirmation.comparisons,
             "ended": self.end,
             "generations": self.steps.len() - 1,
@@ -387,16 +386,22 @@ fn describe(constraint: Constraint) -> (&'static str, fn(f64) -> String) {
     }
 }
 
-fn percent(share: f64) -> String {
+/// A share as the result of a search shows it: `22.2 %`, `0.0012 %`.
+pub fn percent(share: f64) -> String {
     format!("{} %", compact(100.0 * share))
 }
 
-fn time_text(seconds: f64) -> String {
+/// A time as the result of a search shows it: `250 ms`, `1.5 s`.
+pub fn time_text(seconds: f64) -> String {
     if seconds > 0.0 && seconds < 1.0 {
         format!("{} ms", compact(1e3 * seconds))
     } else {
         format!("{} s", compact(seconds))
     }
+}
+
+pub(super) fn share_text(share: f64) -> String {
+    if share < 0.005 { "safeguard".to_owned() } else { format!("{:.0} %", 100.0 * share) }
 }
 
 fn two_decimals(value: f64) -> String {
@@ -408,7 +413,7 @@ fn whole(value: f64) -> String {
 }
 
 /// An improvement as the change of the figure, with its interval: ` (−66 %, 95 % CI −61 to −78)`.
-fn relative(improvement: Option<Interval>) -> String {
+pub(super) fn relative(improvement: Option<Interval>) -> String {
     let Some(Interval { estimate, low, high }) = improvement else { return String::new() };
     let signed = |improvement: f64| {
         // Rounding must neither promise that all errors are gone nor hide a small change.

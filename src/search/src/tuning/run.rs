@@ -232,9 +232,7 @@ impl Run<'_> {
             Scoring::new(objective(problem, &baseline).unwrap_or(Objective::ErrorRate), baseline);
         let rng = Rng::new(problem.seed.derive("evolve/variation", 0), 0);
         let mut search = Search::new(&problem.space, scoring, &search_seeds, rng, &self.trials);
-        let end = self.run_generations(&mut search)?;
-        tables::write_search(folder, problem, scoring.objective, &search, &self.trials)
-            .map_err(EvolveError::from)?;
+        let end = self.run_generations(&mut search, scoring.objective)?;
 
         self.show(Phase::Choosing, choice_trials + verdict_trials);
         let validation = first_seeds(&seeds.validation, VALIDATION_SEEDS.0);
@@ -285,9 +283,15 @@ impl Run<'_> {
         })
     }
 
-    /// Runs generations until the search ends, and stores the best candidate after each.
-    fn run_generations(&mut self, search: &mut Search<'_>) -> Result<SearchEnd, EvolveError> {
+    /// Runs generations until the search ends, and stores its tables and the best candidate after
+    /// each.
+    fn run_generations(
+        &mut self,
+        search: &mut Search<'_>,
+        objective: Objective,
+    ) -> Result<SearchEnd, EvolveError> {
         loop {
+            tables::write_search(self.folder, self.problem, objective, search, &self.trials)?;
             if let Some(end) = self.end_of(search) {
                 return Ok(end);
             }

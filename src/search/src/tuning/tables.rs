@@ -163,12 +163,27 @@ fn candidate_columns(
         "Number of its changes.",
         rows.iter().map(|(changes, _)| Some(changes.len() as u64)),
     ));
+    let sentences: Vec<String> =
+        rows.iter().map(|(changes, _)| sentences(problem, changes)).collect();
+    columns.push(texts(
+        "text",
+        "Its changes in words, one on each line.",
+        sentences.iter().map(|text| Some(text.as_str())),
+    ));
     columns.push(texts(
         "overrides",
         "Its changes, as a stack file has them.",
         overrides.iter().map(|text| Some(text.as_str())),
     ));
     columns
+}
+
+fn sentences(problem: &TuningProblem, changes: &Changes) -> String {
+    let sentence = |(gene, value): (&usize, &usize)| {
+        let gene = &problem.space.genes[*gene];
+        Change { value: gene.values[*value], gene: gene.clone(), share: 0.0 }.sentence()
+    };
+    changes.iter().map(sentence).collect::<Vec<_>>().join("\n")
 }
 
 /// The verdict in the form that campaigns store.

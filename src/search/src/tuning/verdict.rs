@@ -51,7 +51,7 @@ pub(super) enum Side {
 }
 
 /// Baseline and winner in one condition.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Comparison {
     /// The condition.
     pub condition: Condition,

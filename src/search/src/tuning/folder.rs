@@ -1,0 +1,216 @@
+//! Reads the folder of a search of a scenario, for display: its history while it runs, and its
+//! result when it has ended.
+
+use std::fs;
+use std::path::Path;
+
+use hms_evolve::proof::bootstrap::Interval;
+use hms_inputs::Inputs;
+use hms_results::Columns;
+use hms_stack::Configuration;
+use hms_trial::parse_stack;
+use hms_trial::settings::with_setting;
+use serde::Deserialize;
+
+use super::figures::Objective;
+use super::recommendation::{NoRecommendation, Stored, Verdict};
+use super::report::RESULT_FILE;
+use super::result::{relative, share_text};
+use super::search::SEARCH_SEEDS;
+use super::verdict::Comparison;
+use crate::storage::SCENARIO_SEARCH;
+use crate::storage::tables::{GENERATIONS, HISTORY};
+
+/// A candidate that a search has tried. Its figures are means over the seeds that it ran.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Candidate {
+    /// Trials of the search at the end of the candidate's generation.
+    pub trials: f64,
+    /// The number of its seeds.
+    pub seeds: usize,
+    /// The value of the objective.
+    pub objective: f64,
+    /// The error rate.
+    pub error_rate: f64,
+    /// The p99 latency in seconds, with failed requests at their deadline.
+    pub latency_p99: f64,
+    /// Its changes in words, one on each line.
+    pub text: String,
+    /// Its changes as `[[override]]` tables.
+    pub overrides: String,
+}
+
+impl Candidate {
+    /// Whether it ran on all search seeds. Others were stopped early, and their figures are rough.
+    pub fn is_complete(&self) -> bool {
+        self.seeds >= SEARCH_SEEDS
+    }
+}
+
+/// The generations of a search so far.
+#[derive(Clone, Debug, PartialEq)]
+pub struct History {
+    /// What is minimized.
+    pub objective: Objective,
+    /// After each generation: the trials so far, and the objective of the best feasible candidate.
+    pub best: Vec<[f64; 2]>,
+    /// The baseline, then all others whose trials ended.
+    pub candidates: Vec<Candidate>,
+}
+
+/// A change of a stored result.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+pub struct StoredChange {
+    /// Where it applies, such as `checkout → orders-db`.
+    pub place: String,
+    /// The name of the setting.
+    pub label: String,
+    /// The baseline's value, for people to read.
+    pub before: String,
+    /// The new value.
+    pub after: String,
+    /// The whole change in words.
+    pub text: String,
+    /// Its share of the gain, from 0 to 1.
+    pub share: f64,
+    /// The line for the configuration of the user's own system.
+    pub native: Option<String>,
+}
+
+impl StoredChange {
+    /// See [`Change::share_text`](super::Change::share_text).
+    pub fn share_text(&self) -> String {
+        share_text(self.share)
+    }
+}
+
+/// The figures of a stored result.
+#[derive(Clone, Debug, Deserialize)]
+pub struct Findings {
+    /// The name of the baseline.
+    pub baseline: String,
+    /// The winner's changes, the most valuable first.
+    pub changes: Vec<StoredChange>,
+    /// Baseline and winner on held-out seeds: in the scenario, then in the other conditions.
+    pub conditions: Vec<Comparison>,
+    /// The share by which the objective is lower, with its 95 % interval.
+    pub improvement: Option<Interval>,
+    /// The same of the error rate.
+    pub error_rate_improvement: Option<Interval>,
+    /// What a user must know to apply the changes and to read the figures.
+    pub notes: Vec<String>,
+    /// The real systems to which the changes can be exported.
+    #[serde(default)]
+    pub systems: Vec<String>,
+    /// Trials of search, choice and verdict.
+    pub trials: u64,
+}
+
+impl Findings {
+    /// The change of the error rate as the headline has it: `−66 %, 95 % CI −61 to −78`.
+    pub fn error_rate_change(&self) -> String {
+        relative(self.error_rate_improvement).trim_matches([' ', '(', ')']).to_owned()
+    }
+}
+
+/// A search that has ended, as its folder keeps it.
+#[derive(Clone, Debug)]
+pub struct StoredResult {
+    /// The scenario with the baseline and the seed of the search.
+    pub inputs: Inputs,
+    /// The verdict in sentences.
+    pub verdict: Verdict,
+    /// The recommended changes as `[[override]]` tables; empty if the gain is not confirmed.
+    pub overrides: String,
+    /// The changes and figures.
+    pub findings: Findings,
+}
+
+/// Whether a folder holds a search of a scenario, complete or not.
+pub fn is_in(folder: &Path) -> bool {
+    folder.join(SCENARIO_SEARCH).is_file()
+}
+
+/// The baseline with the `[[override]]` tables of a candidate; `None` if they are not valid.
+pub fn with_overrides(baseline: &Configuration, overrides: &str) -> Option<Configuration> {
+    let changes = parse_stack(overrides).ok()?;
+    let settings = changes.overrides.settings();
+    Some(settings.fold(baseline.clone(), |stack, (scope, name, value)| {
+        with_setting(&stack, scope, name, value)
+    }))
+}
+
+impl History {
+    /// Reads the tables of a folder; `None` if the search has not written any yet.
+    ///
+    /// # Errors
+    /// [`NoRecommendation::Unreadable`].
+    pub fn read(folder: &Path) -> Result<Option<History>, NoRecommendation> {
+        if !folder.join(GENERATIONS).is_file() {
+            return Ok(None);
+        }
+        let unreadable = |file: &str, cause: String| NoRecommendation::Unreadable {
+            path: folder.join(file),
+            cause,
+        };
+        let read = |file: &str| {
+            Columns::read(&folder.join(file)).map_err(|error| unreadable(file, error.to_string()))
+        };
+        let history = History::of(&read(GENERATIONS)?, &read(HISTORY)?);
+        history.map(Some).ok_or_else(|| unreadable(HISTORY, "a column is missing".to_owned()))
+    }
+
+    fn of(generations: &Columns, history: &Columns) -> Option<History> {
+        let has_slos = history.number(Objective::SloExcess.column()).is_some();
+        let objective = if has_slos { Objective::SloExcess } else { Objective::ErrorRate };
+        let trials = generations.number("trials")?;
+        let best = trials.iter().zip(generations.number("best")?).map(|(x, y)| [*x, *y]).collect();
+        let generation = history.number("generation")?;
+        let seeds = history.number("replicates")?;
+        let values = history.number(objective.column())?;
+        let error_rates = history.number(Objective::ErrorRate.column())?;
+        let latencies = history.number("latency_all_p99")?;
+        let overrides = history.text("overrides")?;
+        let texts = history.text("text").unwrap_or(overrides);
+        let candidate = |row: usize| Candidate {
+            trials: trials.get(generation[row] as usize).copied().unwrap_or(f64::NAN),
+            seeds: seeds[row] as usize,
+            objective: values[row],
+            error_rate: error_rates[row],
+            latency_p99: latencies[row],
+            text: texts[row].clone(),
+            overrides: overrides[row].clone(),
+        };
+        let candidates = (0..history.rows).map(candidate);
+        let measured = |one: &Candidate| one.objective.is_finite() && one.trials.is_finite();
+        Some(History { objective, best, candidates: candidates.filter(measured).collect() })
+    }
+}
+
+impl StoredResult {
+    /// Reads the result in a folder; `None` if the search has not ended.
+    ///
+    /// # Errors
+    /// [`NoRecommendation::Unreadable`].
+    pub fn read(folder: &Path) -> Result<Option<StoredResult>, NoRecommendation> {
+        let path = folder.join(RESULT_FILE);
+        if !path.is_file() {
+            return Ok(None);
+        }
+        let unreadable = |cause: String| NoRecommendation::Unreadable { path: path.clone(), cause };
+        let bytes = fs::read(&path).map_err(|error| unreadable(error.to_string()))?;
+        let findings: Findings =
+            serde_json::from_slice(&bytes).map_err(|error| unreadable(error.to_string()))?;
+        if findings.conditions.is_empty() {
+            return Err(unreadable("it has no `conditions`".to_owned()));
+        }
+        let (Stored { verdict, changes, .. }, inputs) = Stored::read(folder)?;
+        Ok(Some(StoredResult { inputs, verdict, overrides: changes, findings }))
+    }
+
+    /// Baseline and winner under the scenario's own faults.
+    pub fn in_scenario(&self) -> &Comparison {
+        &self.findings.conditions[0]
+    }
+}
