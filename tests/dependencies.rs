@@ -102,6 +102,23 @@ const ALLOWED: &[(&str, &[&str])] = &[
         ],
     ),
     (
+        "hms-gui",
+        &[
+            "hms-machine",
+            "hms-scenario",
+            "hms-stack",
+            "hms-evolve",
+            "hms-sim",
+            "hms-trial",
+            "hms-inputs",
+            "hms-results",
+            "hms-study",
+            "hms-search",
+            "hms-inspect",
+            "hms-lab",
+        ],
+    ),
+    (
         "hms",
         &[
             "hms-machine",
@@ -118,23 +135,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "hms-inspect",
             "hms-verify",
             "hms-lab",
-        ],
-    ),
-    (
-        "hms-gui",
-        &[
-            "hms-machine",
-            "hms-scenario",
-            "hms-stack",
-            "hms-evolve",
-            "hms-sim",
-            "hms-trial",
-            "hms-inputs",
-            "hms-results",
-            "hms-study",
-            "hms-search",
-            "hms-inspect",
-            "hms-lab",
+            "hms-gui",
         ],
     ),
     (

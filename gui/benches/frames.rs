@@ -5,21 +5,24 @@
 //! since others may work on the machine as well; of what is waited for (opening, going to an
 //! instant) both are told. Nothing here is asserted: times belong to machines. Words on the command
 //! line choose what is measured: `frames` (or the name of a panel, as in `hms-gui --panel`),
-//! `open`, `scrub`. The goals stand behind the figures.
+//! `steps`, `open`, `scrub`. The goals stand behind the figures.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant as WallInstant};
 
 use cpu_time::{ProcessTime, ThreadTime};
 use hms_gui::app::{App, Options};
-use hms_gui::command::Command;
+use hms_gui::command::{Command, Draft};
 use hms_gui::panels::Panel;
 use hms_gui::view::RunId;
+use hms_gui::view::draft::Model;
+use hms_gui::view::graph::Selection;
+use hms_gui::view::page::Page;
 use hms_gui::view::run::{Origin, RunView};
 use hms_gui::view::search::Search;
 use hms_gui::worker::{Ask, Report, Request, Workers, run};
 use hms_inputs::Inputs;
-use hms_inspect::session::Chronicle;
+use hms_inspect::session::{Chronicle, Session};
 use hms_machine::{AgentId, Cause, Instant, NodeId, Record, Rung, Seed};
 use hms_results::{Build, Columns};
 use hms_trial::{Detail, TraceKind, TraceRow};
@@ -41,6 +44,9 @@ fn main() {
         Panel::ALL.into_iter().filter(|panel| chosen("frames") || named(panel)).collect();
     if !panels.is_empty() {
         all_frames(&panels);
+    }
+    if chosen("frames") || chosen("steps") {
+        steps();
     }
     if chosen("open") {
         open();
@@ -87,6 +93,48 @@ fn all_frames(panels: &[Panel]) {
     for panel in panels {
         for size in SIZES {
             frames(*panel, size, &runs, &search);
+        }
+    }
+}
+
+/// A scenario of 50 services in layers, each of which calls up to three others.
+fn fifty_services() -> String {
+    let mut text = "version = 1\nname = 'fifty'\n[run]\nduration = '40s'\n[cluster]\nnodes = 12\n\
+        [[load]]\nname = 'users'\nservice = 'service-0'\narrivals = '10/s'\n\
+        [[fault]]\nkind = 'gray'\nat = '10s'\nfor = '20s'\nerrors = 0.5\ntarget = { service = 'service-40' }\n"
+        .to_owned();
+    for service in 0..50 {
+        let children = (3 * service + 1..=3 * service + 3).filter(|callee| *callee < 50);
+        let shared = (17..40).contains(&service).then_some(40 + service % 10);
+        let calls: Vec<String> = children
+            .chain(shared)
+            .map(|callee| format!("{{ service = 'service-{callee}' }}"))
+            .collect();
+        text += &format!(
+            "[[service]]\nname = 'service-{service}'\nreplicas = 3\ncall = [{}]\n",
+            calls.join(", ")
+        );
+    }
+    text
+}
+
+/// The pages with the service graph: 50 services, and two runs with a million points a curve.
+fn steps() {
+    let scenario = fifty_services();
+    let (chronicle, _) = Session::again(&inputs(&scenario, Detail::Changes), 1, &mut |_, _| true)
+        .expect("the scenario runs");
+    let large = enlarged(&chronicle);
+    let runs = [1, 2].map(|id| Arc::new(RunView::new(RunId(id), Origin::default(), large.clone())));
+    for page in [Page::Model, Page::Simulate] {
+        for size in SIZES {
+            let mut app = App::new(Options::default());
+            app.want(Command::Edit(Draft::Scenario, scenario.clone()));
+            app.view.drafts.model = Some(Arc::new(Model::of(chronicle.inputs.clone())));
+            (app.view.runs, app.view.page) = (runs.to_vec(), page);
+            app.want(Command::Show(runs[0].id));
+            app.want(Command::Overlay(Some(runs[1].id)));
+            app.want(Command::Select(Some(Selection::Service("service-3".to_owned()))));
+            measure(app, page.title(), size, chronicle.end());
         }
     }
 }
@@ -187,8 +235,6 @@ fn enlarged(chronicle: &Chronicle) -> Chronicle {
     large
 }
 
-/// Builds frames of a panel while somebody zooms and scrubs; the picture is cut into triangles as
-/// well, as it is before it is drawn.
 fn frames(panel: Panel, size: egui::Vec2, runs: &[Arc<RunView>; 2], search: &Arc<Search>) {
     let mut app = App::new(Options { panel: Some(panel), ..Options::default() });
     let run = &runs[0];
@@ -196,12 +242,18 @@ fn frames(panel: Panel, size: egui::Vec2, runs: &[Arc<RunView>; 2], search: &Arc
     app.view.search = Some(Arc::clone(search));
     app.want(Command::Show(run.id));
     app.want(Command::SelectIncident(Some(0)));
+    measure(app, panel.title(), size, run.chronicle.end());
+}
+
+/// Builds frames while somebody zooms and scrubs; the picture is cut into triangles as well, as it
+/// is before it is drawn.
+fn measure(mut app: App, title: &str, size: egui::Vec2, end: Instant) {
     let context = egui::Context::default();
     let window = egui::Rect::from_min_size(egui::Pos2::ZERO, size);
     let mut times = Vec::with_capacity(FRAMES);
     for frame in 0..FRAMES + 20 {
         app.want(Command::Seek(Instant::from_nanos(
-            run.chronicle.end().as_nanos() / FRAMES as u64 * (frame as u64 % FRAMES as u64),
+            end.as_nanos() / FRAMES as u64 * (frame as u64 % FRAMES as u64),
         )));
         let pointer = egui::pos2(800.0, 200.0);
         let events = vec![
@@ -220,9 +272,9 @@ fn frames(panel: Panel, size: egui::Vec2, runs: &[Arc<RunView>; 2], search: &Arc
         output.textures_delta.clear();
         let triangles = context.tessellate(output.shapes, output.pixels_per_point);
         let took = began.elapsed().as_secs_f64() * 1e3;
-        assert!(!triangles.is_empty());
         // The first frames lay out fonts.
         if frame >= 20 {
+            assert!(!triangles.is_empty());
             times.push(took);
         }
     }
@@ -231,7 +283,7 @@ fn frames(panel: Panel, size: egui::Vec2, runs: &[Arc<RunView>; 2], search: &Arc
     println!(
         "frame with {:<14} in front, {} x {}: p50 {:.2} ms, p99 {:.2} ms of CPU time (goal: p99 \
          below 8 ms)",
-        panel.title(),
+        title,
         size.x,
         size.y,
         at(0.5),
@@ -276,6 +328,7 @@ fn scrub() {
         replicates: 1,
         first: RunId(1),
         command_line: None,
+        configuration: None,
     };
     let (mut workers, began) = (Workers::default(), WallInstant::now());
     workers.start(move |desk| run(desk, &request));

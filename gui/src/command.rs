@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use hms_lab::export::System;
 use hms_machine::{Instant, NodeId};
 use hms_search::Opening;
 use hms_stack::{Configuration, Value};
@@ -9,12 +10,65 @@ use hms_stack::{Configuration, Value};
 use crate::view::RunId;
 use crate::view::compare::Question;
 pub use crate::view::draft::Draft;
+use crate::view::editing::Edit;
+use crate::view::examples::Example;
+use crate::view::exchange::ImportRequest;
+use crate::view::graph::Selection;
 use crate::view::injection::Injection;
+use crate::view::page::Page;
 use crate::view::panel::Panel;
 
 /// A command. Panels collect commands while a frame is drawn; the app carries them out afterwards.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Command {
+    /// Go to a page, and start what it needs: the run of the draft, the cost of a search, or the
+    /// patch.
+    Go(Page),
+    /// Make an example the model, and run it.
+    OpenExample(Example),
+    /// Begin a new model.
+    DrawSystem,
+    /// Make a model of traces and settings.
+    Import(ImportRequest),
+    /// Stop that.
+    CancelImport,
+    /// Make the inputs of the shown run the model.
+    AdoptRun,
+    /// Open or import files and folders, whichever their content asks for.
+    Drop(Vec<PathBuf>),
+    /// Show the settings of a part of the graph, or of none.
+    Select(Option<Selection>),
+    /// Change the model.
+    Change(Edit),
+    /// Take back the last edit.
+    Undo,
+    /// Make the edit again that was taken back last.
+    Redo,
+    /// Make a built-in stack the settings of the model.
+    UseStack(&'static str),
+    /// Revert both texts to their files, and then carry out a command that waited for that.
+    DiscardAll(Option<Box<Command>>),
+    /// Keep the edits, and drop the command that would have replaced them.
+    KeepEdits,
+    /// Draw another run behind the shown one, or none.
+    Overlay(Option<RunId>),
+    /// Search for better settings of the model, or continue that.
+    Optimize,
+    /// Stop that search; its trials are kept.
+    StopOptimizing,
+    /// Run the baseline of the search with some changes, and show it beside the baseline.
+    RunCandidate {
+        /// The name of the configuration.
+        name: String,
+        /// The changes, as `[[override]]` tables.
+        overrides: String,
+    },
+    /// Write the recommended changes in the terms of this system.
+    ExportTo(System),
+    /// Write them as a diff of these files; without any, as a fragment.
+    PatchFiles(Vec<PathBuf>),
+    /// Save the patch.
+    SavePatch,
     /// Ask for a file or folder and open it.
     Pick(Kind),
     /// Open a file or folder of any kind.
@@ -69,8 +123,7 @@ pub enum Command {
     /// Inject a fault into a host at the selected instant, or at the present one of a run in
     /// progress; the run continues from there as a fork.
     Inject(NodeId, Injection),
-    /// Fork the shown run before its faults, with every component of the stack off, and compare the
-    /// two.
+    /// Run scenario and seed of the shown run with the stack `off`, and compare the two.
     WithoutHealing,
     /// Have a recent run again, by its position in the list.
     RunAgain(usize),
@@ -151,4 +204,10 @@ pub enum Kind {
     Results,
     /// An optimization campaign.
     Campaign,
+    /// Files with traces or settings.
+    Import,
+    /// A folder of such files.
+    ImportFolder,
+    /// The files that an export patches.
+    Patch,
 }

@@ -1,6 +1,6 @@
-//! The desktop app: see a cluster break and heal.
+//! The desktop app: model a system, simulate it, optimize its settings and export them.
 //!
-//! Panels show one immutable view ([`view`]) and return what the user wants as a
+//! [`pages`] and the expert [`panels`] show one immutable view ([`view`]) and return what the user wants as a
 //! [`command::Command`]. The work is done by [`worker`]s, which report when they have something to
 //! show. A frame reads and draws, and never waits.
 //!
@@ -11,8 +11,10 @@
 pub mod app;
 pub mod command;
 pub mod figures;
+pub mod pages;
 pub mod palette;
 pub mod panels;
+pub mod program;
 pub mod theme;
 pub mod view;
 pub mod widgets;

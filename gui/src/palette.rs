@@ -5,6 +5,7 @@ use egui::{Key, KeyboardShortcut, Modal, Modifiers, ScrollArea, TextEdit, Ui};
 use crate::command::{Command, Draft, Kind};
 use crate::panels::Panel;
 use crate::view::View;
+use crate::view::page::Page;
 
 /// An entry of the palette.
 pub struct Action {
@@ -40,6 +41,9 @@ pub fn actions(view: &View) -> Vec<Action> {
             keys(CTRL.plus(Modifiers::SHIFT), Key::O),
             Command::Pick(Kind::Scenario),
         ),
+        action("Import files", None, Command::Pick(Kind::Import)),
+        action("Undo", keys(CTRL, Key::Z), Command::Undo),
+        action("Redo", keys(CTRL.plus(Modifiers::SHIFT), Key::Z), Command::Redo),
         action("Open stack", None, Command::Pick(Kind::Stack)),
         action("Save scenario", keys(CTRL, Key::S), Command::Save(Draft::Scenario)),
         action(
@@ -67,6 +71,11 @@ pub fn actions(view: &View) -> Vec<Action> {
         action("Reset layout", None, Command::ResetLayout),
         action("Quit", keys(CTRL, Key::Q), Command::Quit),
     ];
+    let pages = [Page::Start].into_iter().chain(Page::STEPS).chain([Page::Inspect]);
+    let numbers = [Key::Num0, Key::Num1, Key::Num2, Key::Num3, Key::Num4, Key::Num5];
+    actions.extend(pages.zip(numbers).map(|(page, key)| {
+        action(&format!("Go to {}", page.title()), keys(Modifiers::ALT, key), Command::Go(page))
+    }));
     let digits = [
         Key::Num1,
         Key::Num2,
@@ -103,6 +112,10 @@ pub fn pressed(ui: &Ui, view: &View) -> Vec<Command> {
     }
     let mut actions: Vec<Action> =
         actions(view).into_iter().filter(|action| action.keys.is_some()).collect();
+    // A text field has an undo of its own.
+    if ui.ctx().text_edit_focused() {
+        actions.retain(|action| !matches!(action.command, Command::Undo | Command::Redo));
+    }
     // Those with more modifiers first: egui takes Ctrl+Shift+S for Ctrl+S as well.
     actions.sort_by_key(|action| !action.keys.is_some_and(|keys| keys.modifiers.shift));
     for action in actions {

@@ -9,7 +9,7 @@ fn without_the_app_the_command_says_how_to_build_it() {
     let alone = bench.path("hms");
     std::fs::copy(env!("CARGO_BIN_EXE_hms"), &alone).unwrap();
     let ended = std::process::Command::new(alone).arg("gui").env("PATH", "").output().unwrap();
-    Ended::from(ended).fails(1, &["hms-gui", "cargo build --release --package hms-gui"]);
+    Ended::from(ended).fails(1, &["hms-gui", "--features gui"]);
 }
 
 #[cfg(unix)]

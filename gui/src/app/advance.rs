@@ -25,13 +25,18 @@ impl App {
         if !self.view.player.plays {
             return;
         }
-        let Some(end) = self.view.run().map(|run| run.chronicle.end()) else {
+        let Some(run) = self.view.run() else {
             self.view.player.plays = false;
             return;
         };
         // A window that was hidden for a while does not jump.
         let passed = f64::from(context.input(|input| input.stable_dt)).min(0.25);
-        let (next, over) = self.view.player.advanced(self.view.instant, passed, end);
+        let (next, over) = self.view.player.advanced(
+            self.view.instant,
+            passed,
+            run.chronicle.end(),
+            &run.story.bands,
+        );
         // The truth of every instant is read from the trace; beliefs and messages follow when the
         // player stops.
         self.view.instant = next;
@@ -45,8 +50,10 @@ impl App {
     pub(super) fn set_playing(&mut self, plays: bool) {
         let Some(end) = self.view.run().map(|run| run.chronicle.end()) else { return };
         self.view.player.plays = plays;
-        let instant =
-            if plays && self.view.instant >= end { Instant::ZERO } else { self.view.instant };
+        // A run is first shown at its worst moment, which is no place to begin.
+        let is_untouched = self.view.run().is_some_and(|run| run.story.focus == self.view.instant);
+        let begins = plays && (self.view.instant >= end || is_untouched);
+        let instant = if begins { Instant::ZERO } else { self.view.instant };
         self.carry_out(Command::Seek(instant));
     }
 

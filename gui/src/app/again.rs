@@ -3,11 +3,10 @@
 use std::sync::Arc;
 
 use super::App;
-use super::trials::BUSY;
 use crate::command::Command;
+use crate::view::page::Page;
 use crate::view::recent::{Recent, Source, remember};
 use crate::view::run::RunView;
-use crate::worker::{Request, run};
 
 impl App {
     /// Puts a run into the list of recent ones.
@@ -23,15 +22,17 @@ impl App {
         if let Source::Folder(folder) = recent.source {
             return self.carry_out(Command::Open(folder));
         }
-        if self.running.is_some() {
-            return self.view.say(true, BUSY);
-        }
         match recent.source.inputs() {
             Some(Ok(inputs)) => {
-                let first = self.new_run(1);
-                let request = Request { inputs, replicates: 1, first, command_line: None };
-                self.running =
-                    Some(self.workers.start_at(self.view.speed, move |desk| run(desk, &request)));
+                let is_start = self.view.page == Page::Start;
+                if is_start && !self.view.drafts.is_edited() {
+                    self.adopt_inputs(&inputs, None);
+                    return self.go(Page::Simulate);
+                }
+                let request = self.request(inputs, 1, None);
+                if self.start_runs(vec![request], self.view.speed).is_some() && is_start {
+                    (self.view.page, self.view.shown) = (Page::Simulate, None);
+                }
             }
             Some(Err(error)) => {
                 self.view.say(

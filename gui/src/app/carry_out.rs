@@ -6,11 +6,12 @@ use hms_search::Opening;
 
 use super::App;
 use super::files::{Writing, file_name, save_picture};
-use super::futures::Change;
 use crate::command::Command;
-use crate::panels::{focus, layout};
+use crate::panels::{Panel, focus, layout};
 use crate::view::Study;
 use crate::view::compare::{Question, hold};
+use crate::view::examples::BLANK;
+use crate::view::page::Page;
 use crate::worker::{Report, evolve, pick};
 
 impl App {
@@ -38,18 +39,52 @@ impl App {
 
     /// Carries out commands that need no window.
     pub(super) fn carry_out(&mut self, command: Command) {
+        if self.would_lose_edits(&command) {
+            return self.replacing = Some(command);
+        }
         match command {
+            Command::Go(page) => self.go(page),
+            Command::OpenExample(example) => self.begin_with(example.text(), Page::Simulate),
+            Command::DrawSystem => self.begin_with(BLANK, Page::Model),
+            Command::Import(request) => self.import(request),
+            Command::CancelImport => {
+                self.view.importing.into_iter().for_each(|job| self.workers.stop(job))
+            }
+            Command::AdoptRun => {
+                if let Some(run) = self.view.run().cloned() {
+                    self.adopt_inputs(&run.chronicle.inputs, Some(run.configuration.clone()));
+                }
+            }
+            Command::Drop(paths) => self.drop_files(paths),
+            Command::Select(selection) => self.view.selection = selection,
+            Command::Change(edit) => self.change_model(edit),
+            Command::Undo => self.undo(false),
+            Command::Redo => self.undo(true),
+            Command::UseStack(name) => self.use_stack(name),
+            Command::DiscardAll(then) => {
+                self.replacing = None;
+                self.discard_all();
+                then.into_iter().for_each(|command| self.carry_out(*command));
+            }
+            Command::KeepEdits => self.replacing = None,
+            Command::Overlay(run) => (self.view.overlay, self.view.finding) = (run, None),
+            Command::Optimize => self.optimize(),
+            Command::StopOptimizing => {
+                self.view.optimizing.iter().for_each(|progress| self.workers.stop(progress.job))
+            }
+            Command::RunCandidate { name, overrides } => self.run_candidate(name, &overrides),
+            Command::ExportTo(system) => self.export(Some(system)),
+            Command::PatchFiles(files) => {
+                self.view.patch_files = files;
+                self.export(None);
+            }
+            Command::SavePatch => self.save_patch(),
             Command::Pick(kind) => pick(&mut self.workers, kind),
             Command::Open(path) => self.open(&path),
             Command::Save(draft) => self.save_draft(draft),
-            Command::Edit(draft, text) => {
-                self.view.drafts.text_mut(draft).text = text;
-                self.view.drafts.touch();
-            }
+            Command::Edit(draft, text) => self.edit(draft, text, true),
             Command::Discard(draft) => {
-                let text = self.view.drafts.text_mut(draft);
-                text.text = text.saved.clone();
-                self.view.drafts.touch();
+                self.edit(draft, self.view.drafts.text(draft).saved.clone(), false)
             }
             Command::Set(name, value) => self.set(name, value),
             Command::Evolve(opening) => self.evolve(opening),
@@ -91,7 +126,7 @@ impl App {
             Command::Play(plays) => self.set_playing(plays),
             Command::PlaySpeed(speed) => self.view.player.speed = speed,
             Command::Inject(node, injection) => self.inject(node, injection),
-            Command::WithoutHealing => self.change(Change::WithoutHealing),
+            Command::WithoutHealing => self.run_without_healing(),
             Command::RunAgain(place) => self.run_again(place),
             Command::Show(id) => self.show(id),
             Command::Close(id) => self.close(id),
@@ -149,7 +184,7 @@ impl App {
                 );
             }
             Command::PickScreenshot => self.ask_place("hms.png", Writing::Window),
-            Command::Focus(panel) => focus(&mut self.tree, panel),
+            Command::Focus(panel) => self.focus(panel),
             Command::ResetLayout => self.tree = layout(),
             Command::ToggleTheme => self.dark = !self.dark,
             Command::TogglePalette => self.palette.toggle(),
@@ -160,6 +195,12 @@ impl App {
             // These need the window: see `carry_out_in`.
             Command::Copy(_) | Command::Quit | Command::Leave(_) | Command::Screenshot(_) => {}
         }
+    }
+
+    /// Brings a panel to the front.
+    pub(super) fn focus(&mut self, panel: Panel) {
+        (self.view.page, self.view.has_model) = (Page::Inspect, true);
+        focus(&mut self.tree, panel);
     }
 
     fn evolve(&mut self, opening: Opening) {

@@ -1,12 +1,15 @@
 //! Changes and checks the drafts of scenario and stack.
 
-use hms_inputs::{EDITED_SCENARIO, EDITED_STACK, InputError, Inputs};
+use std::sync::Arc;
+
+use hms_inputs::{EDITED_SCENARIO, EDITED_STACK, InputError, Texts};
 use hms_scenario::Problem;
 use hms_stack::{Configuration, Value};
 
 use super::{App, Checking};
-use crate::panels::{Panel, focus};
-use crate::view::draft::DraftText;
+use crate::command::Draft;
+use crate::panels::Panel;
+use crate::view::draft::{DraftText, Model};
 use crate::view::form::{self, Form};
 use crate::worker::check;
 
@@ -21,8 +24,7 @@ impl App {
             Some(text) => {
                 // Shown at once; the check of the text gives the same result.
                 field.value = value;
-                drafts.stack.text = text;
-                drafts.touch();
+                self.edit(Draft::Stack, text, false);
             }
             None => self.view.say(
                 true,
@@ -44,16 +46,18 @@ impl App {
             let text = form::text_of(stack);
             self.adopted = Some(text.clone());
             self.view.drafts.stack = DraftText { text, ..DraftText::default() };
+            self.view.drafts.stack_name = Some("candidate".to_owned());
+            self.view.drafts.undo = Default::default();
             self.view.drafts.touch();
             self.view.say(
                 false,
                 "The drafted stack is this configuration and nothing else: run it, or save it.",
             );
-            focus(&mut self.tree, Panel::Launch);
+            self.focus(Panel::Launch);
         }
     }
 
-    pub(super) fn checked(&mut self, result: Result<Inputs, InputError>) {
+    pub(super) fn checked(&mut self, result: Result<Model, InputError>) {
         // A run that was requested before the check is not started later, when the user does not
         // expect it any more.
         if result.is_err() {
@@ -63,9 +67,12 @@ impl App {
         drafts.scenario.problems.clear();
         drafts.stack.problems.clear();
         match result {
-            Ok(inputs) => {
-                drafts.form = Form::of(inputs.stack());
-                drafts.inputs = Some(inputs);
+            Ok(model) => {
+                drafts.form = Form::of(model.inputs.stack());
+                drafts.inputs = Some(model.inputs.clone());
+                // After an undo, what was selected may be gone.
+                self.view.selection.take_if(|selection| !model.graph.has(selection));
+                drafts.model = Some(Arc::new(model));
             }
             Err(InputError::Wrong { file, text, problems })
                 if file != EDITED_STACK && file != EDITED_SCENARIO =>
@@ -97,7 +104,11 @@ impl App {
             return;
         }
         let (revision, seed, full) = (drafts.revision, drafts.seed, drafts.full);
-        let texts = (drafts.scenario.text.clone(), drafts.stack.text.clone());
+        let texts = Texts {
+            scenario: drafts.scenario.text.clone(),
+            files: drafts.files.clone(),
+            stack: drafts.stack.text.clone(),
+        };
         let folder = drafts.folder();
         let job = self.workers.start(move |desk| check(desk, revision, texts, &folder, seed, full));
         self.checking = Some(Checking { revision, job });

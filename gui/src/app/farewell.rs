@@ -1,4 +1,4 @@
-//! The end of the app: it asks first if something would be lost.
+//! Asks before something is lost: at the end of the app, and when edits would be replaced.
 
 use egui::{Context, Modal, ViewportCommand};
 
@@ -13,7 +13,7 @@ impl App {
         if let Some(live) = &self.view.live {
             losses.push(format!("the run in progress: {}, seed {}", live.scenario, live.seed));
         }
-        if self.view.evolving.is_some() {
+        if self.view.evolving.is_some() || self.view.optimizing.is_some() {
             losses.push(
                 "the present generation of the search in progress; it can be resumed after the \
                  last complete one"
@@ -59,7 +59,30 @@ impl App {
         }
     }
 
-    /// The question, while it is open.
+    /// The question whether to discard edits, while a command waits for its answer.
+    pub(super) fn replace_dialog_ui(&self, context: &Context, commands: &mut Vec<Command>) {
+        let Some(waiting) = &self.replacing else { return };
+        let modal = Modal::new(egui::Id::unique("replace")).show(context, |ui| {
+            ui.heading("Discard your edits?");
+            ui.label(
+                "The present model has edits that are in no file. You can save them under File.",
+            );
+            ui.add_space(6.0);
+            ui.horizontal(|ui| {
+                if ui.button("Keep editing").clicked() {
+                    commands.push(Command::KeepEdits);
+                }
+                if ui.button("Discard and continue").clicked() {
+                    commands.push(Command::DiscardAll(Some(Box::new(waiting.clone()))));
+                }
+            });
+        });
+        if modal.should_close() {
+            commands.push(Command::KeepEdits);
+        }
+    }
+
+    /// The question whether to quit, while it is open.
     pub(super) fn quit_dialog_ui(&self, context: &Context, commands: &mut Vec<Command>) {
         let Some(losses) = &self.view.losses else { return };
         let modal = Modal::new(egui::Id::unique("farewell")).show(context, |ui| {

@@ -13,9 +13,10 @@ use hms_results::{MANIFEST, Table};
 
 use super::App;
 use crate::command::{Command, Draft};
-use crate::panels::{Panel, focus};
+use crate::panels::Panel;
 use crate::view::Study;
 use crate::view::draft::DraftText;
+use crate::view::page::Page;
 use crate::view::run::RunView;
 use crate::worker::{
     keep, look_near, open, replace, save_as, write_file, write_sheet, write_table,
@@ -57,9 +58,9 @@ impl App {
                 || "search".to_owned(),
                 |name| format!("{}-evolved", name.to_string_lossy()),
             );
-            let folder = self.options.results.as_deref().unwrap_or(Path::new("results")).join(name);
+            let folder = self.results_folder().join(name);
             self.view.study = Some(Study { campaign: path.to_owned(), folder });
-            return focus(&mut self.tree, Panel::Evolution);
+            return self.focus(Panel::Evolution);
         }
         let draft =
             if FileKind::of(&text) == FileKind::Stack { Draft::Stack } else { Draft::Scenario };
@@ -76,15 +77,22 @@ impl App {
             );
             return;
         }
-        *self.view.drafts.text_mut(draft) = DraftText::opened(Some(path.to_owned()), text);
         if draft == Draft::Scenario {
             // The lists keep the user's own files.
             if !self.is_built_in(path) {
                 self.look_near(path);
             }
-            self.open_stack_of_scenario(path);
+            self.open_scenario(Some(path), &text);
+        } else {
+            let drafts = &mut self.view.drafts;
+            (drafts.stack, drafts.stack_name) =
+                (DraftText::opened(Some(path.to_owned()), text), None);
+            drafts.undo = Default::default();
+            drafts.touch();
         }
-        self.view.drafts.touch();
+        if self.view.page != Page::Inspect {
+            self.go(Page::Model);
+        }
     }
 
     /// Reads the presets near a file, and finds scenarios.
@@ -94,7 +102,7 @@ impl App {
     }
 
     /// A scenario may name its stack. The command line uses that stack, so the window does as well.
-    fn open_stack_of_scenario(&mut self, path: &Path) {
+    pub(super) fn open_stack_of_scenario(&mut self, path: &Path) {
         let drafts = &mut self.view.drafts;
         let named = drafts
             .scenario
@@ -107,10 +115,7 @@ impl App {
         {
             let stack = match StackSource::named(path.parent().unwrap_or(Path::new("")), &name) {
                 Ok(StackSource::File(stack)) => stack,
-                Ok(StackSource::BuiltIn(name)) => {
-                    drafts.stack = DraftText::opened(None, format!("extends = \"{name}\"\n"));
-                    return;
-                }
+                Ok(StackSource::BuiltIn(name)) => return drafts.use_built_in_stack(name),
                 Err(problem) => {
                     return self.view.say(
                         true,
@@ -119,7 +124,9 @@ impl App {
                 }
             };
             match read_text(&stack) {
-                Ok(text) => drafts.stack = DraftText::opened(Some(stack), text),
+                Ok(text) => {
+                    (drafts.stack, drafts.stack_name) = (DraftText::opened(Some(stack), text), None)
+                }
                 Err(error) => self.view.say(
                     true,
                     format!(
@@ -200,6 +207,9 @@ impl App {
                 self.view.say(true, "Built-in files are not changed: choose another folder.")
             }
             Writing::Draft(draft) => {
+                if draft == Draft::Stack {
+                    self.view.drafts.stack_name = None;
+                }
                 let old = self.view.drafts.text_mut(draft).path.replace(path);
                 if let Some(folder) = old.as_deref().and_then(Path::parent) {
                     // The copy of a built-in scenario still needs the files that the original

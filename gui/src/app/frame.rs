@@ -1,10 +1,14 @@
 //! One frame: receive the workers' reports, draw, carry out commands.
 
-use egui::{CentralPanel, ComboBox, Frame, Panel as Edge, RichText, Ui};
+use egui::{CentralPanel, ComboBox, Frame, Margin, Panel as Edge, RichText, Ui};
 
 use super::App;
-use crate::command::{Command, Kind};
+use crate::command::Command;
+use crate::pages::bar;
 use crate::panels::{Desktop, make_room};
+use crate::theme::Colors;
+use crate::view::page::Page;
+use crate::widgets::time_bar;
 use crate::{palette, theme};
 
 /// Frames after the last job until a screenshot is taken: layout and fonts are stable by then.
@@ -15,27 +19,44 @@ impl App {
     pub fn frame(&mut self, ui: &mut Ui) {
         let context = ui.ctx().clone();
         self.workers.wake(&context);
-        theme::apply(&context, self.dark);
+        if !theme::apply(&context, self.dark) {
+            return;
+        }
         self.handle_messages();
         self.play(&context);
         self.watch_for_the_end(&context);
+        self.advance_steps();
         self.check_drafts();
         let mut commands = palette::pressed(ui, &self.view);
         let dropped: Vec<_> = context.input(|input| {
             input.raw.dropped_files.iter().map(|file| file.path().to_owned()).collect()
         });
-        commands.extend(dropped.into_iter().map(Command::Open));
-        Edge::top("bar").show(ui, |ui| bar(ui, self, &mut commands));
-        Edge::bottom("messages").show(ui, |ui| messages(ui, self, &mut commands));
-        make_room(&mut self.tree);
-        let ground = ui.visuals().panel_fill;
-        CentralPanel::default().frame(Frame::new().fill(ground)).show(ui, |ui| {
-            let mut desktop =
-                Desktop { view: &self.view, panels: &mut self.panels, commands: &mut commands };
-            self.tree.ui(&mut desktop, ui);
-        });
+        if !dropped.is_empty() {
+            commands.push(Command::Drop(dropped));
+        }
+        let colors = Colors::of(ui);
+        let edge =
+            Frame::new().fill(colors.card).inner_margin(Margin::symmetric(theme::MARGIN as i8, 0));
+        Edge::top("bar")
+            .frame(edge)
+            .exact_size(bar::HEIGHT)
+            .show(ui, |ui| bar::bar_ui(ui, &self.view, &mut commands));
+        if !self.view.messages.is_empty() {
+            Edge::bottom("messages").show(ui, |ui| messages(ui, self, &mut commands));
+        }
+        if self.view.page == Page::Inspect {
+            self.inspect_ui(ui, edge, &mut commands);
+        } else {
+            let page = CentralPanel::default().frame(Frame::new().fill(colors.ground));
+            page.show(ui, |ui| self.pages.ui(ui, &self.view, &mut commands));
+        }
+        self.replace_dialog_ui(&context, &mut commands);
         self.palette.ui(ui, &self.view, &mut commands);
         self.quit_dialog_ui(&context, &mut commands);
+        // Their effects are drawn, and the work that they leave is started, in the next frame.
+        if !commands.is_empty() {
+            context.request_repaint();
+        }
         for command in commands {
             self.carry_out_in(command, &context);
         }
@@ -45,10 +66,30 @@ impl App {
         self.act_on_options(&context);
     }
 
+    /// The expert panels, between their menus and the time bar.
+    fn inspect_ui(&mut self, ui: &mut Ui, edge: Frame, commands: &mut Vec<Command>) {
+        let menus = edge.inner_margin(Margin::symmetric(theme::MARGIN as i8, 4));
+        Edge::top("menus").frame(menus).show(ui, |ui| menus_ui(ui, self, commands));
+        if let Some(run) = self.view.run() {
+            Edge::bottom("time bar").frame(edge).exact_size(time_bar::HEIGHT + 6.0).show(
+                ui,
+                |ui| {
+                    time_bar::time_bar(ui, ui.max_rect(), run, &self.view, commands);
+                },
+            );
+        }
+        make_room(&mut self.tree);
+        CentralPanel::default().frame(Frame::new().fill(edge.fill)).show(ui, |ui| {
+            let mut desktop = Desktop { view: &self.view, panels: &mut self.panels, commands };
+            self.tree.ui(&mut desktop, ui);
+        });
+    }
+
     /// Carries out the options of the command line, as soon as that is possible.
     fn act_on_options(&mut self, context: &egui::Context) {
         if self.options.run && self.view.drafts.is_ready() {
             self.options.run = false;
+            context.request_repaint();
             self.carry_out(Command::Run);
         }
         if self.view.drafts.is_ready()
@@ -93,24 +134,8 @@ impl App {
     }
 }
 
-fn bar(ui: &mut Ui, app: &App, commands: &mut Vec<Command>) {
+fn menus_ui(ui: &mut Ui, app: &App, commands: &mut Vec<Command>) {
     ui.horizontal_wrapped(|ui| {
-        ui.strong("HMS");
-        ui.menu_button("File", |ui| {
-            let entries = [
-                ("Open results…", Command::Pick(Kind::Results)),
-                ("Open scenario…", Command::Pick(Kind::Scenario)),
-                ("Open stack…", Command::Pick(Kind::Stack)),
-                ("Keep run as results", Command::Keep),
-                ("Quit", Command::Quit),
-            ];
-            for (name, command) in entries {
-                if ui.button(name).clicked() {
-                    commands.push(command);
-                    ui.close();
-                }
-            }
-        });
         ui.menu_button("Panels", |ui| {
             for panel in crate::panels::Panel::ALL {
                 if ui.button(panel.title()).clicked() {
@@ -126,13 +151,6 @@ fn bar(ui: &mut Ui, app: &App, commands: &mut Vec<Command>) {
         });
         if ui.button("Commands").on_hover_text("All commands: Ctrl+K").clicked() {
             commands.push(Command::TogglePalette);
-        }
-        if ui
-            .button(if app.dark { "Light" } else { "Dark" })
-            .on_hover_text("Light or dark: Ctrl+D")
-            .clicked()
-        {
-            commands.push(Command::ToggleTheme);
         }
         runs(ui, app, commands);
         if let Some(live) = &app.view.live {
@@ -178,11 +196,13 @@ fn runs(ui: &mut Ui, app: &App, commands: &mut Vec<Command>) {
 /// The last messages; an error stays until the user removes it.
 fn messages(ui: &mut Ui, app: &App, commands: &mut Vec<Command>) {
     let messages = &app.view.messages;
-    if messages.is_empty() {
-        ui.weak("Ready. Ctrl+K lists all commands; files and folders can be dropped anywhere.");
-        return;
-    }
-    for (place, message) in messages.iter().enumerate().rev().take(3) {
+    // Of what went well, only the last is of interest.
+    let shown = messages
+        .iter()
+        .enumerate()
+        .rev()
+        .filter(|(place, message)| message.wrong || place + 1 == messages.len());
+    for (place, message) in shown.take(3) {
         ui.horizontal_wrapped(|ui| {
             if ui.small_button("Dismiss").clicked() {
                 commands.push(Command::Dismiss(place));

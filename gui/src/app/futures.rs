@@ -1,34 +1,27 @@
-//! Forks that a single click makes: a host that is broken, slowed down or cut off, and the same
-//! faults without healing.
+//! Forks that a single click makes: a host that is broken, slowed down or cut off.
 //!
 //! A run in progress cannot be changed, and one that was opened has no instants to fork at. A
 //! pending fork waits until both are there.
 
 use hms_inspect::session::Fork;
-use hms_machine::{Duration, Instant, NodeId};
-use hms_study::presets::switched_off;
+use hms_machine::{Instant, NodeId};
 
 use super::App;
+use super::trials::Purpose;
 use crate::command::Command;
-use crate::panels::{Panel, focus};
+use crate::panels::Panel;
 use crate::view::RunId;
 use crate::view::injection::{AFTER, Injection};
+use crate::view::page::Page;
 use crate::view::player::{FIRST_SPEED, first_speed};
 
-/// What a fork is to show.
+/// A fault in a host.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Change {
-    /// A fault in a host.
-    Inject {
-        /// The host.
-        node: NodeId,
-        /// The fault.
-        injection: Injection,
-        /// The instant at which the run is forked.
-        at: Instant,
-    },
-    /// The same faults with the stack switched off.
-    WithoutHealing,
+struct Change {
+    node: NodeId,
+    injection: Injection,
+    /// The instant at which the run is forked.
+    at: Instant,
 }
 
 /// A fork that waits.
@@ -50,11 +43,11 @@ impl App {
     /// Injects a fault at the instant that the user looks at.
     pub(super) fn inject(&mut self, node: NodeId, injection: Injection) {
         let at = self.view.live.as_ref().map_or(self.view.instant, |live| live.now);
-        self.change(Change::Inject { node, injection, at });
+        self.change(Change { node, injection, at });
     }
 
     /// Makes a fork as soon as that is possible.
-    pub(super) fn change(&mut self, change: Change) {
+    fn change(&mut self, change: Change) {
         if self.running.is_some() {
             let Some(seed) = self.view.live.as_ref().map(|live| live.seed) else { return };
             self.pending_fork = Some(PendingFork {
@@ -100,55 +93,32 @@ impl App {
         self.change(pending_fork.change);
     }
 
-    fn fork_for(&mut self, change: Change) {
+    fn fork_for(&mut self, Change { node, injection, at }: Change) {
         let Some(run) = self.view.run().map(std::sync::Arc::clone) else { return };
-        match change {
-            Change::Inject { node, injection, at } => {
-                if at + AFTER >= run.chronicle.end() {
-                    return self.view.say(
-                        true,
-                        "The run is over at this instant: go to an earlier \
-                        one, then inject the fault.",
-                    );
-                }
-                let host = run.node_name(node);
-                let scenario = run.chronicle.inputs.scenario_text().to_owned()
-                    + &injection.rule(node, &host, at);
-                let left = run.chronicle.end().saturating_since(at);
-                let speed =
-                    self.view.speed.or_else(|| first_speed(left)).unwrap_or(5.0 * FIRST_SPEED);
-                if let Some(id) =
-                    self.branch(at, Fork { scenario: Some(scenario), stack: None }, Some(speed))
-                {
-                    self.awaited = Some((id, change));
-                    self.view.say(
-                        false,
-                        format!(
-                            "From {:.3} s on, in a fork: {}.",
-                            at.as_secs_f64(),
-                            injection.describe(&host)
-                        ),
-                    );
-                    focus(&mut self.tree, Panel::Live);
-                }
-            }
-            Change::WithoutHealing => {
-                let episodes = &run.chronicle.episodes;
-                let chosen = self.view.incident.and_then(|place| episodes.get(place));
-                let Some(start) = chosen
-                    .or_else(|| episodes.iter().min_by_key(|episode| episode.start))
-                    .map(|one| one.start)
-                else {
-                    return self.view.say(true, "This run has no faults.");
-                };
-                let before = Instant::from_nanos(
-                    start.as_nanos().saturating_sub(Duration::from_millis(1).as_nanos()),
-                );
-                let at = before.max(run.snapshots_begin());
-                let id =
-                    self.branch(at, Fork { scenario: None, stack: Some(switched_off()) }, None);
-                self.awaited = id.map(|id| (id, change));
-            }
+        // At the end of a run a fault would have no effect, so it goes into the middle.
+        let end = run.chronicle.end();
+        let at = if at + AFTER < end { at } else { Instant::from_nanos(end.as_nanos() / 2) };
+        let at = at.max(run.snapshots_begin());
+        let host = run.node_name(node);
+        let scenario =
+            run.chronicle.inputs.scenario_text().to_owned() + &injection.rule(node, &host, at);
+        // Only the panels show a run while it is in progress.
+        let is_watched = self.view.page == Page::Inspect;
+        let speed = self.view.speed.or_else(|| first_speed(end.saturating_since(at)));
+        let speed = is_watched.then(|| speed.unwrap_or(5.0 * FIRST_SPEED));
+        let Some(id) = self.branch(at, Fork { scenario: Some(scenario), stack: None }, speed)
+        else {
+            return;
+        };
+        self.awaited = Some((id, Purpose::Injected(injection.name(&host, at))));
+        if is_watched {
+            let text = format!(
+                "From {:.3} s on, in a fork: {}.",
+                at.as_secs_f64(),
+                injection.describe(&host)
+            );
+            self.view.say(false, text);
+            self.focus(Panel::Live);
         }
     }
 }

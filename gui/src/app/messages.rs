@@ -2,13 +2,11 @@
 
 use std::sync::Arc;
 
-use hms_machine::Instant;
-use hms_machine::format::counted;
-
 use super::App;
-use super::futures::Change;
+use super::trials::Purpose;
 use crate::command::Command;
 use crate::panels::Panel;
+use crate::view::page::Page;
 use crate::view::run::{Led, Moment, RunView};
 use crate::worker::{Report, Travel, open};
 
@@ -70,7 +68,28 @@ impl App {
             Report::Queried(result) => view.query_result = Some(result),
             Report::Compared(held) => view.comparison = Some(held),
             Report::Measured(scorecard) => view.scorecard = Some(scorecard),
-            Report::Picked(path) => self.carry_out(Command::Open(path)),
+            Report::Imported(imported) => self.imported(*imported),
+            Report::Estimated(estimate) => {
+                if view.drafts.inputs.as_ref().is_some_and(|own| own.run_id() == estimate.run_id) {
+                    view.estimate = Some(estimate);
+                }
+            }
+            Report::Optimizing(progress) => {
+                if let Some(known) =
+                    view.optimizing.as_mut().filter(|known| known.job == progress.job)
+                {
+                    *known = progress;
+                }
+            }
+            Report::Optimized(job, optimization) => self.optimized(job, optimization),
+            Report::Exported(request, outcome) => {
+                if let Some(exported) =
+                    view.exported.as_mut().filter(|known| known.request == request)
+                {
+                    exported.outcome = Some(*outcome);
+                }
+            }
+            Report::Picked(command) => self.carry_out(command),
             Report::Place(job, path) => {
                 if let Some(writing) = self.writings.remove(&job) {
                     self.write(writing, path);
@@ -90,7 +109,18 @@ impl App {
 
     /// A job has ended, successfully or not: nothing waits for it any more.
     fn end(&mut self, job: u64) {
+        if self.view.importing == Some(job) {
+            self.end_import();
+        }
         let view = &mut self.view;
+        view.optimizing.take_if(|progress| progress.job == job);
+        self.search_jobs.retain(|known| *known != job);
+        if self.estimating.take_if(|known| *known == job).is_some() {
+            // An estimate that was dropped because the model changed is made again when needed.
+            let drafted = view.drafts.inputs.as_ref().map(|inputs| inputs.run_id());
+            view.estimate
+                .take_if(|known| known.cost.is_none() && Some(known.run_id.as_str()) != drafted);
+        }
         view.querying.take_if(|known| *known == job);
         view.jobs.retain(|(known, _)| *known != job);
         self.writings.remove(&job);
@@ -149,33 +179,35 @@ impl App {
             view.runs.push(run);
             return view.runs.sort_by_key(|run| run.id);
         }
-        let wall = run.wall.map(|wall| format!(" in {wall}")).unwrap_or_default();
-        view.say(
-            false,
-            format!(
-                "{}: {} events{wall}, {}.",
-                run.label,
-                run.chronicle.events,
-                counted(run.chronicle.episodes.len(), "incident")
-            ),
-        );
-        let (end, fresh) = (run.chronicle.end(), run.wall.is_some());
         self.remember(&run);
-        let view = &mut self.view;
-        view.runs.push(run);
-        view.runs.sort_by_key(|run| run.id);
-        self.carry_out(Command::Show(id));
-        // What was watched to its end stays on screen as it was then, unless the user has chosen an
-        // instant.
-        let awaited = self.awaited.take_if(|(awaited, _)| *awaited == id).map(|(_, change)| change);
-        if fresh
-            && (self.view.instant == Instant::ZERO
-                || matches!(awaited, Some(Change::Inject { .. })))
+        self.view.runs.push(Arc::clone(&run));
+        self.view.runs.sort_by_key(|run| run.id);
+        // The first of two runs that are shown together waits for the second.
+        if matches!(self.awaited, Some((last, Purpose::Beside { .. })) if last != id)
+            && self.running.is_some()
         {
-            self.carry_out(Command::Seek(end));
+            return;
         }
-        if awaited == Some(Change::WithoutHealing) {
-            self.carry_out(Command::Focus(Panel::Compare));
+        let is_opened = run.wall.is_none();
+        if is_opened && self.view.page == Page::Start {
+            if !self.view.drafts.is_edited() {
+                self.adopt_inputs(&run.chronicle.inputs, None);
+            }
+            self.view.has_model = true;
+        }
+        if is_opened && self.view.page != Page::Inspect {
+            self.view.page = Page::Simulate;
+        }
+        let awaited = self.awaited.take_if(|(awaited, _)| *awaited == id);
+        // In the panels, an instant that the user has chosen stays.
+        let chosen = Some(self.view.instant).filter(|instant| {
+            awaited.is_none() && self.view.page == Page::Inspect && instant.as_nanos() > 0
+        });
+        self.present(id, awaited.map_or(Purpose::Draft, |(_, purpose)| purpose));
+        chosen.into_iter().for_each(|instant| self.seek(instant));
+        if self.view.page == Page::Inspect {
+            let sentence = self.view.sentence().unwrap_or_default().to_owned();
+            self.view.say(false, format!("{}: {sentence}", run.label));
         }
     }
 }
@@ -183,6 +215,8 @@ impl App {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use hms_machine::Instant;
+
     use crate::app::files::Writing;
     use crate::app::{Checking, Options};
     use crate::command::Draft;
@@ -246,6 +280,7 @@ mod tests {
             app.handle_messages();
         }
         app.carry_out(Command::Run);
+        app.advance_steps();
         assert!(app.running.is_some(), "the next run goes ahead");
     }
 

@@ -10,6 +10,8 @@ mod files;
 mod frame;
 mod futures;
 mod messages;
+mod model;
+mod steps;
 mod travel;
 mod trials;
 
@@ -21,9 +23,11 @@ use egui_tiles::Tree;
 use serde::{Deserialize, Serialize};
 
 use crate::command::Command;
+use crate::pages::Pages;
 use crate::palette::Palette;
 use crate::panels::{Panel, Panels, layout};
 use crate::view::draft::DraftText;
+use crate::view::exchange::ImportRequest;
 use crate::view::recent::Recent;
 use crate::view::{RunId, View};
 use crate::worker::{Travel, Workers};
@@ -63,6 +67,9 @@ struct Kept {
     dark: bool,
     scenario: KeptText,
     stack: KeptText,
+    stack_name: Option<String>,
+    has_model: bool,
+    patch_files: Vec<PathBuf>,
     seed: u64,
     recent: Vec<Recent>,
 }
@@ -95,6 +102,9 @@ impl Default for Kept {
             dark: true,
             scenario: (&drafts.scenario).into(),
             stack: KeptText::default(),
+            stack_name: None,
+            has_model: false,
+            patch_files: Vec::new(),
             seed: 1,
             recent: Vec::new(),
         }
@@ -117,6 +127,7 @@ pub struct App {
     pub view: View,
     tree: Tree<Panel>,
     dark: bool,
+    pages: Pages,
     panels: Panels,
     palette: Palette,
     workers: Workers,
@@ -133,8 +144,20 @@ pub struct App {
     restoring: Option<(RunId, u64)>,
     /// A fork that waits for the end of a run, or for the instants of one.
     pending_fork: Option<futures::PendingFork>,
-    /// A fork that a single click has made, and what it is to show.
-    awaited: Option<(RunId, futures::Change)>,
+    /// A run in progress, and what it is to show.
+    awaited: Option<(RunId, trials::Purpose)>,
+    /// The run of the draft is to be shown, as soon as the draft is checked.
+    simulate: Option<trials::Purpose>,
+    /// The shown search gives way to a new one if it is not of the draft, as soon as that is known.
+    drops_stale_search: bool,
+    /// A command that waits for the user to discard or keep the edits.
+    replacing: Option<Command>,
+    /// The import that is in progress, or that the draft comes from.
+    import_request: Option<ImportRequest>,
+    estimating: Option<u64>,
+    exporting: Option<u64>,
+    /// Searches of a model that have not ended yet, those that were stopped included.
+    search_jobs: Vec<u64>,
     /// The speed of a run that is shown to somebody who has not chosen one; the runs after it are
     /// as fast as possible.
     first_speed: advance::First,
@@ -170,17 +193,23 @@ impl App {
     }
 
     fn with(options: Options, kept: Kept) -> App {
-        let Kept { tree, dark, scenario, stack, seed, recent } = kept;
+        let Kept { tree, dark, scenario, stack, stack_name, has_model, patch_files, seed, recent } =
+            kept;
         let mut view = View::default();
         (view.drafts.scenario, view.drafts.stack, view.drafts.seed) =
             (scenario.into(), stack.into(), seed);
-        view.recent = recent;
+        view.drafts.stack_name = stack_name;
+        // Earlier versions did not store whether there is a model.
+        view.has_model =
+            has_model || view.drafts.is_edited() || view.drafts.scenario.path.is_some();
+        (view.patch_files, view.recent) = (patch_files, recent);
         // Fast enough to get to the instant, and slow enough to be paused there.
         view.speed = options.watch.filter(|_| options.screenshot.is_some()).map(|_| APPROACH);
         let mut app = App {
             view,
             tree,
             dark: dark && !options.light,
+            pages: Pages::default(),
             panels: Panels::default(),
             palette: Palette::default(),
             workers: Workers::default(),
@@ -192,6 +221,13 @@ impl App {
             restoring: None,
             pending_fork: None,
             awaited: None,
+            simulate: None,
+            drops_stale_search: false,
+            replacing: None,
+            import_request: None,
+            estimating: None,
+            exporting: None,
+            search_jobs: Vec::new(),
             first_speed: advance::First::default(),
             leaves: false,
             comparing: None,
@@ -203,9 +239,13 @@ impl App {
             quiet_frames: 0,
         };
         app.look_near(std::path::Path::new("."));
-        for path in options.open {
-            app.carry_out(Command::Open(path));
+        // These options are about what the panels show.
+        let is_inspected =
+            options.watch.is_some() || options.incident.is_some() || options.measure.is_some();
+        if is_inspected || options.panel.is_some() {
+            app.go(crate::view::page::Page::Inspect);
         }
+        app.carry_out(Command::Drop(options.open));
         if let Some(panel) = options.panel {
             app.carry_out(Command::Focus(panel));
         }
@@ -219,6 +259,9 @@ impl App {
             dark: self.dark,
             scenario: (&drafts.scenario).into(),
             stack: (&drafts.stack).into(),
+            stack_name: drafts.stack_name.clone(),
+            has_model: self.view.has_model,
+            patch_files: self.view.patch_files.clone(),
             seed: drafts.seed,
             recent: self.view.recent.clone(),
         }
@@ -231,7 +274,7 @@ impl App {
 
     /// Whether any job is in progress.
     pub fn is_busy(&self) -> bool {
-        self.workers.is_busy()
+        self.workers.is_busy() || self.simulate.is_some()
     }
 }
 

@@ -1,15 +1,35 @@
-//! Starts runs: of the draft, with the stack of a candidate, and of both sides of a comparison with
-//! more seeds.
+//! Starts runs, and presents them when they have ended.
+
+use std::sync::Arc;
 
 use hms_inputs::Inputs;
 use hms_machine::Seed;
 use hms_stack::Configuration;
+use hms_study::presets::{OFF, switched_off};
 
 use super::App;
-use crate::panels::{Panel, focus};
+use crate::panels::Panel;
 use crate::view::RunId;
 use crate::view::compare::MORE_SEEDS;
+use crate::view::page::Page;
+use crate::view::run::RunView;
 use crate::worker::{Request, measure, run};
+
+/// What a run is made for.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum Purpose {
+    /// To see the draft run.
+    Draft,
+    /// To see what the fault of this name does.
+    Injected(String),
+    /// To see one run beside another.
+    Beside {
+        /// The run in front.
+        shown: RunId,
+        /// The run behind it.
+        behind: RunId,
+    },
+}
 
 /// Why another run cannot start.
 pub(super) const BUSY: &str = "A run is under way: wait for it, or cancel it.";
@@ -22,22 +42,151 @@ impl App {
         id
     }
 
-    pub(super) fn run(&mut self) {
+    /// Starts runs, one after the other; returns the name of the last, unless a run is under way.
+    pub(super) fn start_runs(
+        &mut self,
+        requests: Vec<Request>,
+        speed: Option<f64>,
+    ) -> Option<RunId> {
         if self.running.is_some() {
-            return self.view.say(true, BUSY);
+            self.view.say(true, BUSY);
+            return None;
         }
+        let last = requests.last().map(|request| request.first);
+        self.running = Some(self.workers.start_at(speed, move |desk| {
+            for request in requests.iter().take_while(|_| !desk.control.stops()) {
+                run(desk, request);
+            }
+        }));
+        last
+    }
+
+    /// The request for one or more runs, with their names.
+    pub(super) fn request(
+        &mut self,
+        inputs: Inputs,
+        replicates: u32,
+        configuration: Option<String>,
+    ) -> Request {
+        let first = self.new_run(u64::from(replicates));
+        Request { inputs, replicates, first, command_line: None, configuration }
+    }
+
+    fn request_of_draft(&mut self, inputs: Inputs, replicates: u32) -> Request {
         let drafts = &self.view.drafts;
-        let Some(inputs) = drafts.inputs.clone().filter(|_| drafts.is_ready()) else {
+        let (command_line, configuration) = (drafts.command_line(), drafts.configuration());
+        Request { command_line, ..self.request(inputs, replicates, Some(configuration)) }
+    }
+
+    /// Runs the draft for the panels, where it can be watched; on other pages, goes to its run.
+    pub(super) fn run(&mut self) {
+        if self.view.page != Page::Inspect {
+            return self.go(Page::Simulate);
+        }
+        let Some(inputs) = self.view.drafts.ready().cloned() else {
             return self.view.say(true, MISTAKES);
         };
-        let (replicates, command_line) = (drafts.replicates, drafts.command_line());
-        self.introduce(inputs.scenario().run.duration, replicates);
-        let first = self.new_run(u64::from(replicates));
-        let request = Request { inputs, replicates, first, command_line };
-        self.running =
-            Some(self.workers.start_at(self.view.speed, move |desk| run(desk, &request)));
-        if self.options.panel.is_none() {
-            focus(&mut self.tree, Panel::Live);
+        let replicates = self.view.drafts.replicates;
+        if self.running.is_none() {
+            self.introduce(inputs.scenario().run.duration, replicates);
+        }
+        let request = self.request_of_draft(inputs, replicates);
+        if self.start_runs(vec![request], self.view.speed).is_some() && self.options.panel.is_none()
+        {
+            self.focus(Panel::Live);
+        }
+    }
+
+    /// Shows the run of the draft, and makes it first if there is none.
+    pub(super) fn show_run_of_draft(&mut self, purpose: Purpose) {
+        let Some(inputs) = self.view.drafts.ready().cloned() else {
+            if purpose != Purpose::Draft {
+                let mistake = self.view.drafts.first_mistake().unwrap_or_default();
+                self.view.say(true, format!("The model has a mistake: {mistake}."));
+            }
+            return;
+        };
+        if let Some(id) = self.view.run_of(&inputs).map(|run| run.id) {
+            return self.present(id, purpose);
+        }
+        if !self.view.shows_run_of_draft() {
+            self.view.shown = None;
+        }
+        let request = self.request_of_draft(inputs, 1);
+        self.awaited = self.start_runs(vec![request], None).map(|id| (id, purpose));
+    }
+
+    /// Shows the run of some inputs beside that of others, and makes those that are missing. Each
+    /// comes with the name of its settings. Returns whether that is possible now.
+    pub(super) fn run_beside(&mut self, shown: (Inputs, String), behind: (Inputs, String)) -> bool {
+        let mut requests = Vec::new();
+        let mut id_of = |(inputs, name): (Inputs, String)| {
+            let is_same = |request: &&Request| request.inputs.run_id() == inputs.run_id();
+            let known = self.view.run_of(&inputs).map(|run| run.id);
+            known.or(requests.iter().find(is_same).map(|request| request.first)).unwrap_or_else(
+                || {
+                    requests.push(self.request(inputs, 1, Some(name)));
+                    requests[requests.len() - 1].first
+                },
+            )
+        };
+        let (behind, shown) = (id_of(behind), id_of(shown));
+        let Some(last) = requests.last().map(|request| request.first) else {
+            self.present(shown, Purpose::Beside { shown, behind });
+            return true;
+        };
+        let has_started = self.start_runs(requests, None).is_some();
+        if has_started {
+            self.awaited = Some((last, Purpose::Beside { shown, behind }));
+        }
+        has_started
+    }
+
+    /// Runs scenario and seed of the shown run from the start with the stack `off`, as
+    /// `hms run --stack off` does.
+    pub(super) fn run_without_healing(&mut self) {
+        let Some(run) = self.view.run().map(Arc::clone) else {
+            return self.view.say(true, "There is no run to compare with: run a scenario first.");
+        };
+        let off = run.chronicle.inputs.with_stack(switched_off());
+        if let Some(shown) = self.view.run_of(&off).map(|run| run.id) {
+            return self.present(shown, Purpose::Beside { shown, behind: run.id });
+        }
+        let request = self.request(off, 1, Some(OFF.to_owned()));
+        if let Some(shown) = self.start_runs(vec![request], None) {
+            self.awaited = Some((shown, Purpose::Beside { shown, behind: run.id }));
+        }
+    }
+
+    /// Shows a run at the instant that matters, beside the run before it, and with its sentence.
+    pub(super) fn present(&mut self, id: RunId, purpose: Purpose) {
+        let (id, behind) = match purpose {
+            Purpose::Beside { shown, behind } => (shown, Some(behind)),
+            Purpose::Draft if self.view.shown == Some(id) => return,
+            Purpose::Draft | Purpose::Injected(_) => (id, self.view.shown),
+        };
+        self.show(id);
+        self.view.overlay = behind;
+        let Some(run) = self.view.run().map(Arc::clone) else { return };
+        let other = self.view.overlaid().map(Arc::clone);
+        let mut instant = run.story.focus;
+        let finding = match &purpose {
+            Purpose::Injected(fault) => {
+                instant = run.middle_of(fault).unwrap_or(instant);
+                run.injection_sentence(fault, other.as_deref())
+            }
+            Purpose::Draft | Purpose::Beside { .. } => {
+                let has_other_settings = |other: &Arc<RunView>| {
+                    let [own, other] = [&run, other].map(|one| &one.chronicle.inputs);
+                    (own.seed(), own.scenario_text()) == (other.seed(), other.scenario_text())
+                };
+                other.filter(has_other_settings).and_then(|other| run.comparison_sentence(&other))
+            }
+        };
+        self.view.finding = finding.map(|sentence| (id, sentence));
+        self.seek(instant);
+        if self.view.page == Page::Inspect && matches!(purpose, Purpose::Beside { .. }) {
+            self.focus(Panel::Compare);
         }
     }
 
@@ -55,24 +204,18 @@ impl App {
 
     /// Runs the drafted scenario with another stack than the drafted one.
     pub(super) fn run_stack(&mut self, stack: Configuration) {
-        if self.running.is_some() {
-            return self.view.say(true, BUSY);
-        }
         let drafts = &self.view.drafts;
-        let Some(inputs) = drafts.inputs.as_ref().filter(|_| drafts.is_ready()) else {
-            return self.view.say(true, MISTAKES);
-        };
+        let Some(inputs) = drafts.ready() else { return self.view.say(true, MISTAKES) };
         if let Err(error) =
             hms_inputs::input_files::check_overrides(inputs.stated_scenario(), &stack, None)
         {
             return self.view.say(true, error.to_string());
         }
         let (inputs, replicates) = (inputs.with_stack(stack), drafts.replicates);
-        let first = self.new_run(u64::from(replicates));
-        let request = Request { inputs, replicates, first, command_line: None };
-        self.running =
-            Some(self.workers.start_at(self.view.speed, move |desk| run(desk, &request)));
-        focus(&mut self.tree, Panel::Live);
+        let request = self.request(inputs, replicates, None);
+        if self.start_runs(vec![request], self.view.speed).is_some() {
+            self.focus(Panel::Live);
+        }
     }
 
     /// Runs scenario and stack of two runs from their beginning with more seeds.
@@ -81,26 +224,16 @@ impl App {
             return self.view.say(true, BUSY);
         }
         let runs = &self.view.runs;
-        let inputs = |id: RunId| {
-            runs.iter().find(|run| run.id == id).map(|run| run.chronicle.inputs.clone())
-        };
-        let (Some(one), Some(other)) = (inputs(one), inputs(other)) else { return };
+        let find = |id: RunId| runs.iter().find(|run| run.id == id).map(Arc::clone);
+        let (Some(one), Some(other)) = (find(one), find(other)) else { return };
         let known = runs.iter().map(|run| run.chronicle.inputs.seed().0).max().unwrap_or(0);
-        let mut request = |inputs: Inputs| {
-            let (inputs, first) = (
-                inputs.with_seed(Seed(known.wrapping_add(1))),
-                self.new_run(u64::from(MORE_SEEDS)),
-            );
-            Request { inputs, replicates: MORE_SEEDS, first, command_line: None }
-        };
         // The side that is shown comes last, and its last run is shown then: the window ends up
         // with the same comparison.
-        let requests = [request(other), request(one)];
+        let requests = [other, one].map(|run| {
+            let inputs = run.chronicle.inputs.with_seed(Seed(known.wrapping_add(1)));
+            self.request(inputs, MORE_SEEDS, Some(run.configuration.clone()))
+        });
         self.replicates = requests[0].first.0..self.next_run - 1;
-        self.running = Some(self.workers.start(move |desk| {
-            for request in requests.iter().take_while(|_| !desk.control.stops()) {
-                run(desk, request);
-            }
-        }));
+        self.start_runs(requests.into(), None);
     }
 }

@@ -1,10 +1,11 @@
-//! The choice of a host by its name, for those who do not click it on the map.
+//! The choice of a host by its name, for those who do not click it on the map, and its faults.
 
-use egui::{ComboBox, Ui};
+use egui::{Button, ComboBox, Ui};
 use hms_machine::NodeId;
 use hms_sim::cluster::topology::Topology;
 
 use crate::command::Command;
+use crate::view::injection::Injection;
 
 /// A label and a list of all hosts; returns the chosen one.
 pub(super) fn host_ui(
@@ -26,4 +27,25 @@ pub(super) fn host_ui(
     });
     combo.response.labelled_by(label.id);
     chosen
+}
+
+/// The host that is chosen, and what can be done to it.
+pub(crate) fn injection_ui(
+    ui: &mut Ui,
+    topology: &Topology,
+    chosen: Option<NodeId>,
+    commands: &mut Vec<Command>,
+) {
+    ui.horizontal_wrapped(|ui| {
+        let chosen = host_ui(ui, "Host", topology, chosen, commands);
+        for injection in Injection::ALL {
+            let button = ui.add_enabled(chosen.is_some(), Button::new(injection.title()));
+            let button = button
+                .on_hover_text(injection.help())
+                .on_disabled_hover_text("Choose a host first.");
+            if let Some(node) = chosen.filter(|_| button.clicked()) {
+                commands.push(Command::Inject(node, injection));
+            }
+        }
+    });
 }

@@ -1,20 +1,18 @@
 //! The cluster on a map, with key figures and the requests of clients: of a run in progress, and of
 //! one that has ended, which can be played again. A fault can be injected into any host.
 
-use egui::{Button, ScrollArea, Slider, Ui, vec2};
+use egui::{ScrollArea, Ui, vec2};
 use hms_inspect::session::{Affected, Truth};
-use hms_machine::{Instant, NodeId};
+use hms_machine::Instant;
 use hms_results::plots::{Chart, ChartCurve};
-use hms_sim::cluster::topology::Topology;
 use hms_trial::Requests;
 
-use super::absence;
-use super::host::host_ui;
+use super::host::injection_ui;
 use super::state::StateCache;
+use super::{absence, without_healing_ui};
 use crate::command::Command;
 use crate::figures::{clock, meaning, percent};
 use crate::view::View;
-use crate::view::injection::Injection;
 use crate::view::live::{FLIGHTS_MAX, Live};
 use crate::view::run::RunView;
 use crate::widgets::chart::{Shown, chart_ui, columns_of};
@@ -28,9 +26,6 @@ pub(super) struct LivePanel {
 
 /// Speeds that are offered for runs: simulated seconds per second.
 const SPEEDS: [Option<f64>; 6] = [Some(0.1), Some(1.0), Some(5.0), Some(20.0), Some(100.0), None];
-
-/// Speeds at which a run that has ended is played.
-const PLAYS: [f64; 5] = [0.1, 1.0, 5.0, 20.0, 100.0];
 
 fn speed_name(speed: Option<f64>) -> String {
     speed.map_or_else(|| "as fast as possible".to_owned(), |speed| format!("{speed} x real time"))
@@ -64,26 +59,13 @@ impl LivePanel {
         view: &View,
         commands: &mut Vec<Command>,
     ) {
-        player(ui, run, view, commands);
+        without_healing_ui(ui, run, view, commands);
         let state = self.state.at(run, view);
         let chronicle = &run.chronicle;
         figures(ui, &state.truth, &state.affected, chronicle.places.agents.len());
-        hosts(ui, &chronicle.topology, view.node, view.instant >= chronicle.end(), commands);
-        let here = view
-            .moment
-            .as_ref()
-            .filter(|moment| moment.run == run.id && moment.now == view.instant);
-        let picture = Picture {
-            topology: &chronicle.topology,
-            places: &chronicle.places,
-            services: &run.services,
-            truth: &state.truth,
-            affected: &state.affected,
-            schedule: &chronicle.schedule,
-            cuts: here.map_or(&[][..], |moment| moment.cuts.as_slice()),
-            flights: here.map_or(&[][..], |moment| moment.flights.as_slice()),
-            chosen: view.node,
-        };
+        injection_ui(ui, &chronicle.topology, view.node, commands);
+        messages_legend(ui);
+        let picture = Picture::of_run(run, view, &state.truth, &state.affected);
         map(ui, room, &picture, commands);
         let cursor = Some(view.instant.as_secs_f64());
         let shown = Shown { id: "run requests", height: room.chart, cursor, from_zero: true };
@@ -139,7 +121,8 @@ fn in_progress(ui: &mut Ui, room: Room, live: &Live, view: &View, commands: &mut
         ui.weak(format!("messages in flight {}", count(live.flights.len())));
     });
     figures(ui, &live.truth, &live.affected, live.places.agents.len());
-    hosts(ui, &live.topology, view.node, false, commands);
+    injection_ui(ui, &live.topology, view.node, commands);
+    messages_legend(ui);
     let picture = Picture {
         topology: &live.topology,
         places: &live.places,
@@ -157,44 +140,6 @@ fn in_progress(ui: &mut Ui, room: Room, live: &Live, view: &View, commands: &mut
     chart_ui(ui, &chart, &shown, commands);
 }
 
-/// Play, pause, scrub, and the same faults without healing.
-fn player(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) {
-    ui.horizontal_wrapped(|ui| {
-        let plays = view.player.plays;
-        if ui
-            .button(if plays { "Pause" } else { "Play" })
-            .on_hover_text("Plays the run again, from the selected instant on.")
-            .clicked()
-        {
-            commands.push(Command::Play(!plays));
-        }
-        let label = ui.label("Position");
-        let mut at = view.instant.as_secs_f64();
-        ui.spacing_mut().slider_width = (ui.available_width() - 180.0).clamp(120.0, 900.0);
-        let slider = Slider::new(&mut at, 0.0..=run.length()).suffix(" s").fixed_decimals(1);
-        // The slider rounds the value that it shows; this change is not a command of the user.
-        if ui.add(slider).labelled_by(label.id).changed()
-            && (at - view.instant.as_secs_f64()).abs() >= 0.05
-        {
-            commands.push(Command::Seek(Instant::from_nanos((at.max(0.0) * 1e9) as u64)));
-        }
-    });
-    ui.horizontal_wrapped(|ui| {
-        for speed in PLAYS {
-            if ui.selectable_label(view.player.speed == speed, format!("{speed} x")).clicked() {
-                commands.push(Command::PlaySpeed(speed));
-            }
-        }
-        let healing = Button::new("Same faults without healing");
-        let help = "Forks the run before its first fault (or before the incident that is chosen \
-            in Timeline) with every component of the stack off, and compares the two.";
-        if ui.add_enabled(!run.chronicle.episodes.is_empty(), healing).on_hover_text(help).clicked()
-        {
-            commands.push(Command::WithoutHealing);
-        }
-    });
-}
-
 /// Speed of this run, or of the next one.
 fn speeds(ui: &mut Ui, chosen: Option<f64>, commands: &mut Vec<Command>) {
     for speed in SPEEDS {
@@ -209,33 +154,6 @@ fn next_speed(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         ui.label("Speed of the next run");
         speeds(ui, view.speed, commands);
     });
-}
-
-/// The host that is chosen, and what can be done to it.
-fn hosts(
-    ui: &mut Ui,
-    topology: &Topology,
-    chosen: Option<NodeId>,
-    over: bool,
-    commands: &mut Vec<Command>,
-) {
-    ui.horizontal_wrapped(|ui| {
-        let chosen = host_ui(ui, "Host", topology, chosen, commands);
-        for injection in Injection::ALL {
-            let button = ui.add_enabled(chosen.is_some() && !over, Button::new(injection.title()));
-            let why = if over {
-                "The run is over at this instant: go to an earlier one."
-            } else {
-                "Choose a host first."
-            };
-            if button.on_hover_text(injection.help()).on_disabled_hover_text(why).clicked()
-                && let Some(node) = chosen
-            {
-                commands.push(Command::Inject(node, injection));
-            }
-        }
-    });
-    messages_legend(ui);
 }
 
 /// What is true at the instant, in a row.

@@ -26,6 +26,9 @@ use egui_tiles::{
 use crate::command::Command;
 use crate::view::View;
 pub use crate::view::panel::Panel;
+use crate::view::run::RunView;
+pub(crate) use host::injection_ui;
+pub(crate) use state::StateCache;
 
 /// All panels, with their state.
 #[derive(Default)]
@@ -42,20 +45,19 @@ pub struct Panels {
     metrics: metrics::MetricsPanel,
 }
 
-/// The default layout: inputs at the left, results at the right.
+/// The default layout: all panels as tabs, above time travel.
 pub fn layout() -> Tree<Panel> {
     let mut tiles = Tiles::default();
-    let launch = tiles.insert_pane(Panel::Launch);
-    let launch = tiles.insert_tab_tile(vec![launch]);
     let upper: Vec<TileId> = [
-        Panel::Live,
         Panel::Timeline,
+        Panel::Live,
         Panel::Recovery,
         Panel::Compare,
         Panel::Scorecard,
         Panel::Evolution,
         Panel::History,
         Panel::Metrics,
+        Panel::Launch,
     ]
     .map(|panel| tiles.insert_pane(panel))
     .to_vec();
@@ -66,10 +68,8 @@ pub fn layout() -> Tree<Panel> {
     }
     let travel = tiles.insert_pane(Panel::Travel);
     let travel = tiles.insert_tab_tile(vec![travel]);
-    let right =
-        tiles.insert_container(Linear::new_binary(LinearDir::Vertical, [upper, travel], 0.62));
     let root =
-        tiles.insert_container(Linear::new_binary(LinearDir::Horizontal, [launch, right], 0.3));
+        tiles.insert_container(Linear::new_binary(LinearDir::Vertical, [upper, travel], 0.66));
     Tree::new(egui::Id::unique("panels"), root, tiles)
 }
 
@@ -113,6 +113,10 @@ impl Behavior<Panel> for Desktop<'_> {
         SimplificationOptions { all_panes_must_have_tabs: true, ..SimplificationOptions::default() }
     }
 
+    fn tab_bar_color(&self, visuals: &egui::Visuals) -> egui::Color32 {
+        visuals.faint_bg_color
+    }
+
     fn tab_outline_stroke(
         &self,
         visuals: &egui::Visuals,
@@ -130,7 +134,7 @@ impl Behavior<Panel> for Desktop<'_> {
 
 /// Brings a panel to the front; one that was closed is put back.
 pub fn focus(tree: &mut Tree<Panel>, panel: Panel) {
-    if panel == Panel::Travel && search_covers_run(tree) {
+    if panel == Panel::Travel && hides_travel(tree) {
         focus(tree, Panel::Live);
     }
     if tree.tiles.find_pane(&panel).is_none() {
@@ -151,20 +155,19 @@ pub fn focus(tree: &mut Tree<Panel>, panel: Panel) {
     tree.make_active(|_, tile| matches!(tile, Tile::Pane(known) if *known == panel));
 }
 
-/// Hides time travel while a search is in front of the run that it belongs to: verdict and
-/// convergence need the height.
+/// Hides time travel while a panel is in front that is not about the instants of a run.
 pub fn make_room(tree: &mut Tree<Panel>) {
     let hidden = tabs_of(tree, Panel::Travel)
-        .filter(|(_, tabs)| tabs.children.len() == 1 && search_covers_run(tree))
+        .filter(|(_, tabs)| tabs.children.len() == 1 && hides_travel(tree))
         .map(|(id, _)| id);
     for id in tree.tiles.tile_ids().collect::<Vec<_>>() {
         tree.set_visible(id, Some(id) != hidden);
     }
 }
 
-fn search_covers_run(tree: &Tree<Panel>) -> bool {
+fn hides_travel(tree: &Tree<Panel>) -> bool {
     let front = tabs_of(tree, Panel::Live).and_then(|(_, tabs)| tree.tiles.get_pane(&tabs.active?));
-    front == Some(&Panel::Evolution)
+    matches!(front, Some(Panel::Evolution | Panel::Launch | Panel::Scorecard | Panel::History))
 }
 
 /// The tabs among which a panel is.
@@ -180,4 +183,22 @@ fn tabs_of(tree: &Tree<Panel>, panel: Panel) -> Option<(TileId, &Tabs)> {
 pub(crate) fn absence(ui: &mut Ui, text: &str) {
     ui.add_space(12.0);
     ui.vertical_centered(|ui| ui.weak(text));
+}
+
+/// The button that runs the faults of a run without any self-healing.
+pub(crate) fn without_healing_ui(
+    ui: &mut Ui,
+    run: &RunView,
+    view: &View,
+    commands: &mut Vec<Command>,
+) {
+    let is_possible = !run.chronicle.episodes.is_empty() && view.live.is_none();
+    let help = "Runs the same scenario and seed with the stack `off`, and compares the two.";
+    if ui
+        .add_enabled(is_possible, egui::Button::new("Same faults without healing"))
+        .on_hover_text(help)
+        .clicked()
+    {
+        commands.push(Command::WithoutHealing);
+    }
 }

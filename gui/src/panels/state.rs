@@ -10,16 +10,16 @@ use crate::view::{RunId, View};
 
 /// A cluster at an instant.
 #[derive(Default)]
-pub(super) struct State {
+pub(crate) struct State {
     /// What was true.
-    pub(super) truth: Truth,
+    pub(crate) truth: Truth,
     /// What was up and not well.
-    pub(super) affected: Vec<Affected>,
+    pub(crate) affected: Vec<Affected>,
 }
 
 /// The last state that was shown.
 #[derive(Default)]
-pub(super) struct StateCache {
+pub(crate) struct StateCache {
     /// Its run, its instant, and the rows of the trace that a restored simulation state had written
     /// by then.
     of: Option<(RunId, Instant, Option<usize>)>,
@@ -29,7 +29,7 @@ pub(super) struct StateCache {
 impl StateCache {
     /// The state at the selected instant: from the restored simulation state if there is one, else
     /// from the index over the trace.
-    pub(super) fn at(&mut self, run: &RunView, view: &View) -> Arc<State> {
+    pub(crate) fn at(&mut self, run: &RunView, view: &View) -> Arc<State> {
         let moment = view
             .moment
             .as_ref()

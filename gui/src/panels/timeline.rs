@@ -13,7 +13,7 @@ use crate::command::Command;
 use crate::figures::{NOTHING, clock, meaning, meaning_of_time, seconds};
 use crate::theme;
 use crate::view::lanes::{LOOKS, Lane, Look, Subject};
-use crate::view::run::RunView;
+use crate::view::run::{Push, RunView};
 use crate::view::{RunId, View};
 use crate::widgets::lanes::{Shown, Window, lanes_ui};
 use crate::widgets::legend::{entry, patch};
@@ -56,16 +56,7 @@ impl TimelinePanel {
                         window.zoomed(factor, (window.from + window.until) / 2.0, run.length());
                 }
             }
-            let help = "Forks the run before the chosen incident, or before its first fault, with \
-                every component of the stack off, and compares the two.";
-            let healing = egui::Button::new("Same faults without healing");
-            if ui
-                .add_enabled(!run.chronicle.episodes.is_empty() && view.live.is_none(), healing)
-                .on_hover_text(help)
-                .clicked()
-            {
-                commands.push(Command::WithoutHealing);
-            }
+            super::without_healing_ui(ui, run, view, commands);
             let label = ui.label("Lanes");
             ui.add(TextEdit::singleline(&mut self.filter).desired_width(90.0).hint_text("all"))
                 .labelled_by(label.id);
@@ -215,14 +206,14 @@ fn legend(ui: &mut Ui) {
 fn incidents(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) {
     let episodes = &run.chronicle.episodes;
     ui.horizontal(|ui| {
-        ui.strong(format!("Incidents ({})", episodes.len()));
-        save_table(ui, "Save incidents", commands, || incident_sheet(episodes));
+        ui.strong(format!("Incidents ({})", episodes.len() + run.pushes.len()));
+        save_table(ui, "Save incidents", commands, || run.incidents_sheet());
     });
     // The figures of the tables, which objectives are made of.
     let time = |value: Option<f64>| value.map_or_else(|| NOTHING.to_owned(), seconds);
     table(ui, "incidents")
         .auto_shrink(false)
-        .column(Column::initial(150.0).clip(true).resizable(true))
+        .column(Column::initial(230.0).clip(true).resizable(true))
         .columns(Column::initial(62.0).clip(true), 3)
         .column(Column::remainder().clip(true))
         .header(18.0, |mut header| {
@@ -243,9 +234,11 @@ fn incidents(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command
             }
         })
         .body(|body| {
-            body.rows(18.0, episodes.len(), |mut row| {
+            body.rows(18.0, episodes.len() + run.pushes.len(), |mut row| {
                 let place = row.index();
-                let episode = &episodes[place];
+                let Some(episode) = episodes.get(place) else {
+                    return push_row(&mut row, &run.pushes[place - episodes.len()], commands);
+                };
                 let chosen = view.incident == Some(place);
                 row.set_selected(chosen);
                 row.col(|ui| {
@@ -285,19 +278,20 @@ fn incidents(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command
         });
 }
 
-fn incident_sheet(episodes: &[Episode]) -> Sheet {
-    let all = || episodes.iter();
-    Sheet::new("incidents")
-        .texts("fault", all().map(|episode| Some(episode.name.clone())))
-        .texts("kind", all().map(|episode| Some(episode.kind.clone())))
-        .texts("victims", all().map(|episode| Some(episode.victims.clone())))
-        .numbers("start (s)", all().map(|episode| Some(episode.start.as_secs_f64())))
-        .numbers("end (s)", all().map(|episode| episode.end.map(|end| end.as_secs_f64())))
-        .numbers("detection_s", all().map(|episode| episode.detection_seconds))
-        .numbers("client_outage_s", all().map(|episode| episode.outage_seconds))
-        .numbers("service_recovery_s", all().map(|episode| episode.service_seconds))
-        .numbers("recovery_s", all().map(|episode| episode.recovery_seconds))
-        .texts("rungs", all().map(|episode| episode.rungs.clone()))
+/// A push among the incidents. It counts as detected when it is refused or rolled back.
+fn push_row(row: &mut egui_extras::TableRow<'_, '_>, push: &Push, commands: &mut Vec<Command>) {
+    row.col(|ui| {
+        if ui.selectable_label(false, format!("push: {}", push.name)).clicked() {
+            commands.extend([Command::SelectIncident(None), Command::Seek(push.start)]);
+        }
+    });
+    let caught = push.caught.map(|at| seconds(at.saturating_since(push.start).as_secs_f64()));
+    let end = push.end.map_or("not ended", |(_, how)| how);
+    for text in [&clock(push.start), caught.as_deref().unwrap_or(NOTHING), NOTHING, end] {
+        row.col(|ui| {
+            ui.label(text);
+        });
+    }
 }
 
 fn chain_sheet(run: &RunView, episode: &Episode, chain: &[Step]) -> Sheet {

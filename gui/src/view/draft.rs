@@ -1,14 +1,24 @@
 //! The draft: texts of a scenario and of a stack while they are edited, and the mistakes in them.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
-use hms_inputs::Inputs;
+use hms_inputs::input_files::{StackSource, built_in_stacks};
+use hms_inputs::{Inputs, SideFile};
 use hms_scenario::Problem;
+use hms_stack::Configuration;
+use hms_study::presets::{DEFAULT, OFF};
 
 use super::form::Form;
+use super::graph::Graph;
+use super::graph::status::Status;
+use super::undo::Undo;
 
 /// The default scenario of a window. It is part of the program, so it is always available.
 const QUICKSTART: &str = include_str!("../../../experiments/scenarios/quickstart.toml");
+
+/// Ends the name of settings that have unsaved edits.
+pub const EDITED: &str = ", edited";
 
 /// A text that is edited.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,6 +64,25 @@ impl DraftText {
     }
 }
 
+/// Correct inputs, prepared for display.
+#[derive(Clone, Debug)]
+pub struct Model {
+    /// The inputs.
+    pub inputs: Inputs,
+    /// Their services and calls.
+    pub graph: Graph,
+    /// What the graph shows of them.
+    pub status: Status,
+}
+
+impl Model {
+    /// Lays out the graph.
+    pub fn of(inputs: Inputs) -> Model {
+        let graph = Graph::of(inputs.scenario());
+        Model { status: Status::of_model(&graph, inputs.scenario()), graph, inputs }
+    }
+}
+
 /// Everything that a run is made of.
 #[derive(Clone, Debug)]
 pub struct Drafts {
@@ -61,6 +90,12 @@ pub struct Drafts {
     pub scenario: DraftText,
     /// The stack; empty: all defaults.
     pub stack: DraftText,
+    /// The name of the stack, if that is not the name of its file.
+    pub stack_name: Option<String>,
+    /// The files that the scenario refers to, if it was taken from a result and has no folder.
+    pub files: Vec<SideFile>,
+    /// Earlier and later states of both texts.
+    pub undo: Undo,
     /// The seed of the first run.
     pub seed: u64,
     /// Runs, with consecutive seeds.
@@ -69,6 +104,8 @@ pub struct Drafts {
     pub full: bool,
     /// The resolved inputs, if the texts were checked and are correct.
     pub inputs: Option<Inputs>,
+    /// The last inputs that were correct, with their graph. They stay while a text has mistakes.
+    pub model: Option<Arc<Model>>,
     /// The stack's parameters with their values, from the last correct text.
     pub form: Form,
     /// Counts edits, so that an answer about an older text can be recognised.
@@ -82,6 +119,10 @@ impl Default for Drafts {
         Drafts {
             scenario: DraftText::opened(None, QUICKSTART.to_owned()),
             stack: DraftText::default(),
+            stack_name: None,
+            files: Vec::new(),
+            undo: Undo::default(),
+            model: None,
             seed: 1,
             replicates: 1,
             full: false,
@@ -110,6 +151,43 @@ impl Drafts {
         }
     }
 
+    /// Whether a text has edits that are in no file.
+    pub fn is_edited(&self) -> bool {
+        self.scenario.is_edited() || self.stack.is_edited()
+    }
+
+    /// The name of the settings: that of their file or of the built-in stack.
+    pub fn configuration(&self) -> String {
+        let file = self.stack.path.as_deref().and_then(Path::file_stem);
+        let file = file.map(|stem| stem.to_string_lossy().into_owned());
+        let name = self.stack_name.clone().or(file).unwrap_or_else(|| DEFAULT.to_owned());
+        if self.stack.is_edited() { name + EDITED } else { name }
+    }
+
+    /// Makes a built-in stack the draft.
+    pub fn use_built_in_stack(&mut self, name: &str) {
+        let text = if name == DEFAULT {
+            String::new()
+        } else {
+            format!("version = 1\nextends = {}\n", toml_edit::Value::from(name))
+        };
+        self.stack = DraftText::opened(None, text);
+        self.stack_name = Some(name.to_owned());
+    }
+
+    /// The first mistake in the texts, with what would be right.
+    pub fn first_mistake(&self) -> Option<String> {
+        let problem = self.scenario.problems.iter().chain(&self.stack.problems).next()?;
+        let expected = problem.expected.as_ref().map(|text| format!("expected {text}"));
+        let parts = [Some(problem.message.clone()), expected, problem.help.clone()];
+        Some(parts.into_iter().flatten().collect::<Vec<_>>().join("; "))
+    }
+
+    /// The present inputs, if the texts are correct.
+    pub fn ready(&self) -> Option<&Inputs> {
+        self.inputs.as_ref().filter(|_| self.is_ready())
+    }
+
     /// Notes that a text, the seed or the detail has changed.
     pub fn touch(&mut self) {
         self.revision += 1;
@@ -136,6 +214,22 @@ impl Drafts {
             with_files("scorecard", &self.scenario, &self.stack).filter(|_| self.seed == 1)?;
         Some(format!("{line} --seeds {seeds}"))
     }
+}
+
+/// The names of the built-in stacks that stand for a whole system, `default` and `off` first.
+pub fn stack_names() -> Vec<&'static str> {
+    let mut names: Vec<&str> =
+        built_in_stacks().map(|(name, _)| name).filter(|name| !name.contains('/')).collect();
+    names.sort_by_key(|name| (![DEFAULT, OFF].contains(name), *name));
+    names
+}
+
+/// The name of the built-in stack that equals a configuration; otherwise `your settings`.
+pub fn name_of_stack(stack: &Configuration) -> String {
+    let is_same = |name: &&'static str| {
+        StackSource::BuiltIn(name).read().is_ok_and(|known| known.configuration() == stack)
+    };
+    stack_names().into_iter().find(is_same).unwrap_or("your settings").to_owned()
 }
 
 fn command_line(scenario: &DraftText, stack: &DraftText, seed: u64, full: bool) -> Option<String> {

@@ -5,14 +5,20 @@ pub mod campaign;
 pub mod compare;
 pub mod distribution;
 pub mod draft;
+pub mod editing;
+pub mod examples;
+pub mod exchange;
 #[cfg(test)]
 pub(crate) mod fixture;
 pub mod form;
+pub mod graph;
 pub mod history;
 pub mod injection;
 pub mod lanes;
 pub mod live;
 pub mod metrics;
+pub mod optimization;
+pub mod page;
 pub mod panel;
 pub mod player;
 pub mod pyramid;
@@ -20,18 +26,25 @@ pub mod recent;
 pub mod run;
 pub mod scenario_form;
 pub mod search;
+pub mod undo;
 
 use std::collections::VecDeque;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use hms_inputs::Inputs;
 use hms_machine::{Instant, NodeId};
 use hms_study::presets::Preset;
 use hms_study::scorecard;
 
 use campaign::Campaign;
 use draft::Drafts;
+use editing::Key;
+use exchange::{Exported, Imported};
+use graph::Selection;
 use live::Live;
+use optimization::{Estimate, Optimization, Progress};
+use page::Page;
 use player::Player;
 use recent::Recent;
 use run::{Moment, RunView};
@@ -44,8 +57,34 @@ pub struct RunId(pub u64);
 /// Everything that panels show.
 #[derive(Default)]
 pub struct View {
+    /// What fills the window.
+    pub page: Page,
     /// The draft.
     pub drafts: Drafts,
+    /// Whether the user has chosen a model. Until then the draft is the quickstart.
+    pub has_model: bool,
+    /// The part of the graph whose settings are shown.
+    pub selection: Option<Selection>,
+    /// The field that was edited last. Mistakes in the texts are shown there.
+    pub edited_field: Option<EditedField>,
+    /// The import that the draft comes from.
+    pub imported: Option<Imported>,
+    /// The job of an import in progress.
+    pub importing: Option<u64>,
+    /// What a search of the draft would cost.
+    pub estimate: Option<Estimate>,
+    /// A search of the draft in progress.
+    pub optimizing: Option<Progress>,
+    /// Its results so far, or those that were opened.
+    pub optimization: Option<Arc<Optimization>>,
+    /// The user's files that an export patches.
+    pub patch_files: Vec<PathBuf>,
+    /// The export that was asked for last.
+    pub exported: Option<Exported>,
+    /// The run that charts draw behind the shown one.
+    pub overlay: Option<RunId>,
+    /// What the action that made a run has found, in place of the run's own sentence.
+    pub finding: Option<(RunId, String)>,
     /// Runs that have ended or were opened, oldest first.
     pub runs: Vec<Arc<RunView>>,
     /// The run that panels show.
@@ -101,6 +140,15 @@ pub struct View {
     pub jobs: Vec<(u64, String)>,
 }
 
+/// A field that the user has typed into.
+#[derive(Clone, Debug, PartialEq)]
+pub struct EditedField {
+    /// Which one.
+    pub key: Key,
+    /// What was typed and why it was not taken; `None` if it went into the texts.
+    pub refused: Option<(String, String)>,
+}
+
 /// An optimization campaign, and the folder of its search.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Study {
@@ -151,6 +199,32 @@ impl View {
     /// The run that panels show.
     pub fn run(&self) -> Option<&Arc<RunView>> {
         self.runs.iter().find(|run| Some(run.id) == self.shown)
+    }
+
+    /// The run that charts draw behind the shown one, if the two can be compared.
+    pub fn overlaid(&self) -> Option<&Arc<RunView>> {
+        let shown = self.run()?;
+        self.runs.iter().find(|run| Some(run.id) == self.overlay && run.is_comparable_with(shown))
+    }
+
+    /// The newest run of exactly these inputs that is no fork.
+    pub fn run_of(&self, inputs: &Inputs) -> Option<&Arc<RunView>> {
+        let is_same = |run: &&Arc<RunView>| run.chronicle.inputs.run_id() == inputs.run_id();
+        self.runs.iter().filter(|run| run.forked.is_none()).rfind(is_same)
+    }
+
+    /// Whether the shown run is of the drafted scenario, with whatever edits.
+    pub fn shows_run_of_draft(&self) -> bool {
+        self.run().zip(self.drafts.model.as_ref()).is_some_and(|(run, model)| {
+            run.chronicle.inputs.scenario().name == model.inputs.scenario().name
+        })
+    }
+
+    /// The shown run in one sentence.
+    pub fn sentence(&self) -> Option<&str> {
+        let run = self.run()?;
+        let finding = self.finding.as_ref().filter(|(of, _)| *of == run.id);
+        Some(finding.map_or(&run.story.sentence, |(_, sentence)| sentence))
     }
 
     /// Adds a message.

@@ -6,10 +6,11 @@ use std::path::PathBuf;
 
 use hms_inputs::{InputError, Inputs, SideFile, Texts, detail_from_name, detail_name};
 use hms_machine::Seed;
+use hms_search::tuning::percent;
 use serde::{Deserialize, Serialize};
 
+use super::optimization::Optimization;
 use super::run::RunView;
-use crate::figures::figure;
 
 /// A run that can be had again.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -49,9 +50,6 @@ pub const RECENT_MAX: usize = 12;
 /// is stored every few seconds.
 const BYTES_MAX: usize = 200_000;
 
-/// Figures that describe a run in the list.
-const FIGURES: [&str; 3] = ["client_loss", "detection_p99", "recovered"];
-
 impl Recent {
     /// How to have a run again. None for a fork, which needs its original as well, and for very
     /// long inputs.
@@ -74,21 +72,26 @@ impl Recent {
                 detail: detail_name(inputs.detail()).to_owned(),
             },
         };
-        let figures =
-            run.chronicle.objectives.iter().filter(|one| FIGURES.contains(&one.definition.name));
-        let parts = figures.map(|one| {
-            format!(
-                "{} {}",
-                one.definition.name.replace('_', " "),
-                figure(one.value, one.definition.unit)
-            )
-        });
-        let recent = Recent {
-            title: run.label.clone(),
-            figures: parts.collect::<Vec<_>>().join(", "),
-            source,
-        };
+        let errors = &run.figures[0].value;
+        let recent =
+            Recent { title: run.label.clone(), figures: format!("error rate {errors}"), source };
         (recent.bytes() <= BYTES_MAX).then_some(recent)
+    }
+
+    /// How to open a search again; `None` until it has ended.
+    pub fn of_optimization(optimization: &Optimization) -> Option<Recent> {
+        let result = optimization.result.as_ref()?;
+        let comparison = result.in_scenario();
+        let [before, after] = [&comparison.baseline, &comparison.optimized]
+            .map(|figures| percent(figures.error_rate));
+        let figures = match optimization.confirmed() {
+            Some(_) => format!("error rate {before} to {after}"),
+            None => "no change recommended".to_owned(),
+        };
+        // The app may start in another folder next time.
+        let folder = std::path::absolute(&optimization.folder).ok()?;
+        let title = format!("{} optimization", result.inputs.scenario().name);
+        Some(Recent { title, figures, source: Source::Folder(folder) })
     }
 
     fn bytes(&self) -> usize {

@@ -33,9 +33,10 @@ pub fn chart_ui(
     shown: &Shown<'_>,
     commands: &mut Vec<Command>,
 ) -> Option<f64> {
+    let colors: Vec<Color32> = chart.color_places().into_iter().map(theme::curve).collect();
     let name = |(place, curve): (usize, &ChartCurve)| Name {
         text: curve.name.clone(),
-        color: theme::curve(place),
+        color: colors[place],
         solid: matches!(style(place), LineStyle::Solid),
     };
     let names: Vec<Name> = chart.curves.iter().enumerate().map(name).collect();
@@ -66,7 +67,7 @@ pub fn chart_ui(
             chart.curves.iter().enumerate().filter(|(_, curve)| !hidden.contains(&curve.name))
         {
             let points: PlotPoints<'_> = curve.points.clone().into();
-            let (name, color) = (curve.name.clone(), theme::curve(place));
+            let (name, color) = (curve.name.clone(), colors[place]);
             if curve.dots {
                 plot.points(Points::new(name, points).color(color).radius(3.0));
             } else {

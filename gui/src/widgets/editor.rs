@@ -5,12 +5,13 @@ use std::path::PathBuf;
 
 use egui::text::{CCursor, CCursorRange, LayoutJob, TextFormat};
 use egui::{
-    Color32, FontId, Galley, Id, ScrollArea, Stroke, TextBuffer, TextEdit, TextStyle, Ui, Vec2,
-    Visuals,
+    Color32, FontId, Galley, Id, Label, RichText, ScrollArea, Sense, Stroke, TextBuffer, TextEdit,
+    TextStyle, Ui, Vec2, Visuals,
 };
 
+use crate::command::{Command, Draft};
 use crate::theme;
-use crate::view::draft::DraftText;
+use crate::view::draft::{DraftText, Drafts};
 
 /// State of an editor.
 #[derive(Default)]
@@ -24,14 +25,53 @@ pub struct Editor {
 }
 
 impl Editor {
-    /// Puts the cursor at a byte of the text.
-    pub fn jump(&mut self, byte: usize) {
-        self.jump = Some(byte);
+    /// Lists what is wrong with a text. A click puts the cursor at the place; returns whether there
+    /// was one.
+    pub fn problems_ui(&mut self, ui: &mut Ui, text: &DraftText) -> bool {
+        let mut clicked = false;
+        let wrong = theme::text(ui.visuals(), theme::BAD);
+        for problem in text.problems.iter().take(6) {
+            let place =
+                format!("line {}, column {}: {}", problem.line, problem.column, problem.message);
+            let row = ui.add(Label::new(RichText::new(place).color(wrong)).sense(Sense::click()));
+            if row.clicked()
+                && let Some(span) = &problem.span
+            {
+                self.jump = Some(span.start);
+                clicked = true;
+            }
+            let more = [
+                problem.expected.as_ref().map(|text| format!("expected {text}")),
+                problem.nearest.as_ref().map(|name| format!("did you mean `{name}`?")),
+                problem.help.clone(),
+            ];
+            let more: Vec<String> = more.into_iter().flatten().collect();
+            if !more.is_empty() {
+                ui.weak(more.join("; "));
+            }
+        }
+        clicked
+    }
+
+    /// Draws the editor over one of the drafts.
+    pub fn draft_ui(
+        &mut self,
+        ui: &mut Ui,
+        drafts: &Drafts,
+        draft: Draft,
+        commands: &mut Vec<Command>,
+    ) {
+        let (name, hint) = match draft {
+            Draft::Scenario => ("Text of the scenario", ""),
+            Draft::Stack => ("Text of the stack", "Empty: every parameter has its default."),
+        };
+        let edited = self.ui(ui, name, hint, drafts.text(draft));
+        commands.extend(edited.map(|text| Command::Edit(draft, text)));
     }
 
     /// Draws the editor over `draft`; returns the new text if it was edited. `name` is for screen
     /// readers.
-    pub fn ui(&mut self, ui: &mut Ui, name: &str, hint: &str, draft: &DraftText) -> Option<String> {
+    fn ui(&mut self, ui: &mut Ui, name: &str, hint: &str, draft: &DraftText) -> Option<String> {
         if self.buffer != draft.text {
             draft.text.clone_into(&mut self.buffer);
         }

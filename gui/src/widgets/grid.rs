@@ -12,7 +12,9 @@ const LEAST: f64 = 8.0;
 
 /// A plot with such a grid.
 pub fn with_grid(plot: Plot<'_>) -> Plot<'_> {
-    plot.x_grid_spacer(|input| marks(input, APART[0]))
+    // A translucent grey is quiet on both themes.
+    plot.grid_color(egui::Color32::GRAY.gamma_multiply(0.4))
+        .x_grid_spacer(|input| marks(input, APART[0]))
         .y_grid_spacer(|input| marks(input, APART[1]))
         .x_axis_formatter(|mark, _| number(mark.value, mark.step_size))
         .y_axis_formatter(|mark, _| number(mark.value, mark.step_size))

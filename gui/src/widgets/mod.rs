@@ -1,8 +1,11 @@
 //! Building blocks of panels.
 
+pub mod card;
 pub mod chart;
 pub mod choose;
 pub mod editor;
+pub mod field;
+pub mod graph;
 pub mod grid;
 pub mod keys;
 pub mod lanes;
@@ -11,6 +14,9 @@ pub mod marked;
 pub mod parallel;
 pub mod plane;
 pub mod save;
+pub mod scatter;
 pub mod table;
 pub mod tiles;
+pub mod time_bar;
+pub mod time_charts;
 pub mod topology;

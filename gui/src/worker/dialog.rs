@@ -7,34 +7,51 @@ use std::time::{Duration, Instant};
 use rfd::FileHandle;
 
 use super::{Desk, Report, Workers};
-use crate::command::Kind;
+use crate::command::{Command, Kind};
+use crate::view::exchange::ImportRequest;
 
-/// Asks for a file or folder to open.
+/// Asks for files or a folder to open.
 pub fn pick(workers: &mut Workers, kind: Kind) {
-    let dialog = rfd::AsyncFileDialog::new();
+    let dialog = rfd::AsyncFileDialog::new().set_title(match kind {
+        Kind::Scenario => "Open a scenario",
+        Kind::Stack => "Open a stack configuration",
+        Kind::Campaign => "Open an optimization campaign",
+        Kind::Results => "Open a results folder",
+        Kind::Import | Kind::ImportFolder => "Import traces, manifests or proxy settings",
+        Kind::Patch => "Choose the files to patch",
+    });
+    let path = |file: FileHandle| file.path().to_owned();
+    let paths = move |files: Vec<FileHandle>| files.into_iter().map(path).collect();
+    let import = |paths| Command::Import(ImportRequest::new(paths));
     match kind {
         Kind::Scenario | Kind::Stack | Kind::Campaign => {
-            let title = match kind {
-                Kind::Scenario => "Open a scenario",
-                Kind::Stack => "Open a stack configuration",
-                Kind::Campaign | Kind::Results => "Open an optimization campaign",
-            };
-            let answer = dialog.set_title(title).add_filter("TOML", &["toml"]).pick_file();
-            workers.start(move |desk| {
-                if let Some(file) = wait(desk, answer) {
-                    desk.report(Report::Picked(file.path().to_owned()));
-                }
-            });
+            let answer = dialog.add_filter("TOML", &["toml"]).pick_file();
+            ask(workers, answer, move |file| Command::Open(path(file)));
         }
         Kind::Results => {
-            let answer = dialog.set_title("Open a results folder").pick_folder();
-            workers.start(move |desk| {
-                if let Some(folder) = wait(desk, answer) {
-                    desk.report(Report::Picked(folder.path().to_owned()));
-                }
-            });
+            ask(workers, dialog.pick_folder(), move |folder| Command::Open(path(folder)))
+        }
+        Kind::Import => ask(workers, dialog.pick_files(), move |files| import(paths(files))),
+        Kind::ImportFolder => {
+            ask(workers, dialog.pick_folder(), move |folder| import(vec![path(folder)]))
+        }
+        Kind::Patch => {
+            ask(workers, dialog.pick_files(), move |files| Command::PatchFiles(paths(files)))
         }
     }
+}
+
+/// Reports the command for the answer of a dialog.
+fn ask<T>(
+    workers: &mut Workers,
+    answer: impl Future<Output = Option<T>> + Send + 'static,
+    command: impl FnOnce(T) -> Command + Send + 'static,
+) {
+    workers.start(move |desk| {
+        if let Some(chosen) = wait(desk, answer) {
+            desk.report(Report::Picked(command(chosen)));
+        }
+    });
 }
 
 /// Asks where to write; the answer comes with the number of the job, which is returned. A cancelled
@@ -50,7 +67,7 @@ pub fn save_as(workers: &mut Workers, name: &str) -> u64 {
 }
 
 /// Waits for an answer. If no dialog is available, the user gets a message.
-fn wait(desk: &Desk, answer: impl Future<Output = Option<FileHandle>>) -> Option<FileHandle> {
+fn wait<T>(desk: &Desk, answer: impl Future<Output = Option<T>>) -> Option<T> {
     let began = Instant::now();
     let chosen = pollster::block_on(answer);
     if chosen.is_none() && nobody_saw_it(began.elapsed()) {

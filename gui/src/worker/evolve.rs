@@ -44,6 +44,7 @@ pub fn evolve(desk: &Desk, campaign: &Path, out: &Path, opening: Opening) {
     // The tables of a generation are complete when the first candidate of the next one is reported.
     let mut shown = None;
     let show = |phase: StudyPhase| {
+        evolving.step = evolving.step.max(step(&phase));
         match phase {
             StudyPhase::Searching(progress) => {
                 if shown.is_some_and(|generation| generation == progress.generation) {
@@ -134,6 +135,18 @@ pub fn evolve(desk: &Desk, campaign: &Path, out: &Path, opening: Opening) {
             ),
         ),
         Err(error) => desk.say(true, error.to_string()),
+    }
+}
+
+/// The number of steps that are over when a phase begins.
+fn step(phase: &StudyPhase) -> u32 {
+    match phase {
+        StudyPhase::Searching(_) | StudyPhase::NothingFails => 0,
+        StudyPhase::Validating => 1,
+        StudyPhase::Judging(_) => 2,
+        StudyPhase::Analysing(AnalysisStage::Ablation) => 3,
+        StudyPhase::Analysing(AnalysisStage::Robustness) => 4,
+        StudyPhase::Analysing(AnalysisStage::OtherScenarios | AnalysisStage::Baseline(..)) => 5,
     }
 }
 

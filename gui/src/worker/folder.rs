@@ -9,6 +9,7 @@ use std::sync::Arc;
 use hms_inputs::Inputs;
 use hms_inputs::text_files::read_text;
 use hms_inspect::session::Chronicle;
+use hms_lab::folders::FolderKind;
 use hms_results::export::{self, Sheet};
 use hms_results::{MANIFEST, Table};
 use hms_study::presets;
@@ -17,9 +18,18 @@ use hms_study::scorecard::{self, Scored};
 use super::{Desk, Report};
 use crate::view::campaign::Campaign;
 use crate::view::draft::quoted;
+use crate::view::optimization::Optimization;
 use crate::view::run::{Origin, RunView};
 use crate::view::search::Search;
 use crate::view::{RunId, Scorecard};
+
+/// Whether a folder was written by `hms run`, `hms sweep` or `hms evolve`, whole or in part.
+pub fn holds_results(folder: &Path) -> bool {
+    FolderKind::of(folder) != FolderKind::Run
+        || Search::is_in(folder)
+        || folder.join(MANIFEST).exists()
+        || Table::ALL.iter().any(|table| folder.join(table.file()).exists())
+}
 
 /// Opens a results folder, or the folder of which the manifest was given.
 pub fn open(desk: &Desk, id: RunId, path: &Path) {
@@ -28,6 +38,18 @@ pub fn open(desk: &Desk, id: RunId, path: &Path) {
     } else {
         path
     };
+    if hms_search::tuning::folder::is_in(folder) {
+        match Optimization::read(folder) {
+            Ok(Some(optimization)) => {
+                return desk.report(Report::Optimized(desk.job, Arc::new(optimization)));
+            }
+            Ok(None) => {
+                return desk
+                    .say(true, format!("The search in {} has not begun yet.", folder.display()));
+            }
+            Err(error) => return desk.say(true, error.to_string()),
+        }
+    }
     if Search::is_in(folder) {
         return match Search::read(folder) {
             Ok(search) => desk.report(Report::Searched(Arc::new(search))),
@@ -50,9 +72,7 @@ pub fn open(desk: &Desk, id: RunId, path: &Path) {
             Err(error) => desk.say(true, error.to_string()),
         };
     }
-    if !Table::ALL.iter().any(|table| folder.join(table.file()).exists())
-        && !folder.join(MANIFEST).exists()
-    {
+    if !holds_results(folder) {
         return desk.say(
             true,
             format!(

@@ -3,8 +3,10 @@
 
 mod dialog;
 mod evolve;
+mod exchange;
 mod folder;
 mod metrics;
+mod optimize;
 mod travel;
 mod trial;
 
@@ -19,20 +21,28 @@ use std::sync::{Arc, PoisonError, RwLock};
 use std::thread;
 use std::time::Duration;
 
-use hms_inputs::{InputError, Inputs};
+use hms_inputs::InputError;
 use hms_study::presets::Preset;
 
+use crate::command::Command;
 use crate::view::campaign::Campaign;
 use crate::view::compare::Held;
+use crate::view::draft::Model;
+use crate::view::exchange::{ExportRequest, Imported};
 use crate::view::live::Live;
 use crate::view::metrics::QueryResult;
+use crate::view::optimization::{Estimate, Optimization, Progress};
 use crate::view::run::{Moment, RunView};
 use crate::view::search::{Evolving, Search};
 use crate::view::{RunId, Scorecard};
 
 pub use dialog::{pick, save_as};
 pub use evolve::evolve;
-pub use folder::{keep, look_near, measure, open, replace, write_file, write_sheet, write_table};
+pub use exchange::{export, import};
+pub use folder::{
+    holds_results, keep, look_near, measure, open, replace, write_file, write_sheet, write_table,
+};
+pub use optimize::{estimate, optimize};
 pub use travel::{Ask, Branch, Travel, restore};
 pub use trial::{Request, TRAVELS_MAX, check, run};
 
@@ -43,7 +53,7 @@ pub enum Report {
         /// Of this revision.
         revision: u64,
         /// The result.
-        result: Box<Result<Inputs, InputError>>,
+        result: Box<Result<Model, InputError>>,
     },
     /// Progress of a run.
     Live(Box<Live>),
@@ -81,8 +91,18 @@ pub enum Report {
     Queried(Box<QueryResult>),
     /// The scorecard was measured.
     Measured(Scorecard),
-    /// A file or folder was chosen.
-    Picked(PathBuf),
+    /// Files were imported.
+    Imported(Box<Imported>),
+    /// The cost of a search was estimated.
+    Estimated(Estimate),
+    /// Progress of the search of a scenario.
+    Optimizing(Progress),
+    /// Its folder was read, by this job.
+    Optimized(u64, Arc<Optimization>),
+    /// An export has ended.
+    Exported(ExportRequest, Box<Result<hms_lab::export::Outcome, String>>),
+    /// Files or folders were chosen in a dialog, for this command.
+    Picked(Command),
     /// A place to write to was chosen, in answer to this job.
     Place(u64, PathBuf),
     /// A run was written to a folder.

@@ -14,7 +14,7 @@ use super::trial::run_fork;
 use super::{Desk, Job, Report, Workers};
 use crate::view::RunId;
 use crate::view::live::{FLIGHTS_MAX, cuts};
-use crate::view::run::{Led, Moment, Origin, RunView, changes};
+use crate::view::run::{Flow, Led, Moment, Origin, RunView, changes};
 
 /// A request.
 pub enum Ask {
@@ -127,8 +127,16 @@ fn branch_off(run: &RunView, session: &mut Session, branch: Branch) {
         Ok(recording) => recording,
         Err(error) => return job.say(true, error.to_string()),
     };
-    let changes = Some(changes(&run.chronicle.inputs, recording.inputs()));
-    let origin = Origin { forked: Some((run.id, at)), changes, ..Origin::default() };
+    let delayed = fork.delayed_settings(run.chronicle.inputs.stack());
+    if !delayed.is_empty() {
+        job.say(true, delayed_message(&delayed));
+    }
+    let origin = Origin {
+        forked: Some((run.id, at)),
+        changes: Some(changes(&run.chronicle.inputs, recording.inputs())),
+        configuration: fork.stack.is_none().then(|| run.configuration.clone()),
+        ..Origin::default()
+    };
     let desk = job.clone();
     let spawned = std::thread::Builder::new().name("fork".to_owned()).spawn(move || {
         let work = std::panic::AssertUnwindSafe(|| run_fork(&job, id, origin, recording));
@@ -145,6 +153,19 @@ fn branch_off(run: &RunView, session: &mut Session, branch: Branch) {
     if let Err(error) = spawned {
         desk.say(true, format!("No thread could be started: {error}."));
     }
+}
+
+/// Says that a fork does not apply some settings.
+fn delayed_message(settings: &[&str]) -> String {
+    const NAMED: usize = 4;
+    let mut names = settings[..settings.len().min(NAMED)].join(", ");
+    if settings.len() > NAMED {
+        names += &format!(" and {} more", settings.len() - NAMED);
+    }
+    format!(
+        "The fork cannot apply {names} for certain: running hosts may keep their old values until \
+         they boot again. Run the scenario from its start to measure them."
+    )
 }
 
 /// Steps this many events forward or back; returns the event that was dispatched last.
@@ -212,6 +233,9 @@ pub fn restore(desk: &Desk, run: &Arc<RunView>) {
     };
     match Session::again(inputs, 400, watch) {
         Ok((again, session)) if again.hash == run.chronicle.hash => {
+            if let Some(flow) = Flow::of(&again) {
+                run.flow.get_or_init(|| flow);
+            }
             if let Some(travel) = Travel::start(desk, Arc::clone(run), session) {
                 desk.report(Report::Restored(run.id, travel));
             }

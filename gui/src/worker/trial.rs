@@ -4,7 +4,7 @@ use std::path::Path;
 use std::thread;
 use std::time::{Duration as Wall, Instant as WallInstant};
 
-use hms_inputs::Inputs;
+use hms_inputs::{Inputs, Texts};
 use hms_inspect::session::Recording;
 use hms_machine::{Duration, Seed};
 use hms_sim::kernel::RunError;
@@ -14,6 +14,7 @@ use super::travel::Travel;
 use super::{Desk, Report};
 use crate::figures::clock;
 use crate::view::RunId;
+use crate::view::draft::Model;
 use crate::view::live::Live;
 use crate::view::run::{Origin, RunView};
 
@@ -28,6 +29,8 @@ pub struct Request {
     pub first: RunId,
     /// The command for the first run, without its seed.
     pub command_line: Option<String>,
+    /// The name of the settings; `None`: that of the built-in stack which they equal.
+    pub configuration: Option<String>,
 }
 
 /// A piece of a run takes about this long, so that it can be stopped and shown in between.
@@ -37,17 +40,14 @@ const PIECE: Wall = Wall::from_millis(30);
 const SHOW_EVERY: Wall = Wall::from_millis(60);
 
 /// Checks a draft.
-pub fn check(
-    desk: &Desk,
-    revision: u64,
-    texts: (String, String),
-    folder: &Path,
-    seed: u64,
-    full: bool,
-) {
+pub fn check(desk: &Desk, revision: u64, texts: Texts, folder: &Path, seed: u64, full: bool) {
     let detail = if full { Detail::Full } else { Detail::Changes };
-    let result = Inputs::from_edited(&texts.0, &texts.1, folder, Seed(seed), detail);
-    desk.report(Report::Checked { revision, result: Box::new(result) });
+    let result = if texts.files.is_empty() {
+        Inputs::from_edited(&texts.scenario, &texts.stack, folder, Seed(seed), detail)
+    } else {
+        Inputs::from_texts(texts, Seed(seed), detail)
+    };
+    desk.report(Report::Checked { revision, result: Box::new(result.map(Model::of)) });
 }
 
 /// Up to this number of replicates, all keep their snapshots so that their instants can be restored
@@ -72,7 +72,9 @@ pub fn run(desk: &Desk, request: &Request) {
                         1,
                     )
                 });
-                let origin = Origin { command_line, wall: Some(wall), ..Origin::default() };
+                let configuration = request.configuration.clone();
+                let origin =
+                    Origin { command_line, configuration, wall: Some(wall), ..Origin::default() };
                 finish(desk, id, origin, recording, request.replicates <= TRAVELS_MAX);
             }
             Err(error) => {

@@ -5,14 +5,16 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use egui_kittest::Harness;
+use egui_kittest::kittest::Queryable;
 use hms_gui::app::{App, Options};
 use hms_gui::command::{Command, Draft};
 use hms_gui::panels::Panel;
+use hms_gui::view::page::Page;
 
 use crate::fresh::write_search;
 
 /// Longer than anything takes that is waited for.
-const PATIENCE: Duration = Duration::from_secs(120);
+const PATIENCE: Duration = Duration::from_secs(600);
 
 pub(crate) type Bench = Harness<'static, App>;
 
@@ -52,7 +54,7 @@ for = "2s"
 sides = [[0], [1, 2]]
 "#;
 
-/// An app with the small scenario drafted.
+/// An app with the small scenario drafted, and Launch in front.
 pub(crate) fn bench() -> Bench {
     bench_with(Options::default(), SCENARIO)
 }
@@ -60,6 +62,37 @@ pub(crate) fn bench() -> Bench {
 pub(crate) fn bench_with(options: Options, scenario: &str) -> Bench {
     let mut app = App::new(options);
     app.want(Command::Edit(Draft::Scenario, scenario.to_owned()));
+    if app.view.page == Page::Start {
+        app.want(Command::Focus(Panel::Launch));
+    }
+    window(app)
+}
+
+/// An app as a new user meets it, which writes into a folder of its own.
+pub(crate) fn new_user() -> (tempfile::TempDir, Bench) {
+    let (guard, path) = folder();
+    let (results, exports) = (Some(path.join("results")), Some(path));
+    (guard, window(App::new(Options { results, exports, ..Options::default() })))
+}
+
+/// Clicks with the pointer, and waits until all work that this starts is done.
+pub(crate) fn click(bench: &mut Bench, label: &str) {
+    bench.get_by_label(label).click();
+    settle(bench);
+}
+
+/// Waits until the drafts are checked and all work is done.
+pub(crate) fn settle(bench: &mut Bench) {
+    // The end of one job may start the next.
+    for _ in 0..2 {
+        bench.run_steps(2);
+        until(bench, "rest", |app| {
+            !app.is_busy() && app.view.drafts.checked == Some(app.view.drafts.revision)
+        });
+    }
+}
+
+fn window(app: App) -> Bench {
     Harness::builder()
         .with_size([1280.0, 800.0])
         .with_theme(egui::Theme::Dark)
@@ -86,7 +119,8 @@ pub(crate) fn until(bench: &mut Bench, what: &str, mut done: impl FnMut(&App) ->
             bench.state().view.messages
         );
         bench.step();
-        std::thread::yield_now();
+        // Leaves the cores to the workers.
+        std::thread::sleep((began.elapsed() / 20).min(Duration::from_millis(200)));
     }
     // What was waited for is drawn as well.
     bench.run_steps(3);

@@ -22,7 +22,7 @@ impl egui::DroppedFile for Dropped {
     }
 }
 
-fn drop_on(bench: &mut Bench, paths: &[PathBuf]) {
+pub(crate) fn drop_on(bench: &mut Bench, paths: &[PathBuf]) {
     bench.input_mut().dropped_files = paths
         .iter()
         .map(|path| Arc::new(Dropped(path.clone())) as egui::DroppedFileHandle)
@@ -72,6 +72,6 @@ fn a_folder_of_results_is_opened_and_a_foreign_one_is_refused() {
             .view
             .messages
             .iter()
-            .any(|message| message.wrong && message.text.contains("has no manifest.json"))
+            .any(|message| message.wrong && message.text.contains("foreign"))
     );
 }

@@ -46,6 +46,8 @@ fn what_was_arranged_and_edited_is_there_again_at_the_next_start() {
         .with_size([1280.0, 800.0])
         .build_ui_state(|ui, app: &mut App| app.frame(ui), app);
     again.run_steps(3);
+    again.get_by_label("Inspect").click();
+    again.run_steps(3);
     again.get_by_label("Measure the drafted scenario");
 }
 
@@ -65,8 +67,7 @@ fn light_or_dark_and_the_seed_are_there_again_and_a_picture_is_taken_as_if_they_
             .with_size([1280.0, 800.0])
             .build_ui_state(|ui, app: &mut App| app.frame(ui), app);
         again.run_steps(3);
-        // The button names the other one.
-        (seed, again.query_by_label("Dark").is_some())
+        (seed, again.ctx.theme() == egui::Theme::Light)
     };
     assert_eq!(shown(Options::default()), (77, true));
     let picture = Options { screenshot: Some("nowhere.png".into()), ..Options::default() };

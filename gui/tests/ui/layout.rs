@@ -19,7 +19,8 @@ const LIVE: &str =
 fn restart(bench: &mut Bench) -> Bench {
     let mut drawer = Drawer::default();
     bench.state_mut().save(&mut drawer);
-    let app = App::restored(Options::default(), Some(&drawer));
+    let mut app = App::restored(Options::default(), Some(&drawer));
+    app.want(Command::Go(hms_gui::view::page::Page::Inspect));
     let mut again = egui_kittest::Harness::builder()
         .with_size([1280.0, 800.0])
         .build_ui_state(|ui, app: &mut App| app.frame(ui), app);
@@ -69,6 +70,7 @@ fn a_panel_that_was_closed_stays_closed_and_comes_back_when_it_is_asked_for() {
 #[test]
 fn a_panel_that_was_split_off_stands_beside_the_others_and_is_put_back() {
     let mut bench = bench();
+    bench.state_mut().want(Command::Focus(Panel::Live));
     bench.run_steps(3);
     assert_eq!(bench.get_all_by_label(RECOVERY).count(), 1, "time travel says so");
     let tab = bench.get_by_label("Recovery").rect();
@@ -86,6 +88,7 @@ fn a_panel_that_was_split_off_stands_beside_the_others_and_is_put_back() {
     let mut again = restart(&mut bench);
     assert_eq!(both(&again), (2, true));
     again.state_mut().want(Command::ResetLayout);
+    again.state_mut().want(Command::Focus(Panel::Live));
     again.run_steps(4);
     assert_eq!(both(&again), (1, true));
 }

@@ -40,7 +40,7 @@ fn a_recent_run_is_had_again_after_a_restart_as_it_was() {
     let mut drawer = Drawer::default();
     bench.state_mut().save(&mut drawer);
     let app =
-        App::restored(Options { panel: Some(Panel::Live), ..Options::default() }, Some(&drawer));
+        App::restored(Options { panel: Some(Panel::Launch), ..Options::default() }, Some(&drawer));
     let mut again = egui_kittest::Harness::builder()
         .with_size([1280.0, 800.0])
         .build_ui_state(|ui, app: &mut App| app.frame(ui), app);

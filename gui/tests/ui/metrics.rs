@@ -44,11 +44,15 @@ fn a_push_that_is_refused_has_a_lane_and_a_row_with_its_name() {
     until(&mut bench, "the check", |app| app.view.drafts.is_ready());
     bench.state_mut().want(Command::Run);
     until(&mut bench, "the run", |app| !app.view.runs.is_empty() && !app.is_busy());
-    assert!(bench.state().view.runs[0].lanes.iter().any(|lane| lane.name == "roll-outs"));
+    assert!(bench.state().view.runs[0].lanes.iter().any(|lane| lane.name == "rollouts"));
     let named = bench.query_all_by_label("per cent").count();
     bench.get_by_label("Rollouts of the run").click_accesskit();
     bench.run_steps(4);
     bench.get_by_label("refused");
     bench.get_by_label("invalid");
     assert!(bench.query_all_by_label("per cent").count() > named);
+    bench.state_mut().want(Command::Focus(Panel::Timeline));
+    bench.run_steps(4);
+    bench.get_by_label("Incidents (3)");
+    bench.get_by_label("push: per cent");
 }

@@ -169,7 +169,9 @@ fn a_fork_lives_another_future_and_compare_says_where_they_part() {
     let mut bench = ran(Panel::Travel);
     bench.state_mut().want(Command::Seek(hms_machine::Instant::from_nanos(4_000_000_000)));
     bench.run_steps(4);
-    bench.get_by_label("a host is cut off").click_accesskit();
+    bench
+        .get_by_role_and_label(egui::accesskit::Role::CheckBox, "a host is cut off")
+        .click_accesskit();
     bench.run_steps(3);
     // Slow enough to be seen on its way.
     bench.state_mut().want(Command::Speed(Some(1.0)));
@@ -219,10 +221,10 @@ fn the_palette_finds_a_command_by_words() {
 fn light_and_dark_are_chosen_by_keys() {
     let mut bench = bench();
     bench.run_steps(2);
-    bench.get_by_label("Light");
+    assert_eq!(bench.ctx.theme(), egui::Theme::Dark);
     bench.key_press_modifiers(egui::Modifiers::COMMAND, egui::Key::D);
     bench.run_steps(3);
-    bench.get_by_label("Dark");
+    assert_eq!(bench.ctx.theme(), egui::Theme::Light);
 }
 
 #[test]

@@ -38,7 +38,7 @@ fn has_reference_renderer() -> bool {
 /// Size of the window for panels of which the usual one shows a part.
 const LARGE: egui::Vec2 = egui::vec2(1_600.0, 1_200.0);
 
-fn picture(bench: &mut Bench, name: &str) {
+pub(crate) fn picture(bench: &mut Bench, name: &str) {
     if renders(bench) && has_reference_renderer() {
         // Times that the run took differ from machine to machine.
         bench.state_mut().view.messages.clear();

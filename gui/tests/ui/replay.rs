@@ -36,12 +36,12 @@ fn a_speed_that_was_chosen_holds_for_the_first_run_as_well() {
 }
 
 #[test]
-fn the_end_of_a_run_stays_on_screen_and_the_run_can_be_played_again() {
+fn a_run_stays_on_screen_at_a_fault_and_can_be_played_again() {
     let mut bench = bench();
     until(&mut bench, "the check", |app| app.view.drafts.is_ready());
     bench.state_mut().want(Command::Run);
     until(&mut bench, "the run", |app| !app.view.runs.is_empty() && !app.is_busy());
-    assert_eq!(bench.state().view.instant, at(10_000));
+    assert!((at(3_000)..at(8_000)).contains(&bench.state().view.instant));
     assert!(bench.get_all_by_label_contains("Cluster: 3 of 3 hosts up").next().is_some());
     // A frame of a test is a quarter of a second.
     bench.state_mut().want(Command::PlaySpeed(1.0));
@@ -50,7 +50,7 @@ fn the_end_of_a_run_stays_on_screen_and_the_run_can_be_played_again() {
     until(&mut bench, "the instant to move", |app| {
         app.view.player.plays && app.view.instant > at(500)
     });
-    assert!(bench.state().view.instant < at(10_000), "it begins anew at the end");
+    assert!(bench.state().view.instant < at(3_000), "it begins anew");
     bench.state_mut().want(Command::Play(false));
     let stopped = bench.state().view.instant;
     bench.run_steps(5);
@@ -76,16 +76,17 @@ fn a_host_that_is_broken_by_click_is_down_in_a_fork() {
         .find(|episode| episode.name.contains("broken by hand"))
         .unwrap();
     assert_eq!((broken.start, broken.nodes.as_slice()), (at(2_001), &[NodeId(1)][..]));
-    assert_eq!(view.instant, at(10_000), "the picture of the end stays");
+    assert!(view.sentence().unwrap().starts_with("n1 was down from 2 s on, detected in "));
 }
 
 #[test]
-fn a_host_cannot_be_broken_when_the_run_is_over() {
+fn a_host_can_be_broken_at_the_end_of_a_run() {
     let mut bench = ran(Panel::Live);
+    bench.state_mut().want(Command::SelectNode(Some(NodeId(1))));
     bench.state_mut().want(Command::Seek(at(10_000)));
-    bench.state_mut().want(Command::Inject(NodeId(1), Injection::Slow));
-    assert!(bench.state().view.messages.back().unwrap().text.contains("go to an earlier one"));
-    assert_eq!(bench.state().view.runs.len(), 1);
+    bench.run_steps(4);
+    crate::bench::click(&mut bench, "Break it");
+    assert_eq!(bench.state().view.run().unwrap().forked.unwrap().1, at(5_000));
 }
 
 #[test]
@@ -120,6 +121,16 @@ fn the_same_faults_without_healing_are_compared_with_the_run() {
         crash(0).recovered.is_some() && crash(1).recovered.is_none(),
         "nobody restarts the replica"
     );
+    let off = "version = 1\nextends = 'off'";
+    let inputs = hms_inputs::Inputs::from_edited(
+        crate::bench::SCENARIO,
+        off,
+        "".as_ref(),
+        hms_machine::Seed(1),
+        Default::default(),
+    );
+    let of_command = inputs.unwrap().trial().run().unwrap();
+    assert_eq!(runs[1].chronicle.hash, of_command.hash.to_string(), "it is `hms run --stack off`");
 }
 
 #[test]
@@ -131,7 +142,9 @@ fn a_stored_run_has_its_instants_restored_before_it_is_forked() {
     write(&path.join("run"), &inputs, &inputs.trial().run().unwrap(), &Build::default()).unwrap();
     bench.state_mut().want(Command::Open(path.join("run")));
     until(&mut bench, "the stored run", |app| app.view.runs.len() == 2 && !app.is_busy());
-    bench.state_mut().want(Command::WithoutHealing);
+    assert!(bench.state().view.runs[1].flow.get().is_none(), "a folder has no traffic");
+    bench.state_mut().want(Command::Inject(NodeId(1), Injection::Slow));
     until(&mut bench, "the fork", |app| app.view.runs.len() == 3 && !app.is_busy());
     assert_eq!(bench.state().view.runs[2].forked.unwrap().0, bench.state().view.runs[1].id);
+    assert!(bench.state().view.runs[1].flow.get().is_some());
 }

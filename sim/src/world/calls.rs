@@ -66,6 +66,8 @@ pub(crate) struct CallState {
     pub(super) optional: bool,
     poison: bool,
     pub(super) started: Instant,
+    /// Attempts that were sent; counted only while traffic is recorded.
+    pub(super) attempts: u32,
     /// Whether the network lost the last attempt and all its hedged requests, or what was asked for
     /// them further down.
     pub(super) lost: bool,
@@ -187,6 +189,7 @@ impl<M: Machine> World<M> {
             optional,
             poison,
             started,
+            attempts: 0,
             lost: false,
             blame: None,
             timer,
@@ -308,6 +311,7 @@ impl<M: Machine> World<M> {
         let CallSpec { service, site, trace, priority, .. } = *self.calls[key].machine.spec();
         if let Some(traffic) = &mut self.recorder.traffic {
             traffic.counts(kernel.now(), site.caller, service).attempts += 1;
+            self.calls[key].attempts += 1;
         }
         if self.is_hit_by_outage(service, trace, attempt.ordinal) {
             if let Some(trail) = self.calls[key].machine.note_mut(attempt.ordinal) {

@@ -5,6 +5,7 @@ use hms_machine::{Machine, Reason};
 use super::calls::{Caller, Ending};
 use super::event::CallKey;
 use super::reasons::{Blame, Stage};
+use super::traffic::EndedCall;
 use super::{Kernel, World};
 use crate::call::NextStep;
 
@@ -36,8 +37,9 @@ impl<M: Machine> World<M> {
         let Some(call) = self.calls.remove(key) else { return };
         kernel.free_timer(call.timer);
         if let Some(traffic) = &mut self.recorder.traffic {
-            let edge = (call.machine.spec().site.caller, call.service());
-            traffic.call_ended(kernel.now(), edge, kernel.now() - call.started, ending);
+            let (caller, callee) = (call.machine.spec().site.caller, call.service());
+            let (took, attempts) = (kernel.now() - call.started, call.attempts);
+            traffic.call_ended(kernel.now(), EndedCall { caller, callee, took, attempts, ending });
         }
         let blame = call.blame.unwrap_or(Blame::new(call.service(), Reason::Unstated));
         match call.caller {

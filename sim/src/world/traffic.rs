@@ -25,6 +25,18 @@ pub struct CallCounts {
     pub ended: u64,
     /// Those of the ended calls that failed.
     pub failed: u64,
+    /// The attempts of the ended calls, whenever they were sent.
+    pub attempts_of_ended: u64,
+}
+
+/// A call that has ended.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct EndedCall {
+    pub(super) caller: CallSource,
+    pub(super) callee: ServiceId,
+    pub(super) took: Duration,
+    pub(super) attempts: u32,
+    pub(super) ending: Ending,
 }
 
 /// What the callers of a service saw within an interval.
@@ -114,14 +126,10 @@ impl Traffic {
         self.present.calls.entry((caller, callee)).or_default()
     }
 
-    pub(super) fn call_ended(
-        &mut self,
-        now: Instant,
-        (caller, callee): (CallSource, ServiceId),
-        took: Duration,
-        ending: Ending,
-    ) {
+    pub(super) fn call_ended(&mut self, now: Instant, call: EndedCall) {
+        let EndedCall { caller, callee, took, attempts, ending } = call;
         let counts = self.counts(now, caller, callee);
+        counts.attempts_of_ended += u64::from(attempts);
         counts.ended += 1;
         counts.failed += u64::from(ending == Ending::Failed);
         let latencies = &mut self.collected.entry(callee).or_default().latencies;
@@ -168,11 +176,15 @@ mod tests {
     fn an_interval_has_its_own_calls_and_the_tail_of_their_latencies() {
         let mut traffic = Traffic::new(Duration::from_secs(60));
         let at = |millis| Instant::ZERO + Duration::from_millis(millis);
+        let ended = |millis, ending| {
+            let took = Duration::from_millis(millis);
+            EndedCall { caller: EDGE.0, callee: EDGE.1, took, attempts: 1, ending }
+        };
         for call in 1..=200 {
             let ending = if call > 190 { Ending::Failed } else { Ending::Succeeded };
-            traffic.call_ended(at(call), EDGE, Duration::from_millis(call), ending);
+            traffic.call_ended(at(call), ended(call, ending));
         }
-        traffic.call_ended(at(5_500), EDGE, Duration::from_millis(1), Ending::Succeeded);
+        traffic.call_ended(at(5_500), ended(1, Ending::Succeeded));
         traffic.end_interval();
         let first = traffic.at(at(999)).unwrap();
         assert_eq!((first.calls[&EDGE].ended, first.calls[&EDGE].failed), (200, 10));

@@ -20,14 +20,14 @@ Examples:
   hms gui -- --help
 
 The app is the program hms-gui, looked for beside hms and then in PATH. Everything after `--` goes to it.
-In a clone of the repository, `cargo install --path gui` installs it.";
+In a clone of the repository, `cargo install --locked --path . --features gui` installs both.";
 
 /// Opens the desktop app.
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Arguments {
-    /// Scenario files, stack configurations and results folders to open (`latest`: the newest run),
-    /// and options of the app.
+    /// Scenarios, stacks and results folders to open (`latest`: the newest run), traces and settings
+    /// to import, and options of the app.
     #[arg(value_name = "PATH", value_hint = clap::ValueHint::AnyPath)]
     arguments: Vec<OsString>,
 }
@@ -61,9 +61,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             program.display()
         ))),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Err(Failure::Failed(
-            "the desktop app hms-gui is neither beside hms nor in PATH: install it with `cargo \
-             install --path gui` in a clone of the repository (or `cargo build --release \
-             --package hms-gui`, and put it beside hms)"
+            "the desktop app hms-gui is neither beside hms nor in PATH: install both with `cargo \
+             install --locked --path . --features gui` in a clone of the repository"
                 .to_owned(),
         )),
         Err(error) => Err(Failure::Failed(format!("cannot start {}: {error}", program.display()))),

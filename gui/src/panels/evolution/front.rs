@@ -57,7 +57,7 @@ pub(super) struct Key {
 impl EvolutionPanel {
     /// Chooses what is across, up and in depth, and the viewpoint.
     pub(super) fn front_controls(&mut self, ui: &mut Ui, search: &Search) {
-        let objectives = search.objectives();
+        let objectives = search.measures();
         let Some(last) = objectives.len().checked_sub(1) else { return };
         self.axes = (
             self.axes.0.min(last),
@@ -68,7 +68,7 @@ impl EvolutionPanel {
     }
 
     pub(super) fn front(&mut self, ui: &mut Ui, search: &Search, commands: &mut Vec<Command>) {
-        let objectives = search.objectives();
+        let objectives = search.measures();
         if objectives.is_empty() {
             return absence(ui, "This search has measured nothing yet.");
         }
@@ -77,8 +77,11 @@ impl EvolutionPanel {
         let (Some(xs), Some(ys)) = (columns.number(across), columns.number(up)) else { return };
         let depth = self.depth.map(|depth| objectives[depth]);
         let zs = depth.and_then(|name| columns.number(name));
-        let line =
-            if depth.is_none() { self.line(search, &objectives, [across, up]) } else { Vec::new() };
+        let line = if depth.is_none() {
+            self.line(search, &search.objectives(), [across, up])
+        } else {
+            Vec::new()
+        };
         let finalists = self.finalists;
         let scaled = |name: &str, value: f64| {
             let (low, high) = search.range(finalists, name).unwrap_or((0.0, 1.0));
@@ -253,7 +256,7 @@ impl EvolutionPanel {
             );
         });
         let columns = search.candidates(self.finalists);
-        let names = search.objectives();
+        let names = search.measures();
         let names = names.into_iter().chain(
             varying.iter().copied().filter(|name| parameters.iter().any(|known| known == name)),
         );

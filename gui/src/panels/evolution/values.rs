@@ -7,6 +7,7 @@ use hms_stack::{Configuration, Tunable, Value};
 
 use crate::figures::with_unit;
 use crate::view::form::{stored_value, with_measure};
+use crate::view::search::is_constraint;
 
 /// Knows the parameters of the stack, whose stored values are plain numbers.
 pub(super) struct Values {
@@ -27,6 +28,10 @@ impl Default for Values {
 impl Values {
     /// A value of a column.
     pub(super) fn text(&self, columns: &Columns, name: &str, value: f64) -> String {
+        // The column of a constraint has the distance to its limit, not the value of its objective.
+        if is_constraint(name) && value.is_finite() {
+            return if value <= 0.0 { "met".to_owned() } else { "missed".to_owned() };
+        }
         match self.tunables.iter().find(|tunable| tunable.name == name) {
             Some(tunable) => parameter(tunable, value),
             None => with_unit(value, columns.notes.get(name).map_or("", |note| note.unit.as_str())),
@@ -60,5 +65,7 @@ mod tests {
         assert_eq!(values.text(&columns, "health.heartbeat", f64::NAN), "–");
         assert_eq!(values.text(&columns, "detection_p99", 2.0), "2.00 s");
         assert_eq!(values.text(&columns, "health.window", 200.0), "200 heartbeats");
+        let constraint = |distance| values.text(&columns, "false_positives <= 1", distance);
+        assert_eq!([constraint(-1.0), constraint(0.2)], ["met", "missed"]);
     }
 }

@@ -3,11 +3,13 @@
 
 use egui::Ui;
 use egui_extras::Column;
+use hms_lab::comparison::differing;
+use hms_machine::format::counted;
 use hms_results::export::Sheet;
 use hms_search::RECOMMENDED;
 use hms_search::report::summary::{AblationRow, Changed, Gain, Rated, Summary};
 
-use super::{WIDE, height};
+use super::height;
 use crate::command::Command;
 use crate::figures::{NOTHING, meaning, with_unit};
 use crate::theme;
@@ -20,7 +22,7 @@ use crate::widgets::table::{heading, save_table, table};
 /// Height of a table, as a share of the window.
 const TABLE: f32 = 0.22;
 /// Width of a column with gains: `12 % better (10 to 14 %, not significant)`.
-const GAIN: f32 = 220.0;
+const GAIN: f32 = 290.0;
 
 /// Draws the verdict, or how far the search has come.
 pub(super) fn verdict(ui: &mut Ui, search: &Search, view: &View, commands: &mut Vec<Command>) {
@@ -66,15 +68,8 @@ pub(super) fn verdict(ui: &mut Ui, search: &Search, view: &View, commands: &mut 
     }
     buttons(ui, search, view, commands);
     let Some(summary) = &search.summary else { return };
-    if ui.available_width() < WIDE {
-        contenders(ui, summary, commands);
-        changes(ui, summary, commands);
-    } else {
-        ui.columns(2, |columns| {
-            contenders(&mut columns[0], summary, commands);
-            changes(&mut columns[1], summary, commands);
-        });
-    }
+    contenders(ui, summary, commands);
+    changes(ui, search, summary, commands);
 }
 
 /// The winner against the baseline, and against the best preset if the baseline is the default: a
@@ -277,9 +272,9 @@ fn contenders(ui: &mut Ui, summary: &Summary, commands: &mut Vec<Command>) {
 }
 
 /// What each change on the way from the baseline to the winner has gained.
-fn changes(ui: &mut Ui, summary: &Summary, commands: &mut Vec<Command>) {
+fn changes(ui: &mut Ui, search: &Search, summary: &Summary, commands: &mut Vec<Command>) {
     if summary.changes.is_empty() {
-        ui.weak("The winner has the parameters of the baseline.");
+        ui.weak(without_ablation(search));
         return;
     }
     ui.horizontal_wrapped(|ui| {
@@ -311,7 +306,7 @@ fn changes(ui: &mut Ui, summary: &Summary, commands: &mut Vec<Command>) {
     egui::ScrollArea::horizontal().id_salt("gains across").show(ui, |ui| {
         table(ui, "gains")
             .max_scroll_height(height)
-            .column(Column::initial(230.0).clip(true).resizable(true))
+            .column(Column::initial(340.0).clip(true).resizable(true))
             .columns(Column::initial(GAIN).clip(true).resizable(true), summary.objectives.len())
             .header(20.0, |mut header| {
                 header.col(|ui| {
@@ -346,6 +341,20 @@ fn changes(ui: &mut Ui, summary: &Summary, commands: &mut Vec<Command>) {
                 });
             });
     });
+}
+
+/// How the winner differs from the baseline, if no ablation has measured its changes.
+fn without_ablation(search: &Search) -> String {
+    let winner = search.winners.first().and_then(|winner| winner.stack.as_ref());
+    let unmeasured = "No ablation has measured what each change gains.";
+    match search.base.as_ref().zip(winner).map(|(base, winner)| differing(base, winner).len()) {
+        Some(0) => "The winner has the parameters of the baseline.".to_owned(),
+        Some(count) => format!(
+            "The winner differs from the baseline in {}. {unmeasured}",
+            counted(count, "parameter")
+        ),
+        None => unmeasured.to_owned(),
+    }
 }
 
 /// A single change by its parameter, several by their number.
@@ -425,6 +434,33 @@ mod tests {
         );
         summary.chosen = 0;
         assert!(lines(&summary)[0].starts_with("Nothing was chosen"));
+    }
+
+    #[test]
+    fn without_an_ablation_a_winner_that_differs_is_not_called_the_baseline() {
+        let mut stack = hms_stack::Configuration::default();
+        let search = |stack: &hms_stack::Configuration| {
+            let mut search = Search::of(
+                Default::default(),
+                Default::default(),
+                Default::default(),
+                Default::default(),
+            );
+            search.winners.push(Winner {
+                name: String::new(),
+                text: String::new(),
+                stack: Some(stack.clone()),
+            });
+            search
+        };
+        assert_eq!(
+            without_ablation(&search(&stack)),
+            "The winner has the parameters of the baseline."
+        );
+        stack.health.enabled = false;
+        assert!(
+            without_ablation(&search(&stack)).contains("differs from the baseline in 1 parameter.")
+        );
     }
 
     #[test]

@@ -137,6 +137,9 @@ pub(super) fn live(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
 
 /// Generations, and the time that is left.
 fn progress(evolving: &Evolving) -> String {
+    if evolving.step > 0 {
+        return format!("step {} of {}: {}", evolving.step + 1, Evolving::STEPS, evolving.doing);
+    }
     let generation = evolving
         .generation
         .map_or_else(String::new, |done| format!("generation {done} of {}", evolving.generations));
@@ -165,5 +168,10 @@ mod tests {
         assert_eq!(progress(&evolving), "generation 3 of 20, about 4 min left, then the verdict");
         evolving.left = Some(Duration::from_secs(12));
         assert_eq!(progress(&evolving), "generation 3 of 20, about 12 s left, then the verdict");
+        evolving.candidates = (100, 100);
+        let searched = evolving.share();
+        (evolving.step, evolving.doing) = (3, "what each change gains".to_owned());
+        assert_eq!(progress(&evolving), "step 4 of 6: what each change gains");
+        assert!(searched < evolving.share() && evolving.share() < 1.0);
     }
 }

@@ -19,7 +19,7 @@ use crate::command::{Command, Draft, Kind};
 use crate::figures::clock;
 use crate::theme;
 use crate::view::View;
-use crate::view::draft::Drafts;
+use crate::view::draft::{Drafts, stack_names};
 use crate::view::form::Field;
 use crate::widgets::choose::choose_ui;
 use crate::widgets::editor::Editor;
@@ -73,7 +73,7 @@ impl LaunchPanel {
             Page::Scenario => text_page(ui, &mut self.scenario, drafts, Draft::Scenario, commands),
             Page::Stack => text_page(ui, &mut self.stack, drafts, Draft::Stack, commands),
             Page::ScenarioForm => {
-                if problems_ui(ui, &mut self.scenario, drafts, Draft::Scenario) {
+                if self.scenario.problems_ui(ui, &drafts.scenario) {
                     self.page = Page::Scenario;
                 }
                 self.scenario_form.ui(ui, &drafts.scenario.text, commands);
@@ -169,16 +169,25 @@ impl LaunchPanel {
 /// Files that can be chosen without a dialog: scenarios of the repository, and other systems'
 /// defaults as stacks.
 fn choose(ui: &mut Ui, view: &View, draft: Draft, commands: &mut Vec<Command>) {
-    let (title, paths): (_, Vec<&Path>) = match draft {
-        Draft::Scenario => {
-            ("Choose a scenario", view.scenarios.iter().map(PathBuf::as_path).collect())
-        }
-        Draft::Stack => (
-            "Choose a stack",
-            view.presets.iter().filter_map(|preset| preset.path.as_deref()).collect(),
-        ),
-    };
-    choose_ui(ui, "Choose", title, &paths, commands);
+    if draft == Draft::Scenario {
+        let paths: Vec<&Path> = view.scenarios.iter().map(PathBuf::as_path).collect();
+        return choose_ui(ui, "Choose", "Choose a scenario", &paths, commands);
+    }
+    let menu = ui.menu_button("Choose", |ui| {
+        ScrollArea::vertical().max_height(420.0).show(ui, |ui| {
+            for preset in &view.presets {
+                let built_in = stack_names().into_iter().find(|name| *name == preset.name);
+                let command =
+                    preset.path.clone().map(Command::Open).or(built_in.map(Command::UseStack));
+                if ui.button(&preset.name).clicked() {
+                    commands.extend(command);
+                }
+            }
+        });
+    });
+    menu.response.widget_info(|| {
+        egui::WidgetInfo::labeled(egui::accesskit::Role::Button, true, "Choose a stack")
+    });
 }
 
 fn files(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
@@ -193,6 +202,10 @@ fn files(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
             let path = text.path.as_ref().map(|path| path.display().to_string());
             let shown = if draft == Draft::Stack && text.path.is_none() && text.text.is_empty() {
                 "all defaults".to_owned()
+            } else if let Some(name) =
+                drafts.stack_name.clone().filter(|_| draft == Draft::Stack && text.path.is_none())
+            {
+                name
             } else {
                 text.name()
             };
@@ -279,36 +292,6 @@ fn run_row(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     }
 }
 
-/// What is wrong with a text. A click puts the cursor of the editor at the place; returns whether
-/// there was one.
-fn problems_ui(ui: &mut Ui, editor: &mut Editor, drafts: &Drafts, draft: Draft) -> bool {
-    let mut clicked = false;
-    let wrong = theme::text(ui.visuals(), theme::BAD);
-    let text = drafts.text(draft);
-    for problem in text.problems.iter().take(6) {
-        let place =
-            format!("line {}, column {}: {}", problem.line, problem.column, problem.message);
-        let row =
-            ui.add(egui::Label::new(RichText::new(place).color(wrong)).sense(egui::Sense::click()));
-        if row.clicked()
-            && let Some(span) = &problem.span
-        {
-            editor.jump(span.start);
-            clicked = true;
-        }
-        let more = [
-            problem.expected.as_ref().map(|text| format!("expected {text}")),
-            problem.nearest.as_ref().map(|name| format!("did you mean `{name}`?")),
-            problem.help.clone(),
-        ];
-        let more: Vec<String> = more.into_iter().flatten().collect();
-        if !more.is_empty() {
-            ui.weak(more.join("; "));
-        }
-    }
-    clicked
-}
-
 fn text_page(
     ui: &mut Ui,
     editor: &mut Editor,
@@ -316,13 +299,8 @@ fn text_page(
     draft: Draft,
     commands: &mut Vec<Command>,
 ) {
-    problems_ui(ui, editor, drafts, draft);
-    let text = drafts.text(draft);
-    let name = if draft == Draft::Scenario { "Text of the scenario" } else { "Text of the stack" };
-    let hint = if draft == Draft::Stack { "Empty: every parameter has its default." } else { "" };
-    if let Some(edited) = editor.ui(ui, name, hint, text) {
-        commands.push(Command::Edit(draft, edited));
-    }
+    editor.problems_ui(ui, drafts.text(draft));
+    editor.draft_ui(ui, drafts, draft, commands);
 }
 
 /// Opacity of parameters without effect. They can be changed all the same.

@@ -4,7 +4,7 @@
 mod beliefs;
 mod readings;
 
-use egui::{Checkbox, ProgressBar, RichText, ScrollArea, Slider, TextEdit, Ui, vec2};
+use egui::{Checkbox, DragValue, ProgressBar, RichText, ScrollArea, TextEdit, Ui, vec2};
 use hms_machine::Instant;
 use toml_edit::DocumentMut;
 
@@ -50,22 +50,7 @@ impl TravelPanel {
         ui.columns(3, |columns| {
             let height = columns[0].available_height().max(100.0);
             let width = columns[0].available_width();
-            let here = view
-                .moment
-                .as_ref()
-                .filter(|moment| moment.run == run.id && moment.now == view.instant);
-            let cuts = here.map_or(&[][..], |moment| moment.cuts.as_slice());
-            let picture = Picture {
-                topology: &run.chronicle.topology,
-                places: &run.chronicle.places,
-                services: &run.services,
-                truth,
-                affected: &state.affected,
-                schedule: &run.chronicle.schedule,
-                cuts,
-                flights: here.map_or(&[][..], |moment| moment.flights.as_slice()),
-                chosen: view.node,
-            };
+            let picture = Picture::of_run(run, view, truth, &state.affected);
             if let Some(node) = topology_ui(&mut columns[0], vec2(width, height), &picture) {
                 commands.push(Command::SelectNode(if view.node == Some(node) {
                     None
@@ -150,10 +135,9 @@ fn scrubber(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>
     ui.horizontal_wrapped(|ui| {
         let label = ui.label("Instant");
         let mut at = view.instant.as_secs_f64();
-        ui.spacing_mut().slider_width = (ui.available_width() - 480.0).clamp(100.0, 1_400.0);
-        let slider = Slider::new(&mut at, 0.0..=run.length()).suffix(" s").fixed_decimals(3);
-        // The slider rounds the value that it shows; this change is not a command of the user.
-        let moved = ui.add(slider).labelled_by(label.id).changed()
+        let field = DragValue::new(&mut at).range(0.0..=run.length()).speed(0.01);
+        // The field rounds the value that it shows; this change is not a command of the user.
+        let moved = ui.add(field.suffix(" s").fixed_decimals(3)).labelled_by(label.id).changed()
             && (at - view.instant.as_secs_f64()).abs() >= 0.000_5;
         if moved {
             commands.push(Command::Seek(Instant::from_nanos((at.max(0.0) * 1e9) as u64)));

@@ -1,22 +1,31 @@
 //! A finished run, prepared for display: its chronicle with every index that drawing needs. It is
 //! built by a worker.
 
+mod figures;
 mod losses;
 mod name;
+mod pushes;
+mod sheets;
+mod story;
 mod timeline;
 
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use hms_inspect::session::{Beliefs, ChainIndex, Chronicle, Flight, Readings, Truth, TruthIndex};
 use hms_machine::{Duration, Instant, NodeId};
 use hms_results::reasons::NamedReason;
+use hms_sim::world::Traffic;
 
 use super::RunId;
 use super::distribution::Distribution;
+use super::graph::Graph;
 use super::lanes::{Lane, Look, Mark, Subject};
 use super::pyramid::Pyramid;
+pub use figures::Figure;
 pub use name::changes;
+pub use pushes::Push;
+pub use story::{Band, FAULTS_SHOWN, Story};
 
 /// A run in the form in which panels read it.
 pub struct RunView {
@@ -24,6 +33,18 @@ pub struct RunView {
     pub id: RunId,
     /// Its name in lists.
     pub label: String,
+    /// The name of its settings.
+    pub configuration: String,
+    /// The run in words.
+    pub story: Story,
+    /// Error rate, latency, time to detect and time to recover.
+    pub figures: [Figure; 4],
+    /// Its pushes of configuration.
+    pub pushes: Vec<Push>,
+    /// Its services and calls.
+    pub graph: Graph,
+    /// The traffic between them. A run from a folder has none until it is restored.
+    pub flow: OnceLock<Flow>,
     /// The folder that holds it, if one does.
     pub folder: Option<PathBuf>,
     /// The run from which it was forked, and when.
@@ -51,6 +72,24 @@ pub struct RunView {
     pub losses: Option<Vec<NamedReason>>,
 }
 
+/// The traffic of a run, and the scale on which it is drawn.
+pub struct Flow {
+    /// The counts.
+    pub traffic: Arc<Traffic>,
+    /// The most attempts that a call has in any interval.
+    pub attempts_max: u64,
+}
+
+impl Flow {
+    /// That of a run which has recorded its traffic.
+    pub fn of(chronicle: &Chronicle) -> Option<Flow> {
+        let traffic = Arc::clone(chronicle.traffic.as_ref()?);
+        let counts = traffic.rows.iter().flat_map(|row| row.calls.values());
+        let attempts_max = counts.map(|counts| counts.attempts).max().unwrap_or(0);
+        Some(Flow { traffic, attempts_max })
+    }
+}
+
 /// Times of all incidents of one kind, seconds.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct KindTimes {
@@ -76,6 +115,8 @@ pub struct Origin {
     pub folder: Option<PathBuf>,
     /// The run and the instant at which it was forked.
     pub forked: Option<(RunId, Instant)>,
+    /// The name of its settings, if they have one.
+    pub configuration: Option<String>,
     /// What a fork has otherwise than its original, in words.
     pub changes: Option<String>,
     /// The command for the same run.
@@ -164,6 +205,7 @@ impl RunView {
         };
         let series = chronicle.columns.iter().map(|column| pyramid(&column.values)).collect();
         let kinds = kinds(&chronicle);
+        let pushes = pushes::pushes(&chronicle);
         let label = name::label(&chronicle.inputs, &origin);
         let services = chronicle
             .inputs
@@ -172,11 +214,18 @@ impl RunView {
             .iter()
             .map(|service| service.name.clone())
             .collect();
-        let Origin { folder, forked, changes: _, command_line, wall } = origin;
+        let configuration = name::configuration(&chronicle.inputs, &origin);
+        let Origin { folder, forked, command_line, wall, .. } = origin;
         let losses = chronicle.reasons.as_deref().map(losses::losses);
         RunView {
             id,
             label,
+            configuration,
+            story: Story::of(&chronicle, &pushes),
+            pushes,
+            figures: figures::figures(&chronicle),
+            graph: Graph::of(chronicle.inputs.scenario()),
+            flow: Flow::of(&chronicle).map_or_else(OnceLock::new, OnceLock::from),
             folder,
             forked,
             command_line,
@@ -195,6 +244,24 @@ impl RunView {
     /// The first instant that can be restored: a fork has no snapshots of its past.
     pub fn snapshots_begin(&self) -> Instant {
         self.forked.map_or(Instant::ZERO, |(_, at)| at)
+    }
+
+    /// Whether its charts can be drawn over those of another run.
+    pub fn is_comparable_with(&self, other: &RunView) -> bool {
+        let name = |run: &RunView| run.chronicle.inputs.scenario().name.clone();
+        self.id != other.id && name(self) == name(other) && self.length() == other.length()
+    }
+
+    /// Its name in a legend beside another run: the settings, and what else tells the two apart.
+    pub fn name_beside(&self, other: &RunView) -> String {
+        let seed = self.chronicle.inputs.seed();
+        if seed != other.chronicle.inputs.seed() {
+            format!("{}, seed {}", self.configuration, seed.0)
+        } else if self.configuration == other.configuration {
+            format!("run {}", self.id.0)
+        } else {
+            self.configuration.clone()
+        }
     }
 
     /// Length, seconds.

@@ -6,6 +6,7 @@ use hms_lab::comparison::differing;
 use hms_stack::{Configuration, Value};
 
 use super::Origin;
+use crate::view::draft::{EDITED, name_of_stack};
 
 /// Up to this many changed parameters are named; beyond that, only their number is given.
 const NAMED: usize = 2;
@@ -21,11 +22,17 @@ pub(super) fn label(inputs: &Inputs, origin: &Origin) -> String {
             );
             format!("{name}, from {seconds} s {changes}").trim_end().to_owned()
         }
-        None => match stack(&Configuration::default(), inputs.stack()) {
-            Some(changes) => format!("{name}, {changes}"),
-            None => name,
+        None => match (stack(&Configuration::default(), inputs.stack()), &origin.configuration) {
+            (None, _) => name,
+            (Some(_), Some(named)) if !named.ends_with(EDITED) => format!("{name}, {named}"),
+            (Some(changes), _) => format!("{name}, {changes}"),
         },
     }
+}
+
+/// The name of a run's settings: the one that it was given, or that of a built-in stack.
+pub(super) fn configuration(inputs: &Inputs, origin: &Origin) -> String {
+    origin.configuration.clone().unwrap_or_else(|| name_of_stack(inputs.stack()))
 }
 
 /// What the future of a fork has otherwise than that of its original.

@@ -8,7 +8,7 @@ use toml_edit::{Array, ArrayOfTables, DocumentMut, InlineTable, Item, Table, Tab
 use super::{Place, Section, definition, names, resolved};
 
 /// Tables in a list.
-pub(super) fn length(list: &Item) -> usize {
+pub(in crate::view) fn length(list: &Item) -> usize {
     match list {
         Item::ArrayOfTables(tables) => tables.len(),
         Item::Value(Value::Array(array)) => array.len(),
@@ -17,7 +17,10 @@ pub(super) fn length(list: &Item) -> usize {
 }
 
 /// The table at a place.
-pub(super) fn table(document: &mut DocumentMut, place: Place) -> Option<&mut dyn TableLike> {
+pub(in crate::view) fn table(
+    document: &mut DocumentMut,
+    place: Place,
+) -> Option<&mut dyn TableLike> {
     let root = document.get_mut(place.section.key())?;
     let table =
         if place.section.is_list() { at(root, place.index)? } else { root.as_table_like_mut()? };
@@ -31,7 +34,8 @@ pub(super) fn table(document: &mut DocumentMut, place: Place) -> Option<&mut dyn
     }
 }
 
-fn at(list: &mut Item, index: usize) -> Option<&mut dyn TableLike> {
+/// The table at a position of a list.
+pub(in crate::view) fn at(list: &mut Item, index: usize) -> Option<&mut dyn TableLike> {
     match list {
         Item::ArrayOfTables(tables) => {
             tables.get_mut(index).map(|table| table as &mut dyn TableLike)
@@ -196,7 +200,8 @@ pub fn add_call(text: &str, place: Place) -> Option<String> {
     Some(document.to_string())
 }
 
-fn push(list: &mut Item, pairs: Vec<(&str, Value)>) -> Option<()> {
+/// Adds a table to a list; `None` if the item is no list.
+pub(in crate::view) fn push(list: &mut Item, pairs: Vec<(&str, Value)>) -> Option<()> {
     match list {
         Item::ArrayOfTables(tables) => {
             let mut table = Table::new();

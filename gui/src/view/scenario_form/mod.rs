@@ -81,6 +81,11 @@ pub struct Place {
 }
 
 impl Place {
+    /// A table of a section.
+    pub const fn of(section: Section, index: usize) -> Place {
+        Place { section, index, operation: None, call: None }
+    }
+
     /// Whether the table is a service or an operation.
     fn may_have_calls(self) -> bool {
         self.section == Section::Service && self.call.is_none()
@@ -161,7 +166,7 @@ impl ScenarioForm {
 }
 
 /// The names in a list of tables.
-fn names(document: &DocumentMut, list: &str) -> Vec<String> {
+pub(super) fn names(document: &DocumentMut, list: &str) -> Vec<String> {
     let name = |table: &dyn TableLike| table.get("name").and_then(Item::as_str).map(str::to_owned);
     match document.get(list) {
         Some(Item::ArrayOfTables(tables)) => {

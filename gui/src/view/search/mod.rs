@@ -40,6 +40,8 @@ pub struct Evolving {
     pub folder: PathBuf,
     /// What it does at present.
     pub doing: String,
+    /// The number of its [steps](Evolving::STEPS) that are over.
+    pub step: u32,
     /// Its convergence so far.
     pub points: Vec<Point>,
     /// The last generation that is complete.
@@ -54,10 +56,15 @@ pub struct Evolving {
 }
 
 impl Evolving {
-    /// How much of the search is done, 0 to 1.
+    /// The search, and then validation, verdict, ablation, robustness and other conditions.
+    pub const STEPS: u32 = 6;
+
+    /// How much is done, 0 to 1. All steps count alike, and only the first has a measure of its own.
     pub fn share(&self) -> f32 {
         let (done, planned) = self.candidates;
-        if planned == 0 { 0.0 } else { (done as f64 / planned as f64).min(1.0) as f32 }
+        let searched =
+            if self.step == 0 { (done as f32 / planned.max(1) as f32).min(1.0) } else { 0.0 };
+        (self.step as f32 + searched) / Evolving::STEPS as f32
     }
 }
 
@@ -206,6 +213,11 @@ impl Search {
     /// Names of the objectives and constraints, in order.
     pub fn objectives(&self) -> Vec<&str> {
         columns::objectives(&self.history)
+    }
+
+    /// Names of the objectives alone, which can stand on an axis.
+    pub fn measures(&self) -> Vec<&str> {
+        self.objectives().into_iter().filter(|name| !is_constraint(name)).collect()
     }
 
     /// The ancestors of a candidate, itself first, breadth first, at most `most`: rows of the

@@ -7,6 +7,7 @@
 
 mod host;
 mod links;
+mod partition;
 
 use egui::{Align2, FontId, Pos2, Rect, Sense, Shape, Stroke, StrokeKind, Ui, Vec2, vec2};
 use hms_inspect::session::{Affected, Condition, Flight, NodeState, ProcessState, Truth};
@@ -19,7 +20,10 @@ use hms_sim::world::Carries;
 use super::keys;
 use super::legend::entry;
 use crate::theme;
+use crate::view::View;
+use crate::view::run::RunView;
 use links::{arrow, bend, bend_max, cuts};
+use partition::Sides;
 
 /// What is drawn.
 pub struct Picture<'a> {
@@ -43,7 +47,32 @@ pub struct Picture<'a> {
     pub chosen: Option<NodeId>,
 }
 
-impl Picture<'_> {
+impl<'a> Picture<'a> {
+    /// A run that has ended, at the selected instant. Cuts and messages are known once that instant
+    /// has been restored.
+    pub fn of_run(
+        run: &'a RunView,
+        view: &'a View,
+        truth: &'a Truth,
+        affected: &'a [Affected],
+    ) -> Self {
+        let here = view
+            .moment
+            .as_ref()
+            .filter(|moment| moment.run == run.id && moment.now == view.instant);
+        Picture {
+            topology: &run.chronicle.topology,
+            places: &run.chronicle.places,
+            services: &run.services,
+            truth,
+            affected,
+            schedule: &run.chronicle.schedule,
+            cuts: here.map_or(&[], |moment| &moment.cuts),
+            flights: here.map_or(&[], |moment| &moment.flights),
+            chosen: view.node,
+        }
+    }
+
     /// A condition with the name of the fault that causes it.
     fn describe_condition(&self, affected: &Affected) -> String {
         let fault = affected.fault.and_then(|fault| self.schedule.faults.get(fault.index()));
@@ -236,7 +265,8 @@ pub fn topology_ui(ui: &mut Ui, size: Vec2, picture: &Picture<'_>) -> Option<Nod
     for one in picture.affected {
         wrong[one.node.index()].push(one);
     }
-    for (from, to) in cuts(picture.cuts) {
+    let sides = Sides::of(picture);
+    for (from, to) in cuts(picture.cuts).filter(|(from, to)| !sides.separate(*from, *to)) {
         if let (Some(from), Some(to)) = (center(from), center(to)) {
             painter.extend(Shape::dashed_line(
                 &bend(from, to, most),
@@ -263,7 +293,10 @@ pub fn topology_ui(ui: &mut Ui, size: Vec2, picture: &Picture<'_>) -> Option<Nod
             draw_flight(&painter, from, to, flight);
         }
     }
-    let suspicions = &picture.truth.suspicions;
+    sides.draw(ui, &painter, &seats);
+    // Across a partition everybody suspects everybody, which the cut says already.
+    let suspicions = picture.truth.suspicions.iter();
+    let suspicions: Vec<_> = suspicions.filter(|(by, of, _)| !sides.separate(*by, *of)).collect();
     for (by, of, justified) in
         suspicions.iter().step_by(suspicions.len().div_ceil(ARROWS_MAX).max(1))
     {

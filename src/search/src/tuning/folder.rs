@@ -24,7 +24,8 @@ use crate::storage::tables::{GENERATIONS, HISTORY};
 /// A candidate that a search has tried. Its figures are means over the seeds that it ran.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Candidate {
-    /// Trials of the search at the end of the candidate's generation.
+    /// About how many trials the search had run with it: the candidates of a generation are spread
+    /// evenly over its trials.
     pub trials: f64,
     /// The number of its seeds.
     pub seeds: usize,
@@ -173,8 +174,16 @@ impl History {
         let latencies = history.number("latency_all_p99")?;
         let overrides = history.text("overrides")?;
         let texts = history.text("text").unwrap_or(overrides);
+        let trials_at = |row: usize| {
+            let own = generation[row];
+            let first = generation.partition_point(|other| *other < own);
+            let count = generation.partition_point(|other| *other <= own).saturating_sub(first);
+            let end = *trials.get(own as usize)?;
+            let begin = (own as usize).checked_sub(1).map_or(end, |before| trials[before]);
+            Some(begin + (end - begin) * (row + 1).saturating_sub(first) as f64 / count as f64)
+        };
         let candidate = |row: usize| Candidate {
-            trials: trials.get(generation[row] as usize).copied().unwrap_or(f64::NAN),
+            trials: trials_at(row).unwrap_or(f64::NAN),
             seeds: seeds[row] as usize,
             objective: values[row],
             error_rate: error_rates[row],

@@ -51,13 +51,33 @@ impl Leaders {
 
 #[cfg(test)]
 mod tests {
-    use hms_machine::{Instant, Record};
+    use hms_machine::{Instant, Level, Record, Whole};
     use hms_trial::{TraceKind, TraceRow};
 
     use super::super::lanes;
     use super::*;
     use crate::view::fixture::chronicle;
     use crate::view::lanes::Seen;
+
+    #[test]
+    fn what_a_leader_has_reported_ends_with_its_leadership() {
+        let mut chronicle = chronicle("", 1);
+        let row = |seconds: u64, record| TraceRow {
+            at: Instant::from_nanos(seconds * 1_000_000_000),
+            seq: seconds,
+            kind: TraceKind::Stack { node: NodeId(0), record, justified: true },
+        };
+        let failed = Record::Whole { of: Whole::Cluster, level: Level::Failed };
+        chronicle.trace =
+            vec![row(0, Record::LeadershipTaken), row(1, failed), row(2, Record::LeadershipLost)];
+        let lanes = lanes(&chronicle);
+        let lane = lanes.iter().find(|lane| lane.name == "cluster").unwrap();
+        let Seen::Close(spans, _) = lane.seen(0.0, 4.0, 400) else { panic!("far") };
+        assert_eq!(
+            spans.iter().map(|span| (span.from, span.until)).collect::<Vec<_>>(),
+            [(1.0, 2.0)]
+        );
+    }
 
     #[test]
     fn the_lane_says_who_leads_until_the_node_is_down() {

@@ -104,6 +104,8 @@ struct Tracks<'a> {
     services: Vec<Track>,
     zones: BTreeMap<u32, Track>,
     cluster: Track,
+    /// The node whose report each of these lanes shows.
+    opinions: Vec<(Whole, NodeId)>,
     alerts: Track,
     /// Agents that some nodes exclude from requests, and these nodes.
     outliers: Several,
@@ -135,6 +137,7 @@ pub(super) fn lanes(chronicle: &Chronicle) -> Vec<Lane> {
         services: (0..services).map(|_| Track::default()).collect(),
         zones: BTreeMap::new(),
         cluster: Track::default(),
+        opinions: Vec::new(),
         alerts: Track::default(),
         outliers: Several::default(),
         ejected: Vec::new(),
@@ -267,7 +270,7 @@ impl Tracks<'_> {
         }
         if state == NodeState::Down {
             // A dead node does not lead, and its beliefs end with it.
-            self.leaders.change(self.chronicle, node, false, at, row);
+            self.end_leadership(node, at, row);
             let gone: Vec<NodeId> =
                 self.suspected.iter().filter(|(by, _)| *by == node).map(|(_, of)| *of).collect();
             self.suspected.retain(|(by, _)| *by != node);
@@ -304,6 +307,24 @@ impl Tracks<'_> {
         known.retain(|(place, _)| *place != node);
         known.push((node, state));
         self.show_agent(agent, fault, at, row);
+    }
+
+    /// A node does not lead any more, so what it has reported as the leader ends.
+    fn end_leadership(&mut self, node: NodeId, at: f64, row: u32) {
+        self.leaders.change(self.chronicle, node, false, at, row);
+        let ended: Vec<_> = self.opinions.extract_if(.., |(_, by)| *by == node).collect();
+        for (of, _) in ended {
+            self.show_level(of, None, at, row);
+        }
+    }
+
+    fn show_level(&mut self, of: Whole, look: Option<Look>, at: f64, row: u32) {
+        let track = match of {
+            Whole::Service(service) => self.services.get_mut(service.index()),
+            Whole::Zone(zone) => Some(self.zones.entry(zone).or_default()),
+            Whole::Cluster => Some(&mut self.cluster),
+        };
+        track.into_iter().for_each(|track| track.set(look, at, row));
     }
 
     fn handle_record(&mut self, node: NodeId, record: Record, at: f64, row: u32) {
@@ -345,7 +366,7 @@ impl Tracks<'_> {
                 self.agents[agent.index()].mark(Look::Bad, at, row)
             }
             Record::LeadershipTaken => self.leaders.change(self.chronicle, node, true, at, row),
-            Record::LeadershipLost => self.leaders.change(self.chronicle, node, false, at, row),
+            Record::LeadershipLost => self.end_leadership(node, at, row),
             Record::Breaker { service, agent, state } => {
                 let key = (node, service.0, agent);
                 let was = self.open.contains(&key);
@@ -359,12 +380,9 @@ impl Tracks<'_> {
                 }
             }
             Record::Whole { of, level } => {
-                let track = match of {
-                    Whole::Service(service) => self.services.get_mut(service.index()),
-                    Whole::Zone(zone) => Some(self.zones.entry(zone).or_default()),
-                    Whole::Cluster => Some(&mut self.cluster),
-                };
-                track.into_iter().for_each(|track| track.set(Some(level_look(level)), at, row));
+                self.opinions.retain(|(known, _)| *known != of);
+                self.opinions.push((of, node));
+                self.show_level(of, Some(level_look(level)), at, row);
             }
             Record::Change(record) => self.rollouts.step(record, at, row),
             Record::Alerted { .. } => self.alerts.mark(Look::Belief, at, row),

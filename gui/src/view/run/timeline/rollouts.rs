@@ -56,6 +56,6 @@ impl Rollouts {
     }
 
     pub(super) fn lane(self, length: f64) -> Lane {
-        self.track.lane("roll-outs".to_owned(), Subject::Whole, length).with_names(self.names)
+        self.track.lane("rollouts".to_owned(), Subject::Whole, length).with_names(self.names)
     }
 }

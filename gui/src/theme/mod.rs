@@ -4,13 +4,17 @@
 //! **Contract.** Colours of data are for areas, lines and marks. Text in such a colour goes through
 //! [`text`], which keeps it readable on both themes.
 
-use egui::{Color32, Context, FontId, Rgba, Style, TextStyle, Theme, Visuals};
+mod style;
+
+use egui::{Color32, Rgba, Visuals};
 use hms_inspect::session::{Condition, NodeState, ProcessState};
 use hms_machine::BreakerState;
 use hms_results::plots::CURVE_COLORS;
 use hms_sim::world::Carries;
 
 use crate::view::lanes::Look;
+
+pub use style::{Colors, GAP, MARGIN, RADIUS, Size, apply, bold, regular};
 
 /// Bluish green: healthy.
 pub const GOOD: Color32 = Color32::from_rgb(0, 158, 115);
@@ -189,32 +193,6 @@ pub fn breaker_name(state: BreakerState) -> &'static str {
     }
 }
 
-/// Size of small text, points: `egui` has 9, which few read with ease.
-const SMALL: f32 = 11.0;
-
-/// Greys of text and of less important text, in the dark and in the light theme. Those of `egui`
-/// are fainter than [`CONTRAST`].
-const TEXTS: [[Color32; 2]; 2] = [
-    [Color32::from_gray(190), Color32::from_gray(140)],
-    [Color32::from_gray(55), Color32::from_gray(105)],
-];
-
-/// Sets light or dark, with text that can be read.
-pub fn apply(context: &Context, dark: bool) {
-    context.set_theme(if dark { Theme::Dark } else { Theme::Light });
-    if context.global_style().visuals.weak_text_color.is_none() {
-        context.all_styles_mut(readable);
-    }
-}
-
-/// Gives a style its greys, and its size of small text.
-fn readable(style: &mut Style) {
-    let [text, weak] = TEXTS[usize::from(!style.visuals.dark_mode)];
-    style.visuals.widgets.noninteractive.fg_stroke.color = text;
-    style.visuals.weak_text_color = Some(weak);
-    style.text_styles.insert(TextStyle::Small, FontId::proportional(SMALL));
-}
-
 /// A line for what is not data.
 pub fn faint(visuals: &Visuals) -> Color32 {
     visuals.widgets.noninteractive.bg_stroke.color
@@ -231,19 +209,6 @@ mod tests {
             let looks = LOOKS.into_iter().map(look);
             for color in looks.chain((0..CURVES).map(curve)) {
                 let found = contrast(text(&visuals, color), visuals.panel_fill);
-                assert!(found >= CONTRAST, "{color:?}: {found} (dark: {})", visuals.dark_mode);
-            }
-        }
-    }
-
-    #[test]
-    fn less_important_text_can_be_read_too() {
-        for visuals in [Visuals::dark(), Visuals::light()] {
-            let mut style = Style { visuals, ..Style::default() };
-            readable(&mut style);
-            let visuals = &style.visuals;
-            for color in [visuals.text_color(), visuals.weak_text_color()] {
-                let found = contrast(color, visuals.panel_fill);
                 assert!(found >= CONTRAST, "{color:?}: {found} (dark: {})", visuals.dark_mode);
             }
         }

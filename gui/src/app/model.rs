@@ -1,0 +1,224 @@
+//! Replaces and edits the model: examples, imports, fields, undo.
+
+use std::path::{Path, PathBuf};
+
+use hms_inputs::Inputs;
+use hms_results::MANIFEST;
+
+use super::App;
+use super::trials::Purpose;
+use crate::command::{Command, Draft};
+use crate::view::EditedField;
+use crate::view::draft::{DraftText, name_of_stack};
+use crate::view::editing::{Edit, Key};
+use crate::view::exchange::{ImportRequest, Imported};
+use crate::view::graph::Selection;
+use crate::view::page::Page;
+use crate::view::undo::Texts;
+use crate::worker::{holds_results, import};
+
+impl App {
+    /// Whether a command would replace edits that are in no file.
+    pub(super) fn would_lose_edits(&self, command: &Command) -> bool {
+        let replaces_both = matches!(
+            command,
+            Command::OpenExample(_) | Command::DrawSystem | Command::Import(_) | Command::AdoptRun
+        );
+        replaces_both && self.view.drafts.is_edited()
+    }
+
+    /// Makes a scenario the model, with the stack that it names, and forgets what belonged to the
+    /// last one.
+    pub(super) fn open_scenario(&mut self, path: Option<&Path>, text: &str) {
+        self.forget_model();
+        let drafts = &mut self.view.drafts;
+        drafts.scenario = DraftText::opened(path.map(Path::to_owned), text.to_owned());
+        self.open_stack_of_scenario(path.unwrap_or(Path::new("")));
+        self.view.drafts.touch();
+    }
+
+    fn forget_model(&mut self) {
+        for job in [self.estimating.take(), self.exporting.take()].into_iter().flatten() {
+            self.workers.stop(job);
+        }
+        // What the search still reports belongs to the last model, and stays in its folder.
+        if let Some(progress) = self.view.optimizing.take() {
+            self.workers.stop(progress.job);
+            self.view
+                .say(false, "The optimization of the last model was stopped. Its trials are kept.");
+        }
+        let view = &mut self.view;
+        view.has_model = true;
+        view.drafts.undo = Default::default();
+        view.drafts.files.clear();
+        (view.drafts.inputs, view.drafts.model) = (None, None);
+        (view.selection, view.edited_field, view.imported) = (None, None, None);
+        (view.estimate, view.optimization, view.exported) = (None, None, None);
+        view.patch_files.clear();
+    }
+
+    /// Makes a built-in scenario the model.
+    pub(super) fn begin_with(&mut self, text: &str, page: Page) {
+        self.view.drafts.use_built_in_stack(hms_study::presets::DEFAULT);
+        self.view.drafts.seed = 1;
+        self.open_scenario(None, text);
+        self.go(page);
+    }
+
+    /// Makes the inputs of a result the model, unless they are already.
+    pub(super) fn adopt_inputs(&mut self, inputs: &Inputs, configuration: Option<String>) {
+        if self.view.drafts.inputs.as_ref().is_some_and(|own| own.run_id() == inputs.run_id()) {
+            return self.view.has_model = true;
+        }
+        self.forget_model();
+        let drafts = &mut self.view.drafts;
+        drafts.scenario = DraftText::opened(None, inputs.scenario_text().to_owned());
+        drafts.stack = DraftText::opened(None, inputs.stack_text().to_owned());
+        drafts.stack_name = Some(configuration.unwrap_or_else(|| name_of_stack(inputs.stack())));
+        drafts.files = inputs.files().to_vec();
+        drafts.seed = inputs.seed().0;
+        drafts.touch();
+    }
+
+    /// Opens the files of HMS among some paths. The others are imported, or else patched if the
+    /// page is that of the export.
+    pub(super) fn drop_files(&mut self, paths: Vec<PathBuf>) {
+        let is_own = |path: &PathBuf| {
+            path.extension().is_some_and(|ending| ending == "toml")
+                || path.ends_with(MANIFEST)
+                || holds_results(path)
+        };
+        let (own, mut others): (Vec<_>, Vec<_>) = paths.into_iter().partition(is_own);
+        own.into_iter().for_each(|path| self.carry_out(Command::Open(path)));
+        if others.is_empty() {
+            return;
+        }
+        if self.view.page == Page::Export {
+            return self.carry_out(Command::PatchFiles(others));
+        }
+        // On the model of an import, more files add to it.
+        let earlier = self.import_request.clone().filter(|_| self.view.page == Page::Model);
+        let earlier =
+            earlier.filter(|_| self.view.importing.is_some() || self.view.imported.is_some());
+        let mut request = earlier.unwrap_or_else(|| ImportRequest::new(Vec::new()));
+        others.retain(|path| !request.paths.contains(path));
+        request.paths.extend(others);
+        self.carry_out(Command::Import(request));
+    }
+
+    pub(super) fn import(&mut self, request: ImportRequest) {
+        self.view.importing.into_iter().for_each(|job| self.workers.stop(job));
+        self.import_request = Some(request.clone());
+        let folder = self.results_folder();
+        self.view.importing = Some(self.workers.start(move |desk| import(desk, request, &folder)));
+        self.view.messages.clear();
+        self.view.page = Page::Model;
+    }
+
+    /// An import has ended, well or not.
+    pub(super) fn end_import(&mut self) {
+        self.view.importing = None;
+        self.import_request = self.view.imported.as_ref().map(|imported| imported.request.clone());
+        if !self.view.has_model {
+            self.view.page = Page::Start;
+        }
+    }
+
+    pub(super) fn imported(&mut self, imported: Imported) {
+        if self.import_request.as_ref() != Some(&imported.request) {
+            return;
+        }
+        self.open(&imported.scenario);
+        let view = &mut self.view;
+        if view.drafts.scenario.path.as_ref() == Some(&imported.scenario) {
+            view.drafts.stack_name = Some("your settings".to_owned());
+            let absolute =
+                |path: &PathBuf| std::path::absolute(path).unwrap_or_else(|_| path.clone());
+            view.patch_files = imported.settings_files.iter().map(absolute).collect();
+            view.imported = Some(imported);
+        }
+    }
+
+    fn texts(&self) -> Texts {
+        let drafts = &self.view.drafts;
+        Texts { scenario: drafts.scenario.text.clone(), stack: drafts.stack.text.clone() }
+    }
+
+    fn set_texts(&mut self, texts: Texts) {
+        let drafts = &mut self.view.drafts;
+        (drafts.scenario.text, drafts.stack.text) = (texts.scenario, texts.stack);
+        drafts.touch();
+        (self.view.has_model, self.view.edited_field) = (true, None);
+    }
+
+    /// Replaces one text, as a step that can be undone.
+    pub(super) fn edit(&mut self, draft: Draft, text: String, is_typed: bool) {
+        let mut texts = self.texts();
+        self.view.drafts.undo.record(texts.clone(), is_typed.then_some(draft));
+        match draft {
+            Draft::Scenario => texts.scenario = text,
+            Draft::Stack => texts.stack = text,
+        }
+        self.set_texts(texts);
+    }
+
+    pub(super) fn discard_all(&mut self) {
+        let drafts = &self.view.drafts;
+        let saved =
+            Texts { scenario: drafts.scenario.saved.clone(), stack: drafts.stack.saved.clone() };
+        let before = self.texts();
+        self.view.drafts.undo.record(before, None);
+        self.set_texts(saved);
+    }
+
+    pub(super) fn undo(&mut self, is_redo: bool) {
+        let (present, undo) = (self.texts(), &mut self.view.drafts.undo);
+        if let Some(texts) = if is_redo { undo.redo(present) } else { undo.undo(present) } {
+            self.set_texts(texts);
+        }
+    }
+
+    pub(super) fn use_stack(&mut self, name: &str) {
+        let drafts = &mut self.view.drafts;
+        if drafts.stack.is_edited() {
+            return self
+                .view
+                .say(true, "Your settings have edits: save or discard them first (File).");
+        }
+        drafts.use_built_in_stack(name);
+        // Earlier texts would come back under the wrong name and file.
+        drafts.undo = Default::default();
+        drafts.touch();
+    }
+
+    pub(super) fn change_model(&mut self, edit: Edit) {
+        let before = self.texts();
+        let edited = match (edit.apply(&before), &edit) {
+            (Ok(edited), _) => edited,
+            (Err(why), Edit::Set(key, typed)) => {
+                let refused = Some((typed.clone(), why));
+                return self.view.edited_field = Some(EditedField { key: key.clone(), refused });
+            }
+            (Err(why), _) => return self.view.say(true, why),
+        };
+        if edited.texts != before {
+            self.view.drafts.undo.record(before, None);
+        }
+        self.set_texts(edited.texts);
+        let view = &mut self.view;
+        match edit {
+            Edit::Set(Key::Name(_), name) => {
+                view.selection = Some(Selection::Service(name.trim().to_owned()))
+            }
+            Edit::Set(key, _) => view.edited_field = Some(EditedField { key, refused: None }),
+            Edit::AddService(_) => view.selection = edited.added.map(Selection::Service),
+            Edit::AddCall(from, to) => view.selection = Some(Selection::Call { from, to }),
+            Edit::Remove(_) => view.selection = None,
+            Edit::Inject { .. } if view.page == Page::Simulate => {
+                self.simulate = edited.added.map(Purpose::Injected);
+            }
+            Edit::Inject { .. } => view.selection = None,
+            Edit::RemoveFault(_) => {}
+        }
+    }
+}

@@ -1,0 +1,132 @@
+//! The bar at the top of the window: what is open, the four steps, and the button that leads on.
+
+use egui::{Align, Button, Color32, Label, Layout, Rect, RichText, Stroke, Ui, UiBuilder, vec2};
+
+use crate::command::{Command, Draft, Kind};
+use crate::theme::{Colors, Size, bold};
+use crate::view::View;
+use crate::view::page::Page;
+use crate::widgets::card::{BUTTON_HEIGHT, button, primary};
+
+/// Its height.
+pub const HEIGHT: f32 = 52.0;
+const STEP_WIDTH: f32 = 104.0;
+
+/// Draws the bar.
+pub fn bar_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+    let area = ui.max_rect();
+    let steps =
+        Rect::from_center_size(area.center(), vec2(4.0 * (STEP_WIDTH + 4.0), area.height()));
+    let mut part = |rect: Rect, id: &str, layout| {
+        let mut part = ui.new_child(UiBuilder::new().id_salt(id).max_rect(rect).layout(layout));
+        part.spacing_mut().button_padding.x = 14.0;
+        part
+    };
+    let rightwards = Layout::left_to_right(Align::Center);
+    left_ui(&mut part(area.with_max_x(steps.left() - 8.0), "left", rightwards), view, commands);
+    if view.page == Page::Start && !view.has_model {
+        return;
+    }
+    steps_ui(&mut part(steps, "steps", rightwards), view, commands);
+    let mut right =
+        part(area.with_min_x(steps.right()), "right", Layout::right_to_left(Align::Center));
+    if let Some((title, command)) = next_step(view)
+        && right.add_enabled(command.is_some(), primary(title)).clicked()
+    {
+        commands.extend(command);
+    }
+    let inspect = button("Inspect").selected(view.page == Page::Inspect);
+    let help = "Timeline, beliefs, forks, metrics, scorecard and all settings";
+    if right.add(inspect).on_hover_text(help).clicked() {
+        commands.push(Command::Go(Page::Inspect));
+    }
+}
+
+fn left_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+    ui.spacing_mut().button_padding.x = 7.0;
+    let home = Button::new(RichText::new("HMS").font(bold(Size::Sentence))).frame(false);
+    if ui.add(home).on_hover_text("The start page").clicked() {
+        commands.push(Command::Go(Page::Start));
+    }
+    ui.add_space(4.0);
+    ui.menu_button("File", |ui| file_menu(ui, view, commands));
+    if let Some(model) = view.drafts.model.as_ref().filter(|_| view.has_model) {
+        let name = format!("{}  ·  {}", model.inputs.scenario().name, view.drafts.configuration());
+        ui.add(Label::new(RichText::new(name).weak()).truncate());
+    }
+}
+
+fn file_menu(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+    let drafts = &view.drafts;
+    let entries = [
+        ("Import files…", true, vec![Command::Pick(Kind::Import)]),
+        ("Open a scenario…", true, vec![Command::Pick(Kind::Scenario)]),
+        ("Open settings…", true, vec![Command::Pick(Kind::Stack)]),
+        ("Open results…", true, vec![Command::Pick(Kind::Results)]),
+        ("Save the scenario", view.has_model, vec![Command::Save(Draft::Scenario)]),
+        ("Save the settings", view.has_model, vec![Command::Save(Draft::Stack)]),
+        ("Discard all edits", drafts.is_edited(), vec![Command::DiscardAll(None)]),
+        ("Keep run as results", view.run().is_some(), vec![Command::Keep]),
+        ("Light or dark", true, vec![Command::ToggleTheme]),
+        ("All commands", true, vec![Command::TogglePalette]),
+        ("Quit", true, vec![Command::Quit]),
+    ];
+    for (name, is_enabled, own) in entries {
+        if ui.add_enabled(is_enabled, Button::new(name)).clicked() {
+            commands.extend(own);
+        }
+    }
+}
+
+fn steps_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+    let colors = Colors::of(ui);
+    ui.spacing_mut().item_spacing.x = 4.0;
+    for (place, page) in Page::STEPS.into_iter().enumerate() {
+        let is_shown = view.page == page;
+        let (color, fill) = if is_shown {
+            (colors.accent, colors.accent_soft)
+        } else {
+            (colors.weak, Color32::TRANSPARENT)
+        };
+        let text = RichText::new(format!("{} {}", place + 1, page.title()))
+            .font(bold(Size::Body))
+            .color(color);
+        let step = Button::selectable(is_shown, text).fill(fill).stroke(Stroke::NONE);
+        if ui.add_sized([STEP_WIDTH, BUTTON_HEIGHT], step).clicked() {
+            commands.push(Command::Go(page));
+        }
+    }
+}
+
+/// The title of the page's primary button, and its command if it can be pressed.
+fn next_step(view: &View) -> Option<(&'static str, Option<Command>)> {
+    let when = |is_possible: bool, command| is_possible.then_some(command);
+    // A check that is under way does not make the button flicker.
+    let is_correct = view.drafts.inputs.is_some();
+    Some(match view.page {
+        Page::Start | Page::Inspect => return None,
+        Page::Model => {
+            ("Simulate", when(is_correct && view.importing.is_none(), Command::Go(Page::Simulate)))
+        }
+        Page::Simulate if view.run().is_some() && !view.shows_run_of_draft() => {
+            ("Use as the model", Some(Command::AdoptRun))
+        }
+        Page::Simulate => ("Optimize this", when(is_correct, Command::Go(Page::Optimize))),
+        Page::Optimize => match view.optimization.as_ref().filter(|one| one.result.is_some()) {
+            _ if view.optimizing.is_some() => ("Export patch", None),
+            Some(ended) => {
+                ("Export patch", when(ended.confirmed().is_some(), Command::Go(Page::Export)))
+            }
+            None if view.optimization.is_some() => {
+                ("Continue optimization", when(is_correct, Command::Optimize))
+            }
+            // The page has the button, below the cost.
+            None => return None,
+        },
+        Page::Export => {
+            let has_patch =
+                view.exported.as_ref().is_some_and(|exported| exported.patch().is_some());
+            ("Save patch", when(has_patch, Command::SavePatch))
+        }
+    })
+}

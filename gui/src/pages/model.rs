@@ -1,0 +1,243 @@
+//! The first step: the service graph as an editor, with the TOML one click away.
+
+use egui::{Align, Button, ComboBox, DragValue, Layout, Rect, RichText, ScrollArea, Ui};
+use hms_lab::import::heading;
+use hms_machine::Instant;
+use hms_machine::format::counted;
+
+use super::settings::{Settings, call_menu, inject_menu, start_of_fault};
+use super::{headline, notice, side_width};
+use crate::command::{Command, Draft};
+use crate::theme::GAP;
+use crate::view::View;
+use crate::view::draft::{Model, stack_names};
+use crate::view::editing::Edit;
+use crate::view::exchange::{ImportRequest, Imported};
+use crate::view::graph::Selection;
+use crate::widgets::card::{button, card, small, split_left, tab, title};
+use crate::widgets::editor::Editor;
+use crate::widgets::graph::{Camera, Picture};
+
+/// Notes of an import that are listed under one heading.
+const NOTES_SHOWN: usize = 60;
+
+/// State of the page.
+#[derive(Default)]
+pub(super) struct ModelPage {
+    /// The text that is shown in place of the graph.
+    text: Option<Draft>,
+    scenario: Editor,
+    stack: Editor,
+    camera: Camera,
+    settings: Settings,
+    /// The options of the import as they are being changed.
+    import: Option<ImportRequest>,
+}
+
+impl ModelPage {
+    pub(super) fn ui(&mut self, ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Command>) {
+        if view.importing.is_some() {
+            let area =
+                headline(ui, area, "Reading your files and checking the model against them…");
+            let mut middle = notice(ui, area);
+            middle.spinner();
+            if middle.add(button("Cancel the import")).clicked() {
+                commands.push(Command::CancelImport);
+            }
+            return;
+        }
+        let area = headline(ui, area, &sentence(view));
+        let (main, side) = split_left(area, area.width() - side_width(area) - GAP);
+        self.main_ui(&mut card(ui, main, "main"), view, commands);
+        let mut side = card(ui, side, "side");
+        let Some(model) = &view.drafts.model else { return };
+        ScrollArea::vertical().auto_shrink(false).show(&mut side, |ui| match &view.selection {
+            Some(selection) => self.selection_ui(ui, model, selection, view, commands),
+            None => self.system_ui(ui, view, commands),
+        });
+    }
+
+    fn main_ui(&mut self, ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+        let drafts = &view.drafts;
+        // Without any correct state there is no graph, and the text shows what is wrong.
+        let text = self
+            .text
+            .or((drafts.model.is_none() && drafts.checked.is_some()).then_some(Draft::Scenario));
+        ui.horizontal(|ui| {
+            let tabs = [
+                ("Services", None),
+                ("Scenario TOML", Some(Draft::Scenario)),
+                ("Settings TOML", Some(Draft::Stack)),
+            ];
+            for (name, shows) in tabs {
+                if tab(ui, name, text == shows).clicked() {
+                    self.text = shows;
+                }
+            }
+            ui.with_layout(Layout::right_to_left(Align::Center), |ui| {
+                let entries = [
+                    ("Redo", drafts.undo.can_redo(), Command::Redo),
+                    ("Undo", drafts.undo.can_undo(), Command::Undo),
+                    ("Add a service", true, Command::Change(Edit::AddService(None))),
+                ];
+                for (name, is_enabled, command) in entries {
+                    if ui.add_enabled(is_enabled, Button::new(name)).clicked() {
+                        commands.push(command);
+                    }
+                }
+            });
+        });
+        for (draft, editor) in
+            [(Draft::Scenario, &mut self.scenario), (Draft::Stack, &mut self.stack)]
+        {
+            if editor.problems_ui(ui, drafts.text(draft)) {
+                self.text = Some(draft);
+            }
+        }
+        match (text, &drafts.model) {
+            (Some(Draft::Scenario), _) => {
+                self.scenario.draft_ui(ui, drafts, Draft::Scenario, commands)
+            }
+            (Some(Draft::Stack), _) => self.stack.draft_ui(ui, drafts, Draft::Stack, commands),
+            (None, Some(model)) => {
+                let picture = Picture {
+                    graph: &model.graph,
+                    status: &model.status,
+                    selection: view.selection.as_ref(),
+                };
+                let clicked = self.camera.graph_ui(ui, ui.available_rect_before_wrap(), &picture);
+                commands.extend(clicked.map(Command::Select));
+            }
+            (None, None) => {}
+        }
+    }
+
+    fn selection_ui(
+        &mut self,
+        ui: &mut Ui,
+        model: &Model,
+        selection: &Selection,
+        view: &View,
+        commands: &mut Vec<Command>,
+    ) {
+        title(ui, &selection.title(), "");
+        self.settings.fields_ui(ui, view, commands);
+        ui.add_space(GAP);
+        ui.spacing_mut().item_spacing.y = 6.0;
+        ui.horizontal_wrapped(|ui| {
+            let third = Instant::from_nanos(model.inputs.scenario().run.duration.as_nanos() / 3);
+            inject_menu(ui, selection, start_of_fault(model, third), commands);
+            if let Selection::Service(name) = selection {
+                call_menu(ui, model, name, commands);
+            }
+            if ui.add(button("Remove")).clicked() {
+                commands.push(Command::Change(Edit::Remove(selection.clone())));
+            }
+        });
+        ui.add_space(GAP);
+        if ui.link("Back to the whole system").clicked() {
+            commands.push(Command::Select(None));
+        }
+    }
+
+    fn system_ui(&mut self, ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+        title(ui, "The whole system", "");
+        ui.label(small("Click a service or a call to edit it, or to inject a fault."));
+        ui.horizontal(|ui| {
+            let help = "The timeouts, retries and health checks that you run today. The optimizer starts from them.";
+            let label = ui.weak("Settings").on_hover_text(help);
+            ui.with_layout(Layout::right_to_left(Align::Center), |ui| {
+                let combo = ComboBox::new("stack", "").selected_text(view.drafts.configuration()).height(420.0);
+                let combo = combo.width(180.0).show_ui(ui, |ui| {
+                    for name in stack_names() {
+                        if ui.selectable_label(view.drafts.stack_name.as_deref() == Some(name), name).clicked() {
+                            commands.push(Command::UseStack(name));
+                        }
+                    }
+                });
+                combo.response.labelled_by(label.id);
+            });
+        });
+        self.settings.scenario_ui(ui, view, commands);
+        if let Some(imported) = &view.imported {
+            ui.add_space(GAP);
+            self.import_ui(ui, imported, commands);
+        }
+    }
+
+    fn import_ui(&mut self, ui: &mut Ui, imported: &Imported, commands: &mut Vec<Command>) {
+        ui.heading("Import");
+        ui.label(small(format!(
+            "Written to {}. Drop more files to add them.",
+            imported.scenario.display()
+        )));
+        for notes in imported.notes.chunk_by(|one, other| one.kind == other.kind) {
+            ui.collapsing(format!("{} ({})", heading(notes[0].kind), notes.len()), |ui| {
+                for note in notes.iter().take(NOTES_SHOWN) {
+                    let label = ui.label(RichText::new(&note.text).small());
+                    if let Some(place) = &note.place {
+                        label.on_hover_text(place.to_string());
+                    }
+                }
+                if notes.len() > NOTES_SHOWN {
+                    ui.label(small("`hms import --details` lists the others."));
+                }
+            });
+        }
+        self.import.take_if(|request| request.paths != imported.request.paths);
+        let request = self.import.get_or_insert_with(|| imported.request.clone());
+        let (mut traced, mut clients) = (100.0 * request.sampling, request.clients.unwrap_or(0));
+        let mut row = |label: &str, help: &str, value: DragValue<'_>| {
+            ui.horizontal(|ui| {
+                let label = ui.weak(label).on_hover_text(help);
+                let right = Layout::right_to_left(Align::Center);
+                ui.with_layout(right, |ui| ui.add(value).labelled_by(label.id).changed()).inner
+            })
+            .inner
+        };
+        let help = "The sampling ratio of your traces. It corrects the request rate.";
+        if row(
+            "Requests that were traced",
+            help,
+            DragValue::new(&mut traced).range(0.001..=100.0).suffix(" %"),
+        ) {
+            request.sampling = traced / 100.0;
+        }
+        let help = "For a load test whose users each wait for a response. 0: requests arrive however slow the system is.";
+        if row("Users of a closed load", help, DragValue::new(&mut clients).range(0..=1_000_000)) {
+            request.clients = (clients > 0).then_some(clients);
+        }
+        if *request != imported.request && ui.add(button("Import again")).clicked() {
+            commands.push(Command::Import(request.clone()));
+        }
+    }
+}
+
+fn sentence(view: &View) -> String {
+    let drafts = &view.drafts;
+    let mistakes = drafts.scenario.problems.len() + drafts.stack.problems.len();
+    if mistakes > 0 {
+        return format!(
+            "The model has {}. Correct what is marked, or press Undo.",
+            counted(mistakes, "mistake")
+        );
+    }
+    if let Some(imported) = view.imported.as_ref().filter(|_| !drafts.is_edited()) {
+        return imported.sentence.clone();
+    }
+    drafts.model.as_ref().map_or_else(String::new, |model| {
+        let scenario = model.inputs.scenario();
+        let replicas: u32 = scenario.services.iter().map(|service| service.replicas).sum();
+        let faults = match (scenario.faults.len(), &scenario.swarm) {
+            (_, Some(_)) => "random faults".to_owned(),
+            (0, None) => "no faults".to_owned(),
+            (count, None) => counted(count, "fault"),
+        };
+        format!(
+            "{} with {} on {}, and {faults}.",
+            counted(scenario.services.len(), "service"),
+            counted(replicas as usize, "replica"),
+            counted(scenario.cluster.hosts.len(), "host"),
+        )
+    })
+}

@@ -1,0 +1,126 @@
+//! The third step: the cost of a search, its convergence while it runs, and its result.
+
+mod charts;
+mod tables;
+
+use egui::{Align, Layout, Rect, RichText, Ui};
+use hms_machine::format::grouped;
+
+use super::{headline, notice, progress_bar};
+use crate::command::Command;
+use crate::theme::{Colors, GAP};
+use crate::view::View;
+use crate::view::optimization::Progress;
+use crate::view::page::Page;
+use crate::widgets::card::{
+    TILE_HEIGHT, button, card, columns, primary, small, split_left, split_top, tile,
+};
+
+/// The share of the width that the left column has.
+const LEFT: f32 = 0.6;
+
+pub(super) fn ui(ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Command>) {
+    let optimization = view.optimization.as_deref();
+    let mut area = match (&view.optimizing, optimization) {
+        (Some(progress), _) => {
+            let area = headline(ui, area, &progress.doing);
+            let (top, rest) = split_top(area, 68.0);
+            progress_ui(&mut card(ui, top, "progress"), progress, commands);
+            rest
+        }
+        (None, Some(ended)) => {
+            let stopped = || {
+                "The optimization was stopped. Its trials are kept, so it can continue.".to_owned()
+            };
+            headline(ui, area, &ended.sentence().unwrap_or_else(stopped))
+        }
+        (None, None) => return cost_ui(ui, area, view, commands),
+    };
+    let Some(optimization) = optimization else { return };
+    if let Some(result) = &optimization.result {
+        area = warnings_ui(ui, area, &result.verdict.warnings);
+        let (tiles, rest) = split_top(area, TILE_HEIGHT);
+        for (rect, figure) in
+            columns::<4>(tiles).into_iter().zip(optimization.figures().iter().flatten())
+        {
+            tile(ui, rect, figure);
+        }
+        let height = tables::height(result).min(0.5 * rest.height());
+        let (upper, lower) = split_top(rest, rest.height() - height - GAP);
+        let (changes, conditions) = split_left(lower, LEFT * lower.width());
+        tables::changes_ui(&mut card(ui, changes, "changes"), result, commands);
+        tables::conditions_ui(&mut card(ui, conditions, "conditions"), result);
+        area = upper;
+    }
+    let (convergence, front) = split_left(area, LEFT * area.width());
+    charts::convergence_ui(&mut card(ui, convergence, "convergence"), optimization, view, commands);
+    charts::front_ui(&mut card(ui, front, "front"), optimization, commands);
+}
+
+/// Writes where the changes do harm, and returns the rest of the area.
+fn warnings_ui(ui: &mut Ui, area: Rect, warnings: &[String]) -> Rect {
+    if warnings.is_empty() {
+        return area;
+    }
+    let mut top = crate::widgets::card::region(ui, area, "warnings");
+    let color = Colors::of(ui).warn;
+    let height = top
+        .label(RichText::new(format!("Warning: {}", warnings.join(" "))).color(color))
+        .rect
+        .height();
+    split_top(area, height).1
+}
+
+fn progress_ui(ui: &mut Ui, progress: &Progress, commands: &mut Vec<Command>) {
+    ui.horizontal(|ui| {
+        ui.weak(format!(
+            "{} of about {} trials",
+            grouped(progress.done),
+            grouped(progress.expected)
+        ));
+        ui.with_layout(Layout::right_to_left(Align::Center), |ui| {
+            if ui.button("Stop").on_hover_text("The trials so far are kept.").clicked() {
+                commands.push(Command::StopOptimizing);
+            }
+        });
+    });
+    progress_bar(ui, progress.done as f32 / progress.expected.max(progress.done + 1) as f32);
+}
+
+fn cost_ui(ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Command>) {
+    let mistake = view.drafts.first_mistake().map(Err);
+    let cost =
+        mistake.as_ref().or(view.estimate.as_ref().and_then(|estimate| estimate.cost.as_ref()));
+    match cost {
+        None => {
+            let area = headline(ui, area, "Timing one trial…");
+            notice(ui, area).spinner();
+        }
+        Some(Err(why)) => {
+            let area = headline(ui, area, "This model cannot be optimized yet.");
+            let mut middle = notice(ui, area);
+            middle.label(why);
+            if middle.add(button("Change the model")).clicked() {
+                commands.push(Command::Go(Page::Model));
+            }
+        }
+        Some(Ok(cost)) => {
+            let area = headline(ui, area, &cost.sentence());
+            let mut middle = notice(ui, area);
+            middle.heading(format!(
+                "Find the few changes to {} that help users most",
+                view.drafts.configuration()
+            ));
+            middle.label(
+                "The optimizer tries changes under the model's faults. It checks that they do no harm \
+                 without faults, with stray errors and at higher load, and confirms the gain on seeds \
+                 that the search never used.",
+            );
+            middle.label(small(format!("It may change: {}.", cost.kinds.join(", "))));
+            middle.spacing_mut().button_padding.x = 28.0;
+            if middle.add(primary("Start optimization")).clicked() {
+                commands.push(Command::Optimize);
+            }
+        }
+    }
+}

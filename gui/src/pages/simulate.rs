@@ -1,0 +1,238 @@
+//! The second step: a run on the service graph, its figures, and its charts above the time bar.
+
+use egui::{Align, ComboBox, DragValue, Layout, Rect, RichText, ScrollArea, Ui, UiBuilder, vec2};
+
+use super::settings::{Settings, inject_menu, start_of_fault};
+use super::{headline, notice, progress_bar, side_width};
+use crate::command::Command;
+use crate::figures::clock;
+use crate::panels::{StateCache, injection_ui, without_healing_ui};
+use crate::theme::{Colors, GAP, Size, bold};
+use crate::view::View;
+use crate::view::graph::status::Status;
+use crate::view::page::Page;
+use crate::view::player::SLOW_FOR;
+use crate::view::run::RunView;
+use crate::widgets::card::{
+    BUTTON_HEIGHT, TILE_HEIGHT, button, card, columns, pill, region, small, split_left, split_top,
+    tab, tile, title,
+};
+use crate::widgets::graph::{Camera, Picture};
+use crate::widgets::time_bar::{self, time_bar};
+use crate::widgets::time_charts::time_charts;
+use crate::widgets::topology::{self, topology_ui};
+
+/// State of the page.
+#[derive(Default)]
+pub(super) struct SimulatePage {
+    shows_hosts: bool,
+    camera: Camera,
+    state: StateCache,
+    settings: Settings,
+}
+
+impl SimulatePage {
+    pub(super) fn ui(&mut self, ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Command>) {
+        let Some(run) = view.run() else { return without_run_ui(ui, area, view, commands) };
+        let area = headline(ui, area, view.sentence().unwrap_or_default());
+        let charts_height = (0.335 * area.height()).clamp(200.0, 460.0);
+        let (upper, charts) = split_top(area, area.height() - charts_height - GAP);
+        let (map, side) = split_left(upper, upper.width() - side_width(area) - GAP);
+        self.map_ui(&mut card(ui, map, "map"), run, view, commands);
+        let (first, side) = split_top(side, TILE_HEIGHT);
+        let (second, side) = split_top(side, TILE_HEIGHT);
+        for (rect, figure) in [first, second].into_iter().flat_map(columns::<2>).zip(&run.figures) {
+            tile(ui, rect, figure);
+        }
+        self.side_ui(&mut card(ui, side, "side"), run, view, commands);
+
+        let mut charts = card(ui, charts, "charts");
+        let (above, bar) = charts
+            .max_rect()
+            .split_top_bottom_at_y(charts.max_rect().bottom() - time_bar::HEIGHT + 4.0);
+        time_charts(&mut charts, above, run, view, commands);
+        time_bar(&mut charts, bar, run, view, commands);
+        let legend = UiBuilder::new()
+            .max_rect(above.with_max_y(above.top() + 20.0))
+            .layout(Layout::right_to_left(Align::Center));
+        legend_ui(&mut charts.new_child(legend), run, view, commands);
+    }
+
+    fn map_ui(&mut self, ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) {
+        ui.horizontal(|ui| {
+            for (name, shows_hosts) in [("Services", false), ("Hosts", true)] {
+                if tab(ui, name, self.shows_hosts == shows_hosts).clicked() {
+                    self.shows_hosts = shows_hosts;
+                }
+            }
+            ui.with_layout(Layout::right_to_left(Align::Center), |ui| match view.restoring {
+                _ if self.shows_hosts => _ = ui.label(small("Click a host to break it.")),
+                _ if run.flow.get().is_some() => {
+                    _ = ui.label(small("width: traffic    color: errors"))
+                }
+                Some(share) => _ = ui.label(small(format!("Replaying: {:.0} %", 100.0 * share))),
+                None => {
+                    if ui.button("Replay to see the traffic").clicked() {
+                        commands.push(Command::Restore);
+                    }
+                }
+            });
+        });
+        let state = self.state.at(run, view);
+        let area = ui.available_rect_before_wrap();
+        let (picture, caption) = area.split_top_bottom_at_y(area.bottom() - 22.0);
+        if self.shows_hosts {
+            let hosts = topology::Picture::of_run(run, view, &state.truth, &state.affected);
+            if let Some(node) = topology_ui(ui, picture.size(), &hosts) {
+                commands.push(Command::SelectNode(Some(node)));
+            }
+        } else {
+            let status = Status::of_run(run, view.instant, &state.truth, &state.affected);
+            let graph =
+                Picture { graph: &run.graph, status: &status, selection: view.selection.as_ref() };
+            commands.extend(self.camera.graph_ui(ui, picture, &graph).map(Command::Select));
+        }
+        if let Some(band) = run.story.band_at(view.instant.as_secs_f64(), SLOW_FOR) {
+            let colors = Colors::of(ui);
+            pill(
+                ui.painter(),
+                colors,
+                caption.center() + vec2(0.0, 3.0),
+                &band.caption,
+                colors.warn,
+            );
+        }
+    }
+
+    fn side_ui(&mut self, ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) {
+        if let Some(live) = &view.live {
+            title(ui, "Running", &format!("{} of {}", clock(live.now), clock(live.end)));
+            progress_bar(ui, live.share());
+            if ui.button("Cancel").clicked() {
+                commands.push(Command::Cancel);
+            }
+            return;
+        }
+        if self.shows_hosts {
+            title(ui, "Break a host", "");
+            ui.label(small(
+                "The run continues from this instant as a fork. The model stays as it is.",
+            ));
+            return injection_ui(ui, &run.chronicle.topology, view.node, commands);
+        }
+        let Some(model) = view.drafts.model.as_ref().filter(|_| view.shows_run_of_draft()) else {
+            title(ui, "Another scenario", "");
+            ui.weak("This run is not of the model. Use it as the model to edit or optimize it.");
+            return;
+        };
+        // A value that is being typed becomes a change with the click that runs it.
+        let is_typing = self.settings.is_typing();
+        let inside = ui.max_rect();
+        let (upper, lower) = inside.split_top_bottom_at_y(inside.bottom() - BUTTON_HEIGHT);
+        let mut upper = region(ui, upper.with_max_y(upper.bottom() - 6.0), "fields");
+        title(
+            &mut upper,
+            &view.selection.as_ref().map_or_else(|| "This run".to_owned(), |one| one.title()),
+            "",
+        );
+        ScrollArea::vertical().auto_shrink(false).show(&mut upper, |ui| match &view.selection {
+            Some(_) => self.settings.fields_ui(ui, view, commands),
+            None => run_ui(ui, run, view, commands),
+        });
+        region(ui, lower, "buttons").horizontal(|ui| {
+            if let Some(selection) = &view.selection {
+                inject_menu(ui, selection, start_of_fault(model, view.instant), commands);
+            }
+            let is_shown = model.inputs.run_id() == run.chronicle.inputs.run_id();
+            let has_run = view.run_of(&model.inputs).is_some();
+            let name =
+                if has_run && !is_shown { "Back to your settings" } else { "Run with changes" };
+            let is_possible = view.drafts.inputs.is_some() && (!is_shown || is_typing);
+            if ui.add_enabled(is_possible, button(name)).clicked() {
+                commands.push(Command::Go(Page::Simulate));
+            }
+        });
+    }
+}
+
+fn run_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) {
+    ui.label(small("Click a service or a call to change its settings, or to inject a fault."));
+    ui.horizontal(|ui| {
+        let label = ui
+            .weak("Seed")
+            .on_hover_text("Another seed draws other requests, times and targets of faults.");
+        ui.with_layout(Layout::right_to_left(Align::Center), |ui| {
+            let mut seed = view.drafts.seed;
+            if ui.add(DragValue::new(&mut seed)).labelled_by(label.id).changed() {
+                commands.push(Command::Seed(seed));
+            }
+        });
+    });
+    if let Some(reason) = run.losses.iter().flatten().next() {
+        ui.label(format!(
+            "Most failures: {} at {}.",
+            reason.reason.replace("time-out", "timeout"),
+            reason.service
+        ));
+    }
+    without_healing_ui(ui, run, view, commands);
+}
+
+/// The names of the two curves, from the right; the second can be chosen.
+fn legend_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) {
+    let colors = Colors::of(ui);
+    let overlaid = view.overlaid();
+    let mut others =
+        view.runs.iter().rev().filter(|other| other.is_comparable_with(run)).peekable();
+    if others.peek().is_some() {
+        let name = overlaid.map_or_else(|| "nothing".to_owned(), |other| other.name_beside(run));
+        let name = RichText::new(name).font(bold(Size::Small)).color(colors.weak);
+        let combo = ComboBox::new("overlay", "").selected_text(name).show_ui(ui, |ui| {
+            if ui.selectable_label(overlaid.is_none(), "nothing").clicked() {
+                commands.push(Command::Overlay(None));
+            }
+            for other in others.take(20) {
+                let name = format!("run {}: {}", other.id.0, other.label);
+                if ui.selectable_label(view.overlay == Some(other.id), name).clicked() {
+                    commands.push(Command::Overlay(Some(other.id)));
+                }
+            }
+        });
+        combo.response.labelled_by(ui.label(small("compared with")).id);
+    }
+    let name = overlaid.map_or_else(|| run.configuration.clone(), |other| run.name_beside(other));
+    ui.label(RichText::new(name).font(bold(Size::Small)).color(colors.accent));
+}
+
+fn without_run_ui(ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Command>) {
+    let Some(live) = &view.live else {
+        let mistake = view.drafts.first_mistake();
+        let area = headline(
+            ui,
+            area,
+            if mistake.is_some() {
+                "The model has a mistake."
+            } else {
+                "The model has not run yet."
+            },
+        );
+        let mut middle = notice(ui, area);
+        let (name, page) = if mistake.is_some() {
+            ("Correct it", Page::Model)
+        } else {
+            ("Run it", Page::Simulate)
+        };
+        middle.label(mistake.unwrap_or_default());
+        if middle.add(button(name)).clicked() {
+            commands.push(Command::Go(page));
+        }
+        return;
+    };
+    let area = headline(ui, area, &format!("Simulating {}…", live.scenario));
+    let mut middle = notice(ui, area);
+    middle.weak(format!("{} of {}", clock(live.now), clock(live.end)));
+    progress_bar(&mut middle, live.share());
+    if middle.add(button("Cancel")).clicked() {
+        commands.push(Command::Cancel);
+    }
+}

@@ -1,0 +1,98 @@
+//! The four main figures of a run, beside their SLOs.
+
+use hms_inspect::session::{Chronicle, Episode};
+use hms_scenario::model::{SloGoal, SloScope};
+use hms_search::tuning::{percent, time_text};
+use hms_study::scorecard::promised;
+
+use crate::figures::{NOTHING, meaning};
+
+/// A figure on a tile.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Figure {
+    /// Its name.
+    pub name: String,
+    /// Its value, with the unit.
+    pub value: String,
+    /// Its limit, or what it is compared with.
+    pub note: String,
+    /// Whether it is good or bad; `None` if nothing says so.
+    pub is_good: Option<bool>,
+    /// Its definition.
+    pub help: String,
+}
+
+/// Error rate, latency, time to detect and time to recover.
+pub(super) fn figures(chronicle: &Chronicle) -> [Figure; 4] {
+    let figure = |name: &str, objective: &str, text: fn(f64) -> String| Figure {
+        name: name.to_owned(),
+        value: chronicle.objective(objective).map_or_else(|| NOTHING.to_owned(), text),
+        note: "no SLO".to_owned(),
+        is_good: None,
+        help: meaning(objective).to_owned(),
+    };
+    let mut errors = figure("Error rate", "client_loss", percent);
+    let mut latency = figure("Latency p99", "latency_p99", time_text);
+    let mut detection = figure("Time to detect, p99", "detection_p99", time_text);
+    let mut recovery = figure("Time to recover, p95", "recovery_p95", time_text);
+    // A censored time counts as the length of the run, and a fault without a time is not judged.
+    let count = |time: fn(&Episode) -> Option<f64>| {
+        let times: Vec<f64> = chronicle.episodes.iter().filter_map(time).collect();
+        let ended = times.iter().filter(|time| **time < chronicle.end().as_secs_f64()).count();
+        format!("{ended} of {}", times.len())
+    };
+    detection.note = format!("{} detected", count(|episode| episode.detection_seconds));
+    recovery.note = format!("{} recovered", count(|episode| episode.recovery_seconds));
+    for (figure, objective) in [(&mut detection, "detection_p99"), (&mut recovery, "recovery_p95")]
+    {
+        match chronicle.objective(objective) {
+            Some(seconds) if seconds >= chronicle.end().as_secs_f64() => {
+                "never".clone_into(&mut figure.value);
+                figure.is_good = Some(false);
+            }
+            Some(seconds) => {
+                if let Some(target) = promised(objective) {
+                    figure.judge(
+                        &format!("target {}", time_text(target.limit())),
+                        target.is_met_by(seconds),
+                    );
+                }
+            }
+            None => "nothing to measure".clone_into(&mut figure.note),
+        }
+    }
+    for (slo, value) in chronicle.inputs.scenario().slos.iter().zip(&chronicle.slos) {
+        let Some(value) = *value else { continue };
+        let (limit, is_met) = (slo.goal.limit(), slo.goal.kept(value));
+        match slo.goal {
+            SloGoal::SuccessRate { of: SloScope::All, .. } => {
+                errors.judge(&format!("SLO {}", percent(1.0 - limit)), is_met);
+            }
+            SloGoal::Latency { load: None, quantile, .. } => {
+                // The SLO has a quantile of its own, and counts failed requests.
+                let quantile = hms_machine::format::compact(100.0 * quantile.get());
+                latency.name = format!("Latency p{quantile}");
+                latency.value =
+                    if value.is_finite() { time_text(value) } else { "no response".to_owned() };
+                latency.help = format!("The SLO “{}”. Failed requests count as slow.", slo.name);
+                latency.judge(&format!("SLO {}", time_text(limit)), is_met);
+            }
+            SloGoal::Outage { .. } => {
+                "Longest outage".clone_into(&mut recovery.name);
+                recovery.value = time_text(value);
+                meaning("longest_outage").clone_into(&mut recovery.help);
+                recovery.judge(&format!("SLO {}", time_text(limit)), is_met);
+            }
+            // Those of single loads and services are in the panel Recovery.
+            SloGoal::SuccessRate { .. } | SloGoal::Latency { .. } => {}
+        }
+    }
+    [errors, latency, detection, recovery]
+}
+
+impl Figure {
+    fn judge(&mut self, limit: &str, is_met: bool) {
+        self.note = format!("{limit}: {}", if is_met { "met" } else { "missed" });
+        self.is_good = Some(is_met);
+    }
+}

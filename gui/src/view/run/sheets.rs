@@ -1,0 +1,35 @@
+//! The tables of a run, for saving.
+
+use hms_results::export::Sheet;
+
+use super::RunView;
+
+impl RunView {
+    /// A row for each interval of the series.
+    pub fn series_sheet(&self) -> Sheet {
+        let times = self.chronicle.picture.intervals.iter().map(|interval| Some(interval.to));
+        let columns = self.chronicle.columns.iter().filter(|column| !column.values.is_empty());
+        columns.fold(Sheet::new("series").numbers("time_s", times), |sheet, column| {
+            sheet.numbers(
+                column.name,
+                column.values.iter().map(|value| Some(*value).filter(|value| !value.is_nan())),
+            )
+        })
+    }
+
+    /// A row for each incident.
+    pub fn incidents_sheet(&self) -> Sheet {
+        let all = || self.chronicle.episodes.iter();
+        Sheet::new("incidents")
+            .texts("fault", all().map(|episode| Some(episode.name.clone())))
+            .texts("kind", all().map(|episode| Some(episode.kind.clone())))
+            .texts("victims", all().map(|episode| Some(episode.victims.clone())))
+            .numbers("start (s)", all().map(|episode| Some(episode.start.as_secs_f64())))
+            .numbers("end (s)", all().map(|episode| episode.end.map(|end| end.as_secs_f64())))
+            .numbers("detection_s", all().map(|episode| episode.detection_seconds))
+            .numbers("client_outage_s", all().map(|episode| episode.outage_seconds))
+            .numbers("service_recovery_s", all().map(|episode| episode.service_seconds))
+            .numbers("recovery_s", all().map(|episode| episode.recovery_seconds))
+            .texts("rungs", all().map(|episode| episode.rungs.clone()))
+    }
+}

@@ -1,0 +1,302 @@
+//! A run in words: one sentence for the whole, and a caption for each fault.
+
+use hms_inspect::session::{Chronicle, Episode};
+use hms_machine::format::{counted, grouped};
+use hms_machine::{Duration, Instant};
+use hms_scenario::model::{FaultKind, PartitionShape};
+use hms_search::tuning::{percent, time_text};
+use hms_sim::faults::Victims;
+use hms_trial::fault_label;
+
+use super::{Push, RunView, node_name};
+
+/// With more faults than this, neighbouring bands are joined, and playback does not slow down.
+pub const FAULTS_SHOWN: usize = 60;
+/// From this many attempts per call on, retries are part of the sentence.
+const AMPLIFIED: f64 = 1.5;
+
+/// A time in which a fault lasts, or several do.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Band {
+    /// Its beginning, in seconds.
+    pub from: f64,
+    /// Its end.
+    pub until: f64,
+    /// The name of the fault.
+    pub name: String,
+    /// What happened, as a sentence.
+    pub caption: String,
+}
+
+/// What a run has to tell.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Story {
+    /// The worst fault and the error rate.
+    pub sentence: String,
+    /// The instant that shows most: where most requests fail, or else within the first fault.
+    pub focus: Instant,
+    /// The faults in order of their beginning; at most [`FAULTS_SHOWN`].
+    pub bands: Vec<Band>,
+}
+
+impl Story {
+    pub(super) fn of(chronicle: &Chronicle, pushes: &[Push]) -> Story {
+        Story {
+            sentence: sentence(chronicle, pushes),
+            focus: focus(chronicle),
+            bands: bands(chronicle, pushes),
+        }
+    }
+
+    /// The fault that began last among those that last at an instant, or began less than `linger`
+    /// seconds before it.
+    pub fn band_at(&self, seconds: f64, linger: f64) -> Option<&Band> {
+        let lasts =
+            |band: &&Band| band.from <= seconds && seconds < band.until.max(band.from + linger);
+        self.bands.iter().rfind(lasts)
+    }
+}
+
+impl RunView {
+    /// The middle of the fault of this name.
+    pub fn middle_of(&self, fault: &str) -> Option<Instant> {
+        let episode = self.chronicle.episodes.iter().find(|episode| episode.name == fault)?;
+        let end =
+            end_of(&self.chronicle, episode).unwrap_or(Instant::MAX).min(self.chronicle.end());
+        Some(Instant::from_nanos(episode.start.as_nanos().midpoint(end.as_nanos())))
+    }
+
+    /// What an injected fault did, beside the run without it.
+    pub fn injection_sentence(&self, fault: &str, before: Option<&RunView>) -> Option<String> {
+        let episode = self.chronicle.episodes.iter().find(|episode| episode.name == fault)?;
+        let failed = self.failed_requests();
+        let effect = match before.map(RunView::failed_requests) {
+            _ if failed == 0 => "no request failed".to_owned(),
+            Some(before) if failed <= before => {
+                "no more requests failed than without it".to_owned()
+            }
+            Some(before) if before > 0 => format!("{} more failed", requests(failed - before)),
+            Some(_) | None => format!("{} failed", requests(failed)),
+        };
+        Some(format!("{}; {effect}.", with_detection(&self.chronicle, episode)))
+    }
+
+    /// This run beside another one of the same scenario.
+    pub fn comparison_sentence(&self, other: &RunView) -> Option<String> {
+        let [own, others] = [self, other].map(|run| run.chronicle.objective("client_loss"));
+        let (own, others) = (percent(own?), percent(others?));
+        let other = other.name_beside(self);
+        Some(format!("Error rate: {own} with {}, {others} with {other}.", self.configuration))
+    }
+}
+
+fn requests(count: u64) -> String {
+    format!("{} request{}", grouped(count), if count == 1 { "" } else { "s" })
+}
+
+fn sentence(chronicle: &Chronicle, pushes: &[Push]) -> String {
+    let errors = match chronicle.objective("client_loss") {
+        None => "the run measured no requests".to_owned(),
+        Some(0.0) => "no request failed".to_owned(),
+        Some(rate) => format!("{} of all requests failed", percent(rate)),
+    };
+    let outage = |episode: &&Episode| episode.outage_seconds.unwrap_or(0.0);
+    let worst =
+        chronicle.episodes.iter().max_by(|one, other| outage(one).total_cmp(&outage(other)));
+    match (worst, chronicle.episodes.len()) {
+        (None, _) if !pushes.is_empty() => {
+            let caught = pushes.iter().filter(|push| push.caught.is_some()).count();
+            format!(
+                "Pushes that were refused or rolled back: {caught} of {}; {errors}.",
+                pushes.len()
+            )
+        }
+        (None, _) => format!("Without faults, {errors}."),
+        (Some(worst), _) if outage(&worst) > 0.0 => {
+            let what = happening(chronicle, worst);
+            let retries =
+                amplification(chronicle, worst).map_or_else(String::new, |(service, factor)| {
+                    let service =
+                        if what.starts_with(&format!("{service} ")) { "it" } else { service };
+                    format!(", retries sent {service} {factor:.1} attempts per call,")
+                });
+            let lasted = if outage(&worst) >= chronicle.end().as_secs_f64() {
+                "never ended".to_owned()
+            } else {
+                format!("lasted {}", time_text(outage(&worst)))
+            };
+            format!("{what}{retries} and the outage {lasted}; {errors}.")
+        }
+        (Some(only), 1) => format!("{}; {errors}.", with_detection(chronicle, only)),
+        (Some(_), count) => format!("None of the {count} faults caused an outage, and {errors}."),
+    }
+}
+
+/// The service that got the most attempts per call during an outage, if retries mattered.
+fn amplification<'a>(chronicle: &'a Chronicle, episode: &Episode) -> Option<(&'a str, f64)> {
+    let traffic = chronicle.traffic.as_ref()?;
+    let services = &chronicle.inputs.scenario().services;
+    let interval = |instant: Instant| instant.as_nanos() / traffic.every.as_nanos();
+    let end = episode.start.saturating_add(Duration::from_secs_f64(episode.outage_seconds?));
+    let during = interval(episode.start)..=interval(end);
+    let mut sums = vec![(0, 0); services.len()];
+    for row in traffic.rows.iter().filter(|row| during.contains(&row.index)) {
+        for ((_, callee), counts) in &row.calls {
+            sums[callee.index()].0 += counts.attempts_of_ended;
+            sums[callee.index()].1 += counts.ended;
+        }
+    }
+    let factors = sums.iter().map(|(attempts, calls)| *attempts as f64 / (*calls).max(1) as f64);
+    let names = services.iter().map(|service| service.name.as_str());
+    names
+        .zip(factors)
+        .filter(|(_, factor)| *factor >= AMPLIFIED)
+        .max_by(|one, other| one.1.total_cmp(&other.1))
+}
+
+/// When a fault ended: as scheduled, or earlier for a hang that a restart has ended. The table of
+/// incidents has the beginning of a hang as its end.
+fn end_of(chronicle: &Chronicle, episode: &Episode) -> Option<Instant> {
+    let scheduled =
+        chronicle.schedule.faults.get(episode.fault.index()).and_then(|fault| fault.end);
+    let is_restarted = episode.kind == "hang" && episode.rungs.is_some();
+    scheduled.into_iter().chain(episode.recovered.filter(|_| is_restarted)).min()
+}
+
+fn with_detection(chronicle: &Chronicle, episode: &Episode) -> String {
+    let detection = match episode.detection_seconds.filter(|_| episode.detected.is_some()) {
+        Some(seconds) => format!("detected in {}", time_text(seconds)),
+        None => "never detected".to_owned(),
+    };
+    format!("{}, {detection}", happening(chronicle, episode))
+}
+
+/// What a fault did, and for how long: `n5 was down for 15 s`.
+fn happening(chronicle: &Chronicle, episode: &Episode) -> String {
+    let lasting = match end_of(chronicle, episode).filter(|end| *end < chronicle.end()) {
+        Some(end) if end == episode.start => String::new(),
+        Some(end) => {
+            format!(" for {}", time_text(end.saturating_since(episode.start).as_secs_f64()))
+        }
+        None => format!(" from {} on", time_text(episode.start.as_secs_f64())),
+    };
+    let what = what_happened(chronicle, episode).unwrap_or_else(|| {
+        let verb = if lasting.is_empty() { "occurred" } else { "lasted" };
+        format!("The fault “{}” {verb}", episode.name)
+    });
+    format!("{what}{lasting}")
+}
+
+/// The target and a verb, for the common kinds of fault.
+fn what_happened(chronicle: &Chronicle, episode: &Episode) -> Option<String> {
+    let fault = chronicle.schedule.faults.get(episode.fault.index())?;
+    let scenario = chronicle.inputs.scenario();
+    let verb = match &fault.kind {
+        FaultKind::Partition(PartitionShape::Isolate(node)) => {
+            return Some(format!("{} was cut off", node_name(chronicle, *node)));
+        }
+        FaultKind::Partition(_) => return Some("The network was partitioned".to_owned()),
+        FaultKind::Crash { .. } | FaultKind::ReplicaDown => "was down".to_owned(),
+        FaultKind::AgentCrash => "crashed".to_owned(),
+        FaultKind::Pause => "was paused".to_owned(),
+        FaultKind::Hang => "hung".to_owned(),
+        FaultKind::SlowCpu { .. } | FaultKind::SlowNic { .. } | FaultKind::Delay { .. } => {
+            "was slow".to_owned()
+        }
+        FaultKind::Regression { factor, .. } if *factor > 1.0 => "was slow".to_owned(),
+        FaultKind::Gray { .. } | FaultKind::Errors { .. } => "returned errors".to_owned(),
+        FaultKind::Outage { .. } => "was unreachable".to_owned(),
+        FaultKind::Surge { factor } => format!("sent {factor:.1} times the load"),
+        _ => return None,
+    };
+    let target = match &fault.victims {
+        Victims::Nodes(nodes) if nodes.len() == 1 => node_name(chronicle, nodes[0]),
+        Victims::Nodes(nodes) => format!("A group of {} hosts", nodes.len()),
+        Victims::Load(load) => scenario.loads[*load].name.clone(),
+        Victims::Service(service) => scenario.services[service.index()].name.clone(),
+        Victims::Agents(agents) => {
+            let service = chronicle.places.agents.get(agents.first()?.index())?.service.index();
+            let name = &scenario.services[service].name;
+            match agents.len() {
+                count if count >= chronicle.places.by_service[service].len() => name.clone(),
+                1 => format!("One replica of {name}"),
+                _ => format!("A part of {name}"),
+            }
+        }
+        Victims::Links { .. } | Victims::Cluster => return None,
+    };
+    Some(format!("{target} {verb}"))
+}
+
+fn focus(chronicle: &Chronicle) -> Instant {
+    let picture = &chronicle.picture;
+    let failing =
+        picture.intervals.iter().filter(|one| one.from >= picture.warmup && one.failed > 0.0);
+    let worst = failing.rev().max_by(|one, other| one.failed.total_cmp(&other.failed));
+    let first_fault = || picture.faults.first().map(|fault| fault.start + 0.5);
+    let seconds = worst.map(|one| (one.from + one.to) / 2.0).or_else(first_fault);
+    let instant = Instant::ZERO + Duration::from_secs_f64(seconds.unwrap_or(picture.length / 2.0));
+    instant.min(chronicle.end())
+}
+
+fn bands(chronicle: &Chronicle, pushes: &[Push]) -> Vec<Band> {
+    let length = chronicle.end().as_secs_f64();
+    let until = |end: Option<Instant>| end.map_or(length, |end| end.as_secs_f64().min(length));
+    let of_fault = |episode: &Episode| Band {
+        from: episode.start.as_secs_f64(),
+        until: until(end_of(chronicle, episode)),
+        name: fault_label(&episode.name, &episode.kind).replace('_', " "),
+        caption: format!("{}.", with_detection(chronicle, episode)),
+    };
+    let of_push = |push: &Push| Band {
+        from: push.start.as_secs_f64(),
+        until: until(push.end.map(|(at, _)| at)),
+        name: push.name.clone(),
+        caption: format!(
+            "The push “{}”: {}.",
+            push.name,
+            push.end.map_or("not ended", |(_, how)| how)
+        ),
+    };
+    let mut bands: Vec<Band> =
+        chronicle.episodes.iter().map(of_fault).chain(pushes.iter().map(of_push)).collect();
+    bands.sort_by(|one, other| one.from.total_cmp(&other.from));
+    if bands.len() <= FAULTS_SHOWN {
+        return bands;
+    }
+    let slot = |band: &Band| (band.from / length * FAULTS_SHOWN as f64) as usize;
+    let joined = |group: &[Band]| match group {
+        [one] => one.clone(),
+        many => Band {
+            from: many[0].from,
+            until: many.iter().map(|band| band.until).fold(0.0, f64::max),
+            name: counted(many.len(), "fault"),
+            caption: format!("{} faults began.", many.len()),
+        },
+    };
+    bands.chunk_by(|one, next| slot(one) == slot(next)).map(joined).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::view::RunId;
+    use crate::view::fixture::chronicle_with;
+    use crate::view::run::Origin;
+
+    #[test]
+    fn the_sentence_of_an_injected_fault_has_its_target_length_detection_and_effect() {
+        let crash =
+            "name = \"mine\"\nkind = \"crash\"\nat = \"1s\"\nfor = \"2s\"\ntarget = { node = 1 }";
+        let run = RunView::new(RunId(1), Origin::default(), chronicle_with(crash, 1));
+        let detection = time_text(run.chronicle.episodes[0].detection_seconds.unwrap());
+        let sentence = run.injection_sentence("mine", None).unwrap();
+        assert!(
+            sentence.starts_with(&format!("n1 was down for 2 s, detected in {detection}; ")),
+            "{sentence}"
+        );
+        assert_eq!(sentence.contains("no request failed"), run.failed_requests() == 0);
+        assert_eq!(run.story.band_at(2.0, 0.0).map(|band| band.name.as_str()), Some("mine"));
+        assert_eq!(run.story.band_at(3.5, 0.0), None);
+    }
+}

@@ -1,0 +1,116 @@
+//! The calls of the service graph: their curves and labels.
+
+use egui::{Painter, Pos2, Rect, Shape, Stroke, pos2, vec2};
+
+use super::Frame;
+use crate::theme::Colors;
+use crate::view::graph::status::{EdgeStatus, Health};
+use crate::view::graph::{Edge, Graph};
+use crate::widgets::card::pill;
+
+/// Pieces of the curve between two layers.
+const PIECES: usize = 20;
+/// The widths of a call without traffic, of one with unknown traffic, and of the busiest one.
+const WIDTHS: [f32; 3] = [1.0, 2.0, 11.0];
+
+/// The curve of a call on screen.
+pub(super) struct Line {
+    /// From the right side of the caller to the left side of the callee.
+    pub(super) points: Vec<Pos2>,
+    /// The middle of the last stretch, where the calls of one caller have parted.
+    pub(super) middle: Pos2,
+}
+
+impl Line {
+    pub(super) fn new(frame: &Frame, graph: &Graph, edge: &Edge) -> Line {
+        let mut points = vec![frame.rect(graph.nodes[edge.from].spot).right_center()];
+        for crossing in edge.via.iter().map(|spot| frame.rect(*spot)) {
+            curve_to(&mut points, crossing.left_center());
+            points.push(crossing.right_center());
+        }
+        let end = frame.rect(graph.nodes[edge.to].spot).left_center();
+        let middle = points[points.len() - 1].lerp(end, 0.5);
+        curve_to(&mut points, end);
+        Line { points, middle }
+    }
+}
+
+/// Continues a line to `end`, leaving and arriving horizontally.
+fn curve_to(points: &mut Vec<Pos2>, end: Pos2) {
+    let start = points[points.len() - 1];
+    let pieces = if (end.y - start.y).abs() < 0.5 { 1 } else { PIECES };
+    points.extend((1..=pieces).map(|piece| {
+        let share = piece as f32 / pieces as f32;
+        let eased = share * share * (3.0 - 2.0 * share);
+        pos2(start.lerp(end, share).x, start.lerp(end, eased).y)
+    }));
+}
+
+/// The line that is nearest to a point, if any is within `reach`.
+pub(super) fn nearest(lines: &[Line], point: Pos2, reach: f32) -> Option<usize> {
+    let to_piece = |ends: &[Pos2]| {
+        let way = ends[1] - ends[0];
+        let share = ((point - ends[0]).dot(way) / way.length_sq().max(1e-6)).clamp(0.0, 1.0);
+        point.distance(ends[0] + share * way)
+    };
+    let distances =
+        lines.iter().map(|line| line.points.windows(2).map(to_piece).fold(f32::INFINITY, f32::min));
+    let near = distances.enumerate().filter(|(_, distance)| *distance <= reach);
+    near.min_by(|one, other| one.1.total_cmp(&other.1)).map(|(index, _)| index)
+}
+
+pub(super) fn draw(
+    painter: &Painter,
+    colors: &Colors,
+    line: &Line,
+    status: &EdgeStatus,
+    is_marked: bool,
+    node_height: f32,
+) {
+    let [least, unknown, most] = WIDTHS;
+    let most = most.min(node_height / 4.0).max(unknown);
+    let width = status.traffic.map_or(unknown, |share| least + (most - least) * share.sqrt());
+    let color = match status.health {
+        Health::Good if is_marked => colors.accent,
+        Health::Good => colors.quiet,
+        Health::Degraded => crate::theme::BELIEF,
+        Health::Failing => colors.bad,
+    };
+    if is_marked {
+        painter.add(Shape::line(
+            line.points.clone(),
+            Stroke::new(width + 7.0, colors.accent.gamma_multiply(0.25)),
+        ));
+    }
+    painter.add(Shape::line(line.points.clone(), Stroke::new(width, color)));
+}
+
+/// Draws the labels, those of failing calls first, and leaves out any that would cover another.
+pub(super) fn draw_labels(
+    painter: &Painter,
+    colors: &Colors,
+    lines: &[Line],
+    edges: &[EdgeStatus],
+    frame: &Frame,
+) {
+    let mut labelled: Vec<_> =
+        lines.iter().zip(edges).filter(|(_, edge)| edge.label.is_some()).collect();
+    labelled.sort_by_key(|(_, edge)| std::cmp::Reverse(edge.health));
+    let gap = frame.pitch.x - frame.node.x;
+    let mut taken: Vec<Rect> = Vec::new();
+    for (line, edge) in labelled {
+        let whole = edge.label.as_deref().unwrap_or_default();
+        // Between nodes that stand close, a label has room only above them, or in short.
+        let is_above = frame.pitch.y - frame.node.y > 40.0 && gap < 140.0;
+        let short = whole.replace(" attempts per call", "×").replace("breaker ", "");
+        let text = if is_above || gap >= 140.0 { whole } else { &short };
+        let lift = if is_above { frame.node.y / 2.0 + 13.0 } else { 17.0 };
+        let center = line.middle - vec2(0.0, lift);
+        let rect = Rect::from_center_size(center, vec2(7.0 * text.len() as f32 + 14.0, 20.0));
+        if taken.iter().all(|other| !other.intersects(rect)) {
+            let color = if edge.health == Health::Failing { colors.bad } else { colors.warn };
+            pill(painter, colors, center, text, color);
+            taken.push(rect);
+        }
+    }
+}

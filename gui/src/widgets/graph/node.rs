@@ -1,0 +1,101 @@
+//! A service of the graph: its name, its replicas and a note, as far as there is room.
+
+use egui::{Painter, Pos2, Rect, Shape, Stroke, StrokeKind, pos2, vec2};
+
+use crate::theme::{Colors, Size, bold, regular};
+use crate::view::graph::status::{Health, NodeStatus, Replica};
+use crate::widgets::card::fitted;
+
+/// From this height on a node has a second line.
+const TWO_LINES: f32 = 42.0;
+/// Radius of a replica, and the distance of two.
+const DOT: f32 = 4.5;
+const DOT_PITCH: f32 = 12.0;
+
+pub(super) fn draw(
+    painter: &Painter,
+    colors: &Colors,
+    rect: Rect,
+    name: &str,
+    status: &NodeStatus,
+    is_marked: bool,
+) {
+    let border = match status.health {
+        Health::Good if is_marked => Stroke::new(1.5, colors.accent),
+        Health::Good => Stroke::new(1.0, colors.quiet.lerp_to_gamma(colors.line, 0.4)),
+        Health::Degraded => Stroke::new(2.0, crate::theme::BELIEF),
+        Health::Failing => Stroke::new(2.0, colors.bad),
+    };
+    let fill = if is_marked { colors.accent_soft } else { colors.card };
+    painter.rect(rect, (rect.height() / 4.0).min(8.0), fill, border, StrokeKind::Inside);
+    let inside = rect.shrink2(vec2((rect.width() / 14.0).min(12.0), 0.0));
+    if rect.height() < TWO_LINES {
+        // One line: the name, after the worst replica if that is not well.
+        let worst = status.replicas.first().filter(|worst| **worst < Replica::Ready);
+        let indent = if worst.is_some() { DOT_PITCH } else { 0.0 };
+        if let Some(worst) = worst {
+            replica(painter, colors, inside.left_center() + vec2(DOT - 1.0, 0.0), *worst);
+        }
+        let name =
+            fitted(painter, name, regular(Size::Small), colors.text, inside.width() - indent);
+        let corner = inside.left_center() + vec2(indent, -name.size().y / 2.0);
+        return painter.galley(corner, name, colors.text);
+    }
+    let size = if inside.width() < 120.0 { Size::Body } else { Size::Title };
+    let name = fitted(painter, name, bold(size), colors.text, inside.width());
+    let lead = (rect.height() / 5.5).min(11.0);
+    painter.galley(
+        pos2(inside.left(), rect.center().y - lead - name.size().y / 2.0),
+        name,
+        colors.text,
+    );
+    let line = rect.center().y + lead;
+    let color = if status.health == Health::Failing { colors.bad } else { colors.weak };
+    let least = status.replicas.len().min(2) as f32 * DOT_PITCH;
+    let note = fitted(painter, &status.note, regular(Size::Small), color, inside.width() - least);
+    let note_left =
+        if status.replicas.is_empty() { inside.left() } else { inside.right() - note.size().x };
+    painter.galley(pos2(note_left, line - note.size().y / 2.0), note, color);
+    let room = ((note_left - inside.left()) / DOT_PITCH).max(1.0) as usize;
+    let dot = |place: usize| pos2(inside.left() + DOT + place as f32 * DOT_PITCH, line);
+    // Of more replicas than there is room for, the worst are drawn, and then their number.
+    let count = status.replicas.len();
+    let drawn = if count > room { room.saturating_sub(2).max(1) } else { count };
+    for (place, state) in status.replicas.iter().take(drawn).enumerate() {
+        replica(painter, colors, dot(place), *state);
+    }
+    if count > drawn {
+        let more = format!("+{}", count - drawn);
+        let at = dot(drawn) - vec2(DOT, 0.0);
+        painter.text(at, egui::Align2::LEFT_CENTER, more, regular(Size::Small), colors.weak);
+    }
+}
+
+/// A dot if it is healthy, a ring while it starts, a triangle if it is unhealthy, and a cross if it
+/// is down.
+fn replica(painter: &Painter, colors: &Colors, center: Pos2, state: Replica) {
+    match state {
+        Replica::Ready => _ = painter.circle_filled(center, DOT, colors.good),
+        Replica::Planned => _ = painter.circle_filled(center, DOT, colors.quiet),
+        Replica::Starting => {
+            _ = painter.circle_stroke(center, DOT - 0.8, Stroke::new(1.6, colors.accent))
+        }
+        Replica::Unhealthy => {
+            let corners = [vec2(0.0, -1.1), vec2(1.15, 0.95), vec2(-1.15, 0.95)]
+                .map(|way| center + DOT * way);
+            painter.add(Shape::convex_polygon(
+                corners.to_vec(),
+                crate::theme::BELIEF,
+                Stroke::NONE,
+            ));
+        }
+        Replica::Down => {
+            for way in [vec2(0.85, 0.85), vec2(0.85, -0.85)] {
+                painter.line_segment(
+                    [center - DOT * way, center + DOT * way],
+                    Stroke::new(2.2, colors.bad),
+                );
+            }
+        }
+    }
+}

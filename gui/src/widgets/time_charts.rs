@@ -1,0 +1,196 @@
+//! Failed requests and latency over the time of a run, with its faults as bands and a second run
+//! behind it. They stand above the time bar and share its axis.
+
+use egui::{Align2, Color32, Painter, Pos2, Rangef, Rect, Sense, Shape, Stroke, Ui, pos2, vec2};
+use hms_machine::format::compact;
+use hms_results::plots::{Chart, ChartCurve};
+use hms_search::tuning::time_text;
+
+use super::card::fitted;
+use super::save::save_by_menu;
+use super::scatter::round_up;
+use super::time_bar::{instant_at, position_of, track_of};
+use crate::command::Command;
+use crate::theme::{Colors, Size, bold, regular};
+use crate::view::View;
+use crate::view::run::RunView;
+
+/// The height of the title above a chart.
+const TITLE: f32 = 22.0;
+
+/// A series of a run.
+struct Series {
+    title: &'static str,
+    column: &'static str,
+    /// Whether it counts per interval, and is shown per second.
+    is_count: bool,
+    text: fn(f64) -> String,
+}
+
+const SERIES: [Series; 2] = [
+    Series { title: "Failed requests per second", column: "failed", is_count: true, text: compact },
+    Series { title: "Latency p99", column: "latency_p99_s", is_count: false, text: time_text },
+];
+
+impl Series {
+    fn scale(&self, run: &RunView) -> f64 {
+        let every = run.chronicle.inputs.scenario().run.sample_every.as_secs_f64();
+        if self.is_count { 1.0 / every.max(1e-9) } else { 1.0 }
+    }
+
+    /// At most about two points for each of `columns`.
+    fn points(&self, run: &RunView, columns: usize) -> Vec<[f64; 2]> {
+        let points = run.column(self.column).map(|all| all.visible(0.0, run.length(), columns));
+        let scale = self.scale(run);
+        points.into_iter().flatten().map(|[at, value]| [at, value * scale]).collect()
+    }
+
+    fn highest(&self, run: &RunView) -> f64 {
+        run.column(self.column).and_then(|all| all.highest()).unwrap_or(0.0) * self.scale(run)
+    }
+
+    fn chart(&self, run: &RunView, other: Option<&RunView>) -> Chart {
+        let curve =
+            |one: &RunView, name| ChartCurve { name, points: self.points(one, 2_000), dots: false };
+        let other = other.map(|other| curve(other, other.name_beside(run)));
+        Chart {
+            title: self.title.to_owned(),
+            subtitle: run.label.clone(),
+            across: "simulated time (s)".to_owned(),
+            up: if self.is_count { "requests (1/s)" } else { "latency (s)" }.to_owned(),
+            curves: [curve(run, run.configuration.clone())].into_iter().chain(other).collect(),
+            bands: run.story.bands.iter().map(|band| (band.from, band.until)).collect(),
+        }
+    }
+}
+
+/// Draws both charts into `area`, which is as wide as the time bar. A click selects an instant.
+pub fn time_charts(
+    ui: &mut Ui,
+    area: Rect,
+    run: &RunView,
+    view: &View,
+    commands: &mut Vec<Command>,
+) {
+    let (colors, track) = (Colors::of(ui), track_of(area));
+    let other = view.overlaid().map(|other| &**other);
+    let painter = ui.painter().clone();
+    draw_bands(
+        &painter,
+        colors,
+        run,
+        Rect::from_x_y_ranges(track, area.top() + TITLE..=area.bottom()),
+    );
+    let (upper, lower) = area.split_top_bottom_at_fraction(0.54);
+    let now = view.instant.as_secs_f64();
+    // The upper chart leaves room for the names of the faults.
+    for (series, part, room) in [(&SERIES[0], upper, 18.0), (&SERIES[1], lower, 4.0)] {
+        let title = painter.text(
+            part.left_top() + vec2(0.0, TITLE / 2.0),
+            Align2::LEFT_CENTER,
+            series.title,
+            bold(Size::Body),
+            colors.text,
+        );
+        let plot = Rect::from_x_y_ranges(
+            track,
+            Rangef::new(title.center().y + TITLE / 2.0 + room, part.bottom() - 8.0),
+        );
+        let highest =
+            other.into_iter().chain([run]).map(|one| series.highest(one)).fold(0.0, f64::max);
+        let top = if highest > 0.0 {
+            round_up(highest, &[1.0, 1.2, 1.5, 2.0, 2.5, 3.0, 4.0, 5.0, 6.0, 8.0])
+        } else {
+            1.0
+        };
+        for (value, y) in [(0.0, plot.bottom()), (top, plot.top())] {
+            painter.hline(track, y, Stroke::new(1.0, colors.line));
+            let text = if value == 0.0 { "0".to_owned() } else { (series.text)(value) };
+            painter.text(
+                pos2(track.min - 6.0, y),
+                Align2::RIGHT_CENTER,
+                text,
+                regular(Size::Small),
+                colors.weak,
+            );
+        }
+        let curves = other.map(|other| (other, colors.weak, 1.3)).into_iter().chain([(
+            run,
+            colors.accent,
+            1.8,
+        )]);
+        for (place, (one, color, width)) in curves.enumerate() {
+            let points = series.points(one, (track.span() / 2.0) as usize);
+            let to_screen = |[at, value]: [f64; 2]| {
+                pos2(
+                    position_of(at, track, run),
+                    plot.bottom() - plot.height() * (value / top) as f32,
+                )
+            };
+            draw_curve(&painter, points.iter().copied().map(to_screen), Stroke::new(width, color));
+            let present = points
+                .iter()
+                .find(|[at, _]| *at > now)
+                .or(points.last())
+                .filter(|[_, value]| value.is_finite());
+            if let Some([_, value]) = present {
+                let at = pos2(track.max + 14.0, plot.center().y + 8.0 - 17.0 * place as f32);
+                painter.text(
+                    at,
+                    Align2::LEFT_CENTER,
+                    (series.text)(*value),
+                    bold(Size::Body),
+                    color,
+                );
+            }
+        }
+        let response =
+            ui.interact(plot, ui.make_persistent_id(series.title), Sense::click_and_drag());
+        save_by_menu(ui, &response, series.title, commands, || series.chart(run, other));
+        if let Some(pointer) =
+            response.interact_pointer_pos().filter(|_| response.clicked() || response.dragged())
+        {
+            commands.push(Command::Seek(instant_at(pointer.x, track, run)));
+        }
+        let hovered =
+            response.hover_pos().map(|pointer| instant_at(pointer.x, track, run).as_secs_f64());
+        if let Some(band) = hovered.and_then(|at| run.story.band_at(at, run.length() / 200.0)) {
+            response.on_hover_text_at_pointer(&band.caption);
+        }
+    }
+    painter.vline(
+        position_of(now, track, run),
+        area.top() + TITLE..=area.bottom() + 12.0,
+        Stroke::new(1.2, colors.text),
+    );
+}
+
+fn draw_bands(painter: &Painter, colors: &Colors, run: &RunView, area: Rect) {
+    let (bands, track) = (&run.story.bands, area.x_range());
+    for band in bands {
+        let [from, until] = [band.from, band.until].map(|at| position_of(at, track, run));
+        painter.rect_filled(
+            Rect::from_x_y_ranges(from..=until.max(from + 2.0), area.y_range()),
+            0.0,
+            colors.band,
+        );
+    }
+    for (place, band) in bands.iter().enumerate() {
+        let from = position_of(band.from, track, run) + 4.0;
+        let next =
+            bands.get(place + 1).map_or(track.max, |next| position_of(next.from, track, run));
+        if next - from > 40.0 {
+            let name =
+                fitted(painter, &band.name, regular(Size::Small), colors.weak, next - from - 2.0);
+            painter.galley(pos2(from, area.top() + 2.0), name, Color32::PLACEHOLDER);
+        }
+    }
+}
+
+/// A line with a gap wherever a value is missing.
+fn draw_curve(painter: &Painter, points: impl Iterator<Item = Pos2>, stroke: Stroke) {
+    let points: Vec<Pos2> = points.collect();
+    for piece in points.split(|point| !point.y.is_finite()).filter(|piece| piece.len() > 1) {
+        painter.add(Shape::line(piece.to_vec(), stroke));
+    }
+}

@@ -1,0 +1,79 @@
+//! Imports the user's files and exports a patch, as `hms import` and `hms export` do.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use hms_lab::{export, import};
+use hms_machine::format::counted;
+use hms_results::Build;
+
+use super::{Desk, Report};
+use crate::view::exchange::{ExportRequest, ImportRequest, Imported};
+
+/// Imports into a new scenario file in `folder`.
+pub fn import(desk: &Desk, request: ImportRequest, folder: &Path) {
+    if let Err(error) = fs::create_dir_all(folder) {
+        let fix = "Start the app in another folder, or name one with --results.";
+        return desk
+            .say(true, format!("Cannot write the model to {}: {error}. {fix}", folder.display()));
+    }
+    let options = import::Options {
+        out: free_file(folder, &request.paths),
+        force: false,
+        sampling: request.sampling,
+        clients: request.clients,
+        patience: None,
+        has_faults: true,
+    };
+    match import::import(&request.paths, &options, &|| desk.control.stops()) {
+        Ok(outcome) => {
+            let sentence = sentence(&outcome);
+            let import::Outcome { scenario, settings_files, notes, .. } = outcome;
+            let imported = Imported { request, scenario, settings_files, notes, sentence };
+            desk.report(Report::Imported(Box::new(imported)));
+        }
+        Err(import::Error::Interrupted) => {}
+        Err(error) => desk.say(true, error.to_string()),
+    }
+}
+
+/// A file that does not exist yet, named after the first of the imported ones.
+fn free_file(folder: &Path, imported: &[PathBuf]) -> PathBuf {
+    let first =
+        imported.first().and_then(|path| path.file_name()).unwrap_or_default().to_string_lossy();
+    let stem = first.split('.').find(|part| !part.is_empty()).unwrap_or("imported");
+    let names =
+        std::iter::once(stem.to_owned()).chain((2..).map(|number| format!("{stem}-{number}")));
+    let mut files = names.map(|name| folder.join(format!("{name}.toml")));
+    let is_free = |file: &PathBuf| !file.exists() && !file.with_extension("stack.toml").exists();
+    files.find(is_free).expect("there are more numbers than files")
+}
+
+fn sentence(outcome: &import::Outcome) -> String {
+    let services = counted(outcome.inputs.scenario().services.len(), "service");
+    match &outcome.check {
+        Some(Ok(check)) => format!("Imported {services}. {}", check.sentence()),
+        Some(Err(error)) => {
+            format!("Imported {services}. The model could not be checked: {error}.")
+        }
+        None => format!("Imported {services}. Without traces, all times and rates are assumed."),
+    }
+}
+
+/// Writes the recommended changes as a text. No file is changed.
+pub fn export(desk: &Desk, request: ExportRequest) {
+    let options = export::Options {
+        system: request.system,
+        patch: request.files.clone(),
+        out: None,
+        force: false,
+        jobs: 0,
+        build: Build::default(),
+    };
+    let outcome = match export::export(&request.folder, &options, &|_| {}, &|| desk.control.stops())
+    {
+        Err(export::Error::Interrupted) => return,
+        outcome => outcome.map_err(|error| error.to_string()),
+    };
+    desk.report(Report::Exported(request, Box::new(outcome)));
+}

@@ -1,0 +1,112 @@
+//! The service graph as an editor.
+
+use egui::accesskit::Role;
+use egui::{Key, Modifiers};
+use egui_kittest::kittest::Queryable;
+use hms_gui::view::page::Page;
+
+use crate::bench::{Bench, click, new_user, settle};
+
+fn retry_storm() -> (tempfile::TempDir, Bench) {
+    let (folder, mut bench) = new_user();
+    settle(&mut bench);
+    click(&mut bench, "Retry storm");
+    (folder, bench)
+}
+
+/// Replaces the text of a field, and leaves the keyboard in it.
+fn fill(bench: &mut Bench, label: &str, text: &str) {
+    bench.get_by_role_and_label(Role::TextInput, label).focus();
+    bench.run_steps(2);
+    bench.key_press_modifiers(Modifiers::COMMAND, Key::A);
+    bench.get_by_role_and_label(Role::TextInput, label).type_text(text);
+    bench.run_steps(2);
+}
+
+fn enter(bench: &mut Bench, label: &str, text: &str) {
+    fill(bench, label, text);
+    bench.key_press(Key::Enter);
+    settle(bench);
+}
+
+#[test]
+fn a_changed_timeout_runs_beside_the_run_before_it() {
+    let (_folder, mut bench) = retry_storm();
+    click(&mut bench, "Call checkout → orders-db");
+    fill(&mut bench, "Timeout per attempt", "6 s");
+    click(&mut bench, "Run with changes");
+    let view = &bench.state().view;
+    assert!(
+        view.drafts
+            .stack
+            .text
+            .contains("from = \"checkout\"\nto = \"orders-db\"\ntimeout = \"6s\"")
+    );
+    assert_eq!(view.overlaid().map(|run| run.id), Some(view.runs[0].id));
+    bench.get_by_label_contains("with istio-retries, edited, ");
+}
+
+#[test]
+fn a_wrong_value_marks_its_field_and_undo_takes_it_back() {
+    let (_folder, mut bench) = retry_storm();
+    click(&mut bench, "1 Model");
+    click(&mut bench, "Call checkout → orders-db");
+    enter(&mut bench, "Timeout per attempt", "250");
+    bench.get_by_label_contains("Expected a time with its unit");
+    assert!(!bench.state().view.drafts.is_edited());
+
+    click(&mut bench, "Service orders-db");
+    enter(&mut bench, "Replicas", "many");
+    let mistake = bench.state().view.drafts.first_mistake().unwrap();
+    bench.get_by_label(&mistake);
+    click(&mut bench, "Undo");
+    assert!(bench.state().view.drafts.is_ready() && !bench.state().view.drafts.is_edited());
+    assert!(bench.query_by_label(&mistake).is_none());
+}
+
+#[test]
+fn an_injected_fault_is_part_of_the_model_and_ends_in_a_sentence() {
+    let (_folder, mut bench) = new_user();
+    settle(&mut bench);
+    for button in ["Draw a system", "Service frontend", "Add a call", "To a new service"] {
+        click(&mut bench, button);
+    }
+    enter(&mut bench, "Name", "database");
+    click(&mut bench, "Simulate");
+    bench.get_by_label("Without faults, no request failed.");
+    for button in ["Call frontend → database", "Inject a fault", "The service is unreachable"] {
+        click(&mut bench, button);
+    }
+    let view = &bench.state().view;
+    assert!(view.drafts.scenario.text.contains("name = \"database is unreachable\""));
+    let (sentence, failed) = (view.sentence().unwrap(), view.run().unwrap().failed_requests());
+    assert!(sentence.starts_with("database was unreachable for 15 s, "), "{sentence}");
+    assert!(
+        failed > 600 && sentence.ends_with(&format!("; {failed} requests failed.")),
+        "{sentence}"
+    );
+}
+
+#[test]
+fn an_example_does_not_replace_edits_without_a_question() {
+    let (_folder, mut bench) = new_user();
+    settle(&mut bench);
+    for button in ["Draw a system", "Add a service", "HMS", "Retry storm", "Keep editing"] {
+        click(&mut bench, button);
+    }
+    assert!(bench.state().view.drafts.is_edited() && bench.state().view.page == Page::Start);
+    for button in ["Retry storm", "Discard and continue"] {
+        click(&mut bench, button);
+    }
+    bench.get_by_label("Service orders-db");
+}
+
+#[test]
+fn a_model_without_faults_says_what_to_do_before_it_can_be_optimized() {
+    let (_folder, mut bench) = new_user();
+    settle(&mut bench);
+    for button in ["Draw a system", "3 Optimize", "Start optimization"] {
+        click(&mut bench, button);
+    }
+    bench.get_by_label_contains("click a service and inject a fault");
+}

@@ -1,0 +1,194 @@
+//! The two main paths, clicked through by accessibility label.
+
+use std::fmt::Write as _;
+use std::fs;
+use std::path::Path;
+
+use egui::vec2;
+use egui_kittest::kittest::Queryable;
+use hms_gui::command::Command;
+use hms_gui::view::page::Page;
+use hms_inputs::{Inputs, Paths};
+use hms_lab::evolve::{Options, scenario};
+use hms_machine::Seed;
+use hms_search::tuning::{TuningProblem, percent};
+
+use crate::bench::{Bench, click, new_user, settle};
+use crate::dropped::drop_on;
+use crate::pictures::picture;
+
+const HAPROXY: &str = "defaults
+    mode http
+    timeout connect 1s
+    timeout client 30s
+    timeout server 30s
+    retries 0
+
+frontend web
+    bind 127.0.0.1:8080
+    default_backend store
+
+# Three of them.
+backend store
+    server one 127.0.0.1:9001
+    server two 127.0.0.1:9002
+    server three 127.0.0.1:9003
+";
+
+/// Half a minute of requests to `store`, as Zipkin has them.
+fn traces() -> String {
+    let mut spans = String::new();
+    for request in 0..150_u64 {
+        let start = 1_700_000_000_000_000 + request * 200_000;
+        let duration = 20_000 + request * 7_919 % 10_000;
+        let _ = write!(
+            spans,
+            r#",{{"traceId":"{id:016x}","id":"{id:016x}","kind":"SERVER","name":"get","timestamp":{start},"duration":{duration},"localEndpoint":{{"serviceName":"store"}}}}"#,
+            id = request + 1
+        );
+    }
+    format!("[{}]", &spans[1..])
+}
+
+/// Compares the page with its stored picture, and writes it at both sizes into `HMS_PICTURES`.
+fn look(bench: &mut Bench, name: &str) {
+    picture(bench, name);
+    let Some(folder) = std::env::var_os("HMS_PICTURES") else { return };
+    for size in [vec2(2_560.0, 1_440.0), vec2(1_280.0, 800.0)] {
+        bench.set_size(size);
+        for theme in ["dark", "light"] {
+            bench.run_steps(4);
+            let file = Path::new(&folder).join(format!("{name}-{theme}-{}.png", size.x));
+            bench.render().expect("it has a renderer").save(file).expect("the folder exists");
+            bench.state_mut().want(Command::ToggleTheme);
+        }
+    }
+}
+
+/// Changes what the pages say of the folder of the search, which is another one in every run.
+fn hide_folder(bench: &mut Bench) {
+    let search = bench.state_mut().view.optimization.as_mut().expect("there is a search");
+    std::sync::Arc::make_mut(search).folder = "results/retry-storm-evolved".into();
+}
+
+#[test]
+fn three_clicks_optimize_the_retry_storm_and_give_the_figures_of_the_command() {
+    let (folder, mut bench) = new_user();
+    settle(&mut bench);
+    look(&mut bench, "start");
+    click(&mut bench, "Retry storm");
+    click(&mut bench, "Optimize this");
+    bench.get_by_label_contains("settings takes up to");
+    click(&mut bench, "Start optimization");
+
+    // The command takes the trials from the folder, since it is asked for the same search.
+    let file =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../experiments/scenarios/retry-storm.toml");
+    let paths = Paths { scenario: &file, stack: None, overrides: &[] };
+    let inputs = Inputs::load(&paths, Seed(1), Default::default()).unwrap();
+    let plan = TuningProblem::new(&inputs, "istio-retries", None).unwrap();
+    let out = Some(folder.path().join("results/retry-storm-evolved"));
+    let options = Options { out, start: hms_lab::evolve::Start::Resume, ..Options::default() };
+    let result = scenario::run(&plan, &options, &|_| {}, &|| false).unwrap().answer;
+    assert!(result.is_confirmed() && result.trials_run == 0, "{result:?}");
+    let [_, before, after] = &result.figures()[0];
+    bench.get_by_label_contains(&format!(
+        "error rate from {before} to {after}, confirmed on 40 seeds"
+    ));
+    for change in &result.changes {
+        let values =
+            [change.gene.baseline, Some(change.value)].map(|value| change.gene.text(value));
+        assert!(bench.query_all_by_label(&values.join(" → ")).next().is_some(), "{change:?}");
+    }
+    look(&mut bench, "optimize");
+
+    let error_rate = inputs.trial().run().unwrap().objective("client_loss").unwrap();
+    click(&mut bench, "2 Simulate");
+    bench.get_by_label(&percent(error_rate));
+    click(&mut bench, "Call checkout → orders-db");
+    look(&mut bench, "simulate");
+
+    click(&mut bench, "3 Optimize");
+    let candidate = bench.state().view.optimization.as_ref().unwrap().front[0];
+    click(&mut bench, &format!("Run candidate {candidate}"));
+    let view = &bench.state().view;
+    assert_eq!(
+        (view.page, view.overlaid().unwrap().configuration.as_str()),
+        (Page::Simulate, "istio-retries")
+    );
+    assert!(view.run().unwrap().chronicle.objective("client_loss").unwrap() < error_rate);
+
+    click(&mut bench, "4 Export");
+    bench.get_by_label_contains("This Istio fragment has the changes.");
+    hide_folder(&mut bench);
+    look(&mut bench, "export");
+    click(&mut bench, "Save candidates as Parquet");
+    click(&mut bench, "Save series of the run as CSV");
+    click(&mut bench, "Save convergence as PNG");
+    for file in ["candidates.parquet", "series.csv", "convergence.png"] {
+        assert!(fs::metadata(folder.path().join(file)).unwrap().len() > 500, "{file}");
+    }
+
+    click(&mut bench, "HMS");
+    click(&mut bench, "Online Boutique");
+    click(&mut bench, "1 Model");
+    click(&mut bench, "Service checkout");
+    look(&mut bench, "model");
+    click(&mut bench, "HMS");
+    click(&mut bench, &format!("retry-storm optimization  ·  error rate {before} to {after}"));
+    assert_eq!(bench.state().view.drafts.inputs.as_ref().unwrap().run_id(), inputs.run_id());
+    bench.get_by_label("What to change");
+}
+
+#[test]
+fn dropped_traces_and_settings_become_a_patch_without_typing() {
+    let (folder, mut bench) = new_user();
+    let [spans, settings] = ["spans.json", "haproxy.cfg"].map(|name| folder.path().join(name));
+    fs::write(&spans, traces()).unwrap();
+    fs::write(&settings, HAPROXY).unwrap();
+    settle(&mut bench);
+    drop_on(&mut bench, &[spans]);
+    settle(&mut bench);
+    drop_on(&mut bench, std::slice::from_ref(&settings));
+    settle(&mut bench);
+    bench.get_by_label_contains("Imported 1 service. The model matches the traces");
+    bench.get_by_label("Service store");
+    for button in ["Simulate", "Optimize this", "Start optimization", "Export patch", "Save patch"]
+    {
+        click(&mut bench, button);
+    }
+    assert_eq!(fs::read_to_string(&settings).unwrap(), HAPROXY, "the user's file is not changed");
+    let applied = std::process::Command::new("git")
+        .args(["apply", "changes.diff"])
+        .current_dir(folder.path())
+        .status();
+    assert!(applied.unwrap().success());
+    let patched = fs::read_to_string(&settings).unwrap();
+    assert!(patched != HAPROXY && patched.contains("# Three of them."), "{patched}");
+}
+
+#[test]
+fn a_file_that_cannot_be_imported_is_named_and_the_start_page_stays() {
+    let (folder, mut bench) = new_user();
+    let file = folder.path().join("spans.json");
+    fs::write(&file, &traces()[..500]).unwrap();
+    settle(&mut bench);
+    drop_on(&mut bench, &[file]);
+    settle(&mut bench);
+    assert_eq!(bench.state().view.page, Page::Start);
+    bench.get_by_label_contains("spans.json");
+}
+
+#[test]
+fn no_page_asks_for_another_frame_when_nothing_happens() {
+    let (_folder, mut bench) = new_user();
+    settle(&mut bench);
+    click(&mut bench, "Draw a system");
+    for page in Page::STEPS.into_iter().chain([Page::Inspect, Page::Start]) {
+        bench.state_mut().want(Command::Go(page));
+        settle(&mut bench);
+        bench.remove_cursor();
+        // It draws until no repaint is requested, and fails if that does not happen.
+        bench.try_run().unwrap_or_else(|error| panic!("{page:?}: {error}"));
+    }
+}
