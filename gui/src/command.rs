@@ -44,8 +44,8 @@ pub enum Command {
     Undo,
     /// Make the edit again that was taken back last.
     Redo,
-    /// Make a built-in stack the settings of the model.
-    UseStack(&'static str),
+    /// Make a built-in stack the settings of the model; `None`: those that its scenario names.
+    UseStack(Option<&'static str>),
     /// Revert both texts to their files, and then carry out a command that waited for that.
     DiscardAll(Option<Box<Command>>),
     /// Keep the edits, and drop the command that would have replaced them.

@@ -131,7 +131,6 @@ impl App {
         self.open(&imported.scenario);
         let view = &mut self.view;
         if view.drafts.scenario.path.as_ref() == Some(&imported.scenario) {
-            view.drafts.stack_name = Some("your settings".to_owned());
             let absolute =
                 |path: &PathBuf| std::path::absolute(path).unwrap_or_else(|_| path.clone());
             view.patch_files = imported.settings_files.iter().map(absolute).collect();
@@ -178,17 +177,20 @@ impl App {
         }
     }
 
-    pub(super) fn use_stack(&mut self, name: &str) {
+    pub(super) fn use_stack(&mut self, name: Option<&str>) {
         let drafts = &mut self.view.drafts;
         if drafts.stack.is_edited() {
             return self
                 .view
                 .say(true, "Your settings have edits: save or discard them first (File).");
         }
-        drafts.use_built_in_stack(name);
         // Earlier texts would come back under the wrong name and file.
         drafts.undo = Default::default();
         drafts.touch();
+        match (name, drafts.scenario.path.clone()) {
+            (Some(name), _) => drafts.use_built_in_stack(name),
+            (None, path) => self.open_stack_of_scenario(&path.unwrap_or_default()),
+        }
     }
 
     pub(super) fn change_model(&mut self, edit: Edit) {

@@ -180,7 +180,12 @@ impl App {
                     let [own, other] = [&run, other].map(|one| &one.chronicle.inputs);
                     (own.seed(), own.scenario_text()) == (other.seed(), other.scenario_text())
                 };
-                other.filter(has_other_settings).and_then(|other| run.comparison_sentence(&other))
+                // A run that was seen before tells its own story again.
+                let is_compared =
+                    purpose != Purpose::Draft || other.as_ref().is_some_and(|other| other.id < id);
+                other
+                    .filter(|other| is_compared && has_other_settings(other))
+                    .and_then(|other| run.comparison_sentence(&other))
             }
         };
         self.view.finding = finding.map(|sentence| (id, sentence));

@@ -97,7 +97,11 @@ fn patch_ui(ui: &mut Ui, exported: &Exported, commands: &mut Vec<Command>) {
     });
     ui.separator();
     match &exported.outcome {
-        None => _ = ui.spinner(),
+        None => {
+            _ = ui.weak(
+                "Settings that the system has to round are simulated again, which takes a while.",
+            )
+        }
         Some(Err(why)) => _ = ui.colored_label(Colors::of(ui).bad, why),
         Some(Ok(patch)) => text_ui(ui, patch),
     }

@@ -16,6 +16,7 @@ use crate::theme::{Colors, GAP, MARGIN, Size, bold};
 use crate::view::View;
 use crate::view::page::Page;
 use crate::widgets::card::{self, region};
+use crate::widgets::graph::Camera;
 
 /// All pages, with their state.
 #[derive(Default)]
@@ -23,6 +24,7 @@ pub struct Pages {
     start: start::StartPage,
     model: model::ModelPage,
     simulate: simulate::SimulatePage,
+    optimize: Camera,
 }
 
 impl Pages {
@@ -35,7 +37,7 @@ impl Pages {
             Page::Start => self.start.ui(&mut ui, view, commands),
             Page::Model => self.model.ui(&mut ui, area, view, commands),
             Page::Simulate => self.simulate.ui(&mut ui, area, view, commands),
-            Page::Optimize => optimize::ui(&mut ui, area, view, commands),
+            Page::Optimize => optimize::ui(&mut ui, area, &mut self.optimize, view, commands),
             Page::Export => export::ui(&mut ui, area, view, commands),
             Page::Inspect => {}
         }
@@ -70,5 +72,6 @@ fn notice(ui: &mut Ui, area: Rect) -> Ui {
 
 /// A thin bar that shows how much of some work is done.
 fn progress_bar(ui: &mut Ui, share: f32) {
+    ui.visuals_mut().extreme_bg_color = Colors::of(ui).line;
     ui.add(ProgressBar::new(share).desired_height(6.0).fill(Colors::of(ui).accent));
 }

@@ -40,7 +40,6 @@ impl ModelPage {
             let area =
                 headline(ui, area, "Reading your files and checking the model against them…");
             let mut middle = notice(ui, area);
-            middle.spinner();
             if middle.add(button("Cancel the import")).clicked() {
                 commands.push(Command::CancelImport);
             }
@@ -149,9 +148,13 @@ impl ModelPage {
             ui.with_layout(Layout::right_to_left(Align::Center), |ui| {
                 let combo = ComboBox::new("stack", "").selected_text(view.drafts.configuration()).height(420.0);
                 let combo = combo.width(180.0).show_ui(ui, |ui| {
+                    let is_named = view.drafts.inputs.as_ref().is_some_and(|inputs| inputs.stack_of_scenario().is_some());
+                    if is_named && ui.selectable_label(false, "those of the scenario").clicked() {
+                        commands.push(Command::UseStack(None));
+                    }
                     for name in stack_names() {
                         if ui.selectable_label(view.drafts.stack_name.as_deref() == Some(name), name).clicked() {
-                            commands.push(Command::UseStack(name));
+                            commands.push(Command::UseStack(Some(name)));
                         }
                     }
                 });

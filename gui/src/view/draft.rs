@@ -17,6 +17,9 @@ use super::undo::Undo;
 /// The default scenario of a window. It is part of the program, so it is always available.
 const QUICKSTART: &str = include_str!("../../../experiments/scenarios/quickstart.toml");
 
+/// The name of settings that have no other.
+const OWN: &str = "your settings";
+
 /// Ends the name of settings that have unsaved edits.
 pub const EDITED: &str = ", edited";
 
@@ -160,6 +163,8 @@ impl Drafts {
     pub fn configuration(&self) -> String {
         let file = self.stack.path.as_deref().and_then(Path::file_stem);
         let file = file.map(|stem| stem.to_string_lossy().into_owned());
+        // `hms import` names the settings after their scenario.
+        let file = file.map(|stem| if stem.ends_with(".stack") { OWN.to_owned() } else { stem });
         let name = self.stack_name.clone().or(file).unwrap_or_else(|| DEFAULT.to_owned());
         if self.stack.is_edited() { name + EDITED } else { name }
     }
@@ -229,7 +234,7 @@ pub fn name_of_stack(stack: &Configuration) -> String {
     let is_same = |name: &&'static str| {
         StackSource::BuiltIn(name).read().is_ok_and(|known| known.configuration() == stack)
     };
-    stack_names().into_iter().find(is_same).unwrap_or("your settings").to_owned()
+    stack_names().into_iter().find(is_same).unwrap_or(OWN).to_owned()
 }
 
 fn command_line(scenario: &DraftText, stack: &DraftText, seed: u64, full: bool) -> Option<String> {

@@ -30,17 +30,22 @@ pub struct Cost {
 impl Cost {
     /// The cost in a sentence.
     pub fn sentence(&self) -> String {
-        let time = match self.seconds {
-            ..90.0 => format!("{:.0} s", (self.seconds / 5.0).ceil().max(1.0) * 5.0),
-            ..5_400.0 => format!("{:.0} min", (self.seconds / 60.0).ceil()),
-            _ => format!("{:.1} h", self.seconds / 3_600.0),
-        };
         format!(
-            "Tuning {} takes up to {} trials: about {time} on {}.",
+            "Tuning {} takes up to {} trials, and about {} on {}.",
             counted(self.settings, "setting"),
             grouped(self.trials.next_multiple_of(100)),
+            rough_time(self.seconds),
             counted(self.cores, "core")
         )
+    }
+}
+
+/// A time to wait, rounded up.
+fn rough_time(seconds: f64) -> String {
+    match seconds {
+        ..90.0 => format!("{:.0} s", (seconds / 5.0).ceil().max(1.0) * 5.0),
+        ..5_400.0 => format!("{:.0} min", (seconds / 60.0).ceil()),
+        _ => format!("{:.1} h", seconds / 3_600.0),
     }
 }
 
@@ -64,6 +69,26 @@ pub struct Progress {
     pub done: u64,
     /// About how many there will be.
     pub expected: u64,
+    /// How long it has run.
+    pub spent: std::time::Duration,
+}
+
+impl Progress {
+    /// The trials so far, and the time that is left at this pace.
+    pub fn text(&self) -> String {
+        // The first trials say little about the pace.
+        const TRIALS_MIN: u64 = 40;
+        let trials = format!(
+            "{} of up to {} trials",
+            grouped(self.done),
+            grouped(self.expected.max(self.done))
+        );
+        if self.done < TRIALS_MIN {
+            return trials;
+        }
+        let left = self.expected.saturating_sub(self.done) as f64 / self.done as f64;
+        format!("{trials}, about {} left", rough_time(left * self.spent.as_secs_f64()))
+    }
 }
 
 /// What the folder of a search holds.

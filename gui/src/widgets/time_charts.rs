@@ -29,7 +29,12 @@ struct Series {
 
 const SERIES: [Series; 2] = [
     Series { title: "Failed requests per second", column: "failed", is_count: true, text: compact },
-    Series { title: "Latency p99", column: "latency_p99_s", is_count: false, text: time_text },
+    Series {
+        title: "Latency p99 of all requests",
+        column: "latency_p99_s",
+        is_count: false,
+        text: time_text,
+    },
 ];
 
 impl Series {
@@ -84,7 +89,7 @@ pub fn time_charts(
     let (upper, lower) = area.split_top_bottom_at_fraction(0.54);
     let now = view.instant.as_secs_f64();
     // The upper chart leaves room for the names of the faults.
-    for (series, part, room) in [(&SERIES[0], upper, 18.0), (&SERIES[1], lower, 4.0)] {
+    for (series, part, room) in [(&SERIES[0], upper, 18.0), (&SERIES[1], lower, 7.0)] {
         let title = painter.text(
             part.left_top() + vec2(0.0, TITLE / 2.0),
             Align2::LEFT_CENTER,
@@ -167,6 +172,19 @@ pub fn time_charts(
 
 fn draw_bands(painter: &Painter, colors: &Colors, run: &RunView, area: Rect) {
     let (bands, track) = (&run.story.bands, area.x_range());
+    let warm = position_of(run.chronicle.picture.warmup, track, run);
+    painter.rect_filled(area.with_max_x(warm), 0.0, colors.ground);
+    if warm - track.min > 56.0
+        && bands.first().is_none_or(|first| first.from >= run.chronicle.picture.warmup)
+    {
+        painter.text(
+            area.min + vec2(4.0, 2.0),
+            Align2::LEFT_TOP,
+            "warm-up",
+            regular(Size::Small),
+            colors.weak,
+        );
+    }
     for band in bands {
         let [from, until] = [band.from, band.until].map(|at| position_of(at, track, run));
         painter.rect_filled(

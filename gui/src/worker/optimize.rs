@@ -20,7 +20,8 @@ const SHOW_EVERY: Duration = Duration::from_millis(250);
 pub fn estimate(desk: &Desk, inputs: &Inputs, baseline: &str) {
     let cost = match TuningProblem::new(inputs, baseline, None) {
         Ok(plan) => {
-            let began = Instant::now();
+            // CPU time, which other work on the machine does not lengthen.
+            let began = cpu_time::ThreadTime::now();
             if hms_study::trials::run(inputs, &|_| !desk.control.stops()).is_none() {
                 return;
             }
@@ -86,7 +87,11 @@ pub fn optimize(desk: &Desk, inputs: &Inputs, baseline: &str, results: &Path) {
     };
     let doing = "Running your settings…".to_owned();
     let expected = cost(&plan, Duration::ZERO).trials;
-    let state = Mutex::new((Progress { job: desk.job, doing, done: 0, expected }, Instant::now()));
+    let state = Mutex::new((
+        Progress { job: desk.job, doing, expected, ..Progress::default() },
+        Instant::now(),
+    ));
+    let began = Instant::now();
     let show = |event: Event| {
         let (progress, shown) = &mut *state.lock().unwrap_or_else(PoisonError::into_inner);
         match event {
@@ -104,6 +109,7 @@ pub fn optimize(desk: &Desk, inputs: &Inputs, baseline: &str, results: &Path) {
             Event::Expensive(_) | Event::Started => {}
         }
         *shown = Instant::now();
+        progress.spent = began.elapsed();
         desk.report(Report::Optimizing(progress.clone()));
     };
     let start = if plan.is_in(&folder) { Start::Resume } else { Start::Auto };

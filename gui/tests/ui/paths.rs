@@ -103,7 +103,12 @@ fn three_clicks_optimize_the_retry_storm_and_give_the_figures_of_the_command() {
     look(&mut bench, "optimize");
 
     let error_rate = inputs.trial().run().unwrap().objective("client_loss").unwrap();
-    click(&mut bench, "2 Simulate");
+    click(&mut bench, "Simulate it");
+    bench.get_by_label_contains(&format!(
+        "with optimized, {} with istio-retries.",
+        percent(error_rate)
+    ));
+    click(&mut bench, "Back to your settings");
     bench.get_by_label(&percent(error_rate));
     click(&mut bench, "Call checkout → orders-db");
     look(&mut bench, "simulate");

@@ -27,7 +27,11 @@ pub(super) fn convergence_ui(
     view: &View,
     commands: &mut Vec<Command>,
 ) {
-    title(ui, "Convergence", &format!("{} by trials, log scale", optimization.objective()));
+    title(
+        ui,
+        "Convergence",
+        &format!("{} on search seeds by trials; pale: stopped early", optimization.objective()),
+    );
     let (colors, area, history) =
         (Colors::of(ui), ui.available_rect_before_wrap(), &optimization.history);
     let stairs = optimization.stairs();

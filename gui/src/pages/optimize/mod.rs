@@ -4,27 +4,33 @@ mod charts;
 mod tables;
 
 use egui::{Align, Layout, Rect, RichText, Ui};
-use hms_machine::format::grouped;
 
 use super::{headline, notice, progress_bar};
 use crate::command::Command;
 use crate::theme::{Colors, GAP};
 use crate::view::View;
-use crate::view::optimization::Progress;
+use crate::view::optimization::{Cost, Progress};
 use crate::view::page::Page;
 use crate::widgets::card::{
-    TILE_HEIGHT, button, card, columns, primary, small, split_left, split_top, tile,
+    TILE_HEIGHT, button, card, columns, primary, small, split_left, split_top, tile, title,
 };
+use crate::widgets::graph::{Camera, Picture};
 
 /// The share of the width that the left column has.
 const LEFT: f32 = 0.6;
 
-pub(super) fn ui(ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Command>) {
+pub(super) fn ui(
+    ui: &mut Ui,
+    area: Rect,
+    camera: &mut Camera,
+    view: &View,
+    commands: &mut Vec<Command>,
+) {
     let optimization = view.optimization.as_deref();
     let mut area = match (&view.optimizing, optimization) {
         (Some(progress), _) => {
             let area = headline(ui, area, &progress.doing);
-            let (top, rest) = split_top(area, 68.0);
+            let (top, rest) = split_top(area, 60.0);
             progress_ui(&mut card(ui, top, "progress"), progress, commands);
             rest
         }
@@ -34,7 +40,7 @@ pub(super) fn ui(ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Comman
             };
             headline(ui, area, &ended.sentence().unwrap_or_else(stopped))
         }
-        (None, None) => return cost_ui(ui, area, view, commands),
+        (None, None) => return cost_ui(ui, area, camera, view, commands),
     };
     let Some(optimization) = optimization else { return };
     if let Some(result) = &optimization.result {
@@ -73,11 +79,7 @@ fn warnings_ui(ui: &mut Ui, area: Rect, warnings: &[String]) -> Rect {
 
 fn progress_ui(ui: &mut Ui, progress: &Progress, commands: &mut Vec<Command>) {
     ui.horizontal(|ui| {
-        ui.weak(format!(
-            "{} of about {} trials",
-            grouped(progress.done),
-            grouped(progress.expected)
-        ));
+        ui.weak(progress.text());
         ui.with_layout(Layout::right_to_left(Align::Center), |ui| {
             if ui.button("Stop").on_hover_text("The trials so far are kept.").clicked() {
                 commands.push(Command::StopOptimizing);
@@ -87,14 +89,14 @@ fn progress_ui(ui: &mut Ui, progress: &Progress, commands: &mut Vec<Command>) {
     progress_bar(ui, progress.done as f32 / progress.expected.max(progress.done + 1) as f32);
 }
 
-fn cost_ui(ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Command>) {
+fn cost_ui(ui: &mut Ui, area: Rect, camera: &mut Camera, view: &View, commands: &mut Vec<Command>) {
     let mistake = view.drafts.first_mistake().map(Err);
     let cost =
         mistake.as_ref().or(view.estimate.as_ref().and_then(|estimate| estimate.cost.as_ref()));
     match cost {
         None => {
             let area = headline(ui, area, "Timing one trial…");
-            notice(ui, area).spinner();
+            notice(ui, area);
         }
         Some(Err(why)) => {
             let area = headline(ui, area, "This model cannot be optimized yet.");
@@ -106,21 +108,38 @@ fn cost_ui(ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Command>) {
         }
         Some(Ok(cost)) => {
             let area = headline(ui, area, &cost.sentence());
-            let mut middle = notice(ui, area);
-            middle.heading(format!(
-                "Find the few changes to {} that help users most",
-                view.drafts.configuration()
-            ));
-            middle.label(
-                "The optimizer tries changes under the model's faults. It checks that they do no harm \
-                 without faults, with stray errors and at higher load, and confirms the gain on seeds \
-                 that the search never used.",
-            );
-            middle.label(small(format!("It may change: {}.", cost.kinds.join(", "))));
-            middle.spacing_mut().button_padding.x = 28.0;
-            if middle.add(primary("Start optimization")).clicked() {
-                commands.push(Command::Optimize);
+            let (text, picture) = split_left(area, 0.36 * area.width());
+            plan_ui(&mut card(ui, text, "plan"), cost, view, commands);
+            let mut picture = card(ui, picture, "model");
+            title(&mut picture, "The model", "settings are tuned per call and per service");
+            if let Some(model) = &view.drafts.model {
+                let (area, graph, status) =
+                    (picture.available_rect_before_wrap(), &model.graph, &model.status);
+                camera.graph_ui(&mut picture, area, &Picture { graph, status, selection: None });
             }
         }
     }
+}
+
+fn plan_ui(ui: &mut Ui, cost: &Cost, view: &View, commands: &mut Vec<Command>) {
+    title(ui, "Find the few changes that help your users most", "");
+    let steps = [
+        format!(
+            "Start from {}, and try changes under the model's faults.",
+            view.drafts.configuration()
+        ),
+        "Keep those that do no harm without faults, with stray errors and at higher load."
+            .to_owned(),
+        "Confirm the gain on seeds that the search never used.".to_owned(),
+    ];
+    for (place, step) in steps.iter().enumerate() {
+        ui.label(format!("{}. {step}", place + 1));
+    }
+    ui.add_space(GAP);
+    ui.spacing_mut().button_padding.x = 28.0;
+    if ui.add(primary("Start optimization")).clicked() {
+        commands.push(Command::Optimize);
+    }
+    ui.add_space(GAP);
+    ui.label(small(format!("It may change: {}.", cost.kinds.join(", "))));
 }

@@ -177,8 +177,11 @@ fn choose(ui: &mut Ui, view: &View, draft: Draft, commands: &mut Vec<Command>) {
         ScrollArea::vertical().max_height(420.0).show(ui, |ui| {
             for preset in &view.presets {
                 let built_in = stack_names().into_iter().find(|name| *name == preset.name);
-                let command =
-                    preset.path.clone().map(Command::Open).or(built_in.map(Command::UseStack));
+                let command = preset
+                    .path
+                    .clone()
+                    .map(Command::Open)
+                    .or(built_in.map(|name| Command::UseStack(Some(name))));
                 if ui.button(&preset.name).clicked() {
                     commands.extend(command);
                 }

@@ -163,6 +163,12 @@ impl Status {
             }
             // A service whose dependency fails is not the cause.
             shown.health = health(calls.failed, calls.ended).min(Health::Degraded);
+            if calls.failed > 0
+                && shown.replicas.iter().all(|one| matches!(one, Replica::Down | Replica::Starting))
+            {
+                (shown.health, shown.note) = (Health::Failing, "down".to_owned());
+                continue;
+            }
             let Some((reason, failures)) = counts.failure else { continue };
             shown.details.push(format!("{} attempts failed here: {}", failures, words(reason)));
             let own = health(failures, calls.attempts.max(failures));

@@ -1,6 +1,6 @@
 //! The four main figures of a run, beside their SLOs.
 
-use hms_inspect::session::{Chronicle, Episode};
+use hms_inspect::session::Chronicle;
 use hms_scenario::model::{SloGoal, SloScope};
 use hms_search::tuning::{percent, time_text};
 use hms_study::scorecard::promised;
@@ -35,31 +35,41 @@ pub(super) fn figures(chronicle: &Chronicle) -> [Figure; 4] {
     let mut latency = figure("Latency p99", "latency_p99", time_text);
     let mut detection = figure("Time to detect, p99", "detection_p99", time_text);
     let mut recovery = figure("Time to recover, p95", "recovery_p95", time_text);
-    // A censored time counts as the length of the run, and a fault without a time is not judged.
-    let count = |time: fn(&Episode) -> Option<f64>| {
-        let times: Vec<f64> = chronicle.episodes.iter().filter_map(time).collect();
-        let ended = times.iter().filter(|time| **time < chronicle.end().as_secs_f64()).count();
-        format!("{ended} of {}", times.len())
-    };
-    detection.note = format!("{} detected", count(|episode| episode.detection_seconds));
-    recovery.note = format!("{} recovered", count(|episode| episode.recovery_seconds));
-    for (figure, objective) in [(&mut detection, "detection_p99"), (&mut recovery, "recovery_p95")]
-    {
-        match chronicle.objective(objective) {
-            Some(seconds) if seconds >= chronicle.end().as_secs_f64() => {
-                "never".clone_into(&mut figure.value);
-                figure.is_good = Some(false);
-            }
-            Some(seconds) => {
-                if let Some(target) = promised(objective) {
-                    figure.judge(
-                        &format!("target {}", time_text(target.limit())),
-                        target.is_met_by(seconds),
-                    );
-                }
-            }
-            None => "nothing to measure".clone_into(&mut figure.note),
+    "of successful requests".clone_into(&mut latency.note);
+    // A censored time counts as the length of the run.
+    let is_censored = |seconds: f64| seconds >= chronicle.end().as_secs_f64();
+    let times: Vec<f64> =
+        chronicle.episodes.iter().filter_map(|episode| episode.detection_seconds).collect();
+    match (chronicle.objective("detection_p99"), promised("detection_p99")) {
+        (Some(seconds), _) if is_censored(seconds) => {
+            let missed = times.iter().filter(|time| is_censored(**time)).count();
+            "never".clone_into(&mut detection.value);
+            detection.note = format!("{missed} of {} undetected", times.len());
+            detection.is_good = Some(false);
         }
+        (Some(seconds), Some(target)) => {
+            detection
+                .judge(&format!("target {}", time_text(target.limit())), target.is_met_by(seconds));
+        }
+        _ => "nothing to detect".clone_into(&mut detection.note),
+    }
+    match chronicle.objective("recovery_p95") {
+        // A fault that nobody detected has no time to recover, but its outage has a length.
+        Some(seconds) if is_censored(seconds) => {
+            recovery = figure("Time to recover", "longest_outage", time_text);
+            "longest outage".clone_into(&mut recovery.note);
+            if chronicle
+                .episodes
+                .iter()
+                .any(|episode| episode.outage_seconds.is_some_and(is_censored))
+            {
+                "never".clone_into(&mut recovery.value);
+                "an outage never ended".clone_into(&mut recovery.note);
+                recovery.is_good = Some(false);
+            }
+        }
+        Some(_) => {}
+        None => "nothing to recover from".clone_into(&mut recovery.note),
     }
     for (slo, value) in chronicle.inputs.scenario().slos.iter().zip(&chronicle.slos) {
         let Some(value) = *value else { continue };

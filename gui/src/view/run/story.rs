@@ -132,26 +132,27 @@ fn sentence(chronicle: &Chronicle, pushes: &[Push]) -> String {
     }
 }
 
-/// The service that got the most attempts per call during an outage, if retries mattered.
+/// The service that got the most retries during an outage, and its attempts per call if those are
+/// many.
 fn amplification<'a>(chronicle: &'a Chronicle, episode: &Episode) -> Option<(&'a str, f64)> {
     let traffic = chronicle.traffic.as_ref()?;
     let services = &chronicle.inputs.scenario().services;
     let interval = |instant: Instant| instant.as_nanos() / traffic.every.as_nanos();
     let end = episode.start.saturating_add(Duration::from_secs_f64(episode.outage_seconds?));
     let during = interval(episode.start)..=interval(end);
-    let mut sums = vec![(0, 0); services.len()];
+    let mut sums = vec![(0_u64, 0); services.len()];
     for row in traffic.rows.iter().filter(|row| during.contains(&row.index)) {
         for ((_, callee), counts) in &row.calls {
             sums[callee.index()].0 += counts.attempts_of_ended;
             sums[callee.index()].1 += counts.ended;
         }
     }
-    let factors = sums.iter().map(|(attempts, calls)| *attempts as f64 / (*calls).max(1) as f64);
-    let names = services.iter().map(|service| service.name.as_str());
-    names
-        .zip(factors)
-        .filter(|(_, factor)| *factor >= AMPLIFIED)
-        .max_by(|one, other| one.1.total_cmp(&other.1))
+    let (service, (attempts, calls)) = sums
+        .into_iter()
+        .enumerate()
+        .max_by_key(|(_, (attempts, calls))| attempts.saturating_sub(*calls))?;
+    let factor = attempts as f64 / calls.max(1) as f64;
+    (factor >= AMPLIFIED).then_some((&services[service].name, factor))
 }
 
 /// When a fault ended: as scheduled, or earlier for a hang that a restart has ended. The table of
@@ -165,6 +166,7 @@ fn end_of(chronicle: &Chronicle, episode: &Episode) -> Option<Instant> {
 
 fn with_detection(chronicle: &Chronicle, episode: &Episode) -> String {
     let detection = match episode.detection_seconds.filter(|_| episode.detected.is_some()) {
+        Some(..0.001) => "detected at once".to_owned(),
         Some(seconds) => format!("detected in {}", time_text(seconds)),
         None => "never detected".to_owned(),
     };

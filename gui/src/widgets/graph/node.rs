@@ -41,8 +41,10 @@ pub(super) fn draw(
         let corner = inside.left_center() + vec2(indent, -name.size().y / 2.0);
         return painter.galley(corner, name, colors.text);
     }
-    let size = if inside.width() < 120.0 { Size::Body } else { Size::Title };
-    let name = fitted(painter, name, bold(size), colors.text, inside.width());
+    // A long name gets a smaller size before it is cut off.
+    let sized = |size| fitted(painter, name, bold(size), colors.text, inside.width());
+    let whole = [Size::Title, Size::Body].into_iter().map(sized).find(|name| !name.elided);
+    let name = whole.unwrap_or_else(|| sized(Size::Small));
     let lead = (rect.height() / 5.5).min(11.0);
     painter.galley(
         pos2(inside.left(), rect.center().y - lead - name.size().y / 2.0),
