@@ -54,6 +54,8 @@ pub enum Command {
     Overlay(Option<RunId>),
     /// Search for better settings of the model, or continue that.
     Optimize,
+    /// Put the shown search aside, and state the cost of one for the present model.
+    NewOptimization,
     /// Stop that search; its trials are kept.
     StopOptimizing,
     /// Run the baseline of the search with some changes, and show it beside the baseline.

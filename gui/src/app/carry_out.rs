@@ -68,6 +68,7 @@ impl App {
             }
             Command::KeepEdits => self.replacing = None,
             Command::Overlay(run) => (self.view.overlay, self.view.finding) = (run, None),
+            Command::NewOptimization => (self.view.optimization, self.view.exported) = (None, None),
             Command::Optimize => self.optimize(),
             Command::StopOptimizing => {
                 self.view.optimizing.iter().for_each(|progress| self.workers.stop(progress.job))

@@ -47,8 +47,7 @@ impl App {
             self.adopted = Some(text.clone());
             self.view.drafts.stack = DraftText { text, ..DraftText::default() };
             self.view.drafts.stack_name = Some("candidate".to_owned());
-            self.view.drafts.undo = Default::default();
-            self.view.drafts.touch();
+            self.stack_replaced();
             self.view.say(
                 false,
                 "The drafted stack is this configuration and nothing else: run it, or save it.",

@@ -87,8 +87,7 @@ impl App {
             let drafts = &mut self.view.drafts;
             (drafts.stack, drafts.stack_name) =
                 (DraftText::opened(Some(path.to_owned()), text), None);
-            drafts.undo = Default::default();
-            drafts.touch();
+            self.stack_replaced();
         }
         if self.view.page != Page::Inspect {
             self.go(Page::Model);
@@ -110,9 +109,12 @@ impl App {
             .parse::<toml_edit::DocumentMut>()
             .ok()
             .and_then(|document| Some(document.get("stack")?.as_str()?.to_owned()));
-        if let Some(name) = named
-            && !drafts.stack.is_edited()
-        {
+        if drafts.stack.is_edited() {
+            return self.view.say(false, "The settings have unsaved edits, so they stay.");
+        }
+        // As for the command, a scenario that names no stack has the default one.
+        drafts.use_built_in_stack(hms_study::presets::DEFAULT);
+        if let Some(name) = named {
             let stack = match StackSource::named(path.parent().unwrap_or(Path::new("")), &name) {
                 Ok(StackSource::File(stack)) => stack,
                 Ok(StackSource::BuiltIn(name)) => return drafts.use_built_in_stack(name),
@@ -158,13 +160,43 @@ impl App {
         match replace(&path, text.text.as_bytes()) {
             Ok(()) => {
                 text.saved = text.text.clone();
-                self.view.say(false, format!("Saved {}.", path.display()));
+                let rest = if self.view.drafts.is_edited() {
+                    " The other text has unsaved edits."
+                } else {
+                    ""
+                };
+                self.view.say(false, format!("Saved {}.{rest}", path.display()));
             }
             Err(error) => self.view.say(
                 true,
                 format!("Cannot write {}: {error}. The edits are still here.", path.display()),
             ),
         }
+    }
+
+    /// Lets the scenario name the present settings, so that it opens and runs with them. Returns
+    /// whether that has changed its text.
+    fn name_stack_in_scenario(&mut self) -> bool {
+        let drafts = &self.view.drafts;
+        let folder = std::path::absolute(drafts.folder().join(".")).unwrap_or_default();
+        let file = drafts.stack.path.as_deref().and_then(|path| std::path::absolute(path).ok());
+        let file = file
+            .map(|path| path.strip_prefix(&folder).unwrap_or(&path).to_string_lossy().into_owned());
+        let Some(name) = file.or(drafts.built_in_stack().map(str::to_owned)) else { return false };
+        let Ok(mut scenario) = drafts.scenario.text.parse::<toml_edit::DocumentMut>() else {
+            return false;
+        };
+        if scenario
+            .get("stack")
+            .and_then(|named| named.as_str())
+            .unwrap_or(hms_study::presets::DEFAULT)
+            == name
+        {
+            return false;
+        }
+        scenario["stack"] = toml_edit::value(name);
+        self.edit(Draft::Scenario, scenario.to_string(), false);
+        true
     }
 
     pub(super) fn keep(&mut self) {
@@ -224,7 +256,19 @@ impl App {
                         .replace("= \"../", &format!("= \"{folder}/../"));
                     self.carry_out(Command::Edit(draft, text));
                 }
+                if draft == Draft::Scenario {
+                    self.name_stack_in_scenario();
+                }
                 self.carry_out(Command::Save(draft));
+                if draft == Draft::Stack
+                    && !self.view.drafts.stack.is_edited()
+                    && self.name_stack_in_scenario()
+                {
+                    self.view.say(
+                        false,
+                        "The settings are saved, and the scenario now names them: save it too.",
+                    );
+                }
             }
             Writing::Bytes(bytes) => {
                 self.workers.start(move |desk| write_file(desk, &path, &bytes));

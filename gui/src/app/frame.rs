@@ -2,7 +2,7 @@
 
 use egui::{CentralPanel, ComboBox, Frame, Margin, Panel as Edge, RichText, Ui};
 
-use super::App;
+use super::{AUTO_SAVE, App};
 use crate::command::Command;
 use crate::pages::bar;
 use crate::panels::{Desktop, make_room};
@@ -53,9 +53,16 @@ impl App {
         self.replace_dialog_ui(&context, &mut commands);
         self.palette.ui(ui, &self.view, &mut commands);
         self.quit_dialog_ui(&context, &mut commands);
+        let now = context.input(|input| input.time);
         // Their effects are drawn, and the work that they leave is started, in the next frame.
         if !commands.is_empty() {
             context.request_repaint();
+            self.saves_at = Some(now + AUTO_SAVE.as_secs_f64() + 1.0);
+        }
+        // The state is stored only after a frame, so an idle window needs one more.
+        self.saves_at.take_if(|at| *at <= now);
+        if let Some(at) = self.saves_at {
+            context.request_repaint_after(std::time::Duration::from_secs_f64(at - now + 0.5));
         }
         for command in commands {
             self.carry_out_in(command, &context);

@@ -110,7 +110,10 @@ impl App {
         else {
             return;
         };
-        self.awaited = Some((id, Purpose::Injected(injection.name(&host, at))));
+        self.awaited = Some((
+            id,
+            Purpose::Injected { fault: injection.name(&host, at), before: Some(run.id) },
+        ));
         if is_watched {
             let text = format!(
                 "From {:.3} s on, in a fork: {}.",

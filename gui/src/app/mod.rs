@@ -121,6 +121,9 @@ struct Checking {
 /// Simulated seconds per second of a run until the instant at which it will be paused.
 const APPROACH: f64 = 20.0;
 
+/// Unsaved edits are stored this often, in case the window is killed.
+const AUTO_SAVE: std::time::Duration = std::time::Duration::from_secs(5);
+
 /// The app.
 pub struct App {
     /// What panels show.
@@ -148,12 +151,12 @@ pub struct App {
     awaited: Option<(RunId, trials::Purpose)>,
     /// The run of the draft is to be shown, as soon as the draft is checked.
     simulate: Option<trials::Purpose>,
-    /// The shown search gives way to a new one if it is not of the draft, as soon as that is known.
-    drops_stale_search: bool,
     /// A command that waits for the user to discard or keep the edits.
     replacing: Option<Command>,
     /// The import that is in progress, or that the draft comes from.
     import_request: Option<ImportRequest>,
+    /// When the last command will have been stored, in the window's seconds.
+    saves_at: Option<f64>,
     estimating: Option<u64>,
     exporting: Option<u64>,
     /// Searches of a model that have not ended yet, those that were stopped included.
@@ -222,9 +225,9 @@ impl App {
             pending_fork: None,
             awaited: None,
             simulate: None,
-            drops_stale_search: false,
             replacing: None,
             import_request: None,
+            saves_at: None,
             estimating: None,
             exporting: None,
             search_jobs: Vec::new(),
@@ -288,9 +291,8 @@ impl eframe::App for App {
         visuals.panel_fill.to_normalized_gamma_f32()
     }
 
-    /// Unsaved edits are stored this often, in case the window is killed.
     fn auto_save_interval(&self) -> std::time::Duration {
-        std::time::Duration::from_secs(5)
+        AUTO_SAVE
     }
 
     fn save(&mut self, storage: &mut dyn eframe::Storage) {

@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use hms_inputs::Inputs;
+use hms_inputs::input_files::FileKind;
+use hms_inputs::text_files::read_text;
 use hms_results::MANIFEST;
 
 use super::App;
@@ -59,7 +61,6 @@ impl App {
 
     /// Makes a built-in scenario the model.
     pub(super) fn begin_with(&mut self, text: &str, page: Page) {
-        self.view.drafts.use_built_in_stack(hms_study::presets::DEFAULT);
         self.view.drafts.seed = 1;
         self.open_scenario(None, text);
         self.go(page);
@@ -88,7 +89,11 @@ impl App {
                 || path.ends_with(MANIFEST)
                 || holds_results(path)
         };
-        let (own, mut others): (Vec<_>, Vec<_>) = paths.into_iter().partition(is_own);
+        let (mut own, mut others): (Vec<_>, Vec<_>) = paths.into_iter().partition(is_own);
+        // A scenario brings its own stack, so one that comes with it is opened afterwards.
+        own.sort_by_cached_key(|path| {
+            read_text(path).is_ok_and(|text| FileKind::of(&text) == FileKind::Stack)
+        });
         own.into_iter().for_each(|path| self.carry_out(Command::Open(path)));
         if others.is_empty() {
             return;
@@ -184,22 +189,33 @@ impl App {
                 .view
                 .say(true, "Your settings have edits: save or discard them first (File).");
         }
-        // Earlier texts would come back under the wrong name and file.
-        drafts.undo = Default::default();
-        drafts.touch();
         match (name, drafts.scenario.path.clone()) {
             (Some(name), _) => drafts.use_built_in_stack(name),
             (None, path) => self.open_stack_of_scenario(&path.unwrap_or_default()),
         }
+        self.stack_replaced();
+    }
+
+    /// The texts of the last stack must not come back under the name and file of the new one.
+    pub(super) fn stack_replaced(&mut self) {
+        let present = self.texts();
+        self.view.drafts.undo.replace_stack(&present);
+        self.view.drafts.touch();
     }
 
     pub(super) fn change_model(&mut self, edit: Edit) {
         let before = self.texts();
+        // Another try in the same field is still the cause of what is wrong.
+        let is_retried = matches!((&edit, &self.view.edited_field), (Edit::Set(key, _), Some(last)) if last.key == *key && last.was_correct);
+        let was_correct = self.view.drafts.inputs.is_some() || is_retried;
+        let unchanged =
+            self.view.drafts.ready().and_then(|inputs| self.view.run_of(inputs)).map(|run| run.id);
         let edited = match (edit.apply(&before), &edit) {
             (Ok(edited), _) => edited,
             (Err(why), Edit::Set(key, typed)) => {
                 let refused = Some((typed.clone(), why));
-                return self.view.edited_field = Some(EditedField { key: key.clone(), refused });
+                return self.view.edited_field =
+                    Some(EditedField { key: key.clone(), was_correct, refused });
             }
             (Err(why), _) => return self.view.say(true, why),
         };
@@ -212,12 +228,16 @@ impl App {
             Edit::Set(Key::Name(_), name) => {
                 view.selection = Some(Selection::Service(name.trim().to_owned()))
             }
-            Edit::Set(key, _) => view.edited_field = Some(EditedField { key, refused: None }),
+            Edit::Set(key, _) => {
+                view.edited_field = Some(EditedField { key, was_correct, refused: None })
+            }
             Edit::AddService(_) => view.selection = edited.added.map(Selection::Service),
+            Edit::AddLoad(_) => view.selection = edited.added.map(Selection::Load),
             Edit::AddCall(from, to) => view.selection = Some(Selection::Call { from, to }),
             Edit::Remove(_) => view.selection = None,
             Edit::Inject { .. } if view.page == Page::Simulate => {
-                self.simulate = edited.added.map(Purpose::Injected);
+                self.simulate =
+                    edited.added.map(|fault| Purpose::Injected { fault, before: unchanged });
             }
             Edit::Inject { .. } => view.selection = None,
             Edit::RemoveFault(_) => {}

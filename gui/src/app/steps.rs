@@ -22,9 +22,8 @@ impl App {
         view.has_model |= page != Page::Start;
         view.messages.retain(|message| message.wrong);
         match page {
-            Page::Start | Page::Model | Page::Inspect => {}
+            Page::Start | Page::Model | Page::Optimize | Page::Inspect => {}
             Page::Simulate => self.simulate = Some(Purpose::Draft),
-            Page::Optimize => self.drops_stale_search = true,
             Page::Export => {
                 if view.exported.is_none() {
                     self.export(None);
@@ -46,15 +45,6 @@ impl App {
         }
         let Some(inputs) = self.view.drafts.ready().cloned() else { return };
         let view = &mut self.view;
-        let is_stale = |search: &mut Arc<Optimization>| {
-            search.inputs.as_ref().is_none_or(|own| own.run_id() != inputs.run_id())
-        };
-        if std::mem::take(&mut self.drops_stale_search)
-            && view.optimizing.is_none()
-            && view.optimization.take_if(is_stale).is_some()
-        {
-            view.exported = None;
-        }
         let is_known = view.estimate.as_ref().is_some_and(|known| known.run_id == inputs.run_id());
         if view.page == Page::Optimize && view.optimization.is_none() && !is_known {
             view.estimate = Some(Estimate { run_id: inputs.run_id().to_owned(), cost: None });

@@ -20,8 +20,13 @@ use crate::worker::{Request, measure, run};
 pub(super) enum Purpose {
     /// To see the draft run.
     Draft,
-    /// To see what the fault of this name does.
-    Injected(String),
+    /// To see what a fault does.
+    Injected {
+        /// Its name.
+        fault: String,
+        /// The same run without it.
+        before: Option<RunId>,
+    },
     /// To see one run beside another.
     Beside {
         /// The run in front.
@@ -163,7 +168,8 @@ impl App {
         let (id, behind) = match purpose {
             Purpose::Beside { shown, behind } => (shown, Some(behind)),
             Purpose::Draft if self.view.shown == Some(id) => return,
-            Purpose::Draft | Purpose::Injected(_) => (id, self.view.shown),
+            Purpose::Draft => (id, self.view.shown),
+            Purpose::Injected { before, .. } => (id, before),
         };
         self.show(id);
         self.view.overlay = behind;
@@ -171,7 +177,7 @@ impl App {
         let other = self.view.overlaid().map(Arc::clone);
         let mut instant = run.story.focus;
         let finding = match &purpose {
-            Purpose::Injected(fault) => {
+            Purpose::Injected { fault, .. } => {
                 instant = run.middle_of(fault).unwrap_or(instant);
                 run.injection_sentence(fault, other.as_deref())
             }

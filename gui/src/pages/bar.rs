@@ -112,14 +112,15 @@ fn next_step(view: &View) -> Option<(&'static str, Option<Command>)> {
             ("Use as the model", Some(Command::AdoptRun))
         }
         Page::Simulate => ("Optimize this", when(is_correct, Command::Go(Page::Optimize))),
-        Page::Optimize => match view.optimization.as_ref().filter(|one| one.result.is_some()) {
-            _ if view.optimizing.is_some() => ("Export patch", None),
-            Some(ended) => {
+        Page::Optimize if view.optimizing.is_some() => ("Export patch", None),
+        Page::Optimize if view.is_optimization_stale() => {
+            ("Optimize the present model", when(is_correct, Command::NewOptimization))
+        }
+        Page::Optimize => match &view.optimization {
+            Some(ended) if ended.result.is_some() => {
                 ("Export patch", when(ended.confirmed().is_some(), Command::Go(Page::Export)))
             }
-            None if view.optimization.is_some() => {
-                ("Continue optimization", when(is_correct, Command::Optimize))
-            }
+            Some(_) => ("Continue optimization", Some(Command::Optimize)),
             // The page has the button, below the cost.
             None => return None,
         },

@@ -6,7 +6,7 @@ use hms_machine::format::counted;
 use hms_results::export::{Format, Sheet};
 use hms_results::plots::{self, Kind as Picture};
 
-use super::{headline, notice, side_width};
+use super::{headline, notice, side_width, warn_if_stale};
 use crate::command::{Command, Kind};
 use crate::theme::{Colors, GAP};
 use crate::view::View;
@@ -16,6 +16,7 @@ use crate::widgets::card::{button, card, small, split_left, title};
 
 pub(super) fn ui(ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Command>) {
     let area = headline(ui, area, &sentence(view));
+    let area = warn_if_stale(ui, area, view);
     let (main, side) = split_left(area, area.width() - side_width(area) - GAP);
     match &view.exported {
         Some(exported) => patch_ui(&mut card(ui, main, "patch"), exported, commands),

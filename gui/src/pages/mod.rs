@@ -54,6 +54,30 @@ fn headline(ui: &mut Ui, area: Rect, sentence: &str) -> Rect {
     card::split_top(area, height + 4.0).1
 }
 
+/// Writes warnings at the top of an area, and returns the rest.
+fn warn(ui: &mut Ui, area: Rect, warnings: &[&str]) -> Rect {
+    if warnings.is_empty() {
+        return area;
+    }
+    let text = RichText::new(warnings.join(" ")).color(Colors::of(ui).warn);
+    let height = region(ui, area, warnings[0]).label(text).rect.height();
+    card::split_top(area, height).1
+}
+
+/// Warns if the shown search is not one of the present model, and returns the rest of the area.
+fn warn_if_stale(ui: &mut Ui, area: Rect, view: &View) -> Rect {
+    let warning = match view.optimization.as_ref().map(|search| &search.inputs) {
+        Some(None) => {
+            "To continue this search, open its scenario and start the optimization again."
+        }
+        _ if view.is_optimization_stale() => {
+            "This result is not of the present model: it was made before your edits, or for another one."
+        }
+        _ => return area,
+    };
+    warn(ui, area, &[warning])
+}
+
 /// The width of the column of settings in an area.
 fn side_width(area: Rect) -> f32 {
     (0.24 * area.width()).clamp(330.0, 440.0)

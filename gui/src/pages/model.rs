@@ -128,8 +128,13 @@ impl ModelPage {
             inject_menu(ui, selection, start_of_fault(model, third), commands);
             if let Selection::Service(name) = selection {
                 call_menu(ui, model, name, commands);
+                if ui.add(button("Add clients")).clicked() {
+                    commands.push(Command::Change(Edit::AddLoad(name.clone())));
+                }
             }
-            if ui.add(button("Remove")).clicked() {
+            // Clients always call a service, so their call goes only with them.
+            let is_of_clients = matches!(selection, Selection::Call { from, .. } if model.graph.has(&Selection::Load(from.clone())));
+            if !is_of_clients && ui.add(button("Remove")).clicked() {
                 commands.push(Command::Change(Edit::Remove(selection.clone())));
             }
         });

@@ -168,7 +168,12 @@ fn run_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) 
             }
         });
     });
-    if let Some(reason) = run.losses.iter().flatten().next() {
+    if run.has_closed_load() {
+        ui.label(small("The error rate also counts the requests that waiting users could not send. The charts do not."));
+    }
+    if let Some(reason) =
+        run.losses.iter().flatten().find(|row| row.subject == hms_trial::Subject::Failed)
+    {
         ui.label(format!(
             "Most failures: {} at {}.",
             reason.reason.replace("time-out", "timeout"),

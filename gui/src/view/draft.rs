@@ -180,12 +180,15 @@ impl Drafts {
         self.stack_name = Some(name.to_owned());
     }
 
+    /// The built-in stack that the settings began as, if they did.
+    pub fn built_in_stack(&self) -> Option<&'static str> {
+        let name = self.stack_name.as_deref().filter(|_| self.stack.path.is_none())?;
+        built_in_stacks().map(|(known, _)| known).find(|known| *known == name)
+    }
+
     /// The first mistake in the texts, with what would be right.
     pub fn first_mistake(&self) -> Option<String> {
-        let problem = self.scenario.problems.iter().chain(&self.stack.problems).next()?;
-        let expected = problem.expected.as_ref().map(|text| format!("expected {text}"));
-        let parts = [Some(problem.message.clone()), expected, problem.help.clone()];
-        Some(parts.into_iter().flatten().collect::<Vec<_>>().join("; "))
+        self.scenario.problems.iter().chain(&self.stack.problems).next().map(describe)
     }
 
     /// The present inputs, if the texts are correct.
@@ -210,15 +213,37 @@ impl Drafts {
 
     /// The command for the same run, if both texts are saved in files.
     pub fn command_line(&self) -> Option<String> {
-        command_line(&self.scenario, &self.stack, self.seed, self.full)
+        let trace = if self.full { " --trace full" } else { "" };
+        Some(format!("{} --seed {}{trace}", self.with_files("run")?, self.seed))
     }
 
     /// The command that measures the scorecard over this many seeds: it begins with seed 1.
     pub fn scorecard_line(&self, seeds: u64) -> Option<String> {
-        let line =
-            with_files("scorecard", &self.scenario, &self.stack).filter(|_| self.seed == 1)?;
+        let line = self.with_files("scorecard").filter(|_| self.seed == 1)?;
         Some(format!("{line} --seeds {seeds}"))
     }
+
+    /// The beginning of a command with both texts, if they are saved in files or built in.
+    fn with_files(&self, command: &str) -> Option<String> {
+        if self.is_edited() {
+            return None;
+        }
+        let line = format!("hms {command} {}", quoted(self.scenario.path.as_deref()?));
+        let named = self.inputs.as_ref().and_then(Inputs::stack_of_scenario);
+        let built_in =
+            self.built_in_stack().filter(|name| *name != named.as_deref().unwrap_or(DEFAULT));
+        Some(match self.stack.path.as_deref().or(built_in.map(Path::new)) {
+            Some(stack) => format!("{line} --stack {}", quoted(stack)),
+            None => line,
+        })
+    }
+}
+
+/// A mistake on one line, with what would be right.
+pub fn describe(problem: &Problem) -> String {
+    let expected = problem.expected.as_ref().map(|text| format!("expected {text}"));
+    let parts = [Some(problem.message.clone()), expected, problem.help.clone()];
+    parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
 }
 
 /// The names of the built-in stacks that stand for a whole system, `default` and `off` first.
@@ -235,27 +260,6 @@ pub fn name_of_stack(stack: &Configuration) -> String {
         StackSource::BuiltIn(name).read().is_ok_and(|known| known.configuration() == stack)
     };
     stack_names().into_iter().find(is_same).unwrap_or(OWN).to_owned()
-}
-
-fn command_line(scenario: &DraftText, stack: &DraftText, seed: u64, full: bool) -> Option<String> {
-    let mut line = with_files("run", scenario, stack)?;
-    line += &format!(" --seed {seed}");
-    if full {
-        line += " --trace full";
-    }
-    Some(line)
-}
-
-/// The beginning of a command with both texts, if they are saved in files.
-fn with_files(command: &str, scenario: &DraftText, stack: &DraftText) -> Option<String> {
-    if scenario.is_edited() || stack.is_edited() {
-        return None;
-    }
-    let mut line = format!("hms {command} {}", quoted(scenario.path.as_deref()?));
-    if let Some(stack) = &stack.path {
-        line += &format!(" --stack {}", quoted(stack));
-    }
-    Some(line)
 }
 
 /// A path, quoted for a shell.
@@ -294,6 +298,8 @@ mod tests {
             drafts.scorecard_line(5).as_deref(),
             Some("hms scorecard 'my files/a.toml' --seeds 5")
         );
+        drafts.use_built_in_stack("off");
+        assert!(drafts.command_line().unwrap().ends_with(" --stack off --seed 1"));
         drafts.scenario.text.push('#');
         assert_eq!(drafts.command_line(), None);
     }

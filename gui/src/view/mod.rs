@@ -145,6 +145,8 @@ pub struct View {
 pub struct EditedField {
     /// Which one.
     pub key: Key,
+    /// Whether the texts were correct before it was edited.
+    pub was_correct: bool,
     /// What was typed and why it was not taken; `None` if it went into the texts.
     pub refused: Option<(String, String)>,
 }
@@ -217,6 +219,15 @@ impl View {
     pub fn shows_run_of_draft(&self) -> bool {
         self.run().zip(self.drafts.model.as_ref()).is_some_and(|(run, model)| {
             run.chronicle.inputs.scenario().name == model.inputs.scenario().name
+        })
+    }
+
+    /// Whether the shown search is of other texts than the present ones. The seed does not count.
+    pub fn is_optimization_stale(&self) -> bool {
+        let Some(search) = &self.optimization else { return false };
+        !search.inputs.as_ref().zip(self.drafts.inputs.as_ref()).is_some_and(|(own, drafted)| {
+            (own.scenario_text(), own.stack_text())
+                == (drafted.scenario_text(), drafted.stack_text())
         })
     }
 

@@ -51,6 +51,16 @@ impl Undo {
         Some(later)
     }
 
+    /// Another stack has taken the place of the last one. Edits of the scenario can still be undone.
+    pub fn replace_stack(&mut self, present: &Texts) {
+        for states in [&mut self.earlier, &mut self.later] {
+            states.iter_mut().for_each(|texts| texts.stack.clone_from(&present.stack));
+            states.dedup();
+            states.pop_if(|last| last == present);
+        }
+        self.typing = None;
+    }
+
     /// Whether there is an edit to undo.
     pub fn can_undo(&self) -> bool {
         !self.earlier.is_empty()

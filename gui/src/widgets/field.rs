@@ -7,6 +7,7 @@ use egui::{
 use crate::command::Command;
 use crate::theme::{Colors, Size, regular};
 use crate::view::View;
+use crate::view::draft::describe;
 use crate::view::editing::{Edit, Field, Key};
 
 const ROW_HEIGHT: f32 = 22.0;
@@ -32,10 +33,15 @@ impl Typing {
     ) {
         let edited = view.edited_field.as_ref().filter(|edited| edited.key == field.key);
         let refused = edited.and_then(|edited| edited.refused.as_ref());
-        let mistake = match refused {
-            Some((_, why)) => Some(why.clone()),
-            None => edited.and_then(|_| view.drafts.first_mistake()),
+        let problems = &view.drafts.scenario.problems;
+        let own = problems.iter().find(|problem| field.key.is_at(&problem.path)).map(describe);
+        // A value can also be wrong for what stands elsewhere, such as too few replicas for a fault.
+        let caused = || {
+            view.drafts.first_mistake().filter(|_| edited.is_some_and(|edited| edited.was_correct))
         };
+        let mistake = refused.map(|(_, why)| why.clone()).or(own).or_else(caused);
+        // A shortcut does not take the keyboard from the field, and still needs its value.
+        let is_left = !commands.is_empty();
         let size = vec2(ui.available_width(), ROW_HEIGHT);
         let typed = ui.allocate_ui_with_layout(size, Layout::left_to_right(Align::Center), |ui| {
             let label =
@@ -47,12 +53,19 @@ impl Typing {
                     return has_changed.then(|| if is_on { "on" } else { "off" }.to_owned());
                 }
                 let shown = refused.map_or(&field.value, |(typed, _)| typed);
-                self.text_ui(ui, field, shown, label.id, mistake.is_some())
+                let response =
+                    self.text_ui(ui, field, shown, mistake.is_some()).labelled_by(label.id);
+                if !response.lost_focus() && !is_left {
+                    return None;
+                }
+                let (_, typed) = self.0.take_if(|(key, _)| *key == field.key)?;
+                let is_cancelled = ui.input(|input| input.key_pressed(Keyboard::Escape));
+                (!is_cancelled && typed != *shown).then_some(typed)
             })
             .inner
         });
         if let Some(typed) = typed.inner {
-            commands.push(Command::Change(Edit::Set(field.key.clone(), typed)));
+            commands.insert(0, Command::Change(Edit::Set(field.key.clone(), typed)));
         }
         if let Some(mistake) = mistake {
             ui.label(RichText::new(mistake).font(regular(Size::Small)).color(Colors::of(ui).bad));
@@ -64,9 +77,8 @@ impl Typing {
         ui: &mut Ui,
         field: &Field,
         shown: &str,
-        label: egui::Id,
         is_wrong: bool,
-    ) -> Option<String> {
+    ) -> egui::Response {
         let own = self.0.as_ref().filter(|(key, _)| *key == field.key);
         let mut text = own.map_or(shown, |(_, typed)| typed).to_owned();
         let width = if matches!(field.key, Key::Name(_)) { 1.6 * FIELD_WIDTH } else { FIELD_WIDTH };
@@ -75,7 +87,7 @@ impl Typing {
             .desired_width(width)
             .margin(vec2(7.0, 3.0))
             .align(egui::Align2::RIGHT_CENTER);
-        let response = ui.add(edit).labelled_by(label);
+        let response = ui.add(edit);
         if is_wrong {
             let stroke = Stroke::new(1.5, Colors::of(ui).bad);
             ui.painter().rect_stroke(response.rect, 5.0, stroke, StrokeKind::Inside);
@@ -83,11 +95,6 @@ impl Typing {
         if response.changed() {
             self.0 = Some((field.key.clone(), text));
         }
-        if !response.lost_focus() {
-            return None;
-        }
-        let (_, typed) = self.0.take_if(|(key, _)| *key == field.key)?;
-        let is_cancelled = ui.input(|input| input.key_pressed(Keyboard::Escape));
-        (!is_cancelled && typed != shown).then_some(typed)
+        response
     }
 }

@@ -50,8 +50,12 @@ impl Series {
         points.into_iter().flatten().map(|[at, value]| [at, value * scale]).collect()
     }
 
+    /// The greatest value after the warm-up.
     fn highest(&self, run: &RunView) -> f64 {
-        run.column(self.column).and_then(|all| all.highest()).unwrap_or(0.0) * self.scale(run)
+        let warmup = run.chronicle.picture.warmup;
+        let points = run.column(self.column).map(|all| all.visible(warmup, run.length(), 256));
+        let measured = points.into_iter().flatten().filter(|[at, _]| *at > warmup);
+        measured.map(|[_, value]| value).fold(0.0, f64::max) * self.scale(run)
     }
 
     fn chart(&self, run: &RunView, other: Option<&RunView>) -> Chart {
@@ -129,7 +133,7 @@ pub fn time_charts(
             let to_screen = |[at, value]: [f64; 2]| {
                 pos2(
                     position_of(at, track, run),
-                    plot.bottom() - plot.height() * (value / top) as f32,
+                    plot.bottom() - plot.height() * (value / top).clamp(0.0, 1.0) as f32,
                 )
             };
             draw_curve(&painter, points.iter().copied().map(to_screen), Stroke::new(width, color));

@@ -49,7 +49,7 @@ fn cost(plan: &TuningProblem, trial: Duration) -> Cost {
 fn explain(error: &TuningError) -> String {
     let remedy = match error {
         TuningError::NothingToTune { .. } => {
-            "In Model, choose the settings of the system that you run."
+            "In Model, give a service clients, and choose the settings of the system that you run."
         }
         TuningError::NothingFails { .. } => {
             "In Model, click a service and inject a fault, or raise the load."

@@ -3,6 +3,7 @@
 use egui::accesskit::Role;
 use egui::{Key, Modifiers};
 use egui_kittest::kittest::Queryable;
+use hms_gui::command::{Command, Draft};
 use hms_gui::view::page::Page;
 
 use crate::bench::{Bench, click, new_user, settle};
@@ -59,6 +60,12 @@ fn a_wrong_value_marks_its_field_and_undo_takes_it_back() {
     enter(&mut bench, "Replicas", "many");
     let mistake = bench.state().view.drafts.first_mistake().unwrap();
     bench.get_by_label(&mistake);
+    // The mark stays at the wrong field when another one is edited.
+    enter(&mut bench, "Queue per replica", "64");
+    let top =
+        |bench: &Bench, label: &str| bench.get_by_role_and_label(Role::Label, label).rect().top();
+    assert!(top(&bench, &mistake) < top(&bench, "Workers per replica"));
+    click(&mut bench, "Undo");
     click(&mut bench, "Undo");
     assert!(bench.state().view.drafts.is_ready() && !bench.state().view.drafts.is_edited());
     assert!(bench.query_by_label(&mistake).is_none());
@@ -109,4 +116,35 @@ fn a_model_without_faults_says_what_to_do_before_it_can_be_optimized() {
         click(&mut bench, button);
     }
     bench.get_by_label_contains("click a service and inject a fault");
+}
+
+#[test]
+fn a_shortcut_takes_the_value_that_is_being_typed() {
+    let (_folder, mut bench) = retry_storm();
+    click(&mut bench, "Service checkout");
+    fill(&mut bench, "Workers per replica", "77");
+    bench.key_press_modifiers(Modifiers::COMMAND, Key::Enter);
+    settle(&mut bench);
+    assert_eq!(
+        bench.state().view.run().unwrap().chronicle.inputs.scenario().services[1].workers,
+        77
+    );
+}
+
+#[test]
+fn a_saved_model_opens_with_its_settings_and_another_one_without_them() {
+    let (folder, mut bench) = retry_storm();
+    click(&mut bench, "Call checkout → orders-db");
+    enter(&mut bench, "Attempts", "2");
+    for draft in [Draft::Stack, Draft::Scenario] {
+        bench.state_mut().want(Command::Save(draft));
+        settle(&mut bench);
+    }
+    let stack = bench.state().view.drafts.inputs.as_ref().unwrap().stack().clone();
+    std::fs::write(folder.path().join("other.toml"), crate::bench::SCENARIO).unwrap();
+    for (file, expected) in [("other.toml", Default::default()), ("scenario.toml", stack)] {
+        bench.state_mut().want(Command::Open(folder.path().join(file)));
+        settle(&mut bench);
+        assert!(*bench.state().view.drafts.inputs.as_ref().unwrap().stack() == expected, "{file}");
+    }
 }

@@ -143,6 +143,16 @@ fn three_clicks_optimize_the_retry_storm_and_give_the_figures_of_the_command() {
     click(&mut bench, &format!("retry-storm optimization  ·  error rate {before} to {after}"));
     assert_eq!(bench.state().view.drafts.inputs.as_ref().unwrap().run_id(), inputs.run_id());
     bench.get_by_label("What to change");
+
+    // After an edit the result stays, and says that it is no longer of the model.
+    for button in ["1 Model", "Add a service", "4 Export"] {
+        click(&mut bench, button);
+    }
+    bench.get_by_label_contains("This result is not of the present model");
+    for button in ["3 Optimize", "Optimize the present model"] {
+        click(&mut bench, button);
+    }
+    bench.get_by_label("Start optimization");
 }
 
 #[test]

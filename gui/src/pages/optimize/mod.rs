@@ -3,11 +3,11 @@
 mod charts;
 mod tables;
 
-use egui::{Align, Layout, Rect, RichText, Ui};
+use egui::{Align, Layout, Rect, Ui};
 
-use super::{headline, notice, progress_bar};
+use super::{headline, notice, progress_bar, warn, warn_if_stale};
 use crate::command::Command;
-use crate::theme::{Colors, GAP};
+use crate::theme::GAP;
 use crate::view::View;
 use crate::view::optimization::{Cost, Progress};
 use crate::view::page::Page;
@@ -43,8 +43,10 @@ pub(super) fn ui(
         (None, None) => return cost_ui(ui, area, camera, view, commands),
     };
     let Some(optimization) = optimization else { return };
+    area = warn_if_stale(ui, area, view);
     if let Some(result) = &optimization.result {
-        area = warnings_ui(ui, area, &result.verdict.warnings);
+        let warnings: Vec<&str> = result.verdict.warnings.iter().map(String::as_str).collect();
+        area = warn(ui, area, &warnings);
         let (tiles, rest) = split_top(area, TILE_HEIGHT);
         for (rect, figure) in
             columns::<4>(tiles).into_iter().zip(optimization.figures().iter().flatten())
@@ -61,20 +63,6 @@ pub(super) fn ui(
     let (convergence, front) = split_left(area, LEFT * area.width());
     charts::convergence_ui(&mut card(ui, convergence, "convergence"), optimization, view, commands);
     charts::front_ui(&mut card(ui, front, "front"), optimization, commands);
-}
-
-/// Writes where the changes do harm, and returns the rest of the area.
-fn warnings_ui(ui: &mut Ui, area: Rect, warnings: &[String]) -> Rect {
-    if warnings.is_empty() {
-        return area;
-    }
-    let mut top = crate::widgets::card::region(ui, area, "warnings");
-    let color = Colors::of(ui).warn;
-    let height = top
-        .label(RichText::new(format!("Warning: {}", warnings.join(" "))).color(color))
-        .rect
-        .height();
-    split_top(area, height).1
 }
 
 fn progress_ui(ui: &mut Ui, progress: &Progress, commands: &mut Vec<Command>) {

@@ -38,12 +38,26 @@ const OF_CALLS: [(&str, &str, Option<&str>); 6] = [
 pub enum Key {
     /// A key of a table of the scenario.
     Scenario(Place, &'static str),
-    /// The median of the distribution under such a key.
-    Median(Place, &'static str),
+    /// A value within the table under such a key, by its dotted path: `median`, `think.mean`.
+    Part(Place, &'static str, &'static str),
     /// A setting in an override of the stack, and the switch of its mechanism.
     Override(Scope, &'static str, Option<&'static str>),
     /// The name of a service.
     Name(String),
+}
+
+impl Key {
+    /// Whether a mistake at this path of the scenario is one of this value.
+    pub fn is_at(&self, path: &str) -> bool {
+        let (place, key) = match self {
+            Key::Scenario(place, key) => (place, (*key).to_owned()),
+            Key::Part(place, key, part) => (place, format!("{key}.{part}")),
+            Key::Override(..) | Key::Name(_) => return false,
+        };
+        let index =
+            if place.section.is_list() { format!("[{}]", place.index) } else { String::new() };
+        path == format!("{}{index}.{key}", place.section.key())
+    }
 }
 
 /// A setting with its value.
@@ -68,6 +82,8 @@ pub enum Edit {
     Set(Key, String),
     /// Adds a service, which this one calls.
     AddService(Option<String>),
+    /// Adds clients that call a service.
+    AddLoad(String),
     /// Lets the first service call the second.
     AddCall(String, String),
     /// Removes a service with all that refers to it, a load, or the calls between two services.
@@ -90,7 +106,7 @@ pub enum Edit {
 pub struct Edited {
     /// The texts.
     pub texts: Texts,
-    /// The name of the new service or fault.
+    /// The name of the new service, load or fault.
     pub added: Option<String>,
 }
 
@@ -117,10 +133,12 @@ impl Edit {
                     Place::of(Section::Fault, *index),
                 ));
             }
-            Edit::Set(Key::Median(place, key), typed) => {
+            Edit::Set(Key::Part(place, key, part), typed) => {
                 let table = edit::table(&mut scenario, *place).and_then(|table| table.get_mut(key));
-                let median = table.and_then(|table| table.get_mut("median")?.as_value_mut());
-                structure::replace(median.ok_or(NOT_TOML)?, typed.trim().into());
+                let item = table.and_then(|table| part.split('.').try_fold(table, Item::get_mut));
+                let typed = typed.trim();
+                let value = typed.parse::<i64>().map_or_else(|_| typed.into(), Into::into);
+                structure::replace(item.and_then(Item::as_value_mut).ok_or(NOT_TOML)?, value);
             }
             Edit::Set(Key::Override(scope, name, switch), typed) => {
                 overrides::set(&mut stack, scope, (name, *switch), typed)?;
@@ -135,6 +153,7 @@ impl Edit {
                 }
                 added = Some(name);
             }
+            Edit::AddLoad(service) => added = Some(structure::add_load(&mut scenario, service)),
             Edit::AddCall(from, to) => structure::add_call(&mut scenario, from, to),
             Edit::Remove(selection) => structure::remove(&mut scenario, &mut stack, selection),
             Edit::Inject { fault, target, at } => {
@@ -250,8 +269,46 @@ impl<'a> Fields<'a> {
         let deadline = time_text(load.deadline.as_secs_f64());
         Some(vec![
             self.stated(place, "Requests", "arrivals", None),
+            self.of_arrivals(place, "Requests", "rate", "Requests per second."),
+            self.of_arrivals(
+                place,
+                "Users",
+                "clients",
+                "Each waits for a response before the next request.",
+            ),
+            self.of_arrivals(
+                place,
+                "Think time",
+                "think",
+                "From a response to the user's next request.",
+            ),
+            self.of_arrivals(
+                place,
+                "Think time",
+                "think.mean",
+                "The mean, from a response to the next request.",
+            ),
             self.stated(place, "Users wait for", "deadline", Some(deadline)),
         ])
+    }
+
+    /// A value in the table of a load's arrivals, if that has it.
+    fn of_arrivals(
+        &mut self,
+        place: Place,
+        label: &'static str,
+        part: &'static str,
+        help: &str,
+    ) -> Option<Field> {
+        let arrivals = edit::table(&mut self.document, place)?.get("arrivals")?;
+        let value = plain(part.split('.').try_fold(arrivals, Item::get)?)?;
+        Some(Field {
+            key: Key::Part(place, "arrivals", part),
+            label,
+            value,
+            is_switch: false,
+            help: help.to_owned(),
+        })
     }
 
     /// A key of the scenario, with its `default` if it is not stated. `None` if its value is too
@@ -267,7 +324,7 @@ impl<'a> Fields<'a> {
         let (field_key, value) = match item {
             None => (Key::Scenario(place, key), default?),
             Some(item) if item.is_table_like() => {
-                (Key::Median(place, key), plain(item.get("median")?)?)
+                (Key::Part(place, key, "median"), plain(item.get("median")?)?)
             }
             Some(item) => (Key::Scenario(place, key), plain(item)?),
         };
@@ -275,7 +332,7 @@ impl<'a> Fields<'a> {
         let stated = entry.fields.iter().find(|field| field.key == key).map(|field| &field.help);
         let missing = entry.missing.iter().find(|(known, _)| known == key).map(|(_, help)| help);
         let mut help = stated.or(missing).cloned().unwrap_or_default();
-        if let Key::Median(..) = field_key {
+        if let Key::Part(..) = field_key {
             help = format!("The median of its distribution. {help}");
         }
         Some(Field { key: field_key, label, value, is_switch: false, help })

@@ -133,18 +133,34 @@ fn for_callers(
     }
 }
 
-/// Lets every request to `from` call `to`: its first operation, if it names any.
+/// The keys that name what is called: a service, and its first operation if it names any.
+fn callee(scenario: &mut DocumentMut, service: &str) -> Vec<(&'static str, Value)> {
+    let position = names(scenario, "service").iter().position(|name| name == service);
+    let table = position.and_then(|position| at(list(scenario, "service"), position));
+    let operation =
+        table.and_then(|table| at(table.get_mut("operation")?, 0)?.get("name")?.as_str());
+    let operation = operation.map(|name| ("operation", name.into()));
+    [("service", service.into())].into_iter().chain(operation).collect()
+}
+
+/// Lets every request to `from` call `to`.
 pub(super) fn add_call(scenario: &mut DocumentMut, from: &str, to: &str) {
-    let mut operation = None;
-    for_callers(scenario, to, |table| {
-        let name = table.get("name").and_then(Item::as_str).filter(|name| *name != to);
-        operation = operation.take().or(name.map(str::to_owned));
-    });
+    let pairs = callee(scenario, to);
     for_callers(scenario, from, |table| {
         let calls = table.entry("call").or_insert_with(|| Item::Value(Array::new().into()));
-        let operation = operation.as_deref().map(|name| ("operation", name.into()));
-        push(calls, [("service", to.into())].into_iter().chain(operation).collect());
+        push(calls, pairs.clone());
     });
+}
+
+/// Adds clients of a service; returns the name of their load.
+pub(super) fn add_load(scenario: &mut DocumentMut, service: &str) -> String {
+    let name =
+        free_name("users", '-', &[names(scenario, "load"), names(scenario, "service")].concat());
+    let mut pairs = vec![("name", name.as_str().into())];
+    pairs.extend(callee(scenario, service));
+    pairs.extend([("arrivals", "10/s".into()), ("deadline", "5s".into())]);
+    push(list(scenario, "load"), pairs);
+    name
 }
 
 /// Removes the tables of a list for which `is_gone` holds.

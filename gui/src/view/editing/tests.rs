@@ -59,6 +59,17 @@ fn what_is_typed_into_a_field_is_what_it_shows_afterwards() {
 }
 
 #[test]
+fn a_closed_load_has_fields_for_its_users() {
+    let users = Selection::Load("users".to_owned());
+    let texts = typed(&texts(1), &users, "Users", "35").unwrap();
+    let texts = typed(&texts, &users, "Think time", "3 s").unwrap();
+    assert_eq!(
+        ["Users", "Think time"].map(|label| field(&texts, &users, label).value),
+        ["35", "3 s"]
+    );
+}
+
+#[test]
 fn a_value_without_its_unit_or_out_of_range_says_what_is_expected() {
     let refused = |label, text| typed(&texts(0), &call(), label, text).unwrap_err();
     assert!(refused("Timeout per attempt", "250").starts_with("Expected a time with its unit"));
@@ -78,6 +89,7 @@ fn every_service_of_every_example_can_be_renamed_faulted_extended_and_removed() 
             assert_eq!(Graph::of(renamed.scenario()).edges, graph.edges);
             let extended = Graph::of(after(Edit::AddService(Some(name.clone()))).scenario());
             assert_eq!(extended.edges.len(), graph.edges.len() + 1);
+            after(Edit::AddLoad(name.clone()));
             let removed = after(Edit::Remove(Selection::Service(name.clone())));
             assert_eq!(removed.scenario().services.len(), services.len() - 1);
             for fault in Fault::OF_SERVICES {

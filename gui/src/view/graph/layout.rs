@@ -4,7 +4,7 @@
 /// Rounds of ordering, and of moving nodes towards their neighbours.
 const SWEEPS: usize = 8;
 /// The height that an edge takes in a layer that it crosses, in rows.
-const CROSSING: f32 = 0.22;
+const CROSSING: f32 = 0.16;
 
 /// A place in the layout.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -82,7 +82,8 @@ impl Layout {
     }
 }
 
-/// The length of the longest path to each node, without the edges that close a cycle.
+/// The length of the longest path to each node, without the edges that close a cycle. Windows are
+/// wide, so a node whose layer is full goes to the next one.
 fn layers_of(nodes: usize, edges: &[(usize, usize)]) -> Vec<usize> {
     let (mut callees, mut waiting) = (vec![Vec::new(); nodes], vec![0_usize; nodes]);
     for &(from, to) in edges {
@@ -90,6 +91,7 @@ fn layers_of(nodes: usize, edges: &[(usize, usize)]) -> Vec<usize> {
         waiting[to] += 1;
     }
     let (mut layers, mut is_placed) = (vec![0; nodes], vec![false; nodes]);
+    let (mut filled, room) = (vec![0; nodes], (2 * nodes.isqrt()).max(8));
     let mut ready: Vec<usize> = (0..nodes).filter(|node| waiting[*node] == 0).collect();
     loop {
         // In a cycle no node is ready, so one that is called from outside goes first.
@@ -97,6 +99,10 @@ fn layers_of(nodes: usize, edges: &[(usize, usize)]) -> Vec<usize> {
             || (0..nodes).filter(|node| !is_placed[*node]).min_by_key(|node| layers[*node] == 0);
         let Some(node) = ready.pop().or_else(in_cycle) else { return layers };
         is_placed[node] = true;
+        while filled[layers[node]] >= room {
+            layers[node] += 1;
+        }
+        filled[layers[node]] += 1;
         for &callee in callees[node].iter().filter(|callee| !is_placed[**callee]) {
             layers[callee] = layers[callee].max(layers[node] + 1);
             waiting[callee] -= 1;
@@ -169,6 +175,12 @@ mod tests {
     fn fifty_nodes_do_not_overlap_and_every_call_goes_to_the_right() {
         let edges: Vec<_> = (1..50).flat_map(|to| [((to - 1) / 3, to), (to / 7, to)]).collect();
         let layout = Layout::new(50, &edges);
+        assert!(
+            layout.rows < 21.0 && layout.layers <= 8,
+            "{} rows, {} layers",
+            layout.rows,
+            layout.layers
+        );
         for (from, to) in edges {
             assert!(layout.spots[from].layer < layout.spots[to].layer);
         }

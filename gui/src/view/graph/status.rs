@@ -217,15 +217,15 @@ fn edge_status(counts: CallCounts, seconds: f64, attempts_max: u64) -> EdgeStatu
     let per_call = counts.attempts_of_ended as f64 / counts.ended.max(1) as f64;
     let attempts = format!("{per_call:.1} attempts per call");
     let failed = counts.failed as f64 / counts.ended.max(1) as f64;
+    let mut details = vec![format!("{} calls per second", compact(counts.calls as f64 / seconds))];
+    if counts.ended > 0 {
+        details.extend([attempts.clone(), format!("{} of the calls fail", percent(failed))]);
+    }
     EdgeStatus {
         traffic: Some(counts.attempts as f32 / attempts_max.max(1) as f32),
         health: health(counts.failed, counts.ended),
-        label: (per_call >= ATTEMPTS_SHOWN).then(|| attempts.clone()),
-        details: vec![
-            format!("{} calls per second", compact(counts.calls as f64 / seconds)),
-            attempts,
-            format!("{} of the calls fail", percent(failed)),
-        ],
+        label: (per_call >= ATTEMPTS_SHOWN).then_some(attempts),
+        details,
     }
 }
 

@@ -64,7 +64,7 @@ pub(super) fn figures(chronicle: &Chronicle) -> [Figure; 4] {
                 .any(|episode| episode.outage_seconds.is_some_and(is_censored))
             {
                 "never".clone_into(&mut recovery.value);
-                "an outage never ended".clone_into(&mut recovery.note);
+                "not within the run".clone_into(&mut recovery.note);
                 recovery.is_good = Some(false);
             }
         }

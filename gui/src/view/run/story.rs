@@ -3,7 +3,8 @@
 use hms_inspect::session::{Chronicle, Episode};
 use hms_machine::format::{counted, grouped};
 use hms_machine::{Duration, Instant};
-use hms_scenario::model::{FaultKind, PartitionShape};
+use hms_results::plots::Interval;
+use hms_scenario::model::{Arrivals, FaultKind, PartitionShape};
 use hms_search::tuning::{percent, time_text};
 use hms_sim::faults::Victims;
 use hms_trial::fault_label;
@@ -33,7 +34,7 @@ pub struct Band {
 pub struct Story {
     /// The worst fault and the error rate.
     pub sentence: String,
-    /// The instant that shows most: where most requests fail, or else within the first fault.
+    /// The instant that shows most: the worst of that fault, or else one within the first fault.
     pub focus: Instant,
     /// The faults in order of their beginning; at most [`FAULTS_SHOWN`].
     pub bands: Vec<Band>,
@@ -58,6 +59,12 @@ impl Story {
 }
 
 impl RunView {
+    /// Whether any of its users wait for a response before they send the next request.
+    pub fn has_closed_load(&self) -> bool {
+        let loads = &self.chronicle.inputs.scenario().loads;
+        loads.iter().any(|load| matches!(load.arrivals, Arrivals::Closed { .. }))
+    }
+
     /// The middle of the fault of this name.
     pub fn middle_of(&self, fault: &str) -> Option<Instant> {
         let episode = self.chronicle.episodes.iter().find(|episode| episode.name == fault)?;
@@ -70,13 +77,21 @@ impl RunView {
     pub fn injection_sentence(&self, fault: &str, before: Option<&RunView>) -> Option<String> {
         let episode = self.chronicle.episodes.iter().find(|episode| episode.name == fault)?;
         let failed = self.failed_requests();
-        let effect = match before.map(RunView::failed_requests) {
-            _ if failed == 0 => "no request failed".to_owned(),
-            Some(before) if failed <= before => {
-                "no more requests failed than without it".to_owned()
+        let rate = |run: &RunView| percent(run.chronicle.objective("client_loss").unwrap_or(0.0));
+        let effect = match before {
+            // The requests that its users could not send are in the error rate, and in no count.
+            Some(before) if self.has_closed_load() => {
+                format!("the error rate went from {} to {}", rate(before), rate(self))
             }
-            Some(before) if before > 0 => format!("{} more failed", requests(failed - before)),
-            Some(_) | None => format!("{} failed", requests(failed)),
+            None if self.has_closed_load() => errors(&self.chronicle),
+            _ if failed == 0 => errors(&self.chronicle),
+            Some(before) if before.failed_requests() > 0 => {
+                match failed.saturating_sub(before.failed_requests()) {
+                    0 => "no more requests failed than without it".to_owned(),
+                    more => format!("{} failed", requests(more, "more ")),
+                }
+            }
+            Some(_) | None => format!("{} failed", requests(failed, "")),
         };
         Some(format!("{}; {effect}.", with_detection(&self.chronicle, episode)))
     }
@@ -90,46 +105,60 @@ impl RunView {
     }
 }
 
-fn requests(count: u64) -> String {
-    format!("{} request{}", grouped(count), if count == 1 { "" } else { "s" })
+fn requests(count: u64, adjective: &str) -> String {
+    format!("{} {adjective}request{}", grouped(count), if count == 1 { "" } else { "s" })
+}
+
+/// What clients saw, as a clause.
+fn errors(chronicle: &Chronicle) -> String {
+    let fallbacks = chronicle.objective("degraded").filter(|share| *share > 0.0);
+    match (chronicle.objective("client_loss"), fallbacks) {
+        (None, _) => "the run measured no requests".to_owned(),
+        (Some(0.0), None) => "no request failed".to_owned(),
+        (Some(0.0), Some(share)) => {
+            format!("no request failed, but {} got a fallback response", percent(share))
+        }
+        (Some(rate), _) => format!("{} of all requests failed", percent(rate)),
+    }
+}
+
+/// The fault with the longest outage, if clients were affected by any.
+fn worst(chronicle: &Chronicle) -> Option<(&Episode, f64)> {
+    // An outage of the callers of a service need not reach the clients.
+    let is_affected = |name| chronicle.objective(name).is_some_and(|share| share > 0.0);
+    if !is_affected("client_loss") && !is_affected("degraded") {
+        return None;
+    }
+    let outages =
+        chronicle.episodes.iter().filter_map(|episode| Some((episode, episode.outage_seconds?)));
+    outages.filter(|(_, seconds)| *seconds > 0.0).max_by(|one, other| one.1.total_cmp(&other.1))
 }
 
 fn sentence(chronicle: &Chronicle, pushes: &[Push]) -> String {
-    let errors = match chronicle.objective("client_loss") {
-        None => "the run measured no requests".to_owned(),
-        Some(0.0) => "no request failed".to_owned(),
-        Some(rate) => format!("{} of all requests failed", percent(rate)),
-    };
-    let outage = |episode: &&Episode| episode.outage_seconds.unwrap_or(0.0);
-    let worst =
-        chronicle.episodes.iter().max_by(|one, other| outage(one).total_cmp(&outage(other)));
-    match (worst, chronicle.episodes.len()) {
-        (None, _) if !pushes.is_empty() => {
-            let caught = pushes.iter().filter(|push| push.caught.is_some()).count();
-            format!(
+    let errors = errors(chronicle);
+    let Some((worst, outage)) = worst(chronicle) else {
+        let caught = pushes.iter().filter(|push| push.caught.is_some()).count();
+        return match &chronicle.episodes[..] {
+            [] if pushes.is_empty() => format!("Without faults, {errors}."),
+            [] => format!(
                 "Pushes that were refused or rolled back: {caught} of {}; {errors}.",
                 pushes.len()
-            )
-        }
-        (None, _) => format!("Without faults, {errors}."),
-        (Some(worst), _) if outage(&worst) > 0.0 => {
-            let what = happening(chronicle, worst);
-            let retries =
-                amplification(chronicle, worst).map_or_else(String::new, |(service, factor)| {
-                    let service =
-                        if what.starts_with(&format!("{service} ")) { "it" } else { service };
-                    format!(", retries sent {service} {factor:.1} attempts per call,")
-                });
-            let lasted = if outage(&worst) >= chronicle.end().as_secs_f64() {
-                "never ended".to_owned()
-            } else {
-                format!("lasted {}", time_text(outage(&worst)))
-            };
-            format!("{what}{retries} and the outage {lasted}; {errors}.")
-        }
-        (Some(only), 1) => format!("{}; {errors}.", with_detection(chronicle, only)),
-        (Some(_), count) => format!("None of the {count} faults caused an outage, and {errors}."),
-    }
+            ),
+            [only] => format!("{}; {errors}.", with_detection(chronicle, only)),
+            all => format!("With {} faults, {errors}.", all.len()),
+        };
+    };
+    let what = happening(chronicle, worst);
+    let retries = amplification(chronicle, worst).map_or_else(String::new, |(service, factor)| {
+        let service = if what.starts_with(&format!("{service} ")) { "it" } else { service };
+        format!(", retries sent {service} {factor:.1} attempts per call,")
+    });
+    let lasted = if outage >= chronicle.end().as_secs_f64() {
+        "outlasted the run".to_owned()
+    } else {
+        format!("lasted {}", time_text(outage))
+    };
+    format!("{what}{retries} and the outage {lasted}; {errors}.")
 }
 
 /// The service that got the most retries during an outage, and its attempts per call if those are
@@ -232,11 +261,16 @@ fn what_happened(chronicle: &Chronicle, episode: &Episode) -> Option<String> {
 
 fn focus(chronicle: &Chronicle) -> Instant {
     let picture = &chronicle.picture;
-    let failing =
-        picture.intervals.iter().filter(|one| one.from >= picture.warmup && one.failed > 0.0);
-    let worst = failing.rev().max_by(|one, other| one.failed.total_cmp(&other.failed));
-    let first_fault = || picture.faults.first().map(|fault| fault.start + 0.5);
-    let seconds = worst.map(|one| (one.from + one.to) / 2.0).or_else(first_fault);
+    let outage = worst(chronicle).map(|(fault, outage)| (fault.start.as_secs_f64(), outage));
+    let (from, length) = outage.unwrap_or((picture.warmup, picture.length));
+    let affected = |interval: &&Interval| interval.failed + interval.degraded;
+    let within = picture.intervals.iter().filter(|one| one.to > from && one.from <= from + length);
+    let worst = within
+        .rev()
+        .filter(|one| affected(one) > 0.0)
+        .max_by(|one, other| affected(one).total_cmp(&affected(other)));
+    let fault = outage.map(|(start, _)| start).or(picture.faults.first().map(|fault| fault.start));
+    let seconds = worst.map(|one| (one.from + one.to) / 2.0).or(fault.map(|start| start + 0.5));
     let instant = Instant::ZERO + Duration::from_secs_f64(seconds.unwrap_or(picture.length / 2.0));
     instant.min(chronicle.end())
 }

@@ -19,10 +19,10 @@ use crate::view::graph::{Graph, Selection, Spot};
 const PITCH_MAX: Vec2 = vec2(330.0, 132.0);
 const NODE_MAX: Vec2 = vec2(156.0, 62.0);
 /// With less room than this nothing could be read, so the graph is larger than its area then.
-const PITCH_MIN: Vec2 = vec2(96.0, 21.0);
+const PITCH_MIN: Vec2 = vec2(90.0, 18.0);
 /// A click selects a call this many points away.
 const REACH: f32 = 7.0;
-const ZOOM_MAX: f32 = 12.0;
+const ZOOM_RANGE: (f32, f32) = (0.3, 12.0);
 
 /// What is drawn.
 pub struct Picture<'a> {
@@ -168,7 +168,7 @@ impl Camera {
 
     /// Zooms, and leaves in place what is `anchor` away from the middle of the area.
     fn zoom_by(&mut self, factor: f32, anchor: Vec2) {
-        let zoom = (self.zoom * factor).clamp(1.0, ZOOM_MAX);
+        let zoom = (self.zoom * factor).clamp(ZOOM_RANGE.0, ZOOM_RANGE.1);
         self.pan = anchor + (self.pan - anchor) * zoom / self.zoom;
         self.zoom = zoom;
     }

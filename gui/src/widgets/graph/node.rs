@@ -1,12 +1,15 @@
 //! A service of the graph: its name, its replicas and a note, as far as there is room.
 
-use egui::{Painter, Pos2, Rect, Shape, Stroke, StrokeKind, pos2, vec2};
+use std::sync::Arc;
+
+use egui::{Color32, FontId, Galley, Painter, Pos2, Rect, Shape, Stroke, StrokeKind, pos2, vec2};
 
 use crate::theme::{Colors, Size, bold, regular};
 use crate::view::graph::status::{Health, NodeStatus, Replica};
 use crate::widgets::card::fitted;
 
-/// From this height on a node has a second line.
+/// From these heights on a node has its name, and a second line.
+const ONE_LINE: f32 = 12.0;
 const TWO_LINES: f32 = 42.0;
 /// Radius of a replica, and the distance of two.
 const DOT: f32 = 4.5;
@@ -29,6 +32,9 @@ pub(super) fn draw(
     let fill = if is_marked { colors.accent_soft } else { colors.card };
     painter.rect(rect, (rect.height() / 4.0).min(8.0), fill, border, StrokeKind::Inside);
     let inside = rect.shrink2(vec2((rect.width() / 14.0).min(12.0), 0.0));
+    if rect.height() < ONE_LINE {
+        return;
+    }
     if rect.height() < TWO_LINES {
         // One line: the name, after the worst replica if that is not well.
         let worst = status.replicas.first().filter(|worst| **worst < Replica::Ready);
@@ -37,14 +43,16 @@ pub(super) fn draw(
             replica(painter, colors, inside.left_center() + vec2(DOT - 1.0, 0.0), *worst);
         }
         let name =
-            fitted(painter, name, regular(Size::Small), colors.text, inside.width() - indent);
+            shortened(painter, name, regular(Size::Small), colors.text, inside.width() - indent);
         let corner = inside.left_center() + vec2(indent, -name.size().y / 2.0);
         return painter.galley(corner, name, colors.text);
     }
     // A long name gets a smaller size before it is cut off.
     let sized = |size| fitted(painter, name, bold(size), colors.text, inside.width());
     let whole = [Size::Title, Size::Body].into_iter().map(sized).find(|name| !name.elided);
-    let name = whole.unwrap_or_else(|| sized(Size::Small));
+    let name = whole.unwrap_or_else(|| {
+        shortened(painter, name, bold(Size::Small), colors.text, inside.width())
+    });
     let lead = (rect.height() / 5.5).min(11.0);
     painter.galley(
         pos2(inside.left(), rect.center().y - lead - name.size().y / 2.0),
@@ -71,6 +79,25 @@ pub(super) fn draw(
         let at = dot(drawn) - vec2(DOT, 0.0);
         painter.text(at, egui::Align2::LEFT_CENTER, more, regular(Size::Small), colors.weak);
     }
+}
+
+/// A name that is too wide loses its middle, since names often begin or end alike.
+fn shortened(
+    painter: &Painter,
+    name: &str,
+    font: FontId,
+    color: Color32,
+    width: f32,
+) -> Arc<Galley> {
+    let whole = painter.layout_no_wrap(name.to_owned(), font.clone(), color);
+    if whole.size().x <= width {
+        return whole;
+    }
+    let letters: Vec<char> = name.chars().collect();
+    let kept = ((letters.len() as f32 * width / whole.size().x) as usize).saturating_sub(2);
+    let (start, end) = (&letters[..kept.div_ceil(2)], &letters[letters.len() - kept / 2..]);
+    let text: String = start.iter().chain(&['…']).chain(end).collect();
+    fitted(painter, &text, font, color, width)
 }
 
 /// A dot if it is healthy, a ring while it starts, a triangle if it is unhealthy, and a cross if it
