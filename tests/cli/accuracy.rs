@@ -116,12 +116,20 @@ fn errors_of_delays(folder: &Path, minutes: &[&str]) -> Figures {
 
 #[test]
 #[ignore = "long"]
-fn one_calm_minute_of_boutique_predicts_the_median_under_delays_within_a_tenth() {
+fn one_calm_minute_of_boutique_predicts_latency_under_delays_within_a_tenth() {
     let Some(folder) = system(BOUTIQUE) else { return };
     let [p50, p95, p99, rate] = errors_of_delays(&folder, &["calm-1.csv.gz"]);
-    assert!(p50 <= 0.10 && rate <= 0.10, "{p50} {rate}");
-    // The goals of 8 % and 10 % are missed. These bounds only keep the errors from growing.
-    assert!(p95 <= 0.11 && p99 <= 0.13, "{p95} {p99}");
+    assert!(p50 <= 0.10 && p95 <= 0.08 && p99 <= 0.10 && rate <= 0.10, "{p50} {p95} {p99} {rate}");
+}
+
+#[test]
+#[ignore = "long"]
+fn other_calm_minutes_of_boutique_predict_the_median_under_delays() {
+    let Some(folder) = system(BOUTIQUE) else { return };
+    for minute in ["calm-2.csv.gz", "calm-3.csv.gz"] {
+        let [p50, _, _, rate] = errors_of_delays(&folder, &[minute]);
+        assert!(p50 <= 0.10 && rate <= 0.10, "{minute}: {p50} {rate}");
+    }
 }
 
 #[test]

@@ -3,8 +3,12 @@
 //! `cargo bench -p hms-interop --bench traces [-- SPANS]` prints a table. Goals: a million spans in
 //! 10 s and 500 MB, and ten times the spans for at most ten times the cost. Memory needs Linux.
 
+use std::env;
+use std::error::Error;
 use std::fs::{self, File};
 use std::io::{self, BufReader, BufWriter, Write};
+use std::path::Path;
+use std::process::{Command, Stdio};
 
 use cpu_time::ProcessTime;
 use hms_interop::scenario::{self, Options};
@@ -15,6 +19,11 @@ use hms_interop::{model, traces};
 /// A trace is a page with this many sequential calls, each with a client and a server span.
 const CALLS: u64 = 12;
 const SERVICES: u64 = 30;
+
+/// The table has the median of so many measurements.
+const REPETITIONS: usize = 5;
+/// With this flag and a file, the program is one measurement.
+const IMPORT_FLAG: &str = "--import";
 
 struct Span {
     trace: u64,
@@ -30,38 +39,69 @@ struct Span {
 
 type Writer = fn(&Span, &mut dyn Write) -> io::Result<()>;
 
-fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let most = std::env::args().find_map(|word| word.parse().ok()).unwrap_or(1_000_000_u64);
+/// The CPU time in s and the peak memory in MB of one import.
+type Cost = (f64, Option<u64>);
+
+fn main() -> Result<(), Box<dyn Error>> {
+    if let Some(file) = env::args().skip_while(|word| word != IMPORT_FLAG).nth(1) {
+        return import(&file);
+    }
+    let most = env::args().find_map(|word| word.parse().ok()).unwrap_or(1_000_000_u64);
     let folder = tempfile::tempdir()?;
-    let path = folder.path().join("traces");
     let header = "trace_id,span_id,parent_id,service,name,kind,start_ns,duration_ns\n";
     let formats: [(&str, &str, Writer); 2] = [("CSV", header, csv), ("OTLP JSON", "", otlp)];
-    println!(
-        "| format | spans | file, MB | CPU time, s | peak memory, MB |\n|---|---|---|---|---|"
-    );
-    for count in [most / 10, most] {
-        for (format, header, write) in formats {
-            let mut out = BufWriter::new(File::create(&path)?);
+    println!("| format | spans | file, MB | CPU time, s | ratio | peak memory, MB |");
+    println!("|---|---|---|---|---|---|");
+    for (format, header, write) in formats {
+        let files = [most / 10, most].map(|count| (count, folder.path().join(count.to_string())));
+        for (count, path) in &files {
+            let mut out = BufWriter::new(File::create(path)?);
             out.write_all(header.as_bytes())?;
-            (1..)
-                .flat_map(trace)
-                .take(count as usize)
-                .try_for_each(|span| write(&span, &mut out))?;
+            let mut spans = (1..).flat_map(trace).take(*count as usize);
+            spans.try_for_each(|span| write(&span, &mut out))?;
             out.flush()?;
-            // This resets the peak (proc(5)).
-            let _ = fs::write("/proc/self/clear_refs", "5");
-            let began = ProcessTime::now();
-            let mut spans = Spans::default();
-            traces::read(format, BufReader::new(File::open(&path)?), &mut spans)?;
-            let model = model::measure(spans)?;
-            scenario::import(Some(&model), &SystemSettings::default(), &Options::new("bench"))?;
-            let seconds = began.elapsed().as_secs_f64();
-            let size = fs::metadata(&path)?.len() / 1_000_000;
-            let peak = peak_megabytes().map_or("unknown".to_owned(), |peak| peak.to_string());
-            println!("| {format} | {count} | {size} | {seconds:.2} | {peak} |");
+        }
+        // The sizes take turns, so that other load on the machine meets both.
+        let mut costs = [Vec::new(), Vec::new()];
+        for _ in 0..REPETITIONS {
+            costs[0].push(mean_cost(&files[0].1, 10)?);
+            costs[1].push(mean_cost(&files[1].1, 1)?);
+        }
+        let medians = costs.map(|mut costs| {
+            costs.sort_by(|one, other| one.0.total_cmp(&other.0));
+            costs[REPETITIONS / 2]
+        });
+        for ((count, path), (seconds, peak)) in files.iter().zip(medians) {
+            let (size, ratio) = (fs::metadata(path)?.len() / 1_000_000, seconds / medians[0].0);
+            let peak = peak.map_or("unknown".to_owned(), |peak| peak.to_string());
+            println!("| {format} | {count} | {size} | {seconds:.3} | {ratio:.1} | {peak} |");
         }
     }
     Ok(())
+}
+
+/// Imports a file so many times, each in a new process as the command does. A process that has
+/// imported before gets a small file's memory for free.
+fn mean_cost(file: &Path, times: u32) -> Result<Cost, Box<dyn Error>> {
+    let mut cost = (0.0, None);
+    for _ in 0..times {
+        let mut command = Command::new(env::current_exe()?);
+        let output = command.arg(IMPORT_FLAG).arg(file).stderr(Stdio::inherit()).output()?;
+        let (seconds, peak): Cost = serde_json::from_slice(&output.stdout)?;
+        cost = (cost.0 + seconds / f64::from(times), cost.1.max(peak));
+    }
+    Ok(cost)
+}
+
+/// Imports a file, and prints the cost.
+fn import(file: &str) -> Result<(), Box<dyn Error>> {
+    let began = ProcessTime::now();
+    let mut spans = Spans::default();
+    traces::read(file, BufReader::new(File::open(file)?), &mut spans)?;
+    let model = model::measure(spans)?;
+    scenario::import(Some(&model), &SystemSettings::default(), &Options::new("bench"))?;
+    let cost: Cost = (began.elapsed().as_secs_f64(), peak_megabytes());
+    Ok(serde_json::to_writer(io::stdout(), &cost)?)
 }
 
 fn trace(number: u64) -> Vec<Span> {

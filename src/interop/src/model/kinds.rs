@@ -26,10 +26,20 @@ const ERROR_REQUESTS_MIN: usize = 100;
 /// Most calls in one `count` of a scenario.
 const COUNT_MAX: f64 = 10_000.0;
 
-/// Visits, with the kind of each that is sorted already.
-pub(super) struct Sorted<'a> {
-    pub(super) visits: &'a [Visit],
+/// The visits of one service and then their calls, with the kind of each that is sorted already.
+///
+/// They are copies, because a fit reads them many times, and among all visits of a large import
+/// each would miss the processor's cache.
+#[derive(Default)]
+pub(super) struct Sorted {
+    /// How many of the visits are the service's own. Only their `calls` are positions in this list.
+    pub(super) requests: usize,
+    pub(super) visits: Vec<Visit>,
     pub(super) targets: Vec<Target>,
+    /// Whether any call has failed, and whether any may be parallel to another. If none is, the
+    /// calls need not be read again to find out which.
+    has_failed_calls: bool,
+    has_parallel_calls: bool,
 }
 
 /// The requests of one kind, by position.
@@ -77,7 +87,27 @@ struct Tally {
     optional_lead: i64,
 }
 
-impl Sorted<'_> {
+impl Sorted {
+    /// Takes up the service with these `requests` among all `visits` and their `targets`.
+    pub(super) fn gather(&mut self, requests: &[usize], visits: &[Visit], targets: &[Target]) {
+        self.requests = requests.len();
+        self.visits.clear();
+        self.visits.extend(requests.iter().map(|request| visits[*request].clone()));
+        self.targets.clear();
+        self.targets.resize(requests.len(), Target::default());
+        (self.has_failed_calls, self.has_parallel_calls) = (false, false);
+        for request in 0..requests.len() {
+            let (calls, start) = (self.visits[request].calls(), self.visits.len() as u32);
+            self.visits[request].calls = start..start + calls.len() as u32;
+            let made = &visits[calls.clone()];
+            self.has_failed_calls |= made.iter().any(|call| call.has_failed);
+            self.has_parallel_calls |= made.iter().any(|call| call.is_async)
+                || made.windows(2).any(|pair| end(&pair[0]) > pair[1].offset);
+            self.visits.extend_from_slice(made);
+            self.targets.extend_from_slice(&targets[calls]);
+        }
+    }
+
     /// The kinds of one operation's requests; the most frequent first.
     pub(super) fn kinds(&self, requests: &[usize]) -> Vec<Kind> {
         let mut by_shape: BTreeMap<Shape, Vec<usize>> = BTreeMap::new();
@@ -179,6 +209,9 @@ impl Sorted<'_> {
                 }
             }
         }
+        if !self.has_failed_calls {
+            return tallies;
+        }
         for request in kind.all().map(|request| &self.visits[request]) {
             for call in request.calls().filter(|call| self.visits[*call].has_failed) {
                 if let Some(tally) = tallies.get_mut(&self.targets[call]) {
@@ -215,6 +248,9 @@ impl Sorted<'_> {
 
     /// For each target, whether most requests call it at the same time as the one before it.
     fn joins_previous(&self, kind: &Kind, order: &[Target]) -> Vec<bool> {
+        if !self.has_parallel_calls {
+            return vec![false; order.len()];
+        }
         let index_of: BTreeMap<Target, usize> = order.iter().copied().zip(0..).collect();
         let mut leads = vec![0_i64; order.len()];
         for &request in &kind.complete {
@@ -264,7 +300,7 @@ impl Sorted<'_> {
             |call: usize| self.visits[call].has_failed && required.contains(&self.targets[call]);
         let (mut unharmed, mut failed) = (0_u32, 0_u32);
         for request in kind.all().map(|request| &self.visits[request]) {
-            if !request.calls().any(is_fatal) {
+            if !(self.has_failed_calls && request.calls().any(is_fatal)) {
                 unharmed += 1;
                 failed += u32::from(request.has_failed);
             }

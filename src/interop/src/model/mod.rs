@@ -12,6 +12,7 @@ mod requests;
 mod service;
 #[cfg(test)]
 pub(crate) mod tests;
+mod throttling;
 mod times;
 mod visits;
 
@@ -22,6 +23,7 @@ use hms_machine::Duration;
 use self::kinds::Sorted;
 pub(crate) use self::order::callers_first;
 use self::requests::Requests;
+pub(crate) use self::throttling::{QUOTA_PERIOD, Work};
 pub use self::times::Figures;
 pub(crate) use self::times::{BIN_WEIGHTS, Bins};
 use self::visits::{Visit, Visits};
@@ -82,6 +84,9 @@ pub struct Service {
     pub(crate) time_inside: f64,
     pub(crate) operations: Vec<Operation>,
     pub(crate) bursts: Option<Bursts>,
+    /// A better account of its slow requests than `bursts` and the operations' own times. It holds
+    /// only if a replica of the scenario has the traced load.
+    pub(crate) throttling: Option<Throttling>,
 }
 
 /// A kind of request.
@@ -133,6 +138,14 @@ pub(crate) struct Bursts {
     pub(crate) wait: Bins,
 }
 
+/// What a service does under a CPU limit that holds up its requests.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Throttling {
+    pub(crate) work: Work,
+    /// Of each operation, the own time of the requests that were not held.
+    pub(crate) own_times: Vec<Bins>,
+}
+
 /// The requests that one service receives from outside.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Load {
@@ -175,17 +188,22 @@ pub fn measure(mut spans: Spans) -> Result<Model, BadInput> {
     for (position, visit) in visits.list.iter().enumerate() {
         by_service.entry(visit.service).or_default().push(position);
     }
-    let mut sorted =
-        Sorted { visits: &visits.list, targets: vec![Target::default(); visits.list.len()] };
+    let mut targets = vec![Target::default(); visits.list.len()];
+    let mut sorted = Sorted::default();
     let mut services = Vec::new();
     for (index, service) in visits.services.iter().enumerate().rev() {
-        services.push(service::fit(index, *service, &by_service[&service.0], &mut sorted, &spans));
+        let requests = &by_service[&service.0];
+        sorted.gather(requests, &visits.list, &targets);
+        services.push(service::fit(index, *service, &mut sorted, &spans));
+        for (request, target) in requests.iter().zip(&sorted.targets) {
+            targets[*request] = *target;
+        }
     }
     services.reverse();
     let entries = &visits.list[..visits.entries];
     let mut model = Model {
         services,
-        loads: loads(entries, &sorted.targets),
+        loads: loads(entries, &targets),
         figures: Figures::new(entries.iter().map(|visit| (visit.duration, visit.has_failed))),
         window: window(entries),
         notes: Vec::new(),
@@ -198,7 +216,9 @@ pub fn measure(mut spans: Spans) -> Result<Model, BadInput> {
 /// Names the spans without a service, and gives those of a sidecar (`cart.shop`) to its application
 /// (`cart`) if that is traced as well.
 fn name_services(spans: &mut Spans) {
-    let services: BTreeSet<Symbol> = spans.list.iter().map(|span| span.service).collect();
+    // `collect` would sort a copy of the whole list.
+    let mut services = BTreeSet::new();
+    services.extend(spans.list.iter().map(|span| span.service));
     let mut by_name: BTreeMap<String, Symbol> =
         services.iter().map(|service| (spans.name(*service).to_owned(), *service)).collect();
     let mut renamed = BTreeMap::new();

@@ -94,7 +94,10 @@ pub(super) fn findings(model: &Model) -> Vec<Note> {
     list("this is no calm period, since most requests fail at", |service| {
         2 * service.figures.failed > service.figures.requests
     });
-    list("services whose slow requests come in bursts", |service| service.bursts.is_some());
+    list("services that a CPU limit throttles", |service| service.throttling.is_some());
+    list("services whose slow requests come in bursts", |service| {
+        service.bursts.is_some() && service.throttling.is_none()
+    });
     list("services known only from their callers' spans", |service| service.role == Role::Untraced);
     if figures.requests < REQUESTS_FOR_QUANTILES {
         let text = format!(

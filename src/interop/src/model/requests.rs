@@ -62,10 +62,13 @@ pub(super) struct Placed {
 }
 
 impl Requests {
-    pub(super) fn new(mut spans: Vec<Span>) -> Requests {
+    pub(super) fn new(spans: Vec<Span>) -> Requests {
         // In Zipkin, the client's and the server's span of a call share one id.
         let key = |span: &Span| (span.trace, span.id, span.kind == Kind::Server);
-        spans.sort_by_key(key);
+        let mut spans = by_trace(spans);
+        for trace in spans.chunk_by_mut(|one, next| one.trace == next.trace) {
+            trace.sort_by_key(key);
+        }
         let read = spans.len();
         spans.dedup_by_key(|span| key(span));
         let mut found = Requests { duplicates: read - spans.len(), ..Requests::default() };
@@ -240,6 +243,23 @@ impl<'a> Trace<'a> {
         }
         calls
     }
+}
+
+/// The spans in the order of their traces' ids. Files have those of a trace together, at least in
+/// parts, so only these parts are sorted, and each span moves once.
+fn by_trace(spans: Vec<Span>) -> Vec<Span> {
+    let (mut parts, mut start) = (Vec::new(), 0);
+    for part in spans.chunk_by(|one, next| one.trace == next.trace) {
+        let end = start + part.len() as u32;
+        parts.push((part[0].trace, start, end));
+        start = end;
+    }
+    parts.sort_unstable_by_key(|(trace, start, _)| (*trace, *start));
+    let mut sorted = Vec::with_capacity(spans.len());
+    for (_, start, end) in parts {
+        sorted.extend_from_slice(&spans[start as usize..end as usize]);
+    }
+    sorted
 }
 
 /// Whether two libraries of one server have each recorded the same request.

@@ -1,12 +1,13 @@
-//! Fits one service to its visits: its operations, their times, and its bursts.
+//! Fits one service to its visits: its operations, their times, its bursts and its throttling.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::bursts::{self, Observation};
 use super::kinds::{Kind, Sorted};
+use super::throttling;
 use super::times::{Bins, Figures, quantile};
-use super::{Bursts, Operation, Role, Service, Target};
+use super::{Bursts, Operation, Role, Service, Target, Throttling};
 use crate::traces::{Spans, Symbol};
 
 /// Most operations of one service. Rarer ones become the operation `other`.
@@ -30,25 +31,30 @@ struct Timed {
     kind: Kind,
     times: Vec<f64>,
     median: f64,
+    /// The lower one. A CPU limit may hold up more than half of the requests.
+    quartile: f64,
 }
 
 impl Timed {
     fn is_slow(&self, time: f64) -> bool {
         time > SLOW_FACTOR * self.median && self.median > 0.0
     }
+
+    fn may_be_held(&self, time: f64) -> bool {
+        time > SLOW_FACTOR * self.quartile && self.quartile > 0.0
+    }
 }
 
 /// Fits the service at position `index`, whose callees are sorted into kinds, and sorts its
-/// `requests` too.
+/// requests too.
 pub(super) fn fit(
     index: usize,
     (name, role): (Symbol, Role),
-    requests: &[usize],
-    sorted: &mut Sorted<'_>,
+    sorted: &mut Sorted,
     names: &Spans,
 ) -> Service {
     let (mut operations, mut timed) = (Vec::new(), Vec::new());
-    for (traced_name, members) in by_operation(requests, sorted, names) {
+    for (traced_name, members) in by_operation(sorted, names) {
         let groups = by_repetition(&members, sorted);
         let kinds: Vec<Kind> = groups.iter().flat_map(|group| sorted.kinds(group)).collect();
         for (number, kind) in (1..).zip(kinds) {
@@ -65,7 +71,9 @@ pub(super) fn fit(
                 errors: sorted.own_errors(&kind, &calls),
                 calls,
             });
-            timed.push(Timed { median: quantile(&mut times.clone(), 0.5), kind, times });
+            let mut reordered = times.clone();
+            let [median, quartile] = [0.5, 0.25].map(|share| quantile(&mut reordered, share));
+            timed.push(Timed { kind, times, median, quartile });
         }
     }
     let (bursts, explained) = fit_bursts(&timed, sorted).unzip();
@@ -77,9 +85,9 @@ pub(super) fn fit(
         .flat_map(|timed| timed.kind.complete.iter().zip(&timed.times))
         .map(|(request, time)| (time - sorted.visits[*request].gap as f64).max(0.0))
         .collect();
-    let visits = || requests.iter().map(|request| &sorted.visits[*request]);
-    let instances: BTreeSet<u16> =
-        visits().map(|visit| visit.instance).filter(|id| *id > 0).collect();
+    let visits = || sorted.visits[..sorted.requests].iter();
+    let mut instances = BTreeSet::new();
+    instances.extend(visits().map(|visit| visit.instance).filter(|id| *id > 0));
     Service {
         name: names.name(name).to_owned(),
         role,
@@ -88,18 +96,15 @@ pub(super) fn fit(
         time_inside: quantile(&mut inside, 0.5),
         operations,
         bursts,
+        throttling: fit_throttling(&timed, sorted),
     }
 }
 
 /// The requests of each operation; the most frequent first.
-fn by_operation(
-    requests: &[usize],
-    sorted: &Sorted<'_>,
-    names: &Spans,
-) -> Vec<(String, Vec<usize>)> {
+fn by_operation(sorted: &Sorted, names: &Spans) -> Vec<(String, Vec<usize>)> {
     let mut by_name: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
-    for &request in requests {
-        by_name.entry(names.name(sorted.visits[request].operation)).or_default().push(request);
+    for (request, visit) in sorted.visits[..sorted.requests].iter().enumerate() {
+        by_name.entry(names.name(visit.operation)).or_default().push(request);
     }
     let mut other = by_name.remove("other").unwrap_or_default();
     let mut operations: Vec<_> = by_name.into_iter().collect();
@@ -116,15 +121,17 @@ fn by_operation(
 
 /// The requests of an operation in one group, or in two if those that a caller makes several times
 /// take another time than single ones: they may throttle the callee, or find its cache warm.
-fn by_repetition(requests: &[usize], sorted: &Sorted<'_>) -> Vec<Vec<usize>> {
-    let mut calls: BTreeMap<u32, usize> = BTreeMap::new();
-    for caller in requests.iter().filter_map(|request| sorted.visits[*request].caller) {
-        *calls.entry(caller).or_default() += 1;
+fn by_repetition(requests: &[usize], sorted: &Sorted) -> Vec<Vec<usize>> {
+    // The calls of one caller then stand together.
+    let mut in_order = requests.to_vec();
+    in_order.sort();
+    let caller = |request: &usize| sorted.visits[*request].caller;
+    let (mut repeated, mut single) = (Vec::new(), Vec::new());
+    for calls in in_order.chunk_by(|one, next| caller(one).is_some() && caller(one) == caller(next))
+    {
+        let group = if calls.len() > 1 { &mut repeated } else { &mut single };
+        group.extend_from_slice(calls);
     }
-    let is_repeated =
-        |request: &usize| sorted.visits[*request].caller.is_some_and(|caller| calls[&caller] > 1);
-    let (repeated, single): (Vec<usize>, Vec<usize>) =
-        requests.iter().copied().partition(is_repeated);
     // The mean time, and the variance of that mean.
     let estimate = |group: &[usize]| {
         let times = || group.iter().map(|request| sorted.visits[*request].duration as f64);
@@ -143,8 +150,41 @@ fn by_repetition(requests: &[usize], sorted: &Sorted<'_>) -> Vec<Vec<usize>> {
     vec![requests.to_vec()]
 }
 
+fn fit_throttling(kinds: &[Timed], sorted: &Sorted) -> Option<Throttling> {
+    if kinds.iter().all(|timed| timed.times.iter().all(|time| !timed.may_be_held(*time))) {
+        return None;
+    }
+    let mut requests = Vec::with_capacity(sorted.requests);
+    for (kind, timed) in kinds.iter().enumerate() {
+        for (request, &time) in timed.kind.complete.iter().zip(&timed.times) {
+            let visit = &sorted.visits[*request];
+            let observation = throttling::Observation {
+                replica: visit.instance,
+                start: visit.sent,
+                time,
+                unhindered: timed.quartile,
+                is_slow: timed.may_be_held(time),
+            };
+            requests.push((observation, kind));
+        }
+    }
+    requests.sort_by_key(|(request, _)| (request.replica, request.start));
+    let observations: Vec<_> = requests.iter().map(|(request, _)| *request).collect();
+    let (work, held) = throttling::fit(&observations)?;
+    let mut times = vec![Vec::new(); kinds.len()];
+    for ((request, kind), is_held) in requests.iter().zip(held) {
+        if !is_held {
+            times[*kind].push(request.time);
+        }
+    }
+    Some(Throttling { work, own_times: times.into_iter().map(Bins::new).collect() })
+}
+
 /// The bursts, and how many slow requests of each kind they explain.
-fn fit_bursts(kinds: &[Timed], sorted: &Sorted<'_>) -> Option<(Bursts, Vec<f64>)> {
+fn fit_bursts(kinds: &[Timed], sorted: &Sorted) -> Option<(Bursts, Vec<f64>)> {
+    if kinds.iter().all(|timed| timed.times.iter().all(|time| !timed.is_slow(*time))) {
+        return None;
+    }
     let (mut observations, mut delays) = (Vec::new(), Vec::new());
     for timed in kinds {
         for (request, time) in timed.kind.complete.iter().zip(&timed.times) {
@@ -153,7 +193,7 @@ fn fit_bursts(kinds: &[Timed], sorted: &Sorted<'_>) -> Option<(Bursts, Vec<f64>)
             delays.push((*request, if is_slow { time - timed.median } else { 0.0 }));
         }
     }
-    observations.sort_unstable();
+    observations.sort();
     let found = bursts::fit(&observations)?;
     let wait =
         Bins::new(delays.iter().map(|(_, delay)| *delay).filter(|delay| *delay > 0.0).collect());
@@ -173,7 +213,7 @@ fn fit_bursts(kinds: &[Timed], sorted: &Sorted<'_>) -> Option<(Bursts, Vec<f64>)
 
 /// For each request, the ns since its caller's last call to this replica began, less the delay of
 /// that call; `None` unless it began after that call. `delays` has requests with their delays.
-fn pauses(delays: &[(usize, f64)], sorted: &Sorted<'_>) -> Vec<Option<f64>> {
+fn pauses(delays: &[(usize, f64)], sorted: &Sorted) -> Vec<Option<f64>> {
     let pause = |pair: &[(usize, f64)]| {
         let (last, next) = (&sorted.visits[pair[0].0], &sorted.visits[pair[1].0]);
         let is_sibling = next.caller.is_some() && next.caller == last.caller;
@@ -188,7 +228,7 @@ fn pauses(delays: &[(usize, f64)], sorted: &Sorted<'_>) -> Vec<Option<f64>> {
 /// ones. With the bursts, it then has its traced mean.
 fn calm_times(timed: &Timed, explained: f64) -> Bins {
     let mut times = timed.times.clone();
-    times.sort_by(f64::total_cmp);
+    times.sort_unstable_by(f64::total_cmp);
     let (fast, slow) = times.split_at(times.partition_point(|time| !timed.is_slow(*time)));
     let moved = slow.len().min(explained.round() as usize);
     let evenly = |times: &[f64], count: usize| -> Vec<f64> {

@@ -28,6 +28,8 @@ pub(super) struct Visit {
     pub(super) caller: Option<u32>,
     /// When it began, by the clock of its service; ns.
     pub(super) start: u64,
+    /// When it was sent, by the clock of its caller; ns. Its own span may begin only after a wait.
+    pub(super) sent: u64,
     /// From the start of its caller; ns.
     pub(super) offset: u64,
     /// As the caller saw it; ns.
@@ -257,6 +259,7 @@ impl Builder<'_> {
             instance: if request.origin == Origin::Leaf { 0 } else { span.instance },
             caller: None,
             start: span.start,
+            sent: outer.start,
             offset,
             duration,
             gap: duration.saturating_sub(span.duration),

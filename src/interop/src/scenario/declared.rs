@@ -185,6 +185,7 @@ fn service(name: &str, methods: Option<&BTreeSet<&str>>) -> Service {
         time_inside: OWN_TIME.0 / 5.0,
         operations,
         bursts: None,
+        throttling: None,
     }
 }
 

@@ -5,7 +5,7 @@ use hms_machine::Duration;
 use super::join::Joined;
 use super::text::number;
 use super::{Notes, Options};
-use crate::model::{Model, Role};
+use crate::model::{Model, QUOTA_PERIOD, Role, Service, Throttling};
 use crate::settings::{DeclaredService, Value};
 
 /// Requests per second of all loads together, if the traces tell no rate.
@@ -24,6 +24,9 @@ const WORKERS_FACTOR: f64 = 10.0;
 const UTILIZATION_MAX: f64 = 0.1;
 /// For the same reason, this many requests fit into the CPU quota of 100 ms.
 const REQUESTS_PER_QUOTA: f64 = 40.0;
+
+/// The least CPU limit of a scenario.
+pub(super) const CORES_MIN: f64 = 0.001;
 
 /// A search takes a minute or two if a run has about this many calls.
 const CALLS_PER_RUN: f64 = 20_000.0;
@@ -54,15 +57,23 @@ pub(super) struct ServicePlan<'a> {
     /// Where the number of replicas comes from.
     pub(super) replicas_source: &'static str,
     pub(super) workers: u32,
-    /// CPU time of a request, in ns.
+    /// CPU time of a request, in ns; under `throttled`, of one that is not held.
     pub(super) work: f64,
+    pub(super) throttled: Option<Throttled<'a>>,
     /// Requests per second.
     pub(super) rate: f64,
 }
 
+/// Measured throttling, and the CPU limit in whose terms it is written.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Throttled<'a> {
+    pub(super) measured: &'a Throttling,
+    pub(super) cores: f64,
+}
+
 impl<'a> Plan<'a> {
     pub(super) fn new(
-        model: &Model,
+        model: &'a Model,
         joined: &Joined<'a>,
         options: &Options,
         notes: &mut Notes,
@@ -81,9 +92,22 @@ impl<'a> Plan<'a> {
         let calls: f64 = service_rates.iter().sum();
         let seconds = (CALLS_PER_RUN / calls).clamp(RUN_SECONDS.0, RUN_SECONDS.1) as u64 / 10 * 10;
         let warmup = warmup(joined);
-        let services: Vec<_> = (0..model.services.len())
+        let mut services: Vec<_> = (0..model.services.len())
             .map(|index| plan_service(model, index, joined.declared[index], service_rates[index]))
             .collect();
+        for (service, plan) in model.services.iter().zip(&mut services) {
+            let Some(measured) = &service.throttling else { continue };
+            match throttling_limit(service, measured, plan, options) {
+                Ok(cores) => {
+                    plan.work = measured.work.usual() * cores * QUOTA_PERIOD;
+                    plan.throttled = Some(Throttled { measured, cores });
+                }
+                Err(why) => notes.assumed(format!(
+                    "the throttling of {} does not depend on its load, since {why}",
+                    service.name
+                )),
+            }
+        }
         let unknown = model.services.iter().zip(&services);
         let unknown = unknown.filter(|(_, plan)| plan.replicas_source == "assumed");
         let unknown: Vec<&str> = unknown.map(|(service, _)| service.name.as_str()).collect();
@@ -207,8 +231,42 @@ fn plan_service<'a>(
         workers: (WORKERS_MIN * (WORKERS_FACTOR * in_progress / WORKERS_MIN).ceil().max(1.0))
             as u32,
         work: work.max(1_000.0),
+        throttled: None,
         rate,
     }
+}
+
+/// The cores with which a scenario repeats measured throttling, or why it cannot.
+///
+/// Traces show only the ratio of work and limit. If no file states the limit, it is the one that
+/// goes with the assumed work.
+fn throttling_limit(
+    service: &Service,
+    measured: &Throttling,
+    plan: &ServicePlan<'_>,
+    options: &Options,
+) -> Result<f64, &'static str> {
+    if options.sampling < 1.0 {
+        return Err("the traces have only a part of that");
+    }
+    if plan.is_external {
+        return Err("it has no spans of a server");
+    }
+    if plan.replicas != service.replicas.unwrap_or(1) {
+        return Err("the traces show another number of replicas");
+    }
+    let work_per_core = measured.work.usual() * QUOTA_PERIOD;
+    let Some(cores) = plan.declared.and_then(|declared| declared.cpu_limit) else {
+        let fastest = measured.own_times.iter().map(|times| times.0[0]).fold(f64::MAX, f64::min);
+        return Ok((fastest / 2.0 / work_per_core).clamp(CORES_MIN, 1.0));
+    };
+    let cores = cores.max(CORES_MIN);
+    let operations = || service.operations.iter().map(|operation| operation.requests as f64);
+    let times = operations().zip(&measured.own_times).map(|(count, times)| count * times.mean());
+    if cores * work_per_core > times.sum::<f64>() / operations().sum::<f64>() {
+        return Err("its requests are too short to use up its CPU limit");
+    }
+    Ok(cores)
 }
 
 /// Seconds until every replica has passed its readiness probe or its proxy's health check.

@@ -1,7 +1,7 @@
 use toml::{Table, Value as Toml};
 
 use super::*;
-use crate::model::tests::{PAGE, measured};
+use crate::model::tests::{PAGE, measured, throttled};
 use crate::settings::{DeclaredService, Scope, Setting, System, Value};
 use crate::source::Place;
 
@@ -64,6 +64,26 @@ fn a_call_without_a_configured_timeout_may_take_as_long_as_users_wait() {
     assert_eq!(column(&scenario["service"][0]["operation"][0]["call"], "timeout"), ["20s"]);
     assert_eq!(scenario["stack"].as_str(), Some("my.stack.toml"));
     assert_eq!(stack["extends"].as_str(), Some("istio"));
+}
+
+#[test]
+fn throttling_is_written_as_work_only_where_the_scenario_can_repeat_it() {
+    let model = throttled(40.0, 0.3);
+    // The CPU limit, if the work is measured.
+    let written = |replicas, cpu_limit, sampling| {
+        let web = DeclaredService { cpu_limit, ..declared("web", replicas, &[]) };
+        let manifests = settings(System::Kubernetes, vec![web], Vec::new());
+        let options = Options { sampling, ..Options::new("my") };
+        let service = imported(Some(&model), &manifests, &options).0["service"][0].clone();
+        let is_measured = service["work"].is_table();
+        assert_eq!(service.get("bursts").is_none(), is_measured);
+        is_measured.then(|| service["cpu_limit"].as_float().unwrap())
+    };
+    assert_eq!(written(1, Some(0.05), 1.0), Some(0.05));
+    assert!(written(1, None, 1.0).is_some_and(|cores| (0.03..0.05).contains(&cores)));
+    assert_eq!(written(1, Some(2.0), 1.0), None, "requests of 2 ms cannot use up 200 ms");
+    assert_eq!(written(3, Some(0.05), 1.0), None);
+    assert_eq!(written(1, Some(0.05), 0.5), None);
 }
 
 #[test]

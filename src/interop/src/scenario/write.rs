@@ -2,10 +2,12 @@
 
 use hms_machine::{Bytes, Duration};
 
-use super::plan::{LATENCY, Plan, ServicePlan};
+use super::plan::{CORES_MIN, LATENCY, Plan, ServicePlan, Throttled};
 use super::text::{self, Toml, key, number, quoted};
 use super::{Notes, Options};
-use crate::model::{BIN_WEIGHTS, Bins, Call, Load, Mode, Model, Operation, Role, Service};
+use crate::model::{
+    BIN_WEIGHTS, Bins, Call, Load, Mode, Model, Operation, QUOTA_PERIOD, Role, Service,
+};
 use crate::settings::Autoscaler;
 
 const REPLICAS_PER_HOST: u64 = 8;
@@ -161,11 +163,24 @@ impl Writer<'_> {
         }
         out.set_with("replicas", plan.replicas, plan.replicas_source);
         out.set_with("workers", plan.workers, "assumed");
-        out.set_with("work", text::time(plan.work), "assumed");
+        if let Some(Throttled { measured, cores }) = plan.throttled {
+            let in_nanos =
+                |(quotas, chance): &(f64, f64)| (quotas * cores * QUOTA_PERIOD, 100.0 * chance);
+            let work = text::empirical(measured.work.0.iter().map(in_nanos));
+            out.set_with(
+                "work",
+                work,
+                "measured from its throttling, in proportion to `cpu_limit`",
+            );
+        } else {
+            out.set_with("work", text::time(plan.work), "assumed");
+        }
+        if let Some(cores) = plan.declared.and_then(|declared| declared.cpu_limit) {
+            out.set_with("cpu_limit", format!("{:?}", cores.max(CORES_MIN)), "read");
+        } else if let Some(Throttled { cores, .. }) = plan.throttled {
+            out.set_with("cpu_limit", number(cores), "assumed: change it only with `work`");
+        }
         if let Some(declared) = plan.declared {
-            if let Some(cores) = declared.cpu_limit {
-                out.set_with("cpu_limit", format!("{:?}", cores.max(0.001)), "read");
-            }
             if let Some(limit) = declared.memory_limit {
                 let size = format!("\"{} MiB\"", limit.0.div_ceil(1 << 20));
                 out.set_with("memory.base", size, "read: its limit");
@@ -177,7 +192,7 @@ impl Writer<'_> {
                 notes.ignored(format!("the autoscaler of {name}, but for its minimum: {why}"));
             }
         }
-        if let Some(bursts) = &service.bursts {
+        if let (Some(bursts), None) = (&service.bursts, plan.throttled) {
             let waits =
                 bursts.wait.0.into_iter().zip(BIN_WEIGHTS.map(|weight| weight * bursts.chance));
             let spared = (0.0, 100.0 * (1.0 - bursts.chance));
@@ -185,19 +200,20 @@ impl Writer<'_> {
             out.set("bursts.for", exponential(bursts.length));
             out.set("bursts.wait", text::empirical([spared].into_iter().chain(waits)));
         }
-        for operation in &service.operations {
-            self.operation(operation, plan);
+        for (index, operation) in service.operations.iter().enumerate() {
+            let unheld = plan.throttled.map(|throttled| &throttled.measured.own_times[index]);
+            self.operation(operation, unheld.unwrap_or(&operation.own_time), plan);
         }
     }
 
-    fn operation(&mut self, operation: &Operation, plan: &ServicePlan<'_>) {
+    fn operation(&mut self, operation: &Operation, own_time: &Bins, plan: &ServicePlan<'_>) {
         let is_measured = self.is_measured();
         let calls: Vec<String> = operation.calls.iter().map(|call| self.call(call)).collect();
         let out = &mut self.out;
         out.table("[[service.operation]]", "");
         out.set("name", quoted(&operation.name));
         let simulated = plan.work + 2.0 * LATENCY;
-        let wait = Bins(operation.own_time.0.map(|time| (time - simulated).max(0.0)));
+        let wait = Bins(own_time.0.map(|time| (time - simulated).max(0.0)));
         match text::distribution(&wait) {
             Some(wait) if is_measured => out.set("wait", wait),
             Some(wait) => out.set_with("wait", wait, "assumed"),

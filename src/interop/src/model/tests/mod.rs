@@ -1,5 +1,7 @@
+mod throttling;
 mod truth;
 
+pub(crate) use self::throttling::throttled;
 use super::*;
 use crate::traces;
 
