@@ -21,7 +21,7 @@ const CALLS: u64 = 12;
 const SERVICES: u64 = 30;
 
 /// The table has the median of so many measurements.
-const REPETITIONS: usize = 5;
+const REPETITIONS: usize = 11;
 /// With this flag and a file, the program is one measurement.
 const IMPORT_FLAG: &str = "--import";
 
@@ -67,17 +67,23 @@ fn main() -> Result<(), Box<dyn Error>> {
             costs[0].push(mean_cost(&files[0].1, 10)?);
             costs[1].push(mean_cost(&files[1].1, 1)?);
         }
-        let medians = costs.map(|mut costs| {
-            costs.sort_by(|one, other| one.0.total_cmp(&other.0));
-            costs[REPETITIONS / 2]
-        });
-        for ((count, path), (seconds, peak)) in files.iter().zip(medians) {
-            let (size, ratio) = (fs::metadata(path)?.len() / 1_000_000, seconds / medians[0].0);
+        for ((count, path), own) in files.iter().zip(&costs) {
+            let size = fs::metadata(path)?.len() / 1_000_000;
+            let seconds = median(own.iter().map(|cost| cost.0));
+            // A machine's speed drifts, so each time is compared with its neighbour.
+            let ratio = median(own.iter().zip(&costs[0]).map(|(cost, small)| cost.0 / small.0));
+            let peak = own.iter().filter_map(|cost| cost.1).max();
             let peak = peak.map_or("unknown".to_owned(), |peak| peak.to_string());
             println!("| {format} | {count} | {size} | {seconds:.3} | {ratio:.1} | {peak} |");
         }
     }
     Ok(())
+}
+
+fn median(values: impl Iterator<Item = f64>) -> f64 {
+    let mut values: Vec<f64> = values.collect();
+    values.sort_by(f64::total_cmp);
+    values[values.len() / 2]
 }
 
 /// Imports a file so many times, each in a new process as the command does. A process that has
