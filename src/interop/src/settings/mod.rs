@@ -12,6 +12,7 @@ mod istio;
 mod kubernetes;
 pub mod names;
 mod nginx;
+mod proxy;
 mod recorder;
 mod resilience4j;
 mod routing;

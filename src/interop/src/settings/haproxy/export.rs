@@ -6,7 +6,8 @@ use super::syntax::Line;
 use super::{limited, or, parse_all, read, recognize};
 use crate::error::BadInput;
 use crate::settings::directives::{Edits, indentation, time_text};
-use crate::settings::targets::{self, Readings, Target};
+use crate::settings::proxy::Proxy;
+use crate::settings::targets::Target;
 use crate::settings::{Export, Request, SystemSettings, Value};
 use crate::source::Source;
 
@@ -20,44 +21,33 @@ const REDISPATCH: [(&str, &str); 2] =
     [("other", "option redispatch 1"), ("same", "no option redispatch")];
 
 pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadInput> {
-    let mut export = Export::default();
-    let mut sources: Vec<&Source> = request.files.iter().filter(|file| recognize(file)).collect();
-    let mut before = read_new(&sources)?;
-    let mut targets = targets::assign_to_backends(request, &before, "backend", &mut export);
-    let fragment;
-    if request.files.is_empty() {
-        fragment = empty_backends(&targets);
-        sources = vec![&fragment];
-        before = read_new(&sources)?;
-    }
-    let sections = parse_all(&sources)?;
+    let proxy =
+        Proxy { name: "HAProxy", backend_word: "backend", recognize, read, empty_fragment, edit };
+    proxy.export(request)
+}
+
+fn edit(
+    request: &Request<'_>,
+    sources: &[&Source],
+    targets: &mut [Target<String>],
+    export: &mut Export,
+) -> Result<Edits, BadInput> {
+    let sections = parse_all(sources)?;
     let backends = backends::resolve(&sections, &mut SystemSettings::default())?;
     let mut edits = Edits::default();
-    for target in &mut targets {
+    for target in targets {
         if let Some(backend) = backends.iter().find(|backend| backend.name() == target.part.id) {
-            let (edits, export) = (&mut edits, &mut export);
-            let mut editor = Editor { request, backend, target, edits, export };
+            let mut editor = Editor { request, backend, target, edits: &mut edits, export };
             editor.write_calls();
             editor.write_conditions();
             editor.write_checks();
             editor.write_limits();
         }
     }
-    let edited = edits.apply(&sources);
-    let after = read_new(&Vec::from_iter(&edited))?;
-    let readings = Readings { before: &before, after: &after };
-    targets::report(request, &targets, &readings, "HAProxy", &mut export);
-    export.files = targets::changed_files(request, &sources, edited);
-    Ok(export)
+    Ok(edits)
 }
 
-fn read_new(sources: &[&Source]) -> Result<SystemSettings, BadInput> {
-    let mut found = SystemSettings::default();
-    read(sources, &mut found)?;
-    Ok(found)
-}
-
-fn empty_backends(targets: &[Target<String>]) -> Source {
+fn empty_fragment(targets: &[Target<String>]) -> Source {
     let mut text = String::from("# Put these lines into your backends, above their servers.\n");
     for target in targets {
         text += &format!("\nbackend {}\n    mode http\n    default-server\n", target.part.id);

@@ -7,7 +7,8 @@ use super::syntax::Directive;
 use super::{parse_all, read, recognize};
 use crate::error::BadInput;
 use crate::settings::directives::{Edits, indentation, time_text};
-use crate::settings::targets::{self, Readings, Target};
+use crate::settings::proxy::Proxy;
+use crate::settings::targets::Target;
 use crate::settings::{Export, Request, SystemSettings, Value};
 use crate::source::Source;
 
@@ -20,43 +21,32 @@ const METHODS: [(&str, &str); 4] = [
 ];
 
 pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadInput> {
-    let mut export = Export::default();
-    let mut sources: Vec<&Source> = request.files.iter().filter(|file| recognize(file)).collect();
-    let mut before = read_new(&sources)?;
-    let mut targets = targets::assign_to_backends(request, &before, "upstream", &mut export);
-    let fragment;
-    if request.files.is_empty() {
-        fragment = empty_blocks(&targets);
-        sources = vec![&fragment];
-        before = read_new(&sources)?;
-    }
-    let files = parse_all(&sources)?;
+    let proxy =
+        Proxy { name: "nginx", backend_word: "upstream", recognize, read, empty_fragment, edit };
+    proxy.export(request)
+}
+
+fn edit(
+    request: &Request<'_>,
+    sources: &[&Source],
+    targets: &mut [Target<String>],
+    export: &mut Export,
+) -> Result<Edits, BadInput> {
+    let files = parse_all(sources)?;
     let routes = routes::resolve(&files, &mut SystemSettings::default())?;
     let services = services::group(&routes, &mut SystemSettings::default())?;
     let mut edits = Edits::default();
-    for target in &mut targets {
+    for target in targets {
         if let Some(service) = services.get(&target.part.id) {
-            let (edits, export) = (&mut edits, &mut export);
-            let mut editor = Editor { request, service, target, edits, export };
+            let mut editor = Editor { request, service, target, edits: &mut edits, export };
             editor.write_locations();
             editor.write_upstream();
         }
     }
-    let edited = edits.apply(&sources);
-    let after = read_new(&Vec::from_iter(&edited))?;
-    let readings = Readings { before: &before, after: &after };
-    targets::report(request, &targets, &readings, "nginx", &mut export);
-    export.files = targets::changed_files(request, &sources, edited);
-    Ok(export)
+    Ok(edits)
 }
 
-fn read_new(sources: &[&Source]) -> Result<SystemSettings, BadInput> {
-    let mut found = SystemSettings::default();
-    read(sources, &mut found)?;
-    Ok(found)
-}
-
-fn empty_blocks(targets: &[Target<String>]) -> Source {
+fn empty_fragment(targets: &[Target<String>]) -> Source {
     let mut text = String::from("# Put these settings into your upstreams and locations.\n");
     let mut locations = String::new();
     for name in targets.iter().map(|target| &target.part.id) {
