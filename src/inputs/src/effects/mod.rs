@@ -26,10 +26,13 @@ pub struct NoEffect {
     pub because: String,
 }
 
+/// Parameters of the backoff before a retry.
+const OF_BACKOFF: [&str; 4] = ["retry.pause", "retry.factor", "retry.pause_max", "retry.jitter"];
+
 /// Parameters that matter only while a number is above a value: the parameters, the number, and
 /// that value.
 const ABOVE: [(&[&str], &str, f64); 7] = [
-    (&["retry.pause", "retry.factor", "retry.pause_max", "retry.jitter"], "retry.attempts", 1.0),
+    (&OF_BACKOFF, "retry.attempts", 1.0),
     (&["active_check.error_limit"], "active_check.observe", 0.0),
     (
         &["supervisor.probe_every", "supervisor.probe_failures", "supervisor.verify_successes"],
@@ -92,8 +95,11 @@ pub fn changed_without_effect(stack: &Configuration, scenarios: &[&Scenario]) ->
         .last()
         .and_then(|system| StackSource::named(Path::new(""), system).ok()?.read().ok());
     let inherited = built_in.map(|files| parameters(files.configuration())).unwrap_or_default();
+    // So does the imported stack of a system that does not retry, for its backoff.
+    let keeps_backoff = !stack.systems.is_empty() && stack.retry.attempts == 1;
     let is_changed = |parameter: &(Tunable, Value)| {
-        parameter.1 != parameter.0.default && !inherited.contains(parameter)
+        let is_kept = keeps_backoff && OF_BACKOFF.contains(&parameter.0.name);
+        parameter.1 != parameter.0.default && !inherited.contains(parameter) && !is_kept
     };
     let mut found = Vec::new();
     for (Tunable { name, .. }, _) in parameters(stack).into_iter().filter(is_changed) {
@@ -263,6 +269,15 @@ mod tests {
                 .contains("contract")
         );
         assert_eq!(because(&[], "breaker.failure_ratio"), None);
+    }
+
+    #[test]
+    fn a_real_system_that_does_not_retry_may_state_the_backoff_that_it_would_have() {
+        let idle = |system: &str| {
+            let text = format!("{system}\nretry = {{ attempts = 1, pause = \"25ms\" }}");
+            changed_without_effect(&hms_trial::parse_stack(&text).unwrap(), &[]).len()
+        };
+        assert_eq!((idle("system = \"gateway-api\""), idle("")), (0, 1));
     }
 
     #[test]
