@@ -183,6 +183,26 @@ fn all_kinds_of_a_method_get_its_change_and_the_verdict_is_measured_for_that() {
 }
 
 #[test]
+fn changes_whose_written_part_does_harm_are_refused() {
+    let bench = Bench::new();
+    bench.write("haproxy.cfg", HAPROXY);
+    evolve(&bench, "haproxy.cfg", ERRORS);
+    // Whatever the search has found: HAProxy takes only the timeout, which few responses meet.
+    let mut stored: serde_json::Value =
+        serde_json::from_str(&read(&bench, "evolved/recommendation.json")).unwrap();
+    stored["changes"] =
+        json!("[[override]]\nto = \"store\"\ntimeout = \"1ms\"\noutlier.enabled = true\n");
+    bench.write("evolved/recommendation.json", &stored.to_string());
+
+    let refused = hms(&bench, "export evolved --to haproxy --patch haproxy.cfg --out changes.diff");
+    refused.fails(7, &["nothing was written", "significantly worse", "outlier.enabled = true"]);
+    assert!(!bench.path("changes.diff").exists());
+    let fragment = hms(&bench, "export evolved --to haproxy");
+    fragment.fails(7, &["significantly worse"]);
+    assert_eq!(fragment.stdout, "");
+}
+
+#[test]
 fn a_folder_without_confirmed_changes_says_what_it_holds() {
     let bench = Bench::new();
     let export = |folder: &str| hms(&bench, &format!("export {folder} --to haproxy"));
