@@ -29,6 +29,8 @@ impl Node {
         };
         // A host that may get a replica has to know the endpoints by then.
         let has_replicas = |node: NodeId| !assignments.slots_of(node).is_empty();
+        // Only replicas and clients make calls.
+        let calls = |node: &NodeId| directory.nodes[node.index()].edge || has_replicas(*node);
         if let Some((report, ready)) = endpoints.report(cx.now)
             && has_replicas(*id)
         {
@@ -36,8 +38,6 @@ impl Node {
                 peers.local(*agent, ready.contains(agent), false);
             }
             let (number, ready) = ((life.incarnation, report), Arc::new(ready.to_vec()));
-            // Only replicas and clients make calls.
-            let calls = |node: &NodeId| directory.nodes[node.index()].edge || has_replicas(*node);
             for node in (0..directory.nodes.len())
                 .map(NodeId::from_index)
                 .filter(|node| node != id && calls(node))
@@ -45,9 +45,12 @@ impl Node {
                 cx.send(node, StackMessage::Endpoints { number, ready: Arc::clone(&ready) });
             }
         }
-        for host in
-            endpoints.expire(cx.now).into_iter().filter(|host| host != id && has_replicas(*host))
-        {
+        let silent = endpoints.expire(cx.now);
+        // An empty host gets no reports, so their absence tells it nothing.
+        if !calls(id) {
+            return;
+        }
+        for host in silent.into_iter().filter(|host| host != id && has_replicas(*host)) {
             if peers.report(host, true) {
                 cx.record(Record::Suspected(host));
             }

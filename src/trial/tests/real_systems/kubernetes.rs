@@ -1,6 +1,6 @@
 //! `kubernetes` and `istio`.
 
-use hms_machine::AgentId;
+use hms_machine::{AgentId, Record};
 use hms_trial::{Outcome, TraceKind};
 
 use super::{attempts, error_rate, failed, run, stack, three_replicas};
@@ -143,4 +143,16 @@ fn the_replica_of_a_dead_node_leaves_the_endpoints_after_the_grace_period() {
     // 40 to 50 s after the crash, with a third of 20 requests a second.
     assert!((230..=370).contains(&with("")), "{}", with(""));
     assert!(with("endpoints.node_grace = \"1h\"") > 650);
+}
+
+#[test]
+fn a_host_without_replicas_suspects_nobody() {
+    let scenario = three_replicas(130, "").replace("nodes = 3", "nodes = 5");
+    for name in ["kubernetes", "istio"] {
+        let trace = run(&scenario, stack(name, ""), 1).recorder.trace;
+        let suspicions = trace.iter().filter(|row| {
+            matches!(row.kind, TraceKind::Stack { record: Record::Suspected(_), .. })
+        });
+        assert_eq!(suspicions.count(), 0, "{name}");
+    }
 }
