@@ -15,7 +15,7 @@ import subprocess
 import sys
 import tempfile
 import tomllib
-from dataclasses import astuple, dataclass
+from dataclasses import astuple, dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -31,6 +31,8 @@ SIMULATED_FAULTS: dict[str, dict[str, Any]] = {
 VERSIONS = ("original", "patched")
 LATENESS_MAX = 0.25
 """A run in which a request is sent so many seconds late measures the machine, and is repeated."""
+CHECK_SECONDS = 2
+"""Between two health checks of the original HAProxy."""
 
 
 @dataclass(frozen=True)
@@ -45,7 +47,7 @@ class Plan:
     evolve_flags: tuple[str, ...]
 
 
-FULL = Plan(40, Schedule(load=40, warmup=5, fault_at=10, fault_for=15), 3, 2, 10, ())
+FULL = Plan(40, Schedule(load=40, warmup=5, fault_at=10, fault_for=15), 6, 2, 40, ())
 SHORT = Plan(6, Schedule(load=9, warmup=1, fault_at=1, fault_for=8), 1, 0, 1, ("--trials", "300"))
 
 
@@ -175,9 +177,12 @@ def prove(hms: str, folder: Path, proxy: str, plan: Plan, seed: int) -> list[Row
     real = []
     for number in range(1, plan.real_runs + 1):
         print(f"{proxy}: real faults, run {number} of {plan.real_runs}", file=sys.stderr)
+        # A fault costs more the later a check sees it, so the runs cover a whole interval evenly.
+        phase = (number - 0.5) / plan.real_runs
+        schedule = replace(plan.schedule, lead=CHECK_SECONDS * (1 + phase))
         for repeat in range(1 + plan.repeats):
             logs = folder / f"real/{number}-{repeat}"
-            figures, late = asyncio.run(measure(logs, proxy, texts, plan.schedule, seed + number))
+            figures, late = asyncio.run(measure(logs, proxy, texts, schedule, seed + number))
             load = f"load average {os.getloadavg()[0]:.1f}"
             print(f"  requests were up to {1000 * late:.0f} ms late; {load}", file=sys.stderr)
             if late <= LATENESS_MAX:

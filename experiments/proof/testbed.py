@@ -50,6 +50,8 @@ class Schedule:
     warmup: int
     fault_at: int
     fault_for: int
+    lead: float = 0.0
+    """From the start of the proxy, and so of its health checks, to that of the load."""
 
 
 @dataclass(frozen=True)
@@ -183,10 +185,12 @@ class Testbed:
             backends = [self.start_backend(port) for port in BACKEND_PORTS]
             for port in BACKEND_PORTS:
                 await self.wait_until_listening(port)
-            self.start_proxy(proxy, configuration)
-            await self.wait_until_listening(PROXY_PORT)
             if started:
                 await started.wait()
+            self.start_proxy(proxy, configuration)
+            await asyncio.gather(
+                self.wait_until_listening(PROXY_PORT), asyncio.sleep(schedule.lead)
+            )
             async with asyncio.TaskGroup() as tasks:
                 if fault:
                     tasks.create_task(self.inject(fault, backends[0], schedule))
