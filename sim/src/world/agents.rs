@@ -98,6 +98,8 @@ pub(crate) struct Instance {
     pub(super) busy: u32,
     /// Requests that wait on a process that is stuck.
     pub(super) stuck: Vec<JobKey>,
+    /// Whether a readiness probe waits on it too.
+    pub(super) has_stuck_probe: bool,
     /// Everything accepted and still without a response.
     pub(super) accepted: Vec<JobKey>,
     /// What is on the host's disk.
@@ -167,6 +169,7 @@ impl Instance {
             waiting: VecDeque::new(),
             busy: 0,
             stuck: Vec::new(),
+            has_stuck_probe: false,
             accepted: Vec::new(),
             state: StateFile::new(entry, snapshot),
             built: Term::default(),
@@ -485,6 +488,7 @@ impl<M: Machine> World<M> {
         instance.life += 1;
         instance.waiting.clear();
         instance.stuck.clear();
+        instance.has_stuck_probe = false;
         instance.busy = 0;
         // A stuck process is gone with its life; what lives in the software or its data comes back
         // with the next one.

@@ -232,7 +232,7 @@ pub(crate) struct Reply {
     pub(crate) service: ServiceId,
     pub(crate) trace: u64,
     pub(crate) outcome: CallOutcome,
-    /// Of an error: where it comes from.
+    /// Of an error or a refusal: where it comes from.
     pub(crate) origin: Origin,
     /// Somewhere below, a fallback response stood in for a service.
     pub(crate) degraded: bool,

@@ -497,6 +497,7 @@ impl<M: Machine> World<M> {
         for job in std::mem::take(&mut self.instances[id.index()].stuck) {
             self.job_worked(job, kernel);
         }
+        self.answer_stuck_probe(id, kernel);
         self.stop_if_idle(id, kernel);
     }
 }

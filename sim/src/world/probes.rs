@@ -1,6 +1,7 @@
 //! Probes of a node to its own agents.
 //!
 //! Liveness and readiness are answered by the process at no cost; a stuck one responds to neither.
+//! Readiness is asked over a connection, which waits and is answered when the process runs again.
 //! A probe of work is a synthetic request that has the work and wait of the service's first
 //! operation. It goes through the agent's own queue, workers and processor, fails and hangs like
 //! any other, and leaves no trace: it calls no other service, writes nothing and belongs to no
@@ -32,10 +33,20 @@ impl<M: Machine> World<M> {
         }
         let (stuck, ready) = (agent.hangs(), agent.ready());
         match probe {
-            Probe::Liveness | Probe::Readiness if stuck => {}
+            Probe::Liveness if stuck => {}
+            Probe::Readiness if stuck => self.instances[id.index()].has_stuck_probe = true,
             Probe::Liveness => self.probed(id, probe, true, Duration::ZERO, kernel),
             Probe::Readiness => self.probed(id, probe, ready, Duration::ZERO, kernel),
             Probe::Work => self.probe_work(id, kernel),
+        }
+    }
+
+    /// A process that was stuck responds to the readiness probe that has waited for it.
+    pub(super) fn answer_stuck_probe(&mut self, id: InstanceId, kernel: &mut Kernel) {
+        let agent = &mut self.instances[id.index()];
+        if std::mem::take(&mut agent.has_stuck_probe) {
+            let ready = agent.ready();
+            self.probed(id, Probe::Readiness, ready, Duration::ZERO, kernel);
         }
     }
 

@@ -241,12 +241,9 @@ impl<M: Machine> World<M> {
         kernel: &mut Kernel,
     ) {
         let blame = Some(Blame::new(self.service_of(request.agent), reason));
-        self.reply(
-            node,
-            from,
-            Reply { blame, ..self.reply_to(request, CallOutcome::Refused) },
-            kernel,
-        );
+        let origin = hms_machine::Origin::of_refusal(reason);
+        let reply = Reply { blame, origin, ..self.reply_to(request, CallOutcome::Refused) };
+        self.reply(node, from, reply, kernel);
     }
 
     pub(super) fn reply_to(&self, request: &Request, outcome: CallOutcome) -> Reply {

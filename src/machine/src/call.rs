@@ -1,7 +1,7 @@
 //! Calls as their caller's node sees them, and requests as the node of the agent that is called
 //! sees them.
 
-use crate::{AgentId, Duration, Instant, NodeId, ServiceId};
+use crate::{AgentId, Duration, Instant, NodeId, Reason, ServiceId};
 
 /// The id of a call, the same for all its attempts; unique among the calls in progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -97,7 +97,7 @@ pub struct CallEnd {
     pub agent: AgentId,
     /// How it went.
     pub outcome: CallOutcome,
-    /// Of an error: where it comes from, as far as the response shows.
+    /// Of an error or a refusal: where it comes from, as far as the response shows.
     pub origin: Origin,
     /// From dispatch to end.
     pub elapsed: Duration,
@@ -146,6 +146,17 @@ pub enum Origin {
     /// Something that the callee called in turn failed, did not respond, or was not called (for
     /// example because of an open breaker). The callee works.
     Dependency,
+    /// Of a refusal: the callee runs, but its queue is full or it sheds load. An HTTP server accepts
+    /// the connection and responds with 503.
+    Overload,
+}
+
+impl Origin {
+    /// The origin of a refusal for this reason at the callee's node.
+    pub fn of_refusal(reason: Reason) -> Origin {
+        let cannot_connect = matches!(reason, Reason::NotReady | Reason::Handles);
+        if cannot_connect { Origin::Callee } else { Origin::Overload }
+    }
 }
 
 /// A response that replaces the service's own.

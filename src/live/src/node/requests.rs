@@ -159,7 +159,8 @@ impl Driver {
 
     fn turn_away(&mut self, job: &Job, reason: Reason) {
         self.observe(Observation::Call(CallStep::Refused(job.work.attempt, reason)));
-        self.reply(job, Reply::empty(job.work.attempt, CallOutcome::Refused));
+        let refusal = Reply::empty(job.work.attempt, CallOutcome::Refused);
+        self.reply(job, Reply { origin: Origin::of_refusal(reason), ..refusal });
     }
 
     fn reply(&mut self, job: &Job, reply: Reply) {

@@ -18,9 +18,15 @@ use crate::evaluation::Combination;
 use crate::genes::Range;
 
 /// Components and parameters that are searched only if a campaign names them: in most scenarios
-/// they change nothing for clients.
-const NAMED_ONLY: &[&str] =
-    &["metrics", "rollout", "optimizer", "guard.doubt_monitor", "placement.move_back"];
+/// they change nothing for clients, or they describe a system and are no choice.
+const NAMED_ONLY: &[&str] = &[
+    "metrics",
+    "rollout",
+    "optimizer",
+    "guard.doubt_monitor",
+    "placement.move_back",
+    "retry.overload_as_error",
+];
 /// How far numbers may move if a campaign does not say.
 const REACH: f64 = 10.0;
 /// Probability of stopping a candidate wrongly if a campaign does not say.

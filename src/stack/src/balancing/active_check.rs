@@ -66,21 +66,22 @@ pub enum CheckAction {
 }
 
 impl ActiveChecks {
-    /// Checks `replicas` replicas, all of which count as up. The first checks are spread over one
-    /// interval.
+    /// Checks `replicas` replicas, all of which count as up.
     pub fn new(configuration: ActiveCheckConfiguration, replicas: usize, now: Instant) -> Self {
-        let count = if configuration.enabled { replicas as u64 } else { 0 };
-        let first = |position: u64| {
-            now.saturating_add(configuration.interval.saturating_mul(position) / count)
-        };
-        let replica = |position| Replica {
-            up: true,
-            contrary: 0,
-            errors: 0,
-            sent: None,
-            due: first(position),
-        };
-        ActiveChecks { configuration, replicas: (0..count).map(replica).collect() }
+        let mut checks = ActiveChecks { configuration, replicas: Vec::new() };
+        checks.resize(replicas, now);
+        checks
+    }
+
+    /// Spreads the first checks evenly over the next interval. `phase`, from 0 to 1, is the place of
+    /// the first replica in it. It should be drawn, since a real fault begins at any point between
+    /// two checks.
+    pub fn start(&mut self, now: Instant, phase: f64) {
+        let count = self.replicas.len() as f64;
+        for (position, replica) in self.replicas.iter_mut().enumerate() {
+            let share = (phase + position as f64 / count).fract();
+            replica.due = now.saturating_add(self.configuration.interval.mul_f64(share));
+        }
     }
 
     /// Checks so many replicas from now on. Added ones count as up, and are checked at once.

@@ -53,6 +53,9 @@ parameters! {
             "Tries again after an error response.";
         refusals: bool = switch(true),
             "Tries again after a refusal (no process listens, queue full, load shed).";
+        overload_as_error: bool = switch(false),
+            "A full queue and shed load count as error responses and not as refusals, for retries \
+             and health checks alike. An HTTP proxy sees them as status 503 (HAProxy, nginx).";
         timeouts: bool = switch(true),
             "Tries again after a timeout; the work may have been done, so calls must be safe to \
              repeat.";

@@ -1,5 +1,8 @@
 //! `haproxy` and `nginx`, and the connection limits that `istio` shares with them.
 
+use hms_machine::{Duration, Instant, Record};
+use hms_trial::TraceKind;
+
 use super::{attempts, error_rate, failed, run, stack, three_replicas};
 
 const DOWN: &str = r#"{ kind = "replica_down", at = "10s", for = "1h", target = { service = "api", replica = 0 } }"#;
@@ -51,8 +54,7 @@ fn nginx_takes_a_frozen_server_out_only_if_it_times_out_before_the_client_gives_
         error_rate(&run(&scenario, stack("nginx", ""), 1))
     };
     let (patient, impatient) = (with_patience("2s"), with_patience("500ms"));
-    // A third of the requests fail until the frozen server's queue is full and it refuses them.
-    assert!(patient < 0.01 && impatient > 0.1, "{patient} {impatient}");
+    assert!(patient < 0.01 && impatient > 0.3, "{patient} {impatient}");
 }
 
 #[test]
@@ -80,6 +82,57 @@ cluster = { nodes = 3 }
 service = [{ name = "api", replicas = 3, workers = 1, queue = 100, work = "100ms", startup = "0s" }]
 load = [{ service = "api", arrivals = { kind = "regular", rate = "60/s" }, timeout = "500ms", deadline = "2s" }]
 "#;
+
+#[test]
+fn a_full_queue_is_an_error_response_that_proxies_neither_retry_nor_count_by_default() {
+    let slow = r#"{ kind = "regression", factor = 1000, at = "10s", for = "1h", target = { service = "api", replica = 0 } }"#;
+    let scenario = three_replicas(70, slow)
+        .replace("work = ", "workers = 1, queue = 1, work = ")
+        .replace("500ms", "5s");
+    for name in ["haproxy", "nginx"] {
+        let with = |changes: &str| run(&scenario, stack(name, changes), 1);
+        // The slow replica gets 6.7 requests a second, and serves one.
+        let plain = with("");
+        assert!(error_rate(&plain) > 0.25 && attempts(&plain) == 1.0, "{name}");
+        assert!(attempts(&with("retry.errors = true")) > 1.0, "{name}");
+        assert!(attempts(&with("retry.overload_as_error = false")) > 1.0, "{name}");
+    }
+}
+
+#[test]
+fn a_retry_at_the_same_server_keeps_its_connection() {
+    let scenario = three_replicas(70, DOWN).replace("20/s", "300/s");
+    let limited = stack("haproxy", "connections = { enabled = true, per_replica = 1 }");
+    // One request at a time holds the dead server's connection, for three retries of a second each.
+    let lost = failed(&run(&scenario, limited, 1));
+    assert!((18..=21).contains(&lost), "{lost}");
+}
+
+#[test]
+fn a_fault_begins_at_any_point_between_two_health_checks() {
+    let scenario = three_replicas(30, DOWN);
+    let lost =
+        |seed| failed(&run(&scenario, stack("haproxy", "active_check.enabled = true"), seed));
+    let losses: Vec<u64> = (1..=20).map(lost).collect();
+    // Detection takes 4 to 6 s, with a third of 20 requests a second.
+    assert!(losses.iter().all(|lost| (26..=41).contains(lost)), "{losses:?}");
+    assert!(losses.iter().any(|lost| *lost < 31), "{losses:?}");
+    assert!(losses.iter().any(|lost| *lost > 36), "{losses:?}");
+}
+
+#[test]
+fn a_health_check_passes_if_a_frozen_server_runs_again_before_its_timeout() {
+    let scenario = three_replicas(30, &DOWN.replace("replica_down", "hang").replace("1h", "1.5s"));
+    let checks = "active_check = { enabled = true, fall = 1, rise = 30 }";
+    for seed in 1..=10 {
+        let trace = run(&scenario, stack("haproxy", checks), seed).recorder.trace;
+        let ejected = trace
+            .iter()
+            .filter(|row| row.at > Instant::ZERO + Duration::from_secs(10))
+            .any(|row| matches!(row.kind, TraceKind::Stack { record: Record::Ejected(_), .. }));
+        assert!(!ejected, "seed {seed}");
+    }
+}
 
 #[test]
 fn a_queue_in_the_caller_keeps_the_replicas_working_for_requests_that_still_count() {

@@ -2,8 +2,8 @@
 //! and where a retry may go.
 
 use hms_machine::{
-    AgentId, Call, CallEnd, CallOutcome, Cause, Component, Directory, Duration, Instant, Reason,
-    Record, ServiceId,
+    AgentId, Call, CallEnd, CallId, CallOutcome, Cause, Component, Directory, Duration, Instant,
+    Reason, Record, ServiceId,
 };
 
 use super::{Calls, Cx, Placement};
@@ -80,6 +80,17 @@ impl Calls {
             rules
         } else {
             RetryConfiguration { pause: Duration::ZERO, ..rules }
+        }
+    }
+
+    /// Keeps the connection of a failed attempt for its retry, if one follows. Without a redispatch,
+    /// HAProxy does not give a server's slot to a queued request (`stream_choose_redispatch`).
+    pub(super) fn reserve_connection(&mut self, call: CallId, position: usize) {
+        if let Some(open) = self.open.get_mut(&call)
+            && open.in_flight.is_empty()
+        {
+            open.reserved = Some(position);
+            self.callees[open.service].connections.acquire(position);
         }
     }
 

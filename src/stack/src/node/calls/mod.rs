@@ -27,7 +27,7 @@ use super::cluster_view::ClusterView;
 use super::comparisons::{self, Comparisons};
 use super::message::StackMessage;
 use super::peers::Standing;
-use crate::balancing::{Candidate, OutlierCause, OutlierVerdict, PeakLatency};
+use crate::balancing::{Candidate, OutlierCause, OutlierVerdict, PeakLatency, RetryTarget};
 use crate::breaker::{
     BreakerKey, BreakerOutcome, BreakerPhase, Ended, FallbackProgress, Registry, Transition,
 };
@@ -39,6 +39,7 @@ use backends::record_health;
 use placement::Placement;
 
 const TRIP: Purpose = Purpose::named("stack/breaker");
+const CHECK_PHASE: Purpose = Purpose::named("stack/check-phase");
 
 /// How often abandoned calls are removed; this is checked when another call begins.
 const SWEEP_EVERY: Duration = Duration::from_secs(5);
@@ -140,6 +141,8 @@ struct OpenCall {
     tried: Vec<AgentId>,
     /// The attempt, while it waits for a connection.
     queued: Option<Call>,
+    /// The position of the replica whose connection it keeps for its retry.
+    reserved: Option<usize>,
     /// When its caller gives up.
     deadline: Instant,
 }
@@ -197,10 +200,13 @@ impl Calls {
         // The limits of a service count from the start of the node, whenever the first call to it
         // comes.
         let agents = &view.directory.services[call.service.index()].agents;
-        if self
-            .callees
-            .meet(call.service, || Callee::new(view.configuration, agents.len(), self.booted))
-        {
+        let new_callee = || {
+            let mut callee = Callee::new(view.configuration, agents.len(), self.booted);
+            let phase = cx.draw_at(CHECK_PHASE, call.service.index() as u64).uniform();
+            callee.active.start(cx.now, phase);
+            callee
+        };
+        if self.callees.meet(call.service, new_callee) {
             self.schedule_checks();
         }
         self.callees[call.service]
@@ -225,8 +231,12 @@ impl Calls {
             not_in: None,
             tried: Vec::new(),
             queued: None,
+            reserved: None,
             deadline: call.deadline,
         });
+        if let Some(position) = open.reserved.take() {
+            self.callees[call.service].connections.release(position);
+        }
         // The request is quarantined, but its caller has sent it again.
         if self.quarantine.admit(call.trace, cx.now) == Admission::Refuse {
             cx.because(Reason::Quarantine);
@@ -268,6 +278,11 @@ impl Calls {
     /// An attempt has ended.
     pub(crate) fn ended(&mut self, end: CallEnd, view: ClusterView<'_>, cx: &mut Cx<'_>) {
         cx.charge(Component::Breaker);
+        let end = if end.origin == Origin::Overload && view.configuration.retry.overload_as_error {
+            CallEnd { outcome: CallOutcome::Error, origin: Origin::Callee, ..end }
+        } else {
+            end
+        };
         let ending = end.outcome;
         let Some(open) = self.open.get_mut(&end.call) else { return };
         let Some(position) = open.in_flight.iter().position(|(agent, _)| *agent == end.agent)
@@ -282,6 +297,9 @@ impl Calls {
         self.record_outcome(agent, dispatched, end, view, cx);
         self.after_attempt(end, view, cx);
         let retried = self.open.contains_key(&end.call);
+        if view.configuration.balancing.retry_target == RetryTarget::Same {
+            self.reserve_connection(end.call, dispatched.position);
+        }
         self.check_outcome(
             end,
             (end.service, dispatched.position),
@@ -417,6 +435,9 @@ impl Calls {
         self.refund_retry(open.paid, open.service);
         if open.queued.is_some() {
             self.callees[open.service].connections.dequeue(id);
+        }
+        if let Some(position) = open.reserved {
+            self.callees[open.service].connections.release(position);
         }
         for (agent, dispatched) in open.in_flight {
             self.seen.entry(agent).or_default().outstanding -= 1;
