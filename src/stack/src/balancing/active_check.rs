@@ -73,9 +73,9 @@ impl ActiveChecks {
         checks
     }
 
-    /// Spreads the first checks evenly over the next interval. `phase`, from 0 to 1, is the place of
-    /// the first replica in it. It should be drawn, since a real fault begins at any point between
-    /// two checks.
+    /// Spreads the first checks evenly over the next interval. `phase`, from 0 to 1, is the place
+    /// of the first replica in it. It should be drawn, since a real fault begins at any point
+    /// between two checks.
     pub fn start(&mut self, now: Instant, phase: f64) {
         let count = self.replicas.len() as f64;
         for (position, replica) in self.replicas.iter_mut().enumerate() {

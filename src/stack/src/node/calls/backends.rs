@@ -83,8 +83,8 @@ impl Calls {
         }
     }
 
-    /// Keeps the connection of a failed attempt for its retry, if one follows. Without a redispatch,
-    /// HAProxy does not give a server's slot to a queued request (`stream_choose_redispatch`).
+    /// Keeps the connection of a failed attempt for its retry, if one follows. Without a
+    /// redispatch, HAProxy gives the slot to no queued request (`stream_choose_redispatch`).
     pub(super) fn reserve_connection(&mut self, call: CallId, position: usize) {
         if let Some(open) = self.open.get_mut(&call)
             && open.in_flight.is_empty()

@@ -25,6 +25,7 @@ use hms_machine::{
 use super::callee::{Callee, Callees, Dispatched, Gate};
 use super::cluster_view::ClusterView;
 use super::comparisons::{self, Comparisons};
+use super::health_checks;
 use super::message::StackMessage;
 use super::peers::Standing;
 use crate::balancing::{Candidate, OutlierCause, OutlierVerdict, PeakLatency, RetryTarget};
@@ -39,7 +40,6 @@ use backends::record_health;
 use placement::Placement;
 
 const TRIP: Purpose = Purpose::named("stack/breaker");
-const CHECK_PHASE: Purpose = Purpose::named("stack/check-phase");
 
 /// How often abandoned calls are removed; this is checked when another call begins.
 const SWEEP_EVERY: Duration = Duration::from_secs(5);
@@ -202,7 +202,7 @@ impl Calls {
         let agents = &view.directory.services[call.service.index()].agents;
         let new_callee = || {
             let mut callee = Callee::new(view.configuration, agents.len(), self.booted);
-            let phase = cx.draw_at(CHECK_PHASE, call.service.index() as u64).uniform();
+            let phase = cx.draw_at(health_checks::PHASE, call.service.index() as u64).uniform();
             callee.active.start(cx.now, phase);
             callee
         };

@@ -31,7 +31,7 @@ use crate::health::checks::{
 };
 
 const JITTER: Purpose = Purpose::named("stack/check-jitter");
-const PHASE: Purpose = Purpose::named("stack/check-phase");
+pub(super) const PHASE: Purpose = Purpose::named("stack/check-phase");
 
 /// Flushes from which a mean is taken, over as many rounds as it takes.
 const SYNCS_MIN: u64 = 5;
