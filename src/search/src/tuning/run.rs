@@ -309,7 +309,7 @@ impl Run<'_> {
         // The trials of choice and verdict are expected to take as long as those so far.
         let reserve = spent.mul_f64(TIME_RESERVE * (choice + verdict) as f64 / done as f64);
         let has_generation = search.steps.len() > 1;
-        if search.has_converged() {
+        if search.has_converged(2 * done < self.problem.search_trials) {
             Some(SearchEnd::Converged)
         } else if has_generation && done >= self.problem.search_trials {
             Some(SearchEnd::Trials)

@@ -141,13 +141,16 @@ impl<'a> Search<'a> {
         search
     }
 
-    pub(super) fn has_converged(&self) -> bool {
+    /// `is_early`: less than half of the trials are used.
+    pub(super) fn has_converged(&self, is_early: bool) -> bool {
         let best = self.population[0].score;
         let patience = if best >= NEARLY_PERFECT { PATIENCE / 2 } else { PATIENCE };
         let Some(earlier) = self.scores.len().checked_sub(patience + 1) else { return false };
         // A search that has found nothing yet continues, as long as there is something left to try.
         let exhausted = self.steps[earlier].candidates == self.history.len();
-        exhausted || (best > 0.0 && best - self.scores[earlier] < PROGRESS_MIN)
+        // Six generations try only a few of many genes, so an early plateau says little.
+        let may_end = best >= NEARLY_PERFECT || (best > 0.0 && !is_early);
+        exhausted || (may_end && best - self.scores[earlier] < PROGRESS_MIN)
     }
 
     /// Makes offspring, races them, and updates the population.
