@@ -146,8 +146,8 @@ pub enum Origin {
     /// Something that the callee called in turn failed, did not respond, or was not called (for
     /// example because of an open breaker). The callee works.
     Dependency,
-    /// Of a refusal: the callee runs, but its queue is full or it sheds load. An HTTP server accepts
-    /// the connection and responds with 503.
+    /// Of a refusal: the callee runs, but its queue is full or it sheds load. An HTTP server
+    /// accepts the connection and responds with 503.
     Overload,
 }
 
