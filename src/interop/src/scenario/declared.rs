@@ -87,7 +87,7 @@ pub(super) fn model(settings: &SystemSettings, notes: &mut Notes) -> Model {
     Model { services, loads, ..Model::default() }
 }
 
-/// The declared services, and those that only a setting names.
+/// The declared services, and those that only a setting or a route names.
 fn all_services(settings: &SystemSettings) -> Vec<DeclaredService> {
     let mut seen = BTreeSet::new();
     let mut services = settings.services.clone();
@@ -95,9 +95,12 @@ fn all_services(settings: &SystemSettings) -> Vec<DeclaredService> {
     let mut names: Names = super::join::declared_names(&services);
     let named =
         |name: &str| DeclaredService { name: name.to_owned(), ..DeclaredService::default() };
-    for setting in &settings.settings {
-        if let Scope::Calls { to: Some(name), .. } | Scope::Service(name) = &setting.scope
-            && names.find(name).is_none()
+    let in_settings = settings.settings.iter().filter_map(|setting| match &setting.scope {
+        Scope::Calls { to: Some(name), .. } | Scope::Service(name) => Some(name),
+        _ => None,
+    });
+    for name in in_settings.chain(&settings.routed) {
+        if names.find(name).is_none()
             && !names::short(name).is_empty()
             && seen.insert(names::short(name).to_owned())
         {

@@ -3,7 +3,7 @@ use toml::{Table, Value as Toml};
 use super::*;
 use crate::model::tests::{PAGE, measured, throttled};
 use crate::settings::{DeclaredService, Scope, Setting, System, Value};
-use crate::source::Place;
+use crate::source::{Place, Source};
 
 fn declared(name: &str, replicas: u32, calls: &[&str]) -> DeclaredService {
     let calls = calls.iter().map(|callee| (*callee).to_owned()).collect();
@@ -35,7 +35,7 @@ fn settings(
     services: Vec<DeclaredService>,
     settings: Vec<Setting>,
 ) -> SystemSettings {
-    SystemSettings { systems: vec![system], services, settings, notes: Vec::new() }
+    SystemSettings { systems: vec![system], services, settings, ..SystemSettings::default() }
 }
 
 /// The scenario, the stack, and what was ignored.
@@ -126,6 +126,16 @@ fn a_timeout_is_cut_to_the_time_that_users_wait() {
     let options = Options { patience: Some(Duration::from_secs(1)), ..Options::new("my") };
     let (_, stack, _) = imported(None, &settings, &options);
     assert_eq!(column(&stack["override"], "timeout"), ["1s"]);
+}
+
+#[test]
+fn a_route_without_settings_names_its_service() {
+    let route = "apiVersion: gateway.networking.k8s.io/v1\nkind: HTTPRoute\nmetadata: {name: shop}\n\
+                 spec:\n  rules:\n  - backendRefs: [{name: cart, port: 80}]\n";
+    let source = Source { name: "route.yaml".into(), text: route.into() };
+    let settings = crate::settings::read(&[source]).unwrap();
+    let (scenario, _, _) = imported(None, &settings, &Options::new("my"));
+    assert_eq!(column(&scenario["service"], "name"), ["cart"]);
 }
 
 #[test]

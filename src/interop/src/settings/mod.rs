@@ -347,7 +347,9 @@ pub struct SystemSettings {
     pub systems: Vec<System>,
     /// The services that they name.
     pub services: Vec<DeclaredService>,
-    /// Their settings, with the names that these files use. Of two for one scope and key, the later
+    /// The services that routes lead to, whether or not a file declares them.
+    pub routed: Vec<String>,
+    /// The settings, with the names that these files use. Of two for one scope and key, the later
     /// one counts.
     pub settings: Vec<Setting>,
     /// What was read, assumed and ignored.

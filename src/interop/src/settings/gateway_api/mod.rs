@@ -67,6 +67,7 @@ pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<()
     }
     rules.report(&inherited, found);
     rules.mark_entries(found);
+    found.routed.extend(rules.callees().map(str::to_owned));
     let text = format!("Gateway API: routes to {}", counted(services, "service"));
     found.notes.push(Note { kind: NoteKind::Read, text, place: None });
     Ok(())
