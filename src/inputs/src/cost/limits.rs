@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use super::{ARENA_BYTES, OTHER_THREADS};
+
 /// What limits the memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Limit {
@@ -60,9 +62,10 @@ pub(super) fn headrooms(read: Reader<'_>) -> Vec<Headroom> {
     let (limits, status, groups) =
         (text("/proc/self/limits"), text("/proc/self/status"), text("/proc/self/cgroup"));
     // The first number of a line is the soft limit, which is the one that is enforced.
-    let of_process = |limit: &str, used: &str| {
-        Some(number_after(&limits, limit)? - number_after(&status, used)? * 1024.0)
-    };
+    let data = number_after(&limits, "Max data size")
+        .and_then(|limit| Some(limit - number_after(&status, "VmData:")? * 1024.0));
+    let address_space = number_after(&limits, "Max address space")
+        .and_then(|limit| Some(limit - mapped(&read(Path::new("/proc/self/maps"))?)));
     let of_groups = HIERARCHIES
         .iter()
         .filter_map(|hierarchy| hierarchy.headroom(&groups, read))
@@ -74,12 +77,29 @@ pub(super) fn headrooms(read: Reader<'_>) -> Vec<Headroom> {
                 .map(|kilobytes| kilobytes * 1024.0),
         ),
         (Limit::ControlGroup, of_groups),
-        (Limit::AddressSpace, of_process("Max address space", "VmSize:")),
-        (Limit::Data, of_process("Max data size", "VmData:")),
+        (Limit::AddressSpace, address_space),
+        (Limit::Data, data),
     ];
     all.into_iter()
         .filter_map(|(limit, bytes)| Some(Headroom { limit, bytes: bytes?.max(0.0) }))
         .collect()
+}
+
+/// The address space in use, without the heaps that the program's other threads have only reserved.
+/// They do so at some moment after their start, and the budget of a run leaves room for them anyway.
+fn mapped(maps: &str) -> f64 {
+    let (mut used, mut reserved) = (0.0, 0.0);
+    for line in maps.lines() {
+        let mut words = line.split_whitespace();
+        let address = |text| u64::from_str_radix(text, 16).unwrap_or(0);
+        let Some((start, end)) = words.next().and_then(|range| range.split_once('-')) else {
+            continue;
+        };
+        let sum = if words.next() == Some("---p") { &mut reserved } else { &mut used };
+        *sum += address(end).saturating_sub(address(start)) as f64;
+    }
+    // While glibc aligns a new heap, it holds the size of one more.
+    used + (reserved - (OTHER_THREADS + 1.0) * ARENA_BYTES).max(0.0)
 }
 
 impl Hierarchy {
@@ -132,13 +152,20 @@ mod tests {
 
     #[test]
     fn the_soft_limits_of_the_process_count_less_what_it_uses() {
-        let limits = "Max data size      unlimited  unlimited  bytes\nMax address space  \
+        let limits = "Max data size      5000  unlimited  bytes\nMax address space  \
             9000       unlimited  bytes\n";
-        let files = [
-            ("/proc/self/limits", limits),
-            ("/proc/self/status", "VmSize:\t 2 kB\nVmData:\t 1 kB\n"),
-        ];
-        assert_eq!(found(&files), [(Limit::AddressSpace, 9000.0 - 2048.0)]);
+        let with = |maps| {
+            found(&[
+                ("/proc/self/limits", limits),
+                ("/proc/self/status", "VmData:\t 1 kB\n"),
+                ("/proc/self/maps", maps),
+            ])
+        };
+        let left = [(Limit::AddressSpace, 9000.0 - 2048.0), (Limit::Data, 5000.0 - 1024.0)];
+        assert_eq!(with("1000-1800 r-xp 0 0:0 1 /bin/hms\n"), left);
+        // A thread has reserved its heap; the advice must not depend on whether it has yet.
+        assert_eq!(with("1000-1800 r-xp 0 0:0 1 /bin/hms\n4000000-8000000 ---p 0 0:0 0\n"), left);
+        assert_eq!(mapped("0-10000000 ---p 0 0:0 0\n"), ARENA_BYTES, "four heaps, one too many");
         assert_eq!(found(&[]), []);
     }
 

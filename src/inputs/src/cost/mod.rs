@@ -3,6 +3,7 @@
 mod limits;
 
 use std::fs;
+use std::path::Path;
 
 use hms_machine::format;
 use hms_trial::Cost;
@@ -33,7 +34,9 @@ pub fn estimate(inputs: &Inputs) -> Cost {
 /// # Errors
 /// What does not fit, and what would.
 pub fn check_memory(inputs: &Inputs, jobs: usize) -> Result<(), String> {
-    fits(inputs, jobs.max(1), &headrooms(&|path| fs::read_to_string(path).ok()))
+    // The names of mapped files need not be UTF-8.
+    let read = |path: &Path| Some(String::from_utf8_lossy(&fs::read(path).ok()?).into_owned());
+    fits(inputs, jobs.max(1), &headrooms(&read))
 }
 
 fn fits(inputs: &Inputs, jobs: usize, headrooms: &[Headroom]) -> Result<(), String> {
