@@ -102,6 +102,12 @@ fn a_run_under_nohup_outlives_its_terminal() {
         .arg(program);
     command.args(["run", &quickstart(), "--set", "run.duration=2d", "--out", "a"]);
     let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    // The shell catches interrupts too, until it has become the program.
+    let name = format!("/proc/{}/comm", child.id());
+    while std::fs::read_to_string(&name).unwrap().trim() != "hms" {
+        assert!(child.try_wait().unwrap().is_none(), "the shell did not start the program");
+        std::thread::yield_now();
+    }
     listens(&mut child);
     assert!(has(&child, "SigIgn", HANGUP) && !has(&child, "SigCgt", HANGUP));
     signal(&child, "-HUP");
