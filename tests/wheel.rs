@@ -61,12 +61,15 @@ fn the_wheel_works_alone_and_passes_the_python_tests_and_the_notebooks() {
     run(module(tools, "ruff check --no-cache . ../../notebooks").current_dir(&source));
     run(module(tools, "ruff format --no-cache --check . ../../notebooks").current_dir(&source));
     run(module(tools, "mypy --cache-dir /dev/null").current_dir(&source));
-    let proof = root.join("experiments/proof");
-    run(module(tools, "ruff check --no-cache --isolated --target-version py311 --select B,F,I,UP")
-        .current_dir(&proof));
-    run(module(tools, "ruff format --no-cache --isolated --line-length 100 --check")
-        .current_dir(&proof));
-    run(module(tools, "mypy --cache-dir /dev/null --strict .").current_dir(&proof));
+    for scripts in ["experiments/proof", "src/trial/benches/speed"] {
+        for line in [
+            "ruff check --no-cache --isolated --target-version py311 --select B,F,I,UP",
+            "ruff format --no-cache --isolated --line-length 100 --check",
+            "mypy --cache-dir /dev/null --strict .",
+        ] {
+            run(module(tools, line).current_dir(root.join(scripts)));
+        }
+    }
 
     let build = "maturin build --profile dev --locked --auditwheel skip --compression-method \
         stored -m src/python/Cargo.toml --out";

@@ -220,11 +220,16 @@ impl<Note: Copy + Default> CallMachine<Note> {
         site.may_retry = self.may_retry();
         // Only a node that decides about a retry needs the rest, and most calls never come to that.
         if self.has_failed {
-            site.backoff = self.stated_backoff(streams);
-            site.planned_left =
-                self.spec.policy.longest().saturating_sub(now.saturating_since(self.spec.started));
+            (site.backoff, site.planned_left) = self.retry_plan(now, streams);
         }
         site
+    }
+
+    /// The stated backoff, and what is left of the time that all attempts are planned to take.
+    #[cold]
+    fn retry_plan(&self, now: Instant, streams: &Streams) -> (Option<Duration>, Duration) {
+        let elapsed = now.saturating_since(self.spec.started);
+        (self.stated_backoff(streams), self.spec.policy.longest().saturating_sub(elapsed))
     }
 
     /// Begins an attempt, and returns the question for the node; `None` if the deadline has passed,

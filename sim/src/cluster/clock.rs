@@ -68,9 +68,8 @@ impl Clock {
     ///
     /// # Panics
     /// When `now` is earlier than the last change of drift.
-    #[inline]
     pub fn monotonic(&self, now: Instant) -> Instant {
-        Instant::from_nanos(self.position(now).0)
+        Instant::from_nanos(self.whole_position(now))
     }
 
     /// The monotonic reading at the true time `at`, which may be past: what has gone by since is
@@ -89,11 +88,23 @@ impl Clock {
     /// The wall reading at the true time `now`; it stops at 0 and at [`Instant::MAX`].
     #[inline]
     pub fn wall(&self, now: Instant) -> Instant {
-        let mut wall = i128::from(self.position(now).0) + self.offset;
-        for strobe in &self.strobes {
-            wall += strobe.shift(now);
-        }
-        Instant::from_nanos(wall.clamp(0, i128::from(u64::MAX)) as u64)
+        self.read(now).1
+    }
+
+    /// The monotonic and the wall reading at the true time `now`.
+    pub fn read(&self, now: Instant) -> (Instant, Instant) {
+        let monotonic = self.whole_position(now);
+        let wall = match i64::try_from(self.offset) {
+            Ok(offset) if self.strobes.is_empty() => monotonic.saturating_add_signed(offset),
+            _ => self.unusual_wall(monotonic, now),
+        };
+        (Instant::from_nanos(monotonic), Instant::from_nanos(wall))
+    }
+
+    #[cold]
+    fn unusual_wall(&self, monotonic: u64, now: Instant) -> u64 {
+        let strobes: i128 = self.strobes.iter().map(|strobe| strobe.shift(now)).sum();
+        (i128::from(monotonic) + self.offset + strobes).clamp(0, i128::from(u64::MAX)) as u64
     }
 
     /// The first instant, not before `now`, at which the monotonic reading is `deadline` or later,
@@ -153,29 +164,28 @@ impl Clock {
         self.strobes.remove(position.expect("a strobe ended that had not begun"));
     }
 
+    /// The whole ns of [`Clock::position`]. A hundred days since the last change at 1 ppm, or a
+    /// day at 100 ppm, take the short way in 64 bits.
+    #[inline(always)]
+    fn whole_position(&self, now: Instant) -> u64 {
+        let short = || {
+            let elapsed = i64::try_from(now.as_nanos().checked_sub(self.since)?).ok()?;
+            let gained = elapsed.checked_mul(self.drift)?.checked_add(self.fraction)?;
+            self.reading.checked_add_signed(elapsed.checked_add(gained.div_euclid(BILLION))?)
+        };
+        short().unwrap_or_else(|| self.position(now).0)
+    }
+
     /// The monotonic reading: whole ns and the fraction in 10^-9 ns.
-    #[inline]
+    #[cold]
     fn position(&self, now: Instant) -> (u64, i64) {
         let elapsed = now
             .as_nanos()
             .checked_sub(self.since)
             .expect("a clock was read before its last change of drift");
-        // A hundred days since the last change at 1 ppm, or a day at 100 ppm, stay on the short
-        // path.
-        let gained = i64::try_from(elapsed)
-            .ok()
-            .and_then(|elapsed| elapsed.checked_mul(self.drift)?.checked_add(self.fraction));
-        let (whole, fraction) = match gained {
-            Some(gained) => (i128::from(gained.div_euclid(BILLION)), gained.rem_euclid(BILLION)),
-            None => {
-                let gained =
-                    i128::from(elapsed) * i128::from(self.drift) + i128::from(self.fraction);
-                (
-                    gained.div_euclid(i128::from(BILLION)),
-                    gained.rem_euclid(i128::from(BILLION)) as i64,
-                )
-            }
-        };
+        let gained = i128::from(elapsed) * i128::from(self.drift) + i128::from(self.fraction);
+        let whole = gained.div_euclid(i128::from(BILLION));
+        let fraction = gained.rem_euclid(i128::from(BILLION)) as i64;
         let reading = i128::from(self.reading) + i128::from(elapsed) + whole;
         (u64::try_from(reading).unwrap_or(u64::MAX), fraction)
     }

@@ -65,6 +65,11 @@ impl Leak {
         self.amount + self.rate * u128::from(elapsed)
     }
 
+    /// Whole bytes. Dividing 128 bits is slow, and most processes leak nothing.
+    fn bytes(&self, now: Instant) -> u128 {
+        if self.amount == 0 && self.rate == 0 { 0 } else { self.amount(now) / BILLION }
+    }
+
     fn settle(&mut self, now: Instant) {
         self.amount = self.amount(now);
         self.since = now.as_nanos();
@@ -127,6 +132,7 @@ impl Memory {
     ///
     /// # Panics
     /// When the agent does not run.
+    #[inline]
     pub fn request_begins(&mut self, slot: AgentSlot) {
         let agent = running(&mut self.agents, slot);
         agent.live += 1;
@@ -138,6 +144,7 @@ impl Memory {
     ///
     /// # Panics
     /// When the agent does not run or holds no request.
+    #[inline]
     pub fn request_ends(&mut self, slot: AgentSlot) {
         let agent = running(&mut self.agents, slot);
         agent.live = agent.live.checked_sub(1).expect("a request ended that had not begun");
@@ -161,13 +168,14 @@ impl Memory {
 
     /// What all agents occupy, which may exceed the capacity.
     pub fn used(&self, now: Instant) -> Bytes {
-        Bytes(u64::try_from(self.plain + self.leaked.amount(now) / BILLION).unwrap_or(u64::MAX))
+        Bytes(u64::try_from(self.plain + self.leaked.bytes(now)).unwrap_or(u64::MAX))
     }
 
     /// What one agent occupies, rounded down to whole bytes; zero while it does not run.
     pub fn used_by(&self, now: Instant, slot: AgentSlot) -> Bytes {
-        let exact = self.agents[slot.0].as_ref().map_or(0, |agent| agent.exact(now));
-        Bytes(u64::try_from(exact / BILLION).unwrap_or(u64::MAX))
+        let used =
+            self.agents[slot.0].as_ref().map_or(0, |agent| agent.plain + agent.leaked.bytes(now));
+        Bytes(u64::try_from(used).unwrap_or(u64::MAX))
     }
 
     /// The size of the memory.
@@ -197,6 +205,9 @@ impl Memory {
         let Some(room) = u128::from(self.capacity).checked_sub(self.plain) else {
             return Some(now);
         };
+        if self.leaked.amount == 0 && self.leaked.rate == 0 {
+            return None;
+        }
         let missing = ((room + 1) * BILLION).saturating_sub(self.leaked.amount(now));
         if missing == 0 {
             return Some(now);
@@ -216,6 +227,7 @@ impl Usage {
     }
 }
 
+#[inline]
 fn running(agents: &mut [Option<Usage>], slot: AgentSlot) -> &mut Usage {
     agents[slot.0].as_mut().expect("memory of a process that does not run")
 }

@@ -44,6 +44,8 @@ impl Rate {
     #[inline]
     pub(super) fn nanos(self, work: Work) -> u64 {
         match u64::try_from(work.0) {
+            // A division takes as long as the rest of a task's start.
+            Ok(work) if self == Rate::NOMINAL => work.div_ceil(ONE),
             Ok(work) => work.div_ceil(self.0),
             Err(_) => u64::try_from(work.0.div_ceil(u128::from(self.0))).unwrap_or(u64::MAX),
         }

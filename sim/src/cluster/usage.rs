@@ -40,6 +40,7 @@ impl Index<Class> for TimeUsed {
 }
 
 impl IndexMut<Class> for TimeUsed {
+    #[inline]
     fn index_mut(&mut self, class: Class) -> &mut Duration {
         match class {
             Class::Stack => &mut self.stack,

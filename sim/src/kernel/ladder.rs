@@ -169,6 +169,7 @@ impl<E: Copy> Ladder<E> {
 
     /// Puts the first of `present` on the bottom, if it is the earliest entry. So all entries leave
     /// by the same way, in registers.
+    #[inline(never)]
     fn stage_present(&mut self) {
         let Some(front) = self.present.front() else { return };
         if self.bottom.last().is_none_or(|last| front.key() < last.key()) {
@@ -179,11 +180,15 @@ impl<E: Copy> Ladder<E> {
 
     fn push_bottom(&mut self, entry: Entry<E>) {
         let key = entry.key();
+        // Few entries are earlier, so they are moved one by one and not by a call of `memmove`.
         let mut place = self.bottom.len();
-        while place > 0 && self.bottom[place - 1].key() < key {
+        self.bottom.push(entry);
+        let bottom = self.bottom.as_mut_slice();
+        while place > 0 && bottom[place - 1].key() < key {
+            bottom[place] = bottom[place - 1];
             place -= 1;
         }
-        self.bottom.insert(place, entry);
+        bottom[place] = entry;
         if self.bottom.len() > BOTTOM_MAX {
             self.deal_out_bottom();
         }

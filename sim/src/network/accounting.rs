@@ -156,6 +156,7 @@ impl Counters {
         self.service.check_conservation();
     }
 
+    #[inline]
     pub(super) fn enter(&mut self, class: Class, bytes: Bytes) {
         let traffic = self.of_mut(class);
         traffic.sent += 1;
@@ -173,6 +174,7 @@ impl Counters {
         self.of_mut(class).held += 1;
     }
 
+    #[inline]
     pub(super) fn deliver(&mut self, class: Class, bytes: Bytes) {
         let traffic = self.of_mut(class);
         traffic.leave(bytes);
@@ -187,6 +189,7 @@ impl Counters {
         traffic.bytes_dropped += bytes;
     }
 
+    #[inline]
     fn of_mut(&mut self, class: Class) -> &mut Traffic {
         match class {
             Class::Stack => &mut self.stack,
@@ -196,6 +199,7 @@ impl Counters {
 }
 
 impl Traffic {
+    #[inline]
     fn leave(&mut self, bytes: Bytes) {
         assert!(self.in_flight > self.held, "a copy arrived that was not on its way: {self:?}");
         self.in_flight -= 1;

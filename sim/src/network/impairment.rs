@@ -92,12 +92,14 @@ impl Impairments {
 
     #[inline]
     pub(super) fn burden(&self, from: NodeId, to: NodeId, draws: &Draws<'_>) -> Burden {
+        if self.may_affect(from, to) { self.collect(from, to, draws) } else { Burden::default() }
+    }
+
+    /// False if no fault affects the link.
+    #[inline]
+    pub(super) fn may_affect(&self, from: NodeId, to: NodeId) -> bool {
         let pinned = |node: NodeId| self.pins.get(node.index()).is_some_and(|&pins| pins > 0);
-        if self.active.is_empty() || from == to || !(pinned(from) || pinned(to)) {
-            Burden::default()
-        } else {
-            self.collect(from, to, draws)
-        }
+        !self.active.is_empty() && from != to && (pinned(from) || pinned(to))
     }
 
     /// By how much faults delay a message on this link, as far as can be expected.

@@ -1,9 +1,8 @@
 //! State of the links that need one: a sparse table of ordered pairs of nodes.
 //!
-//! A link gets a line in the table when it is first used. The lines are stored in order of first
-//! use; an open-addressing index (linear probing, at most half full) finds them. A line takes 48
-//! bytes and 8 to 16 bytes of the index, so a cluster of 10,000 nodes that each talk to 10 others
-//! needs about 6 MB, and no memory is reserved for pairs that never talk.
+//! A link gets a line in the table when it first limits bandwidth, loses in bursts or is clogged.
+//! The lines are stored in order of first use; an open-addressing index (linear probing, at most
+//! half full) finds them. A line takes 40 bytes and 8 to 16 bytes of the index.
 
 use hms_machine::{Instant, NodeId};
 
@@ -13,8 +12,6 @@ use super::draws::link_number;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Link {
     number: u64,
-    /// Messages without a key of their own that were sent so far.
-    pub(super) unkeyed: u64,
     /// When the sender's side has put its last message on the wire.
     pub(super) busy_until: Instant,
     /// Bytes per second at which the last message goes onto the wire.
@@ -102,16 +99,13 @@ mod tests {
         let mut links = Links::new();
         for from in 0..100 {
             for to in 0..100 {
-                links.line(NodeId(from), NodeId(to)).unkeyed = u64::from(from * 100 + to);
+                links.line(NodeId(from), NodeId(to)).rate = u64::from(from * 100 + to);
             }
         }
         assert_eq!(links.len(), 10_000);
         for from in 0..100 {
             for to in 0..100 {
-                assert_eq!(
-                    links.line(NodeId(from), NodeId(to)).unkeyed,
-                    u64::from(from * 100 + to)
-                );
+                assert_eq!(links.line(NodeId(from), NodeId(to)).rate, u64::from(from * 100 + to));
             }
         }
         assert_eq!(links.len(), 10_000);

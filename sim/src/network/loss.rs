@@ -14,11 +14,12 @@ use super::links::Link;
 
 /// Steps the link's chain where there is one, and says whether the message is lost. Takes two
 /// words, whatever the model.
-pub(super) fn loses(loss: &Loss, link: &mut Link, draw: &mut Draw) -> bool {
+pub(super) fn loses<'a>(loss: &Loss, link: impl FnOnce() -> &'a mut Link, draw: &mut Draw) -> bool {
     let (lost, step) = (draw.next_u64(), draw.next_u64());
     match loss {
         Loss::Bernoulli(share) => share.happens(lost),
         Loss::GilbertElliott { enter, leave, good, bad } => {
+            let link = link();
             let turns = if link.bad { leave } else { enter }.happens(step);
             link.bad ^= turns;
             if link.bad { bad } else { good }.happens(lost)
@@ -43,7 +44,11 @@ mod tests {
         let mut link = Link::default();
         (0..MESSAGES)
             .map(|ordinal| {
-                loses(loss, &mut link, &mut streams.draw(Purpose::named("test/loss"), 0, ordinal))
+                loses(
+                    loss,
+                    || &mut link,
+                    &mut streams.draw(Purpose::named("test/loss"), 0, ordinal),
+                )
             })
             .collect()
     }

@@ -31,6 +31,7 @@ mod impairment;
 mod links;
 mod loss;
 mod nodes;
+mod ordinals;
 mod partition;
 mod path;
 
@@ -47,8 +48,9 @@ use crate::faults::FaultId;
 use draws::Draws;
 use impairment::{Clog, Effect, Impairment, Impairments};
 use links::Links;
+use ordinals::Ordinals;
 use partition::Cut;
-use path::Paths;
+use path::{PathFate, Paths};
 
 pub use accounting::{Class, Counters, DropReason, Traffic};
 pub use draws::MessageKey;
@@ -105,6 +107,7 @@ pub struct Network {
     topology: Topology,
     paths: Arc<Paths>,
     links: Links,
+    ordinals: Ordinals,
     impairments: Impairments,
     cuts: Vec<(FaultId, Cut)>,
     counters: Counters,
@@ -117,6 +120,7 @@ impl Network {
             topology: topology.clone(),
             paths: Arc::new(Paths::new(network)),
             links: Links::new(),
+            ordinals: Ordinals::new(topology.nodes()),
             impairments: Impairments::default(),
             cuts: Vec::new(),
             counters: Counters::default(),
@@ -149,6 +153,7 @@ impl Network {
     /// # Errors
     /// [`DropReason::Cut`] when the link is cut by now: the packet is gone, and has been counted
     /// so.
+    #[inline]
     pub fn arrive(&mut self, now: Instant, envelope: Envelope) -> Result<(), DropReason> {
         if self.reachable(now, envelope.from, envelope.to) {
             return Ok(());
@@ -158,6 +163,7 @@ impl Network {
     }
 
     /// Settles a packet that arrived: the receiver took it.
+    #[inline]
     pub fn deliver(&mut self, envelope: Envelope) {
         self.counters.deliver(envelope.class, envelope.bytes);
     }
@@ -230,7 +236,7 @@ impl Network {
         &self.counters
     }
 
-    /// Number of links that were ever used; each takes about 60 bytes.
+    /// Number of links with a state of their own; each takes about 50 bytes.
     pub fn links(&self) -> usize {
         self.links.len()
     }
@@ -242,22 +248,42 @@ impl Network {
         envelope: Envelope,
         key: Option<MessageKey>,
     ) -> Fate {
-        let Envelope { from, to, bytes, .. } = envelope;
+        let Envelope { from, to, .. } = envelope;
         let distance = self.topology.distance(from, to);
         let path = self.paths.at(distance);
-        let cut = !self.reachable(now, from, to);
-        let link = self.links.line(from, to);
         let key = key.unwrap_or_else(|| {
-            link.unkeyed += 1;
-            MessageKey::of_link(draws::link_number(from, to), link.unkeyed - 1)
+            MessageKey::of_link(draws::link_number(from, to), self.ordinals.next(from, to))
         });
         let draws = Draws { streams, key };
+        let regions = (self.topology.region_of(from), self.topology.region_of(to));
+        let cut = !self.reachable(now, from, to);
+        let on_path = path.fate(|| self.links.line(from, to), &draws);
+        let is_undisturbed = !cut
+            && on_path == PathFate::default()
+            && path.limit(None).is_none()
+            && !self.impairments.may_affect(from, to);
+        if is_undisturbed {
+            let latency = self.paths.latency(distance, regions, &draws, draws::Part::Latency);
+            return Fate::Deliver { at: now.saturating_add(latency), again: None, corrupt: false };
+        }
+        self.decide_disturbed(now, envelope, (cut, on_path), &draws)
+    }
 
-        let on_path = path.fate(link, &draws);
-        let burden = self.impairments.burden(from, to, &draws);
+    /// The fate of a message that a fault, its path or a limit may affect.
+    #[inline(never)]
+    fn decide_disturbed(
+        &mut self,
+        now: Instant,
+        Envelope { from, to, bytes, .. }: Envelope,
+        (cut, on_path): (bool, PathFate),
+        draws: &Draws<'_>,
+    ) -> Fate {
+        let distance = self.topology.distance(from, to);
+        let path = self.paths.at(distance);
+        let burden = self.impairments.burden(from, to, draws);
         let departure = match path.limit(burden.throttle) {
             None => Some(now),
-            Some(limit) => link.transmit(now, bytes, limit),
+            Some(limit) => self.links.line(from, to).transmit(now, bytes, limit),
         };
         let Some(departure) = departure else { return Fate::Dropped(DropReason::Overflow) };
         if cut {
@@ -273,12 +299,12 @@ impl Network {
         let regions = (self.topology.region_of(from), self.topology.region_of(to));
         let arrival = |part| {
             departure
-                .saturating_add(self.paths.latency(distance, regions, &draws, part))
+                .saturating_add(self.paths.latency(distance, regions, draws, part))
                 .saturating_add(burden.delay)
         };
         let mut at = arrival(draws::Part::Latency);
         if on_path.reordered {
-            at = at.saturating_add(path.hold(&draws));
+            at = at.saturating_add(path.hold(draws));
         }
         let mut again =
             (on_path.duplicated || burden.duplicated).then(|| arrival(draws::Part::Again));
@@ -286,6 +312,7 @@ impl Network {
             None => {}
             Some(Clog::Forever) => return Fate::Held,
             Some(Clog::Until(end)) => {
+                let link = self.links.line(from, to);
                 at = at.max(end).max(link.release);
                 again = again.map(|again| again.max(at));
                 link.release = again.unwrap_or(at);

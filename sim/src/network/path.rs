@@ -50,7 +50,7 @@ impl Paths {
     }
 
     /// One-way latency; `regions` are those of sender and receiver.
-    #[inline]
+    #[inline(always)]
     pub(super) fn latency(
         &self,
         distance: Distance,
@@ -58,13 +58,13 @@ impl Paths {
         draws: &Draws<'_>,
         part: Part,
     ) -> Duration {
-        let mut draw = draws.of(part);
+        let draw = draws.of(part);
         match &self.matrix {
             Some(matrix) if distance == Distance::Wan => {
                 let pair = matrix.pair(regions);
-                pair.base.saturating_add(pair.jitter.sample_duration(&mut draw))
+                pair.base.saturating_add(pair.jitter.duration_from(draw))
             }
-            _ => self.at(distance).path.latency.sample_duration(&mut draw),
+            _ => self.at(distance).path.latency.duration_from(draw),
         }
     }
 
@@ -92,7 +92,11 @@ impl PathModel {
 
     /// Every question has its word of the draw, asked or not; see [`Part::Fate`].
     #[inline]
-    pub(super) fn fate(&self, link: &mut Link, draws: &Draws<'_>) -> PathFate {
+    pub(super) fn fate<'a>(
+        &self,
+        link: impl FnOnce() -> &'a mut Link,
+        draws: &Draws<'_>,
+    ) -> PathFate {
         if self.plain {
             return PathFate::default();
         }
@@ -101,7 +105,8 @@ impl PathModel {
             lost: loss::loses(&self.path.loss, link, &mut draw),
             duplicated: draw.chance(self.path.duplicate),
             reordered: draw.chance(self.path.reorder.chance),
-            corrupt: draw.chance(self.path.corrupt),
+            // The fifth word takes a block of its own.
+            corrupt: !self.path.corrupt.is_zero() && draw.chance(self.path.corrupt),
         }
     }
 

@@ -198,6 +198,7 @@ impl Instance {
         !self.faults.hangs.is_empty()
     }
 
+    #[inline]
     pub(super) fn out_of_handles(&mut self, now: Instant) -> bool {
         self.faults.handles(now) >= HANDLES
     }
@@ -240,6 +241,7 @@ impl<M: Machine> World<M> {
     }
 
     /// The node's software starts an agent. An ingress node hosts none.
+    #[cold]
     pub(super) fn start_agent(
         &mut self,
         node: NodeId,
@@ -337,6 +339,7 @@ impl<M: Machine> World<M> {
     }
 
     /// Start-up work is over, something is asked again, or the time to stop is over.
+    #[cold]
     pub(super) fn on_agent_timer(&mut self, id: InstanceId, life: u32, kernel: &mut Kernel) {
         if self.instances[id.index()].life != life {
             return;
@@ -388,6 +391,7 @@ impl<M: Machine> World<M> {
     }
 
     /// A dependency has responded, or not.
+    #[cold]
     pub(super) fn on_dependency_reply(
         &mut self,
         id: InstanceId,
@@ -440,6 +444,7 @@ impl<M: Machine> World<M> {
     }
 
     /// Flushes the journal behind the acknowledgements, and again after the interval.
+    #[cold]
     pub(super) fn flush_journal(&mut self, id: InstanceId, life: u32, kernel: &mut Kernel) {
         let service = self.place(id).service.index();
         let node = self.node_of(id);
@@ -470,6 +475,7 @@ impl<M: Machine> World<M> {
 
     /// Ends the process of an agent, whatever it was doing. `reset`: its host lives, so that
     /// callers see their connections closed.
+    #[cold]
     pub(super) fn end_process(
         &mut self,
         id: InstanceId,
@@ -524,6 +530,7 @@ impl<M: Machine> World<M> {
 
     /// The node stops a process of its own: what it works on may end within `grace`. A process that
     /// is not yet ready works on nothing.
+    #[cold]
     pub(super) fn stop_agent(
         &mut self,
         node: NodeId,
@@ -576,6 +583,7 @@ impl<M: Machine> World<M> {
     }
 
     /// The last flush of a process has ended, well or not.
+    #[cold]
     pub(super) fn stop_synced(
         &mut self,
         id: InstanceId,
@@ -605,6 +613,7 @@ impl<M: Machine> World<M> {
         }
     }
 
+    #[cold]
     pub(super) fn on_crash_loop_timer(&mut self, id: InstanceId, life: u32, kernel: &mut Kernel) {
         let agent = &self.instances[id.index()];
         if let Some((fault, _)) = agent.faults.loops.first()

@@ -11,6 +11,7 @@ use crate::call::{Attempt, NotSent};
 
 impl<M: Machine> World<M> {
     /// Counts an attempt that the caller's node has kept back.
+    #[cold]
     pub(super) fn count_not_sent(&mut self, key: CallKey, not_sent: NotSent, kernel: &Kernel) {
         let call = &mut self.calls[key];
         let service = call.service();
@@ -128,6 +129,7 @@ impl<M: Machine> World<M> {
     }
 
     /// Why an attempt has no response, by the state of the replica when its caller stops waiting.
+    #[cold]
     fn timeout_reason(&self, attempt: &Attempt<Trail>) -> Reason {
         if attempt.note.lost {
             return Reason::Network;

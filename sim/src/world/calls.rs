@@ -101,6 +101,7 @@ pub enum Ending {
 
 /// The trace id of the `index`-th call made for the request `parent` (the finaliser of SplitMix64:
 /// Steele, Lea and Flood 2014).
+#[inline]
 pub fn child_trace(parent: u64, index: u64) -> u64 {
     let mut z = parent.wrapping_add((index + 1).wrapping_mul(0x9E37_79B9_7F4A_7C15));
     z = (z ^ z >> 30).wrapping_mul(0xBF58_476D_1CE4_E5B9);
@@ -108,20 +109,24 @@ pub fn child_trace(parent: u64, index: u64) -> u64 {
     z ^ z >> 31
 }
 
+#[inline]
 fn call_id(key: CallKey) -> CallId {
     CallId(key.data().as_ffi())
 }
 
+#[inline]
 fn call_key(id: CallId) -> CallKey {
     CallKey::from(KeyData::from_ffi(id.0))
 }
 
 impl CallState {
+    #[inline]
     pub(super) fn service(&self) -> ServiceId {
         self.machine.spec().service
     }
 
     /// Whether its attempts count as calls: the questions of an agent that starts do not.
+    #[inline]
     pub(super) fn counts(&self) -> bool {
         !matches!(self.caller, Caller::Startup { .. })
     }
@@ -143,6 +148,7 @@ impl Response {
 }
 
 impl<M: Machine> World<M> {
+    #[inline(always)]
     pub(super) fn start_call(&mut self, call: NewCall, kernel: &mut Kernel) {
         let NewCall {
             node,
@@ -217,14 +223,20 @@ impl<M: Machine> World<M> {
     }
 
     /// Gives the caller's node an input about a call.
-    fn feed_call_input(&mut self, key: CallKey, input: Input<M::Message>, kernel: &mut Kernel) {
+    #[inline(always)]
+    fn feed_call_input(
+        &mut self,
+        key: CallKey,
+        input: impl FnOnce() -> Input<M::Message>,
+        kernel: &mut Kernel,
+    ) {
         let call = &self.calls[key];
         let node = call.node;
         let site = call.machine.site(kernel.now(), &self.streams);
         self.charge_call(node);
         self.drive(node, InputCost::Fixed, kernel, |machine, cx| {
             cx.set_call_site(site);
-            machine.handle(input, cx);
+            machine.handle(input(), cx);
         });
     }
 
@@ -247,7 +259,7 @@ impl<M: Machine> World<M> {
             call.blame.get_or_insert(Blame::new(service, Reason::Deadline));
             return self.end_call(key, Ending::Failed, kernel);
         };
-        self.feed_call_input(key, Input::Call(question), kernel);
+        self.feed_call_input(key, || Input::Call(question), kernel);
         if let Some(not_sent) = self.calls.get(key).and_then(|call| call.machine.not_sent()) {
             self.count_not_sent(key, not_sent, kernel);
             self.take_next_step(key, kernel);
@@ -275,6 +287,7 @@ impl<M: Machine> World<M> {
     }
 
     /// The node sends a waiting call to another replica as well.
+    #[cold]
     pub(super) fn call_hedged(
         &mut self,
         call: CallId,
@@ -399,6 +412,7 @@ impl<M: Machine> World<M> {
     }
 
     /// The timer of a call: attempts are out of time, or the wait is over.
+    #[inline(never)]
     pub(super) fn on_call_timer(&mut self, key: CallKey, kernel: &mut Kernel) {
         // A timer that fired while its host was paused, and was set anew by what the host heard
         // first when it resumed.
@@ -428,7 +442,7 @@ impl<M: Machine> World<M> {
         let Some((attempt, end)) = call.machine.end(ending, now, local_deadline) else { return };
         self.set_call_timer(key, kernel);
         self.count_attempt(key, &attempt, outcome, kernel);
-        self.feed_call_input(key, Input::CallEnded(end), kernel);
+        self.feed_call_input(key, || Input::CallEnded(end), kernel);
         if outcome == CallOutcome::Ok {
             self.end_call(key, if degraded { Ending::Degraded } else { Ending::Succeeded }, kernel);
         } else if end.last {
@@ -441,6 +455,7 @@ impl<M: Machine> World<M> {
     }
 
     /// The network has lost the request or the reply of an attempt.
+    #[cold]
     pub(super) fn mark_attempt_lost(&mut self, key: CallKey, ordinal: u32) {
         if let Some(trail) = self.calls.get_mut(key).and_then(|call| call.machine.note_mut(ordinal))
         {

@@ -95,6 +95,7 @@ impl<M: Machine> World<M> {
     }
 
     /// A request of an open load or of a herd.
+    #[inline(never)]
     pub(super) fn on_open_loop_arrival(&mut self, load: usize, kernel: &mut Kernel) {
         let ordinal = self.clients[load].next;
         self.next_arrival(load, kernel);
@@ -102,6 +103,7 @@ impl<M: Machine> World<M> {
     }
 
     /// A client of a closed load asks again.
+    #[inline(never)]
     pub(super) fn on_think_time_over(&mut self, load: usize, client: u32, kernel: &mut Kernel) {
         let made = &mut self.clients[load].made[client as usize];
         let ordinal = u64::from(client) << 40 | *made;
@@ -111,9 +113,9 @@ impl<M: Machine> World<M> {
 
     fn request(&mut self, load: usize, client: u32, ordinal: u64, kernel: &mut Kernel) {
         let now = kernel.now();
-        let scenario = Arc::clone(&self.scenario);
-        let model = &scenario.loads[load];
         self.end_startup(now);
+        let scenario = &self.scenario;
+        let model = &scenario.loads[load];
         self.recorder.request_started(load, now);
         let ingress = NodeId::from_index(self.hosts() + load);
         let trace = child_trace((load as u64) << 56, ordinal);

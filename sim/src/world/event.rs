@@ -101,6 +101,7 @@ pub enum Event {
 
 impl Event {
     /// Kind and indices in 64 bits.
+    #[inline(always)]
     pub(crate) fn fingerprint(&self) -> u64 {
         let (kind, body) = match *self {
             Event::Deliver(flight, digest) => (1, flight.data().as_ffi() ^ u64::from(digest) << 24),

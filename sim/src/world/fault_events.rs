@@ -19,6 +19,7 @@ use crate::network::{LinkSet, Onset};
 const BIT_FLIP: Purpose = Purpose::named("fault/bit-flip");
 
 impl<M: Machine> World<M> {
+    #[cold]
     pub(super) fn begin_fault(&mut self, id: FaultId, kernel: &mut Kernel) {
         let schedule = Arc::clone(&self.schedule);
         let fault = &schedule.faults[id.0 as usize];
@@ -202,6 +203,7 @@ impl<M: Machine> World<M> {
         }
     }
 
+    #[cold]
     pub(super) fn end_fault(&mut self, id: FaultId, kernel: &mut Kernel) {
         let schedule = Arc::clone(&self.schedule);
         let fault = &schedule.faults[id.0 as usize];

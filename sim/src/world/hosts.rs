@@ -167,15 +167,20 @@ impl<M: Machine> Node<M> {
         // While a timeout waits for the processor, the deadline that it serves still stands; the
         // machine is asked again after it.
         if deadline != self.deadline && !self.waking {
-            self.deadline = deadline;
-            match deadline {
-                Some(deadline) => kernel.set_timer(
-                    self.timeout_timer,
-                    self.clock.when(deadline, kernel.now()),
-                    Event::NodeTimeout(node),
-                ),
-                None => kernel.cancel_timer(self.timeout_timer),
-            }
+            self.move_timeout(node, deadline, kernel);
+        }
+    }
+
+    #[inline(never)]
+    fn move_timeout(&mut self, node: NodeId, deadline: Option<Instant>, kernel: &mut Kernel) {
+        self.deadline = deadline;
+        match deadline {
+            Some(deadline) => kernel.set_timer(
+                self.timeout_timer,
+                self.clock.when(deadline, kernel.now()),
+                Event::NodeTimeout(node),
+            ),
+            None => kernel.cancel_timer(self.timeout_timer),
         }
     }
 
@@ -213,6 +218,7 @@ impl<M: Machine> World<M> {
     }
 
     /// The host has booted, unless it went down again meanwhile.
+    #[cold]
     pub(super) fn boot(&mut self, node: NodeId, life: u32, kernel: &mut Kernel) {
         let host = self.host(node);
         if host.life != life || !host.crashes.is_empty() || host.membership == Membership::Absent {
@@ -398,12 +404,8 @@ impl<M: Machine> World<M> {
 
     /// Keeps an event for a paused host until it resumes: the host's interrupts and timers wait,
     /// nothing is lost.
+    #[cold]
     pub(super) fn postpone(&mut self, event: Event) -> bool {
-        // For most of the time no host is paused, and to find out whose event it is takes a look-up
-        // or two.
-        if self.paused == 0 {
-            return false;
-        }
         let node = match event {
             Event::Deliver(flight, _) => Some(self.receiver(flight)),
             Event::Resend(lost) => self.lost.get(lost).map(|lost| lost.from),
@@ -467,6 +469,7 @@ impl<M: Machine> World<M> {
         }
     }
 
+    #[inline(never)]
     pub(super) fn on_cpu_timer(&mut self, node: NodeId, kernel: &mut Kernel) {
         while let Some(task) = self.host(node).cpu.advance(kernel.now()) {
             match task {
@@ -485,6 +488,7 @@ impl<M: Machine> World<M> {
         self.rearm_cpu(node, kernel);
     }
 
+    #[inline(never)]
     pub(super) fn on_disk_timer(&mut self, node: NodeId, kernel: &mut Kernel) {
         while let Some((tag, result)) = self.host(node).disk.advance(kernel.now()) {
             if !result.acknowledged() {

@@ -33,6 +33,15 @@ impl<M: Machine> World<M> {
         request: Request,
         kernel: &mut Kernel,
     ) {
+        if self.agents[request.agent.index()].faults.injections.is_empty() {
+            self.admit(node, from, request, kernel);
+        } else {
+            self.inject(node, from, request, kernel);
+        }
+    }
+
+    #[cold]
+    fn inject(&mut self, node: NodeId, from: NodeId, request: Request, kernel: &mut Kernel) {
         let (delay, fails) = self.injected(&request);
         let delayed = Delayed { node, from, request, fails };
         if delay.is_zero() {
@@ -42,6 +51,7 @@ impl<M: Machine> World<M> {
         kernel.schedule_at(kernel.now().saturating_add(delay), Event::DelayOver(key));
     }
 
+    #[cold]
     pub(super) fn on_delay_over(&mut self, key: DelayKey, kernel: &mut Kernel) {
         let Some(delayed) = self.delayed.remove(key) else { return };
         // A host that has gone down meanwhile sends no response.

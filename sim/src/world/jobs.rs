@@ -7,6 +7,7 @@ use hms_machine::{
 };
 use hms_scenario::model::{Call, CallMode, Sync};
 
+use super::agents::Instance;
 use super::calls::{Caller, Ending, NewCall, child_trace};
 use super::event::{CallKey, DiskTag, Event, InstanceId, JobKey, Request, Task};
 use super::reasons::{Blame, Passage};
@@ -92,6 +93,7 @@ pub(crate) enum Origin {
 }
 
 impl Job {
+    #[inline]
     pub(super) fn new(
         instance: InstanceId,
         origin: Origin,
@@ -130,6 +132,42 @@ impl Job {
         }
     }
 
+    /// Counts a call of this request as made, and describes it.
+    #[inline]
+    fn make_call(
+        &mut self,
+        key: JobKey,
+        instance: &Instance,
+        call: &Call,
+        now: Instant,
+    ) -> NewCall {
+        let (caller, deadline) = match call.mode {
+            CallMode::Async => (
+                Caller::Async { instance: self.instance, life: instance.life },
+                call.policy.deadline_without_request(now),
+            ),
+            CallMode::Required | CallMode::Optional => {
+                self.outstanding += 1;
+                (Caller::Job(key), call.policy.deadline_from(now, self.deadline))
+            }
+        };
+        let trace = child_trace(self.trace, self.children);
+        self.children += 1;
+        NewCall {
+            node: instance.place.node,
+            caller,
+            service: call.service,
+            operation: call.operation as u32,
+            optional: call.mode == CallMode::Optional,
+            policy: call.policy.clone(),
+            trace,
+            priority: self.priority,
+            deadline,
+            poison: false,
+        }
+    }
+
+    #[inline]
     pub(super) fn passage(&self) -> Passage {
         Passage {
             arrived: self.arrived,
@@ -175,11 +213,9 @@ impl<M: Machine> World<M> {
         let operation = &service.operations[operation];
         let instance = &mut self.instances[id.index()];
         let draw = |purpose| self.streams.draw(purpose, trace, u64::from(attempt));
-        let mut work = Duration::from_nanos_f64(operation.work.sample(&mut draw(WORK)));
-        let mut wait = operation
-            .wait
-            .as_ref()
-            .map_or(Duration::ZERO, |wait| wait.sample_duration(&mut draw(WAIT)));
+        let mut work = operation.work.duration_from(draw(WORK));
+        let mut wait =
+            operation.wait.as_ref().map_or(Duration::ZERO, |wait| wait.duration_from(draw(WAIT)));
         if !instance.faults.regressions.is_empty() {
             let factor = instance.faults.work_factor();
             (work, wait) = (work.mul_f64(factor), wait.mul_f64(factor));
@@ -265,16 +301,16 @@ impl<M: Machine> World<M> {
     /// Makes the next call or the calls of the next stage, or goes on to the journal when there are
     /// none left.
     fn call_dependencies(&mut self, key: JobKey, kernel: &mut Kernel) {
-        let scenario = self.scenario.clone();
         let job = &mut self.jobs[key];
         job.is_calling = true;
-        let service = self.instances[job.instance.index()].place.service;
-        let calls = &scenario.services[service.index()].operations[job.operation].calls;
+        let (service, operation) =
+            (self.instances[job.instance.index()].place.service, job.operation);
         let mut stage = None;
         loop {
             // A call may have ended at once, and the process with it.
             let Some(job) = self.jobs.get_mut(key) else { return };
             let (index, made) = job.next_call;
+            let calls = &self.scenario.services[service.index()].operations[operation].calls;
             let Some(call) = calls.get(index) else { break };
             let is_same_stage = stage.is_some() && stage == call.stage;
             if !is_same_stage && (job.outstanding > 0 || job.failed) {
@@ -282,11 +318,12 @@ impl<M: Machine> World<M> {
             }
             stage = call.stage;
             let wanted = made < call.count
-                && (made > 0
-                    || self.streams.draw(CALLS, job.trace, index as u64).chance(call.chance));
+                && (made > 0 || self.streams.chance(CALLS, job.trace, index as u64, call.chance));
             if wanted {
                 job.next_call = (index, made + 1);
-                self.make_call(key, call, kernel);
+                let instance = &self.instances[job.instance.index()];
+                let new_call = job.make_call(key, instance, call, kernel.now());
+                self.start_call(new_call, kernel);
             } else {
                 job.next_call = (index + 1, 0);
             }
@@ -296,36 +333,6 @@ impl<M: Machine> World<M> {
         if job.outstanding == 0 {
             self.calls_done(key, kernel);
         }
-    }
-
-    fn make_call(&mut self, key: JobKey, call: &Call, kernel: &mut Kernel) {
-        let job = &mut self.jobs[key];
-        let instance = &self.instances[job.instance.index()];
-        let (caller, deadline) = match call.mode {
-            CallMode::Async => (
-                Caller::Async { instance: job.instance, life: instance.life },
-                call.policy.deadline_without_request(kernel.now()),
-            ),
-            CallMode::Required | CallMode::Optional => {
-                job.outstanding += 1;
-                (Caller::Job(key), call.policy.deadline_from(kernel.now(), job.deadline))
-            }
-        };
-        let trace = child_trace(job.trace, job.children);
-        job.children += 1;
-        let new_call = NewCall {
-            node: instance.place.node,
-            caller,
-            service: call.service,
-            operation: call.operation as u32,
-            optional: call.mode == CallMode::Optional,
-            policy: call.policy.clone(),
-            trace,
-            priority: job.priority,
-            deadline,
-            poison: false,
-        };
-        self.start_call(new_call, kernel);
     }
 
     /// A call made for a request has ended. If it has not succeeded: whether because of the
@@ -371,7 +378,7 @@ impl<M: Machine> World<M> {
         let writes = self.scenario.services[place.service.index()]
             .journal
             .as_ref()
-            .filter(|journal| self.streams.draw(WRITES, job.trace, 0).chance(journal.writes));
+            .filter(|journal| self.streams.chance(WRITES, job.trace, 0, journal.writes));
         let Some(journal) = writes else { return self.finish(key, CallOutcome::Ok, kernel) };
         let bytes = journal.entry;
         let entry = self.agents[place.agent.index()].ledger.hand_out();
@@ -488,8 +495,12 @@ impl<M: Machine> World<M> {
             self.on_memory_timer(place.node, kernel);
         }
         self.stop_if_idle(job.instance, kernel);
-        let ended = EndedRequest::new(key, &job, place.agent, outcome, kernel.now());
-        self.report_ended_requests(place.node, ended.into_iter().chain(dropped), kernel);
+        if let Some(ended) = EndedRequest::new(key, &job, place.agent, outcome, kernel.now()) {
+            self.report_ended_request(place.node, ended, kernel);
+        }
+        if !dropped.is_empty() {
+            self.report_ended_requests(place.node, dropped, kernel);
+        }
     }
 
     /// A stuck process runs on: what waited for it goes on.

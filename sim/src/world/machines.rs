@@ -22,6 +22,16 @@ pub(super) enum InputCost {
     Free,
 }
 
+/// An input that a machine has handled.
+#[derive(Clone, Copy)]
+struct Handled {
+    node: NodeId,
+    cost: InputCost,
+    component: Component,
+    /// What the machine has stated for its refusals.
+    reason: Option<Reason>,
+}
+
 impl<M: Machine> World<M> {
     /// Queues work of the stack on the node's processor; an ingress node has none and works at
     /// once.
@@ -42,7 +52,9 @@ impl<M: Machine> World<M> {
         match task {
             Task::Deliver(flight) => {
                 if let Some((from, message)) = self.take_stack_message(flight) {
-                    self.feed_input(node, Input::Message { from, message }, kernel);
+                    self.drive(node, InputCost::Fixed, kernel, |machine, cx| {
+                        machine.handle(Input::Message { from, message }, cx)
+                    });
                 }
             }
             Task::Timeout => {
@@ -64,6 +76,7 @@ impl<M: Machine> World<M> {
     }
 
     /// The machine's deadline has come.
+    #[inline(never)]
     pub(super) fn on_node_timeout(&mut self, node: NodeId, kernel: &mut Kernel) {
         let state = &mut self.nodes[node.index()];
         state.deadline = None;
@@ -87,6 +100,7 @@ impl<M: Machine> World<M> {
     }
 
     /// Lets the node's machine act, counts its CPU time, and carries out its effects.
+    #[inline(always)]
     pub(super) fn drive(
         &mut self,
         node: NodeId,
@@ -94,53 +108,83 @@ impl<M: Machine> World<M> {
         kernel: &mut Kernel,
         act: impl FnOnce(&mut M, &mut Context<'_, M::Message>),
     ) {
-        let now = kernel.now();
         let state = &mut self.nodes[node.index()];
         let Some(machine) = &mut state.machine else { return };
-        let mut effects = self.buffers.pop().unwrap_or_default();
-        let mut cx = Context::new(
-            state.clock.monotonic(now),
-            state.clock.wall(now),
-            node,
-            &mut state.random,
-            &mut effects,
-        )
-        .reporting_to(&mut self.reported)
-        .notifying(&mut self.notices);
+        let (now, wall) = state.clock.read(kernel.now());
+        let mut cx = Context::new(now, wall, node, &mut state.random, &mut self.effects)
+            .reporting_to(&mut self.reported)
+            .notifying(&mut self.notices);
         act(machine, &mut cx);
-        let spent = cx.spent();
-        let on_metrics = cx.spent_on_metrics();
-        let component = cx.component();
-        let reason = cx.reason();
-        if !self.reported.is_empty() {
-            self.recorder.consensus.extend(self.reported.drain(..).map(|event| ConsensusRow {
-                at: now,
-                node,
-                event,
-            }));
+        let spent = (cx.spent(), cx.spent_on_metrics());
+        let handled = Handled { node, cost, component: cx.component(), reason: cx.reason() };
+        self.after_input(handled, spent, kernel);
+    }
+
+    #[inline(never)]
+    fn after_input(
+        &mut self,
+        Handled { node, cost, component, reason }: Handled,
+        (spent, on_metrics): (Duration, Duration),
+        kernel: &mut Kernel,
+    ) {
+        let state = &mut self.nodes[node.index()];
+        state.schedule_timeout(node, state.machine.as_ref().and_then(M::deadline), kernel);
+        match &state.host {
+            Some(host) if cost == InputCost::Fixed && spent.is_zero() => {
+                self.recorder.stack_cpu_by[component.index()] += host.stack_cpu_nominal;
+            }
+            Some(_) => self.count_input(node, cost, component, (spent, on_metrics), kernel),
+            None => {}
         }
-        let deadline = machine.deadline();
-        state.schedule_timeout(node, deadline, kernel);
-        if let Some(host) = &mut state.host {
-            let fixed = match cost {
-                InputCost::Fixed => host.stack_cpu,
-                InputCost::Free => Duration::ZERO,
-            };
-            if !spent.is_zero() {
-                host.cpu.submit(now, Task::Overhead, spent, Class::Stack);
-                self.rearm_cpu(node, kernel);
-            }
-            self.count_stack(node, component, fixed + spent - on_metrics);
-            if !on_metrics.is_zero() {
-                self.count_stack(node, Component::Health, on_metrics);
-                self.recorder.metrics_cpu += (fixed + on_metrics)
-                    .mul_f64(1.0 / self.scenario.cluster.hosts[node.index()].speed);
-            }
+        if self.effects.len() > 1 || !self.reported.is_empty() || !self.notices.is_empty() {
+            self.apply_outputs(node, reason, kernel);
+        } else if let Some(effect) = self.effects.pop() {
+            self.apply_effect(node, effect, reason, kernel);
+        }
+    }
+
+    /// Counts the CPU time of an input on a host, and queues what it took beyond the fixed cost.
+    #[cold]
+    fn count_input(
+        &mut self,
+        node: NodeId,
+        cost: InputCost,
+        component: Component,
+        (spent, on_metrics): (Duration, Duration),
+        kernel: &mut Kernel,
+    ) {
+        let host = self.host(node);
+        let fixed = match cost {
+            InputCost::Fixed => host.stack_cpu,
+            InputCost::Free => Duration::ZERO,
+        };
+        if !spent.is_zero() {
+            host.cpu.submit(kernel.now(), Task::Overhead, spent, Class::Stack);
+            self.rearm_cpu(node, kernel);
+        }
+        self.count_stack(node, component, fixed + spent - on_metrics);
+        if !on_metrics.is_zero() {
+            self.count_stack(node, Component::Health, on_metrics);
+            self.recorder.metrics_cpu +=
+                (fixed + on_metrics).mul_f64(1.0 / self.scenario.cluster.hosts[node.index()].speed);
+        }
+    }
+
+    /// Carries out all that a machine has put out. Each step may give a machine another input, so
+    /// the buffers are emptied first.
+    #[inline(never)]
+    fn apply_outputs(&mut self, node: NodeId, reason: Option<Reason>, kernel: &mut Kernel) {
+        let at = kernel.now();
+        let mut effects =
+            std::mem::replace(&mut self.effects, self.buffers.pop().unwrap_or_default());
+        if !self.reported.is_empty() {
+            let rows = self.reported.drain(..).map(|event| ConsensusRow { at, node, event });
+            self.recorder.consensus.extend(rows);
         }
         if !self.notices.is_empty() {
-            std::mem::take(&mut self.notices)
-                .into_iter()
-                .for_each(|notice| self.handle_notice(node, notice, kernel));
+            for notice in std::mem::take(&mut self.notices) {
+                self.handle_notice(node, notice, kernel);
+            }
         }
         for effect in effects.drain(..) {
             self.apply_effect(node, effect, reason, kernel);
@@ -232,6 +276,7 @@ impl<M: Machine> World<M> {
         }
     }
 
+    #[cold]
     fn persist(&mut self, node: NodeId, record: Vec<u8>, token: u64, kernel: &mut Kernel) {
         let now = kernel.now();
         let Some(host) = &mut self.nodes[node.index()].host else {
@@ -260,6 +305,7 @@ impl<M: Machine> World<M> {
     }
 
     /// Adds a record of the stack to the trace, with whether ground truth justifies it.
+    #[cold]
     fn record_stack_event(&mut self, node: NodeId, record: Record, kernel: &Kernel) {
         let now = kernel.now();
         let justified = match record {

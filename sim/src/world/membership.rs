@@ -21,6 +21,7 @@ impl<M: Machine> World<M> {
         }
     }
 
+    #[cold]
     pub(super) fn change_host(&mut self, position: usize, kernel: &mut Kernel) {
         let HostChange { node, to, .. } = self.scenario.cluster.changes[position];
         self.host(node).membership = to;

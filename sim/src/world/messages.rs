@@ -132,6 +132,7 @@ impl<M: Machine> World<M> {
     }
 
     /// A packet has come to the end of its way.
+    #[inline(never)]
     pub(super) fn on_packet_arrival(&mut self, key: FlightKey, kernel: &mut Kernel) {
         let flight = &self.flights[key];
         let (envelope, corrupt) = (flight.envelope(), flight.corrupt);
@@ -171,6 +172,7 @@ impl<M: Machine> World<M> {
 
     /// The network has lost a packet; if it was the last one and none has arrived, the message is
     /// lost.
+    #[cold]
     fn lose_packet(&mut self, key: FlightKey, kernel: &mut Kernel) {
         let flight = &self.flights[key];
         let is_message_lost = flight.packets == 1 && !flight.taken;
@@ -220,6 +222,7 @@ impl<T> Flight<T> {
 }
 
 /// What the trace hash covers of a message, besides its time.
+#[inline]
 fn digest(from: NodeId, to: NodeId, bytes: u64, kind: u64) -> u32 {
     let mixed = (u64::from(from.0) << 32 | u64::from(to.0)).wrapping_mul(0x9E37_79B9_7F4A_7C15)
         ^ (bytes << 3 | kind);

@@ -135,8 +135,10 @@ pub struct World<M: Machine> {
     delayed: SlotMap<DelayKey, Delayed>,
     blocks: SlotMap<BlockKey, Block>,
     lost: SlotMap<LostKey, Lost<M::Message>>,
+    /// Empty vectors that stand in for `effects` while those are carried out.
     buffers: Vec<Vec<Effect<M::Message>>>,
-    /// What the machine that is being fed reports.
+    /// What the machine that is being fed puts out.
+    effects: Vec<Effect<M::Message>>,
     reported: Vec<ConsensusEvent>,
     notices: Vec<Notice>,
     operator: Operator,
@@ -193,6 +195,7 @@ impl<M: Machine> World<M> {
             blocks: SlotMap::with_key(),
             lost: SlotMap::with_key(),
             buffers: Vec::new(),
+            effects: Vec::new(),
             reported: Vec::new(),
             notices: Vec::new(),
             operator: Operator::default(),
@@ -217,6 +220,7 @@ impl<M: Machine> World<M> {
     }
 
     fn set_up(&mut self, kernel: &mut Kernel) {
+        self.nodes.reserve_exact(self.directory.nodes.len());
         for index in 0..self.directory.nodes.len() {
             let node = NodeId::from_index(index);
             let host = Node::new(self, node, kernel);
@@ -305,6 +309,7 @@ impl<M: Machine> World<M> {
         self.scenario.cluster.hosts.len()
     }
 
+    #[cold]
     fn record(&mut self, kernel: &Kernel, kind: TraceKind) {
         self.recorder.trace.push(TraceRow { at: kernel.now(), seq: kernel.current_seq(), kind });
     }
@@ -346,20 +351,23 @@ pub fn directory(scenario: &Scenario, topology: &Topology, placement: &Placement
 impl<M: Machine> Model for World<M> {
     type Event = Event;
 
+    /// The handlers are not inlined: the rare ones would take the place of the frequent ones in the
+    /// processor's instruction cache, which is what limits the speed of a run.
+    #[inline(always)]
     fn handle(&mut self, event: Event, kernel: &mut Kernel) {
         // The events of a paused host wait until it resumes.
-        if self.postpone(event) {
+        if self.paused > 0 && self.postpone(event) {
             return;
         }
         match event {
             Event::Deliver(flight, _) => self.on_packet_arrival(flight, kernel),
-            Event::Resend(lost) => self.resend(lost, kernel),
             Event::NodeTimeout(node) => self.on_node_timeout(node, kernel),
             Event::Cpu(node) => self.on_cpu_timer(node, kernel),
             Event::Disk(node) => self.on_disk_timer(node, kernel),
+            Event::Arrival(load) => self.on_open_loop_arrival(load as usize, kernel),
+            Event::Resend(lost) => self.resend(lost, kernel),
             Event::Memory(node) => self.on_memory_timer(node, kernel),
             Event::Boot(node, life) => self.boot(node, life, kernel),
-            Event::Arrival(load) => self.on_open_loop_arrival(load as usize, kernel),
             Event::Think { load, client } => self.on_think_time_over(load as usize, client, kernel),
             Event::Call(call) => self.on_call_timer(call, kernel),
             Event::Waited(job) => self.job_worked(job, kernel),
@@ -386,6 +394,7 @@ impl<M: Machine> Model for World<M> {
         }
     }
 
+    #[inline(always)]
     fn fingerprint(event: &Event) -> u64 {
         event.fingerprint()
     }

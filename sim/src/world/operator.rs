@@ -81,6 +81,7 @@ impl<M: Machine> World<M> {
         }
     }
 
+    #[cold]
     pub(super) fn handle_notice(&mut self, node: NodeId, notice: Notice, kernel: &mut Kernel) {
         let operator = &mut self.operator;
         match &notice {
@@ -103,6 +104,7 @@ impl<M: Machine> World<M> {
     }
 
     /// A round of the tools.
+    #[cold]
     pub(super) fn on_operator_timer(&mut self, kernel: &mut Kernel) {
         if self.operator.is_frozen {
             return;

@@ -19,6 +19,7 @@ use super::jobs::{Job, Origin};
 use super::{Kernel, World};
 
 impl<M: Machine> World<M> {
+    #[inline(never)]
     pub(super) fn probe_agent(
         &mut self,
         node: NodeId,

@@ -20,6 +20,7 @@ use crate::cluster::usage::Class;
 const MEASURE: Duration = Duration::from_micros(50);
 
 impl<M: Machine> World<M> {
+    #[inline(never)]
     pub(super) fn measure(&mut self, node: NodeId, kernel: &mut Kernel) {
         let now = kernel.now();
         match &mut self.nodes[node.index()].host {
@@ -33,6 +34,7 @@ impl<M: Machine> World<M> {
     }
 
     /// The processor has done the work of the question.
+    #[inline(never)]
     pub(super) fn measured(&mut self, node: NodeId, asked: Instant, kernel: &mut Kernel) {
         let reading = self.reading(node, kernel.now(), asked);
         self.feed_input(node, Input::Measured(Arc::new(reading)), kernel);
@@ -40,8 +42,10 @@ impl<M: Machine> World<M> {
 
     fn reading(&mut self, node: NodeId, now: Instant, asked: Instant) -> Reading {
         let speed = self.scenario.cluster.hosts[node.index()].speed;
-        let mut agents = Vec::new();
-        for id in self.host(node).instances.clone() {
+        let count = self.host(node).instances.len();
+        let mut agents = Vec::with_capacity(count);
+        for position in 0..count {
+            let id = self.host(node).instances[position];
             let slot = self.instances[id.index()].slot;
             let memory = self.host(node).memory.used_by(now, slot);
             let agent = &mut self.instances[id.index()];

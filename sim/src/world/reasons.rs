@@ -146,6 +146,7 @@ impl Reasons {
     }
 
     /// The counts to which something that began at `since` is added; `None` during the warm-up.
+    #[inline]
     pub fn tally(&mut self, service: ServiceId, since: Instant) -> Option<&mut ServiceTally> {
         if since < self.warmup {
             return None;
@@ -157,6 +158,7 @@ impl Reasons {
     }
 
     /// A client's request has ended.
+    #[inline]
     pub fn request_ended(&mut self, load: usize, started: Instant, ending: Ending, blame: Blame) {
         let degraded = match ending {
             Ending::Succeeded => return,
@@ -169,6 +171,7 @@ impl Reasons {
     }
 
     /// A request that an agent had let in has ended.
+    #[inline]
     pub(super) fn passed(&mut self, service: ServiceId, passage: Passage, now: Instant) {
         let Passage { arrived, taken, worked, called } = passage;
         let Some(tally) = self.tally(service, arrived) else { return };
@@ -205,11 +208,13 @@ impl ServiceTally {
     }
 
     /// Takes back time that was counted in advance.
+    #[inline]
     pub fn take_back(&mut self, stage: Stage, time: Duration) {
         self.time[stage as usize] = self.spent(stage).saturating_sub(time);
     }
 
     /// Adds to the time of a stage.
+    #[inline]
     pub fn spend(&mut self, stage: Stage, time: Duration) {
         self.time[stage as usize] += time;
     }

@@ -13,6 +13,7 @@
 //! the state replicas.
 
 use hms_machine::{AgentId, CallOutcome, Duration, Instant, Machine, NodeId, Replication};
+use smallvec::SmallVec;
 
 use super::event::{Event, InstanceId, JobKey};
 use super::{Kernel, World};
@@ -57,6 +58,7 @@ impl ReplicationProgress {
 
 impl<M: Machine> World<M> {
     /// The node says what an agent's acknowledgements wait for.
+    #[cold]
     pub(super) fn replicate(
         &mut self,
         node: NodeId,
@@ -114,9 +116,9 @@ impl<M: Machine> World<M> {
     ) {
         let replicating = &mut self.instances[id.index()].replicating;
         replicating.under_way.retain(|(to, _)| *to != replica);
-        let waiting = std::mem::take(&mut replicating.waiting);
-        let (safe, waiting) =
-            waiting.into_iter().partition::<Vec<_>, _>(|key| self.is_replicated(id, *key));
+        let mut waiting = std::mem::take(&mut replicating.waiting);
+        let safe: SmallVec<[_; 4]> =
+            waiting.extract_if(.., |key| self.is_replicated(id, *key)).collect();
         self.instances[id.index()].replicating.waiting = waiting;
         safe.into_iter().for_each(|key| self.acknowledged(key, kernel));
         if more {
@@ -161,6 +163,7 @@ impl<M: Machine> World<M> {
     }
 
     /// Gives up entries whose callers have given up, and ships the rest again.
+    #[cold]
     pub(super) fn on_replication_timeout(
         &mut self,
         id: InstanceId,

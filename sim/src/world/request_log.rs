@@ -136,6 +136,7 @@ impl RequestLog {
         }
     }
 
+    #[inline]
     fn line(&mut self, flow: Flow) -> &mut Line {
         let (lines, index) = match flow {
             Flow::Load(load) => (&mut self.loads, load),
@@ -148,6 +149,7 @@ impl RequestLog {
     }
 }
 
+#[inline]
 fn bucket(at: Instant) -> u64 {
     at.as_nanos() / BUCKET.as_nanos()
 }

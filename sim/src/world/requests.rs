@@ -13,6 +13,7 @@ use slotmap::{Key, KeyData};
 
 use super::event::{CallKey, InstanceId, JobKey, Payload, Reply, Request};
 use super::jobs::{Job, Origin};
+use super::machines::InputCost;
 use super::reasons::Blame;
 use super::{Kernel, World};
 
@@ -51,6 +52,7 @@ pub(crate) struct EndedRequest {
 
 impl EndedRequest {
     /// What the node learns about a job that ends now; nothing about a probe.
+    #[inline]
     pub(super) fn new(
         key: JobKey,
         job: &Job,
@@ -113,7 +115,9 @@ impl<M: Machine> World<M> {
         };
         if !self.is_external(request.agent) {
             self.charge_call(node);
-            self.feed_input(node, Input::Request(ask), kernel);
+            self.drive(node, InputCost::Fixed, kernel, |machine, cx| {
+                machine.handle(Input::Request(ask), cx)
+            });
         }
         // What the node did meanwhile may have stopped the agent.
         let ready = self.instances[id.index()].ready();
@@ -215,6 +219,7 @@ impl<M: Machine> World<M> {
     }
 
     /// A start-up question: is there an agent that takes requests?
+    #[cold]
     fn respond_to_ping(
         &mut self,
         node: NodeId,
@@ -232,6 +237,7 @@ impl<M: Machine> World<M> {
         }
     }
 
+    #[cold]
     fn reject_request(
         &mut self,
         node: NodeId,
@@ -334,22 +340,29 @@ impl<M: Machine> World<M> {
     }
 
     /// Informs the node which of the requests that it had admitted have ended.
+    #[cold]
     pub(super) fn report_ended_requests(
         &mut self,
         node: NodeId,
         ended: impl IntoIterator<Item = EndedRequest>,
         kernel: &mut Kernel,
     ) {
-        for EndedRequest { request, agent, outcome, waited, elapsed } in ended {
-            if self.is_external(agent) {
-                continue;
-            }
-            self.charge_call(node);
-            self.feed_input(
-                node,
-                Input::RequestEnded { request, agent, outcome, waited, elapsed },
-                kernel,
-            );
+        ended.into_iter().for_each(|ended| self.report_ended_request(node, ended, kernel));
+    }
+
+    pub(super) fn report_ended_request(
+        &mut self,
+        node: NodeId,
+        ended: EndedRequest,
+        kernel: &mut Kernel,
+    ) {
+        let EndedRequest { request, agent, outcome, waited, elapsed } = ended;
+        if self.is_external(agent) {
+            return;
         }
+        self.charge_call(node);
+        self.drive(node, InputCost::Fixed, kernel, |machine, cx| {
+            machine.handle(Input::RequestEnded { request, agent, outcome, waited, elapsed }, cx)
+        });
     }
 }

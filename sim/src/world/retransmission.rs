@@ -35,6 +35,7 @@ pub(super) fn ordinal(attempt: u32, losses: u32) -> u64 {
 impl<M: Machine> World<M> {
     /// Plans to send a message again that left at `sent`, if it can still arrive before the caller
     /// gives up.
+    #[cold]
     pub(super) fn schedule_retransmission(
         &mut self,
         mut lost: Lost<M::Message>,
@@ -64,6 +65,7 @@ impl<M: Machine> World<M> {
     }
 
     /// The timeout is over.
+    #[cold]
     pub(super) fn resend(&mut self, key: LostKey, kernel: &mut Kernel) {
         // The messages of a closed connection are lost with it.
         let Some(Lost { from, to, payload }) = self.lost.remove(key) else { return };

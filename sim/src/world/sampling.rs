@@ -21,6 +21,7 @@ pub struct Gauges {
 
 impl Recorder {
     /// Adds a row to the series.
+    #[cold]
     pub fn sample(&mut self, now: Instant, totals: Totals, gauges: Gauges) {
         let Gauges { nodes_up, agents_ready, jobs, suspicions } = gauges;
         let last = std::mem::replace(&mut self.last, totals);
@@ -64,6 +65,7 @@ impl Recorder {
 }
 
 impl<M: Machine> World<M> {
+    #[cold]
     pub(super) fn sample(&mut self, kernel: &mut Kernel) {
         let now = kernel.now();
         let totals = self.totals(now);

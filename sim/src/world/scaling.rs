@@ -71,6 +71,7 @@ impl<M: Machine> World<M> {
         replicas.binary_search(&agent).is_ok()
     }
 
+    #[cold]
     pub(super) fn measure_usage(&mut self, position: u32, kernel: &mut Kernel) {
         let Scaler { settings, slots, .. } = &self.scalers[position as usize];
         let Autoscaler { period, metrics_delay, .. } = *settings;
@@ -88,6 +89,7 @@ impl<M: Machine> World<M> {
     }
 
     /// A measurement has reached the controller.
+    #[cold]
     pub(super) fn scale(&mut self, position: u32, kernel: &mut Kernel) {
         let scaler = &mut self.scalers[position as usize];
         let cores = scaler.on_the_way.pop_front().expect("each measurement has one decision");

@@ -69,6 +69,7 @@ impl<M: Machine> World<M> {
         }
     }
 
+    #[cold]
     pub(super) fn state_read(
         &mut self,
         id: InstanceId,
@@ -124,6 +125,7 @@ impl<M: Machine> World<M> {
         self.rearm_cpu(node, kernel);
     }
 
+    #[cold]
     pub(super) fn journal_replayed(&mut self, id: InstanceId, life: u32, kernel: &mut Kernel) {
         let instance = &self.instances[id.index()];
         if instance.life == life && instance.process == Process::Loading {
@@ -149,6 +151,7 @@ impl<M: Machine> World<M> {
     /// The node has a local agent write down its state. A stuck process does not react; one
     /// checkpoint at a time is written, and its end answers for those that were asked for
     /// meanwhile.
+    #[cold]
     pub(super) fn checkpoint(&mut self, node: NodeId, agent: AgentId, kernel: &mut Kernel) {
         let Some(id) = self.instance_at(agent, node) else {
             return self.report_to(node, agent, AgentEvent::Checkpointed { ok: false }, kernel);
@@ -184,6 +187,7 @@ impl<M: Machine> World<M> {
     }
 
     /// A new file is in the cache of the operating system, or could not be written.
+    #[cold]
     pub(super) fn file_written(
         &mut self,
         id: InstanceId,
@@ -217,6 +221,7 @@ impl<M: Machine> World<M> {
     }
 
     /// A new file is on the medium, and the journal with it; or the flush has failed.
+    #[cold]
     pub(super) fn file_synced(
         &mut self,
         id: InstanceId,

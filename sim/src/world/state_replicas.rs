@@ -196,6 +196,7 @@ impl<M: Machine> World<M> {
         self.transmit(from, to, Payload::State(message), kernel);
     }
 
+    #[inline(never)]
     pub(super) fn state_message(
         &mut self,
         node: NodeId,
@@ -270,6 +271,7 @@ impl<M: Machine> World<M> {
     }
 
     /// The node copies to another one what an agent's files have gained.
+    #[inline(never)]
     pub(super) fn ship(&mut self, node: NodeId, agent: AgentId, to: NodeId, kernel: &mut Kernel) {
         let Some(id) = self.instance_at(agent, node) else { return };
         let instance = &self.instances[id.index()];
@@ -355,7 +357,6 @@ impl<M: Machine> World<M> {
             .journal
             .as_ref()
             .expect("only journals are shipped");
-        let mut empty = StateFile::new(journal.entry, journal.snapshot);
         let host = self.nodes[node.index()].host.as_mut().expect("edges keep no copies");
         let taken = match host.state_replicas.get_mut(&shipment.agent) {
             Some(state_replica) if state_replica.promised > shipment.term => {
@@ -368,11 +369,17 @@ impl<M: Machine> World<M> {
                 })
             }
             // A piece out of the middle is no copy.
-            None => empty.take(&shipment.piece, misdirected).inspect(|_| {
-                let state_replica =
-                    StateReplica { file: empty, by: Some(shipment.term), promised: shipment.term };
-                host.state_replicas.insert(shipment.agent, state_replica);
-            }),
+            None => {
+                let mut empty = StateFile::new(journal.entry, journal.snapshot);
+                empty.take(&shipment.piece, misdirected).inspect(|_| {
+                    let state_replica = StateReplica {
+                        file: empty,
+                        by: Some(shipment.term),
+                        promised: shipment.term,
+                    };
+                    host.state_replicas.insert(shipment.agent, state_replica);
+                })
+            }
         };
         let checkpoint = host
             .state_replicas
@@ -453,6 +460,7 @@ impl<M: Machine> World<M> {
     }
 
     /// A state replica has said what it has.
+    #[cold]
     fn handle_state_offer(
         &mut self,
         id: InstanceId,
@@ -506,6 +514,7 @@ impl<M: Machine> World<M> {
         self.send_state(node, replica, agent, Bytes::ZERO, content, kernel);
     }
 
+    #[cold]
     fn handle_state_request(
         &mut self,
         node: NodeId,
@@ -524,6 +533,7 @@ impl<M: Machine> World<M> {
         }
     }
 
+    #[cold]
     pub(super) fn handle_state_read(
         &mut self,
         node: NodeId,
@@ -554,6 +564,7 @@ impl<M: Machine> World<M> {
         self.send_state(node, to, agent, size, content, kernel);
     }
 
+    #[cold]
     fn handle_fetched_state(
         &mut self,
         from: NodeId,

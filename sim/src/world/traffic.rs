@@ -116,6 +116,7 @@ impl Traffic {
         }
     }
 
+    #[cold]
     pub(super) fn counts(
         &mut self,
         now: Instant,
@@ -126,6 +127,7 @@ impl Traffic {
         self.present.calls.entry((caller, callee)).or_default()
     }
 
+    #[cold]
     pub(super) fn call_ended(&mut self, now: Instant, call: EndedCall) {
         let EndedCall { caller, callee, took, attempts, ending } = call;
         let counts = self.counts(now, caller, callee);
@@ -136,6 +138,7 @@ impl Traffic {
         *latencies.entry(rounded_up(took.as_nanos())).or_default() += 1;
     }
 
+    #[cold]
     pub(super) fn attempt_failed(&mut self, now: Instant, service: ServiceId, reason: Reason) {
         self.advance(now);
         *self.collected.entry(service).or_default().failures.entry(reason).or_default() += 1;

@@ -121,6 +121,13 @@ impl Streams {
             used: WORDS as u32,
         }
     }
+
+    /// What [`Draw::chance`] gives for the first word of this draw. What is certain draws nothing.
+    #[inline]
+    pub fn chance(&self, purpose: Purpose, entity: u64, ordinal: u64, probability: Ratio) -> bool {
+        probability == Ratio::ONE
+            || (!probability.is_zero() && self.draw(purpose, entity, ordinal).chance(probability))
+    }
 }
 
 /// A counter beside [`Streams`], for software that acts in sequence and has no ordinal of its own
@@ -174,16 +181,20 @@ impl Draw {
     #[inline]
     pub const fn next_u64(&mut self) -> u64 {
         if self.used as usize == WORDS {
-            self.words = philox4x64(
-                self.key,
-                [self.next_block, self.ordinal, self.entity, COUNTER_OF_DRAWS],
-            );
-            self.next_block += 1;
-            self.used = 0;
+            self.refill();
         }
         let word = self.words[self.used as usize % WORDS];
         self.used += 1;
         word
+    }
+
+    /// Not inlined: one copy stays in the processor's instruction cache, several do not.
+    #[inline(never)]
+    const fn refill(&mut self) {
+        self.words =
+            philox4x64(self.key, [self.next_block, self.ordinal, self.entity, COUNTER_OF_DRAWS]);
+        self.next_block += 1;
+        self.used = 0;
     }
 
     /// Uniform in [0, 1): a multiple of 2^-53.
@@ -196,7 +207,17 @@ impl Draw {
     /// or of its complement is finite.
     #[inline]
     pub const fn open_uniform(&mut self) -> f64 {
-        ((self.next_u64() >> 12) as f64 + 0.5) * (1.0 / (1u64 << 52) as f64)
+        open_uniform(self.next_u64())
+    }
+
+    /// [`Draw::open_uniform`] for a draw of which nothing more is needed. Of an unused draw, only
+    /// the first word is computed.
+    #[inline]
+    pub(crate) const fn into_open_uniform(mut self) -> f64 {
+        if self.next_block > 0 {
+            return self.open_uniform();
+        }
+        open_uniform(philox4x64(self.key, [0, self.ordinal, self.entity, COUNTER_OF_DRAWS])[0])
     }
 
     /// Uniform over 0..n without bias (Lemire, "Fast random integer generation in an interval", ACM
@@ -237,6 +258,11 @@ impl Draw {
     }
 }
 
+#[inline]
+const fn open_uniform(word: u64) -> f64 {
+    ((word >> 12) as f64 + 0.5) * (1.0 / (1u64 << 52) as f64)
+}
+
 const WORDS: usize = 4;
 
 /// The last counter word keeps uses apart that share a key: draws ...
@@ -246,7 +272,7 @@ const COUNTER_OF_SEEDS: u64 = 1;
 
 /// Philox4x64 with 10 rounds; the constants are those of Salmon et al. 2011, table 2 and §3.3, and
 /// of Random123.
-#[inline]
+#[inline(always)]
 const fn philox4x64(mut key: [u64; 2], mut counter: [u64; 4]) -> [u64; 4] {
     const MULTIPLIERS: [u64; 2] = [0xD2E7_470E_E14C_6C93, 0xCA5A_8263_9512_1157];
     // The golden ratio and sqrt(3) - 1, as fractions of 2^64.
@@ -271,6 +297,7 @@ const fn philox4x64(mut key: [u64; 2], mut counter: [u64; 4]) -> [u64; 4] {
 
 /// The finalizer of SplitMix64 after one step of its counter (Steele, Lea and Flood, "Fast
 /// splittable pseudorandom number generators", OOPSLA 2014): a bijection of 64-bit words.
+#[inline]
 const fn splitmix64(word: u64) -> u64 {
     let mut mixed = word.wrapping_add(0x9E37_79B9_7F4A_7C15);
     mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);

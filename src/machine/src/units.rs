@@ -114,6 +114,7 @@ impl Duration {
     }
 
     /// A sampled number of seconds; see [`Duration::from_nanos_f64`].
+    #[inline]
     pub fn from_secs_f64(secs: f64) -> Self {
         Duration::from_nanos_f64(secs * NANOS_PER_SECOND as f64)
     }
@@ -149,6 +150,7 @@ impl Duration {
     }
 
     /// `self × factor` for a factor ≥ 0, rounded towards zero; see [`Duration::from_nanos_f64`].
+    #[inline]
     pub fn mul_f64(self, factor: f64) -> Duration {
         Duration::from_nanos_f64(self.0 as f64 * factor)
     }
@@ -161,12 +163,14 @@ impl Duration {
 
 impl Add<Duration> for Instant {
     type Output = Instant;
+    #[inline]
     fn add(self, duration: Duration) -> Instant {
         Instant(self.0.checked_add(duration.0).expect("instant beyond 2^64 ns"))
     }
 }
 
 impl AddAssign<Duration> for Instant {
+    #[inline]
     fn add_assign(&mut self, duration: Duration) {
         *self = *self + duration;
     }
@@ -174,6 +178,7 @@ impl AddAssign<Duration> for Instant {
 
 impl Sub<Instant> for Instant {
     type Output = Duration;
+    #[inline]
     fn sub(self, earlier: Instant) -> Duration {
         Duration(self.0.checked_sub(earlier.0).expect("subtracted a later instant"))
     }
@@ -181,12 +186,14 @@ impl Sub<Instant> for Instant {
 
 impl Add for Duration {
     type Output = Duration;
+    #[inline]
     fn add(self, other: Duration) -> Duration {
         Duration(self.0.checked_add(other.0).expect("duration beyond 2^64 ns"))
     }
 }
 
 impl AddAssign for Duration {
+    #[inline]
     fn add_assign(&mut self, other: Duration) {
         *self = *self + other;
     }
@@ -194,12 +201,14 @@ impl AddAssign for Duration {
 
 impl Sub for Duration {
     type Output = Duration;
+    #[inline]
     fn sub(self, other: Duration) -> Duration {
         Duration(self.0.checked_sub(other.0).expect("negative duration"))
     }
 }
 
 impl SubAssign for Duration {
+    #[inline]
     fn sub_assign(&mut self, other: Duration) {
         *self = *self - other;
     }
@@ -207,6 +216,7 @@ impl SubAssign for Duration {
 
 impl Mul<u64> for Duration {
     type Output = Duration;
+    #[inline]
     fn mul(self, factor: u64) -> Duration {
         Duration(self.0.checked_mul(factor).expect("duration beyond 2^64 ns"))
     }
@@ -214,6 +224,7 @@ impl Mul<u64> for Duration {
 
 impl Div<u64> for Duration {
     type Output = Duration;
+    #[inline]
     fn div(self, divisor: u64) -> Duration {
         Duration(self.0 / divisor)
     }
@@ -268,12 +279,14 @@ impl Bytes {
 
 impl Add for Bytes {
     type Output = Bytes;
+    #[inline]
     fn add(self, other: Bytes) -> Bytes {
         Bytes(self.0.checked_add(other.0).expect("more than 2^64 bytes"))
     }
 }
 
 impl AddAssign for Bytes {
+    #[inline]
     fn add_assign(&mut self, other: Bytes) {
         *self = *self + other;
     }
@@ -333,6 +346,7 @@ impl Ratio {
 
     /// Whether an event of this probability happens, given a uniform 64-bit draw. Exact:
     /// `Ratio::ONE` always, `Ratio::ZERO` never.
+    #[inline]
     pub fn happens(self, draw: u64) -> bool {
         // 53 bits of the draw against 53 bits of the ratio: both exact in f64.
         ((draw >> 11) as f64) < self.0 * (1u64 << 53) as f64

@@ -9,6 +9,7 @@
 
 pub mod balancing;
 pub mod breaker;
+mod collections;
 mod configuration;
 pub mod coordination;
 pub mod document;

@@ -1,28 +1,18 @@
-//! The world with the real stack: events per second and core, a simulated hour, growth with the
-//! number of nodes, bytes per node.
+//! How time and memory per node grow with the number of nodes.
 //!
-//! `cargo bench -p hms-trial --bench world` prints a table; `-- scenarios`, `-- heartbeat` and
-//! `-- swim` print a part of it. Counts and bytes are exact. Times are those that the processor
-//! worked for this thread (as Linux reports; elsewhere those on the clock), the least of several
-//! runs: the machine may be busy with other things, which costs time all the same, by what they
-//! push out of the caches.
-
-#![expect(
-    clippy::disallowed_types,
-    clippy::disallowed_methods,
-    reason = "a benchmark measures time"
-)]
+//! `cargo bench -p hms-trial --bench world` prints a table; `-- heartbeat` and `-- swim` print a
+//! part of it. Counts and bytes are exact. Times are CPU times, the least of several runs.
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Instant as Clock;
 
+use cpu_time::ThreadTime;
 use hms_machine::{Duration, Instant, Seed};
 use hms_sim::kernel::Limits;
 use hms_stack::Configuration;
 use hms_stack::health::HealthMode;
-use hms_trial::{Detail, Trial};
+use hms_trial::Trial;
 
 /// Counts the bytes that are held.
 struct Counting;
@@ -61,40 +51,6 @@ fn scenario(text: &str) -> Arc<hms_scenario::model::Scenario> {
     )
 }
 
-/// Seconds of a processor since the beginning of this thread, or of the clock where they are not
-/// known.
-fn worked(since: Clock) -> f64 {
-    let told = std::fs::read_to_string("/proc/thread-self/schedstat").ok();
-    let nanos = told.and_then(|told| told.split(' ').next()?.parse::<f64>().ok());
-    nanos.map_or_else(|| since.elapsed().as_secs_f64(), |nanos| nanos / 1e9)
-}
-
-/// Least seconds over several runs, and events.
-fn measure(trial: &Trial) -> (f64, u64) {
-    let mut least = f64::INFINITY;
-    let mut events = 0;
-    for _ in 0..RUNS {
-        let clock = Clock::now();
-        let start = worked(clock);
-        let mut simulation = trial.simulation();
-        simulation.run(&trial.limits()).expect("the run ends by itself");
-        least = least.min(worked(clock) - start);
-        events = simulation.events();
-    }
-    (least, events)
-}
-
-fn line(name: &str, trial: &Trial) {
-    let (seconds, events) = measure(trial);
-    let simulated = trial.scenario.run.duration.as_secs_f64();
-    let rate = events as f64 / seconds / 1e6;
-    println!(
-        "{name:<44} {events:>12} events {seconds:>8.2} s {rate:>6.2} M events/s {:>9.0} x real \
-         time",
-        simulated / seconds
-    );
-}
-
 fn trial(text: &str) -> Trial {
     Trial::new(scenario(text), Configuration::default(), Seed(7))
 }
@@ -105,14 +61,6 @@ fn nodes(count: u32, seconds: u64) -> String {
          [[service]]\nname = \"api\"\nreplicas = {count}\nwork = \"1ms\"\nstartup = \"100ms\"\n\
          [[load]]\nservice = \"api\"\narrivals = {count}\ntimeout = \"500ms\"\n"
     )
-}
-
-fn scenarios() {
-    let lan = include_str!("../../../experiments/scenarios/lan-3-zones.toml");
-    println!("\nscenario");
-    line("lan-3-zones, default detail", &trial(lan));
-    line("lan-3-zones, full detail", &Trial { detail: Detail::Full, ..trial(lan) });
-    line("9 nodes, one hour, one request/s and node", &trial(&nodes(9, 3600)));
 }
 
 /// When all nodes know each other, and the cluster is at rest.
@@ -135,16 +83,16 @@ fn growth(mode: HealthMode) {
         for _ in 0..runs {
             let before = HELD.load(Ordering::Relaxed);
             PEAK.store(before, Ordering::Relaxed);
-            let clock = Clock::now();
-            let start = worked(clock);
+            let start = ThreadTime::now();
             let mut simulation = trial.simulation();
             simulation
                 .run(&Limits::until(Instant::ZERO + Duration::from_secs(RESTED)))
                 .expect("the run goes on");
-            let middle = worked(clock);
+            let middle = start.elapsed().as_secs_f64();
             first = simulation.events();
             simulation.run(&trial.limits()).expect("the run ends by itself");
-            (started, rested) = (started.min(middle - start), rested.min(worked(clock) - middle));
+            (started, rested) =
+                (started.min(middle), rested.min(start.elapsed().as_secs_f64() - middle));
             then = simulation.events() - first;
             held = HELD.load(Ordering::Relaxed) - before;
             peak = PEAK.load(Ordering::Relaxed) - before;
@@ -168,9 +116,6 @@ fn main() {
     let wanted: Vec<String> =
         std::env::args().skip(1).filter(|argument| !argument.starts_with('-')).collect();
     let wants = |part: &str| wanted.is_empty() || wanted.iter().any(|wanted| wanted == part);
-    if wants("scenarios") {
-        scenarios();
-    }
     for mode in [HealthMode::Heartbeat, HealthMode::Swim] {
         if wants(mode.name()) {
             growth(mode);

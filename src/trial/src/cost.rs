@@ -15,9 +15,12 @@ const ROUND_SECONDS_MIN: f64 = 0.001;
 const SWIM_EVENTS: f64 = 160.0;
 /// Bytes of a node, whatever the size of the cluster.
 const NODE_BYTES: f64 = 25e3;
+/// Bytes for each node that it monitors by heartbeats, and for each interval that it learns of one.
+const MONITORED_BYTES: f64 = 700.0;
+const INTERVAL_BYTES: f64 = 11.0;
 /// Bytes that each node keeps about every other node: with heartbeats, and with SWIM.
-const PEER_BYTES: f64 = 6.0;
-const MEMBER_BYTES: f64 = 150.0;
+const PEER_BYTES: f64 = 1.2;
+const MEMBER_BYTES: f64 = 16.0;
 /// Bytes that each node keeps about every agent.
 const AGENT_BYTES: f64 = 2.1;
 
@@ -70,10 +73,18 @@ impl Cost {
 /// Bytes that a node keeps about every node, and the bytes that do not depend on the other nodes:
 /// its own, and those about all agents.
 fn known_bytes(scenario: &Scenario, stack: &Configuration) -> (f64, f64) {
-    let swims = stack.health.enabled && stack.health.mode == HealthMode::Swim;
+    let health = &stack.health;
+    let swims = health.enabled && health.mode == HealthMode::Swim;
     let agents: f64 =
         scenario.services.iter().map(|service| f64::from(service.most_replicas())).sum();
-    (if swims { MEMBER_BYTES } else { PEER_BYTES }, NODE_BYTES + agents * AGENT_BYTES)
+    let own = NODE_BYTES + agents * AGENT_BYTES;
+    if swims {
+        return (MEMBER_BYTES, own);
+    }
+    let monitored = if health.enabled { f64::from(health.monitors) } else { 0.0 };
+    let heartbeats = scenario.run.duration.as_secs_f64() / health.heartbeat.as_secs_f64();
+    let intervals = heartbeats.min(f64::from(health.window));
+    (PEER_BYTES, own + monitored * (MONITORED_BYTES + intervals * INTERVAL_BYTES))
 }
 
 /// Time and events of a request, with all calls that it causes.
@@ -181,7 +192,7 @@ mod tests {
             ))
         };
         let of = |nodes: usize| Cost::of(&cluster(nodes), &stack).memory;
-        assert!(of(1_000) < 100e6 && of(20_000) > 1.5e9);
+        assert!(of(1_000) < 150e6 && of(20_000) > 1.5e9);
         let fit = Cost::nodes_within(&cluster(20_000), &stack, 1e9);
         assert!((0.99e9..=1e9).contains(&of(fit)), "{fit}");
     }

@@ -166,6 +166,10 @@ impl Trial {
 
     /// The cluster at time zero.
     pub fn simulation(&self) -> ClusterSimulation {
+        self.simulation_with(self.stack.clone())
+    }
+
+    fn simulation_with(&self, stack: Configuration) -> ClusterSimulation {
         let redrawn = self.redrawn.map(RandomStream::purpose);
         let setup = Setup {
             detail: self.detail,
@@ -173,12 +177,8 @@ impl Trial {
             schedule: self.schedule.clone(),
             redrawn,
         };
-        let mut simulation = World::simulation(
-            Arc::clone(&self.scenario),
-            Arc::new(self.stack.clone()),
-            self.seed,
-            setup,
-        );
+        let mut simulation =
+            World::simulation(Arc::clone(&self.scenario), Arc::new(stack), self.seed, setup);
         simulation.model.plan_with(planner::plan);
         simulation
     }
@@ -230,7 +230,11 @@ impl Trial {
         if !show(Instant::ZERO, 0) {
             return Err(RunError::Interrupted { events: 0, now: Instant::ZERO });
         }
-        let mut simulation = self.simulation();
+        // Only those who inspect a simulation read the history of readings. A rollout
+        // compares whole configurations, so it needs them unchanged.
+        let mut stack = self.stack.clone();
+        stack.history.enabled &= stack.rollout.enabled;
+        let mut simulation = self.simulation_with(stack);
         simulation.run_interruptible(&limits, &mut |now, events| !show(now, events))?;
         show(simulation.now(), simulation.events());
         Ok(self.read(simulation))

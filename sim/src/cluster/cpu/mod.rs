@@ -128,6 +128,11 @@ impl<T> Cpu<T> {
             }
             return;
         }
+        self.enqueue(task);
+    }
+
+    #[inline(never)]
+    fn enqueue(&mut self, task: Task<T>) {
         let nobody_waited = self.waiting.is_empty();
         self.waiting.push_back(task);
         if nobody_waited {
@@ -150,6 +155,17 @@ impl<T> Cpu<T> {
     /// a pause began are handed out during it.
     #[inline]
     pub fn advance(&mut self, now: Instant) -> Option<T> {
+        // The usual case: a task that was alone on the host ends now.
+        if self.next == now.as_nanos()
+            && self.running.len() == 1
+            && self.waiting.is_empty()
+            && self.finished.is_empty()
+            && let Some(Running { task, since, .. }) = self.running.pop()
+        {
+            (self.now, self.next) = (now.as_nanos(), NEVER);
+            self.used[task.class] += Duration::from_nanos(self.now - since);
+            return Some(task.payload);
+        }
         self.settle(now);
         self.finished.pop_front()
     }
@@ -256,7 +272,7 @@ impl<T> Cpu<T> {
     }
 
     /// Lets everything happen that is due at or before `now`.
-    #[inline]
+    #[inline(always)]
     fn settle(&mut self, now: Instant) {
         let now = now.as_nanos();
         assert!(now >= self.now, "time went back from {} to {now}", self.now);
@@ -267,6 +283,7 @@ impl<T> Cpu<T> {
     }
 
     /// Lets the one thing happen that is due at `at`.
+    #[inline(never)]
     fn step(&mut self, at: u64) {
         let somebody_waits = !self.waiting.is_empty();
         let mut first: Option<(End, u64, usize)> = None;

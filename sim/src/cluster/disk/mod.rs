@@ -442,9 +442,18 @@ impl<T> Disk<T> {
     }
 
     /// Lets everything end that is due at or before `now`.
+    #[inline(always)]
     fn settle(&mut self, now: Instant) {
         let now = now.as_nanos();
         assert!(now >= self.now, "time went back from {} to {now}", self.now);
+        if self.done_at() <= now {
+            self.end_due(now);
+        }
+        self.now = now;
+    }
+
+    #[inline(never)]
+    fn end_due(&mut self, now: u64) {
         while let Some(current) =
             self.current.take_if(|current| current.done_at <= now && current.done_at != NEVER)
         {
@@ -454,7 +463,6 @@ impl<T> Disk<T> {
                 self.begin(numbered, at);
             }
         }
-        self.now = now;
     }
 
     /// The turn of an operation has come.
@@ -463,7 +471,7 @@ impl<T> Disk<T> {
         let occupies = kind.occupies().0;
         let room = self.profile.capacity.0.saturating_sub(self.occupied);
         let refused = matches!(kind, OperationKind::Write(_)) && (self.full || occupies > room);
-        let latency = self.latency_of(kind).sample_duration(&mut self.streams.draw(
+        let latency = self.latency_of(kind).duration_from(self.streams.draw(
             kind.purposes().latency,
             self.node,
             numbered.ordinal,
@@ -568,6 +576,9 @@ impl<T> Disk<T> {
 
     /// Time for `bytes` at full speed, rounded up to whole nanoseconds.
     fn transfer(&self, bytes: Bytes) -> Duration {
+        if let Some(product) = bytes.0.checked_mul(1_000_000_000) {
+            return Duration::from_nanos(product.div_ceil(self.profile.bandwidth.max(1)));
+        }
         let nanos = (u128::from(bytes.0) * 1_000_000_000)
             .div_ceil(u128::from(self.profile.bandwidth.max(1)));
         Duration::from_nanos(u64::try_from(nanos).unwrap_or(u64::MAX))

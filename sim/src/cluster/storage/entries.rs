@@ -7,11 +7,13 @@
 
 use std::ops::Range;
 
+use smallvec::SmallVec;
+
 /// A row of rising serials.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Entries {
     /// Not empty, not touching, rising.
-    runs: Vec<Range<u64>>,
+    runs: SmallVec<[Range<u64>; 2]>,
 }
 
 impl Entries {
@@ -61,8 +63,15 @@ impl Entries {
 
     /// The first `count`.
     pub fn first(&self, count: u64) -> Entries {
-        let mut first = self.clone();
-        first.truncate(count);
+        let (mut first, mut left) = (Entries::new(), count);
+        for run in &self.runs {
+            let kept = left.min(run.end - run.start);
+            if kept == 0 {
+                break;
+            }
+            first.runs.push(run.start..run.start + kept);
+            left -= kept;
+        }
         first
     }
 
@@ -102,7 +111,7 @@ impl Entries {
     /// Those that are in both.
     pub fn common(&self, other: &Entries) -> Entries {
         let (mut left, mut right) = (self.runs.iter().peekable(), other.runs.iter().peekable());
-        let mut runs = Vec::new();
+        let mut runs = SmallVec::new();
         while let (Some(one), Some(two)) = (left.peek(), right.peek()) {
             let both = one.start.max(two.start)..one.end.min(two.end);
             if !both.is_empty() {
@@ -160,7 +169,7 @@ mod tests {
     #[test]
     fn consecutive_entries_take_one_run() {
         let mut entries: Entries = [0, 1, 2, 5, 4].into_iter().collect();
-        assert_eq!(entries.runs, [0..3, 4..6]);
+        assert_eq!(entries.runs[..], [0..3, 4..6]);
         entries.insert(3);
         assert_eq!((entries.runs.len(), entries.len()), (1, 6));
     }

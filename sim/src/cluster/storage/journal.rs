@@ -124,17 +124,11 @@ impl JournalFile {
     /// bytes of the lost entries are to be given back to the disk.
     pub fn cut(&mut self, entries: u64) -> JournalRecovered {
         let entries = entries.min(self.written);
-        let mut damaged = self.misdirected.split_off(&entries);
-        damaged.extend(
-            self.flipped.split_off(&(entries * self.bits())).iter().map(|bit| bit / self.bits()),
-        );
-        let recovered = JournalRecovered {
-            entries,
-            lost: self.written - entries,
-            damaged: damaged.len() as u64,
-            torn: self.torn,
-        };
-        self.abandoned.split_off(&entries);
+        let is_intact =
+            self.misdirected.is_empty() && self.flipped.is_empty() && self.abandoned.is_empty();
+        let damaged = if is_intact { 0 } else { self.cut_damage(entries) };
+        let recovered =
+            JournalRecovered { entries, lost: self.written - entries, damaged, torn: self.torn };
         self.torn = false;
         self.written = entries;
         self.durable = self.durable.min(entries);
@@ -185,6 +179,17 @@ impl JournalFile {
         if !self.flipped.remove(&bit) {
             self.flipped.insert(bit);
         }
+    }
+
+    /// Forgets the damage from this entry on, and returns the number of damaged entries.
+    #[cold]
+    fn cut_damage(&mut self, entries: u64) -> u64 {
+        let mut damaged = self.misdirected.split_off(&entries);
+        damaged.extend(
+            self.flipped.split_off(&(entries * self.bits())).iter().map(|bit| bit / self.bits()),
+        );
+        self.abandoned.split_off(&entries);
+        damaged.len() as u64
     }
 
     /// Bits of an entry.

@@ -191,16 +191,26 @@ impl Distribution {
 impl Distribution {
     /// One value. Never NaN; infinite only where parameters push the distribution beyond the range
     /// of f64.
-    #[inline]
+    #[inline(never)]
     pub fn sample(&self, draw: &mut Draw) -> f64 {
         with_family!(self, distribution => distribution.sample(draw))
     }
 
     /// One value of a distribution in nanoseconds, as a span of time: negative values become zero,
     /// see [`Duration::from_nanos_f64`].
-    #[inline]
     pub fn sample_duration(&self, draw: &mut Draw) -> Duration {
         Duration::from_nanos_f64(self.sample(draw))
+    }
+
+    /// The same from a draw that is needed for nothing else. That is faster for the usual
+    /// distribution of times.
+    pub fn duration_from(&self, mut draw: Draw) -> Duration {
+        match self {
+            Distribution::LogNormal(lognormal) => {
+                Duration::from_nanos_f64(lognormal.quantile(draw.into_open_uniform()))
+            }
+            other => other.sample_duration(&mut draw),
+        }
     }
 
     /// The expected value; infinite for a Pareto distribution of shape ≤ 1.

@@ -30,6 +30,7 @@ pub fn median(values: &mut [f64]) -> Option<f64> {
 ///
 /// # Panics
 /// If there are none.
+#[inline]
 pub fn median_of_sorted(sorted: &[f64]) -> f64 {
     let middle = sorted.len() / 2;
     if sorted.len() % 2 == 1 {

@@ -129,6 +129,11 @@ impl BalancingConfiguration {
         self.choose(count, |position| left[position], turn.last, draw)
     }
 
+    /// Whether the choice depends on [`Candidate::latency`].
+    pub fn uses_latency(&self) -> bool {
+        self.choice == BalancingChoice::PeakEwma
+    }
+
     /// Whether a call chooses among all of its candidates where every one of them is eligible: then
     /// [`BalancingConfiguration::choose`] gives what [`BalancingConfiguration::pick`] gives,
     /// without looking at all of them.

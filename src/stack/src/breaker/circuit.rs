@@ -400,6 +400,7 @@ impl Breaker {
 
     /// The clock was set back to before this state began: it began now, and lasts as long as it was
     /// meant to.
+    #[cold]
     fn follow_clock(&mut self, now: Instant) {
         if let State::Open { until, .. } = &mut self.state {
             *until = now + until.saturating_since(self.since);
@@ -454,6 +455,7 @@ impl Breaker {
         &self.counters
     }
 
+    #[cold]
     fn open(
         &mut self,
         configuration: &BreakerConfiguration,
@@ -481,6 +483,7 @@ impl Breaker {
         )
     }
 
+    #[cold]
     fn enter(&mut self, state: State, why: Why, now: Instant) -> Transition {
         let from = mem::replace(&mut self.state, state).phase();
         self.since = now;

@@ -19,10 +19,9 @@
 //! `origin.enabled = false`. Silence, refusals and closed connections always speak against the
 //! callee.
 
-use std::collections::BTreeMap;
-
 use hms_machine::{CallOutcome, Origin};
 
+use crate::collections::VecMap;
 use crate::tunables::parameters;
 
 parameters! {
@@ -44,7 +43,7 @@ const PASSED_MIN: u32 = 3;
 /// How often the replicas of one service pass errors on, beside each other.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Origins {
-    by_position: BTreeMap<usize, Passed>,
+    by_position: VecMap<usize, Passed>,
     all: Passed,
 }
 
@@ -70,7 +69,7 @@ impl Origins {
             return ending;
         }
         let passed = ending == CallOutcome::Error && origin == Origin::Dependency;
-        let own = self.by_position.entry(position).or_default();
+        let own = self.by_position.at(position);
         for count in [&mut *own, &mut self.all] {
             count.calls += 1;
             count.errors += u32::from(passed);

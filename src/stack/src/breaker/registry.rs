@@ -4,14 +4,13 @@
 //! A call is wrapped by [`Registry::permit`] before it goes out and [`Registry::outcome`] when it
 //! ends; the caller knows no breaker.
 
-use std::collections::BTreeMap;
-
 use hms_machine::{AgentId, Draw, Instant, Ratio, ServiceId};
 
 use super::{
     Breaker, BreakerConfiguration, BreakerPhase, BreakerScope, Ended, Forced, Permit, Ticket,
     Transition,
 };
+use crate::collections::VecMap;
 
 /// What a breaker guards: a whole service, or one of its replicas. Keys stand in the order service,
 /// then the whole before its replicas.
@@ -131,14 +130,14 @@ pub struct Decision {
 /// Breakers by key.
 #[derive(Clone, Debug)]
 pub struct Registry<K = BreakerKey> {
-    breakers: BTreeMap<K, Breaker>,
+    breakers: VecMap<K, Breaker>,
     /// Number of breakers that are not closed.
     tripped: usize,
 }
 
 impl<K: Ord + Copy> Default for Registry<K> {
     fn default() -> Self {
-        Registry { breakers: BTreeMap::new(), tripped: 0 }
+        Registry { breakers: VecMap::new(), tripped: 0 }
     }
 }
 
@@ -274,7 +273,7 @@ impl<K: Ord + Copy> Registry<K> {
         now: Instant,
         act: impl FnOnce(&mut Breaker) -> T,
     ) -> T {
-        let breaker = self.breakers.entry(key).or_insert_with(|| Breaker::new(configuration, now));
+        let breaker = self.breakers.get_or_insert_with(key, || Breaker::new(configuration, now));
         counted(breaker, &mut self.tripped, act)
     }
 }

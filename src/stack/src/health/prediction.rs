@@ -50,6 +50,10 @@ pub struct Predictor {
     window: usize,
     confidence: f64,
     points: VecDeque<(Instant, f64)>,
+    /// Mann and Kendall's S: pairs of readings that rise less pairs that fall.
+    rank_sum: i64,
+    /// The sum of [`variance_term`] over the groups of equal values.
+    ties: i64,
 }
 
 /// A trend that is not chance.
@@ -86,6 +90,8 @@ impl Predictor {
             window,
             confidence: configuration.confidence,
             points: VecDeque::with_capacity(window),
+            rank_sum: 0,
+            ties: 0,
         }
     }
 
@@ -100,31 +106,62 @@ impl Predictor {
         if !value.is_finite() || self.points.back().is_some_and(|(last, _)| *last > at) {
             return;
         }
-        if self.points.len() == self.window {
-            self.points.pop_front();
+        let is_full = self.points.len() == self.window;
+        // Most resources stay as they are, most of the time.
+        let stays = is_full && self.is_flat() && self.points[0].1 == value;
+        if is_full
+            && let Some((_, oldest)) = self.points.pop_front()
+            && !stays
+        {
+            let (rises, ties) = self.pairs_with(oldest);
+            (self.rank_sum, self.ties) = (self.rank_sum + rises, self.ties - ties);
+        }
+        if !stays {
+            let (rises, ties) = self.pairs_with(value);
+            (self.rank_sum, self.ties) = (self.rank_sum + rises, self.ties + ties);
         }
         self.points.push_back((at, value));
+    }
+
+    /// What a value adds to the rank sum and to the ties if it follows the readings.
+    fn pairs_with(&self, value: f64) -> (i64, i64) {
+        let (mut below, mut above) = (0, 0);
+        self.points.iter().for_each(|(_, known)| {
+            below += i64::from(*known < value);
+            above += i64::from(*known > value);
+        });
+        let equal = self.points.len() as i64 - below - above;
+        (below - above, variance_term(equal + 1) - variance_term(equal))
+    }
+
+    fn is_flat(&self) -> bool {
+        self.ties == variance_term(self.points.len() as i64)
     }
 
     /// The trend of the last readings, rising or falling, if there is one.
     pub fn trend(&self) -> Option<Trend> {
         let (last, _) = *self.points.back()?;
-        // What stays as it is has no trend; most resources do, most of the time.
-        if self.points.len() < 5 || self.points.iter().all(|(_, value)| *value == self.points[0].1)
-        {
+        if self.points.len() < 5 || self.is_flat() {
             return None;
         }
+        // Of S where there is no trend, corrected for ties (Kendall 1975, eq. 4.9 squared).
+        let deviation =
+            ((variance_term(self.points.len() as i64) - self.ties) as f64 / 18.0).sqrt();
+        if (self.rank_sum.abs() - 1) as f64 / deviation < self.confidence {
+            return None;
+        }
+        self.fit(last, deviation)
+    }
+
+    /// The line through the readings; `deviation` is that of the rank sum.
+    #[cold]
+    fn fit(&self, last: Instant, deviation: f64) -> Option<Trend> {
         // Seconds before the last reading: small numbers, whatever the time of the run.
         let points: Vec<(f64, f64)> = self
             .points
             .iter()
             .map(|(at, value)| (-last.saturating_since(*at).as_secs_f64(), *value))
             .collect();
-        let deviation = rank_deviation(&points);
-        let sum = rank_sum(&points);
-        if deviation <= 0.0 || (sum.abs() - 1.0) / deviation < self.confidence {
-            return None;
-        }
         let mut slopes: Vec<f64> = pairs(&points)
             .filter(|((x, _), (y, _))| y > x)
             .map(|((x, a), (y, b))| (b - a) / (y - x))
@@ -173,21 +210,9 @@ fn pairs(points: &[(f64, f64)]) -> impl Iterator<Item = ((f64, f64), (f64, f64))
         .flat_map(|(index, first)| points[index + 1..].iter().map(|second| (*first, *second)))
 }
 
-/// Mann and Kendall's S: pairs that rise less pairs that fall.
-fn rank_sum(points: &[(f64, f64)]) -> f64 {
-    pairs(points)
-        .map(|((_, a), (_, b))| if b > a { 1.0 } else { f64::from(-i8::from(b < a)) })
-        .sum()
-}
-
-/// Standard deviation of S where there is no trend, with the correction for ties (Kendall 1975, eq.
-/// 4.9 squared).
-fn rank_deviation(points: &[(f64, f64)]) -> f64 {
-    let term = |n: f64| n * (n - 1.0) * (2.0 * n + 5.0);
-    let mut values: Vec<f64> = points.iter().map(|(_, value)| *value).collect();
-    values.sort_unstable_by(f64::total_cmp);
-    let ties: f64 = values.chunk_by(|a, b| a == b).map(|equal| term(equal.len() as f64)).sum();
-    ((term(values.len() as f64) - ties) / 18.0).sqrt()
+/// 18 times the variance of the rank sum of so many distinct values.
+fn variance_term(count: i64) -> i64 {
+    count * (count - 1) * (2 * count + 5)
 }
 
 #[cfg(test)]

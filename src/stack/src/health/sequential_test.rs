@@ -94,6 +94,11 @@ impl SequentialTest {
         self.ring.clear();
     }
 
+    /// Whether there is no evidence, so that a good outcome changes nothing.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.sum == 0.0
+    }
+
     pub(crate) fn raised(&self) -> bool {
         self.raised
     }

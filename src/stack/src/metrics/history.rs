@@ -11,10 +11,11 @@
 //! relative to the greatest magnitude, and no error adds up from ring to ring. A value from before
 //! the open second is counted as late and left out.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use hms_machine::{Duration, Instant};
 
+use crate::collections::VecMap;
 use crate::tunables::parameters;
 
 parameters! {
@@ -270,18 +271,18 @@ impl Series {
 #[derive(Clone, Debug)]
 pub struct History<K> {
     retention: Retention,
-    series: BTreeMap<K, Series>,
+    series: VecMap<K, Series>,
 }
 
 impl<K: Ord + Copy> History<K> {
     /// An empty history.
     pub fn new(retention: Retention) -> Self {
-        History { retention, series: BTreeMap::new() }
+        History { retention, series: VecMap::new() }
     }
 
     /// Adds a value to its series.
     pub fn record(&mut self, key: K, value: f64, at: Instant) {
-        self.series.entry(key).or_insert_with(|| Series::new(self.retention)).record(value, at);
+        self.series.get_or_insert_with(key, || Series::new(self.retention)).record(value, at);
     }
 
     /// The series of this key, if it had a value.

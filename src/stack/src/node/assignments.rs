@@ -13,6 +13,7 @@ use std::sync::Arc;
 use hms_machine::{AgentId, Bytes, Directory, Membership, NodeId};
 
 use super::scaling::exists;
+use crate::collections::VecMap;
 use crate::coordination::{Change, Registry, digest_of};
 
 /// A move of an agent.
@@ -100,12 +101,19 @@ pub(crate) struct Assignments {
     moves: Arc<Moves>,
     /// Digest of `moves`, stored because every heartbeat needs it.
     digest: u32,
+    /// The slots of the nodes that agents have left or come to.
+    changed_slots: Arc<VecMap<NodeId, Vec<AgentId>>>,
 }
 
 impl Assignments {
     /// The assignments of the deployment.
     pub(crate) fn new(directory: Arc<Directory>) -> Self {
-        Assignments { directory, moves: Arc::default(), digest: Moves::default().digest() }
+        Assignments {
+            directory,
+            moves: Arc::default(),
+            digest: Moves::default().digest(),
+            changed_slots: Arc::default(),
+        }
     }
 
     /// Where an agent is to run.
@@ -145,7 +153,7 @@ impl Assignments {
 
     /// The agents that are to run on `node`, in order.
     pub(crate) fn agents_of(&self, node: NodeId) -> Cow<'_, [AgentId]> {
-        let mut agents = self.slots_of(node);
+        let mut agents = Cow::Borrowed(self.slots_of(node));
         if !agents.iter().all(|agent| exists(&self.directory, *agent)) {
             agents.to_mut().retain(|agent| exists(&self.directory, *agent));
         }
@@ -163,25 +171,26 @@ impl Assignments {
     }
 
     /// The agents of `node` with those that an autoscaler may add there, in order.
-    pub(crate) fn slots_of(&self, node: NodeId) -> Cow<'_, [AgentId]> {
-        let first = self.directory.agents_of(node);
-        if self.moves.agents.is_empty() {
-            return Cow::Borrowed(first);
-        }
-        let stayed = first.iter().copied().filter(|agent| self.node_of(*agent) == node);
-        let came = self.moves.agents.iter().filter(|(agent, assignment)| {
-            assignment.node == node && self.directory.agents[agent.index()].node != node
-        });
-        let mut agents: Vec<_> = stayed.chain(came.map(|(agent, _)| *agent)).collect();
-        agents.sort_unstable();
-        Cow::Owned(agents)
+    pub(crate) fn slots_of(&self, node: NodeId) -> &[AgentId] {
+        self.changed_slots.get(&node).map_or_else(|| self.directory.agents_of(node), Vec::as_slice)
+    }
+
+    /// Gives an agent a slot on the node that the moves name now, in place of that on `from`.
+    fn change_slot(&mut self, agent: AgentId, from: NodeId) {
+        let to = self.node_of(agent);
+        let (directory, slots) = (&self.directory, Arc::make_mut(&mut self.changed_slots));
+        let at_first = |node| move || directory.agents_of(node).to_vec();
+        slots.get_or_insert_with(from, at_first(from)).retain(|other| *other != agent);
+        let there = slots.get_or_insert_with(to, at_first(to));
+        there.insert(there.partition_point(|other| *other < agent), agent);
     }
 
     /// Orders an agent to `node`.
     pub(crate) fn move_to(&mut self, agent: AgentId, node: NodeId) {
-        let epoch = self.epoch_of(agent) + 1;
+        let (epoch, from) = (self.epoch_of(agent) + 1, self.node_of(agent));
         Arc::make_mut(&mut self.moves).agents.insert(agent, Assignment { epoch, node });
         self.digest = self.moves.digest();
+        self.change_slot(agent, from);
     }
 
     /// See [`Moves::merge`].
@@ -189,8 +198,11 @@ impl Assignments {
         if self.moves.covers(moves) {
             return Vec::new();
         }
+        let before: BTreeMap<_, _> =
+            moves.agents.keys().map(|agent| (*agent, self.node_of(*agent))).collect();
         let changed = Arc::make_mut(&mut self.moves).merge(moves);
         self.digest = self.moves.digest();
+        changed.iter().for_each(|agent| self.change_slot(*agent, before[agent]));
         changed
     }
 

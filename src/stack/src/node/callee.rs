@@ -1,7 +1,6 @@
 //! State of a node for each service that it calls: limits, budgets, and outlier detection of the
 //! replicas.
 
-use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};
 
 use hms_machine::{AgentId, CallOutcome, Draw, Duration, Instant, NodeId, Reason, ServiceId};
@@ -42,26 +41,41 @@ pub(super) struct Callee {
     pub(super) last: Option<AgentId>,
 }
 
-/// The services that a node has called; most nodes call few of them.
+/// The services that a node has called, indexed by their ids.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Callees(BTreeMap<ServiceId, Callee>);
+pub(super) struct Callees(Vec<Option<Box<Callee>>>);
 
 impl Callees {
     /// Creates the state for a service at the first call to it. True if this is the first.
     pub(super) fn meet(&mut self, service: ServiceId, make: impl FnOnce() -> Callee) -> bool {
-        let known = self.0.len();
-        self.0.entry(service).or_insert_with(make);
-        self.0.len() > known
+        let is_new = self.get(service).is_none();
+        if is_new {
+            self.add(service, make);
+        }
+        is_new
+    }
+
+    #[cold]
+    fn add(&mut self, service: ServiceId, make: impl FnOnce() -> Callee) {
+        self.0.resize(self.0.len().max(service.index() + 1), None);
+        self.0[service.index()] = Some(Box::new(make()));
+    }
+
+    fn get(&self, service: ServiceId) -> Option<&Callee> {
+        self.0.get(service.index())?.as_deref()
     }
 
     pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = (ServiceId, &mut Callee)> {
-        self.0.iter_mut().map(|(service, callee)| (*service, callee))
+        let callees = self.0.iter_mut().enumerate();
+        callees.filter_map(|(index, callee)| {
+            Some((ServiceId::from_index(index), callee.as_deref_mut()?))
+        })
     }
 
     /// Takes another configuration. Calls under way keep their places, and policies that do not
     /// change keep what they have learnt.
     pub(super) fn reconfigure(&mut self, old: &Configuration, new: &Configuration) {
-        for callee in self.0.values_mut() {
+        for (_, callee) in self.iter_mut() {
             if old.throttle != new.throttle {
                 callee.throttle = Throttle::new(new.throttle);
             }
@@ -89,7 +103,7 @@ impl Callees {
     /// See [`Callee::held`]; nothing of a service that was never called.
     #[cfg(test)]
     pub(super) fn held(&self, service: ServiceId) -> [u32; 3] {
-        self.0.get(&service).map_or([0; 3], Callee::held)
+        self.get(service).map_or([0; 3], Callee::held)
     }
 }
 
@@ -97,13 +111,13 @@ impl Index<ServiceId> for Callees {
     type Output = Callee;
 
     fn index(&self, service: ServiceId) -> &Callee {
-        self.0.get(&service).expect("made when the first call to it began")
+        self.get(service).expect("made when the first call to it began")
     }
 }
 
 impl IndexMut<ServiceId> for Callees {
     fn index_mut(&mut self, service: ServiceId) -> &mut Callee {
-        self.0.get_mut(&service).expect("made when the first call to it began")
+        self.0[service.index()].as_deref_mut().expect("made when the first call to it began")
     }
 }
 

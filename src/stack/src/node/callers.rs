@@ -5,7 +5,6 @@
 //! for those, or `balancing.per_caller` separates their callers. Retry rules hold no state, so an
 //! override of them separates nothing; nor does one that states the values that apply anyway.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use hms_machine::{
@@ -14,8 +13,10 @@ use hms_machine::{
 
 use super::calls::Calls;
 use super::cluster_view::ClusterView;
+use super::deadlines::Earliest;
 use super::message::StackMessage;
 use crate::breaker::{BreakerKey, BreakerReport};
+use crate::collections::VecMap;
 use crate::configuration::Configuration;
 use crate::health::checks::Reading;
 use crate::overrides::Settings;
@@ -35,7 +36,7 @@ pub(crate) struct Callers {
     /// The first group has the node's configuration and serves all callers.
     groups: Vec<Group>,
     /// By caller and number of the call's settings; filled when such a call is first made.
-    routes: BTreeMap<(Caller, usize), Route>,
+    routes: VecMap<(Caller, usize), Route>,
     /// Whether the configuration has changed, so that a call in progress may be in another group
     /// than its route says.
     rerouted: bool,
@@ -79,7 +80,7 @@ impl Callers {
             booted: now,
             base: Arc::clone(configuration),
             groups: vec![shared],
-            routes: BTreeMap::new(),
+            routes: VecMap::new(),
             rerouted: false,
         }
     }
@@ -134,11 +135,10 @@ impl Callers {
             (site.caller, site.replica),
             self.base.overrides.number_of_call(site.caller, callee, site.operation),
         );
-        if !self.routes.contains_key(&key) {
-            let route = self.add_route(key, directory);
-            self.routes.insert(key, route);
-        }
-        let route = &self.routes[&key];
+        let Callers { me, booted, base, groups, routes, .. } = self;
+        let route = routes.get_or_insert_with(key, || {
+            find_route(key, base, groups, || Calls::new(directory, *me, *booted))
+        });
         if self.rerouted
             && let Some(index) = self.groups.iter().position(|group| group.calls.is_open(id))
             && index != route.group
@@ -149,28 +149,9 @@ impl Callers {
         (&mut self.groups[route.group].calls, &route.configuration)
     }
 
-    /// Finds the group for a kind of call, or adds one.
-    fn add_route(&mut self, (caller, number): (Caller, usize), directory: &Directory) -> Route {
-        let mut settings = self.base.overrides.numbered_settings(number);
-        let configuration = derive(&self.base, &settings);
-        settings.retain(|name, _| !name.starts_with("retry."));
-        let of_group = derive(&self.base, &settings);
-        let caller = configuration.balancing.per_caller.then_some(caller);
-        let known = self
-            .groups
-            .iter()
-            .position(|group| group.caller == caller && group.configuration == of_group);
-        let group = known.unwrap_or_else(|| {
-            let calls = Calls::new(directory, self.me, self.booted);
-            self.groups.push(Group { caller, settings, configuration: of_group, calls });
-            self.groups.len() - 1
-        });
-        Route { group, configuration }
-    }
-
     /// When [`Callers::on_timeout`] is due next.
     pub(crate) fn deadline(&self) -> Option<Instant> {
-        self.groups.iter().filter_map(|group| group.calls.deadline()).min()
+        self.groups.iter().map(|group| Earliest::of(group.calls.deadline())).min()?.get()
     }
 
     /// Sends the hedged requests and health checks that are due.
@@ -223,13 +204,18 @@ impl Callers {
     }
 
     /// Attempts that succeeded and that failed since the last call of this function, by agent.
-    pub(crate) fn observed(&mut self) -> impl Iterator<Item = (AgentId, u32, u32)> + use<> {
-        let mut all: BTreeMap<AgentId, (u32, u32)> = BTreeMap::new();
-        for (agent, ok, failed) in self.groups.iter_mut().flat_map(|group| group.calls.observed()) {
-            let sum = all.entry(agent).or_default();
-            *sum = (sum.0 + ok, sum.1 + failed);
-        }
-        all.into_iter().map(|(agent, (ok, failed))| (agent, ok, failed))
+    pub(crate) fn observed(&mut self) -> Vec<(AgentId, u32, u32)> {
+        let mut all = Vec::new();
+        self.groups.iter_mut().for_each(|group| group.calls.observed(&mut all));
+        all.sort_unstable_by_key(|(agent, ..)| *agent);
+        all.dedup_by(|later, sum| {
+            let is_same = later.0 == sum.0;
+            if is_same {
+                (sum.1, sum.2) = (sum.1 + later.1, sum.2 + later.2);
+            }
+            is_same
+        });
+        all
     }
 
     /// Comparisons of agents with their peers, where there is new data since the last call of this
@@ -237,6 +223,27 @@ impl Callers {
     pub(crate) fn compared(&mut self, now: Instant) -> Vec<(AgentId, Reading)> {
         self.groups.iter_mut().flat_map(|group| group.calls.compared(now)).collect()
     }
+}
+
+/// Finds the group for a kind of call, or adds one.
+fn find_route(
+    (caller, number): (Caller, usize),
+    base: &Arc<Configuration>,
+    groups: &mut Vec<Group>,
+    new_calls: impl FnOnce() -> Calls,
+) -> Route {
+    let mut settings = base.overrides.numbered_settings(number);
+    let configuration = derive(base, &settings);
+    settings.retain(|name, _| !name.starts_with("retry."));
+    let of_group = derive(base, &settings);
+    let caller = configuration.balancing.per_caller.then_some(caller);
+    let known =
+        groups.iter().position(|group| group.caller == caller && group.configuration == of_group);
+    let group = known.unwrap_or_else(|| {
+        groups.push(Group { caller, settings, configuration: of_group, calls: new_calls() });
+        groups.len() - 1
+    });
+    Route { group, configuration }
 }
 
 /// The configuration with some settings. It is shared where there are none.

@@ -5,7 +5,6 @@
 //! anomaly is reported and never acted upon. The [`Rollup`] is filled with the leader's beliefs
 //! about nodes and agents; the health of services, zones and the cluster follows from it.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use hms_machine::{AgentId, Cause, Duration, Instant, Level, NodeId, Record, Whole};
@@ -13,9 +12,10 @@ use hms_machine::{AgentId, Cause, Duration, Instant, Level, NodeId, Record, Whol
 use super::Cx;
 use super::cluster_view::ClusterView;
 use super::peers::Standing;
+use crate::collections::VecMap;
 use crate::configuration::Configuration;
 use crate::health::anomaly::AnomalyDetector;
-use crate::health::checks::{Reading, ReadingKind, Subject};
+use crate::health::checks::{Reading, ReadingKind, Subject, SubjectKey};
 use crate::health::sequential_test::{Event, SequentialTest, Weights};
 use crate::health::{Predictor, Rollup};
 use crate::metrics::History;
@@ -31,18 +31,18 @@ const WEIGHT: f64 = 0.1;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Chart {
     history: Option<History<(Subject, ReadingKind)>>,
-    watched: BTreeMap<(Subject, ReadingKind), Watched>,
-    slow: BTreeMap<(Subject, ReadingKind), Slow>,
+    watched: VecMap<(SubjectKey, ReadingKind), Watched>,
+    slow: VecMap<(SubjectKey, ReadingKind), Slow>,
     /// Weights of the test whether more requests fail than usual; `None` if it is off.
     error_weights: Option<Weights>,
-    errors: BTreeMap<Subject, SequentialTest>,
+    errors: VecMap<SubjectKey, SequentialTest>,
     /// Until when the last failed operation of the disk counts.
     failing_until: Option<Instant>,
     rollup: Option<Rollup>,
     /// New levels of services, zones and the cluster, which are reported once they have lasted.
-    pending: BTreeMap<Subject, (Instant, Level)>,
+    pending: VecMap<Subject, (Instant, Level)>,
     /// The level that was reported last of each.
-    reported: BTreeMap<Subject, Level>,
+    reported: VecMap<Subject, Level>,
 }
 
 /// A series that is watched for anomalies.
@@ -145,11 +145,12 @@ impl Chart {
             return None;
         }
         let (value, cause) = watched(reading)?;
-        let watched = self.watched.entry((subject, reading.kind())).or_insert_with(|| Watched {
-            detector: AnomalyDetector::new(&configuration.anomaly),
-            mean: None,
-            unusual_until: None,
-        });
+        let watched =
+            self.watched.get_or_insert_with((subject.key(), reading.kind()), || Watched {
+                detector: AnomalyDetector::new(&configuration.anomaly),
+                mean: None,
+                unusual_until: None,
+            });
         let usual = *watched.mean.get_or_insert(value);
         watched.mean = Some(usual + WEIGHT * (value - usual));
         // A value below the usual one is no fault.
@@ -187,16 +188,26 @@ impl Chart {
         now: Instant,
     ) -> Option<Anomaly> {
         let weights = self.error_weights?;
-        let evidence = self.errors.entry(subject).or_default();
+        // A test without evidence is like none.
+        if failed == 0 && self.errors.is_empty() {
+            return None;
+        }
+        let evidence = self.errors.get_or_default(subject.key());
         let was = evidence.raised();
         let failure = Event { position: 0, shift: 0 };
         for _ in 0..failed.min(OUTCOMES_MAX) {
             evidence.observe(Some(failure), &weights, now);
         }
         for _ in 0..ok.min(OUTCOMES_MAX) {
+            if evidence.is_idle() {
+                break;
+            }
             evidence.observe(None, &weights, now);
         }
         let unusual = evidence.raised();
+        if evidence.is_idle() {
+            self.errors.remove(&subject.key());
+        }
         (was != unusual).then_some(Anomaly { subject, cause: Cause::Errors, unusual })
     }
 
@@ -217,7 +228,7 @@ impl Chart {
         if !(prediction.enabled && prediction.far) {
             return None;
         }
-        let slow = self.slow.entry((subject, reading.kind())).or_insert_with(|| Slow {
+        let slow = self.slow.get_or_insert_with((subject.key(), reading.kind()), || Slow {
             predictor: Predictor::far(prediction),
             readings: 0,
             leaks: false,
@@ -236,9 +247,9 @@ impl Chart {
 
     /// The subject has a new process, or none: data of the old one says nothing about the next.
     pub(crate) fn forget(&mut self, subject: Subject) {
-        self.watched.retain(|(known, _), _| *known != subject);
-        self.slow.retain(|(known, _), _| *known != subject);
-        self.errors.remove(&subject);
+        self.watched.retain(|(known, _), _| *known != subject.key());
+        self.slow.retain(|(known, _), _| *known != subject.key());
+        self.errors.remove(&subject.key());
     }
 
     /// Updates the rollup with the beliefs of this node, which leads, and reports levels that have

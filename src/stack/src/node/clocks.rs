@@ -16,10 +16,9 @@
 //! clock gets a check when it is off by more than half of the permitted offset, and loses it when
 //! it is right again. A clock that is off is reported; no recovery follows.
 
-use std::collections::BTreeMap;
-
 use hms_machine::{Duration, Instant, Level, NodeId};
 
+use crate::collections::VecMap;
 use crate::configuration::Configuration;
 use crate::health::checks::{Checks, Reading, Standard, Subject};
 
@@ -34,7 +33,7 @@ const LATELY: Duration = Duration::from_secs(5);
 /// Samples of the clocks of other nodes.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Clocks {
-    samples: BTreeMap<NodeId, ClockSample>,
+    samples: VecMap<NodeId, ClockSample>,
     checks: Checks,
 }
 
@@ -90,14 +89,21 @@ impl Clocks {
         configuration: &Configuration,
         mut report: impl FnMut(ClockChange),
     ) {
-        let new: Vec<(NodeId, i64)> = self
-            .samples
-            .iter()
-            .filter(|(_, sample)| sample.new)
-            .map(|(id, h)| (*id, h.difference))
-            .collect();
-        self.samples.retain(|_, sample| now.saturating_since(sample.at) <= LATELY);
-        self.samples.values_mut().for_each(|sample| sample.new = false);
+        // No clock is further from the median than from the one that differs most.
+        let (low, high) = self.samples.values().fold((0, 0), |(low, high), sample| {
+            (sample.difference.min(low), sample.difference.max(high))
+        });
+        let all_are_near = is_near(high.saturating_sub(low), configuration);
+        let new: Vec<(NodeId, i64)> = if all_are_near && self.checks.subjects().next().is_none() {
+            Vec::new()
+        } else {
+            let new = self.samples.iter().filter(|(_, sample)| sample.new);
+            new.map(|(node, sample)| (*node, sample.difference)).collect()
+        };
+        self.samples.retain(|_, sample| {
+            sample.new = false;
+            now.saturating_since(sample.at) <= LATELY
+        });
         if new.is_empty() || self.samples.len() < configuration.checks.peers_min as usize {
             return;
         }
@@ -120,9 +126,7 @@ impl Clocks {
         report: &mut impl FnMut(ClockChange),
     ) {
         let subject = Subject::Node(node);
-        let watched = self.checks.of(subject).next().is_some();
-        let near = (offset.unsigned_abs() as f64)
-            < WATCHED_FROM * configuration.checks.clock_offset.as_nanos() as f64;
+        let (watched, near) = (self.checks.watches(subject), is_near(offset, configuration));
         if !watched && near {
             return;
         }
@@ -146,6 +150,12 @@ impl Clocks {
             self.checks.remove(subject);
         }
     }
+}
+
+/// Whether a clock with this offset needs no check.
+fn is_near(offset: i64, configuration: &Configuration) -> bool {
+    (offset.unsigned_abs() as f64)
+        < WATCHED_FROM * configuration.checks.clock_offset.as_nanos() as f64
 }
 
 /// The median. Of two in the middle the one nearer to zero: a node that knows no better believes

@@ -4,10 +4,11 @@
 //! longer anyway. Where a zone has too few replicas of a service (`checks.peers_min`), there is no
 //! comparison. Latencies of a replica on one host say nothing about it on another.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use hms_machine::{AgentId, CallOutcome, Duration, Instant, NodeId, ServiceId};
 
+use crate::collections::VecMap;
 use crate::health::checks::{CheckConfiguration, PeerGroup, Reading, Subject};
 
 /// Replicas of a service in a zone.
@@ -25,9 +26,9 @@ pub(crate) struct Callee {
 /// What this node's calls have seen.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Comparisons {
-    groups: BTreeMap<Key, PeerGroup>,
+    groups: VecMap<Key, PeerGroup>,
     /// In which group an agent is, and on which host.
-    places: BTreeMap<AgentId, (Key, NodeId)>,
+    places: VecMap<AgentId, (Key, NodeId)>,
     /// Agents with new data to compare.
     new: BTreeSet<AgentId>,
 }
@@ -51,7 +52,7 @@ impl Comparisons {
         if let Some(group) = before.and_then(|(key, _)| self.groups.get_mut(&key)) {
             group.forget(subject);
         }
-        let group = self.groups.entry(key).or_insert_with(|| PeerGroup::new(configuration));
+        let group = self.groups.get_or_insert_with(key, || PeerGroup::new(configuration));
         if group.observe(subject, elapsed, now) {
             self.new.insert(agent);
         }

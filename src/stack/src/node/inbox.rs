@@ -4,32 +4,44 @@ use std::sync::Arc;
 
 use hms_machine::{Component, NodeId};
 
-use super::message::StackMessage;
+use super::deadlines::Earliest;
+use super::message::{Beat, StackMessage};
 use super::{Cx, Node};
 
 impl Node {
+    /// Takes a heartbeat, and updates the deadlines that it may have moved.
+    pub(super) fn on_heartbeat(&mut self, from: NodeId, beat: &Beat, cx: &mut Cx<'_>) {
+        let Some(news) = self.watch.handle_heartbeat(from, beat, cx) else { return };
+        self.health_checks.handle_timestamp(
+            from,
+            beat.sent,
+            &self.configuration,
+            &self.directory,
+            cx,
+        );
+        let is_routine = news.is_empty() && !self.recovery.waits();
+        if !is_routine {
+            self.handle_detector_news(news, cx);
+        }
+        self.peers.record_status(
+            from,
+            beat.incarnation,
+            &beat.ready,
+            beat.degraded,
+            &self.assignments,
+        );
+        if is_routine {
+            self.deadlines.watch = Earliest::of(self.watch.deadline());
+        } else {
+            self.start_waiting(cx);
+            self.update_deadlines();
+        }
+        self.compare_moves(from, beat.moves, cx);
+    }
+
     pub(super) fn handle_message(&mut self, from: NodeId, message: StackMessage, cx: &mut Cx<'_>) {
         match message {
-            StackMessage::Heartbeat(beat) => {
-                let Some(news) = self.watch.handle_heartbeat(from, &beat, cx) else { return };
-                self.health_checks.handle_timestamp(
-                    from,
-                    beat.sent,
-                    &self.configuration,
-                    &self.directory,
-                    cx,
-                );
-                self.handle_detector_news(news, cx);
-                self.peers.record_status(
-                    from,
-                    beat.incarnation,
-                    &beat.ready,
-                    beat.degraded,
-                    &self.assignments,
-                );
-                self.start_waiting(cx);
-                self.compare_moves(from, beat.moves, cx);
-            }
+            StackMessage::Heartbeat(beat) => self.on_heartbeat(from, &beat, cx),
             StackMessage::Swim { sent, message } => {
                 self.health_checks.handle_timestamp(
                     from,

@@ -69,6 +69,9 @@ impl Node {
     pub fn reconfigure(&mut self, configuration: &Arc<Configuration>) {
         self.configuration = with_contract(configuration);
         self.calls.replace_configuration(&self.configuration);
+        // This starts or stops the timers of a supervisor that was switched on or off.
+        self.with_situation(|_, _| ());
+        self.update_deadlines();
     }
 
     /// The node has started.
@@ -191,7 +194,7 @@ impl Node {
         let statement = self.statement();
         let agents = self.assignments.slots_of(self.id);
         let news =
-            self.watch.begin(self.life.incarnation, &self.configuration, (&statement, &agents), cx);
+            self.watch.begin(self.life.incarnation, &self.configuration, (&statement, agents), cx);
         self.handle_detector_news(news, cx);
         if !self.is_ingress() {
             let Node { cluster, configuration, directory, peers, .. } = self;

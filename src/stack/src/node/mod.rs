@@ -14,6 +14,8 @@
 //! | [`cluster_view`] | references to both, for decisions |
 //! | [`moves`] | carrying out moves: a node takes agents in, keeps them or hands them over |
 //! | [`health_checks`] | checks, trends, alerts |
+//! | [`deadlines`] | when the node wants to be woken |
+//! | [`serving`] | the inputs of calls and requests |
 //! | [`inbox`] | passes each message to its component |
 //! | [`endpoints`], [`check_responder`] | publishes ready replicas as Kubernetes does; responds to the health checks of callers |
 //! | [`clocks`] | clocks of other nodes that are off |
@@ -51,6 +53,7 @@ mod cluster;
 mod cluster_view;
 mod comparisons;
 mod coordination;
+mod deadlines;
 mod endpoints;
 mod health_checks;
 mod impairment;
@@ -66,6 +69,7 @@ mod reactions;
 mod recovery;
 mod requests;
 mod scaling;
+mod serving;
 mod state;
 mod statement;
 mod watch;
@@ -74,8 +78,8 @@ use std::sync::Arc;
 
 use hms_machine::change::Instruction;
 use hms_machine::{
-    AgentEvent, AgentId, Boot, CallOutcome, Component, Context, Directory, Exit, Input, Instant,
-    Machine, NodeId, Probe, Record, ServiceId, StackFault, StateSource,
+    AgentEvent, AgentId, Boot, Component, Context, Directory, Exit, Input, Instant, Machine,
+    NodeId, Probe, Record, ServiceId, StackFault, StateSource,
 };
 
 use crate::Configuration;
@@ -89,11 +93,12 @@ use check_responder::CheckResponder;
 use cluster::{Cluster, LeaderView};
 use cluster_view::ClusterView;
 use coordination::Coordination;
+use deadlines::Deadlines;
 use health_checks::HealthChecks;
 use life::{Life, TRIAL};
 use moves::Leaving;
 use peers::{Peers, Standing};
-use recovery::{Recovery, Situation, Work};
+use recovery::{Recovery, Situation};
 use requests::Requests;
 use scaling::Scaling;
 use state::States;
@@ -144,6 +149,7 @@ pub struct Node {
     /// When the cluster is next compared with what the operator wants.
     reconcile_at: Option<Instant>,
     scaling: Scaling,
+    deadlines: Deadlines,
 }
 
 impl Machine for Node {
@@ -155,7 +161,7 @@ impl Machine for Node {
         let coordination = Coordination::new(&configuration, &boot);
         let Boot { node, directory, records, now, .. } = boot;
         let life = Life::new(&records);
-        Node {
+        let mut node = Node {
             id: node,
             configuration: Arc::clone(&configuration),
             life,
@@ -185,36 +191,36 @@ impl Machine for Node {
             reconcile_at: (configuration.placement.move_back || !directory.changes().is_empty())
                 .then_some(now),
             directory,
-        }
+            deadlines: Deadlines::default(),
+        };
+        node.update_deadlines();
+        node
     }
 
+    /// Inlined, so that a driver that knows the kind of input calls its handler directly.
+    #[inline(always)]
     fn handle(&mut self, input: Input<StackMessage>, cx: &mut Cx<'_>) {
-        if self.impairment.is_some() {
-            self.handle_impaired(input, cx)
-        } else {
-            self.handle_input(input, cx)
+        if !self.deadlines.has_no_observer {
+            return self.handle_any(input, cx);
+        }
+        match input {
+            Input::Call(call) => self.on_call(call, cx),
+            Input::CallEnded(end) => self.on_call_ended(end, cx),
+            Input::Request(request) => self.on_request(request, cx),
+            Input::RequestEnded { request, agent, outcome, waited, elapsed } => {
+                self.on_request_ended(request, agent, outcome, (waited, elapsed), cx)
+            }
+            Input::Message { from, message: StackMessage::Heartbeat(beat) } => {
+                self.on_heartbeat(from, &beat, cx)
+            }
+            input => self.handle_any(input, cx),
         }
     }
 
+    #[inline]
     fn deadline(&self) -> Option<Instant> {
-        let parts = [
-            self.life.write_at,
-            self.life.wait_until,
-            self.watch.deadline(),
-            self.health_checks.deadline(),
-            self.metrics_deadline(),
-            self.impairment.as_ref().and_then(|impairment| impairment.deadline()),
-            self.recovery_at,
-            self.cluster.deadline(),
-            self.leaving.deadline(),
-            self.reconcile_deadline(),
-            self.scaling.deadline(),
-            self.coordination.as_ref().and_then(Coordination::deadline),
-            self.changes.as_deref().and_then(Changes::deadline),
-            self.calls.deadline(),
-            self.endpoints.as_deref().map(Endpoints::deadline),
-        ];
-        parts.into_iter().fold(None, earlier)
+        debug_assert_eq!(self.deadlines, self.find_deadlines());
+        self.deadlines.first()
     }
 
     fn redeploy(&mut self, directory: &Arc<Directory>, now: Instant) {
@@ -223,6 +229,7 @@ impl Machine for Node {
             self.reconcile_at = Some(now);
         }
         self.note_scaling(&before, now);
+        self.update_deadlines();
     }
 
     fn cluster_started(&mut self) {
@@ -231,10 +238,12 @@ impl Machine for Node {
 
     fn impair(&mut self, faults: &[StackFault], now: Instant) {
         self.set_faults(faults, now);
+        self.update_deadlines();
     }
 
     fn instruct(&mut self, instruction: &Instruction, cx: &mut Cx<'_>) {
         self.handle_instruction(instruction, cx);
+        self.update_deadlines();
     }
 
     fn release(&self) -> u32 {
@@ -248,6 +257,16 @@ impl Machine for Node {
 }
 
 impl Node {
+    /// Handles an input that may move any deadline.
+    fn handle_any(&mut self, input: Input<StackMessage>, cx: &mut Cx<'_>) {
+        if self.impairment.is_some() {
+            self.handle_impaired(input, cx);
+        } else {
+            self.handle_input(input, cx);
+        }
+        self.update_deadlines();
+    }
+
     /// Passes an input to the components that it concerns.
     fn handle_input(&mut self, input: Input<StackMessage>, cx: &mut Cx<'_>) {
         let counted = self.count_input(&input, cx);
@@ -270,32 +289,11 @@ impl Node {
                 self.life.write_at = Some(cx.now + self.configuration.health.heartbeat)
             }
             Input::Agent { agent, event } => self.on_agent_event(agent, event, cx),
-            Input::Call(call) => {
-                let (calls, view) = self.calls_and_view();
-                calls.begin(call, view, cx);
-            }
-            Input::CallEnded(end) => {
-                let (calls, view) = self.calls_and_view();
-                calls.ended(end, view, cx);
-                self.report_open_breakers(cx);
-            }
-            Input::Request(request) => {
-                self.requests.arrived(request, &self.configuration, &self.directory, cx);
-                let was_refused = cx.reason().is_some();
-                if was_refused {
-                    self.sample_latency(request.agent, f32::INFINITY);
-                }
-            }
+            Input::Call(call) => self.on_call(call, cx),
+            Input::CallEnded(end) => self.on_call_ended(end, cx),
+            Input::Request(request) => self.on_request(request, cx),
             Input::RequestEnded { request, agent, outcome, waited, elapsed } => {
-                self.requests.ended(request, agent, outcome, waited, elapsed, cx);
-                // Only agents on trial need the outcome of a request. A request that was dropped
-                // before it was worked on proves nothing.
-                if outcome != CallOutcome::TimedOut && self.recovery.on_trial(agent) {
-                    let work = Work::Request { succeeded: outcome == CallOutcome::Ok };
-                    self.with_situation(|recovery, situation| {
-                        recovery.on_work_ended(agent, work, situation, cx)
-                    });
-                }
+                self.on_request_ended(request, agent, outcome, (waited, elapsed), cx)
             }
             Input::Measured(reading) => {
                 self.states.measured(&reading, &self.configuration, cx);
@@ -368,7 +366,7 @@ impl Node {
             checkpoint: &|agent| states.checkpoint(agent),
             runs,
             is_first_boot,
-            disk: health_checks.disk(),
+            disk: &|| health_checks.disk(),
             work_time: &|agent| health_checks.work_time(agent),
         };
         let decided = decide(recovery, situation);
@@ -422,7 +420,7 @@ impl Node {
     /// know the same moves.
     fn apply_facts(&mut self, node: NodeId, facts: Facts) {
         if facts.version == self.assignments.digest() {
-            let statement = watch::statement_of(facts, &self.assignments.slots_of(node));
+            let statement = watch::statement_of(facts, self.assignments.slots_of(node));
             self.peers.record_status(
                 node,
                 1,
@@ -519,8 +517,7 @@ impl Node {
             &mut findings,
             cx,
         );
-        let observed: Vec<_> = self.calls.observed().collect();
-        for (agent, ok, failed) in observed {
+        for (agent, ok, failed) in self.calls.observed() {
             let outcomes = Reading::Outcomes { ok: u64::from(ok), errors: u64::from(failed) };
             self.health_checks.called(agent, outcomes, &self.configuration, &self.directory, cx);
         }
@@ -599,6 +596,10 @@ impl Node {
                 self.act_on_findings(findings, cx);
             }
             AgentEvent::Shipped { to, entries } => self.shipped(agent, to, entries, cx),
+        }
+        if self.deadlines.has_no_observer && self.recovery.take_routine_response(agent, event) {
+            cx.charge(Component::Supervisor);
+            return self.lead_cluster(cx);
         }
         let outcomes = self.with_situation(|recovery, situation| {
             recovery.event(agent, event, poisoned, situation, cx)

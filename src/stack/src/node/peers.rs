@@ -6,13 +6,14 @@
 //! as healthy, because otherwise no first call could be made. The numbers of suspected nodes and
 //! ready agents are kept up to date, so that a large cluster need not be counted each time.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hms_machine::{AgentId, Directory, Membership, NodeId, ServiceId};
 
 use super::assignments::Assignments;
 use super::scaling::exists;
+use crate::collections::VecMap;
 use crate::supervisor::guard::Count;
 
 /// Beliefs about all other nodes and their agents.
@@ -22,7 +23,7 @@ pub(crate) struct Peers {
     nodes: Vec<Peer>,
     /// Latest known incarnations. Most nodes never send messages to this one, or do not report
     /// their incarnation.
-    lives: BTreeMap<NodeId, u64>,
+    lives: VecMap<NodeId, u64>,
     /// By agent, from the last status of its node.
     agents: Vec<Standing>,
     /// Agents by service and standing.
@@ -33,15 +34,40 @@ pub(crate) struct Peers {
     avoided: BTreeSet<AgentId>,
 }
 
+/// The beliefs about one node, in one byte: every node has them of every other.
 #[derive(Clone, Copy, Debug)]
-struct Peer {
-    membership: Membership,
-    /// Whether the suspicion is in the trace. That an absent host is silent is no failure.
-    reported: bool,
-    suspected: bool,
-    degraded: bool,
-    /// Whether it has ever reported its status.
-    known: bool,
+struct Peer(u8);
+
+#[derive(Clone, Copy)]
+enum Belief {
+    Draining,
+    Absent,
+    /// Its suspicion is in the trace. That an absent host is silent is no failure.
+    Reported,
+    Suspected,
+    Degraded,
+    /// It has reported its status at least once.
+    Known,
+}
+
+impl Peer {
+    fn is(self, belief: Belief) -> bool {
+        self.0 >> belief as u8 & 1 == 1
+    }
+
+    fn set(&mut self, belief: Belief, holds: bool) {
+        self.0 = self.0 & !(1 << belief as u8) | u8::from(holds) << belief as u8;
+    }
+
+    fn is_member(self) -> bool {
+        !self.is(Belief::Draining) && !self.is(Belief::Absent)
+    }
+
+    fn with(mut self, membership: Membership) -> Self {
+        self.set(Belief::Draining, membership == Membership::Draining);
+        self.set(Belief::Absent, membership == Membership::Absent);
+        self
+    }
 }
 
 /// Standing of an agent as far as this node knows.
@@ -67,25 +93,18 @@ impl Peers {
             counts[Standing::Ready as usize] = service.agents.len() as u32;
         }
         let mut zones = Vec::new();
-        let peer = |membership| Peer {
-            membership,
-            reported: false,
-            suspected: false,
-            degraded: false,
-            known: false,
-        };
         let nodes: Vec<Peer> = (0..directory.nodes.len())
-            .map(|index| peer(directory.first_membership(NodeId::from_index(index))))
+            .map(|index| Peer(0).with(directory.first_membership(NodeId::from_index(index))))
             .collect();
         for (place, peer) in directory.nodes.iter().zip(&nodes).filter(|(place, _)| !place.edge) {
             let zone = place.zone as usize;
             zones.resize(zones.len().max(zone + 1), Count { of_them: 0, all: 0 });
-            zones[zone].all += u32::from(peer.membership == Membership::Member);
+            zones[zone].all += u32::from(peer.is_member());
         }
         Peers {
             directory: Arc::clone(directory),
             nodes,
-            lives: BTreeMap::new(),
+            lives: VecMap::new(),
             agents: (0..directory.agents.len())
                 .map(AgentId::from_index)
                 .map(|agent| if exists(directory, agent) { Standing::Ready } else { Standing::Out })
@@ -107,15 +126,15 @@ impl Peers {
     }
 
     pub(crate) fn suspects(&self, node: NodeId) -> bool {
-        self.nodes[node.index()].suspected
+        self.nodes[node.index()].is(Belief::Suspected)
     }
 
     pub(crate) fn is_member(&self, node: NodeId) -> bool {
-        self.nodes[node.index()].membership == Membership::Member
+        self.nodes[node.index()].is_member()
     }
 
     pub(crate) fn is_absent(&self, node: NodeId) -> bool {
-        self.nodes[node.index()].membership == Membership::Absent
+        self.nodes[node.index()].is(Belief::Absent)
     }
 
     /// The hosts that belong to the cluster and are not about to leave, in order.
@@ -128,10 +147,10 @@ impl Peers {
         let (was, is) =
             (u32::from(self.is_member(node)), u32::from(membership == Membership::Member));
         let peer = &mut self.nodes[node.index()];
-        peer.membership = membership;
+        *peer = peer.with(membership);
         let zone = &mut self.zones[self.directory.nodes[node.index()].zone as usize];
         zone.all = zone.all + is - was;
-        if peer.suspected {
+        if peer.is(Belief::Suspected) {
             zone.of_them = zone.of_them + is - was;
         }
     }
@@ -141,11 +160,11 @@ impl Peers {
     pub(crate) fn report(&mut self, node: NodeId, suspected: bool) -> bool {
         let peer = &mut self.nodes[node.index()];
         let is_expected = if suspected {
-            peer.membership == Membership::Absent
+            peer.is(Belief::Absent)
         } else {
-            peer.suspected && !peer.reported
+            peer.is(Belief::Suspected) && !peer.is(Belief::Reported)
         };
-        peer.reported = suspected && !is_expected;
+        peer.set(Belief::Reported, suspected && !is_expected);
         !is_expected
     }
 
@@ -164,20 +183,21 @@ impl Peers {
 
     /// The latest known incarnation of a node; 0 if none is known.
     pub(crate) fn incarnation(&self, node: NodeId) -> u64 {
-        let unsaid = u64::from(self.nodes[node.index()].known);
+        let unsaid = u64::from(self.nodes[node.index()].is(Belief::Known));
         self.lives.get(&node).copied().unwrap_or(unsaid)
     }
 
     pub(crate) fn degraded(&self, node: NodeId) -> bool {
-        self.nodes[node.index()].degraded
+        self.nodes[node.index()].is(Belief::Degraded)
     }
 
     /// A node is suspected, or is trusted again.
     pub(crate) fn suspect(&mut self, node: NodeId, suspected: bool, assignments: &Assignments) {
         let peer = &mut self.nodes[node.index()];
-        let before = std::mem::replace(&mut peer.suspected, suspected);
+        let before = peer.is(Belief::Suspected);
+        peer.set(Belief::Suspected, suspected);
         let place = self.directory.nodes[node.index()];
-        if before != suspected && !place.edge && peer.membership == Membership::Member {
+        if before != suspected && !place.edge && peer.is_member() {
             let of_them = &mut self.zones[place.zone as usize].of_them;
             *of_them = if suspected { *of_them + 1 } else { *of_them - 1 };
         }
@@ -199,17 +219,18 @@ impl Peers {
         assignments: &Assignments,
     ) {
         let peer = &mut self.nodes[node.index()];
-        (peer.known, peer.degraded) = (true, degraded);
-        let suspected = peer.suspected;
+        peer.set(Belief::Known, true);
+        peer.set(Belief::Degraded, degraded);
+        let suspected = peer.is(Belief::Suspected);
         if incarnation > 1 {
-            let life = self.lives.entry(node).or_insert(incarnation);
+            let life = self.lives.get_or_default(node);
             *life = incarnation.max(*life);
         }
         if suspected {
             return;
         }
         let well = self.well(node);
-        for agent in assignments.agents_of(node).iter() {
+        for agent in assignments.slots_of(node) {
             self.stands(*agent, if ready.contains(agent) { well } else { Standing::Out });
         }
     }
@@ -220,7 +241,11 @@ impl Peers {
         let peer = self.nodes[to.index()];
         self.stands(
             agent,
-            if peer.known || peer.suspected { Standing::Out } else { Standing::Ready },
+            if peer.is(Belief::Known) || peer.is(Belief::Suspected) {
+                Standing::Out
+            } else {
+                Standing::Ready
+            },
         );
     }
 
@@ -267,7 +292,14 @@ impl Peers {
         }
     }
 
+    #[inline]
     fn stands(&mut self, agent: AgentId, standing: Standing) {
+        if self.agents[agent.index()] != standing || !self.avoided.is_empty() {
+            self.change_standing(agent, standing);
+        }
+    }
+
+    fn change_standing(&mut self, agent: AgentId, standing: Standing) {
         if !exists(&self.directory, agent) {
             return;
         }
@@ -285,13 +317,17 @@ impl Peers {
     }
 
     fn well(&self, node: NodeId) -> Standing {
-        if self.nodes[node.index()].degraded { Standing::Degraded } else { Standing::Ready }
+        if self.nodes[node.index()].is(Belief::Degraded) {
+            Standing::Degraded
+        } else {
+            Standing::Ready
+        }
     }
 
     /// The lowest node below `id` that has ever been seen and is not suspected.
     pub(crate) fn lowest_seen_below(&self, id: NodeId) -> Option<NodeId> {
         let below = self.nodes[..id.index()].iter().position(|peer| {
-            peer.known && !peer.suspected && peer.membership == Membership::Member
+            peer.is(Belief::Known) && !peer.is(Belief::Suspected) && peer.is_member()
         });
         below.map(NodeId::from_index)
     }

@@ -4,14 +4,13 @@
 //! finish before its deadline. Admitted requests are remembered until they end, so that after a
 //! crash of the agent it is known which requests were in progress.
 
-use std::collections::BTreeMap;
-
 use hms_machine::{
     AgentId, CallOutcome, Component, Context, Directory, Duration, Instant, Reason, Record,
     Request, RequestId,
 };
 
 use super::message::StackMessage;
+use crate::collections::{IdMap, VecMap};
 use crate::configuration::Configuration;
 use crate::overload::{Admission, Arrival, Bulkhead, Load, Shed, Shedder, Ticket};
 use crate::supervisor::quarantine::{self, Quarantine};
@@ -24,7 +23,7 @@ type Cx<'a> = Context<'a, StackMessage>;
 /// The requests at the agents of a node.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Requests {
-    servers: BTreeMap<AgentId, Server>,
+    servers: VecMap<AgentId, Server>,
     quarantine: Quarantine,
 }
 
@@ -61,8 +60,7 @@ struct Server {
     shedder: Shedder,
     bulkhead: Bulkhead,
     workers: u32,
-    /// Admitted requests, in the order of arrival.
-    admitted: BTreeMap<RequestId, Admitted>,
+    admitted: IdMap<RequestId, Admitted>,
     arrivals: u64,
     /// Requests that have ended since the evidence was last read.
     tally: Tally,
@@ -103,13 +101,13 @@ impl Requests {
             cx.because(Reason::Quarantine);
             return cx.shed(request.id);
         }
-        let server = self.servers.entry(request.agent).or_insert_with(|| {
+        let server = self.servers.get_or_insert_with(request.agent, || {
             let service = directory.agents[request.agent.index()].service;
             Server {
                 shedder: Shedder::new(configuration.shedding_of(service)),
                 bulkhead: Bulkhead::at_agent(&configuration.bulkhead_of(service)),
                 workers: directory.services[service.index()].workers,
-                admitted: BTreeMap::new(),
+                admitted: IdMap::default(),
                 arrivals: 0,
                 suspects: Vec::new(),
                 tally: Tally::default(),
@@ -158,7 +156,7 @@ impl Requests {
 
     /// Takes another configuration. Admitted requests keep their places.
     pub(crate) fn reconfigure(&mut self, configuration: &Configuration, directory: &Directory) {
-        for (agent, server) in &mut self.servers {
+        for (agent, server) in self.servers.iter_mut() {
             let service = directory.agents[agent.index()].service;
             server.shedder.reconfigure(configuration.shedding_of(service));
             server.bulkhead.resize(&Bulkhead::at_agent(&configuration.bulkhead_of(service)));
@@ -177,7 +175,7 @@ impl Requests {
     ) {
         cx.charge(Component::Overload);
         let Some(server) = self.servers.get_mut(&agent) else { return };
-        let Some(admitted) = server.admitted.get(&id).copied() else { return };
+        let Some(admitted) = server.admitted.swap_remove(&id) else { return };
         if outcome == CallOutcome::Reset {
             // Workers take requests in the order of arrival, so only the oldest can have been in
             // progress.
@@ -189,7 +187,6 @@ impl Requests {
         } else {
             self.quarantine.survived(admitted.trace);
         }
-        server.admitted.remove(&id);
         server.bulkhead.release(admitted.ticket);
         // The queue itself is not visible here: when a worker took the request up, and whether its
         // caller had given up by then, is known when it ends.
@@ -280,7 +277,7 @@ mod tests {
             shedder: Shedder::new(configuration.shedding),
             bulkhead: Bulkhead::at_agent(&configuration.bulkhead),
             workers: 2,
-            admitted: BTreeMap::new(),
+            admitted: IdMap::default(),
             arrivals: admitted,
             suspects: Vec::new(),
             tally: Tally {
@@ -297,8 +294,9 @@ mod tests {
                 Admitted { arrival, trace: arrival, ticket, deadline: Instant::MAX },
             );
         }
-        Requests { servers: [(AGENT, server)].into(), quarantine: Quarantine::default() }
-            .evidence(AGENT, at(5_000))
+        let mut requests = Requests::default();
+        requests.servers.insert(AGENT, server);
+        requests.evidence(AGENT, at(5_000))
     }
 
     #[test]

@@ -14,20 +14,24 @@ impl Node {
 
     /// Reports a changed status to the node's own beliefs, and to the peers by gossip.
     pub(super) fn publish_status(&mut self, cx: &Cx<'_>) {
-        let statement = self.statement();
-        if statement == self.last_statement {
+        let last = &self.last_statement;
+        let is_unchanged = last.moves == self.assignments.digest()
+            && last.degraded == self.health_checks.degraded().is_some()
+            && self.recovery.ready().eq(last.ready.iter().copied());
+        if is_unchanged {
             return;
         }
+        let statement = self.statement();
         let agents = self.assignments.slots_of(self.id);
         if let Some(endpoints) = &mut self.endpoints {
             // Callers on this node learn of it no sooner than those on others.
             endpoints.changed(statement.ready.clone(), cx.now);
         } else {
-            for agent in agents.iter() {
+            for agent in agents {
                 self.peers.local(*agent, statement.ready.contains(agent), statement.degraded);
             }
         }
-        self.watch.set_facts(&statement, &agents, cx.now);
+        self.watch.set_facts(&statement, agents, cx.now);
         self.last_statement = statement;
     }
 }
@@ -39,7 +43,7 @@ pub(super) fn statement(
     assignments: &Assignments,
 ) -> Statement {
     Statement {
-        ready: recovery.ready(),
+        ready: recovery.ready().collect(),
         degraded: health_checks.degraded().is_some(),
         moves: assignments.digest(),
     }

@@ -282,6 +282,9 @@ impl Watch {
             return None;
         }
         *due = now.saturating_add(COMPARE_EVERY);
+        if swim.all_have_version(digest) {
+            return None;
+        }
         let turn = (0..hosts).map(|step| NodeId((*next + step) % hosts));
         let differs = |node: &NodeId| {
             swim.standing(*node) == Standing::Alive && swim.facts(*node).version != digest
@@ -300,14 +303,13 @@ impl Watch {
     }
 
     /// When [`Watch::on_timeout`] is due next.
+    #[inline]
     pub(crate) fn deadline(&self) -> Option<Instant> {
         match self {
             Watch::Off => None,
-            Watch::Ring { detector, heartbeats, .. } => detector
-                .deadline()
-                .into_iter()
-                .chain(heartbeats.as_ref().map(Heartbeats::deadline))
-                .min(),
+            Watch::Ring { detector, heartbeats, .. } => {
+                super::earlier(detector.deadline(), heartbeats.as_ref().map(Heartbeats::deadline))
+            }
             Watch::Swim { swim, .. } => swim.as_ref().and_then(|swim| swim.deadline()),
         }
     }

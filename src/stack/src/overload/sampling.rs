@@ -90,10 +90,13 @@ impl Sampling {
         self.in_progress = self.in_progress.max(in_progress);
         let since = *self.since.get_or_insert(now);
         let calls = self.succeeded + self.refused + self.late;
+        let span = now.saturating_since(since);
+        if calls < CALLS_LEAST || span < SHORTEST {
+            return None;
+        }
         let mean = (self.succeeded > 0).then(|| self.latency / u64::from(self.succeeded));
         let lasts = mean.unwrap_or(self.patience).saturating_mul(2).clamp(SHORTEST, LONGEST);
-        let span = now.saturating_since(since);
-        if calls < CALLS_LEAST || span < lasts {
+        if span < lasts {
             return None;
         }
         let window = std::mem::take(self);

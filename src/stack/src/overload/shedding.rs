@@ -181,14 +181,17 @@ impl Shedder {
         if !self.configuration.enabled {
             return Admission::Admit;
         }
-        self.turn(load.workers, now);
+        if now >= self.interval_ends {
+            self.turn(load.workers, now);
+        }
         let level = level_of(arrival);
         self.seen[level] += 1;
         // Nothing is refused while nothing waits: there is no overload to protect from.
-        let queued = load.waiting > 0;
+        if load.waiting == 0 {
+            return Admission::Admit;
+        }
         let wait = self.expected_wait(load);
         let late = self.configuration.by_deadline
-            && queued
             && arrival.deadline.is_some_and(|deadline| self.late(wait, deadline, now));
         let target = self.target(load.workers);
         let given_up = self.late.contains(&true);
@@ -201,7 +204,7 @@ impl Shedder {
             && wait > target.saturating_mul(2)
         {
             Admission::Shed(Shed::Delay)
-        } else if self.configuration.by_priority && queued && level >= self.level {
+        } else if self.configuration.by_priority && level >= self.level {
             Admission::Shed(Shed::Priority)
         } else {
             Admission::Admit
@@ -263,11 +266,9 @@ impl Shedder {
         self.configuration.target.max(Duration::from_nanos_f64(services))
     }
 
-    /// Closes the interval if it is over.
+    /// Closes the interval.
+    #[inline(never)]
     fn turn(&mut self, workers: u32, now: Instant) {
-        if now < self.interval_ends {
-            return;
-        }
         let target = self.target(workers);
         let waits = std::mem::take(&mut self.waits);
         self.standing = waits.count > 0 && waits.shortest > target;

@@ -45,7 +45,15 @@ impl<const KINDS: usize> Window<KINDS> {
         self.totals[kind] = 0;
     }
 
+    #[inline]
     fn forget(&mut self, now: Instant) {
+        if now.as_nanos().saturating_sub(self.newest * self.bucket) >= self.bucket {
+            self.advance(now);
+        }
+    }
+
+    #[cold]
+    fn advance(&mut self, now: Instant) {
         let current = now.as_nanos() / self.bucket;
         let passed = current.saturating_sub(self.newest).min(BUCKETS as u64);
         for step in 1..=passed {

@@ -120,7 +120,9 @@ impl Quarantine {
 
     /// The request got a response, a success or an error: the agent has survived it.
     pub fn survived(&mut self, id: u64) {
-        if let Some(suspect) = self.suspects.remove(&id) {
+        if !self.suspects.is_empty()
+            && let Some(suspect) = self.suspects.remove(&id)
+        {
             self.by_age.remove(&(suspect.seen, id));
             self.counts.cleared += 1;
         }

@@ -43,6 +43,9 @@ impl Starts {
         now: Instant,
         ready: impl Fn(ServiceId) -> bool,
     ) -> Vec<AgentId> {
+        if self.under_way.is_empty() && self.waiting.is_empty() {
+            return Vec::new();
+        }
         self.under_way.retain(|_, until| now < *until);
         let impatient =
             |waiting: &Waiting| now.saturating_since(waiting.since) >= configuration.patience;

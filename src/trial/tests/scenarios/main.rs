@@ -23,6 +23,7 @@ mod overrides;
 mod prices;
 mod retries;
 mod services;
+mod shortcuts;
 mod small;
 mod stack_faults;
 mod switches;

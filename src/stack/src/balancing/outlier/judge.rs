@@ -1,10 +1,9 @@
 //! Comparison of replicas with their peers at the end of an interval.
 
-use std::collections::BTreeMap;
-
 use hms_machine::Duration;
 
 use super::{OutlierCause, OutlierConfiguration, Replica, State};
+use crate::collections::VecMap;
 
 /// Latencies that are kept of each replica.
 const KEPT: usize = 32;
@@ -44,14 +43,13 @@ impl Recent {
 }
 
 fn median(nanos: &mut [u64]) -> Duration {
-    nanos.sort_unstable();
-    Duration::from_nanos(nanos[nanos.len() / 2])
+    Duration::from_nanos(*nanos.select_nth_unstable(nanos.len() / 2).1)
 }
 
 /// Replicas in service whose success rate is an outlier, the worst first.
 pub(super) fn by_success_rate(
     configuration: &OutlierConfiguration,
-    replicas: &BTreeMap<usize, Replica>,
+    replicas: &VecMap<usize, Replica>,
 ) -> Vec<(usize, OutlierCause)> {
     let serving = replicas.iter().filter(|(_, replica)| replica.state == State::Serving);
     let counted = serving.filter(|(_, replica)| replica.ended >= configuration.success_volume);
@@ -80,7 +78,7 @@ pub(super) fn by_success_rate(
 /// time, the slowest first.
 pub(super) fn by_latency(
     configuration: &OutlierConfiguration,
-    replicas: &BTreeMap<usize, Replica>,
+    replicas: &VecMap<usize, Replica>,
 ) -> Vec<(usize, OutlierCause)> {
     let mut medians = medians(configuration, replicas);
     if !configuration.by_latency || medians.len() < configuration.latency_hosts as usize {
@@ -108,7 +106,7 @@ pub(super) fn by_latency(
 /// The median of the medians of all replicas in service; `None`: too few calls.
 pub(super) fn latency_of_all(
     configuration: &OutlierConfiguration,
-    replicas: &BTreeMap<usize, Replica>,
+    replicas: &VecMap<usize, Replica>,
 ) -> Option<Duration> {
     let mut nanos: Vec<_> = medians(configuration, replicas)
         .into_iter()
@@ -119,7 +117,7 @@ pub(super) fn latency_of_all(
 
 fn medians(
     configuration: &OutlierConfiguration,
-    replicas: &BTreeMap<usize, Replica>,
+    replicas: &VecMap<usize, Replica>,
 ) -> Vec<(usize, Duration)> {
     let serving = replicas.iter().filter(|(_, replica)| replica.state == State::Serving);
     serving

@@ -21,10 +21,9 @@
 
 mod judge;
 
-use std::collections::BTreeMap;
-
 use hms_machine::{Duration, Instant};
 
+use crate::collections::VecMap;
 use crate::tunables::{Conflict, hours, mins, ms, parameters, secs};
 use hms_machine::CallOutcome;
 
@@ -109,7 +108,7 @@ pub struct Outliers {
     all: usize,
     /// Those that were called and have responded, by position. Of the others nothing is known, and
     /// all of them serve.
-    replicas: BTreeMap<usize, Replica>,
+    replicas: VecMap<usize, Replica>,
     /// Number of replicas that do not serve.
     out: usize,
     /// When the first interval began.
@@ -191,7 +190,7 @@ impl Outliers {
         Outliers {
             configuration,
             all: replicas,
-            replicas: BTreeMap::new(),
+            replicas: VecMap::new(),
             out: 0,
             since: now,
             compare_at,
@@ -207,8 +206,10 @@ impl Outliers {
     /// Judges so many replicas from now on, and forgets those beyond.
     pub fn resize(&mut self, replicas: usize) {
         self.all = replicas;
-        let removed = self.replicas.split_off(&replicas);
-        self.out -= removed.values().filter(|replica| replica.state != State::Serving).count();
+        self.replicas.retain(|position, replica| {
+            self.out -= usize::from(*position >= replicas && replica.state != State::Serving);
+            *position < replicas
+        });
     }
 
     /// Whether the replica may get a call now: in service, or due for a probe.
@@ -257,8 +258,8 @@ impl Outliers {
         if !self.configuration.enabled {
             return None;
         }
-        let like_before = self.is_slow(latency);
-        let replica = self.replicas.entry(position).or_default();
+        let like_before = self.out > 0 && self.is_slow(latency);
+        let replica = self.replicas.at(position);
         if pass.epoch != Some(replica.epoch) {
             return None;
         }
@@ -315,6 +316,11 @@ impl Outliers {
         if now < self.compare_at || !self.configuration.enabled {
             return;
         }
+        self.compare(now, &mut report);
+    }
+
+    #[inline(never)]
+    fn compare(&mut self, now: Instant, report: &mut dyn FnMut(OutlierVerdict)) {
         self.compare_at = now.saturating_add(self.configuration.interval);
         self.latency = judge::latency_of_all(&self.configuration, &self.replicas);
         // The worst first, as not all may be ejected.
@@ -339,7 +345,7 @@ impl Outliers {
         if self.out == 0 || self.configuration.probes > 0 {
             return;
         }
-        for (position, replica) in &mut self.replicas {
+        for (position, replica) in self.replicas.iter_mut() {
             if matches!(replica.state, State::Ejected { until } if until <= now) {
                 (replica.state, replica.slow) = (State::Serving, false);
                 self.out -= 1;
@@ -355,7 +361,7 @@ impl Outliers {
     /// Forgets all failures and ejections, and reports the positions of the replicas that were
     /// ejected.
     pub fn forget(&mut self, mut report: impl FnMut(usize)) {
-        for (position, replica) in &mut self.replicas {
+        for (position, replica) in self.replicas.iter_mut() {
             if replica.state != State::Serving {
                 *replica = Replica { epoch: replica.epoch.wrapping_add(1), ..Replica::default() };
                 report(*position);
@@ -372,6 +378,7 @@ impl Outliers {
 
     /// The remaining replicas do not respond: ejected ones are probed now, not when their time is
     /// over.
+    #[cold]
     fn probe_all(&mut self, now: Instant) {
         for replica in self.replicas.values_mut() {
             if let State::Ejected { until } = &mut replica.state {
@@ -386,8 +393,9 @@ impl Outliers {
             && out as f64 <= self.configuration.ejected_share * all as f64
     }
 
+    #[cold]
     fn eject(&mut self, position: usize, cause: OutlierCause, now: Instant) -> OutlierVerdict {
-        let replica = self.replicas.entry(position).or_default();
+        let replica = self.replicas.get_or_default(position);
         self.out += usize::from(replica.state == State::Serving);
         replica.ejections += 1;
         replica.slow =

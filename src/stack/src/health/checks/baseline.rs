@@ -5,8 +5,7 @@
 //! values are never learned, so a fault does not become normal by lasting; a change that is meant
 //! to last (a larger data set) needs a new check.
 
-use hms_machine::statistics::median_of_sorted;
-use std::collections::VecDeque;
+use crate::collections::SortedWindow;
 
 /// Values whose median stands for now.
 const RECENT: usize = 5;
@@ -20,17 +19,13 @@ pub(super) struct Baseline {
     /// A normal value is taken to be at least this, so that noise far below what matters is not
     /// multiplied.
     floor: f64,
-    recent: VecDeque<f64>,
-    normal: VecDeque<f64>,
+    recent: SortedWindow<RECENT>,
+    normal: SortedWindow<NORMAL>,
 }
 
 impl Baseline {
     pub(super) fn new(floor: f64) -> Self {
-        Baseline {
-            floor,
-            recent: VecDeque::with_capacity(RECENT),
-            normal: VecDeque::with_capacity(NORMAL),
-        }
+        Baseline { floor, recent: SortedWindow::new(), normal: SortedWindow::new() }
     }
 
     /// Takes a value; how many times the normal the recent ones are, once both are known. A value
@@ -39,12 +34,12 @@ impl Baseline {
         if !value.is_finite() {
             return None;
         }
-        push(&mut self.recent, RECENT, value);
+        self.recent.push(value);
         let normal = self.normal();
         if normal.is_none_or(|normal| value < bad * normal) {
-            push(&mut self.normal, NORMAL, value);
+            self.normal.push(value);
         }
-        Some(median(&self.recent) / normal?)
+        Some(self.recent.median() / normal?)
     }
 
     /// Whether a value by itself is one of those that count as normal.
@@ -54,22 +49,8 @@ impl Baseline {
 
     /// What is usual, once enough is known.
     fn normal(&self) -> Option<f64> {
-        (self.normal.len() >= NORMAL_MIN).then(|| median(&self.normal).max(self.floor))
+        (self.normal.len() >= NORMAL_MIN).then(|| self.normal.median().max(self.floor))
     }
-}
-
-pub(super) fn push<T>(ring: &mut VecDeque<T>, capacity: usize, value: T) {
-    if ring.len() == capacity {
-        ring.pop_front();
-    }
-    ring.push_back(value);
-}
-
-/// The median of a ring that is not empty.
-pub(super) fn median(ring: &VecDeque<f64>) -> f64 {
-    let mut sorted: Vec<f64> = ring.iter().copied().collect();
-    sorted.sort_unstable_by(f64::total_cmp);
-    median_of_sorted(&sorted)
 }
 
 #[cfg(test)]

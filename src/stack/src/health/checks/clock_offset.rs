@@ -11,7 +11,6 @@ use std::collections::VecDeque;
 
 use hms_machine::{Cause, Instant};
 
-use super::baseline::push;
 use super::reading::seconds_between;
 use super::{Check, CheckConfiguration, Reading, Status};
 use crate::health::Gate;
@@ -40,7 +39,10 @@ impl ClockOffset {
 impl Check for ClockOffset {
     fn observe(&mut self, reading: &Reading, at: Instant) -> Option<Status> {
         let Reading::Clocks { own, peer } = *reading else { return None };
-        push(&mut self.differences, FILTER, seconds_between(own, peer));
+        if self.differences.len() == FILTER {
+            self.differences.pop_front();
+        }
+        self.differences.push_back(seconds_between(own, peer));
         if self.differences.len() < FILTER {
             return None;
         }

@@ -2,7 +2,7 @@
 
 use hms_machine::{Cause, Instant};
 
-use super::{Check, CheckConfiguration, Reading, Status};
+use super::{Check, CheckConfiguration, Reading, ReadingKind, Status};
 use crate::health::Gate;
 
 /// Degraded while self-tests take much longer than on an idle processor of full speed.
@@ -29,6 +29,10 @@ impl Check for CpuDelay {
     fn missed(&mut self, at: Instant) -> Option<Status> {
         let slow = self.gate.observe(f64::INFINITY, at);
         slow.then_some(Status::Degraded { cause: Cause::SlowCpu })
+    }
+
+    fn uses(&self, kind: ReadingKind) -> bool {
+        kind == ReadingKind::Processor
     }
 
     fn box_clone(&self) -> Box<dyn Check> {

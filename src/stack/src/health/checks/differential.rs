@@ -9,7 +9,7 @@ use hms_machine::{Cause, Instant};
 
 use super::error_rate::outcomes;
 use super::error_window::ErrorWindow;
-use super::{Check, CheckConfiguration, Reading, Status};
+use super::{Check, CheckConfiguration, Reading, ReadingKind, Status};
 use crate::health::Gate;
 
 /// Failed while the last probe got a response and many requests fail.
@@ -51,6 +51,10 @@ impl Check for Differential {
     /// The synthetic request got no response in time: work fails.
     fn missed(&mut self, at: Instant) -> Option<Status> {
         self.observe(&Reading::Outcomes { ok: 0, errors: 1 }, at)
+    }
+
+    fn uses(&self, kind: ReadingKind) -> bool {
+        matches!(kind, ReadingKind::Probe | ReadingKind::Work | ReadingKind::Outcomes)
     }
 
     fn box_clone(&self) -> Box<dyn Check> {

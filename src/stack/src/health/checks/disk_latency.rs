@@ -3,7 +3,7 @@
 use hms_machine::{Cause, Duration, Instant};
 
 use super::baseline::Baseline;
-use super::{Check, CheckConfiguration, Reading, Status};
+use super::{Check, CheckConfiguration, Reading, ReadingKind, Status};
 use crate::health::Gate;
 
 /// A usual time below this counts as this: a write into a cache of the device is not a measure.
@@ -71,6 +71,10 @@ impl Check for DiskLatency {
     fn mending(&self) -> bool {
         let usual = self.usual.is_some_and(|usual| self.seen.saturating_since(usual) < RECENTLY);
         (!self.stalled.raised() || self.stalled.mending()) && (!self.slow.raised() || usual)
+    }
+
+    fn uses(&self, kind: ReadingKind) -> bool {
+        kind == ReadingKind::DiskOperation
     }
 
     fn box_clone(&self) -> Box<dyn Check> {

@@ -3,7 +3,7 @@
 use hms_machine::{Cause, Duration, Instant};
 
 use super::error_window::ErrorWindow;
-use super::{Check, CheckConfiguration, Reading, Status};
+use super::{Check, CheckConfiguration, Reading, ReadingKind, Status};
 use crate::health::Grader;
 
 /// From this share of failing requests on, a subject has failed rather than degraded.
@@ -63,6 +63,10 @@ impl Check for ErrorRate {
 
     fn mending(&self) -> bool {
         self.failed.is_none_or(|failed| self.seen.saturating_since(failed) >= PAST)
+    }
+
+    fn uses(&self, kind: ReadingKind) -> bool {
+        matches!(kind, ReadingKind::Work | ReadingKind::Outcomes)
     }
 
     fn box_clone(&self) -> Box<dyn Check> {

@@ -7,7 +7,7 @@
 use hms_machine::{Cause, Duration, Instant};
 
 use super::baseline::Baseline;
-use super::{Check, CheckConfiguration, Reading, Status};
+use super::{Check, CheckConfiguration, Reading, ReadingKind, Status};
 use crate::health::{Gate, Threshold};
 
 /// A usual latency below this counts as this: what responds within 100 µs is not slow at three
@@ -99,6 +99,10 @@ impl Check for Latency {
             .into_iter()
             .fold(absolute, |slow, side| side.slow(at) || slow);
         Some(if slow { Status::Degraded { cause: Cause::Latency } } else { Status::Healthy })
+    }
+
+    fn uses(&self, kind: ReadingKind) -> bool {
+        matches!(kind, ReadingKind::Latency | ReadingKind::Work)
     }
 
     fn box_clone(&self) -> Box<dyn Check> {

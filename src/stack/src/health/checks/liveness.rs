@@ -3,7 +3,7 @@
 
 use hms_machine::{Cause, Instant};
 
-use super::{Check, CheckConfiguration, Reading, Status};
+use super::{Check, CheckConfiguration, Reading, ReadingKind, Status};
 use crate::health::Gate;
 
 /// Failed while probes in a row get no response.
@@ -35,6 +35,10 @@ impl Check for Liveness {
 
     fn missed(&mut self, at: Instant) -> Option<Status> {
         Some(self.judge(false, at))
+    }
+
+    fn uses(&self, kind: ReadingKind) -> bool {
+        kind == ReadingKind::Probe
     }
 
     fn box_clone(&self) -> Box<dyn Check> {

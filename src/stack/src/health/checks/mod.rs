@@ -39,6 +39,7 @@ pub use liveness::Liveness;
 pub use peer_comparison::{PeerComparison, PeerGroup};
 pub use queue_depth::QueueDepth;
 pub use readiness::Readiness;
+pub(crate) use reading::SubjectKey;
 pub use reading::{Reading, ReadingKind, Subject, SubjectKind};
 pub use registry::{Change, CheckId, Checks, Due, Registration, Schedule};
 pub use resource_trend::{Resource, ResourceTrend};
@@ -56,6 +57,13 @@ pub trait Check: fmt::Debug + Send + Sync {
     /// Takes a reading; returns the status that follows, or `None` if this check does not use such
     /// readings.
     fn observe(&mut self, reading: &Reading, at: Instant) -> Option<Status>;
+
+    /// Whether [`Check::observe`] uses readings of this kind; it is not given others. Asked once,
+    /// when the check is registered.
+    fn uses(&self, kind: ReadingKind) -> bool {
+        let _ = kind;
+        true
+    }
 
     /// What was asked for did not come before it was due again, or nothing was pushed for too long.
     /// The status that follows, if any.

@@ -14,12 +14,11 @@
 //! Samples are gathered in batches, and no sample is in two of them: readings that share samples
 //! would be wrong together, and to ask for several bad ones in a row would ask for nothing.
 
-use std::collections::{BTreeMap, VecDeque};
-
+use hms_machine::statistics::median_of_sorted;
 use hms_machine::{Cause, Duration, Instant};
 
-use super::baseline::median;
-use super::{Check, CheckConfiguration, Reading, Status, Subject};
+use super::{Check, CheckConfiguration, Reading, ReadingKind, Status, Subject, SubjectKey};
+use crate::collections::VecMap;
 use crate::health::Gate;
 
 /// Batches that are older were measured under another load. At five calls a second one takes six
@@ -30,13 +29,13 @@ const LATELY: Duration = Duration::from_secs(30);
 #[derive(Clone, Debug)]
 pub struct PeerGroup {
     batch: usize,
-    members: BTreeMap<Subject, Member>,
+    members: VecMap<SubjectKey, Member>,
 }
 
 #[derive(Clone, Debug, Default)]
 struct Member {
     /// The batch that is being gathered, ns.
-    samples: VecDeque<f64>,
+    samples: Vec<u64>,
     whole: Option<Batch>,
 }
 
@@ -54,20 +53,20 @@ struct Batch {
 impl PeerGroup {
     /// A group without samples.
     pub fn new(configuration: &CheckConfiguration) -> Self {
-        PeerGroup { batch: configuration.peer_samples as usize, members: BTreeMap::new() }
+        PeerGroup { batch: configuration.peer_samples as usize, members: VecMap::new() }
     }
 
     /// Takes how long a piece of work took a member. Whether that completes a batch, so that there
     /// is something new to compare.
     pub fn observe(&mut self, member: Subject, elapsed: Duration, now: Instant) -> bool {
-        let Member { samples, whole: known } = self.members.entry(member).or_default();
-        samples.push_back(elapsed.as_nanos() as f64);
+        let Member { samples, whole: known } = self.members.get_or_default(member.key());
+        samples.push(elapsed.as_nanos());
         let whole = samples.len() >= self.batch;
         if whole {
-            let median = median(samples);
-            samples.make_contiguous().sort_unstable_by(f64::total_cmp);
-            let quarters =
-                [samples[samples.len() / 4], samples[samples.len() - 1 - samples.len() / 4]];
+            samples.sort_unstable();
+            let (count, at) = (samples.len(), |position: usize| samples[position] as f64);
+            let median = median_of_sorted(&[at((count - 1) / 2), at(count / 2)]);
+            let quarters = [at(count / 4), at(count - 1 - count / 4)];
             *known = Some(Batch { median, quarters, at: now });
             samples.clear();
         }
@@ -76,7 +75,7 @@ impl PeerGroup {
 
     /// Forgets a member, which has left or was restarted.
     pub fn forget(&mut self, member: Subject) {
-        self.members.remove(&member);
+        self.members.remove(&member.key());
     }
 
     /// A member beside the others, if it and at least one other have filled a batch lately. Of one
@@ -84,14 +83,18 @@ impl PeerGroup {
     /// theirs.
     pub fn compare(&self, member: Subject, now: Instant) -> Option<Reading> {
         let fresh = |batch: &Batch| now.saturating_since(batch.at) <= LATELY;
-        let own = self.members.get(&member)?.whole.filter(fresh)?;
-        let others = self.members.iter().filter(|(other, _)| **other != member);
+        let own = self.members.get(&member.key())?.whole.filter(fresh)?;
+        let others = self.members.iter().filter(|(other, _)| **other != member.key());
         let others: Vec<Batch> =
             others.filter_map(|(_, known)| known.whole.filter(fresh)).collect();
         if others.is_empty() {
             return None;
         }
-        let middle = |of: fn(&Batch) -> f64| median(&others.iter().map(of).collect());
+        let middle = |of: fn(&Batch) -> f64| {
+            let mut values: Vec<f64> = others.iter().map(of).collect();
+            values.sort_unstable_by(f64::total_cmp);
+            median_of_sorted(&values)
+        };
         let (own, others_took) = match middle(|batch| batch.median) {
             all if own.quarters[0] > all => (own.median, all),
             _ => (own.quarters[1], middle(|batch| batch.quarters[1])),
@@ -130,6 +133,10 @@ impl Check for PeerComparison {
         }
         let slow = self.gate.observe(reading.value()?, at);
         Some(if slow { Status::Degraded { cause: Cause::Latency } } else { Status::Healthy })
+    }
+
+    fn uses(&self, kind: ReadingKind) -> bool {
+        kind == ReadingKind::Comparison
     }
 
     fn box_clone(&self) -> Box<dyn Check> {

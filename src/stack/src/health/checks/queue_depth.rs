@@ -2,7 +2,7 @@
 
 use hms_machine::{Cause, Instant};
 
-use super::{Check, CheckConfiguration, Reading, Status};
+use super::{Check, CheckConfiguration, Reading, ReadingKind, Status};
 use crate::health::Gate;
 
 /// Degraded while the queue is nearly full. A queue with a limit of 0 is ignored.
@@ -23,6 +23,10 @@ impl Check for QueueDepth {
         let Reading::Queue { .. } = reading else { return None };
         let full = self.gate.observe(reading.value()?, at);
         Some(if full { Status::Degraded { cause: Cause::Queue } } else { Status::Healthy })
+    }
+
+    fn uses(&self, kind: ReadingKind) -> bool {
+        kind == ReadingKind::Queue
     }
 
     fn box_clone(&self) -> Box<dyn Check> {

@@ -2,7 +2,7 @@
 
 use hms_machine::{Cause, Instant};
 
-use super::{Check, CheckConfiguration, Reading, Status};
+use super::{Check, CheckConfiguration, Reading, ReadingKind, Status};
 use crate::health::Gate;
 
 /// Failed while the subject reports that it is not ready.
@@ -23,6 +23,10 @@ impl Check for Readiness {
         let Reading::Ready(ready) = *reading else { return None };
         let failed = self.gate.observe(f64::from(u8::from(!ready)), at);
         Some(if failed { Status::Failed { cause: Cause::Hang } } else { Status::Healthy })
+    }
+
+    fn uses(&self, kind: ReadingKind) -> bool {
+        kind == ReadingKind::Ready
     }
 
     fn box_clone(&self) -> Box<dyn Check> {

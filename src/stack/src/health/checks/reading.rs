@@ -41,7 +41,24 @@ pub enum SubjectKind {
     Cluster,
 }
 
+/// A subject as one number, in the order of subjects. Every reading is looked up by its subject, and
+/// numbers compare several times as fast.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct SubjectKey(u64);
+
 impl Subject {
+    pub(crate) fn key(self) -> SubjectKey {
+        let id = match self {
+            Subject::Agent(AgentId(id))
+            | Subject::Peer(AgentId(id))
+            | Subject::Node(NodeId(id))
+            | Subject::Service(ServiceId(id))
+            | Subject::Zone(id) => id,
+            Subject::Cluster => 0,
+        };
+        SubjectKey((self.kind() as u64) << 32 | u64::from(id))
+    }
+
     /// What kind of subject this is.
     pub const fn kind(self) -> SubjectKind {
         match self {
@@ -167,6 +184,25 @@ pub enum ReadingKind {
     Clocks,
     /// See [`Reading::Comparison`].
     Comparison,
+}
+
+impl ReadingKind {
+    /// Every kind.
+    pub const ALL: [ReadingKind; 13] = [
+        ReadingKind::Probe,
+        ReadingKind::Ready,
+        ReadingKind::Work,
+        ReadingKind::Latency,
+        ReadingKind::Outcomes,
+        ReadingKind::Queue,
+        ReadingKind::Memory,
+        ReadingKind::Handles,
+        ReadingKind::DiskOperation,
+        ReadingKind::DiskSpace,
+        ReadingKind::Processor,
+        ReadingKind::Clocks,
+        ReadingKind::Comparison,
+    ];
 }
 
 impl Reading {

@@ -5,20 +5,57 @@
 //! when the next is due counts as missed, unless `due` itself was called late: then the monitor was
 //! stopped, not the subject (Dadgar et al. 2018, Lifeguard's local health).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::cmp::{Ordering, Reverse};
+use std::collections::BinaryHeap;
 
 use hms_machine::{Cause, Draw, Duration, Instant, Level};
 
-use super::{Check, Reading, ReadingKind, Status, Subject};
+use super::{Check, Reading, ReadingKind, Status, Subject, SubjectKey};
+use crate::collections::VecMap;
 
 /// A policy that looks at readings of many subjects through checks.
 #[derive(Clone, Debug, Default)]
 pub struct Checks {
     /// By subject, in the order of registration.
-    entries: BTreeMap<Subject, Vec<Entry>>,
-    /// When readings of a check are due, and the subject of the check.
-    agenda: BTreeSet<(Instant, CheckId, Subject)>,
+    entries: VecMap<SubjectKey, Vec<Entry>>,
+    agenda: BinaryHeap<Reverse<Appointment>>,
     registered: u64,
+}
+
+/// When the next reading of a check is due. The earliest comes first, then the oldest check.
+#[derive(Clone, Copy, Debug)]
+struct Appointment {
+    due: Instant,
+    id: CheckId,
+    subject: Subject,
+    /// Position of the check among those of its subject.
+    position: usize,
+}
+
+impl Appointment {
+    fn key(&self) -> u128 {
+        u128::from(self.due.as_nanos()) << 64 | u128::from(self.id.0)
+    }
+}
+
+impl PartialEq for Appointment {
+    fn eq(&self, other: &Self) -> bool {
+        self.key() == other.key()
+    }
+}
+
+impl Eq for Appointment {}
+
+impl PartialOrd for Appointment {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Ord for Appointment {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.key().cmp(&other.key())
+    }
 }
 
 /// Names a registered check; never given twice.
@@ -91,7 +128,11 @@ struct Entry {
     schedule: Schedule,
     check: Box<dyn Check>,
     status: Status,
-    due: Option<Instant>,
+    /// Until when a check with a limit of silence may stay silent. Its appointment follows when it
+    /// is the first.
+    silent_until: Instant,
+    /// A bit for each kind of reading that the check uses or asks for.
+    kinds: u16,
     /// Whether a reading was asked for and has not come.
     asked: bool,
 }
@@ -111,7 +152,13 @@ impl Checks {
             Schedule::Pull { first, .. } => Some(first),
             Schedule::Push { silence } => silence.map(|silence| now.saturating_add(silence)),
         };
-        self.agenda.extend(due.map(|due| (due, id, subject)));
+        let entries = self.entries.get_or_default(subject.key());
+        let position = entries.len();
+        self.agenda.extend(due.map(|due| Reverse(Appointment { due, id, subject, position })));
+        let is_asked_for = |kind| matches!(schedule, Schedule::Pull { what, .. } if what == kind);
+        let kinds =
+            ReadingKind::ALL.into_iter().filter(|kind| check.uses(*kind) || is_asked_for(*kind));
+        let kinds = kinds.map(|kind| 1 << kind as u16).sum();
         let entry = Entry {
             id,
             name,
@@ -119,26 +166,26 @@ impl Checks {
             schedule,
             check,
             status: Status::Unknown,
-            due,
+            silent_until: Instant::ZERO,
+            kinds,
             asked: false,
         };
-        self.entries.entry(subject).or_default().push(entry);
+        entries.push(entry);
         id
     }
 
     /// Takes all checks of a subject off: it has left, or starts anew and is to be registered
     /// again.
     pub fn remove(&mut self, subject: Subject) {
-        for entry in self.entries.remove(&subject).unwrap_or_default() {
-            if let Some(due) = entry.due {
-                self.agenda.remove(&(due, entry.id, subject));
-            }
+        if self.entries.remove(&subject.key()).is_some() {
+            self.agenda.retain(|Reverse(appointment)| appointment.subject != subject);
+            self.update_first_appointment();
         }
     }
 
     /// When to call [`Checks::due`] next.
     pub fn deadline(&self) -> Option<Instant> {
-        self.agenda.first().map(|(due, _, _)| *due)
+        self.agenda.peek().map(|Reverse(first)| first.due)
     }
 
     /// Readings to ask for by `now`, in order of their times, and what follows from those that did
@@ -150,14 +197,14 @@ impl Checks {
         mut ask: impl FnMut(Due),
         mut report: impl FnMut(Change),
     ) {
-        while let Some((due, id, subject)) =
-            self.agenda.first().copied().filter(|(due, _, _)| *due <= now)
-        {
-            self.agenda.pop_first();
-            let mut of_subject = self.entries.get_mut(&subject).into_iter().flatten();
-            let entry = of_subject
-                .find(|entry| entry.id == id)
-                .expect("the agenda names checks that are there");
+        while let Some(mut first) = self.agenda.peek_mut().filter(|first| first.0.due <= now) {
+            let Appointment { due, subject, position, .. } = first.0;
+            let entries = self.entries.get_mut(&subject.key());
+            let entry = &mut entries.expect("the agenda names checks that are there")[position];
+            if entry.silent_until > due {
+                first.0.due = entry.silent_until;
+                continue;
+            }
             let (missed, next) = match entry.schedule {
                 Schedule::Pull { what, every, jitter, .. } => {
                     ask(Due { subject: entry.subject, what });
@@ -180,18 +227,18 @@ impl Checks {
                     )
                 }
             };
-            entry.due = Some(next);
-            self.agenda.insert((next, id, subject));
+            first.0.due = next;
             if missed {
                 let status = entry.check.missed(now);
                 entry.turn(status, &mut report);
             }
         }
+        self.update_first_appointment();
     }
 
     /// A requested reading is not needed, because there is better information.
     pub fn excuse(&mut self, subject: Subject, kind: ReadingKind) {
-        for entry in self.entries.get_mut(&subject).into_iter().flatten() {
+        for entry in self.entries.get_mut(&subject.key()).into_iter().flatten() {
             if let Schedule::Pull { what, .. } = entry.schedule {
                 entry.asked &= what != kind;
             }
@@ -206,21 +253,38 @@ impl Checks {
         now: Instant,
         mut report: impl FnMut(Change),
     ) {
-        for entry in self.entries.get_mut(&subject).into_iter().flatten() {
+        let Some(entries) = self.entries.get_mut(&subject.key()) else { return };
+        let kind = reading.kind();
+        let mut has_postponed = false;
+        for entry in entries {
+            if entry.kinds & 1 << kind as u16 == 0 {
+                continue;
+            }
             let status = entry.check.observe(reading, now);
             match entry.schedule {
-                Schedule::Pull { what, .. } => entry.asked &= what != reading.kind(),
+                Schedule::Pull { what, .. } => entry.asked &= what != kind,
                 // Only what the check understands ends its silence.
                 Schedule::Push { silence: Some(silence) } if status.is_some() => {
-                    let next = now.saturating_add(silence);
-                    if let Some(due) = entry.due.replace(next) {
-                        self.agenda.remove(&(due, entry.id, subject));
-                    }
-                    self.agenda.insert((next, entry.id, subject));
+                    entry.silent_until = now.saturating_add(silence);
+                    has_postponed = true;
                 }
                 Schedule::Push { .. } => {}
             }
             entry.turn(status, &mut report);
+        }
+        if has_postponed {
+            self.update_first_appointment();
+        }
+    }
+
+    /// Postpones appointments until the first is one that still holds.
+    fn update_first_appointment(&mut self) {
+        while let Some(mut first) = self.agenda.peek_mut() {
+            let until = self.entries[&first.0.subject.key()][first.0.position].silent_until;
+            if until <= first.0.due {
+                return;
+            }
+            first.0.due = until;
         }
     }
 
@@ -237,7 +301,7 @@ impl Checks {
 
     /// Whether all faults of a subject with such a cause are about to be over, or there are none.
     pub fn mending(&self, subject: Subject, such: impl Fn(Cause) -> bool) -> bool {
-        let entries = self.entries.get(&subject).into_iter().flatten();
+        let entries = self.entries.get(&subject.key()).into_iter().flatten();
         let mut bad = entries.filter(|entry| {
             entry.status.level() >= Level::Degraded && entry.status.cause().is_some_and(&such)
         });
@@ -246,12 +310,21 @@ impl Checks {
 
     /// Every check of a subject with its status, in the order of registration.
     pub fn of(&self, subject: Subject) -> impl Iterator<Item = (&'static str, Status)> + '_ {
-        self.entries.get(&subject).into_iter().flatten().map(|entry| (entry.name, entry.status))
+        self.entries
+            .get(&subject.key())
+            .into_iter()
+            .flatten()
+            .map(|entry| (entry.name, entry.status))
+    }
+
+    /// Whether a subject has a check.
+    pub fn watches(&self, subject: Subject) -> bool {
+        self.entries.contains_key(&subject.key())
     }
 
     /// All subjects that have checks.
     pub fn subjects(&self) -> impl Iterator<Item = Subject> + '_ {
-        self.entries.keys().copied()
+        self.entries.values().filter_map(|entries| Some(entries.first()?.subject))
     }
 }
 

@@ -107,6 +107,10 @@ impl Check for ResourceTrend {
         ))
     }
 
+    fn uses(&self, kind: ReadingKind) -> bool {
+        kind == self.resource.reading()
+    }
+
     fn box_clone(&self) -> Box<dyn Check> {
         Box::new(self.clone())
     }

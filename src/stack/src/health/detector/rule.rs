@@ -244,5 +244,7 @@ fn nanos(duration: Duration) -> i64 {
 
 /// No peer may be suspected before phi has reached its threshold.
 fn rounded_up(nanos: f64) -> Duration {
-    Duration::from_nanos_f64(nanos.ceil())
+    // `ceil` is a call into a library on processors without SSE 4.1.
+    let whole = nanos as u64;
+    Duration::from_nanos(whole.saturating_add(u64::from((whole as f64) < nanos)))
 }

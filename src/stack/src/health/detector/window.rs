@@ -63,7 +63,13 @@ impl Window {
 
 /// The nearest float. Most sums fit 64 bits, which processors convert by themselves.
 fn float(sum: i128) -> f64 {
-    i64::try_from(sum).map_or(sum as f64, |sum| sum as f64)
+    // Apart, or the compiler converts both ways and chooses afterwards.
+    #[cold]
+    #[inline(never)]
+    fn wide(sum: i128) -> f64 {
+        sum as f64
+    }
+    i64::try_from(sum).map_or_else(|_| wide(sum), |sum| sum as f64)
 }
 
 #[cfg(test)]

@@ -135,10 +135,7 @@ pub struct Arrival {
     pub difference: i64,
 }
 
-/// One test for each question.
-const QUESTIONS: [Question; 4] =
-    [Question::Lost, Question::Mangled, Question::Late, Question::Early];
-
+/// There is one test for each question.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Question {
     Lost,
@@ -147,9 +144,11 @@ enum Question {
     Early,
 }
 
-/// Heartbeats that are judged together.
+/// Heartbeats that are judged together; `None` while no test has evidence, which is nearly always.
+type Line = Option<Box<Tests>>;
+
 #[derive(Clone, Debug, Default)]
-struct Line {
+struct Tests {
     evidence: [SequentialTest; 4],
     /// The node to which a fault is attributed, and the fault, as long as the test holds.
     blamed: [Option<(FaultyNode, LinkFault)>; 4],
@@ -261,6 +260,11 @@ impl Links {
         } else {
             Some(peer.usual.observe(difference, self.least))
         };
+        let is_quiet = peer.line.is_none() && self.zones[peer.zone].is_none() && self.all.is_none();
+        if is_quiet && !gap && off == Some(Off::No) {
+            peer.off_since = None;
+            return;
+        }
         self.ask(position, Question::Lost, event(0).filter(|_| gap), now, &mut report);
         self.ask(position, Question::Mangled, None, now, &mut report);
         let Some(off) = off else { return };
@@ -283,9 +287,9 @@ impl Links {
         report: &mut impl FnMut(LinkChange),
     ) {
         let peer = &mut self.peers[position];
-        let raised = [Question::Late, Question::Early]
-            .iter()
-            .any(|question| peer.line.evidence[*question as usize].raised());
+        let raised = [Question::Late, Question::Early].iter().any(|question| {
+            peer.line.as_ref().is_some_and(|tests| tests.evidence[*question as usize].raised())
+        });
         if !off && !raised {
             peer.off_since = None;
             return;
@@ -298,6 +302,7 @@ impl Links {
         }
     }
 
+    #[inline(never)]
     fn ask(
         &mut self,
         position: usize,
@@ -318,12 +323,18 @@ impl Links {
             (Scope::All, all),
         ];
         for (scope, line) in lines {
-            line.observe(scope, question, bad, weights, least.early, now, report);
+            let has_evidence =
+                line.as_ref().is_some_and(|tests| !tests.evidence[question as usize].is_idle());
+            if bad.is_some() || has_evidence {
+                let tests = line.get_or_insert_default();
+                tests.observe(scope, question, bad, weights, least.early, now, report);
+                line.take_if(|tests| tests.evidence.iter().all(SequentialTest::is_idle));
+            }
         }
     }
 }
 
-impl Line {
+impl Tests {
     #[expect(clippy::too_many_arguments, reason = "the tests of all scopes share one function")]
     fn observe(
         &mut self,
@@ -390,10 +401,8 @@ fn fault_of(question: Question, events: &[Event], clock_min: Duration) -> LinkFa
 
 /// Withdraws the faults that these tests have reported.
 fn release(line: &mut Line, report: &mut impl FnMut(LinkChange)) {
-    for question in QUESTIONS {
-        line.evidence[question as usize].clear();
-        if let Some((node, fault)) = line.blamed[question as usize].take() {
-            report(LinkChange { node, fault, bad: false });
-        }
+    let Some(tests) = line.take() else { return };
+    for (node, fault) in tests.blamed.into_iter().flatten() {
+        report(LinkChange { node, fault, bad: false });
     }
 }

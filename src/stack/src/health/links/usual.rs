@@ -6,8 +6,6 @@
 //! the last [`WINDOW`] differences that were not off, so what is off does not become usual by
 //! lasting.
 
-use std::collections::VecDeque;
-
 use hms_machine::Duration;
 
 /// Differences from which the usual ones are learned.
@@ -15,7 +13,7 @@ const WINDOW: usize = 32;
 /// Smallest number of them.
 const WINDOW_MIN: usize = 12;
 /// Median and quantiles are computed anew after this many differences.
-const RENEWED: u32 = 8;
+const RENEWED: usize = 8;
 /// How many times the reach from the median to a quantile is off.
 const REACHES: i64 = 4;
 
@@ -38,40 +36,81 @@ pub(super) struct Least {
     pub(super) early: Duration,
 }
 
+/// Differences that are kept: the window of the last renewal, and those that came since.
+const KEPT: usize = WINDOW + RENEWED;
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct Usual {
-    differences: VecDeque<i64>,
-    learnt: u32,
-    middle: i64,
-    /// To the high quantile, and to the low one.
-    above: i64,
-    below: i64,
+    /// Difference number k is at k % [`KEPT`].
+    differences: Vec<i64>,
+    learnt: usize,
+    /// A difference between the low and the high quantile. What is close to it is not off, so the
+    /// quantiles themselves are seldom needed.
+    typical: i64,
 }
 
 impl Usual {
+    #[inline]
     pub(super) fn observe(&mut self, difference: i64, least: Least) -> Off {
-        if self.differences.len() >= WINDOW_MIN {
-            let shift = difference.saturating_sub(self.middle);
-            if shift > self.above.saturating_mul(REACHES).saturating_add(nanos(least.late)) {
-                return Off::Late(shift);
-            }
-            if shift < -self.below.saturating_mul(REACHES).saturating_add(nanos(least.early)) {
-                return Off::Early(shift);
+        let shift = difference.saturating_sub(self.typical);
+        if self.learnt >= WINDOW_MIN && !(-nanos(least.early)..=nanos(least.late)).contains(&shift)
+        {
+            let off = self.judge(difference, least);
+            if off != Off::No {
+                return off;
             }
         }
-        if self.differences.len() == WINDOW {
-            self.differences.pop_front();
+        if self.differences.is_empty() {
+            self.differences = vec![0; KEPT];
         }
-        self.differences.push_back(difference);
+        self.differences[self.learnt % KEPT] = difference;
         self.learnt += 1;
-        if self.learnt.is_multiple_of(RENEWED) || self.differences.len() == WINDOW_MIN {
-            let mut sorted: Vec<i64> = self.differences.iter().copied().collect();
-            sorted.sort_unstable();
-            self.middle = sorted[sorted.len() / 2];
-            self.above = sorted[sorted.len() * 9 / 10].saturating_sub(self.middle);
-            self.below = self.middle.saturating_sub(sorted[sorted.len() / 10]);
+        if self.learnt == WINDOW_MIN
+            || (self.learnt > WINDOW_MIN && self.learnt.is_multiple_of(RENEWED))
+        {
+            self.renew();
         }
         Off::No
+    }
+
+    /// The differences of the last renewal, in groups of at most [`RENEWED`].
+    fn groups(&self) -> impl Iterator<Item = &[i64]> {
+        let end = (self.learnt - self.learnt % RENEWED).max(WINDOW_MIN);
+        let starts = (end.saturating_sub(WINDOW)..end).step_by(RENEWED);
+        starts.map(move |start| &self.differences[start % KEPT..][..RENEWED.min(end - start)])
+    }
+
+    /// There are as many groups as differences from the high quantile up, and each has more than
+    /// lie below the low one. So the least of their maxima is between the two.
+    #[inline(never)]
+    fn renew(&mut self) {
+        let largest = |group: &[i64]| group.iter().fold(i64::MIN, |most, value| most.max(*value));
+        self.typical = if self.learnt >= WINDOW {
+            // Every group but the one that is overwritten next, in loops of fixed length.
+            let (groups, _) = self.differences.as_chunks::<RENEWED>();
+            let next = self.learnt % KEPT / RENEWED;
+            let others = groups.iter().enumerate().filter(|(index, _)| *index != next);
+            others.fold(i64::MAX, |least, (_, group)| least.min(largest(group)))
+        } else {
+            self.groups().map(largest).fold(i64::MAX, i64::min)
+        };
+    }
+
+    #[cold]
+    fn judge(&self, difference: i64, least: Least) -> Off {
+        let mut sorted: Vec<i64> = self.groups().flatten().copied().collect();
+        sorted.sort_unstable();
+        let middle = sorted[sorted.len() / 2];
+        let above = sorted[sorted.len() * 9 / 10].saturating_sub(middle);
+        let below = middle.saturating_sub(sorted[sorted.len() / 10]);
+        let shift = difference.saturating_sub(middle);
+        if shift > above.saturating_mul(REACHES).saturating_add(nanos(least.late)) {
+            Off::Late(shift)
+        } else if shift < -below.saturating_mul(REACHES).saturating_add(nanos(least.early)) {
+            Off::Early(shift)
+        } else {
+            Off::No
+        }
     }
 
     pub(super) fn forget(&mut self) {
@@ -81,4 +120,28 @@ impl Usual {
 
 fn nanos(duration: Duration) -> i64 {
     i64::try_from(duration.as_nanos()).unwrap_or(i64::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn the_shortcut_hides_no_deviation(
+            differences in prop::collection::vec(prop_oneof![9 => 0i64..4, 1 => -40i64..40], 0..120),
+            late in 1u64..6,
+            early in 1u64..6,
+        ) {
+            let least = Least { late: Duration::from_nanos(late), early: Duration::from_nanos(early) };
+            let mut usual = Usual::default();
+            for difference in differences {
+                let knows = usual.learnt >= WINDOW_MIN;
+                let exact = if knows { usual.judge(difference, least) } else { Off::No };
+                prop_assert_eq!(usual.observe(difference, least), exact);
+            }
+        }
+    }
 }

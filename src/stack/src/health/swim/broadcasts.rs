@@ -4,50 +4,66 @@
 //! SWIM §4.1 and §5.3: gossip that reaches all members with high probability needs each member to
 //! pass an update on λ · log N times; memberlist's limit is `retransmit × ceil(log10(N + 1))`.
 //! There is at most one update per member: a newer one replaces the older. The queue holds only the
-//! members concerned; the content of an update is the current belief. So at the start of a large
-//! cluster, when there are updates about all members, it takes a few dozen bytes for each.
+//! members concerned; the content of an update is the current belief. At the start of a large
+//! cluster every queue has updates about all members, and takes about six bytes for each.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 
 use hms_machine::NodeId;
+use smallvec::SmallVec;
 
 use super::message::{Claim, Update};
+use crate::collections::NarrowVec;
 
-/// The queue of updates.
-#[derive(Clone, Debug, Default)]
+/// In place of the transmissions of an update that was replaced, or sent often enough.
+const GONE: u8 = u8::MAX;
+
+/// The queue of updates. They stay at their positions in a log, from the oldest to the newest.
+#[derive(Clone, Debug)]
 pub(super) struct Broadcasts {
-    /// Updates by how often they were sent, each level with the newest in front. Updates move from
-    /// one level to the next in nearly this order, so that almost all of them are added at an end.
-    levels: Vec<VecDeque<News>>,
-    /// For each member the number of its update, 0 without; an update with another number was
-    /// replaced. Empty without updates.
-    numbers: Vec<u32>,
+    /// By position: how often the update was sent.
+    transmissions: Vec<u8>,
+    /// By position: the member that it is about. Its length is the room in the log.
+    nodes: NarrowVec,
+    /// By member: the position of its update plus one; 0 without.
+    positions: NarrowVec,
+    /// The updates that were sent equally often, by that number.
+    levels: Vec<Level>,
     /// Members about which there are updates.
     waiting: usize,
     /// Updates that a further member suspects one, where the belief names the first.
     accusers: BTreeMap<NodeId, NodeId>,
-    added: u32,
 }
 
-/// There is something new about a member.
-#[derive(Clone, Copy, Debug)]
-struct News {
-    number: u32,
-    node: NodeId,
+#[derive(Clone, Copy, Debug, Default)]
+struct Level {
+    count: usize,
+    /// All of them are before this position.
+    end: usize,
 }
 
 impl Broadcasts {
+    /// An empty queue for a group with so many members.
+    pub(super) fn new(members: u32) -> Self {
+        Broadcasts {
+            transmissions: Vec::new(),
+            nodes: NarrowVec::zeros(0),
+            positions: NarrowVec::zeros(members as usize),
+            levels: Vec::new(),
+            waiting: 0,
+            accusers: BTreeMap::new(),
+        }
+    }
+
     /// Adds an update about a member; it replaces an older one about the same member.
     pub(super) fn add(&mut self, node: NodeId) {
-        self.added = self.added.checked_add(1).expect("fewer than 2^32 pieces of news in a life");
-        if self.numbers.len() <= node.index() {
-            self.numbers.resize(node.index() + 1, 0);
+        if let Some(older) = self.positions.get(node.index()).checked_sub(1) {
+            self.remove(older as usize);
         }
-        if std::mem::replace(&mut self.numbers[node.index()], self.added) == 0 {
-            self.waiting += 1;
+        if self.transmissions.len() == self.nodes.len() {
+            self.make_room();
         }
-        self.accusers.remove(&node);
-        self.put(0, News { number: self.added, node });
+        self.append(node, 0);
     }
 
     /// Adds the update that a further member suspects one.
@@ -56,9 +72,9 @@ impl Broadcasts {
         self.accusers.insert(node, by);
     }
 
-    /// Appends updates of at most `bytes` bytes for one receiver to `updates`. An update that was
-    /// sent `limit` times is dropped. Its content is the present belief, `believed`, except that a
-    /// further member suspects one.
+    /// Appends updates of at most `bytes` bytes for one receiver to `updates`, of those that were
+    /// sent equally often the newest first. An update that was sent `limit` times is dropped. Its
+    /// content is the present belief, `believed`, except that a further member suspects one.
     pub(super) fn take(
         &mut self,
         mut bytes: u64,
@@ -66,24 +82,36 @@ impl Broadcasts {
         believed: impl Fn(NodeId) -> Update,
         updates: &mut Vec<Update>,
     ) {
-        let mut taken = Vec::new();
-        for transmissions in 0..self.levels.len() {
-            while let Some(news) = self.levels[transmissions].front().copied() {
-                if self.numbers[news.node.index()] == news.number {
-                    let update = self.claimed(believed(news.node));
-                    let Some(left) = bytes.checked_sub(update.bytes()) else {
-                        // Updates differ little in size: one that does not fit means that the
-                        // message is full.
-                        return self.put_back(taken, limit);
-                    };
-                    bytes = left;
-                    updates.push(update);
-                    taken.push((transmissions + 1, news));
-                }
-                self.levels[transmissions].pop_front();
+        if self.is_empty() {
+            return;
+        }
+        let mut taken = SmallVec::<[usize; 64]>::new();
+        updates.reserve(self.waiting.min(taken.capacity()));
+        'levels: for sent in 0..self.levels.len() {
+            for _ in 0..self.levels[sent].count {
+                let log = &self.transmissions[..self.levels[sent].end];
+                let position = log.iter().rposition(|known| usize::from(*known) == sent);
+                let position = position.expect("a level has as many updates as it counts");
+                let update = self.claimed(believed(self.node_at(position)));
+                // Updates differ little in size: one that does not fit means that the message is
+                // full.
+                let Some(left) = bytes.checked_sub(update.bytes()) else { break 'levels };
+                bytes = left;
+                updates.push(update);
+                taken.push(position);
+                self.levels[sent].end = position;
             }
         }
-        self.put_back(taken, limit);
+        taken.into_iter().for_each(|position| self.count_transmission(position, limit));
+        if self.is_empty() {
+            // Most queues are empty most of the time, and every member has one.
+            *self = Broadcasts::new(self.positions.len() as u32);
+        }
+    }
+
+    /// Whether there are no updates.
+    pub(super) fn is_empty(&self) -> bool {
+        self.waiting == 0
     }
 
     /// The belief, or that a further member suspects this one.
@@ -94,44 +122,61 @@ impl Broadcasts {
         belief
     }
 
-    /// Updates that were sent are sent again later, unless they were sent often enough.
-    fn put_back(&mut self, taken: Vec<(usize, News)>, limit: u32) {
-        for (transmissions, news) in taken {
-            if transmissions < limit as usize {
-                self.put(transmissions, news);
-            } else {
-                self.numbers[news.node.index()] = 0;
-                self.accusers.remove(&news.node);
-                self.waiting -= 1;
-            }
-        }
-        if self.waiting == 0 {
-            // Most queues are empty most of the time, and every pair of members has one.
-            (self.levels, self.numbers) = (Vec::new(), Vec::new());
+    fn node_at(&self, position: usize) -> NodeId {
+        NodeId(self.nodes.get(position) as u32)
+    }
+
+    fn count_transmission(&mut self, position: usize, limit: u32) {
+        let sent = self.transmissions[position];
+        if u32::from(sent) + 1 < limit.min(u32::from(GONE)) {
+            self.levels[usize::from(sent)].count -= 1;
+            self.transmissions[position] = sent + 1;
+            self.enter_level(position);
+        } else {
+            self.remove(position);
         }
     }
 
-    fn put(&mut self, transmissions: usize, news: News) {
-        if self.levels.len() <= transmissions {
-            self.levels.resize(transmissions + 1, VecDeque::new());
-        }
-        let level = &mut self.levels[transmissions];
-        let position = match (level.front(), level.back()) {
-            (Some(first), _) if first.number < news.number => 0,
-            (_, Some(last)) if last.number > news.number => level.len(),
-            (Some(_) | None, Some(_) | None) => {
-                level.partition_point(|other| other.number > news.number)
-            }
-        };
-        level.insert(position, news);
-        if level.len() > 2 * self.waiting + 16 {
-            level.retain(|news| self.numbers[news.node.index()] == news.number);
-        }
+    fn append(&mut self, node: NodeId, sent: u8) {
+        let position = self.transmissions.len();
+        self.transmissions.push(sent);
+        self.nodes.set(position, u64::from(node.0));
+        self.positions.set(node.index(), position as u64 + 1);
+        self.waiting += 1;
+        self.enter_level(position);
     }
 
-    /// Whether there are no updates.
-    pub(super) fn is_empty(&self) -> bool {
-        self.waiting == 0
+    fn enter_level(&mut self, position: usize) {
+        let sent = usize::from(self.transmissions[position]);
+        if self.levels.len() <= sent {
+            self.levels.resize(sent + 1, Level::default());
+        }
+        let level = &mut self.levels[sent];
+        *level = Level { count: level.count + 1, end: level.end.max(position + 1) };
+    }
+
+    fn remove(&mut self, position: usize) {
+        let sent = std::mem::replace(&mut self.transmissions[position], GONE);
+        let node = self.node_at(position);
+        self.levels[usize::from(sent)].count -= 1;
+        self.positions.set(node.index(), 0);
+        self.accusers.remove(&node);
+        self.waiting -= 1;
+    }
+
+    /// Begins a new log with the updates that are left, and room for more.
+    fn make_room(&mut self) {
+        let members = self.positions.len();
+        let room = (4 * self.waiting).min(members + members / 4) + 16;
+        let transmissions = std::mem::replace(&mut self.transmissions, Vec::with_capacity(room));
+        let nodes = std::mem::replace(&mut self.nodes, NarrowVec::zeros(room));
+        self.levels.clear();
+        self.waiting = 0;
+        for (position, sent) in transmissions.into_iter().enumerate() {
+            if sent != GONE {
+                self.append(NodeId(nodes.get(position) as u32), sent);
+            }
+        }
     }
 }
 
@@ -164,7 +209,7 @@ mod tests {
     #[test]
     fn updates_that_were_sent_least_go_first_and_newer_ones_replace_older_ones_of_the_same_member()
     {
-        let mut broadcasts = Broadcasts::default();
+        let mut broadcasts = Broadcasts::new(40);
         broadcasts.add(NodeId(1));
         assert_eq!(taken(&mut broadcasts, 30, 3), [1]);
         broadcasts.add(NodeId(2));
@@ -179,7 +224,7 @@ mod tests {
 
     #[test]
     fn a_further_suspicion_is_sent_until_there_is_another_update_about_the_member() {
-        let mut broadcasts = Broadcasts::default();
+        let mut broadcasts = Broadcasts::new(40);
         let transmissions = |broadcasts: &mut Broadcasts| {
             let mut updates = Vec::new();
             broadcasts.take(1_000, 9, news, &mut updates);
@@ -206,7 +251,7 @@ mod tests {
     /// needed.
     fn rounds(nodes: u32, in_step: bool, trial: u64) -> Option<f64> {
         let mut draw = Streams::new(Seed(u64::from(nodes))).draw(TEST, u64::from(in_step), trial);
-        let mut members = vec![Broadcasts::default(); nodes as usize];
+        let mut members = vec![Broadcasts::new(40); nodes as usize];
         let first = draw.below(u64::from(nodes)) as usize;
         members[first].add(NodeId(0));
         let mut informed = vec![false; nodes as usize];
@@ -269,7 +314,7 @@ mod tests {
         fn no_update_is_sent_more_often_than_the_limit_and_no_message_is_too_long(
             nodes in prop::collection::vec(0u32..40, 1..60), bytes in 25u64..600,
         ) {
-            let mut broadcasts = Broadcasts::default();
+            let mut broadcasts = Broadcasts::new(40);
             nodes.iter().for_each(|node| broadcasts.add(NodeId(*node)));
             let mut transmissions = [0u32; 40];
             while !broadcasts.is_empty() {

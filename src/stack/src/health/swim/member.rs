@@ -5,26 +5,24 @@
 //! how often claims arrive. SWIM §4.2, with two additions of memberlist: a confirmed member may
 //! come back with a later incarnation, and a claim of an earlier incarnation confirms nothing.
 //! Facts follow the latest incarnation that the member reported itself.
-//!
-//! Every node holds a belief about every member, so rarely needed data is stored separately: a
-//! member that is taken as alive costs 32 bytes.
 
 use hms_machine::{Instant, NodeId};
 
 use super::message::{Claim, Facts, Standing, Update};
 
-/// A belief about a member.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// A belief about a member. The default is one from which nothing was received: taken as alive, by
+/// a claim that every other overrides.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Member {
     pub(super) incarnation: u64,
-    facts: Facts,
+    pub(super) facts: Facts,
     /// `None`: it is alive, and its facts are those of its incarnation.
-    accusation: Option<Box<Accusation>>,
+    pub(super) accusation: Option<Accusation>,
 }
 
 /// A claim that a member has failed.
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct Accusation {
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Accusation {
     claim: Claim,
     /// Since when it has this standing.
     since: Instant,
@@ -47,12 +45,6 @@ pub(super) enum Merged {
 }
 
 impl Member {
-    /// A member from which nothing was received: taken as alive, by a claim that every other
-    /// overrides.
-    pub(super) fn unseen() -> Self {
-        Member { incarnation: 0, facts: Facts::default(), accusation: None }
-    }
-
     /// What is claimed of it.
     pub(super) fn claim(&self) -> Claim {
         self.accusation.as_ref().map_or(Claim::Alive(self.facts), |accusation| accusation.claim)
@@ -69,10 +61,6 @@ impl Member {
             .as_ref()
             .filter(|accusation| accusation.claim.standing() == Standing::Confirmed);
         accusation.map(|accusation| accusation.since)
-    }
-
-    pub(super) fn facts(&self) -> Facts {
-        self.facts
     }
 
     /// The belief as a claim to pass on; `None` if it was never seen.
@@ -109,7 +97,7 @@ impl Member {
             self.accusation = match claim {
                 Claim::Alive(_) => None,
                 Claim::Suspected { .. } | Claim::Confirmed { .. } => {
-                    Some(Box::new(Accusation { claim, since: stood, facts_of }))
+                    Some(Accusation { claim, since: stood, facts_of })
                 }
             };
             Merged::Believed { before }
@@ -140,7 +128,7 @@ mod tests {
     }
 
     fn after(claims: &[(u64, u8)]) -> Member {
-        let mut member = Member::unseen();
+        let mut member = Member::default();
         for (incarnation, standing) in claims {
             let claim = match claim(*standing) {
                 Claim::Alive(_) => Claim::Alive(Facts { version: *incarnation as u32, ready: 0 }),
@@ -157,7 +145,7 @@ mod tests {
         for belief in 0..3 {
             for (age, incarnation) in [("older", 4), ("same", 5), ("newer", 6)] {
                 for said in 0..3 {
-                    let mut member = Member::unseen();
+                    let mut member = Member::default();
                     member.merge(5, claim(belief), Instant::ZERO);
                     let before = member.standing();
                     let (merged, facts) = member.merge(incarnation, claim(said), Instant::ZERO);

@@ -45,6 +45,7 @@
 mod awareness;
 mod broadcasts;
 mod member;
+mod members;
 mod message;
 mod probing;
 mod protocol;

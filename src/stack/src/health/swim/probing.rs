@@ -113,7 +113,7 @@ impl Swim {
         let members = &self.members;
         let target = self
             .rotation
-            .next(turn.draw, |node| members[node.index()].standing() != Standing::Confirmed);
+            .next(turn.draw, |node| members.of(node).standing() != Standing::Confirmed);
         let Some(target) = target else {
             self.probe = Probe::Resting { until: ends };
             return;
@@ -130,7 +130,7 @@ impl Swim {
     fn ask_others(&mut self, target: NodeId, sequence: u32, ends: Instant, turn: &mut Turn<'_>) {
         let (own, members) = (self.group.id, &self.members);
         let able = |node: NodeId| {
-            node != own && node != target && members[node.index()].standing() == Standing::Alive
+            node != own && node != target && members.of(node).standing() == Standing::Alive
         };
         let helpers = pick(turn.draw, self.group.nodes, self.configuration.indirect, able);
         for helper in &helpers {
@@ -159,7 +159,7 @@ impl Swim {
     fn fail(&mut self, target: NodeId, missing: u32, helpers: u32, turn: &mut Turn<'_>) {
         let delta = if self.configuration.nack() && helpers > 0 { missing as i32 } else { 1 };
         self.judge_self(delta);
-        let member = &self.members[target.index()];
+        let member = self.members.of(target);
         match member.standing() {
             Standing::Alive | Standing::Suspected => {
                 // A member that was never seen has incarnation 0, which a claim about it must

@@ -7,7 +7,8 @@ use hms_machine::{Directory, Draw, Duration, Instant, NodeId};
 use super::SwimConfiguration;
 use super::awareness::Awareness;
 use super::broadcasts::{self, Broadcasts};
-use super::member::{Member, Merged};
+use super::member::Merged;
+use super::members::Members;
 use super::message::{Claim, Facts, Standing, SwimMessage, UPDATES_MAX, Update, Want};
 use super::probing::{Probe, Relay};
 use super::rotation::{Rotation, pick};
@@ -93,7 +94,7 @@ pub struct Swim {
     pub(super) group: Group,
     incarnation: u64,
     facts: Facts,
-    pub(super) members: Vec<Member>,
+    pub(super) members: Members,
     /// Running suspicions. Apart from the members, because the deadline asks for the earliest after
     /// every input.
     suspicions: BTreeMap<NodeId, Suspicion>,
@@ -134,9 +135,9 @@ impl Swim {
             group,
             incarnation: incarnation.max(1),
             facts,
-            members: vec![Member::unseen(); group.nodes as usize],
+            members: Members::unseen(group.nodes),
             suspicions: BTreeMap::new(),
-            broadcasts: Broadcasts::default(),
+            broadcasts: Broadcasts::new(group.nodes),
             retransmissions: broadcasts::limit(configuration.retransmit, group.participants()),
             awareness: Awareness::new(configuration.awareness_max),
             rotation: Rotation::new(group.id, group.nodes, turn.draw),
@@ -157,7 +158,7 @@ impl Swim {
         if node == self.group.id {
             Standing::Alive
         } else {
-            self.members.get(node.index()).map_or(Standing::Alive, Member::standing)
+            self.members.get(node).map_or(Standing::Alive, |member| member.standing())
         }
     }
 
@@ -166,8 +167,17 @@ impl Swim {
         if node == self.group.id {
             self.facts
         } else {
-            self.members.get(node.index()).map_or(Facts::default(), Member::facts)
+            self.members.get(node).map_or(Facts::default(), |member| member.facts)
         }
+    }
+
+    /// Whether the facts of every member are known to have this version.
+    pub fn all_have_version(&self, version: u32) -> bool {
+        // Its own line of the table is never used.
+        let own = self.members.get(self.group.id);
+        let unused = u32::from(own.is_some_and(|own| own.facts.version != version));
+        self.members.with_other_version(version) == unused
+            && (own.is_none() || self.facts.version == version)
     }
 
     /// The present incarnation of this member.
@@ -288,11 +298,11 @@ impl Swim {
         let left = UPDATES_MAX - updates.iter().map(|update| update.bytes()).sum::<u64>();
         let Swim { broadcasts, members, group, incarnation, facts, retransmissions, .. } = self;
         let believed = |node: NodeId| {
-            let own = (*incarnation, Claim::Alive(*facts));
-            let of = |member: &Member| (member.incarnation, member.claim());
-            let (incarnation, claim) =
-                if node == group.id { own } else { of(&members[node.index()]) };
-            Update { node, incarnation, claim }
+            if node == group.id {
+                return Update { node, incarnation: *incarnation, claim: Claim::Alive(*facts) };
+            }
+            let member = members.of(node);
+            Update { node, incarnation: member.incarnation, claim: member.claim() }
         };
         broadcasts.take(left, *retransmissions, believed, &mut updates);
         updates
@@ -302,7 +312,7 @@ impl Swim {
     /// Lifeguard's buddy system, confirmed ones in any case, because they could not return
     /// otherwise.
     pub(super) fn accusation_of(&self, node: NodeId) -> Option<Update> {
-        let member = self.members.get(node.index())?;
+        let member = self.members.get(node)?;
         match member.standing() {
             Standing::Alive => None,
             Standing::Suspected => member.update(node).filter(|_| self.configuration.buddy()),
@@ -317,8 +327,8 @@ impl Swim {
         let listens = |node: NodeId| {
             node != own
                 && members
-                    .get(node.index())
-                    .and_then(Member::confirmed_since)
+                    .get(node)
+                    .and_then(|member| member.confirmed_since())
                     .is_none_or(|since| turn.now.saturating_since(since) < until)
         };
         for to in
@@ -339,7 +349,7 @@ impl Swim {
         if node == self.group.id {
             return self.defend(incarnation, claim, turn.now);
         }
-        let Some(member) = self.members.get(node.index()) else { return };
+        let Some(member) = self.members.get(node) else { return };
         let handle_alive = member.standing() == Standing::Alive && member.incarnation > 0;
         match claim {
             Claim::Confirmed { by } if hearsay && handle_alive => {
@@ -386,10 +396,14 @@ impl Swim {
         claim: Claim,
         turn: &mut Turn<'_>,
     ) {
-        let member = &mut self.members[node.index()];
+        let known = self.members.of(node);
+        let mut member = known;
         let (merged, fresh) = member.merge(incarnation, claim, turn.now);
+        if member != known {
+            self.members.set(node, member);
+        }
         if fresh {
-            turn.outputs.push(Output::Learnt { node, facts: member.facts() });
+            turn.outputs.push(Output::Learnt { node, facts: member.facts });
         }
         match (merged, claim) {
             (Merged::Nothing, _) => {}
@@ -431,7 +445,7 @@ impl Swim {
             .map(|(node, _)| *node)
             .collect();
         for node in overdue {
-            let incarnation = self.members[node.index()].incarnation;
+            let incarnation = self.members.of(node).incarnation;
             self.believe(node, incarnation, Claim::Confirmed { by: self.group.id }, turn);
         }
     }

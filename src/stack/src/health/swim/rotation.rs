@@ -5,19 +5,22 @@
 
 use hms_machine::{Draw, NodeId};
 
+use crate::collections::NarrowVec;
+
 /// A round through the members.
 #[derive(Clone, Debug)]
 pub(super) struct Rotation {
-    order: Vec<NodeId>,
+    order: NarrowVec,
     next: usize,
 }
 
 impl Rotation {
     /// The members `0..nodes` but `own`.
     pub(super) fn new(own: NodeId, nodes: u32, draw: &mut Draw) -> Self {
-        let mut order: Vec<NodeId> = (0..nodes).map(NodeId).filter(|node| *node != own).collect();
-        draw.shuffle(&mut order);
-        Rotation { order, next: 0 }
+        Rotation {
+            order: shuffled((0..nodes).filter(|node| *node != own.0).collect(), draw),
+            next: 0,
+        }
     }
 
     /// The next member that is `wanted`; `None` if none is.
@@ -29,10 +32,11 @@ impl Rotation {
         // One further full round reaches all members, whatever is left of this one.
         for _ in 0..2 * self.order.len() {
             if self.next == self.order.len() {
-                draw.shuffle(&mut self.order);
+                let order = (0..self.order.len()).map(|position| self.order.get(position) as u32);
+                self.order = shuffled(order.collect(), draw);
                 self.next = 0;
             }
-            let candidate = self.order[self.next];
+            let candidate = NodeId(self.order.get(self.next) as u32);
             self.next += 1;
             if wanted(candidate) {
                 return Some(candidate);
@@ -40,6 +44,13 @@ impl Rotation {
         }
         None
     }
+}
+
+fn shuffled(mut nodes: Vec<u32>, draw: &mut Draw) -> NarrowVec {
+    draw.shuffle(&mut nodes);
+    let mut order = NarrowVec::zeros(nodes.len());
+    nodes.into_iter().enumerate().for_each(|(position, node)| order.set(position, u64::from(node)));
+    order
 }
 
 /// `count` different ids below `total` that are `wanted`, or fewer if they are hard to find (as

@@ -53,7 +53,8 @@ impl Swim {
         let mut updates: Vec<Update> =
             self.own().into_iter().chain(self.accusation_of(to)).collect();
         let mut left = UPDATES_MAX - updates.iter().map(|update| update.bytes()).sum::<u64>();
-        for (position, member) in (from..self.group.nodes).zip(&self.members[from as usize..]) {
+        for position in from..self.group.nodes {
+            let member = self.members.of(NodeId(position));
             let Some(update) = member.update(NodeId(position)).filter(|update| update.node != to)
             else {
                 continue;

@@ -85,6 +85,7 @@ impl Calls {
 
     /// Keeps the connection of a failed attempt for its retry, if one follows. Without a
     /// redispatch, HAProxy gives the slot to no queued request (`stream_choose_redispatch`).
+    #[cold]
     pub(super) fn reserve_connection(&mut self, call: CallId, position: usize) {
         if let Some(open) = self.open.get_mut(&call)
             && open.in_flight.is_empty()
@@ -110,6 +111,7 @@ impl Calls {
     }
 
     /// Puts an attempt into the queue. The driver asks about it again when it has waited too long.
+    #[cold]
     pub(super) fn enqueue(
         &mut self,
         call: Call,
@@ -127,20 +129,28 @@ impl Calls {
             self.callees[call.service].connections.enqueue(call.id)
         };
         let Some(timeout) = timeout else { return self.fall_back_or_give_up(call.id, view, cx) };
-        open.queued = Some(call);
+        open.queued = Some(Box::new(call));
         cx.retry(call.id, timeout.min(left));
     }
 
     /// Sends queued attempts while there are free connections.
+    #[inline]
     pub(super) fn serve_queue(
         &mut self,
         service: ServiceId,
         view: ClusterView<'_>,
         cx: &mut Cx<'_>,
     ) {
+        if self.callees[service].connections.first().is_some() {
+            self.send_queued(service, view, cx);
+        }
+    }
+
+    #[cold]
+    fn send_queued(&mut self, service: ServiceId, view: ClusterView<'_>, cx: &mut Cx<'_>) {
         while let Some(id) = self.callees[service].connections.first() {
             let open = &self.open[&id];
-            let call = open.queued.expect("a call leaves the queue when it is closed");
+            let call = **open.queued.as_ref().expect("a call leaves the queue when it is closed");
             // Its caller has crashed, or the driver would have asked about it again.
             if call.deadline <= cx.now {
                 self.close_call(id);
@@ -256,6 +266,7 @@ impl Calls {
     }
 
     /// Closes breakers, readmits replicas and refills budgets.
+    #[cold]
     pub(super) fn forget_failures(&mut self, view: ClusterView<'_>, cx: &mut Cx<'_>) {
         let now = cx.now;
         self.breakers.forget_failures(now, |key, transition| {
@@ -280,6 +291,7 @@ fn act_on_check(agent: AgentId, action: CheckAction, view: ClusterView<'_>, cx: 
 
 /// Records that a replica gets no more calls for this cause, or with `None` that it gets calls
 /// again.
+#[cold]
 pub(super) fn record_health(agent: AgentId, cause: Option<Cause>, cx: &mut Cx<'_>) {
     if let Some(cause) = cause {
         cx.record(Record::AgentDegraded { agent, cause });

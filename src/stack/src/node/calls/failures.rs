@@ -34,6 +34,7 @@ impl Calls {
     /// An attempt was not admitted. It counts as a refused one, but it cost nobody anything: unless
     /// there is a fallback response, a client's call waits for as long as before any retry and asks
     /// again. A server would hold a worker meanwhile, and others would wait for it.
+    #[cold]
     pub(super) fn on_attempt_denied(
         &mut self,
         call: &Call,
@@ -105,6 +106,7 @@ impl Calls {
     }
 
     /// The last attempt of a call has failed.
+    #[cold]
     pub(super) fn retry_or_not(&mut self, end: CallEnd, view: ClusterView<'_>, cx: &mut Cx<'_>) {
         let failed = Failed {
             attempts: self.open[&end.call].attempts,
@@ -215,6 +217,7 @@ impl Calls {
     }
 
     /// Serves a call with the first fallback response of the chain, or gives it up.
+    #[cold]
     pub(super) fn fall_back_or_give_up(
         &mut self,
         id: CallId,

@@ -15,12 +15,13 @@ mod backends;
 mod failures;
 mod placement;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use hms_machine::{
     AgentId, BreakerState, Call, CallEnd, CallId, CallOutcome, Cause, Component, Context,
     Directory, Duration, Instant, NodeId, Origin, Purpose, Reason, Record, ServiceId,
 };
+use smallvec::SmallVec;
 
 use super::callee::{Callee, Callees, Dispatched, Gate};
 use super::cluster_view::ClusterView;
@@ -32,6 +33,7 @@ use crate::balancing::{Candidate, OutlierCause, OutlierVerdict, PeakLatency, Ret
 use crate::breaker::{
     BreakerKey, BreakerOutcome, BreakerPhase, Ended, FallbackProgress, Registry, Transition,
 };
+use crate::collections::{IdMap, VecMap};
 use crate::configuration::Configuration;
 use crate::health::checks::Reading;
 use crate::overload::{Attempt, Attempts};
@@ -60,12 +62,12 @@ pub(crate) struct Calls {
     /// Services that have been called.
     callees: Callees,
     /// Agents that have been called.
-    seen: BTreeMap<AgentId, Seen>,
-    /// Attempts that succeeded and that failed since they were last read, by agent.
-    tally: BTreeMap<AgentId, Tally>,
+    seen: VecMap<AgentId, Seen>,
+    /// The agents whose [`Seen::tally`] is not empty.
+    tallied: Vec<AgentId>,
     comparisons: Comparisons,
     breakers: Registry,
-    open: BTreeMap<CallId, OpenCall>,
+    open: IdMap<CallId, OpenCall>,
     /// When the next hedged requests are due.
     hedges: BTreeSet<(Instant, CallId)>,
     candidates: Vec<Candidate>,
@@ -96,6 +98,8 @@ struct Seen {
     /// Attempts under way.
     outstanding: u32,
     latency: PeakLatency,
+    /// Attempts that have ended since they were last read.
+    tally: Tally,
     /// Whether it has responded at least once.
     has_responded: bool,
     /// The node from which its latest response came, unless an attempt there has found no process
@@ -129,7 +133,7 @@ struct OpenCall {
     attempts: Attempts,
     /// The budget's permission for the next attempt.
     paid: Option<Attempt>,
-    in_flight: Vec<(AgentId, Dispatched)>,
+    in_flight: SmallVec<[(AgentId, Dispatched); 1]>,
     /// Otherwise it is never hedged.
     is_idempotent: bool,
     hedged: u32,
@@ -140,7 +144,7 @@ struct OpenCall {
     /// The replicas of its failed attempts.
     tried: Vec<AgentId>,
     /// The attempt, while it waits for a connection.
-    queued: Option<Call>,
+    queued: Option<Box<Call>>,
     /// The position of the replica whose connection it keeps for its retry.
     reserved: Option<usize>,
     /// When its caller gives up.
@@ -156,11 +160,11 @@ impl Calls {
             waiting: Vec::new(),
             booted: now,
             callees: Callees::default(),
-            seen: BTreeMap::new(),
-            tally: BTreeMap::new(),
+            seen: VecMap::new(),
+            tallied: Vec::new(),
             comparisons: Comparisons::default(),
             breakers: Registry::default(),
-            open: BTreeMap::new(),
+            open: IdMap::default(),
             hedges: BTreeSet::new(),
             candidates: Vec::new(),
             blocked_by_breaker: false,
@@ -212,18 +216,20 @@ impl Calls {
         self.callees[call.service]
             .outliers
             .readmit(cx.now, |position| record_health(agents[position], None, cx));
-        if self.open.get(&call.id).is_some_and(|open| open.queued.is_some()) {
-            // Its time in the queue is over.
-            cx.because(Reason::CallerBulkhead);
-            return self.fall_back_or_give_up(call.id, view, cx);
+        if self.callees[call.service].connections.first().is_some() {
+            if self.open.get(&call.id).is_some_and(|open| open.queued.is_some()) {
+                // Its time in the queue is over.
+                cx.because(Reason::CallerBulkhead);
+                return self.fall_back_or_give_up(call.id, view, cx);
+            }
+            self.serve_queue(call.service, view, cx);
         }
-        self.serve_queue(call.service, view, cx);
         let open = self.open.entry(call.id).or_insert_with(|| OpenCall {
             service: call.service,
             trace: call.trace,
             attempts: Attempts::default(),
             paid: None,
-            in_flight: Vec::new(),
+            in_flight: SmallVec::new(),
             is_idempotent: cx.call_site().is_none_or(|site| site.idempotent),
             hedged: 0,
             hedge_at: None,
@@ -271,7 +277,9 @@ impl Calls {
         open.hedge_at = hedge_delay.map(|delay| cx.now.saturating_add(delay));
         open.queued = None;
         open.in_flight.push((agent, dispatched));
-        self.hedges.extend(open.hedge_at.map(|at| (at, id)));
+        if let Some(at) = open.hedge_at {
+            self.hedges.insert((at, id));
+        }
         cx.route(id, agent, dispatched.node);
     }
 
@@ -296,7 +304,7 @@ impl Calls {
         }
         self.record_outcome(agent, dispatched, end, view, cx);
         self.after_attempt(end, view, cx);
-        let retried = self.open.contains_key(&end.call);
+        let retried = ending != CallOutcome::Ok && self.open.contains_key(&end.call);
         if view.configuration.balancing.retry_target == RetryTarget::Same {
             self.reserve_connection(end.call, dispatched.position);
         }
@@ -316,11 +324,11 @@ impl Calls {
         if ending != CallOutcome::Ok && !end.last {
             return;
         }
-        self.forget_hedge(end.call);
         if ending == CallOutcome::Ok {
             self.callees[end.service].hedger.observe(end.elapsed);
             return self.close_call(end.call);
         }
+        self.forget_hedge(end.call);
         if view.configuration.retry.enabled {
             self.retry_or_not(end, view, cx);
         } else if !end.retries {
@@ -343,7 +351,7 @@ impl Calls {
         let origins = &mut self.callees[end.service].origins;
         let judged =
             origins.judged(&view.configuration.origin, dispatched.position, ending, end.origin);
-        let seen = self.seen.entry(agent).or_default();
+        let seen = self.seen.get_or_default(agent);
         seen.outstanding -= 1;
         // An error of its own also shows that the replica is up.
         let is_own_error = ending == CallOutcome::Error && end.origin == Origin::Callee;
@@ -360,7 +368,10 @@ impl Calls {
         let is_up = seen.has_responded
             || cx.now.saturating_since(self.booted) >= view.configuration.supervisor.start_timeout;
         if is_up {
-            let tally = self.tally.entry(agent).or_default();
+            let tally = &mut seen.tally;
+            if tally.succeeded == 0 && tally.failed == 0 {
+                self.tallied.push(agent);
+            }
             if judged == CallOutcome::Ok {
                 tally.succeeded += 1;
             } else {
@@ -430,8 +441,10 @@ impl Calls {
     /// Removes all data of a call that is over; attempts that are still under way count as given
     /// up.
     fn close_call(&mut self, id: CallId) {
-        self.forget_hedge(id);
-        let Some(open) = self.open.remove(&id) else { return };
+        let Some(open) = self.open.swap_remove(&id) else { return };
+        if let Some(at) = open.hedge_at {
+            self.hedges.remove(&(at, id));
+        }
         self.refund_retry(open.paid, open.service);
         if open.queued.is_some() {
             self.callees[open.service].connections.dequeue(id);
@@ -439,8 +452,8 @@ impl Calls {
         if let Some(position) = open.reserved {
             self.callees[open.service].connections.release(position);
         }
-        for (agent, dispatched) in open.in_flight {
-            self.seen.entry(agent).or_default().outstanding -= 1;
+        for &(agent, dispatched) in &open.in_flight {
+            self.seen.get_or_default(agent).outstanding -= 1;
             if let Gate::Breaker(key, ticket) = dispatched.gate {
                 self.breakers.cancel(key, ticket);
             }
@@ -458,6 +471,7 @@ impl Calls {
     }
 
     /// When [`Calls::on_timeout`] is due next.
+    #[inline]
     pub(crate) fn deadline(&self) -> Option<Instant> {
         super::earlier(self.hedges.first().map(|(at, _)| *at), self.check_at)
     }
@@ -498,6 +512,7 @@ impl Calls {
 
     /// Removes calls whose retry never came and calls whose end was never reported: their caller
     /// has crashed.
+    #[cold]
     fn remove_abandoned(&mut self, now: Instant) {
         let over = |open: &OpenCall| {
             if open.in_flight.is_empty() {
@@ -507,16 +522,20 @@ impl Calls {
             }
         };
         let gone = self.open.iter().filter(|(_, open)| over(open) < now);
-        for id in gone.map(|(id, _)| *id).collect::<Vec<_>>() {
+        let mut gone: Vec<_> = gone.map(|(id, _)| *id).collect();
+        gone.sort_unstable();
+        for id in gone {
             self.close_call(id);
         }
     }
 
-    /// Attempts that succeeded and that failed since the last call of this function, by agent.
-    pub(crate) fn observed(&mut self) -> impl Iterator<Item = (AgentId, u32, u32)> + use<> {
-        std::mem::take(&mut self.tally)
-            .into_iter()
-            .map(|(agent, tally)| (agent, tally.succeeded, tally.failed))
+    /// Appends the attempts that succeeded and that failed since the last call of this function,
+    /// by agent.
+    pub(crate) fn observed(&mut self, all: &mut Vec<(AgentId, u32, u32)>) {
+        all.extend(self.tallied.drain(..).map(|agent| {
+            let tally = std::mem::take(&mut self.seen.get_or_default(agent).tally);
+            (agent, tally.succeeded, tally.failed)
+        }));
     }
 
     /// Comparisons of agents with their peers, where there is new data since the last call of this
@@ -526,6 +545,7 @@ impl Calls {
     }
 }
 
+#[inline]
 fn record_transition(key: BreakerKey, transition: Option<Transition>, cx: &mut Cx<'_>) {
     let state = match transition.map(|transition| transition.to) {
         Some(BreakerPhase::Closed | BreakerPhase::ForcedClosed | BreakerPhase::Disabled) => {
@@ -538,6 +558,7 @@ fn record_transition(key: BreakerKey, transition: Option<Transition>, cx: &mut C
     cx.record(Record::Breaker { service: key.service, agent: key.agent, state });
 }
 
+#[cold]
 fn record_ejection(agents: &[AgentId], verdict: OutlierVerdict, cx: &mut Cx<'_>) {
     match verdict {
         OutlierVerdict::Ejected { replica, cause } => {

@@ -1,15 +1,14 @@
 //! Finds the replica for an attempt, and gets the attempt admitted by limits, breakers and the
 //! retry budget.
 
-use std::collections::BTreeMap;
-
 use hms_machine::{
     AgentId, Call, CallId, CallOutcome, Draw, Duration, Instant, Purpose, Reason, ServiceId,
 };
 
 use super::{Calls, Cx, Seen, TRIP, record_transition};
-use crate::balancing::{Candidate, RetryTarget, Turn};
+use crate::balancing::{BalancingConfiguration, Candidate, RetryTarget, Turn};
 use crate::breaker::{BreakerKey, BreakerPhase, BreakerScope, Permit};
+use crate::collections::VecMap;
 use crate::node::callee::{Dispatched, Gate};
 use crate::node::cluster_view::ClusterView;
 use crate::node::peers::Standing;
@@ -75,7 +74,7 @@ impl Calls {
         callee.passive.dispatched(position, cx.now);
         let pass = callee.outliers.dispatched(position, cx.now);
         let budget = placement.paid.unwrap_or_else(|| callee.budget.sent(cx.now));
-        let seen = self.seen.entry(agent).or_default();
+        let seen = self.seen.get_or_default(agent);
         seen.outstanding += 1;
         Some((
             agent,
@@ -143,6 +142,7 @@ impl Calls {
     /// Picks the best replica regardless of breakers, for as many calls as the service serves and
     /// a few more. Where all replicas are behind breakers, failures of some must not cost the
     /// successes of the others.
+    #[cold]
     fn last_resort(
         &mut self,
         placement: Placement,
@@ -189,6 +189,7 @@ impl Calls {
     }
 
     /// Collects the replicas that are not behind an open breaker.
+    #[inline(never)]
     pub(super) fn gather_candidates(
         &mut self,
         placement: Placement,
@@ -232,7 +233,7 @@ impl Calls {
                     *agent,
                     eligible,
                     zone == self.zone,
-                    (balancing.decay, now),
+                    (balancing, now),
                 ));
             } else if eligible && behind_open {
                 self.blocked_by_breaker = true;
@@ -263,7 +264,7 @@ impl Calls {
         }
         let agents = &view.directory.services[placement.service.index()].agents;
         // Zones play no part in a free choice.
-        let fades = (balancing.decay, now);
+        let fades = (balancing, now);
         balancing.choose(
             agents.len(),
             |position| candidate(&self.seen, agents[position], true, false, fades),
@@ -274,16 +275,21 @@ impl Calls {
 }
 
 fn candidate(
-    seen: &BTreeMap<AgentId, Seen>,
+    seen: &VecMap<AgentId, Seen>,
     agent: AgentId,
     eligible: bool,
     zone_local: bool,
-    (decay, now): (Duration, Instant),
+    (balancing, now): (&BalancingConfiguration, Instant),
 ) -> Candidate {
-    let Seen { outstanding, latency, .. } = seen.get(&agent).copied().unwrap_or_default();
+    let (outstanding, latency) =
+        seen.get(&agent).map_or_else(Default::default, |seen| (seen.outstanding, seen.latency));
     // The latency fades only without calls under way. So one call tries a slow replica again, and
     // the others avoid it until that call has completed.
-    let latency = if outstanding == 0 { latency.faded(decay, now) } else { latency.value() };
+    let latency = match outstanding {
+        _ if !balancing.uses_latency() => Duration::ZERO,
+        0 => latency.faded(balancing.decay, now),
+        _ => latency.value(),
+    };
     Candidate { agent, eligible, outstanding, latency, zone_local }
 }
 

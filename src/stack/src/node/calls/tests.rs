@@ -1,6 +1,7 @@
 //! Whatever happens to calls: what they hold is given back, nothing is kept of them, and half-open
 //! breakers let out no more than their permits.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use hms_machine::{

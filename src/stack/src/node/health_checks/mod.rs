@@ -15,6 +15,7 @@ use hms_machine::{
     AgentId, AgentReading, Bytes, Cause, Component, Context, Directory, DiskReading, Duration,
     Instant, NodeId, Probe, Purpose, Reading as Measured, ServiceId,
 };
+use smallvec::{SmallVec, smallvec};
 
 use pace::Pace;
 
@@ -24,6 +25,7 @@ use super::cluster_view::ClusterView;
 use super::message::StackMessage;
 use super::reactions::is_disk_cause;
 use super::requests::RequestEvidence;
+use crate::collections::VecMap;
 use crate::configuration::Configuration;
 use crate::health::alerts::Alerts;
 use crate::health::checks::{
@@ -72,7 +74,7 @@ pub(crate) struct HealthChecks {
     chart: Chart,
     clocks: Clocks,
     /// Work probes of the local agents.
-    paces: BTreeMap<AgentId, Pace>,
+    paces: VecMap<AgentId, Pace>,
 }
 
 /// Health of a disk according to its checks.
@@ -111,7 +113,7 @@ impl HealthChecks {
             noted: BTreeMap::new(),
             chart: Chart::new(configuration),
             clocks: Clocks::default(),
-            paces: BTreeMap::new(),
+            paces: VecMap::new(),
         }
     }
 
@@ -250,7 +252,7 @@ impl HealthChecks {
         // The measurement also contains the lengths of the journals. Without checks it is taken for
         // that alone.
         let (mut measure, mut probes, mut changes) =
-            (!configuration.checks.enabled, Vec::new(), Vec::new());
+            (!configuration.checks.enabled, SmallVec::<[AgentId; 8]>::new(), Vec::new());
         let mut signs_of_life = Vec::new();
         let ask = |due: checks::Due| match (due.subject, due.what) {
             (Subject::Agent(agent), ReadingKind::Work) => probes.push(agent),
@@ -279,7 +281,7 @@ impl HealthChecks {
                 RequestEvidence::Works { ok, elapsed } => {
                     self.served(agent, ok, 0, directory, cx);
                     self.checks.excuse(Subject::Agent(agent), ReadingKind::Work);
-                    self.paces.entry(agent).or_default().served(elapsed);
+                    self.paces.get_or_default(agent).served(elapsed);
                     // The chart has counted every request already.
                     let subject = Subject::Agent(agent);
                     self.checks.report(
@@ -325,7 +327,7 @@ impl HealthChecks {
     }
 
     fn probe_work(&mut self, agent: AgentId, cx: &mut Cx<'_>) {
-        self.paces.entry(agent).or_default().sent(cx.now);
+        self.paces.get_or_default(agent).sent(cx.now);
         cx.probe(agent, Probe::Work);
     }
 
@@ -384,7 +386,7 @@ impl HealthChecks {
             Probe::Liveness => Reading::Probe { responded: ok },
             Probe::Readiness => Reading::Ready(ok),
             Probe::Work => {
-                self.paces.entry(agent).or_default().handle_response(ok.then_some(elapsed));
+                self.paces.get_or_default(agent).handle_response(ok.then_some(elapsed));
                 Reading::Work { ok, elapsed }
             }
         };
@@ -407,7 +409,7 @@ impl HealthChecks {
         let failed = measured.disk.errors.saturating_sub(before.errors);
         let (known, known_busy) = self.flushes;
         let syncs = measured.disk.syncs.saturating_sub(known);
-        let mut readings = vec![
+        let mut readings: SmallVec<[Reading; 4]> = smallvec![
             Reading::Processor { expected: measured.cpu_expected, elapsed: measured.cpu_elapsed },
             Reading::DiskSpace { used: measured.disk.used, capacity: measured.disk.capacity },
         ];
@@ -477,7 +479,7 @@ impl HealthChecks {
         if !configuration.checks.enabled {
             return;
         }
-        if self.checks.of(subject).next().is_none() {
+        if !self.checks.watches(subject) {
             standard(configuration).watch_peer(
                 &mut self.checks,
                 subject,
@@ -502,7 +504,7 @@ impl HealthChecks {
         if !configuration.checks.enabled {
             return;
         }
-        if self.checks.of(subject).next().is_none() {
+        if !self.checks.watches(subject) {
             let (check, schedule) =
                 (Box::new(ErrorRate::new(&configuration.checks)), Schedule::Push { silence: None });
             self.checks.register(

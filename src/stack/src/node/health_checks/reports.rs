@@ -157,10 +157,15 @@ impl HealthChecks {
     }
 
     /// Records the notifications that are due.
+    #[inline]
     pub(super) fn alert(&mut self, cx: &mut Cx<'_>) {
-        if self.alerts.deadline().is_none_or(|due| due > cx.now) {
-            return;
+        if self.alerts.deadline().is_some_and(|due| due <= cx.now) {
+            self.flush_alerts(cx);
         }
+    }
+
+    #[cold]
+    fn flush_alerts(&mut self, cx: &mut Cx<'_>) {
         self.alerts.flush(cx.now, |notification| {
             for alert in notification.firing {
                 cx.record(Record::Alerted {

@@ -43,7 +43,7 @@ impl Recovery {
         let supervised = self.supervised.get_mut(&agent)?;
         supervised.held = None;
         // The fault of the disk may be over while the agent is degraded for another reason.
-        let over = is_disk_cause(cause) && situation.disk == Disk::Healthy;
+        let over = is_disk_cause(cause) && (situation.disk)() == Disk::Healthy;
         let cause = if over {
             supervised.degraded_by.filter(|cause| !is_disk_cause(*cause))?
         } else {
@@ -51,7 +51,7 @@ impl Recovery {
         };
         let supervisor = &situation.configuration.supervisor_of(supervised.service);
         // A disk that is recovering by itself is no reason to take an agent down.
-        let mends = is_disk_cause(cause) && situation.disk == Disk::Recovering;
+        let mends = is_disk_cause(cause) && (situation.disk)() == Disk::Recovering;
         let until = if mends || supervised.can_wait(cause, supervisor.leak_share) {
             Some(now.saturating_add(HELD))
         } else {

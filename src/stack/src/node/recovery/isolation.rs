@@ -14,7 +14,7 @@ impl Recovery {
 
     pub(super) fn isolate(&mut self, agent: AgentId, situation: Situation<'_>, cx: &mut Cx<'_>) {
         let Some(supervised) = self.supervised.get_mut(&agent) else { return };
-        let times = self.isolations.entry(agent).or_insert(0);
+        let times = self.isolations.get_or_default(agent);
         *times += 1;
         supervised.isolated =
             Some(cx.now.saturating_add(situation.configuration.ladder.isolated_for(*times)));

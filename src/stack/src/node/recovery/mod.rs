@@ -28,6 +28,7 @@ use hms_machine::{
 use super::health_checks::Disk;
 use super::message::StackMessage;
 use super::reactions::is_disk_cause;
+use crate::collections::VecMap;
 use crate::configuration::Configuration;
 use crate::supervisor::guard::{Count, Guard};
 use crate::supervisor::ladder::Ladder;
@@ -50,10 +51,10 @@ type Cx<'a> = Context<'a, StackMessage>;
 pub(crate) struct Recovery {
     node: NodeId,
     zone: u32,
-    supervised: BTreeMap<AgentId, SupervisedAgent>,
-    trees: BTreeMap<u32, Tree>,
+    supervised: VecMap<AgentId, SupervisedAgent>,
+    trees: VecMap<u32, Tree>,
     /// How often each agent has been isolated here.
-    isolations: BTreeMap<AgentId, u32>,
+    isolations: VecMap<AgentId, u32>,
     /// Name of the tree that was added last; trees are numbered from 1.
     last_tree: u32,
     ladder: Ladder,
@@ -91,7 +92,7 @@ pub(crate) struct Situation<'a> {
     /// Whether the node has no record of an earlier boot.
     pub(crate) is_first_boot: bool,
     /// Health of the host's disk.
-    pub(crate) disk: Disk,
+    pub(crate) disk: &'a dyn Fn() -> Disk,
     /// How long a synthetic request to an agent usually takes here, if one ever got a response.
     pub(crate) work_time: &'a dyn Fn(AgentId) -> Option<Duration>,
 }
@@ -110,9 +111,9 @@ impl Recovery {
         Recovery {
             node,
             zone: directory.nodes[node.index()].zone,
-            supervised: BTreeMap::new(),
-            trees: BTreeMap::new(),
-            isolations: BTreeMap::new(),
+            supervised: VecMap::new(),
+            trees: VecMap::new(),
+            isolations: VecMap::new(),
             last_tree: 0,
             ladder: Ladder::default(),
             guard: Guard::default(),
@@ -143,17 +144,18 @@ impl Recovery {
     }
 
     /// The agents that may be sent calls.
-    pub(crate) fn ready(&self) -> Vec<AgentId> {
+    pub(crate) fn ready(&self) -> impl Iterator<Item = AgentId> {
         self.supervised
             .iter()
             .filter(|(_, supervised)| supervised.is_ready())
             .map(|(agent, _)| *agent)
-            .collect()
     }
 
     /// Reports an agent as not ready from now on, because it is about to be dismissed.
     pub(crate) fn drain(&mut self, agent: AgentId) {
-        self.supervised.entry(agent).and_modify(|supervised| supervised.is_draining = true);
+        if let Some(supervised) = self.supervised.get_mut(&agent) {
+            supervised.is_draining = true;
+        }
     }
 
     /// Takes agents in: those of one service get one common supervisor. Each is started with its
@@ -240,6 +242,18 @@ impl Recovery {
             self.remove(agent);
         }
         self.open_gate(situation, cx);
+    }
+
+    /// A short way for most events: takes the response to a probe if it can change neither a state
+    /// nor a deadline. Returns false if the event needs [`Recovery::event`].
+    pub(crate) fn take_routine_response(&mut self, agent: AgentId, event: AgentEvent) -> bool {
+        let AgentEvent::Probed { probe, ok, .. } = event else { return false };
+        let Some(supervised) = self.supervised.get_mut(&agent) else { return false };
+        let is_routine = supervised.probes.is_none() && !supervised.lifecycle.on_trial();
+        if is_routine && probe == Probe::Liveness && ok {
+            supervised.lifecycle.handle_response();
+        }
+        is_routine
     }
 
     /// Handles an event of an agent's process. `poisoned`: its crash has led to a quarantine.
@@ -484,7 +498,7 @@ impl Recovery {
         // If its disk is still degraded, that remains pending; the other fault is over.
         let disk = supervised
             .held
-            .filter(|(_, cause)| is_disk_cause(*cause) && situation.disk != Disk::Healthy);
+            .filter(|(_, cause)| is_disk_cause(*cause) && (situation.disk)() != Disk::Healthy);
         (supervised.held, supervised.degraded_by) = (disk, disk.map(|(_, cause)| cause));
         if disk.is_none() {
             supervised.disk_degraded_since = None;

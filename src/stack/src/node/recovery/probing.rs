@@ -37,7 +37,7 @@ impl Recovery {
     /// Sends the probes that are due, and counts those that have timed out.
     pub(super) fn on_probes_timeout(&mut self, situation: Situation<'_>, cx: &mut Cx<'_>) {
         let mut actions = Vec::new();
-        for (agent, supervised) in &mut self.supervised {
+        for (agent, supervised) in self.supervised.iter_mut() {
             if let Some(probes) = &mut supervised.probes {
                 actions.extend(
                     probes.on_timeout(cx.now).into_iter().flatten().map(|action| (*agent, action)),

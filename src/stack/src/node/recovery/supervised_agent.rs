@@ -5,6 +5,7 @@ use std::mem::Discriminant;
 use hms_machine::{AgentId, Cause, Duration, Instant, Rung, ServiceId, StateSource};
 
 use super::Cx;
+use crate::node::deadlines::Earliest;
 use crate::supervisor::guard::Refusal;
 use crate::supervisor::lifecycle::{Lifecycle, State};
 use crate::supervisor::probes::Probes;
@@ -56,6 +57,18 @@ pub(super) struct RecoveryAttempt {
 }
 
 impl SupervisedAgent {
+    /// When its supervisor has something to do next.
+    pub(super) fn deadline(&self) -> Option<Instant> {
+        let mut first = Earliest::default();
+        first.add(self.lifecycle.deadline());
+        first.add(self.held.map(|(at, _)| at));
+        first.add(self.attempt.and_then(|attempt| attempt.judge_at));
+        first.add(self.released_at());
+        first.add(self.prove_due());
+        first.add(self.ask_due());
+        first.get()
+    }
+
     /// Whether it may be sent calls.
     pub(super) fn is_ready(&self) -> bool {
         !self.is_draining

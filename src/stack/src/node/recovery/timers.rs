@@ -1,35 +1,25 @@
 //! The deadlines of the recovery, and what is done when they have come.
 
 use hms_machine::{AgentId, Cause, Duration, Instant, Probe, Record};
+use smallvec::SmallVec;
 
-use super::{ASKED_AGAIN, Cx, Recovery, RecoveryOutcome, Situation};
+use super::{ASKED_AGAIN, Cx, Recovery, RecoveryOutcome, Situation, SupervisedAgent};
 use crate::configuration::Configuration;
+use crate::node::deadlines::Earliest;
 use crate::supervisor::lifecycle::{Advice, State};
 use crate::supervisor::tree::Tree;
 
 impl Recovery {
     /// When [`Recovery::on_timeout`] is due next.
     pub(crate) fn deadline(&self, configuration: &Configuration) -> Option<Instant> {
-        let unsupervised =
-            self.gate.deadline(&configuration.guard).into_iter().chain(self.probes_deadline());
-        if !configuration.supervisor.enabled {
-            return unsupervised.min();
+        let mut first = Earliest::default();
+        first.add(self.gate.deadline(&configuration.guard));
+        first.add(self.probes_deadline());
+        if configuration.supervisor.enabled {
+            self.supervised.values().for_each(|supervised| first.add(supervised.deadline()));
+            self.trees.values().for_each(|tree| first.add(tree.deadline()));
         }
-        let supervised = self.supervised.values().flat_map(|supervised| {
-            let judged = supervised.attempt.and_then(|attempt| attempt.judge_at);
-            let released = supervised.released_at();
-            let held = supervised.held.map(|(at, _)| at);
-            [
-                supervised.lifecycle.deadline(),
-                held,
-                judged,
-                released,
-                supervised.prove_due(),
-                supervised.ask_due(),
-            ]
-        });
-        let trees = self.trees.values().map(Tree::deadline);
-        supervised.chain(trees).flatten().chain(unsupervised).min()
+        first.get()
     }
 
     /// Does what is due.
@@ -48,8 +38,11 @@ impl Recovery {
             for tree in due.map(|(name, _)| *name).collect::<Vec<_>>() {
                 self.update_tree(tree, situation, cx, Tree::timeout);
             }
-            for agent in self.supervised.keys().copied().collect::<Vec<_>>() {
-                self.on_agent_timeout(agent, situation, cx, &mut outcomes);
+            for agent in self.agents().collect::<SmallVec<[_; 16]>>() {
+                let deadline = self.supervised.get(&agent).and_then(SupervisedAgent::deadline);
+                if deadline.is_some_and(|due| due <= cx.now) {
+                    self.on_agent_timeout(agent, situation, cx, &mut outcomes);
+                }
             }
         }
         self.open_gate(situation, cx);

@@ -1,0 +1,95 @@
+//! When a node wants to be woken.
+//!
+//! The driver asks after every input, and most inputs are calls, requests and heartbeats, which can
+//! move the deadline of one component at most. So the deadlines are stored, in three parts.
+
+use hms_machine::Instant;
+
+use super::Node;
+use super::changes::Changes;
+use super::coordination::Coordination;
+use crate::balancing::Endpoints;
+
+/// The earliest of some deadlines, as one number: nanoseconds, and the greatest for none.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Earliest(u64);
+
+const NONE: u64 = u64::MAX;
+/// Stands for [`Instant::MAX`], which the driver tells from no deadline.
+const END_OF_TIME: u64 = NONE - 1;
+
+impl Default for Earliest {
+    fn default() -> Self {
+        Earliest(NONE)
+    }
+}
+
+impl Earliest {
+    pub(super) fn of(deadline: Option<Instant>) -> Self {
+        Earliest(deadline.map_or(NONE, |at| at.as_nanos().min(END_OF_TIME)))
+    }
+
+    pub(super) fn add(&mut self, deadline: Option<Instant>) {
+        *self = Earliest::of(deadline).min(*self);
+    }
+
+    #[inline]
+    pub(super) fn get(self) -> Option<Instant> {
+        match self.0 {
+            NONE => None,
+            END_OF_TIME => Some(Instant::MAX),
+            nanos => Some(Instant::from_nanos(nanos)),
+        }
+    }
+}
+
+/// The deadlines of a node as of its last input.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Deadlines {
+    pub(super) watch: Earliest,
+    pub(super) calls: Earliest,
+    others: Earliest,
+    /// Whether no component is on that looks at every input: metrics, changes of configuration and
+    /// injected faults of the stack.
+    pub(super) has_no_observer: bool,
+}
+
+impl Deadlines {
+    #[inline]
+    pub(super) fn first(&self) -> Option<Instant> {
+        self.watch.min(self.calls).min(self.others).get()
+    }
+}
+
+impl Node {
+    /// To be called after anything that may have moved a deadline.
+    pub(super) fn update_deadlines(&mut self) {
+        self.deadlines = self.find_deadlines();
+    }
+
+    pub(super) fn find_deadlines(&self) -> Deadlines {
+        let mut others = Earliest::default();
+        others.add(self.life.write_at);
+        others.add(self.life.wait_until);
+        others.add(self.health_checks.deadline());
+        others.add(self.metrics_deadline());
+        others.add(self.impairment.as_ref().and_then(|impairment| impairment.deadline()));
+        others.add(self.recovery_at);
+        others.add(self.cluster.deadline());
+        others.add(self.leaving.deadline());
+        others.add(self.reconcile_deadline());
+        others.add(self.scaling.deadline());
+        others.add(self.coordination.as_ref().and_then(Coordination::deadline));
+        others.add(self.changes.as_deref().and_then(Changes::deadline));
+        others.add(self.endpoints.as_deref().map(Endpoints::deadline));
+        Deadlines {
+            watch: Earliest::of(self.watch.deadline()),
+            calls: Earliest::of(self.calls.deadline()),
+            others,
+            has_no_observer: self.impairment.is_none()
+                && self.changes.is_none()
+                && self.measured.is_none()
+                && !self.configuration.metrics.enabled,
+        }
+    }
+}

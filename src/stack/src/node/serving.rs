@@ -1,0 +1,53 @@
+//! The inputs of calls and requests. Each handler updates the deadlines that it may have moved.
+
+use hms_machine::{AgentId, Call, CallEnd, CallOutcome, Duration, Request, RequestId};
+
+use super::deadlines::Earliest;
+use super::recovery::Work;
+use super::{Cx, Node};
+
+impl Node {
+    pub(super) fn on_call(&mut self, call: Call, cx: &mut Cx<'_>) {
+        let (calls, view) = self.calls_and_view();
+        calls.begin(call, view, cx);
+        self.deadlines.calls = Earliest::of(self.calls.deadline());
+    }
+
+    pub(super) fn on_call_ended(&mut self, end: CallEnd, cx: &mut Cx<'_>) {
+        let (calls, view) = self.calls_and_view();
+        calls.ended(end, view, cx);
+        self.deadlines.calls = Earliest::of(self.calls.deadline());
+        if self.coordination.is_some() {
+            self.report_open_breakers(cx);
+            self.update_deadlines();
+        }
+    }
+
+    pub(super) fn on_request(&mut self, request: Request, cx: &mut Cx<'_>) {
+        self.requests.arrived(request, &self.configuration, &self.directory, cx);
+        let was_refused = cx.reason().is_some();
+        if was_refused {
+            self.sample_latency(request.agent, f32::INFINITY);
+        }
+    }
+
+    pub(super) fn on_request_ended(
+        &mut self,
+        request: RequestId,
+        agent: AgentId,
+        outcome: CallOutcome,
+        (waited, elapsed): (Duration, Duration),
+        cx: &mut Cx<'_>,
+    ) {
+        self.requests.ended(request, agent, outcome, waited, elapsed, cx);
+        // Only agents on trial need the outcome of a request. A request that was dropped before it
+        // was worked on proves nothing.
+        if outcome != CallOutcome::TimedOut && self.recovery.on_trial(agent) {
+            let work = Work::Request { succeeded: outcome == CallOutcome::Ok };
+            self.with_situation(|recovery, situation| {
+                recovery.on_work_ended(agent, work, situation, cx)
+            });
+            self.update_deadlines();
+        }
+    }
+}
