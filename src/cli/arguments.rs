@@ -10,7 +10,7 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use crate::commands::{
     advise, bench, bundle, check, compare, completions, conformance, dataset, doctor, evolve,
     export, gui, import, init, live, merge, metrics, plan, plot, presets, query, replay, run,
-    schema, scorecard, status, submit, swarm, sweep,
+    schema, scorecard, status, stress, submit, swarm, sweep,
 };
 use crate::version::VERSION;
 
@@ -24,7 +24,7 @@ const STYLES: Styles = Styles::styled()
 /// in no group.
 const GROUPS: [(&str, &[&str]); 6] = [
     ("Main commands", &["init", "import", "run", "evolve", "compare", "export", "gui"]),
-    ("Evaluate settings", &["sweep", "presets", "scorecard", "advise"]),
+    ("Evaluate settings", &["stress", "sweep", "presets", "scorecard", "advise"]),
     ("Inspect results", &["plot", "metrics", "query", "replay"]),
     ("Use real measurements", &["live", "calibrate", "dataset"]),
     ("Run on many machines", &["plan", "submit", "status", "merge", "bundle"]),
@@ -93,6 +93,7 @@ pub(crate) enum Command {
     Run(run::Arguments),
     Sweep(sweep::Arguments),
     Evolve(evolve::Arguments),
+    Stress(stress::Arguments),
     Scorecard(scorecard::Arguments),
     Compare(compare::Arguments),
     Presets(presets::Arguments),

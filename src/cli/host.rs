@@ -3,9 +3,10 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 use std::{env, io};
 
+use hms_search::Workers;
 use hms_study::campaign::distributed::Store;
 
 use crate::failure::Failure;
@@ -20,6 +21,17 @@ pub struct Host {
     pub store: fn(url: &str) -> Result<Box<dyn Store>, Failure>,
     /// Runs the missing batches of a plan on a Ray cluster.
     pub ray: fn(&RayJob<'_>) -> Result<(), Failure>,
+    /// Connects to a Ray cluster for the trials of a search, until the workers are dropped.
+    pub ray_workers: fn(RayCluster<'_>) -> Result<Arc<dyn Workers>, Failure>,
+}
+
+/// The Ray cluster of a search.
+#[derive(Clone, Copy, Debug)]
+pub struct RayCluster<'a> {
+    /// Its address; `None` starts Ray on this machine.
+    pub address: Option<&'a str>,
+    /// Cores of a Ray that is started; `None`: all.
+    pub cores: Option<u16>,
 }
 
 /// A plan to run on Ray.

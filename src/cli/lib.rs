@@ -35,7 +35,7 @@ use crate::version::VERSION;
 pub use built_in::{Cleanup, Kind, find, readable, scenario_to_optimize, stack};
 pub use failure::Failure;
 pub use folders::{check_not_latest, find as find_results};
-pub use host::{Host, RayJob};
+pub use host::{Host, RayCluster, RayJob};
 pub use plans::{is_plan, local, url};
 pub use version::build;
 
@@ -61,6 +61,7 @@ pub fn main(words: Vec<OsString>, host: Option<Host>) -> u8 {
         Command::Run(arguments) => commands::run::run(&arguments),
         Command::Sweep(arguments) => commands::sweep::run(&arguments),
         Command::Evolve(arguments) => commands::evolve::run(&arguments),
+        Command::Stress(arguments) => commands::stress::run(&arguments),
         Command::Scorecard(arguments) => commands::scorecard::run(&arguments),
         Command::Compare(arguments) => commands::compare::run(&arguments),
         Command::Presets(arguments) => commands::presets::run(&arguments),

@@ -35,6 +35,26 @@ pub(crate) fn message(text: &str) {
     let _ = writeln!(out, "{}", visible(&readable(text)));
 }
 
+/// A text after a label, on lines of at most 100 characters unless a word is longer.
+pub(crate) fn wrapped(label: &str, words: &str) -> String {
+    const WIDTH: usize = 100;
+    let (mut text, mut line) = (String::new(), label.to_owned());
+    for word in words.split(' ') {
+        if line.chars().count() + 1 + word.chars().count() > WIDTH {
+            text += &(std::mem::replace(&mut line, " ".repeat(label.len())) + "\n");
+        }
+        line += if line.is_empty() { "" } else { " " };
+        line += word;
+    }
+    text + &line + "\n"
+}
+
+/// The notes below a result, after an empty line.
+pub(crate) fn notes(notes: &[String]) -> String {
+    let gap = if notes.is_empty() { "" } else { "\n" };
+    notes.iter().fold(gap.to_owned(), |text, note| text + &wrapped("Note:", note))
+}
+
 /// Turns [`hint`] and [`next`] off for the rest of the process.
 pub(crate) fn hide_hints() {
     HINTS_HIDDEN.store(true, Ordering::Relaxed);

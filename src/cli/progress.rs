@@ -279,6 +279,7 @@ impl TuningBar {
                     100.0 * best
                 )
             }
+            Phase::Stressing => "trying other faults on the best candidate".to_owned(),
             Phase::Choosing => "choosing the fewest changes".to_owned(),
             Phase::Confirming => "confirming on held-out seeds".to_owned(),
         });

@@ -26,6 +26,7 @@ mod seeds;
 mod stacks;
 mod start;
 mod stored;
+mod stress;
 mod surface;
 mod swarm;
 mod tuning;

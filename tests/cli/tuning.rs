@@ -292,6 +292,7 @@ fn wrong_requests_are_rejected_with_the_fix() {
         .hms(&["evolve", "mine.toml", "--from", "off"])
         .fails(2, &["`off` has nothing to tune", "--from istio"]);
     bench.hms(&["evolve", "mine.toml", "--from", "istoi"]).fails(2, &["did you mean `istio`"]);
+    bench.hms(&["evolve", "mine.toml", "--engine", "ray"]).fails(2, &["needs the Python package"]);
     bench.hms(&["evolve", "mine.toml", "--pilot"]).fails(2, &["--pilot is for campaigns"]);
     bench
         .hms(&["evolve", "evolve-changing", "--from", "istio"])
@@ -303,4 +304,43 @@ fn wrong_requests_are_rejected_with_the_fix() {
     bench.hms(&["evolve", "own.toml"]).fails(2, &["hms evolve SCENARIO --from own.toml"]);
     bench.write("typo.toml", &SCENARIO.replace("replicas = 2", "replica = 2"));
     bench.hms(&["evolve", "typo.toml"]).fails(2, &["typo.toml:11", "did you mean `replicas`"]);
+}
+
+/// A replica hangs. Any timeout from 25 ms to 1 s ends that in time for a retry.
+fn with_a_hanging_replica() -> Bench {
+    let patient =
+        SCENARIO.replace("\"store\" }", "\"store\", timeout = \"2s\" }") + "timeout = \"2s\"\n";
+    bench_with(&(patient + &BAD_REPLICA.replace("gray", "hang").replace("errors = 0.5\n", "")))
+}
+
+#[test]
+fn the_stress_test_keeps_a_timeout_from_failing_calls_that_are_only_delayed() {
+    let bench = with_a_hanging_replica();
+    let delay = "[[fault]]\nkind = \"delay\"\nat = \"5s\"\nfor = \"5s\"\ndelay = \"500ms\"\n\
+        target = { service = \"store\" }\n";
+    let scenario = fs::read_to_string(bench.path("mine.toml")).unwrap();
+    bench.write("delayed.toml", &format!("{}{delay}", scenario.split("[[fault]]").next().unwrap()));
+    let search = ["evolve", "mine.toml", "--trials", "300", "--json", "--out"];
+    let plain = bench.hms(&[&search[..], &["plain", "--no-stress"]].concat()).json();
+    let hardened = bench.hms(&[&search[..], &["hardened"]].concat()).json();
+    assert!(plain["stress"].is_null() && hardened["stress"]["tried"] == 25, "{hardened:#}");
+    assert!(number(&hardened["improvement"]["low"]) > 0.8, "{hardened:#}");
+    let delayed = |stack| error_rate(&bench, &["delayed.toml", "--stack", stack]);
+    assert!(delayed("plain") > 0.1, "{plain:#}");
+    assert!(delayed("hardened") < 0.01, "{hardened:#}");
+}
+
+#[test]
+fn after_the_load_has_changed_a_warm_start_has_the_gain_in_its_first_generation() {
+    let bench = with_a_hanging_replica();
+    let search = ["evolve", "mine.toml", "--no-stress", "--json", "--trials"];
+    let first = bench.hms(&[&search[..], &["300", "--out", "first"]].concat()).json();
+    let changed =
+        ["1", "--set", "load.users.arrivals=40/s", "--seed", "2", "--warm-start", "first"];
+    let again = bench.hms(&[&search[..], &changed, &["--out", "again"]].concat()).json();
+    assert_eq!(again["generations"], 1);
+    let gain = |answer: &Value| number(&answer["improvement"]["estimate"]);
+    assert!(gain(&again) > 0.95 * gain(&first), "{first:#}{again:#}");
+    assert!(bench.hms(&["export", "again", "--table", "history"]).ok().contains(",reuse,"));
+    bench.hms(&["evolve", "mine.toml", "--warm-start", "."]).fails(2, &["no finished search"]);
 }

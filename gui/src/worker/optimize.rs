@@ -36,8 +36,7 @@ pub fn estimate(desk: &Desk, inputs: &Inputs, baseline: &str) {
 }
 
 fn cost(plan: &TuningProblem, trial: Duration) -> Cost {
-    let (choice, verdict) = plan.trials_after_search();
-    let trials = plan.search_trials + choice + verdict;
+    let trials = plan.expected_trials();
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let mut kinds: Vec<&str> = plan.genes().iter().map(|gene| gene.setting.label).collect();
     kinds.dedup();
@@ -54,7 +53,10 @@ fn explain(error: &TuningError) -> String {
         TuningError::NothingFails { .. } => {
             "In Model, click a service and inject a fault, or raise the load."
         }
-        TuningError::Input(_) | TuningError::TrialFailed(_) | TuningError::Folder(_) => {
+        TuningError::Input(_)
+        | TuningError::TrialFailed(_)
+        | TuningError::Workers(_)
+        | TuningError::Folder(_) => {
             return error.to_string();
         }
     };
@@ -134,6 +136,9 @@ fn sentence(phase: Phase) -> String {
             percent(best),
             percent(baseline)
         ),
+        Phase::Stressing => {
+            "Looking for other faults under which the best candidate is worse…".to_owned()
+        }
         Phase::Choosing => {
             "Choosing the winner on new seeds, and removing needless changes…".to_owned()
         }

@@ -26,6 +26,7 @@ pub(crate) mod run;
 pub(crate) mod schema;
 pub(crate) mod scorecard;
 pub(crate) mod status;
+pub(crate) mod stress;
 pub(crate) mod submit;
 pub(crate) mod swarm;
 pub(crate) mod sweep;

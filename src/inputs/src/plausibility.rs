@@ -15,15 +15,21 @@ const NODES_MAX: usize = 100;
 
 /// What cannot work in a scenario, each with its fix.
 pub fn warnings(scenario: &Scenario) -> Vec<String> {
-    let deployment = Deployment {
-        scenario,
-        topology: Topology::new(scenario),
-        placement: Placement::new(scenario),
-    };
+    let deployment = Deployment::new(scenario);
     let mut found = deployment.timeouts();
     found.extend(deployment.memory());
     found.extend(deployment.capacity());
     found
+}
+
+/// For each service, the share of its scarcest resource that the load needs without faults.
+pub fn utilization(scenario: &Scenario) -> Vec<f64> {
+    let deployment = Deployment::new(scenario);
+    let of_service = |(index, rates): (usize, &Vec<f64>)| {
+        let (resources, _) = deployment.resources(index, rates);
+        resources.iter().map(|(_, needed, has, _)| needed / has).fold(0.0, f64::max)
+    };
+    deployment.rates().iter().enumerate().map(of_service).collect()
 }
 
 /// What a stack cannot do with the hosts of a scenario, each with its fix.
@@ -71,7 +77,18 @@ struct Deployment<'a> {
     placement: Placement,
 }
 
-impl Deployment<'_> {
+/// The name of a resource, how much of it is needed, how much there is, and the end of the advice.
+type Resource = (&'static str, f64, f64, &'static str);
+
+impl<'a> Deployment<'a> {
+    fn new(scenario: &'a Scenario) -> Self {
+        Deployment {
+            scenario,
+            topology: Topology::new(scenario),
+            placement: Placement::new(scenario),
+        }
+    }
+
     /// The name of a service, with that of the operation if it has one.
     fn name(&self, service: ServiceId, operation: usize) -> String {
         let service = &self.scenario.services[service.index()];
@@ -246,38 +263,8 @@ impl Deployment<'_> {
         let mut found = Vec::new();
         let mut total = 0.0;
         for (index, service) in self.scenario.services.iter().enumerate() {
-            let id = ServiceId::from_index(index);
-            let agents = f64::from(service.most_replicas());
-            let replicas = self.placement.with_spares(id);
-            let hosts = || replicas.iter().map(|agent| self.placement.agents[agent.index()].node);
-            let speed =
-                hosts().map(|node| self.scenario.cluster.hosts[node.index()].speed).sum::<f64>()
-                    / agents.max(1.0);
-            // Cores of speed 1 that are busy with it all the time, and workers that only wait.
-            let (mut busy, mut waiting) = (0.0, 0.0);
-            for (operation, rate) in
-                service.operations.iter().zip(&rates[index]).filter(|(_, rate)| **rate > 0.0)
-            {
-                let wait = operation.wait.as_ref().map_or(0.0, Distribution::mean);
-                busy += rate * operation.work.mean() / 1e9;
-                waiting +=
-                    rate * (wait + service.bursts.as_ref().map_or(0.0, Bursts::mean_wait)) / 1e9;
-            }
+            let (resources, busy) = self.resources(index, &rates[index]);
             total += busy;
-            let mut nodes: Vec<NodeId> = hosts().collect();
-            nodes.sort_unstable();
-            nodes.dedup();
-            let limit = service.cpu_limit.map_or(f64::INFINITY, |limit| agents * limit);
-            let resources = [
-                (
-                    "workers",
-                    busy / speed + waiting,
-                    agents * f64::from(service.workers),
-                    " or `workers`",
-                ),
-                ("cores", busy / speed, limit, ", or raise `cpu_limit`"),
-                ("cores", busy, self.power(nodes.into_iter()), " or hosts"),
-            ];
             let short = resources.into_iter().filter(|(_, needed, has, _)| needed > has);
             if let Some((what, needed, has, fix)) =
                 short.max_by(|one, other| (one.1 / one.2).total_cmp(&(other.1 / other.2)))
@@ -299,6 +286,43 @@ impl Deployment<'_> {
             ));
         }
         found
+    }
+
+    /// What a service needs and has at these rates of its operations, and the cores of speed 1 that
+    /// it keeps busy.
+    fn resources(&self, index: usize, rates: &[f64]) -> ([Resource; 3], f64) {
+        let service = &self.scenario.services[index];
+        let id = ServiceId::from_index(index);
+        let agents = f64::from(service.most_replicas());
+        let replicas = self.placement.with_spares(id);
+        let hosts = || replicas.iter().map(|agent| self.placement.agents[agent.index()].node);
+        let speed =
+            hosts().map(|node| self.scenario.cluster.hosts[node.index()].speed).sum::<f64>()
+                / agents.max(1.0);
+        // Cores of speed 1 that are busy with it all the time, and workers that only wait.
+        let (mut busy, mut waiting) = (0.0, 0.0);
+        for (operation, rate) in
+            service.operations.iter().zip(rates).filter(|(_, rate)| **rate > 0.0)
+        {
+            let wait = operation.wait.as_ref().map_or(0.0, Distribution::mean);
+            busy += rate * operation.work.mean() / 1e9;
+            waiting += rate * (wait + service.bursts.as_ref().map_or(0.0, Bursts::mean_wait)) / 1e9;
+        }
+        let mut nodes: Vec<NodeId> = hosts().collect();
+        nodes.sort_unstable();
+        nodes.dedup();
+        let limit = service.cpu_limit.map_or(f64::INFINITY, |limit| agents * limit);
+        let resources = [
+            (
+                "workers",
+                busy / speed + waiting,
+                agents * f64::from(service.workers),
+                " or `workers`",
+            ),
+            ("cores", busy / speed, limit, ", or raise `cpu_limit`"),
+            ("cores", busy, self.power(nodes.into_iter()), " or hosts"),
+        ];
+        (resources, busy)
     }
 
     /// Cores of these hosts, in cores of speed 1.

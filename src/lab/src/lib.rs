@@ -1,5 +1,5 @@
 //! The use cases that the command, the app and Python share: [`import`], [`run`], [`sweep`],
-//! [`evolve`] and [`compare`].
+//! [`evolve`], [`stress`] and [`compare`].
 //!
 //! Each takes loaded inputs, a struct of options, a callback for its progress and a [`Stop`]. It
 //! returns an outcome, whose `to_json` is the command's `--json`, or a typed error. None of them
@@ -19,6 +19,7 @@ pub mod import;
 pub mod live;
 pub mod model_check;
 pub mod run;
+pub mod stress;
 pub mod sweep;
 
 #[cfg(test)]

@@ -6,17 +6,21 @@ Workers get the plan as text and return the results of a batch, which the driver
 from __future__ import annotations
 
 import functools
+import math
 import os
 import signal
 import site
+import socket
 import sys
 import tempfile
+import time
 from collections.abc import Callable
 from concurrent import futures
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any, ParamSpec, TypeVar
 from unittest import mock
+from urllib.parse import urlsplit
 
 from hms import _native
 from hms._arguments import optional, whole
@@ -31,6 +35,10 @@ _P = ParamSpec("_P")
 _T = TypeVar("_T")
 # Batches under way for each core: enough to keep it busy, and for an autoscaler to see demand.
 _BATCHES_PER_CORE = 4
+# A search has this many trials at most that do not depend on each other.
+_TRIALS_AT_ONCE = 64
+_CONNECT_SECONDS = 10
+_PATIENCE_SECONDS = 60
 
 
 class Cluster(futures.Executor):
@@ -50,7 +58,7 @@ class Cluster(futures.Executor):
             if not ray.is_initialized():
                 address = address or os.environ.get("RAY_ADDRESS") or "local"
                 if address != "local":
-                    ray.init(address=address, logging_level="error")
+                    _connect(address)
                 else:
                     home = cleanup.enter_context(tempfile.TemporaryDirectory(prefix="hms-ray-"))
                     _start(Path(home), None if cores is None else whole("cores", cores, 1, 4096))
@@ -100,6 +108,53 @@ class Cluster(futures.Executor):
         finally:
             for task in running:
                 ray.cancel(task)
+
+
+class _Workers:
+    """The trials of `hms evolve --engine ray`, which calls `start` and `wait` from `slots` threads."""
+
+    slots = _TRIALS_AT_ONCE
+
+    def __init__(self, address: str | None, cores: int | None) -> None:
+        signal.signal(signal.SIGINT, signal.default_int_handler)
+        try:
+            self._cluster = Cluster(address, cores=cores)
+        finally:
+            # From here on the command handles the signals. Ray would end the process without cleaning up.
+            for number in (signal.SIGINT, signal.SIGTERM):
+                signal.signal(number, signal.SIG_DFL)
+        self._warn_at = time.monotonic() + _PATIENCE_SECONDS
+
+    def start(self, job: str) -> futures.Future[str]:
+        return self._cluster.submit(_run_job, job)
+
+    def wait(self, task: futures.Future[str], seconds: float) -> str | None:
+        if not futures.wait([task], seconds).done:
+            if time.monotonic() > self._warn_at:
+                self._warn_at = math.inf
+                print("note: no trial has ended yet; `ray status` shows whether a core is free", file=sys.stderr, flush=True)
+            return None
+        self._warn_at = math.inf
+        try:
+            return task.result()
+        except ray.exceptions.RayError as error:
+            raise IncompleteError(f"Ray could not run a trial: {error}") from None
+
+    def close(self) -> None:
+        self._cluster.shutdown(wait=False)
+
+
+def _connect(address: str) -> None:
+    """Connect to a running cluster. Ray itself would try for many minutes where nothing listens."""
+    try:
+        place = urlsplit(address if "://" in address else f"//{address}")
+        if place.port is not None:
+            socket.create_connection((place.hostname, place.port), _CONNECT_SECONDS).close()
+        ray.init(address=address, logging_level="error")
+    except (OSError, ValueError) as error:
+        raise InputError(
+            f"cannot reach Ray at {address}: {error}\nCheck it with `ray status`, or give no address to start Ray on this machine."
+        ) from None
 
 
 def _start(home: Path, cores: int | None) -> None:
@@ -152,6 +207,10 @@ def _call(function: Callable[..., _T], *arguments: object) -> _T:
 
 
 _parse = functools.lru_cache(maxsize=1)(_native.Plan)
+
+
+def _run_job(job: str) -> str:
+    return _native.run_job(job)
 
 
 def _run_batch(text: str, batch: int) -> bytes:

@@ -54,7 +54,8 @@ pub(crate) fn evolve(py: Python<'_>, named: PathBuf, out: PathBuf, jobs: usize) 
         FolderKind::Search => Start::Resume,
         FolderKind::Run | FolderKind::Sweep => Start::Auto,
     };
-    let options = Options { out: Some(out), start, jobs, deadline: None, build: hms_cli::build() };
+    let options =
+        Options { out: Some(out), start, jobs, build: hms_cli::build(), ..Options::default() };
     run_use_case(py, |stop| match hms_cli::scenario_to_optimize(&named, false)? {
         Some(file) => evolve_scenario(&file, &options, stop),
         None => evolve_campaign(&named, &options, stop),

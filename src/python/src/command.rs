@@ -8,7 +8,7 @@ use hms_study::campaign::distributed;
 use pyo3::prelude::*;
 
 use crate::errors::failure;
-use crate::store;
+use crate::{store, workers};
 
 /// Runs a command line, and returns its exit code.
 #[pyfunction]
@@ -18,7 +18,13 @@ pub(crate) fn command(
     python: PathBuf,
     scripts: PathBuf,
 ) -> u8 {
-    let host = Host { python, scripts, store: |url| store::remote(url).map_err(failure), ray };
+    let host = Host {
+        python,
+        scripts,
+        store: |url| store::remote(url).map_err(failure),
+        ray,
+        ray_workers: workers::connect,
+    };
     // The command has reported the bug; 101 is the exit code of a panic.
     py.detach(|| std::panic::catch_unwind(|| hms_cli::main(words, Some(host))).unwrap_or(101))
 }

@@ -17,6 +17,7 @@ mod signals;
 mod statistics;
 mod store;
 mod table;
+mod workers;
 
 #[pyo3::pymodule]
 mod _native {
@@ -36,5 +37,6 @@ mod _native {
             sample_size, superiority, t_interval, warmup,
         },
         table::Table,
+        workers::run_job,
     };
 }

@@ -2,6 +2,10 @@
 
 import os
 import signal
+import socket
+import subprocess
+import sys
+import time
 from pathlib import Path
 
 import pytest
@@ -54,3 +58,48 @@ def test_the_command_submits_what_is_missing() -> None:
     plan.run("1/2")
     assert "100 %" in command("submit plan --engine ray --jobs 1")
     assert plan.run(audit=True).confirmed == 5
+
+
+def test_a_search_on_ray_gives_the_same_bytes_although_a_worker_is_killed() -> None:
+    search = "evolve small.toml --from istio --trials 100 --out"
+    command(f"{search} here")
+    line = [sys.executable, "-m", "hms", *f"{search} there --engine ray --jobs 2".split()]
+    with subprocess.Popen(line, stdout=subprocess.PIPE) as process:
+        killed = False
+        while not killed:
+            assert process.poll() is None, "the search ended before a worker was killed"
+            # The first generation has ended, so the workers are at work.
+            if Path("there/best/so-far.toml").exists():
+                killed = kill_a_busy_worker(process.pid)
+            time.sleep(0.005)
+        process.communicate(timeout=300)
+    assert process.returncode == 0
+    here, there = files("here"), files("there")
+    # The log has the trials in the order in which they ended.
+    assert len(here.pop(Path("cells.bin"))) == len(there.pop(Path("cells.bin")))
+    assert here == there
+
+
+def kill_a_busy_worker(parent: int) -> bool:
+    # Ray brings this package with it.
+    import psutil
+
+    for child in psutil.Process(parent).children(recursive=True):
+        try:
+            if "".join(child.cmdline()).startswith("ray::_call"):
+                child.kill()
+                return True
+        except psutil.NoSuchProcess:
+            continue
+    return False
+
+
+def test_an_unreachable_ray_is_reported_before_a_stored_search_is_touched() -> None:
+    search = "evolve small.toml --from istio --trials 1 --no-stress --out stored"
+    command(search)
+    before = files("stored")
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        message = command(f"{search} --fresh --engine ray --address 127.0.0.1:{closed.getsockname()[1]}", 2)
+    assert "cannot reach Ray" in message
+    assert files("stored") == before

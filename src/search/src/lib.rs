@@ -18,6 +18,7 @@
 //! | `storage` | the folder of a search: lock, checkpoint, logs, tables |
 //! | `run` | complete runs: a search, a pilot, a measurement of early stopping |
 //! | `tuning` | the search of a plain scenario, for a few changes per call and per service |
+//! | `stress` | the search for faults that a stack does not survive |
 //!
 //! **Contract.** The result depends on the campaign, the scenarios, the presets and the program,
 //! and on nothing else: not on threads, interruptions or the content of the cache. No configuration
@@ -32,6 +33,7 @@ pub mod report;
 mod run;
 mod search;
 mod storage;
+pub mod stress;
 mod study;
 pub mod tuning;
 mod verdict;
@@ -49,6 +51,7 @@ pub use campaign::{
 };
 pub use evaluation::goals::{Constraint, Goals, Target};
 pub use evaluation::program::unknown_sources;
+pub use evaluation::remote::{Workers, run_job};
 pub use evaluation::{Combination, Evaluator, NamedScenario, Stopped};
 pub use genes::{Genes, Range};
 pub use hms_inputs::effects::idle;

@@ -17,7 +17,8 @@ pub(super) fn height(result: &StoredResult) -> f32 {
     let findings = &result.findings;
     let changes =
         findings.changes.len() as f32 * (ROW + NATIVE) + 22.0 * findings.notes.len() as f32;
-    changes.max(findings.conditions.len() as f32 * ROW) + 56.0
+    let faults = findings.stress.as_ref().map_or(0, |stress| stress.cases.len().max(1));
+    changes.max((findings.conditions.len() + faults) as f32 * ROW) + 56.0
 }
 
 /// Adds a row below a line, and returns a `Ui` for each cell. `widths` are shares of the row.
@@ -81,22 +82,36 @@ fn change_ui(ui: &mut Ui, change: &StoredChange, is_confirmed: bool) {
 
 pub(super) fn conditions_ui(ui: &mut Ui, result: &StoredResult) {
     title(ui, "Error rate in other conditions", "your settings → optimized");
-    let colors = Colors::of(ui);
     ui.spacing_mut().item_spacing.y = 0.0;
     for comparison in &result.findings.conditions {
-        let (before, after) = (comparison.baseline.error_rate, comparison.optimized.error_rate);
-        let [mut name, mut values] = row(ui, [0.58, 0.42]);
-        name.add(Label::new(comparison.condition.phrase()).truncate());
-        let color = if !comparison.violated.is_empty() {
-            colors.warn
-        } else if after < 0.9 * before {
-            colors.good
-        } else {
-            colors.text
-        };
-        values.with_layout(Layout::right_to_left(Align::Center), |ui| {
-            ui.label(RichText::new(percent(after)).font(bold(Size::Body)).color(color));
-            ui.weak(format!("{}  →", percent(before)));
-        });
+        let rates = [comparison.baseline.error_rate, comparison.optimized.error_rate];
+        error_rates_ui(ui, comparison.condition.phrase(), rates, !comparison.violated.is_empty());
     }
+    let Some(stress) = &result.findings.stress else { return };
+    for case in &stress.cases {
+        let name = format!("when {}", case.faults);
+        error_rates_ui(ui, &name, [case.baseline, case.baseline + case.rise()], case.is_worse);
+    }
+    if stress.cases.is_empty() {
+        let [mut cell] = row(ui, [1.0]);
+        let text = format!("no harm found among {} other faults", stress.tried);
+        cell.add(Label::new(text).truncate());
+    }
+}
+
+fn error_rates_ui(ui: &mut Ui, condition: &str, [before, after]: [f64; 2], is_worse: bool) {
+    let colors = Colors::of(ui);
+    let [mut name, mut values] = row(ui, [0.64, 0.36]);
+    name.add(Label::new(condition).truncate());
+    let color = if is_worse {
+        colors.warn
+    } else if after < 0.9 * before {
+        colors.good
+    } else {
+        colors.text
+    };
+    values.with_layout(Layout::right_to_left(Align::Center), |ui| {
+        ui.label(RichText::new(percent(after)).font(bold(Size::Body)).color(color));
+        ui.weak(format!("{}  →", percent(before)));
+    });
 }

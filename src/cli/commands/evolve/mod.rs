@@ -50,7 +50,8 @@ Exit codes: 0 ok, 1 a file is damaged or nothing was chosen, 2 a file or flag is
   scenario, baseline, objective, verdict (confirmed, confirmed_with_warnings, inconclusive, worse, nothing_found), warnings, notes,
   improvement and error_rate_improvement: { estimate, low, high } (by what share it is lower than the baseline's, on held-out seeds), p,
   changes: [{ scope, setting, baseline, value, share, text, native }] (times in seconds),
-  conditions: [{ condition, seeds, baseline, optimized, violated }], ended, generations, trials, trials_run, out, wall_seconds
+  conditions: [{ condition, seeds, baseline, optimized, violated }],
+  stress: { tried, cases: [{ faults, baseline, optimized, p, is_worse, was_added }] } (error rates), ended, generations, trials, trials_run, out, wall_seconds
 For a campaign:
   campaign, out, hash, ended (null: the time was up), generations, evaluations, trials, trials_saved,
   trials_without_racing, trials_run, trials_known, wall_seconds,
@@ -77,10 +78,24 @@ pub(crate) struct Arguments {
     seed: Option<u64>,
     #[arg(long = "set", value_name = "PATH=VALUE", value_parser = assignment, help = SET_HELP)]
     overrides: Vec<(String, String)>,
-    /// Trial budget of a scenario's search, not counting the trials that choose and confirm its
-    /// winner; default: 600 to 2400, by the number of settings.
+    /// Trial budget of a scenario's search, not counting the trials that stress, choose and confirm
+    /// its winner; default: 600 to 2400, by the number of settings.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     trials: Option<u64>,
+    /// Does not look for other faults under which the changes are worse than the baseline.
+    #[arg(long)]
+    no_stress: bool,
+    /// Tries the changes of this earlier search first, such as after the load has changed. The
+    /// baseline stays the same; --from makes the earlier result the baseline.
+    #[arg(long, value_name = "DIR", value_hint = clap::ValueHint::DirPath)]
+    warm_start: Option<PathBuf>,
+    /// Runs the trials of a scenario's search on a cluster, with the same result. It needs the
+    /// Python package.
+    #[arg(long, value_enum)]
+    engine: Option<Engine>,
+    /// Address of the Ray cluster; default: RAY_ADDRESS, or else Ray is started on this machine.
+    #[arg(long, requires = "engine")]
+    address: Option<String>,
     /// Folder for the results; default: the one in results/ that holds this search, or a new one.
     #[arg(long, value_name = "DIR", value_parser = folders::not_latest(), value_hint = clap::ValueHint::DirPath)]
     out: Option<PathBuf>,
@@ -119,6 +134,11 @@ pub(crate) struct Arguments {
     quiet: bool,
 }
 
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+enum Engine {
+    Ray,
+}
+
 impl Arguments {
     /// Rejects the flags that only the search of a campaign has.
     fn reject_flags_of_campaigns(&self) -> Result<(), Failure> {
@@ -139,6 +159,12 @@ impl Arguments {
             ("--set", !self.overrides.is_empty()),
             ("--trials", self.trials.is_some()),
         ];
+        let features = [
+            ("--no-stress", self.no_stress),
+            ("--warm-start", self.warm_start.is_some()),
+            ("--engine", self.engine.is_some()),
+        ];
+        reject_flags(&features, "is for scenarios, and this is a campaign: leave it out")?;
         reject_flags(
             &flags,
             "is for scenarios, and this is a campaign: state it in the campaign's file (`stack`, \
@@ -159,6 +185,7 @@ impl Arguments {
             out: self.out.clone(),
             start,
             jobs: self.jobs.map_or(0, usize::from),
+            workers: None,
             deadline: time_limit.deadline(),
             build: build(),
         }

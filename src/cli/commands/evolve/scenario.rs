@@ -2,27 +2,30 @@
 
 use std::fmt::Write as _;
 use std::path::Path;
+use std::sync::Arc;
 
 use hms_inputs::shell::quoted;
 use hms_inputs::{Inputs, Paths};
+use hms_lab::evolve::Options;
 use hms_lab::evolve::scenario::{self, Event, Outcome};
 use hms_machine::Seed;
 use hms_machine::format::grouped;
-use hms_search::tuning::{CANDIDATE, Change, Gene, Row, TuningError, TuningProblem, TuningResult};
-use hms_search::{BEST, REPORT};
+use hms_search::tuning::folder::StoredResult;
+use hms_search::tuning::{
+    CANDIDATE, Change, Gene, Row, TuningError, TuningProblem, TuningResult, WORST_FAULTS,
+};
+use hms_search::{BEST, REPORT, Workers};
 use hms_trial::Detail;
 use serde_json::json;
 
-use super::Arguments;
+use super::{Arguments, Engine};
 use crate::failure::Failure;
+use crate::host::{self, RayCluster};
 use crate::input_arguments::warn_of_ineffective_settings;
 use crate::progress::TuningBar;
 use crate::style::{Style, paint};
 use crate::time_limit::TimeLimit;
 use crate::{built_in, cost, interrupt, output};
-
-/// Width of the notes below the table.
-const NOTE_WIDTH: usize = 100;
 
 impl From<TuningError> for Failure {
     fn from(error: TuningError) -> Self {
@@ -32,6 +35,7 @@ impl From<TuningError> for Failure {
             TuningError::NothingToTune { .. } | TuningError::NothingFails { .. } => {
                 Failure::Invalid(error.to_string())
             }
+            TuningError::Workers(_) => Failure::Incomplete(error.to_string()),
             TuningError::TrialFailed(_) => Failure::Failed(error.to_string()),
         }
     }
@@ -55,12 +59,18 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
     let inputs = Inputs::load(&paths, seed, Detail::Changes)?;
     warn_of_ineffective_settings(inputs.stack());
     let baseline = scenario::baseline_name(&inputs, arguments.from.as_deref());
-    let plan = TuningProblem::new(&inputs, &baseline, arguments.trials)?;
+    let mut plan = TuningProblem::new(&inputs, &baseline, arguments.trials)?;
+    plan.stress = !arguments.no_stress;
+    if let Some(folder) = &arguments.warm_start {
+        warm_start(&mut plan, folder)?;
+    }
     if arguments.dry_run {
         return dry_run(&plan, arguments.json);
     }
+    let time_limit = TimeLimit::new(&arguments.time);
+    let options = Options { workers: connect(arguments)?, ..arguments.options(time_limit) };
     interrupt::listen()?;
-    let outcome = search(&plan, arguments)?;
+    let outcome = search(&plan, &options, time_limit, arguments.quiet)?;
     if arguments.json {
         return output::print_json(&outcome.to_json());
     }
@@ -71,9 +81,35 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
+/// Has the search begin with the changes of the search in `folder`.
+fn warm_start(plan: &mut TuningProblem, folder: &Path) -> Result<(), Failure> {
+    let stored = StoredResult::read(folder).map_err(|error| Failure::Invalid(error.to_string()))?;
+    let stored = stored.ok_or_else(|| {
+        Failure::Invalid(format!(
+            "--warm-start: {} holds no finished search of a scenario. Name a folder such as \
+             results/NAME-evolved",
+            folder.display()
+        ))
+    })?;
+    for change in plan.start_from(&stored.findings.changes) {
+        output::message(&format!(
+            "note: `{}` is left out: this scenario and baseline have it already, or cannot have it",
+            change.text
+        ));
+    }
+    Ok(())
+}
+
+/// The workers of `--engine`, before any folder is touched.
+fn connect(arguments: &Arguments) -> Result<Option<Arc<dyn Workers>>, Failure> {
+    let Some(Engine::Ray) = arguments.engine else { return Ok(None) };
+    let cores = arguments.jobs.filter(|jobs| *jobs > 0);
+    let cluster = RayCluster { address: arguments.address.as_deref(), cores };
+    (host::needed("--engine ray", "ray")?.ray_workers)(cluster).map(Some)
+}
+
 fn size(plan: &TuningProblem) -> String {
-    let (choice, verdict) = plan.trials_after_search();
-    let trials = grouped((plan.search_trials + choice + verdict).next_multiple_of(100));
+    let trials = grouped(plan.expected_trials().next_multiple_of(100));
     format!(
         "{}, from {}: {} settings to tune, about {trials} trials",
         plan.inputs().scenario().name,
@@ -83,16 +119,20 @@ fn size(plan: &TuningProblem) -> String {
 }
 
 /// Searches, with messages and a bar.
-fn search(plan: &TuningProblem, arguments: &Arguments) -> Result<Outcome, scenario::Error> {
-    let time_limit = TimeLimit::new(&arguments.time);
-    let bar = TuningBar::new(&plan.inputs().scenario().name, time_limit, arguments.quiet);
+fn search(
+    plan: &TuningProblem,
+    options: &Options,
+    time_limit: TimeLimit,
+    quiet: bool,
+) -> Result<Outcome, scenario::Error> {
+    let bar = TuningBar::new(&plan.inputs().scenario().name, time_limit, quiet);
     let show = |event: Event| match event {
-        Event::Expensive(expensive) => cost::report(expensive, arguments.quiet),
+        Event::Expensive(expensive) => cost::report(expensive, quiet),
         Event::Started => output::hint(&size(plan)),
         Event::Phase(progress) => bar.show(progress),
         Event::TrialEnded => bar.count(),
     };
-    scenario::run(plan, &arguments.options(time_limit), &show, &interrupt::is_requested)
+    scenario::run(plan, options, &show, &interrupt::is_requested)
 }
 
 /// The result for the terminal: warnings, headline, changes, figures.
@@ -132,23 +172,11 @@ fn summary(answer: &TuningResult) -> String {
     for [label, baseline, optimized] in rows {
         let _ = writeln!(text, "  {label:width$}  {baseline:>13}  {optimized:>10}");
     }
-    let notes: String = answer.notes().iter().map(|note| wrapped_note(note)).collect();
-    if !notes.is_empty() {
-        let _ = write!(text, "\n{notes}");
+    if let Some(stress) = &answer.stress {
+        text += &format!("\n{}", output::wrapped("", &stress.sentence()));
+        stress.cases.iter().for_each(|case| text += &output::wrapped(" ", &case.sentence()));
     }
-    text
-}
-
-/// A note on lines of at most [`NOTE_WIDTH`] characters, unless a word is longer.
-fn wrapped_note(note: &str) -> String {
-    let (mut text, mut line) = (String::new(), String::from("Note:"));
-    for word in note.split(' ') {
-        if line.chars().count() + 1 + word.chars().count() > NOTE_WIDTH {
-            text += &(std::mem::replace(&mut line, " ".repeat("Note:".len())) + "\n");
-        }
-        let _ = write!(line, " {word}");
-    }
-    text + &line + "\n"
+    text + &output::notes(&answer.notes())
 }
 
 fn useful_next(answer: &TuningResult, file: &Path, overrides: &[(String, String)]) -> Vec<String> {
@@ -165,6 +193,10 @@ fn useful_next(answer: &TuningResult, file: &Path, overrides: &[(String, String)
         let _ = write!(command, " --set {}", quoted(format!("{path}={value}")));
     }
     let mut commands = vec![command];
+    if answer.stress.as_ref().is_some_and(|stress| stress.worst().is_some()) {
+        let (worst, result) = (quoted(answer.folder.join(WORST_FAULTS)), quoted(&answer.folder));
+        commands.push(format!("hms run {worst} --stack {result}"));
+    }
     if answer.is_confirmed() {
         let export = |system| format!("hms export {} --to {system}", quoted(&answer.folder));
         commands.extend(answer.systems.iter().map(export));

@@ -6,9 +6,11 @@ mod report;
 pub mod scenario;
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use hms_results::Build;
+use hms_search::Workers;
 
 /// Where and how long to search.
 #[derive(Clone, Debug, Default)]
@@ -19,6 +21,8 @@ pub struct Options {
     pub start: Start,
     /// Threads; 0: one per core. Results do not depend on it.
     pub jobs: usize,
+    /// Other machines that run the trials of a scenario's search, with the same results.
+    pub workers: Option<Arc<dyn Workers>>,
     /// The search ends early enough to have its verdict by then.
     pub deadline: Option<Instant>,
     /// The program.

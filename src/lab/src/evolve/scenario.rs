@@ -97,6 +97,7 @@ pub fn run(
         out: &out,
         opening,
         jobs: options.jobs,
+        workers: options.workers.as_deref(),
         time: options.time_left(),
         build: &options.build,
         watch: &watch,

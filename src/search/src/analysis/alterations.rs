@@ -83,10 +83,7 @@ impl Alteration {
         let faults: Vec<Value> = match self {
             Alteration::Calm => Vec::new(),
             Alteration::FewErrors => few_errors(scenario).into_iter().map(Value::Table).collect(),
-            Alteration::HigherLoad => {
-                add_clients(&mut table);
-                higher_load(scenario).into_iter().map(Value::Table).collect()
-            }
+            Alteration::HigherLoad => scale_load(scenario, &mut table, HIGHER_LOAD),
             Alteration::Surge => surges(scenario),
             Alteration::SlowNetwork => vec![slower(scenario)],
             Alteration::OtherFaults => {
@@ -105,11 +102,11 @@ impl Alteration {
     }
 }
 
-fn text(time: Duration) -> Value {
+pub(crate) fn text(time: Duration) -> Value {
     Value::String(format!("{}ns", time.as_nanos()))
 }
 
-fn table(entries: impl IntoIterator<Item = (&'static str, Value)>) -> Table {
+pub(crate) fn table(entries: impl IntoIterator<Item = (&'static str, Value)>) -> Table {
     entries.into_iter().map(|(key, value)| (key.to_owned(), value)).collect()
 }
 
@@ -127,25 +124,31 @@ fn few_errors(scenario: &Scenario) -> Vec<Table> {
     scenario.services.iter().map(rule).collect()
 }
 
-/// Gives every closed load more clients. A surge would only shorten their think time, which raises
-/// the load by less.
-fn add_clients(scenario: &mut Table) {
+/// Multiplies every load by a factor. Returns the fault rules that this needs.
+pub(crate) fn scale_load(scenario: &Scenario, file: &mut Table, factor: f64) -> Vec<Value> {
+    scale_clients(file, factor);
+    scale_rates(scenario, factor).into_iter().map(Value::Table).collect()
+}
+
+/// Multiplies the clients of every closed load. A surge would only change their think time, which
+/// changes the load by less.
+fn scale_clients(scenario: &mut Table, factor: f64) {
     let loads = scenario.get_mut("load").and_then(Value::as_array_mut).into_iter().flatten();
     for clients in loads.filter_map(|load| load.get_mut("arrivals")?.get_mut("clients")) {
         if let Value::Integer(count) = clients {
-            *count = (*count as f64 * HIGHER_LOAD).ceil() as i64;
+            *count = (*count as f64 * factor).ceil() as i64;
         }
     }
 }
 
-/// Rules by which every open load is higher, from the end of the warm-up on.
-fn higher_load(scenario: &Scenario) -> Vec<Table> {
+/// Rules by which every open load is multiplied, from the end of the warm-up on.
+fn scale_rates(scenario: &Scenario, factor: f64) -> Vec<Table> {
     let rule = |load: usize| {
         let target = Value::Table(table([("load", Value::Integer(load as i64))]));
         table([
             ("kind", "surge".into()),
             ("at", text(scenario.run.warmup)),
-            ("factor", HIGHER_LOAD.into()),
+            ("factor", factor.into()),
             ("target", target),
         ])
     };

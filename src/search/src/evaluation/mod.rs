@@ -10,10 +10,12 @@
 
 pub(crate) mod goals;
 pub(crate) mod program;
+pub(crate) mod reading;
+pub(crate) mod remote;
 mod violations;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use hms_evolve::noise::objective::Aggregate;
 use hms_inputs::Inputs;
@@ -26,6 +28,9 @@ use hms_study::runner::Runner;
 use hms_study::trials::{self, Measured, Step};
 use hms_trial::{DEFINITIONS, RandomStream, Trial, Unit};
 use thiserror::Error;
+
+use reading::Reading;
+use remote::Workers;
 
 /// A scenario of a campaign.
 #[derive(Clone, Debug)]
@@ -63,6 +68,10 @@ pub struct Evaluator<'a> {
     least: Vec<Vec<Option<f64>>>,
     /// Called at every step; it returns false to stop.
     watch: &'a (dyn Fn(Step) -> bool + Sync),
+    /// Where [`Evaluator::read`] runs its trials; `None`: on this machine.
+    workers: Option<&'a dyn Workers>,
+    /// Why the workers have stopped the trials.
+    workers_error: OnceLock<String>,
 }
 
 /// The results of a configuration by seed. If a result is being computed, other threads that need
@@ -103,6 +112,8 @@ impl<'a> Evaluator<'a> {
             baseline: None,
             least: Vec::new(),
             watch,
+            workers: None,
+            workers_error: OnceLock::new(),
         })
     }
 
@@ -111,6 +122,16 @@ impl<'a> Evaluator<'a> {
     pub fn with_baseline(mut self, base: &Configuration) -> Self {
         self.baseline = Some(BaselineRuns { base: self.prepare(base), found: Mutex::default() });
         self
+    }
+
+    /// The same, with workers for the trials of [`Evaluator::read`].
+    pub(crate) fn with_workers(self, workers: Option<&'a dyn Workers>) -> Self {
+        Evaluator { workers, ..self }
+    }
+
+    /// Why the workers could not run a trial, if that is the cause of a [`Stopped`].
+    pub(crate) fn workers_error(&self) -> Option<&str> {
+        self.workers_error.get().map(String::as_str)
     }
 
     /// An evaluator on other scenarios, with the same threads and cache.
@@ -123,6 +144,8 @@ impl<'a> Evaluator<'a> {
             baseline: None,
             least: Vec::new(),
             watch: self.watch,
+            workers: self.workers,
+            workers_error: OnceLock::new(),
         }
     }
 
@@ -169,11 +192,6 @@ impl<'a> Evaluator<'a> {
     /// How many threads it has.
     pub fn threads(&self) -> usize {
         self.runner.threads()
-    }
-
-    /// The function that sees every step of a trial, and may stop it.
-    pub(crate) fn watch(&self) -> &'a (dyn Fn(Step) -> bool + Sync) {
-        self.watch
     }
 
     /// What has been measured so far.
@@ -311,6 +329,29 @@ impl<'a> Evaluator<'a> {
             .combined(&baseline.base, |inputs| self.run(inputs, seed))?
             .unwrap_or_else(|_| vec![None; DEFINITIONS.len()]);
         Ok(known.insert(values).clone())
+    }
+
+    /// The reading of each trial, or why the trial failed; from the cache if it is there.
+    pub(crate) fn read(&self, runs: &[Inputs]) -> Result<Vec<Result<Reading, String>>, Stopped> {
+        self.each(runs, |inputs| {
+            let measure = || match self.workers {
+                Some(workers) => self.measure_on(workers, inputs),
+                None => Reading::measure(inputs, self.watch),
+            };
+            let measured = self.cache.get(&Reading::id(inputs), measure).ok_or(Stopped)?;
+            Ok(measured.map(|values| Reading::new(values, inputs.scenario())))
+        })
+    }
+
+    fn measure_on(&self, workers: &dyn Workers, inputs: &Inputs) -> Option<Measured> {
+        let go_on = || self.workers_error.get().is_none() && (self.watch)(Step::Advanced(0));
+        match remote::measure(workers, inputs, &go_on) {
+            Ok(measured) => measured.inspect(|_| _ = (self.watch)(Step::Ended)),
+            Err(error) => {
+                self.workers_error.get_or_init(|| error);
+                None
+            }
+        }
     }
 
     /// One trial, from the cache if it is there.

@@ -94,7 +94,8 @@ pub enum EvolveError {
     },
     /// The folder holds the search of another scenario, baseline or seed.
     #[error(
-        "{} holds another search: its scenario, baseline, --seed or --trials differ\n--fresh \
+        "{} holds another search: its scenario, baseline, --seed, --trials, --no-stress, \
+         --warm-start or version of hms differ\n--fresh \
          starts again, and does not repeat trials that are the same",
         folder.display()
     )]

@@ -3,7 +3,7 @@
 
 use super::figures::Scoring;
 use super::rating::{Rated, Sample, rank, rate};
-use super::space::{Changes, Space};
+use super::space::{Changes, Space, without_each};
 use super::trials::Trials;
 use crate::evaluation::Stopped;
 
@@ -11,8 +11,6 @@ use crate::evaluation::Stopped;
 pub(super) const VALIDATION_SEEDS: (usize, usize) = (12, 3);
 /// The best candidates of the search that compete.
 pub(super) const FINALISTS: usize = 3;
-/// The share of the winner's gain that is kept when changes are removed.
-const GAIN_KEPT: f64 = 0.95;
 
 /// The winner of a search.
 pub(super) struct Choice {
@@ -41,7 +39,6 @@ pub(super) fn choose(
         });
     }
     let mut finalists = rank(trials, scoring, &candidates, sample)?;
-    let gain_min = GAIN_KEPT * finalists[0].gain;
     loop {
         let winner = finalists[0].clone();
         let reduced = rate(
@@ -50,28 +47,27 @@ pub(super) fn choose(
             &without_each(&winner.changes),
             Sample { others: &[], ..sample },
         )?;
-        match simplify(trials, space, scoring, &winner, &reduced, gain_min, sample)? {
+        match simplify(trials, space, scoring, &winner, &reduced, sample)? {
             Some(simpler) => finalists.insert(0, simpler),
             None => return Ok(Choice { finalists, shares: shares(&winner, &reduced) }),
         }
     }
 }
 
-/// The best of the `reduced` candidates that keeps the gain and violates no more constraints than
-/// the winner.
+/// The best of the `reduced` candidates that scores no lower than the winner, and violates no more
+/// constraints.
 fn simplify(
     trials: &mut Trials<'_>,
     space: &Space,
     scoring: &Scoring,
     winner: &Rated,
     reduced: &[Rated],
-    gain_min: f64,
     sample: Sample<'_>,
 ) -> Result<Option<Rated>, Stopped> {
-    let keeps_gain = |one: &&Rated| {
-        one.gain >= gain_min && !one.changes.is_empty() && space.is_valid(&one.changes)
+    let keeps_score = |one: &&Rated| {
+        one.score >= winner.score && !one.changes.is_empty() && space.is_valid(&one.changes)
     };
-    let mut promising: Vec<&Rated> = reduced.iter().filter(keeps_gain).collect();
+    let mut promising: Vec<&Rated> = reduced.iter().filter(keeps_score).collect();
     promising.sort_by(|one, other| one.order(other));
     for candidate in promising {
         let rated =
@@ -81,15 +77,6 @@ fn simplify(
         }
     }
     Ok(None)
-}
-
-fn without_each(changes: &Changes) -> Vec<Changes> {
-    let without = |gene: &usize| {
-        let mut rest = changes.clone();
-        rest.remove(gene);
-        rest
-    };
-    changes.keys().map(without).collect()
 }
 
 fn shares(winner: &Rated, reduced: &[Rated]) -> Vec<f64> {

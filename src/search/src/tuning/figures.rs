@@ -7,15 +7,22 @@
 use hms_trial::DEFINITIONS;
 use serde::{Deserialize, Serialize};
 
-/// The share of the baseline's loss that each change must remove to be worth making.
-const CHANGE_PRICE: f64 = 0.015;
+use crate::evaluation::reading::FALLBACK_PRICE;
+use crate::stress::faults::Faults;
+
+/// The share of the remaining loss that each change must remove to be worth making. The step from
+/// 1 % of errors to 0.5 % counts, even if the baseline has 25 %.
+const CHANGE_PRICE: f64 = 0.05;
+/// The share of the baseline's loss that it must remove in addition.
+const CHANGE_PRICE_MIN: f64 = 0.002;
 /// 10 % more attempts must remove 5 % of the baseline's loss.
 const ATTEMPT_PRICE: f64 = 0.5;
 /// 10 % more replica-seconds must remove 20 % of the baseline's loss: replicas cost money, and
 /// settings do not.
 const REPLICA_PRICE: f64 = 2.0;
-/// The share of an error that a fallback response counts as.
-const FALLBACK_PRICE: f64 = 0.1;
+/// See [`Scoring::add_weaknesses`].
+const WEAKNESS_FREQUENCY: f64 = 0.25;
+const WEAKNESS_PRICE_MAX: f64 = 0.15;
 /// Weight of the error rate beside missed SLOs. It guides the search where all candidates miss or
 /// meet them alike.
 const ERROR_RATE_WEIGHT: f64 = 0.2;
@@ -51,7 +58,7 @@ pub struct Figures {
 
 impl Figures {
     /// Reads them from the objectives of a trial, which are in the order of [`DEFINITIONS`].
-    pub(super) fn of(objectives: &[Option<f64>]) -> Figures {
+    pub(crate) fn of(objectives: &[Option<f64>]) -> Figures {
         let value = |name: &str| {
             let place = DEFINITIONS
                 .iter()
@@ -195,17 +202,36 @@ impl Constraint {
     }
 }
 
+/// By how much a candidate's error rate is higher than the baseline's. A tenth more, plus one
+/// request in 1,000, counts as equal.
+pub(super) fn harm(baseline: &Figures, candidate: &Figures) -> f64 {
+    (candidate.error_rate - 1.1 * baseline.error_rate - 1e-3).max(0.0)
+}
+
 /// Rates candidates. The unit is the baseline's loss on all search seeds, so a few seeds with
 /// little loss do not weigh more.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Scoring {
     pub(super) objective: Objective,
-    unit: Figures,
+    pub(super) unit: Figures,
+    /// Faults under which a leader was worse than the baseline, each with the price of a
+    /// [`harm`] of 1.
+    pub(super) weaknesses: Vec<(Faults, f64)>,
 }
 
 impl Scoring {
     pub(super) fn new(objective: Objective, baseline: Figures) -> Scoring {
-        Scoring { objective, unit: baseline }
+        Scoring { objective, unit: baseline, weaknesses: Vec::new() }
+    }
+
+    /// Adds faults under which a leader with this gain does this [`harm`]. Each counts as if it
+    /// occurred in [`WEAKNESS_FREQUENCY`] of the runs, unless that takes more than
+    /// [`WEAKNESS_PRICE_MAX`] of the gain: nearly every change has some weakness.
+    pub(super) fn add_weaknesses(&mut self, weaknesses: Vec<(Faults, f64)>, gain: f64) {
+        let total: f64 = weaknesses.iter().map(|(_, harm)| harm).sum();
+        let price = (WEAKNESS_FREQUENCY / self.unit.error_rate.max(LOSS_MIN))
+            .min(WEAKNESS_PRICE_MAX * gain.max(0.0) / total);
+        self.weaknesses.extend(weaknesses.into_iter().map(|(faults, _)| (faults, price)));
     }
 
     /// The share of the baseline's loss that a candidate removes; negative if it adds to it.
@@ -224,6 +250,11 @@ impl Scoring {
         }
     }
 
+    /// A candidate's loss, as a share of the baseline's on all search seeds.
+    pub(super) fn loss(&self, candidate: &Figures) -> f64 {
+        self.gain(candidate, &Figures::default())
+    }
+
     /// The gain less the price of changes, attempts and replicas. The baseline scores 0, and higher
     /// is better.
     pub(super) fn score(&self, baseline: &Figures, candidate: &Figures, changes: usize) -> f64 {
@@ -231,7 +262,8 @@ impl Scoring {
         let growth = |before: f64, after: f64| {
             if after > before && before > 0.0 { after / before - 1.0 } else { 0.0 }
         };
-        let price = CHANGE_PRICE * changes as f64
+        let remaining = self.loss(candidate);
+        let price = (CHANGE_PRICE * remaining + CHANGE_PRICE_MIN) * changes as f64
             + ATTEMPT_PRICE * growth(baseline.attempts_per_request, candidate.attempts_per_request)
             + REPLICA_PRICE * growth(baseline.replica_seconds, candidate.replica_seconds);
         self.gain(baseline, candidate) - price

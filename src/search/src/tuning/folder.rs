@@ -12,6 +12,7 @@ use hms_trial::parse_stack;
 use hms_trial::settings::with_setting;
 use serde::Deserialize;
 
+use super::attack::StressTest;
 use super::figures::Objective;
 use super::recommendation::{NoRecommendation, Stored, Verdict};
 use super::report::RESULT_FILE;
@@ -104,6 +105,9 @@ pub struct Findings {
     /// The real systems to which the changes can be exported.
     #[serde(default)]
     pub systems: Vec<String>,
+    /// Baseline and winner under other faults, if they were compared so.
+    #[serde(default)]
+    pub stress: Option<StressTest>,
     /// Trials of search, choice and verdict.
     pub trials: u64,
 }

@@ -8,14 +8,20 @@ use hms_inputs::{InputError, Inputs};
 use hms_machine::Seed;
 use thiserror::Error;
 
+use super::attack::{CASES_MAX, SUSPECTS};
 use super::choice::{FINALISTS, VALIDATION_SEEDS};
 use super::conditions::Condition;
 use super::figures::Figures;
-use super::space::{Gene, Space};
+use super::folder::StoredChange;
+use super::rating::FAULT_SEEDS;
+use super::space::{Changes, Gene, Space};
 use super::verdict::HELD_OUT_SEEDS;
 use crate::storage::{EvolveError, holds_scenario};
+use crate::stress::faults::{Budget, FaultSpace};
 use crate::study::BASE_STACK;
 
+/// The version of the search. Another one does not take over the folder, and so keeps its result.
+const METHOD: u32 = 2;
 /// The default number of search trials for each gene, and the least and most in all.
 const TRIALS_PER_GENE: u64 = 8;
 const TRIALS_RANGE: (u64, u64) = (600, 2_400);
@@ -25,6 +31,10 @@ const ASYNC_UNDER_WAY: f64 = 0.005;
 /// Candidates that are rated while the winner's changes are removed one by one: about two rounds of
 /// four changes.
 const REDUCED_CANDIDATES: usize = 8;
+
+/// Search trials for each fault with which the leader is attacked, and the fewest and most faults.
+const TRIALS_PER_ATTACK: u64 = 12;
+const ATTACK_RANGE: (u64, u64) = (8, 120);
 
 /// Why a scenario cannot be optimized.
 #[derive(Debug, Error)]
@@ -67,6 +77,11 @@ pub enum TuningError {
          of them."
     )]
     TrialFailed(String),
+    /// The other machines cannot run the trials.
+    #[error(
+        "{0}\nRepeat the command to go on from the finished trials; add --resume if --out names their folder."
+    )]
+    Workers(String),
     /// The folder cannot be used, or the search was stopped.
     #[error(transparent)]
     Folder(#[from] EvolveError),
@@ -82,10 +97,16 @@ pub struct TuningProblem {
     /// The search ends with the first generation after this many trials. Choice and verdict come on
     /// top.
     pub search_trials: u64,
+    /// Whether the search attacks its leader with other faults. It does by default.
+    pub stress: bool,
+    /// The changes of an earlier search, which are tried first.
+    pub(super) start: Changes,
     /// What stands for the baseline in `extends` of a stack file in the folder `best`.
     pub(super) extends: String,
     pub(super) space: Space,
     pub(super) conditions: BTreeMap<Condition, Inputs>,
+    /// The faults with which the leader is attacked.
+    pub(super) faults: FaultSpace,
 }
 
 impl TuningProblem {
@@ -134,10 +155,31 @@ impl TuningProblem {
             baseline: baseline.to_owned(),
             seed: inputs.seed(),
             search_trials,
+            stress: true,
+            start: Changes::new(),
             extends,
             space,
             conditions,
+            faults: FaultSpace::new(inputs, Budget::within(scenario)),
         })
+    }
+
+    /// Has the search try the changes of an earlier one first. Returns those that it cannot make,
+    /// since the scenario or the baseline differs.
+    pub fn start_from<'a>(&mut self, changes: &'a [StoredChange]) -> Vec<&'a StoredChange> {
+        let mut left_out = Vec::new();
+        for change in changes {
+            let position = |(at, gene): (usize, &Gene)| {
+                let is_it = gene.place() == change.place && gene.setting.label == change.label;
+                let is_value = |value: &_| is_it && gene.text(Some(*value)) == change.after;
+                Some((at, gene.values.iter().position(is_value)?))
+            };
+            match self.space.genes.iter().enumerate().find_map(position) {
+                Some((gene, value)) => _ = self.start.insert(gene, value),
+                None => left_out.push(change),
+            }
+        }
+        left_out
     }
 
     /// The scenario with the baseline.
@@ -155,13 +197,37 @@ impl TuningProblem {
         &self.space.genes
     }
 
-    /// About how many trials the choice takes, and how many the verdict.
-    pub fn trials_after_search(&self) -> (u64, u64) {
+    /// How many faults one attack tries.
+    pub(super) fn attack_size(&self) -> usize {
+        (self.search_trials / TRIALS_PER_ATTACK).clamp(ATTACK_RANGE.0, ATTACK_RANGE.1) as usize
+    }
+
+    /// The trials for which the search goes on after an attack has found a weakness.
+    pub(super) fn repair_trials(&self) -> u64 {
+        self.search_trials / 3
+    }
+
+    /// About how many trials one attack takes; 0 without [`TuningProblem::stress`].
+    pub(super) fn attack_trials(&self) -> u64 {
+        if self.stress { 2 * (self.attack_size() + SUSPECTS * FAULT_SEEDS) as u64 } else { 0 }
+    }
+
+    /// About how many trials there are in all, if one attack finds a weakness.
+    pub fn expected_trials(&self) -> u64 {
+        let (choice, verdict) = self.trials_after_search();
+        let repair = if self.stress { self.attack_trials() + self.repair_trials() } else { 0 };
+        self.search_trials + repair + choice + verdict
+    }
+
+    /// About how many trials the choice takes, and how many the verdict with its stress test.
+    pub(super) fn trials_after_search(&self) -> (u64, u64) {
         let in_all_conditions =
             |(scenario, others): (usize, usize)| scenario + (Condition::ALL.len() - 1) * others;
         let choice = (FINALISTS + 1) * in_all_conditions(VALIDATION_SEEDS)
             + REDUCED_CANDIDATES * VALIDATION_SEEDS.0;
-        (choice as u64, 2 * in_all_conditions(HELD_OUT_SEEDS) as u64)
+        let cases = if self.stress { CASES_MAX * HELD_OUT_SEEDS.1 } else { 0 };
+        let verdict = 2 * (in_all_conditions(HELD_OUT_SEEDS) + cases) as u64;
+        (choice as u64, verdict + self.attack_trials())
     }
 
     /// Whether a folder holds this search, complete or not.
@@ -172,7 +238,17 @@ impl TuningProblem {
     /// The text by which a folder is known to hold this search. The run id covers scenario,
     /// baseline and seed.
     pub(super) fn identity(&self) -> String {
-        format!("run_id = \"{}\"\nsearch_trials = {}\n", self.inputs().run_id(), self.search_trials)
+        let (run_id, trials) = (self.inputs().run_id(), self.search_trials);
+        let mut text =
+            format!("run_id = \"{run_id}\"\nsearch_trials = {trials}\nmethod = {METHOD}\n");
+        if !self.stress {
+            text += "stress = false\n";
+        }
+        if !self.start.is_empty() {
+            let changes: Vec<_> = self.start.iter().map(|(gene, value)| [gene, value]).collect();
+            text += &format!("start = {changes:?}\n");
+        }
+        text
     }
 
     /// Says so if the baseline stands for a real system, but also has HMS's own failure detector

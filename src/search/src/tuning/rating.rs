@@ -5,10 +5,13 @@ use std::cmp::Ordering;
 use hms_machine::Seed;
 
 use super::conditions::Condition;
-use super::figures::{Constraint, Scoring};
+use super::figures::{Constraint, Scoring, harm};
 use super::space::Changes;
-use super::trials::{BASELINE, Batch, Trials};
+use super::trials::{BASELINE, Batch, Case, Trials};
 use crate::evaluation::Stopped;
+
+/// The most seeds on which candidates meet the faults of a known weakness.
+pub(super) const FAULT_SEEDS: usize = 3;
 
 /// The seeds on which candidates are compared.
 #[derive(Clone, Copy, Debug)]
@@ -37,7 +40,7 @@ pub(super) struct Rated {
     pub(super) changes: Changes,
     /// See [`Scoring::gain`].
     pub(super) gain: f64,
-    /// See [`Scoring::score`].
+    /// [`Scoring::score`], less the price of the harm under the known weaknesses.
     pub(super) score: f64,
     /// The sum of the violations of all constraints in all conditions of the sample; infinite if a
     /// trial failed.
@@ -69,7 +72,10 @@ pub(super) fn rate(
     sample: Sample<'_>,
 ) -> Result<Vec<Rated>, Stopped> {
     let batches = sample.batches();
-    trials.run(candidates, &batches)?;
+    let fault_seeds = &sample.scenario[..sample.scenario.len().div_ceil(4).min(FAULT_SEEDS)];
+    let conditions = batches.iter().map(|(condition, seeds)| (Case::from(*condition), *seeds));
+    let weaknesses = scoring.weaknesses.iter().map(|(faults, _)| (faults.into(), fault_seeds));
+    trials.run(candidates, &conditions.chain(weaknesses).collect::<Vec<_>>())?;
     let rate_one = |changes: &Changes| {
         let mut rated = Rated {
             changes: changes.clone(),
@@ -91,6 +97,14 @@ pub(super) fn rate(
                 }
                 (Ok(_), Err(_)) => rated.violation = f64::INFINITY,
                 // There is nothing to compare with. The verdict reports a baseline that fails.
+                (Err(_), _) => {}
+            }
+        }
+        for (faults, price) in &scoring.weaknesses {
+            let batch = (faults, fault_seeds);
+            match (trials.mean(BASELINE, batch), trials.mean(changes, batch)) {
+                (Ok(baseline), Ok(candidate)) => rated.score -= price * harm(&baseline, &candidate),
+                (Ok(_), Err(_)) => rated.violation = f64::INFINITY,
                 (Err(_), _) => {}
             }
         }

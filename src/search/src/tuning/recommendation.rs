@@ -128,7 +128,7 @@ impl Stored {
         Stored {
             verdict: Verdict {
                 finding: result.confirmation.finding,
-                warnings: result.warnings(),
+                warnings: result.all_warnings(),
                 headlines: result.headlines(),
                 conclusion: result.conclusion(),
             },
@@ -228,10 +228,10 @@ impl Recommendation {
             let baseline = condition.apply(&self.inputs)?;
             let changed = baseline.with_stack(stack.clone());
             for (side, inputs) in [(Side::Baseline, baseline), (Side::Changed, changed)] {
-                let measured = evaluator
-                    .each(seeds, |seed| evaluator.run(&inputs.with_seed(*seed), *seed))
-                    .map_err(|Stopped| EvolveError::Interrupted)?;
-                let figures = measured.into_iter().map(|one| one.map(|all| Figures::of(&all)));
+                let runs: Vec<Inputs> = seeds.iter().map(|seed| inputs.with_seed(*seed)).collect();
+                let readings = evaluator.read(&runs).map_err(|Stopped| EvolveError::Interrupted)?;
+                let figures =
+                    readings.into_iter().map(|one| one.map(|one| Figures::of(one.objectives())));
                 known.insert((side, condition), figures.collect());
             }
         }

@@ -19,12 +19,16 @@ use super::space::Changes;
 use super::tables;
 use crate::report::summary::SUMMARY;
 use crate::storage::tables::{FRONT, GENERATIONS, HISTORY};
+use crate::stress::faults::Faults;
+use crate::stress::files::write_scenario;
 use crate::study::{BASE_STACK, BEST, RECOMMENDED, REPORT, SO_FAR};
 
 /// The file with the result as data.
 pub const RESULT_FILE: &str = "answer.json";
 /// The name, in `best`, of a winner that is not recommended.
 pub const CANDIDATE: &str = "candidate";
+/// The scenario with the faults under which the winner is worst, if it is worse than the baseline.
+pub const WORST_FAULTS: &str = "stress/worst.toml";
 const CONVERGENCE: &str = "convergence.svg";
 
 fn stack_path(folder: &Path, name: &str) -> PathBuf {
@@ -42,6 +46,7 @@ pub(super) fn begin(folder: &Path, problem: &TuningProblem) -> Result<(), FileEr
         HISTORY,
         GENERATIONS,
         FRONT,
+        WORST_FAULTS,
     ]
     .map(|file| folder.join(file));
     for path in results
@@ -71,6 +76,15 @@ pub(super) fn write_best_so_far(
     files::replace(&stack_path(folder, SO_FAR), text.as_bytes())
 }
 
+pub(super) fn write_worst_faults(
+    folder: &Path,
+    problem: &TuningProblem,
+    faults: &Faults,
+) -> Result<(), FileError> {
+    let stack = format!("../{BASE_STACK}");
+    write_scenario(&folder.join(WORST_FAULTS), &problem.faults, faults, &stack)
+}
+
 /// Writes the results. The result comes last, so a folder that has it is complete.
 pub(super) fn write(
     folder: &Path,
@@ -79,8 +93,11 @@ pub(super) fn write(
 ) -> Result<(), FileError> {
     let overrides: Vec<_> =
         result.changes.iter().flat_map(|change| change.gene.overrides(change.value)).collect();
-    let comment =
-        [result.warnings(), result.headlines(), vec![result.conclusion()]].concat().join("\n# ");
+    let comment = [result.all_warnings(), result.headlines(), vec![result.conclusion()]].concat();
+    // A line break in the name of a service must not end the comment.
+    let comment: Vec<String> =
+        comment.iter().map(|line| line.replace(char::is_control, " ")).collect();
+    let comment = comment.join("\n# ");
     let recommended = if result.is_confirmed() { overrides.as_slice() } else { &[] };
     files::replace(
         &stack_path(folder, RECOMMENDED),
@@ -165,6 +182,11 @@ fn markdown(problem: &TuningProblem, result: &TuningResult) -> String {
             "\n## Results on held-out seeds\n\n| | your settings | optimized |\n|---|---:|---:|\n";
         let rows: Vec<Row> = [result.figures(), result.other_conditions()].concat();
         rows.iter().for_each(|row| text += &format!("| {} |\n", row.join(" | ")));
+    }
+    if let Some(stress) = &result.stress {
+        let _ = write!(text, "\n{}\n", stress.sentence());
+        text += if stress.cases.is_empty() { "" } else { "\n" };
+        stress.cases.iter().for_each(|case| text += &format!("- {}\n", plain(&case.sentence())));
     }
     result.notes().iter().for_each(|note| text += &format!("\n{}\n", plain(note)));
     let _ = write!(

@@ -11,6 +11,7 @@ use hms_stack::Value;
 use hms_trial::settings::Scope;
 use serde_json::json;
 
+use super::attack::StressTest;
 use super::conditions::Condition;
 use super::figures::{Constraint, Figures, Objective};
 use super::search::{SearchEnd, Step};
@@ -54,6 +55,8 @@ pub struct TuningResult {
     pub systems: Vec<&'static str>,
     /// The winner against the baseline on held-out seeds.
     pub confirmation: Confirmation,
+    /// The same under other faults; `None` if that is switched off, or nothing is recommended.
+    pub stress: Option<StressTest>,
     /// Why the search ended.
     pub end: SearchEnd,
     /// The baseline, then every generation.
@@ -260,6 +263,14 @@ impl TuningResult {
         self.confirmation.warnings()
     }
 
+    /// [`TuningResult::warnings`], and the worst case of the stress test: for those who apply the
+    /// changes without reading the report.
+    pub(super) fn all_warnings(&self) -> Vec<String> {
+        let worst = self.stress.as_ref().and_then(StressTest::worst);
+        let worst = worst.map(|case| case.sentence().replacen("Worse:", "The changes do harm:", 1));
+        self.warnings().into_iter().chain(worst).collect()
+    }
+
     /// The main figures in a sentence each: the SLOs if they were the objective, and the error
     /// rate.
     pub fn headlines(&self) -> Vec<String> {
@@ -366,6 +377,7 @@ impl TuningResult {
             "notes": self.notes(),
             "systems": self.systems,
             "conditions": confirmation.comparisons,
+            "stress": self.stress,
             "ended": self.end,
             "generations": self.steps.len() - 1,
             "trials": self.trials,

@@ -4,7 +4,6 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use hms_evolve::Rng;
 use hms_evolve::noise::seeds::{Decision, Role, SeedPlan, Seeds};
 use hms_machine::Seed;
 use hms_results::Build;
@@ -12,19 +11,22 @@ use hms_scenario::model::{Arrivals, Slo, SloGoal, SloScope};
 use hms_study::cache::{Cache, ProgramId};
 use hms_study::trials::Step;
 
-use super::choice::{self, VALIDATION_SEEDS};
+use super::attack::{self, CASES_MAX, StressCase, StressTest};
+use super::choice::{self, Choice, VALIDATION_SEEDS};
 use super::conditions::Condition;
 use super::figures::{Figures, Objective, Scoring};
 use super::problem::{TuningError, TuningProblem};
-use super::rating::Sample;
+use super::rating::{FAULT_SEEDS, Sample};
 use super::result::{Change, TuningResult};
-use super::search::{SEARCH_SEEDS, Search, SearchEnd};
+use super::search::{SEARCH_SEEDS, SEARCH_SEEDS_MAX, Search, SearchEnd};
 use super::space::Changes;
 use super::trials::{BASELINE, Trials};
 use super::verdict::{self, HELD_OUT_SEEDS};
 use super::{catalog, report, tables};
+use crate::evaluation::remote::Workers;
 use crate::evaluation::{Combination, Evaluator, NamedScenario, Stopped};
 use crate::storage::{CELLS, EvolveError, Folder, Opening};
+use crate::stress::faults::Faults;
 
 /// Below this error rate nothing fails: one request in 100,000.
 const ERROR_RATE_MIN: f64 = 1e-5;
@@ -34,6 +36,9 @@ const ERROR_BUDGETS_MAX: f64 = 10.0;
 /// With a time limit, the search leaves this many times the expected time of choice and verdict.
 const TIME_RESERVE: f64 = 1.5;
 
+/// The most weaknesses that one attack adds to the search.
+const WEAKNESSES_PER_ATTACK: usize = 2;
+
 /// How to run a search of a scenario.
 pub struct TuningOptions<'a> {
     /// The folder of the results.
@@ -42,6 +47,8 @@ pub struct TuningOptions<'a> {
     pub opening: Opening,
     /// Threads; 0: one per core. Results do not depend on it.
     pub jobs: usize,
+    /// Other machines that run the trials in place of these threads, with the same results.
+    pub workers: Option<&'a dyn Workers>,
     /// The search ends early enough for choice and verdict to be done after about this time.
     pub time: Option<Duration>,
     /// The program.
@@ -64,6 +71,8 @@ pub enum Phase {
         /// That of the best candidate so far.
         best: f64,
     },
+    /// It looks for other faults under which the best candidate is worse than the baseline.
+    Stressing,
     /// It chooses the winner and removes needless changes.
     Choosing,
     /// It compares the winner with the baseline on held-out seeds.
@@ -102,13 +111,14 @@ pub fn tune(
         options,
         folder: &folder.path,
         began,
-        trials: Trials::new(&problem.space, &problem.conditions, &evaluator),
+        trials: Trials::new(problem, &evaluator),
     };
     let result = run.complete();
     // A search that was interrupted relies on the log, so a failure to write it comes first.
     if let Some(error) = cache.take_error() {
         return Err(EvolveError::from(error).into());
     }
+    check_workers(&evaluator)?;
     let result = TuningResult { trials_run: cache.computed_and_known().0, ..result? };
     report::write(&folder.path, problem, &result).map_err(EvolveError::from)?;
     Ok(result)
@@ -120,8 +130,15 @@ fn evaluator<'a>(
     options: &TuningOptions<'a>,
 ) -> Result<Evaluator<'a>, EvolveError> {
     let scenario = NamedScenario { name: problem.name(), inputs: problem.inputs().clone() };
-    Evaluator::new(vec![scenario], Combination::Mean, cache, options.jobs, options.watch)
-        .map_err(EvolveError::Threads)
+    // With workers, each thread waits for one trial.
+    let threads = options.workers.map_or(options.jobs, Workers::slots);
+    let evaluator =
+        Evaluator::new(vec![scenario], Combination::Mean, cache, threads, options.watch);
+    Ok(evaluator.map_err(EvolveError::Threads)?.with_workers(options.workers))
+}
+
+fn check_workers(evaluator: &Evaluator<'_>) -> Result<(), TuningError> {
+    evaluator.workers_error().map_or(Ok(()), |why| Err(TuningError::Workers(why.to_owned())))
 }
 
 pub(super) fn first_seeds<R: Role>(seeds: &Seeds<R>, count: usize) -> Vec<Seed> {
@@ -181,15 +198,15 @@ fn refuse_if_nothing_fails(
 ) -> Result<(), TuningError> {
     let cache = Cache::new();
     let evaluator = evaluator(problem, &cache, options)?;
-    let mut trials = Trials::new(&problem.space, &problem.conditions, &evaluator);
+    let mut trials = Trials::new(problem, &evaluator);
     let seeds = first_seeds(&SeedPlan::new(problem.seed).search, SEARCH_SEEDS);
     let mut baseline = Figures::default();
     // Two seeds are enough for most scenarios.
     for count in [2, SEARCH_SEEDS] {
         let seeds = &seeds[..count];
-        trials
-            .run(&[], &[(Condition::Scenario, seeds)])
-            .map_err(|Stopped| EvolveError::Interrupted)?;
+        let ended = trials.run(&[], &[(Condition::Scenario, seeds)]);
+        check_workers(&evaluator)?;
+        ended.map_err(|Stopped| EvolveError::Interrupted)?;
         baseline = baseline_figures(&trials, seeds)?;
         if objective(problem, &baseline).is_some() {
             return Ok(());
@@ -222,24 +239,29 @@ impl Run<'_> {
     fn complete(&mut self) -> Result<TuningResult, TuningError> {
         let Run { problem, folder, .. } = *self;
         let stopped = |Stopped| stopped_in(folder);
-        let (choice_trials, verdict_trials) = problem.trials_after_search();
+        let (_, verdict_trials) = problem.trials_after_search();
         let seeds = SeedPlan::new(problem.seed);
 
-        let search_seeds = first_seeds(&seeds.search, SEARCH_SEEDS);
-        self.trials.run(&[], &[(Condition::Scenario, &search_seeds[..])]).map_err(stopped)?;
-        let baseline = baseline_figures(&self.trials, &search_seeds)?;
+        let search_seeds = first_seeds(&seeds.search, SEARCH_SEEDS_MAX);
+        let first = &search_seeds[..SEARCH_SEEDS];
+        self.trials.run(&[], &[(Condition::Scenario, first)]).map_err(stopped)?;
+        let baseline = baseline_figures(&self.trials, first)?;
         let scoring =
             Scoring::new(objective(problem, &baseline).unwrap_or(Objective::ErrorRate), baseline);
-        let rng = Rng::new(problem.seed.derive("evolve/variation", 0), 0);
-        let mut search = Search::new(&problem.space, scoring, &search_seeds, rng, &self.trials);
-        let end = self.run_generations(&mut search, scoring.objective)?;
+        let mut search =
+            Search::new(problem, scoring, &search_seeds, &mut self.trials).map_err(stopped)?;
+        let mut end = self.run_generations(&mut search)?;
+        let leader = search.population[0].changes.clone();
+        self.harden(&mut search, &leader, &mut end)?;
 
-        self.show(Phase::Choosing, choice_trials + verdict_trials);
         let validation = first_seeds(&seeds.validation, VALIDATION_SEEDS.0);
         let sample = Sample { scenario: &validation, others: &validation[..VALIDATION_SEEDS.1] };
-        let choice =
-            choice::choose(&mut self.trials, &problem.space, &scoring, &search.population, sample)
-                .map_err(stopped)?;
+        let mut choice = self.choose(&search, sample)?;
+        // The choice may have removed a change that guards against faults not known so far.
+        if self.harden(&mut search, &choice.finalists[0].changes, &mut end)? {
+            choice = self.choose(&search, sample)?;
+        }
+        let scoring = search.scoring.clone();
         let written = tables::write_finalists(
             folder,
             problem,
@@ -260,6 +282,13 @@ impl Run<'_> {
             verdict::confirm(&mut self.trials, scoring.objective, winner, sample, problem.seed)
                 .map_err(stopped)?;
 
+        let confirmation = confirmation.map_err(TuningError::TrialFailed)?;
+        let mut stress = None;
+        if problem.stress && confirmation.finding.is_confirmed() {
+            let added = scoring.weaknesses.iter().map(|(faults, _)| faults.clone()).collect();
+            stress = Some(self.stress_test(winner, added, &search_seeds, sample.others)?);
+        }
+
         let scenario = problem.inputs().scenario();
         let has_closed_load =
             scenario.loads.iter().any(|load| matches!(load.arrivals, Arrivals::Closed { .. }));
@@ -275,7 +304,8 @@ impl Run<'_> {
             objective: scoring.objective,
             systems: systems_of(problem, &changes),
             changes,
-            confirmation: confirmation.map_err(TuningError::TrialFailed)?,
+            confirmation,
+            stress,
             end,
             steps: search.steps,
             trials: self.trials.count(),
@@ -283,50 +313,147 @@ impl Run<'_> {
         })
     }
 
-    /// Runs generations until the search ends, and stores its tables and the best candidate after
-    /// each.
-    fn run_generations(
-        &mut self,
-        search: &mut Search<'_>,
-        objective: Objective,
-    ) -> Result<SearchEnd, EvolveError> {
+    /// Runs generations until the search ends.
+    fn run_generations(&mut self, search: &mut Search<'_>) -> Result<SearchEnd, EvolveError> {
+        self.write_tables(search)?;
         loop {
-            tables::write_search(self.folder, self.problem, objective, search, &self.trials)?;
-            if let Some(end) = self.end_of(search) {
-                return Ok(end);
+            self.run_generation(search)?;
+            let done = self.trials.count();
+            if search.has_converged(2 * done < self.problem.search_trials) {
+                return Ok(SearchEnd::Converged);
+            } else if done >= self.problem.search_trials {
+                return Ok(SearchEnd::Trials);
+            } else if self.is_time_up(0) {
+                return Ok(SearchEnd::Time);
             }
-            self.show_generation(search);
-            search.run_generation(&mut self.trials).map_err(|Stopped| stopped_in(self.folder))?;
-            report::write_best_so_far(self.folder, self.problem, &search.population[0].changes)?;
         }
     }
 
-    /// Why the search ends now; `None` if it continues.
-    fn end_of(&self, search: &Search<'_>) -> Option<SearchEnd> {
-        let done = self.trials.count();
+    /// Runs a generation, and stores the tables and the best candidate.
+    fn run_generation(&mut self, search: &mut Search<'_>) -> Result<(), EvolveError> {
+        self.show_generation(search);
+        search.run_generation(&mut self.trials).map_err(|Stopped| stopped_in(self.folder))?;
+        report::write_best_so_far(self.folder, self.problem, &search.population[0].changes)?;
+        self.write_tables(search)
+    }
+
+    fn write_tables(&self, search: &Search<'_>) -> Result<(), EvolveError> {
+        let objective = search.scoring.objective;
+        Ok(tables::write_search(self.folder, self.problem, objective, search, &self.trials)?)
+    }
+
+    fn choose(&mut self, search: &Search<'_>, sample: Sample<'_>) -> Result<Choice, EvolveError> {
+        let (choice, verdict) = self.problem.trials_after_search();
+        self.show(Phase::Choosing, choice + verdict);
+        let Search { scoring, population, .. } = search;
+        choice::choose(&mut self.trials, &self.problem.space, scoring, population, sample)
+            .map_err(|Stopped| stopped_in(self.folder))
+    }
+
+    /// Attacks a candidate, and searches on with the weaknesses that this finds. Returns whether it
+    /// has found any. `end` becomes [`SearchEnd::Time`] if the time limit cuts this short.
+    fn harden(
+        &mut self,
+        search: &mut Search<'_>,
+        candidate: &Changes,
+        end: &mut SearchEnd,
+    ) -> Result<bool, EvolveError> {
+        let Run { problem, folder, .. } = *self;
+        let stopped = |Stopped| stopped_in(folder);
+        if !problem.stress || candidate.is_empty() {
+            return Ok(false);
+        } else if self.is_time_up(problem.attack_trials()) {
+            *end = SearchEnd::Time;
+            return Ok(false);
+        }
+        self.show(Phase::Stressing, self.trials_left());
+        let seeds = search.seeds;
+        let (mut found, _) =
+            attack::find_weaknesses(&mut self.trials, problem, candidate, seeds, 0)
+                .map_err(stopped)?;
+        // Another strength of a known fault would only count it twice.
+        let sites = |faults: &Faults| faults.iter().map(|fault| fault.site).collect::<Vec<_>>();
+        let known = &search.scoring.weaknesses;
+        found.retain(|(new, _)| known.iter().all(|(old, _)| sites(old) != sites(new)));
+        found.truncate(WEAKNESSES_PER_ATTACK);
+        if found.is_empty() {
+            return Ok(false);
+        }
+        let faults: Vec<Faults> = found.iter().map(|(faults, _)| faults.clone()).collect();
+        let batches: Vec<_> = faults.iter().map(|one| (one, &seeds[..FAULT_SEEDS])).collect();
+        let until = self.trials.count() + problem.repair_trials();
+        search.add_weaknesses(&mut self.trials, found).map_err(stopped)?;
+        loop {
+            let leader = &search.population[0].changes;
+            let harms =
+                attack::measure_harm(&mut self.trials, leader, &batches).map_err(stopped)?;
+            let is_repaired = !leader.is_empty() && harms.iter().all(|(_, harm)| *harm == 0.0);
+            if is_repaired || self.trials.count() >= until {
+                return Ok(true);
+            } else if self.is_time_up(0) {
+                *end = SearchEnd::Time;
+                return Ok(true);
+            }
+            self.run_generation(search)?;
+            if search.is_exhausted() {
+                return Ok(true);
+            }
+        }
+    }
+
+    /// Attacks the winner on the search seeds. Its worst faults, and then those that were `added` to
+    /// the search, are compared on held-out seeds.
+    fn stress_test(
+        &mut self,
+        winner: &Changes,
+        added: Vec<Faults>,
+        search_seeds: &[Seed],
+        held_out: &[Seed],
+    ) -> Result<StressTest, EvolveError> {
+        let Run { problem, folder, .. } = *self;
+        let stopped = |Stopped| stopped_in(folder);
+        let found = attack::find_weaknesses(&mut self.trials, problem, winner, search_seeds, 1);
+        let (found, tried) = found.map_err(stopped)?;
+        let mut faults: Vec<Faults> = Vec::new();
+        let worst = found.into_iter().take(CASES_MAX - 1).map(|(one, _)| one);
+        for one in worst.chain(added.iter().cloned()) {
+            if !faults.contains(&one) && faults.len() < CASES_MAX {
+                faults.push(one);
+            }
+        }
+        let mut cases = attack::compare(&mut self.trials, problem, winner, &faults, held_out)
+            .map_err(stopped)?;
+        cases.sort_by(|(_, one), (_, other)| {
+            other.is_worse.cmp(&one.is_worse).then(other.rise().total_cmp(&one.rise()))
+        });
+        if let Some((faults, _)) = cases.first().filter(|(_, case)| case.is_worse) {
+            report::write_worst_faults(folder, problem, faults)?;
+        }
+        let with_origin =
+            |(faults, case)| StressCase { was_added: added.contains(&faults), ..case };
+        let cases = cases.into_iter().map(with_origin).collect();
+        Ok(StressTest { tried, cases })
+    }
+
+    /// Whether the time limit leaves no room for `more` trials before choice and verdict.
+    fn is_time_up(&self, more: u64) -> bool {
         let (choice, verdict) = self.problem.trials_after_search();
         let spent = self.began.elapsed();
-        // The trials of choice and verdict are expected to take as long as those so far.
-        let reserve = spent.mul_f64(TIME_RESERVE * (choice + verdict) as f64 / done as f64);
-        let has_generation = search.steps.len() > 1;
-        if search.has_converged(2 * done < self.problem.search_trials) {
-            Some(SearchEnd::Converged)
-        } else if has_generation && done >= self.problem.search_trials {
-            Some(SearchEnd::Trials)
-        } else if has_generation && self.options.time.is_some_and(|time| spent + reserve >= time) {
-            Some(SearchEnd::Time)
-        } else {
-            None
-        }
+        // They are expected to take as long as the trials so far.
+        let share = (more + choice + verdict) as f64 / self.trials.count() as f64;
+        self.options.time.is_some_and(|time| spent + spent.mul_f64(TIME_RESERVE * share) >= time)
+    }
+
+    fn trials_left(&self) -> u64 {
+        let (choice, verdict) = self.problem.trials_after_search();
+        self.problem.expected_trials().saturating_sub(self.trials.count()).max(choice + verdict)
     }
 
     fn show_generation(&self, search: &Search<'_>) {
         let last = search.steps.last().expect("the baseline is the first step");
         let baseline = last.baseline.error_rate;
         let best = last.best.error_rate;
-        let (choice, verdict) = self.problem.trials_after_search();
-        let left =
-            self.problem.search_trials.saturating_sub(self.trials.count()) + choice + verdict;
+        let left = self.trials_left();
         self.show(Phase::Searching { generation: search.steps.len(), baseline, best }, left);
     }
 

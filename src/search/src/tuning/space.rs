@@ -61,8 +61,9 @@ impl Gene {
 #[derive(Clone, Debug)]
 pub(super) struct Space {
     pub(super) genes: Vec<Gene>,
-    scenario: Arc<Scenario>,
+    pub(super) scenario: Arc<Scenario>,
     baseline: Configuration,
+    calls: Vec<Call>,
 }
 
 /// A call of the scenario: of a load or a service, to one operation.
@@ -79,9 +80,13 @@ struct Call {
 impl Space {
     /// The settings that the baseline's system has, on every call and service of the scenario.
     pub(super) fn new(scenario: &Arc<Scenario>, baseline: &Configuration) -> Space {
-        let mut space =
-            Space { genes: Vec::new(), scenario: scenario.clone(), baseline: baseline.clone() };
         let calls = calls_of(scenario);
+        let mut space = Space {
+            genes: Vec::new(),
+            scenario: scenario.clone(),
+            baseline: baseline.clone(),
+            calls: calls.clone(),
+        };
         for setting in catalog::settings_of(baseline) {
             match setting.level {
                 Level::Service => space.add_service_genes(setting),
@@ -294,6 +299,25 @@ impl Space {
             == Some(value)
     }
 
+    /// Whether two candidates give every call and service the same settings, as when a change of
+    /// one call repeats that of all calls. Their trials are then the same.
+    pub(super) fn are_equivalent(&self, one: &Changes, other: &Changes) -> bool {
+        let stacks = [self.apply(one), self.apply(other)];
+        let differs = |gene: &&usize| one.get(gene) != other.get(gene);
+        let has_no_effect = |gene: &Gene| {
+            let is_same = |call: &usize, name: &str| {
+                let scope = self.scope_of(&self.calls[*call]);
+                let [one, other] = (stacks.each_ref())
+                    .map(|stack| settings::effective(&self.scenario, stack, &scope, name));
+                one == other
+            };
+            let mut names = gene.setting.assignments(gene.values[0]).map(|(name, _)| name);
+            !gene.calls.is_empty()
+                && names.all(|name| gene.calls.iter().all(|call| is_same(call, name)))
+        };
+        one.keys().chain(other.keys()).filter(differs).all(|gene| has_no_effect(&self.genes[*gene]))
+    }
+
     /// The baseline with these changes.
     pub(super) fn apply(&self, changes: &Changes) -> Configuration {
         let mut stack = self.baseline.clone();
@@ -315,6 +339,16 @@ impl Space {
     pub(super) fn is_valid(&self, changes: &Changes) -> bool {
         settings::check(&self.scenario, &self.apply(changes)).is_ok()
     }
+}
+
+/// For each change, the others.
+pub(super) fn without_each(changes: &Changes) -> Vec<Changes> {
+    let without = |gene: &usize| {
+        let mut rest = changes.clone();
+        rest.remove(gene);
+        rest
+    };
+    changes.keys().map(without).collect()
 }
 
 /// The value that all these calls have; `None` if they differ.

@@ -1,23 +1,29 @@
 //! Makes new candidates from old ones: mutation and crossover of lists of changes.
 //!
-//! New changes go mostly to the services at which requests fail, and to those that the parent
-//! changes already.
+//! New changes go mostly to the genes that can cure the failures of the best candidate, and have
+//! not been tried in vain. Timeouts stay above the usual response time.
+
+use std::collections::BTreeMap;
 
 use hms_evolve::Rng;
 use hms_inputs::parameters::number;
 
+use super::blame::Blame;
+use super::catalog::Values;
 use super::space::{Changes, Gene, Space};
+use crate::evaluation::reading::Reading;
 
 /// The most changes that a candidate has. More are hard to review and to roll out; a second search
 /// can start from the result.
 pub(super) const CHANGES_MAX: usize = 6;
 
-/// The weight of a service at which no request fails, where all failures together weigh 1. Retries
-/// of a caller may be the cause of failures further down.
-const BLAMELESS: f64 = 0.15;
 /// How much more likely a setting is chosen beside one that the parent has changed in the same
 /// scope.
-const SAME_SCOPE: f64 = 3.0;
+const SAME_SCOPE: f64 = 1.7;
+/// How much more likely a change moves to a scope that overlaps its own.
+const OVERLAP: f64 = 3.0;
+/// A change without any effect counts as this many that did not help.
+const IDLE_MISS: f64 = 4.0;
 
 /// How a candidate was made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,6 +38,8 @@ pub(super) enum Operator {
     Remove,
     /// The changes of two parents.
     Crossover,
+    /// A part of a result: of an earlier search, or of a leader with a weakness.
+    Reuse,
 }
 
 impl Operator {
@@ -57,6 +65,7 @@ impl Operator {
             Operator::Move => "move",
             Operator::Remove => "remove",
             Operator::Crossover => "crossover",
+            Operator::Reuse => "reuse",
         }
     }
 }
@@ -64,27 +73,44 @@ impl Operator {
 /// The operators on a search space.
 pub(super) struct Variation<'a> {
     space: &'a Space,
-    /// For each service, its share of the failed requests.
-    blame: Vec<f64>,
-    /// How often each gene was added without a gain.
-    misses: Vec<u32>,
+    /// For each gene, how likely it cures the failures of the best candidate.
+    relevance: Vec<f64>,
+    /// For each gene and value, how often it is drawn.
+    value_weights: Vec<Vec<f64>>,
+    /// For each gene, how much has spoken against it.
+    misses: Vec<f64>,
+    /// For each setting, about how many changes in a row have had no effect.
+    idle: BTreeMap<&'static str, f64>,
 }
 
 impl<'a> Variation<'a> {
-    pub(super) fn new(space: &'a Space) -> Self {
-        Variation { space, blame: Vec::new(), misses: vec![0; space.genes.len()] }
+    /// `calm` is the baseline without faults.
+    pub(super) fn new(space: &'a Space, calm: Option<&Reading>) -> Self {
+        Variation {
+            space,
+            relevance: vec![1.0; space.genes.len()],
+            value_weights: space.genes.iter().map(|gene| value_weights(gene, calm)).collect(),
+            misses: vec![0.0; space.genes.len()],
+            idle: BTreeMap::new(),
+        }
     }
 
-    /// Directs new changes to the services with these numbers of failed requests.
-    pub(super) fn blame(&mut self, failures: &[f64]) {
-        let total: f64 = failures.iter().sum();
-        self.blame =
-            failures.iter().map(|count| if total > 0.0 { count / total } else { 0.0 }).collect();
+    /// Directs new changes to the failures in these trials of a new best candidate.
+    pub(super) fn blame(&mut self, readings: &[&Reading]) {
+        let blame = Blame::new(&self.space.scenario, readings);
+        self.relevance = self.space.genes.iter().map(|gene| blame.relevance(gene)).collect();
+        // What did not help the last one may help this one.
+        self.misses.iter_mut().chain(self.idle.values_mut()).for_each(|misses| *misses *= 0.5);
     }
 
-    /// Notes that adding a gene did not help, so that untried genes come first.
-    pub(super) fn missed(&mut self, gene: usize) {
-        self.misses[gene] += 1;
+    /// Notes that changing a gene did not help, so that untried genes come first. `has_acted` is
+    /// false if the trial gave the very same figures.
+    pub(super) fn missed(&mut self, gene: usize, has_acted: bool) {
+        // One miss says much about a switch, and little about a timeout with twenty values.
+        let values = self.space.genes[gene].values.len().min(4) as f64;
+        self.misses[gene] += if has_acted { 1.0 } else { IDLE_MISS } / values;
+        let idle = self.idle.entry(self.space.genes[gene].setting.name).or_default();
+        *idle = if has_acted { 0.5 * *idle } else { *idle + 1.0 };
     }
 
     /// A child of `parent`; `mate` is the second parent of a crossover. The child may equal its
@@ -100,6 +126,7 @@ impl<'a> Variation<'a> {
         let chosen =
             parent.iter().nth(rng.below(parent.len().max(1))).map(|(gene, value)| (*gene, *value));
         match (operator, chosen) {
+            (Operator::Reuse, _) => {}
             (Operator::Crossover, _) => child.extend(mate),
             (Operator::Add, _) | (Operator::Adjust | Operator::Move | Operator::Remove, None) => {
                 self.add(&mut child, rng)
@@ -130,13 +157,26 @@ impl<'a> Variation<'a> {
         child
     }
 
+    /// For each change, the parent with a value halfway to the baseline's, or to the highest if the
+    /// baseline sets none.
+    pub(super) fn other_values(&self, parent: &Changes) -> Vec<Changes> {
+        let milder = |(position, value): (&usize, &usize)| {
+            let gene = &self.space.genes[*position];
+            let baseline = gene.baseline.map_or(gene.values.len() - 1, |own| nearest(gene, own));
+            let mut child = parent.clone();
+            child.insert(*position, (value + baseline).div_ceil(2));
+            child
+        };
+        parent.iter().map(milder).collect()
+    }
+
     fn add(&self, changes: &mut Changes, rng: &mut Rng) {
         let weights: Vec<f64> =
             (0..self.space.genes.len()).map(|gene| self.weight(changes, gene)).collect();
         let gene = draw_weighted(&weights, rng);
-        changes.insert(gene, rng.below(self.space.genes[gene].values.len()));
+        changes.insert(gene, draw_weighted(&self.value_weights[gene], rng));
         let setting = self.space.genes[gene].setting;
-        if !setting.goes_with.is_empty() && rng.chance(0.6) {
+        if !setting.goes_with.is_empty() && rng.chance(0.8) {
             self.complete(changes, gene, setting.goes_with);
         }
     }
@@ -165,12 +205,9 @@ impl<'a> Variation<'a> {
         let genes = &self.space.genes;
         let weight = |to: usize| {
             let is_other_scope = to != from && genes[to].setting.name == genes[from].setting.name;
-            let overlap = if genes[to].services.is_disjoint(&genes[from].services) {
-                1.0
-            } else {
-                SAME_SCOPE
-            };
-            if is_other_scope { overlap * self.suspicion(&genes[to]) } else { 0.0 }
+            let overlap =
+                if genes[to].services.is_disjoint(&genes[from].services) { 1.0 } else { OVERLAP };
+            if is_other_scope { overlap * self.relevance[to] } else { 0.0 }
         };
         let weights: Vec<f64> = (0..genes.len()).map(weight).collect();
         if weights.iter().all(|weight| *weight == 0.0) {
@@ -189,15 +226,26 @@ impl<'a> Variation<'a> {
         let beside_a_change =
             changes.keys().any(|other| self.space.genes[*other].services == gene.services);
         let scope = if beside_a_change { SAME_SCOPE } else { 1.0 };
-        // One miss says much about a switch, and little about a timeout with twenty values.
-        let tried = f64::from(self.misses[position]) / gene.values.len().min(4) as f64;
-        gene.setting.weight * scope * self.suspicion(gene) / (1.0 + 2.0 * tried)
+        let idle = self.idle.get(gene.setting.name).copied().unwrap_or(0.0);
+        let doubt = (1.0 + 2.0 * self.misses[position]) * (1.0 + idle);
+        gene.setting.weight * scope * self.relevance[position] / doubt
     }
+}
 
-    fn suspicion(&self, gene: &Gene) -> f64 {
-        let blame: f64 = gene.services.iter().map(|service| self.blame[*service]).sum();
-        blame + BLAMELESS * gene.services.len() as f64 / (self.blame.len() as f64).sqrt()
-    }
+/// How often each value of a gene is drawn. A timeout near the usual response time fails healthy
+/// calls, and one far above it hardly acts.
+fn value_weights(gene: &Gene, calm: Option<&Reading>) -> Vec<f64> {
+    let (Values::Timeouts, Some(calm)) = (gene.setting.values, calm) else {
+        return vec![1.0; gene.values.len()];
+    };
+    let usual = gene.services.iter().map(|at| calm.response_time(*at)).fold(0.005, f64::max);
+    let weight = |value: &hms_stack::Value| match number(*value).unwrap_or(0.0) / usual {
+        ..1.5 => 0.01,
+        1.5..2.5 => 0.3,
+        2.5..30.0 => 1.0,
+        _ => 0.3,
+    };
+    gene.values.iter().map(weight).collect()
 }
 
 /// The position of the gene's value that is nearest to `value`.

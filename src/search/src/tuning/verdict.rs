@@ -18,7 +18,7 @@ use crate::evaluation::Stopped;
 /// Held-out seeds of the scenario, and of each other condition.
 pub(super) const HELD_OUT_SEEDS: (usize, usize) = (40, 8);
 /// Random sign flips behind a p-value.
-const FLIPS: usize = 9_999;
+pub(super) const FLIPS: usize = 9_999;
 
 /// What the held-out seeds say about the winner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,0 +1,146 @@
+//! What the searches of a scenario keep of a trial: its objectives, and where and why calls failed.
+
+use hms_inputs::Inputs;
+use hms_machine::{Duration, Instant, Reason};
+use hms_scenario::model::Scenario;
+use hms_sim::world::Stage;
+use hms_study::trials::{self, Measured, Step};
+use hms_trial::{DEFINITIONS, Outcome};
+
+/// The last part of a run, in which [`Reading::late_goodput`] is measured.
+pub(crate) const LATE_WINDOW: Duration = Duration::from_secs(15);
+/// The share of an error that a fallback response counts as.
+pub(crate) const FALLBACK_PRICE: f64 = 0.1;
+/// Values for each service: failed requests and failed attempts by symptom, and the response time.
+const PER_SERVICE: usize = 2 * Symptom::COUNT + 1;
+
+/// Reasons of failures that the same settings can cure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Symptom {
+    /// The response was an error.
+    Error,
+    /// No response came, because a replica hangs or cannot be reached.
+    Silence,
+    /// The connection was refused or reset.
+    Refusal,
+    /// The response was late, or a queue was full.
+    Overload,
+    /// A limit or a breaker rejected the call.
+    Limit,
+}
+
+impl Symptom {
+    pub(crate) const COUNT: usize = 5;
+
+    /// `None` for the failure of a dependency, which counts at that dependency.
+    fn of(reason: Reason) -> Option<Symptom> {
+        use Reason::*;
+        match reason {
+            Dependency => None,
+            Error | Outage | Handles | RetryRules => Some(Symptom::Error),
+            Hang | Down | Network => Some(Symptom::Silence),
+            NotReady | Reset => Some(Symptom::Refusal),
+            Late | QueueFull | Deadline | ShedDeadline | ShedDelay | ShedPriority => {
+                Some(Symptom::Overload)
+            }
+            NoReplica | Breaker | Throttle | RateLimit | CallerBulkhead | Concurrency
+            | Quarantine | Bulkhead | Unstated | RetryBudget => Some(Symptom::Limit),
+        }
+    }
+}
+
+/// The values of one trial, as the cache stores them: the objectives, the late goodput, the values
+/// of the services, and those of the SLOs.
+#[derive(Clone, Debug)]
+pub(crate) struct Reading {
+    values: Vec<Option<f64>>,
+    services: usize,
+}
+
+impl Reading {
+    pub(super) fn new(values: Vec<Option<f64>>, scenario: &Scenario) -> Reading {
+        Reading { values, services: scenario.services.len() }
+    }
+
+    /// Its key in the cache, which differs from that of the objectives alone.
+    pub(super) fn id(inputs: &Inputs) -> String {
+        blake3::hash(format!("reading 1 of {}", inputs.run_id()).as_bytes()).to_hex()[..32].into()
+    }
+
+    /// Runs a trial; `None` if `watch` stopped it.
+    pub(super) fn measure(
+        inputs: &Inputs,
+        watch: &(dyn Fn(Step) -> bool + Sync),
+    ) -> Option<Measured> {
+        trials::run_and_read(&inputs.trial(), watch, |outcome| {
+            let objectives = outcome.objectives.iter().map(|objective| objective.value);
+            let late_goodput = late_goodput(inputs.scenario(), outcome);
+            let services = of_services(inputs.scenario(), outcome).into_iter().flatten();
+            let slos = outcome.slos.iter().copied();
+            objectives.chain([Some(late_goodput)]).chain(services.map(Some)).chain(slos).collect()
+        })
+    }
+
+    /// In the order of [`DEFINITIONS`].
+    pub(crate) fn objectives(&self) -> &[Option<f64>] {
+        &self.values[..DEFINITIONS.len()]
+    }
+
+    /// The requests of clients that succeeded in the [`LATE_WINDOW`].
+    pub(crate) fn late_goodput(&self) -> f64 {
+        self.values[DEFINITIONS.len()].unwrap_or(0.0)
+    }
+
+    /// The requests of clients that failed at a service, by symptom.
+    pub(crate) fn failed_requests(&self, service: usize) -> [f64; Symptom::COUNT] {
+        std::array::from_fn(|symptom| self.of_service(service, symptom))
+    }
+
+    /// The attempts that failed at a service, by symptom.
+    pub(crate) fn failed_attempts(&self, service: usize) -> [f64; Symptom::COUNT] {
+        std::array::from_fn(|symptom| self.of_service(service, Symptom::COUNT + symptom))
+    }
+
+    /// The mean time of a request at a service, in seconds.
+    pub(crate) fn response_time(&self, service: usize) -> f64 {
+        self.of_service(service, PER_SERVICE - 1)
+    }
+
+    /// The values of the scenario's SLOs.
+    pub(crate) fn slos(&self) -> &[Option<f64>] {
+        &self.values[DEFINITIONS.len() + 1 + self.services * PER_SERVICE..]
+    }
+
+    fn of_service(&self, service: usize, position: usize) -> f64 {
+        self.values[DEFINITIONS.len() + 1 + service * PER_SERVICE + position].unwrap_or(0.0)
+    }
+}
+
+fn late_goodput(scenario: &Scenario, outcome: &Outcome) -> f64 {
+    let from = Instant::ZERO + scenario.run.duration.saturating_sub(LATE_WINDOW);
+    let rows = outcome.recorder.series.iter().filter(|row| row.at > from);
+    rows.map(|row| row.requests.succeeded + row.requests.degraded).sum::<u64>() as f64
+}
+
+fn of_services(scenario: &Scenario, outcome: &Outcome) -> Vec<[f64; PER_SERVICE]> {
+    let reasons = &outcome.recorder.reasons;
+    let mut services = vec![[0.0; PER_SERVICE]; scenario.services.len()];
+    for (failed, count) in reasons.failed_requests() {
+        let weight = if failed.degraded { FALLBACK_PRICE } else { 1.0 };
+        let budget = failed.blame.stopped.filter(|stopped| *stopped == Reason::RetryBudget);
+        for symptom in [failed.blame.reason].into_iter().chain(budget).filter_map(Symptom::of) {
+            services[failed.blame.service.index()][symptom as usize] += weight * count as f64;
+        }
+    }
+    for (index, values) in services.iter_mut().enumerate() {
+        let Some(tally) = reasons.of(hms_machine::ServiceId::from_index(index)) else { continue };
+        for reason in Reason::ALL {
+            if let Some(symptom) = Symptom::of(reason) {
+                values[Symptom::COUNT + symptom as usize] += tally.failed_by(reason) as f64;
+            }
+        }
+        let time = tally.spent(Stage::Queue) + tally.worker_time();
+        values[PER_SERVICE - 1] = time.as_secs_f64() / tally.requests.max(1) as f64;
+    }
+    services
+}

@@ -1,0 +1,122 @@
+//! Says which genes can cure the failures of a candidate, from where and why its calls failed.
+
+use hms_scenario::model::Scenario;
+
+use super::space::Gene;
+use crate::evaluation::reading::{Reading, Symptom};
+
+/// The relevance of a gene that no failure points to, where a sure cure of all failures has 3.
+const BLAMELESS: f64 = 0.03;
+/// How much the failures of a service count for the calls to its callers.
+const FROM_DEPENDENCY: f64 = 0.4;
+
+/// How likely a setting cures each [`Symptom`]: error, silence, refusal, overload and limit. The
+/// first entry with which the setting's name begins applies.
+const REMEDIES: &[(&str, [f64; Symptom::COUNT])] = &[
+    ("timeout", [0.0, 1.0, 0.0, 0.6, 0.1]),
+    ("connect_timeout", [0.0, 2.0, 0.3, 0.0, 0.0]),
+    ("deadline", [0.0, 0.5, 0.0, 1.0, 0.0]),
+    ("retry.attempts", [1.5, 0.5, 1.0, 1.0, 0.5]),
+    ("retry.errors", [2.0, 0.0, 0.2, 0.3, 0.3]),
+    ("retry.pause", [1.0, 0.3, 1.5, 1.0, 1.0]),
+    ("retry.", [0.1, 0.7, 1.5, 0.7, 0.0]),
+    ("retry_budget.", [0.3, 0.3, 0.3, 1.0, 3.0]),
+    ("balancing.", [0.7, 1.0, 0.5, 1.5, 0.3]),
+    ("outlier.", [1.0, 1.0, 0.7, 0.5, 1.0]),
+    ("passive_check.", [1.0, 1.0, 0.7, 0.5, 2.0]),
+    ("active_check.", [0.7, 1.5, 1.0, 0.3, 1.0]),
+    ("probes.", [0.0, 1.0, 0.5, 0.1, 0.3]),
+    ("connections.", [0.0, 0.1, 0.0, 1.5, 2.0]),
+    ("bulkhead.", [0.0, 0.1, 0.0, 1.5, 2.0]),
+    ("breaker.", [0.3, 0.3, 0.3, 0.7, 3.0]),
+    ("hedge.", [0.0, 2.0, 0.0, 0.7, 0.0]),
+    ("replicas", [0.1, 0.2, 0.2, 1.0, 0.3]),
+];
+
+/// For each service and symptom, its part in the failures of a candidate.
+pub(super) struct Blame(Vec<[f64; Symptom::COUNT]>);
+
+impl Blame {
+    /// Failed requests and failed attempts weigh the same: a client may give up at the frontend
+    /// because attempts hang further down.
+    pub(super) fn new(scenario: &Scenario, readings: &[&Reading]) -> Blame {
+        let services = scenario.services.len();
+        let mut own = vec![[0.0; Symptom::COUNT]; services];
+        for count in [Reading::failed_requests, Reading::failed_attempts] {
+            let counts =
+                || readings.iter().flat_map(|one| (0..services).map(|at| (at, count(one, at))));
+            let total: f64 = counts().flat_map(|(_, counts)| counts).sum();
+            for (service, counts) in counts().filter(|_| total > 0.0) {
+                add(&mut own[service], counts, 0.5 / total);
+            }
+        }
+        let mut shares = own.clone();
+        for (share, service) in shares.iter_mut().zip(&scenario.services) {
+            let mut callees: Vec<usize> =
+                service.calls().map(|call| call.service.index()).collect();
+            callees.sort_unstable();
+            callees.dedup();
+            callees.into_iter().for_each(|callee| add(share, own[callee], FROM_DEPENDENCY));
+        }
+        Blame(shares)
+    }
+
+    /// How likely a change of this gene helps; above 0.
+    pub(super) fn relevance(&self, gene: &Gene) -> f64 {
+        let remedy = remedy(gene.setting.name).unwrap_or([0.5; Symptom::COUNT]);
+        let cured = |service: &usize| {
+            self.0[*service].iter().zip(remedy).map(|(share, cure)| share * cure).sum::<f64>()
+        };
+        gene.services.iter().map(cured).sum::<f64>() + BLAMELESS
+    }
+}
+
+fn remedy(setting: &str) -> Option<[f64; Symptom::COUNT]> {
+    REMEDIES.iter().find(|(name, _)| setting.starts_with(name)).map(|(_, remedy)| *remedy)
+}
+
+fn add(sum: &mut [f64; Symptom::COUNT], values: [f64; Symptom::COUNT], weight: f64) {
+    sum.iter_mut().zip(values).for_each(|(sum, value)| *sum += weight * value);
+}
+
+#[cfg(test)]
+mod tests {
+    use hms_inputs::Inputs;
+    use hms_study::cache::Cache;
+
+    use super::super::TuningProblem;
+    use super::*;
+    use crate::evaluation::{Combination, Evaluator, NamedScenario};
+    use crate::fixture;
+
+    const SCENARIO: &str = r#"version = 1
+name = "two"
+run = { duration = "10s", warmup = "1s" }
+cluster = { nodes = 2 }
+service = [
+  { name = "web", call = [{ service = "sick" }, { service = "sound" }] },
+  { name = "sick", errors = 0.3 },
+  { name = "sound" },
+]
+load = [{ service = "web", arrivals = "20/s" }]
+"#;
+
+    #[test]
+    fn errors_point_to_the_attempts_of_the_failing_service_and_not_to_its_timeout_or_its_neighbor()
+    {
+        let inputs: Inputs = fixture::inputs_of(SCENARIO, 1);
+        let cache = Cache::new();
+        let scenarios = vec![NamedScenario { name: String::new(), inputs: inputs.clone() }];
+        let evaluator = Evaluator::new(scenarios, Combination::Mean, &cache, 1, &|_| true).unwrap();
+        let reading = evaluator.read(std::slice::from_ref(&inputs)).unwrap().remove(0).unwrap();
+        let blame = Blame::new(inputs.scenario(), &[&reading]);
+        let problem = TuningProblem::new(&inputs, "default", None).unwrap();
+        let relevance = |place: &str, name: &str| {
+            let is_it = |gene: &&Gene| gene.place() == place && gene.setting.name == name;
+            blame.relevance(problem.genes().iter().find(is_it).unwrap())
+        };
+        let cure = relevance("web → sick", "retry.attempts");
+        assert!(cure > 5.0 * relevance("web → sick", "timeout"));
+        assert!(cure > 5.0 * relevance("web → sound", "retry.attempts"));
+    }
+}

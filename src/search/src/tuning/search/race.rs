@@ -1,0 +1,193 @@
+//! The race of a generation. All children run one seed, and the best of those that beat their
+//! parent three. What helped there is combined. The best then challenge the leader one by one, on
+//! all seeds and in the other conditions.
+
+use hms_machine::Seed;
+
+use super::{Improvement, OTHER_SEEDS, SEARCH_SEEDS, Search};
+use crate::evaluation::Stopped;
+use crate::tuning::conditions::Condition;
+use crate::tuning::rating::{Rated, Sample, rank, rate};
+use crate::tuning::space::Changes;
+use crate::tuning::trials::Trials;
+use crate::tuning::variation::{CHANGES_MAX, Operator, draw_weighted};
+
+/// Children that enter the second round, its seeds, and children that may challenge the leader.
+const SECOND_ROUND: usize = 5;
+const SECOND_SEEDS: usize = 3;
+const CHALLENGERS: usize = 3;
+/// The improvements, by their rank, that are combined with the best child.
+const COMBINATIONS: [&[usize]; 3] = [&[1], &[2], &[1, 2]];
+
+impl Search<'_> {
+    /// Races the offspring, and updates the population. Returns whether it has a new leader.
+    pub(super) fn race(
+        &mut self,
+        trials: &mut Trials<'_>,
+        offspring: &[Changes],
+    ) -> Result<bool, Stopped> {
+        let seeds = self.order_seeds(trials);
+        let first = Sample { scenario: &seeds[..1], others: &[] };
+        let ranked = rank(trials, &self.scoring, offspring, first)?;
+        self.note_misses(trials, &ranked, first)?;
+        let mut entrants = self.promote(trials, &ranked, first, SECOND_ROUND)?;
+
+        let second = Sample { scenario: &seeds[..SECOND_SEEDS], others: &[] };
+        let ranked = rank(trials, &self.scoring, &entrants, second)?;
+        let earlier = self.improvements.len();
+        self.note_improvements(trials, &ranked, second)?;
+        entrants.extend(COMBINATIONS.iter().filter_map(|ranks| self.combine(earlier, ranks)));
+        let ranked = rank(trials, &self.scoring, &entrants, second)?;
+
+        for child in self.promote(trials, &ranked, second, CHALLENGERS)? {
+            let Some(rated) = self.challenge(trials, child)? else { continue };
+            let leads = rated.is_feasible();
+            self.select_population(vec![rated]);
+            if leads {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// The search seeds in a random order. Those on which the leader fails most tend to come first,
+    /// since no child can gain where nothing fails.
+    fn order_seeds(&mut self, trials: &Trials<'_>) -> Vec<Seed> {
+        let seeds = self.full_sample().scenario;
+        let figures = trials.figures(&self.population[0].changes, (Condition::Scenario, seeds));
+        let figures = figures.expect("the leader is feasible");
+        let mut weights: Vec<f64> =
+            figures.iter().map(|one| self.scoring.loss(one) + 1e-4).collect();
+        let draw = |_| {
+            let position = draw_weighted(&weights, &mut self.rng);
+            weights[position] = 0.0;
+            seeds[position]
+        };
+        seeds.iter().map(draw).collect()
+    }
+
+    /// The child of the improvement at position `best`, with those that are `ranks` places behind
+    /// it; `None` unless that is a new and valid candidate.
+    fn combine(&mut self, best: usize, ranks: &[usize]) -> Option<Changes> {
+        let parent = self.improvements.get(best)?.child;
+        let (mut changes, mut mate) = (self.history[parent].changes.clone(), None);
+        for rank in ranks {
+            let improvement = self.improvements.get(best + rank)?;
+            for (gene, value) in &improvement.changes {
+                changes.entry(*gene).or_insert(*value);
+            }
+            mate = Some(improvement.child);
+        }
+        let is_new = changes.len() <= CHANGES_MAX && !self.positions.contains_key(&changes);
+        if !is_new || !self.space.is_valid(&changes) {
+            return None;
+        }
+        self.remember(changes.clone(), [Some(parent), mate], Some(Operator::Crossover));
+        Some(changes)
+    }
+
+    /// Runs a child against the leader on more and more seeds, and then in the other conditions
+    /// unless it violates a constraint already. `None` if it falls behind.
+    fn challenge(&self, trials: &mut Trials<'_>, child: Changes) -> Result<Option<Rated>, Stopped> {
+        let pair = [child, self.population[0].changes.clone()];
+        let mut last = None;
+        for (scenario, others) in [(SEARCH_SEEDS, 0), (self.active, 0), (self.active, OTHER_SEEDS)]
+        {
+            let sample =
+                Sample { scenario: &self.seeds[..scenario], others: &self.seeds[..others] };
+            let mut rated = rate(trials, &self.scoring, &pair, sample)?;
+            if rated[0].score <= rated[1].score {
+                return Ok(None);
+            }
+            if !last.insert(rated.swap_remove(0)).is_feasible() {
+                break;
+            }
+        }
+        Ok(last)
+    }
+
+    /// The best `places` of the ranked offspring among those that beat their parent on the same
+    /// sample.
+    fn promote(
+        &self,
+        trials: &mut Trials<'_>,
+        ranked: &[Rated],
+        sample: Sample<'_>,
+        places: usize,
+    ) -> Result<Vec<Changes>, Stopped> {
+        let parents = self.rate_parents(trials, ranked, sample)?;
+        let mut promoted = Vec::new();
+        for (child, parent) in ranked.iter().zip(&parents) {
+            let scores_higher = child.score > parent.score;
+            let repairs_parent = child.is_feasible() && !parent.is_feasible() && child.score > 0.0;
+            if scores_higher || repairs_parent {
+                promoted.push(child.changes.clone());
+            }
+        }
+        promoted.truncate(places);
+        Ok(promoted)
+    }
+
+    /// Notes the new changes that did not help.
+    fn note_misses(
+        &mut self,
+        trials: &mut Trials<'_>,
+        ranked: &[Rated],
+        sample: Sample<'_>,
+    ) -> Result<(), Stopped> {
+        let parents = self.rate_parents(trials, ranked, sample)?;
+        let batch = (Condition::Scenario, sample.scenario);
+        for (child, parent) in ranked.iter().zip(parents) {
+            let has_acted =
+                trials.mean(&child.changes, batch) != trials.mean(&parent.changes, batch);
+            if child.score <= parent.score {
+                for gene in new_changes(child, &parent).keys() {
+                    self.variation.missed(*gene, has_acted);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Notes the new changes that helped, in the order of the children.
+    fn note_improvements(
+        &mut self,
+        trials: &mut Trials<'_>,
+        ranked: &[Rated],
+        sample: Sample<'_>,
+    ) -> Result<(), Stopped> {
+        let parents = self.rate_parents(trials, ranked, sample)?;
+        let improvement = |(child, parent): (&Rated, &Rated)| Improvement {
+            changes: new_changes(child, parent),
+            child: self.positions[&child.changes],
+            gain: child.score - parent.score,
+        };
+        let mut improvements: Vec<_> = ranked.iter().zip(&parents).map(improvement).collect();
+        improvements.retain(|one| one.gain > 0.0 && !one.changes.is_empty());
+        self.improvements.extend(improvements);
+        Ok(())
+    }
+
+    /// The first parent of each child, rated on the same sample as the child.
+    fn rate_parents(
+        &self,
+        trials: &mut Trials<'_>,
+        children: &[Rated],
+        sample: Sample<'_>,
+    ) -> Result<Vec<Rated>, Stopped> {
+        let parent_of = |child: &Rated| {
+            let parent = self.history[self.positions[&child.changes]].parents[0]
+                .expect("offspring have a parent");
+            self.history[parent].changes.clone()
+        };
+        let parents: Vec<Changes> = children.iter().map(parent_of).collect();
+        rate(trials, &self.scoring, &parents, sample)
+    }
+}
+
+/// The changes of a child that its parent lacks.
+fn new_changes(child: &Rated, parent: &Rated) -> Changes {
+    let mut changes = child.changes.clone();
+    changes.retain(|gene, value| parent.changes.get(gene) != Some(value));
+    changes
+}

@@ -1,0 +1,118 @@
+//! The genes and trials of a search for other optimizers, so that a benchmark can compare them with
+//! ours (`experiments/tuning`).
+
+use std::collections::BTreeMap;
+
+use hms_evolve::Rng;
+use hms_evolve::noise::seeds::SeedPlan;
+use hms_machine::Seed;
+use hms_study::cache::Cache;
+
+use super::attack::{self, StressCase};
+use super::conditions::Condition;
+use super::figures::{Figures, Objective, Scoring};
+use super::problem::TuningProblem;
+use super::rating::{Sample, rate};
+use super::result::Change;
+use super::run::first_seeds;
+use super::search::{SEARCH_SEEDS, SEARCH_SEEDS_MAX, Search};
+use super::trials::{BASELINE, Trials};
+use crate::evaluation::{Combination, Evaluator, NamedScenario};
+
+/// Fresh seeds of the scenario, and of each other condition, on which a result is judged.
+const JUDGING_SEEDS: (u64, usize) = (24, 2);
+const NEVER_STOPPED: &str = "nothing stops the trials";
+
+/// For each changed gene, by its position in [`TuningProblem::genes`], the position of its value.
+pub type Genome = BTreeMap<usize, usize>;
+
+/// Runs the trials of one problem on one thread.
+pub struct Testbed<'a> {
+    problem: &'a TuningProblem,
+    trials: Trials<'a>,
+    scoring: Scoring,
+}
+
+impl Testbed<'_> {
+    /// Calls `work` with a testbed whose objective is the error rate.
+    ///
+    /// # Errors
+    /// If the baseline fails, or no thread can be started.
+    pub fn with<T>(
+        problem: &TuningProblem,
+        work: impl FnOnce(Testbed<'_>) -> T,
+    ) -> Result<T, String> {
+        let cache = Cache::new();
+        let scenario = NamedScenario { name: problem.name(), inputs: problem.inputs().clone() };
+        let evaluator = Evaluator::new(vec![scenario], Combination::Mean, &cache, 1, &|_| true)?;
+        let mut trials = Trials::new(problem, &evaluator);
+        let seeds = first_seeds(&SeedPlan::new(problem.seed).search, SEARCH_SEEDS);
+        let batch = (Condition::Scenario, &seeds[..]);
+        trials.run(&[], &[batch]).expect(NEVER_STOPPED);
+        let scoring = Scoring::new(Objective::ErrorRate, trials.mean(BASELINE, batch)?);
+        Ok(work(Testbed { problem, trials, scoring }))
+    }
+
+    /// What another optimizer minimizes, on the search seed with this number: 1 less our score,
+    /// without a price for changes. `None` if the candidate is not valid or its trial fails.
+    pub fn loss(&mut self, genome: &Genome, seed: u64) -> Option<f64> {
+        if !self.problem.space.is_valid(genome) {
+            return None;
+        }
+        let seeds = [SeedPlan::new(self.problem.seed).search.get(seed)];
+        let batch = (Condition::Scenario, &seeds[..]);
+        self.trials.run(std::slice::from_ref(genome), &[batch]).expect(NEVER_STOPPED);
+        let figures = self.trials.mean(genome, batch).ok()?;
+        Some(1.0 - self.scoring.score(&self.scoring.unit, &figures, 0))
+    }
+
+    /// Our search, as the best candidate after each generation with the trials so far. It includes
+    /// the trials of the baseline and of the other conditions.
+    pub fn search(&mut self) -> Vec<(u64, Genome)> {
+        let problem = self.problem;
+        let seeds = first_seeds(&SeedPlan::new(problem.seed).search, SEARCH_SEEDS_MAX);
+        let mut search = Search::new(problem, self.scoring.clone(), &seeds, &mut self.trials)
+            .expect(NEVER_STOPPED);
+        let mut best = vec![(0, Genome::new())];
+        while self.trials.count() < problem.search_trials
+            && !search.has_converged(2 * self.trials.count() < problem.search_trials)
+        {
+            search.run_generation(&mut self.trials).expect(NEVER_STOPPED);
+            best.push((self.trials.count(), search.population[0].changes.clone()));
+        }
+        best
+    }
+
+    /// Compares the changes of a result with the baseline under random faults of the default
+    /// budget, which no search has seen, on 8 fresh seeds each.
+    pub fn under_unseen_faults(&mut self, changes: &[Change], cases: usize) -> Vec<StressCase> {
+        let problem = self.problem;
+        let position = |change: &Change| {
+            let is_it = |gene: &super::Gene| {
+                gene.scope == change.gene.scope && gene.setting.name == change.gene.setting.name
+            };
+            let value = change.gene.values.iter().position(|value| *value == change.value)?;
+            Some((problem.genes().iter().position(is_it)?, value))
+        };
+        let genome: Genome = changes.iter().filter_map(position).collect();
+        let rng = &mut Rng::new(problem.seed.derive("evolve/unseen", 0), 0);
+        let faults: Vec<_> = (0..cases).map(|_| problem.faults.draw(rng)).collect();
+        let seeds: Vec<Seed> = (1..=8).map(|at| problem.seed.derive("evolve/unseen", at)).collect();
+        let cases = attack::compare(&mut self.trials, problem, &genome, &faults, &seeds);
+        cases.expect(NEVER_STOPPED).into_iter().map(|(_, case)| case).collect()
+    }
+
+    /// The mean figures of a candidate on seeds that no optimizer has seen, and whether it keeps
+    /// the constraints there.
+    ///
+    /// # Errors
+    /// Why a trial has failed.
+    pub fn judge(&mut self, genome: &Genome) -> Result<(Figures, bool), String> {
+        let seed = |index| self.problem.seed.derive("evolve/benchmark", index);
+        let seeds: Vec<Seed> = (0..JUDGING_SEEDS.0).map(seed).collect();
+        let sample = Sample { scenario: &seeds, others: &seeds[..JUDGING_SEEDS.1] };
+        let rated = rate(&mut self.trials, &self.scoring, std::slice::from_ref(genome), sample);
+        let is_feasible = rated.expect(NEVER_STOPPED)[0].is_feasible();
+        Ok((self.trials.mean(genome, (Condition::Scenario, &seeds))?, is_feasible))
+    }
+}
