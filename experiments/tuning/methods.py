@@ -74,7 +74,7 @@ def tpe(testbed: Testbed, seed: int, budget: int, *, prunes: bool) -> Progress:
     study = optuna.create_study(sampler=optuna.samplers.TPESampler(seed=seed), pruner=pruner)
     for values in starts(testbed, seed):
         study.enqueue_trial(values)
-    space = {
+    space: dict[str, optuna.distributions.BaseDistribution] = {
         f"g{at}": optuna.distributions.IntDistribution(0, len(gene.levels) - 1)
         if gene.is_ordered
         else optuna.distributions.CategoricalDistribution(range(len(gene.levels)))

@@ -153,7 +153,7 @@ def _connect(address: str) -> None:
         ray.init(address=address, logging_level="error")
     except (OSError, ValueError) as error:
         raise InputError(
-            f"cannot reach Ray at {address}: {error}\nCheck it with `ray status`, or give no address to start Ray on this machine."
+            f"cannot reach Ray at {address}: {error}\nCheck it with `ray status`, or give no address to start Ray here."
         ) from None
 
 

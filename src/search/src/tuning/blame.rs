@@ -50,6 +50,14 @@ impl Blame {
                 add(&mut own[service], counts, 0.5 / total);
             }
         }
+        // A rare symptom can cost much, as a hang does that stalls its clients. So each counts with
+        // the square root of its share.
+        let mut totals = [0.0; Symptom::COUNT];
+        own.iter().for_each(|shares| add(&mut totals, *shares, 1.0));
+        let sum: f64 = totals.iter().map(|total| total.sqrt()).sum();
+        for (share, total) in own.iter_mut().flat_map(|shares| shares.iter_mut().zip(totals)) {
+            *share = if total > 0.0 { *share / total.sqrt() / sum } else { 0.0 };
+        }
         let mut shares = own.clone();
         for (share, service) in shares.iter_mut().zip(&scenario.services) {
             let mut callees: Vec<usize> =

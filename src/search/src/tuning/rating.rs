@@ -20,14 +20,21 @@ pub(super) struct Sample<'a> {
     pub(super) scenario: &'a [Seed],
     /// Seeds of each other condition; none leaves those conditions out.
     pub(super) others: &'a [Seed],
+    /// The only other condition that is run; `None`: all of them.
+    pub(super) only: Option<Condition>,
 }
 
 impl<'a> Sample<'a> {
+    pub(super) fn new(scenario: &'a [Seed], others: &'a [Seed]) -> Self {
+        Sample { scenario, others, only: None }
+    }
+
     pub(super) fn batches(self) -> Vec<Batch<'a>> {
         let seeds =
             |condition| if condition == Condition::Scenario { self.scenario } else { self.others };
         Condition::ALL
             .into_iter()
+            .filter(|one| *one == Condition::Scenario || self.only.is_none_or(|only| only == *one))
             .map(|condition| (condition, seeds(condition)))
             .filter(|(_, seeds)| !seeds.is_empty())
             .collect()
@@ -45,6 +52,8 @@ pub(super) struct Rated {
     /// The sum of the violations of all constraints in all conditions of the sample; infinite if a
     /// trial failed.
     pub(super) violation: f64,
+    /// The last of the other conditions in which it violates a constraint.
+    pub(super) violated_in: Option<Condition>,
 }
 
 impl Rated {
@@ -82,17 +91,21 @@ pub(super) fn rate(
             gain: f64::NEG_INFINITY,
             score: f64::NEG_INFINITY,
             violation: 0.0,
+            violated_in: None,
         };
         for batch in &batches {
             match (trials.mean(BASELINE, *batch), trials.mean(changes, *batch)) {
                 (Ok(baseline), Ok(candidate)) => {
-                    rated.violation += Constraint::ALL
+                    let violation = Constraint::ALL
                         .iter()
                         .map(|limit| limit.violation(&baseline, &candidate))
                         .sum::<f64>();
+                    rated.violation += violation;
                     if batch.0 == Condition::Scenario {
                         rated.gain = scoring.gain(&baseline, &candidate);
                         rated.score = scoring.score(&baseline, &candidate, changes.len());
+                    } else if violation > 0.0 {
+                        rated.violated_in = Some(batch.0);
                     }
                 }
                 (Ok(_), Err(_)) => rated.violation = f64::INFINITY,

@@ -222,7 +222,7 @@ impl Recommendation {
         let plan = SeedPlan::new(self.inputs.seed());
         let (stack, seeds) = plan.held_out.open(Decision::final_choice(stack, plan.validation));
         let seeds = first_seeds(&seeds, HELD_OUT_SEEDS.0);
-        let sample = Sample { scenario: &seeds, others: &seeds[..HELD_OUT_SEEDS.1] };
+        let sample = Sample::new(&seeds, &seeds[..HELD_OUT_SEEDS.1]);
         let mut known: BTreeMap<(Side, Condition), Result<Vec<Figures>, String>> = BTreeMap::new();
         for (condition, seeds) in sample.batches() {
             let baseline = condition.apply(&self.inputs)?;

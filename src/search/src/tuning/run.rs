@@ -255,7 +255,7 @@ impl Run<'_> {
         self.harden(&mut search, &leader, &mut end)?;
 
         let validation = first_seeds(&seeds.validation, VALIDATION_SEEDS.0);
-        let sample = Sample { scenario: &validation, others: &validation[..VALIDATION_SEEDS.1] };
+        let sample = Sample::new(&validation, &validation[..VALIDATION_SEEDS.1]);
         let mut choice = self.choose(&search, sample)?;
         // The choice may have removed a change that guards against faults not known so far.
         if self.harden(&mut search, &choice.finalists[0].changes, &mut end)? {
@@ -277,7 +277,7 @@ impl Run<'_> {
             .held_out
             .open(Decision::final_choice(&choice.finalists[0].changes, seeds.validation));
         let held_out = first_seeds(&held_out, HELD_OUT_SEEDS.0);
-        let sample = Sample { scenario: &held_out, others: &held_out[..HELD_OUT_SEEDS.1] };
+        let sample = Sample::new(&held_out, &held_out[..HELD_OUT_SEEDS.1]);
         let confirmation =
             verdict::confirm(&mut self.trials, scoring.objective, winner, sample, problem.seed)
                 .map_err(stopped)?;

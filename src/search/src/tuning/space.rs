@@ -299,6 +299,12 @@ impl Space {
             == Some(value)
     }
 
+    /// The share of the calls to its services that a gene covers; 1 for a setting of a service.
+    pub(super) fn coverage(&self, gene: &Gene) -> f64 {
+        let all = self.calls.iter().filter(|call| gene.services.contains(&call.to)).count();
+        if gene.calls.is_empty() { 1.0 } else { gene.calls.len() as f64 / all as f64 }
+    }
+
     /// Whether two candidates give every call and service the same settings, as when a change of
     /// one call repeats that of all calls. Their trials are then the same.
     pub(super) fn are_equivalent(&self, one: &Changes, other: &Changes) -> bool {

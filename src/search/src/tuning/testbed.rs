@@ -110,7 +110,7 @@ impl Testbed<'_> {
     pub fn judge(&mut self, genome: &Genome) -> Result<(Figures, bool), String> {
         let seed = |index| self.problem.seed.derive("evolve/benchmark", index);
         let seeds: Vec<Seed> = (0..JUDGING_SEEDS.0).map(seed).collect();
-        let sample = Sample { scenario: &seeds, others: &seeds[..JUDGING_SEEDS.1] };
+        let sample = Sample::new(&seeds, &seeds[..JUDGING_SEEDS.1]);
         let rated = rate(&mut self.trials, &self.scoring, std::slice::from_ref(genome), sample);
         let is_feasible = rated.expect(NEVER_STOPPED)[0].is_feasible();
         Ok((self.trials.mean(genome, (Condition::Scenario, &seeds))?, is_feasible))

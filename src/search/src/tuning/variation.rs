@@ -10,6 +10,7 @@ use hms_inputs::parameters::number;
 
 use super::blame::Blame;
 use super::catalog::Values;
+use super::figures::Figures;
 use super::space::{Changes, Gene, Space};
 use crate::evaluation::reading::Reading;
 
@@ -98,7 +99,12 @@ impl<'a> Variation<'a> {
     /// Directs new changes to the failures in these trials of a new best candidate.
     pub(super) fn blame(&mut self, readings: &[&Reading]) {
         let blame = Blame::new(&self.space.scenario, readings);
-        self.relevance = self.space.genes.iter().map(|gene| blame.relevance(gene)).collect();
+        let relevance = |gene: &Gene| {
+            // A change of all calls is tried in place of one for each service.
+            let breadth = (gene.services.len() as f64).sqrt().sqrt();
+            blame.relevance(gene) * self.space.coverage(gene) * breadth
+        };
+        self.relevance = self.space.genes.iter().map(relevance).collect();
         // What did not help the last one may help this one.
         self.misses.iter_mut().chain(self.idle.values_mut()).for_each(|misses| *misses *= 0.5);
     }
@@ -232,17 +238,19 @@ impl<'a> Variation<'a> {
     }
 }
 
-/// How often each value of a gene is drawn. A timeout near the usual response time fails healthy
+/// How often each value of a gene is drawn. A timeout below the tail of the response times fails healthy
 /// calls, and one far above it hardly acts.
 fn value_weights(gene: &Gene, calm: Option<&Reading>) -> Vec<f64> {
     let (Values::Timeouts, Some(calm)) = (gene.setting.values, calm) else {
         return vec![1.0; gene.values.len()];
     };
     let usual = gene.services.iter().map(|at| calm.response_time(*at)).fold(0.005, f64::max);
-    let weight = |value: &hms_stack::Value| match number(*value).unwrap_or(0.0) / usual {
-        ..1.5 => 0.01,
-        1.5..2.5 => 0.3,
-        2.5..30.0 => 1.0,
+    let figures = Figures::of(calm.objectives());
+    let tail = usual * (figures.latency_p99 / figures.latency_p50.max(1e-6)).clamp(2.5, 12.0);
+    let weight = |value: &hms_stack::Value| match number(*value).unwrap_or(0.0) / tail {
+        ..0.6 => 0.01,
+        0.6..1.0 => 0.3,
+        1.0..12.0 => 1.0,
         _ => 0.3,
     };
     gene.values.iter().map(weight).collect()

@@ -140,6 +140,7 @@ impl<'a> Search<'a> {
                 gain: 0.0,
                 score: 0.0,
                 violation: 0.0,
+                violated_in: None,
             }],
             improvements: Vec::new(),
             history: Vec::new(),
@@ -194,7 +195,7 @@ impl<'a> Search<'a> {
     }
 
     fn full_sample(&self) -> Sample<'a> {
-        Sample { scenario: &self.seeds[..self.active], others: &self.seeds[..OTHER_SEEDS] }
+        Sample::new(&self.seeds[..self.active], &self.seeds[..OTHER_SEEDS])
     }
 
     /// Adds faults under which the leader does this harm to the scoring.

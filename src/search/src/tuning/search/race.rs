@@ -27,12 +27,15 @@ impl Search<'_> {
         offspring: &[Changes],
     ) -> Result<bool, Stopped> {
         let seeds = self.order_seeds(trials);
-        let first = Sample { scenario: &seeds[..1], others: &[] };
+        let first = Sample::new(&seeds[..1], &[]);
         let ranked = rank(trials, &self.scoring, offspring, first)?;
         self.note_misses(trials, &ranked, first)?;
         let mut entrants = self.promote(trials, &ranked, first, SECOND_ROUND)?;
 
-        let second = Sample { scenario: &seeds[..SECOND_SEEDS], others: &[] };
+        // What has stopped one challenger is likely to stop its relatives.
+        let only = self.population.iter().find_map(|one| one.violated_in);
+        let others = if only.is_some() { &self.seeds[..OTHER_SEEDS] } else { &[] };
+        let second = Sample { scenario: &seeds[..SECOND_SEEDS], others, only };
         let ranked = rank(trials, &self.scoring, &entrants, second)?;
         let earlier = self.improvements.len();
         self.note_improvements(trials, &ranked, second)?;
@@ -93,8 +96,7 @@ impl Search<'_> {
         let mut last = None;
         for (scenario, others) in [(SEARCH_SEEDS, 0), (self.active, 0), (self.active, OTHER_SEEDS)]
         {
-            let sample =
-                Sample { scenario: &self.seeds[..scenario], others: &self.seeds[..others] };
+            let sample = Sample::new(&self.seeds[..scenario], &self.seeds[..others]);
             let mut rated = rate(trials, &self.scoring, &pair, sample)?;
             if rated[0].score <= rated[1].score {
                 return Ok(None);
@@ -107,7 +109,7 @@ impl Search<'_> {
     }
 
     /// The best `places` of the ranked offspring among those that beat their parent on the same
-    /// sample.
+    /// sample. The child of an infeasible parent must beat the leader, since a repair costs score.
     fn promote(
         &self,
         trials: &mut Trials<'_>,
@@ -116,11 +118,18 @@ impl Search<'_> {
         places: usize,
     ) -> Result<Vec<Changes>, Stopped> {
         let parents = self.rate_parents(trials, ranked, sample)?;
+        let leader = std::slice::from_ref(&self.population[0].changes);
+        let leader = rate(trials, &self.scoring, leader, sample)?.remove(0);
+        let is_infeasible = |parent: &Rated| {
+            self.population.iter().any(|one| !one.is_feasible() && one.changes == parent.changes)
+        };
         let mut promoted = Vec::new();
         for (child, parent) in ranked.iter().zip(&parents) {
-            let scores_higher = child.score > parent.score;
-            let repairs_parent = child.is_feasible() && !parent.is_feasible() && child.score > 0.0;
-            if scores_higher || repairs_parent {
+            let rival = if is_infeasible(parent) { &leader } else { parent };
+            // A child whose changes have not acted is as infeasible as its parent.
+            let is_same = child.gain == parent.gain && is_infeasible(parent);
+            let fails_again = child.violated_in.is_some();
+            if child.score > rival.score && !is_same && !fails_again {
                 promoted.push(child.changes.clone());
             }
         }
