@@ -22,7 +22,7 @@ const ATTEMPT_PRICE: f64 = 0.5;
 const REPLICA_PRICE: f64 = 2.0;
 /// See [`Scoring::add_weaknesses`].
 const WEAKNESS_FREQUENCY: f64 = 0.25;
-const WEAKNESS_PRICE_MAX: f64 = 0.15;
+const WEAKNESS_PRICE_MAX: f64 = 0.05;
 /// Weight of the error rate beside missed SLOs. It guides the search where all candidates miss or
 /// meet them alike.
 const ERROR_RATE_WEIGHT: f64 = 0.2;

@@ -153,7 +153,7 @@ fn convergence(result: &TuningResult) -> Chart {
     Chart {
         title: format!("{}: convergence", result.scenario),
         subtitle: format!(
-            "Means over the same {SEARCH_SEEDS} search seeds in all {} generations",
+            "Means over the first {SEARCH_SEEDS} search seeds in all {} generations",
             result.steps.len() - 1
         ),
         across: "trials".to_owned(),
