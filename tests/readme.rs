@@ -6,11 +6,12 @@ use std::process::Command;
 
 /// What makes a command of the README short enough for a test; what it shows stays the same kind of
 /// thing.
-const SHORTER: [(&str, &[&str]); 5] = [
+const SHORTER: [(&str, &[&str]); 6] = [
     ("compare", &["--seeds", "1", "--set", "run.duration=20s", "--set", "fault=[]"]),
     ("presets", &["--seeds", "1", "--anyway", "--set", "run.duration=20s", "--set", "fault=[]"]),
     ("scorecard", &["--seeds", "1"]),
     ("sweep", &["--limit", "1"]),
+    ("stress", &["--trials", "1", "--duration", "1s"]),
     ("evolve", &["--dry-run"]),
 ];
 

@@ -75,7 +75,8 @@ fn unseen(scenario: &str, stack: &str, seed: u64) -> Result<(), Box<dyn Error>> 
         let worse: Vec<_> = cases.iter().filter(|case| case.is_worse).collect();
         let significant = cases.iter().filter(|case| case.rise() > 0.0 && case.p <= 0.05).count();
         println!(
-            "{} seed {seed}, stress {stress}: {significant} significantly and {} clearly worse of {}; {} trials, {} generations. {}",
+            "{} seed {seed}, stress {stress}: {significant} significantly and {} clearly worse of \
+             {}; {} trials, {} generations. {}",
             result.scenario,
             worse.len(),
             cases.len(),

@@ -51,7 +51,8 @@ Exit codes: 0 ok, 1 a file is damaged or nothing was chosen, 2 a file or flag is
   improvement and error_rate_improvement: { estimate, low, high } (by what share it is lower than the baseline's, on held-out seeds), p,
   changes: [{ scope, setting, baseline, value, share, text, native }] (times in seconds),
   conditions: [{ condition, seeds, baseline, optimized, violated }],
-  stress: { tried, cases: [{ faults, baseline, optimized, p, is_worse, was_added }] } (error rates), ended, generations, trials, trials_run, out, wall_seconds
+  stress: { tried, cases: [{ faults, baseline, optimized, p, is_worse, was_added }] } (error rates),
+  ended, generations, trials, trials_run, out, wall_seconds
 For a campaign:
   campaign, out, hash, ended (null: the time was up), generations, evaluations, trials, trials_saved,
   trials_without_racing, trials_run, trials_known, wall_seconds,

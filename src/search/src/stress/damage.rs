@@ -150,8 +150,8 @@ impl<'a> Probe<'a> {
         Ok(self.repeat(faults, seeds, load)?.iter().flatten().filter(|one| one.has(effect)).count())
     }
 
-    /// Whether the faults have an effect on at least `needed` of these seeds. The last seed runs only
-    /// if it decides.
+    /// Whether the faults have an effect on at least `needed` of these seeds. The last seed runs
+    /// only if it decides.
     pub(super) fn has_effect(
         &self,
         faults: &Faults,

@@ -31,7 +31,10 @@ pub enum StressError {
     #[error(transparent)]
     Input(#[from] InputError),
     /// The folder holds something else.
-    #[error("{} is not empty and holds no stress test: choose another folder with --out", .0.display())]
+    #[error(
+        "{} is not empty and holds no stress test: choose another folder with --out",
+        .0.display()
+    )]
     Foreign(PathBuf),
     /// A trial without faults has failed, or threads cannot be started.
     #[error("{0}")]
@@ -115,8 +118,8 @@ impl StressProblem {
         (loads.iter().all(is_open) && !can_wait).then(|| {
             format!(
                 "This budget exceeds the capacity: when {}, it gets \
-                 {} times the load that it can serve. No timeout or retry serves the excess; settings can only \
-                 keep it from causing a collapse. Add capacity, or lower --strength.",
+                 {} times the load that it can serve. No timeout or retry serves the excess; \
+                 settings can only keep it from causing a collapse. Add capacity, or lower --strength.",
                 self.space.clause(&[Fault::full(site)]),
                 compact((10.0 * pressure).round() / 10.0)
             )

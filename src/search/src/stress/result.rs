@@ -103,7 +103,8 @@ impl StressResult {
             format!("Some faults harm {subject}.")
         } else if *harmful > 0 {
             format!(
-                "Inconclusive for {subject}: {harmful} of {tried} faults did harm on one seed, but not on fresh seeds."
+                "Inconclusive for {subject}: {harmful} of {tried} faults did harm on one seed, \
+                 but not on fresh seeds."
             )
         } else {
             format!("{subject} survives the {} tried.", counted(*tried, "fault"))

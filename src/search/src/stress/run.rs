@@ -259,14 +259,22 @@ fn notes(
     }
     let length = time_text(scenario.run.duration.saturating_sub(scenario.run.warmup).as_secs_f64());
     notes.push(if probe.watched.is_empty() {
-        let cause = if scenario.slos.is_empty() { "The scenario has no [[slo]]" } else { "No SLO is left" };
+        let has_none = scenario.slos.is_empty();
+        let cause = if has_none { "The scenario has no [[slo]]" } else { "No SLO is left" };
         let share = percent(ERROR_RATE_MAX);
-        format!("{cause}, so a fault does harm if it fails {share} of the requests in a run of {length}.")
+        format!(
+            "{cause}, so a fault does harm if it fails {share} of the requests in a run of \
+             {length}."
+        )
     } else {
         format!("The SLOs are judged over a run of {length}.")
     });
     if !probe.can_detect_collapse() {
-        notes.push("A collapse cannot be detected: less than one request a second succeeds at the end of a run without faults.".to_owned());
+        notes.push(
+            "A collapse cannot be detected: less than one request a second succeeds at the \
+             end of a run without faults."
+                .to_owned(),
+        );
     }
     if let (collapsed @ 1.., seeds) = probe.collapsed_without_faults() {
         notes.push(format!(

@@ -7,7 +7,7 @@ use hms_machine::Seed;
 use hms_study::paired_comparison::LEVEL;
 use serde::{Deserialize, Serialize};
 
-use super::figures::{Figures, harm};
+use super::figures::{Figures, harm, harm_margin};
 use super::problem::TuningProblem;
 use super::rating::FAULT_SEEDS;
 use super::result::percent;
@@ -65,8 +65,11 @@ impl StressTest {
                  your settings. Add those that can happen to you to the scenario."
             )
         } else {
+            let list =
+                if self.cases.is_empty() { "" } else { " These were suspected during the search:" };
             format!(
-                "Stress test with {tried} other faults: none was found under which the changes are clearly worse than your settings."
+                "Stress test with {tried} other faults: none was found under which the changes are \
+                 clearly worse than your settings.{list}"
             )
         }
     }
@@ -82,10 +85,12 @@ impl StressCase {
     pub fn sentence(&self) -> String {
         let before = percent(self.baseline);
         let after = self.optimized.map_or("a trial fails".to_owned(), percent);
-        let verdict = match (self.is_worse, self.was_added) {
-            (true, _) => "Worse:",
-            (false, true) => "Guarded against:",
-            (false, false) => "Suspected, but not confirmed:",
+        let verdict = if self.is_worse {
+            "Worse:"
+        } else if self.rise() > harm_margin(self.baseline) {
+            "Inconclusive:"
+        } else {
+            "Not worse:"
         };
         format!("{verdict} when {}, the error rate is {before} → {after}.", self.faults)
     }

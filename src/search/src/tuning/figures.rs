@@ -202,10 +202,14 @@ impl Constraint {
     }
 }
 
-/// By how much a candidate's error rate is higher than the baseline's. A tenth more, plus one
-/// request in 1,000, counts as equal.
+/// By how much a candidate's error rate exceeds the baseline's and its [`harm_margin`].
 pub(super) fn harm(baseline: &Figures, candidate: &Figures) -> f64 {
-    (candidate.error_rate - 1.1 * baseline.error_rate - 1e-3).max(0.0)
+    (candidate.error_rate - baseline.error_rate - harm_margin(baseline.error_rate)).max(0.0)
+}
+
+/// The rise of an error rate that counts as none: a tenth, plus one request in 1,000.
+pub(super) fn harm_margin(error_rate: f64) -> f64 {
+    0.1 * error_rate + 1e-3
 }
 
 /// Rates candidates. The unit is the baseline's loss on all search seeds, so a few seeds with

@@ -20,9 +20,9 @@
 //! | `recommendation` | the result for an export, and the verdict on what that writes |
 //! | `testbed` | genes and trials for the optimizers of the benchmark |
 //!
-//! **Contract.** The result depends on the scenario, the baseline, the seed, the number of trials
-//! and the program. It does not depend on threads or interruptions. Only a time limit makes it
-//! depend on the machine.
+//! **Contract.** The result depends on the scenario, the baseline, the seed, the number of trials,
+//! the stress test, a warm start and the program. It does not depend on threads, workers or
+//! interruptions. Only a time limit makes it depend on the machine.
 
 mod attack;
 mod blame;

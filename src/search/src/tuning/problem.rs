@@ -79,7 +79,8 @@ pub enum TuningError {
     TrialFailed(String),
     /// The other machines cannot run the trials.
     #[error(
-        "{0}\nRepeat the command to go on from the finished trials; add --resume if --out names their folder."
+        "{0}\nRepeat the command to go on from the finished trials; add --resume if --out names \
+         their folder."
     )]
     Workers(String),
     /// The folder cannot be used, or the search was stopped.

@@ -413,7 +413,11 @@ pub fn time_text(seconds: f64) -> String {
 }
 
 pub(super) fn share_text(share: f64) -> String {
-    if share < 0.005 { "safeguard".to_owned() } else { format!("{:.0} %", 100.0 * share) }
+    match share {
+        ..0.001 => "safeguard".to_owned(),
+        0.001..0.005 => "< 1 %".to_owned(),
+        _ => format!("{:.0} %", 100.0 * share),
+    }
 }
 
 fn two_decimals(value: f64) -> String {

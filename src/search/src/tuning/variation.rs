@@ -1,7 +1,7 @@
 //! Makes new candidates from old ones: mutation and crossover of lists of changes.
 //!
 //! New changes go mostly to the genes that can cure the failures of the best candidate, and have
-//! not been tried in vain. Timeouts stay above the usual response time.
+//! not failed to help before. Timeouts stay above the usual response times.
 
 use std::collections::BTreeMap;
 
@@ -238,8 +238,8 @@ impl<'a> Variation<'a> {
     }
 }
 
-/// How often each value of a gene is drawn. A timeout below the tail of the response times fails healthy
-/// calls, and one far above it hardly acts.
+/// How often each value of a gene is drawn. A timeout below the tail of the response times fails
+/// healthy calls, and one far above it hardly acts.
 fn value_weights(gene: &Gene, calm: Option<&Reading>) -> Vec<f64> {
     let (Values::Timeouts, Some(calm)) = (gene.setting.values, calm) else {
         return vec![1.0; gene.values.len()];
