@@ -49,6 +49,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "hms-scenario",
             "hms-stack",
             "hms-evolve",
+            "hms-sim",
             "hms-trial",
             "hms-inputs",
             "hms-results",

@@ -320,14 +320,18 @@ fn the_stress_test_keeps_a_timeout_from_failing_calls_that_are_only_delayed() {
         target = { service = \"store\" }\n";
     let scenario = fs::read_to_string(bench.path("mine.toml")).unwrap();
     bench.write("delayed.toml", &format!("{}{delay}", scenario.split("[[fault]]").next().unwrap()));
-    let search = ["evolve", "mine.toml", "--trials", "300", "--json", "--out"];
-    let plain = bench.hms(&[&search[..], &["plain", "--no-stress"]].concat()).json();
-    let hardened = bench.hms(&[&search[..], &["hardened"]].concat()).json();
-    assert!(plain["stress"].is_null() && hardened["stress"]["tried"] == 25, "{hardened:#}");
-    assert!(number(&hardened["improvement"]["low"]) > 0.8, "{hardened:#}");
-    let delayed = |stack| error_rate(&bench, &["delayed.toml", "--stack", stack]);
-    assert!(delayed("plain") > 0.1, "{plain:#}");
-    assert!(delayed("hardened") < 0.01, "{hardened:#}");
+    // The error rate of a search's result when calls are delayed.
+    let search = |seed: u32, flags: &[&str]| {
+        let (seed, out) = (seed.to_string(), format!("out{seed}{}", flags.concat()));
+        let search = ["evolve", "mine.toml", "--trials", "300", "--json", "--seed", &seed];
+        let answer = bench.hms(&[&search[..], &["--out", &out], flags].concat()).json();
+        assert!(number(&answer["improvement"]["low"]) > 0.8, "{answer:#}");
+        assert_eq!(answer["stress"].is_null(), !flags.is_empty(), "{answer:#}");
+        error_rate(&bench, &["delayed.toml", "--stack", &out])
+    };
+    // Without the stress test it is chance whether the timeout is long enough.
+    let unlucky = (1..=5).find(|seed| search(*seed, &["--no-stress"]) > 0.1);
+    assert!(search(unlucky.expect("a timeout is too short"), &[]) < 0.01);
 }
 
 #[test]

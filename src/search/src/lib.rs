@@ -36,6 +36,7 @@ mod storage;
 pub mod stress;
 mod study;
 pub mod tuning;
+mod units;
 mod verdict;
 
 #[cfg(test)]

@@ -86,6 +86,12 @@ impl Reading {
         &self.values[..DEFINITIONS.len()]
     }
 
+    /// Failed requests of clients / requests.
+    pub(crate) fn error_rate(&self) -> f64 {
+        let position = DEFINITIONS.iter().position(|one| one.name == "client_loss");
+        self.values[position.expect("the objective is defined")].unwrap_or(0.0)
+    }
+
     /// The requests of clients that succeeded in the [`LATE_WINDOW`].
     pub(crate) fn late_goodput(&self) -> f64 {
         self.values[DEFINITIONS.len()].unwrap_or(0.0)

@@ -10,7 +10,6 @@ use super::faults::{FaultSpace, Faults};
 use super::problem::StressError;
 use crate::evaluation::Evaluator;
 use crate::evaluation::reading::Reading;
-use crate::tuning::Figures;
 
 /// A run has collapsed if it ends with less than this share of the usual successful requests.
 const GOODPUT_MIN: f64 = 0.5;
@@ -93,7 +92,7 @@ impl<'a> Probe<'a> {
 
     /// The mean error rate without faults.
     pub(super) fn usual_error_rate(&self) -> f64 {
-        self.calm.values().map(error_rate).sum::<f64>() / self.calm.len() as f64
+        self.calm.values().map(Reading::error_rate).sum::<f64>() / self.calm.len() as f64
     }
 
     /// Whether enough requests succeed at the end of a run to detect a collapse.
@@ -170,7 +169,7 @@ impl<'a> Probe<'a> {
             |at: &usize| reading.slos()[*at].is_some_and(|value| !slos[*at].goal.kept(value));
         let missed: Vec<usize> = self.watched.iter().copied().filter(is_missed).collect();
         let misses_objective = if self.watched.is_empty() {
-            error_rate(reading) > error_rate(calm) + ERROR_RATE_MAX
+            reading.error_rate() > calm.error_rate() + ERROR_RATE_MAX
         } else {
             !missed.is_empty()
         };
@@ -178,10 +177,6 @@ impl<'a> Probe<'a> {
         // A run that collapses anyway says nothing about the faults.
         let can_judge = self.can_detect_collapse() && !self.has_collapsed(calm);
         let goodput = if can_judge { reading.late_goodput() / usual } else { 1.0 };
-        Damage { error_rate: error_rate(reading), goodput, missed, misses_objective }
+        Damage { error_rate: reading.error_rate(), goodput, missed, misses_objective }
     }
-}
-
-fn error_rate(reading: &Reading) -> f64 {
-    Figures::of(reading.objectives()).error_rate
 }

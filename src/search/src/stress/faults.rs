@@ -10,7 +10,7 @@ use hms_scenario::model::Scenario;
 use toml::{Table, Value};
 
 use crate::analysis::alterations::{scale_load, table};
-use crate::tuning::{percent, time_text};
+use crate::units::{percent, time_text};
 
 /// Strength and duration are multiples of the budget's divided by this.
 pub(crate) const LEVELS: u8 = 20;

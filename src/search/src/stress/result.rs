@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::boundary::Boundary;
 use super::damage::Effect;
 use super::faults::{Budget, Faults};
-use crate::tuning::{percent, time_text};
+use crate::units::{percent, time_text};
 
 /// Small faults that a stack does not survive.
 #[derive(Clone, Debug)]

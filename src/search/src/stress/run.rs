@@ -14,7 +14,7 @@ use super::problem::{StressError, StressProblem};
 use super::result::{Find, StressResult};
 use super::shrink::shrink;
 use crate::evaluation::{Combination, Evaluator, NamedScenario};
-use crate::tuning::{percent, time_text};
+use crate::units::{percent, time_text};
 
 /// Seeds on which faults are explored and shrunk, and fresh seeds on which the finds are confirmed.
 const SEARCH_SEEDS: usize = 3;

@@ -10,13 +10,13 @@ use serde::{Deserialize, Serialize};
 use super::figures::{Figures, harm, harm_margin};
 use super::problem::TuningProblem;
 use super::rating::FAULT_SEEDS;
-use super::result::percent;
 use super::space::Changes;
 use super::trials::{BASELINE, Trials};
 use super::verdict::FLIPS;
 use crate::evaluation::Stopped;
 use crate::stress::exploration::Exploration;
 use crate::stress::faults::{Faults, Site};
+use crate::units::percent;
 
 /// The most severe faults of a search, which run more seeds.
 pub(super) const SUSPECTS: usize = 4;

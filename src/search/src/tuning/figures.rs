@@ -58,7 +58,7 @@ pub struct Figures {
 
 impl Figures {
     /// Reads them from the objectives of a trial, which are in the order of [`DEFINITIONS`].
-    pub(crate) fn of(objectives: &[Option<f64>]) -> Figures {
+    pub(super) fn of(objectives: &[Option<f64>]) -> Figures {
         let value = |name: &str| {
             let place = DEFINITIONS
                 .iter()

@@ -45,6 +45,7 @@ mod trials;
 mod variation;
 mod verdict;
 
+pub use crate::units::{percent, time_text};
 pub use attack::{StressCase, StressTest};
 pub use catalog::Setting;
 pub use conditions::Condition;
@@ -52,7 +53,7 @@ pub use figures::{Constraint, Figures, Objective};
 pub use problem::{TuningError, TuningProblem};
 pub use recommendation::{NoRecommendation, Recommendation, Verdict};
 pub use report::{CANDIDATE, RESULT_FILE, WORST_FAULTS};
-pub use result::{Change, Row, TuningResult, percent, time_text};
+pub use result::{Change, Row, TuningResult};
 pub use run::{Phase, TuningOptions, TuningProgress, tune};
 pub use search::{SearchEnd, Step};
 pub use space::Gene;

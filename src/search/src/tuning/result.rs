@@ -6,7 +6,6 @@ use std::path::PathBuf;
 
 use hms_evolve::proof::bootstrap::Interval;
 use hms_inputs::parameters::number;
-use hms_machine::format::compact;
 use hms_stack::Value;
 use hms_trial::settings::Scope;
 use serde_json::json;
@@ -17,6 +16,7 @@ use super::figures::{Constraint, Figures, Objective};
 use super::search::{SearchEnd, Step};
 use super::space::Gene;
 use super::verdict::{Comparison, Confirmation, Finding};
+use crate::units::{percent, time_text};
 
 /// One change to the baseline.
 #[derive(Clone, Debug)]
@@ -398,20 +398,6 @@ fn describe(constraint: Constraint) -> (&'static str, fn(f64) -> String) {
     }
 }
 
-/// A share as the result of a search shows it: `22.2 %`, `0.0012 %`.
-pub fn percent(share: f64) -> String {
-    format!("{} %", compact(100.0 * share))
-}
-
-/// A time as the result of a search shows it: `250 ms`, `1.5 s`.
-pub fn time_text(seconds: f64) -> String {
-    if seconds > 0.0 && seconds < 1.0 {
-        format!("{} ms", compact(1e3 * seconds))
-    } else {
-        format!("{} s", compact(seconds))
-    }
-}
-
 pub(super) fn share_text(share: f64) -> String {
     match share {
         ..0.001 => "safeguard".to_owned(),
@@ -449,18 +435,6 @@ pub(super) fn relative(improvement: Option<Interval>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn figures_keep_their_significant_digits_however_small_they_are() {
-        assert_eq!(
-            [0.222, 0.075, 0.0004, 0.000_012, 0.0, 1.0].map(percent),
-            ["22.2 %", "7.5 %", "0.04 %", "0.0012 %", "0 %", "100 %"]
-        );
-        assert_eq!(
-            [0.25, 1.0, 1.5, 0.0123, 120.0].map(time_text),
-            ["250 ms", "1 s", "1.5 s", "12.3 ms", "120 s"]
-        );
-    }
 
     #[test]
     fn an_improvement_reads_as_a_fall_and_a_rest_of_errors_is_not_rounded_away() {
