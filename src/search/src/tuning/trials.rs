@@ -80,18 +80,27 @@ impl<'a> Trials<'a> {
                 }
             }
         }
-        let (mut places, mut runs) = (Vec::new(), Vec::new());
-        for (key, seeds) in &missing {
-            match self.inputs(&key.0, &key.1) {
-                Ok(inputs) => {
-                    places.extend(seeds.iter().map(|seed| (key, *seed)));
-                    runs.extend(seeds.iter().map(|seed| inputs.with_seed(*seed)));
+        let keys: Vec<&(Changes, Case)> = missing.keys().collect();
+        self.prepare_cases(keys.iter().map(|(_, case)| case))?;
+        let (cases, space) = (&self.cases, &self.problem.space);
+        let inputs = self.evaluator.each(&keys, |(changes, case)| {
+            let baseline = cases[case].as_ref().map_err(Clone::clone);
+            Ok(baseline.map(|baseline| baseline.with_stack(space.apply(changes))))
+        })?;
+        let mut runs = Vec::new();
+        for ((key, seeds), inputs) in missing.iter().zip(inputs) {
+            for &seed in seeds {
+                match &inputs {
+                    Ok(inputs) => runs.push((self.cost(key, seed), key, inputs.with_seed(seed))),
+                    Err(why) => self.store(key, seed, Err(why.clone())),
                 }
-                Err(why) => seeds.iter().for_each(|seed| self.store(key, *seed, Err(why.clone()))),
             }
         }
-        for ((key, seed), reading) in places.into_iter().zip(self.evaluator.read(&runs)?) {
-            self.store(key, seed, reading);
+        // The other threads would wait for a long trial that begins last.
+        runs.sort_by(|one, other| other.0.total_cmp(&one.0));
+        let (keys, runs): (Vec<_>, Vec<_>) = runs.into_iter().map(|run| (run.1, run.2)).unzip();
+        for ((key, run), reading) in keys.into_iter().zip(&runs).zip(self.evaluator.read(&runs)?) {
+            self.store(key, run.seed(), reading);
         }
         self.count += runs.len() as u64;
         Ok(())
@@ -101,15 +110,32 @@ impl<'a> Trials<'a> {
         self.known.entry(key.clone()).or_default().insert(seed, reading);
     }
 
-    fn inputs(&mut self, changes: &Changes, case: &Case) -> Result<Inputs, String> {
-        let problem = self.problem;
-        let inputs = self.cases.entry(case.clone()).or_insert_with(|| match case {
-            Case::Condition(condition) => Ok(problem.conditions[condition].clone()),
-            Case::Faults(faults) => {
-                problem.faults.inputs(faults, 1.0).map_err(|why| why.to_string())
-            }
-        });
-        Ok(inputs.as_ref().map_err(Clone::clone)?.with_stack(problem.space.apply(changes)))
+    /// Makes the baseline's inputs for those of the cases that are new.
+    fn prepare_cases<'c>(&mut self, cases: impl Iterator<Item = &'c Case>) -> Result<(), Stopped> {
+        let new: BTreeSet<&Case> = cases.filter(|case| !self.cases.contains_key(case)).collect();
+        let (new, problem) = (Vec::from_iter(new), self.problem);
+        let inputs = self.evaluator.each(&new, |case| {
+            Ok(match case {
+                Case::Condition(condition) => Ok(problem.conditions[condition].clone()),
+                Case::Faults(faults) => {
+                    problem.faults.inputs(faults, 1.0).map_err(|why| why.to_string())
+                }
+            })
+        })?;
+        self.cases.extend(new.into_iter().cloned().zip(inputs));
+        Ok(())
+    }
+
+    /// A guess at how long a trial takes, for comparisons only. Failures cause retries, so it grows
+    /// with the candidate's error rate so far and with the baseline's on this seed. What is not
+    /// known counts as the worst.
+    fn cost(&self, (changes, case): &(Changes, Case), seed: Seed) -> f64 {
+        let own = self.readings(changes, Condition::Scenario);
+        let own = own.iter().map(|reading| reading.error_rate()).reduce(f64::max);
+        let baseline = self.known.get(&(BASELINE.clone(), case.clone()));
+        let baseline =
+            baseline.and_then(|known| Some(known.get(&seed)?.as_ref().ok()?.error_rate()));
+        (own.unwrap_or(1.0) + 0.01) * (baseline.unwrap_or(1.0) + 0.01)
     }
 
     /// The figures of a candidate on seeds of a case that it has run, or why one of the trials
