@@ -258,7 +258,7 @@ pub(crate) enum Task {
     /// The stack handles news of an agent.
     Agent { agent: AgentId, event: AgentEvent },
     /// The stack asks its host for readings.
-    Measure { asked: Instant },
+    Measure,
     /// The stack used more time than the fixed cost.
     Overhead,
     /// An agent works on a request.

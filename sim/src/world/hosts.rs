@@ -479,7 +479,7 @@ impl<M: Machine> World<M> {
                 | Task::Timeout
                 | Task::Persisted { .. }
                 | Task::Agent { .. }
-                | Task::Measure { .. }
+                | Task::Measure
                 | Task::Overhead => {
                     self.run_stack_task(node, task, kernel);
                 }

@@ -70,7 +70,7 @@ impl<M: Machine> World<M> {
             Task::Agent { agent, event } => {
                 self.feed_input(node, Input::Agent { agent, event }, kernel)
             }
-            Task::Measure { asked } => self.measured(node, asked, kernel),
+            Task::Measure => self.measured(node, kernel),
             Task::Overhead | Task::Job(_) | Task::Replay { .. } => {}
         }
     }

@@ -1,7 +1,7 @@
 //! Readings: what a host and its agents report about themselves when their node asks.
 //!
-//! The question is a small piece of work on the host's processor, so a slow or crowded processor
-//! shows in how long the response takes. Everything in it is what an operating system can tell
+//! The question is a small piece of work on the host's processor, so a crowded processor delays the
+//! response, and a slow one also shows in its CPU time. Everything in it is what an operating system can tell
 //! without knowing of faults: counters, sizes, states of processes.
 
 use std::sync::Arc;
@@ -25,7 +25,7 @@ impl<M: Machine> World<M> {
         let now = kernel.now();
         match &mut self.nodes[node.index()].host {
             Some(host) => {
-                host.cpu.submit(now, Task::Measure { asked: now }, MEASURE, Class::Stack);
+                host.cpu.submit(now, Task::Measure, MEASURE, Class::Stack);
                 self.rearm_cpu(node, kernel);
             }
             // An ingress node has no hardware to ask.
@@ -35,12 +35,12 @@ impl<M: Machine> World<M> {
 
     /// The processor has done the work of the question.
     #[inline(never)]
-    pub(super) fn measured(&mut self, node: NodeId, asked: Instant, kernel: &mut Kernel) {
-        let reading = self.reading(node, kernel.now(), asked);
+    pub(super) fn measured(&mut self, node: NodeId, kernel: &mut Kernel) {
+        let reading = self.reading(node, kernel.now());
         self.feed_input(node, Input::Measured(Arc::new(reading)), kernel);
     }
 
-    fn reading(&mut self, node: NodeId, now: Instant, asked: Instant) -> Reading {
+    fn reading(&mut self, node: NodeId, now: Instant) -> Reading {
         let speed = self.scenario.cluster.hosts[node.index()].speed;
         let count = self.host(node).instances.len();
         let mut agents = Vec::with_capacity(count);
@@ -69,7 +69,7 @@ impl<M: Machine> World<M> {
         let host = self.host(node);
         let counters = host.disk.counters();
         Reading {
-            cpu_elapsed: now - asked,
+            cpu_elapsed: host.cpu.time_for(MEASURE),
             cpu_expected: MEASURE.mul_f64(1.0 / speed),
             memory_used: host.memory.used(now),
             memory_capacity: host.memory.capacity(),

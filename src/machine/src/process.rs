@@ -180,7 +180,8 @@ pub struct Replication {
 /// the agent's or host's start.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Reading {
-    /// Response time of a piece of work on the processor, queueing included.
+    /// Time that a piece of work has taken on the processor. The simulator leaves out its wait for a
+    /// core, so that a busy host does not look slow.
     pub cpu_elapsed: Duration,
     /// Time that this work takes on an idle core of the host's nominal speed.
     pub cpu_expected: Duration,

@@ -38,6 +38,8 @@ const NEVER: u64 = u64::MAX;
 pub struct Cpu<T> {
     cores: usize,
     speed: f64,
+    /// What faults leave of the speed.
+    share: f64,
     quantum: u64,
     rate: Rate,
     /// The latest instant that was handed in.
@@ -100,6 +102,7 @@ impl<T> Cpu<T> {
         Cpu {
             cores: cores as usize,
             speed,
+            share: 1.0,
             quantum: quantum.as_nanos(),
             rate: Rate::new(speed),
             now: 0,
@@ -178,8 +181,14 @@ impl<T> Cpu<T> {
     pub fn set_speed(&mut self, now: Instant, share: f64) {
         self.settle(now);
         self.charge();
+        self.share = share;
         self.rate = Rate::new(self.speed * share);
         self.reckon();
+    }
+
+    /// The time for which a task with this demand occupies a core at the present speed.
+    pub fn time_for(&self, demand: Duration) -> Duration {
+        demand.mul_f64(1.0 / (self.speed * self.share))
     }
 
     /// Stop-the-world: nothing runs, nothing is lost, slices keep what is left of them. Does

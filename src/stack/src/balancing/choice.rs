@@ -75,6 +75,9 @@ parameters! {
         discovery: bool = switch(true),
             "Leaves out replicas that the caller's node knows not to be ready; off: the caller \
              has a fixed list of replicas (HAProxy, nginx).";
+        spill: bool = switch(true),
+            "Replicas on degraded hosts get calls again while calls are shed or time out; off: \
+             the healthy ones get all calls, even if they cannot serve them.";
         retry_target: RetryTarget = choice(RetryTarget::NAMES, RetryTarget::Other.name()),
             "Where a retry goes: to another replica than the last attempt, if there is one \
              (HAProxy: `option redispatch 1`); to an untried one, if there is one (Istio); only \

@@ -9,7 +9,7 @@ use crate::balancing::{ActiveChecks, Connections, Outliers, Pass, PassiveChecks}
 use crate::breaker::{self, BreakerConfiguration, BreakerKey, Chain, Origins};
 use crate::configuration::Configuration;
 use crate::overload::{
-    Attempt, Bulkhead, Hedger, Limiter, RateLimit, RetryBudget, Throttle, ThrottleConfiguration,
+    Attempt, Bulkhead, Hedger, Limiter, Pressure, RateLimit, RetryBudget, Throttle, ThrottleConfiguration,
     Ticket,
 };
 
@@ -21,6 +21,9 @@ pub(super) struct Callee {
     bulkhead: Bulkhead,
     limiter: Limiter,
     pub(super) budget: RetryBudget,
+    pub(super) pressure: Pressure,
+    /// Whether its replicas turn away what they cannot serve in time.
+    pub(super) sheds: bool,
     pub(super) hedger: Hedger,
     pub(super) outliers: Outliers,
     pub(super) active: ActiveChecks,
@@ -178,6 +181,8 @@ impl Callee {
             bulkhead: Bulkhead::at_caller(&configuration.bulkhead),
             limiter: Limiter::new(configuration.concurrency),
             budget: RetryBudget::new(configuration.retry_budget),
+            pressure: Pressure::default(),
+            sheds: false,
             hedger: Hedger::new(configuration.hedge),
             outliers: Outliers::new(configuration.outlier, replicas, now),
             active: ActiveChecks::new(configuration.active_check, replicas, now),
@@ -216,6 +221,14 @@ impl Callee {
             return Err(Reason::Concurrency);
         };
         Ok(Permit { bulkhead, limiter })
+    }
+
+    /// The budget's permission to try again after an attempt that ended with `ending`.
+    pub(super) fn pay_for_retry(&mut self, ending: CallOutcome, now: Instant) -> Option<Attempt> {
+        if self.sheds && self.pressure.refuses_since(now).is_none() {
+            self.budget.rule_out_overload();
+        }
+        self.budget.retry(ending, now)
     }
 
     /// Whether a call goes out although all replicas are behind breakers: all do while the service

@@ -110,9 +110,16 @@ impl Node {
             }
             StackMessage::Relieve { agent } => {
                 cx.charge(Component::Supervisor);
-                if self.recovery.serves(agent) && self.assignments.node_of(agent) == self.id {
+                let is_here = self.assignments.node_of(agent) == self.id;
+                if is_here && self.recovery.serves(agent) {
                     cx.send(from, StackMessage::Relieved { agent });
+                } else if is_here && self.configuration.placement.cancel {
+                    cx.send(from, StackMessage::StillStarting { agent });
                 }
+            }
+            StackMessage::StillStarting { agent } => {
+                cx.charge(Component::Supervisor);
+                self.cancel_move(agent, from, cx);
             }
             StackMessage::Relieved { agent } => {
                 cx.charge(Component::Supervisor);

@@ -146,6 +146,11 @@ pub enum StackMessage {
         /// Whether the replica takes requests.
         ok: bool,
     },
+    /// The response to `Relieve` while the replacement is not ready.
+    StillStarting {
+        /// The agent.
+        agent: AgentId,
+    },
 }
 
 /// The content of a heartbeat.
@@ -198,6 +203,7 @@ impl Message for StackMessage {
                 StackMessage::Vote { .. } => Bytes(1 + 8 + 1),
                 StackMessage::Move { .. }
                 | StackMessage::Relieve { .. }
+                | StackMessage::StillStarting { .. }
                 | StackMessage::Relieved { .. } => Bytes(1 + 4),
                 StackMessage::Report { .. } => Bytes(1 + 4 + 1),
                 StackMessage::Endpoints { ready, .. } => {
@@ -245,6 +251,7 @@ impl Message for StackMessage {
             | StackMessage::Copied { .. }
             | StackMessage::Move { .. }
             | StackMessage::Relieve { .. }
+            | StackMessage::StillStarting { .. }
             | StackMessage::Relieved { .. } => Component::Supervisor,
         }
     }

@@ -25,6 +25,7 @@
 //! | [`inspection`] | what a node shows to those who look at it |
 //! | [`reactions`] | reactions to the findings of the checks |
 //! | [`recovery`] | lifecycles, supervision trees, ladder, guard, gate for starts |
+//! | [`start_times`] | what a restart or a move costs |
 //! | [`state`] | checkpoints and shipped copies |
 //! | [`cluster`] | leadership, placement, the guard for the cluster |
 //! | [`coordination`] | the voters: one of them, the leader, and everybody else |
@@ -70,6 +71,7 @@ mod recovery;
 mod requests;
 mod scaling;
 mod serving;
+mod start_times;
 mod state;
 mod statement;
 mod watch;
@@ -142,8 +144,6 @@ pub struct Node {
     recovery_at: Option<Instant>,
     /// The status that this node reported last.
     last_statement: Statement,
-    /// When this node last kept agents that it was ordered to give away.
-    kept_at: Option<Instant>,
     /// Agents that keep working here until their replacements are ready.
     leaving: Leaving,
     /// When the cluster is next compared with what the operator wants.
@@ -173,7 +173,7 @@ impl Machine for Node {
             impairment: None,
             recovery: Recovery::new(&directory, node),
             states: States::default(),
-            cluster: Cluster::new(node, &configuration, now),
+            cluster: Cluster::new(node, &configuration, &directory, now),
             coordination,
             changes: Changes::new(&configuration, &records),
             calls: Callers::new(&configuration, &directory, node, now),
@@ -185,10 +185,9 @@ impl Machine for Node {
             check_responder: CheckResponder::default(),
             last_statement: Statement::default(),
             recovery_at: None,
-            kept_at: None,
             leaving: Leaving::default(),
             scaling: Scaling::default(),
-            reconcile_at: (configuration.placement.move_back || !directory.changes().is_empty())
+            reconcile_at: ((configuration.placement.move_back && configuration.placement.enabled) || !directory.changes().is_empty())
                 .then_some(now),
             directory,
             deadlines: Deadlines::default(),
@@ -339,6 +338,7 @@ impl Node {
             assignments,
             states,
             health_checks,
+            cluster,
             id,
             ..
         } = self;
@@ -364,6 +364,7 @@ impl Node {
                 replicas(service).any(|agent| peers.standing(*agent) != Standing::Out)
             },
             checkpoint: &|agent| states.checkpoint(agent),
+            start_times: &cluster.start_times,
             runs,
             is_first_boot,
             disk: &|| health_checks.disk(),
@@ -501,6 +502,7 @@ impl Node {
     /// Runs a round of health checks.
     fn run_health_checks(&mut self, cx: &mut Cx<'_>) {
         let mut findings = Vec::new();
+        self.cluster.start_times.observe(&self.peers, cx.now);
         let leads = self.cluster.leads();
         let Node { health_checks, requests, configuration, directory, peers, assignments, .. } =
             self;
@@ -513,7 +515,7 @@ impl Node {
         health_checks.on_timeout(
             configuration,
             directory,
-            |agent| requests.evidence(agent, now),
+            |agent| requests.evidence(agent, &configuration.checks, now),
             &mut findings,
             cx,
         );

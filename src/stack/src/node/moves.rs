@@ -25,7 +25,7 @@ use crate::health::swim::Facts;
 /// An order that is older than this may have been carried out on the new node already: hardly any
 /// agent starts faster.
 const RECLAIM_WITHIN: Duration = Duration::from_millis(400);
-/// After a node has kept its agents, it obeys every order for this long: a leader that repeats the
+/// After a node has kept an agent, it obeys every order about it for this long: a leader that repeats the
 /// order has its reasons.
 const RECLAIM_AGAIN: Duration = Duration::from_secs(30);
 /// The new node is asked again after this, a small part of the time that agents take to start.
@@ -35,7 +35,11 @@ type Cx<'a> = Context<'a, StackMessage>;
 
 /// Agents that keep working until their replacement is ready.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Leaving(BTreeMap<AgentId, Wait>);
+pub(super) struct Leaving {
+    waits: BTreeMap<AgentId, Wait>,
+    /// When this node last kept each agent that it was ordered to give away.
+    kept_at: BTreeMap<AgentId, Instant>,
+}
 
 #[derive(Clone, Copy, Debug)]
 struct Wait {
@@ -47,7 +51,7 @@ struct Wait {
 
 impl Leaving {
     pub(super) fn deadline(&self) -> Option<Instant> {
-        self.0.values().map(|wait| wait.ask_at).min()
+        self.waits.values().map(|wait| wait.ask_at).min()
     }
 }
 
@@ -89,31 +93,61 @@ impl Node {
                     && !self.is_return(*agent, merged.node_of(*agent))
             })
             .collect();
-        let insisted = self.kept_at.is_some_and(|at| cx.now.saturating_since(at) < RECLAIM_AGAIN);
-        if gone.is_empty() || insisted || merged.membership(self.id) != Membership::Member {
+        self.reclaim(gone, merged, Some(from), cx) && self.coordination.is_some()
+    }
+
+    /// The new node of a leaving agent reports that the replacement is still starting. The move is
+    /// cancelled unless it was planned, or the replacement may have fenced this process off.
+    pub(super) fn cancel_move(&mut self, agent: AgentId, by: NodeId, cx: &mut Cx<'_>) {
+        let is_needless = self.leaving.waits.contains_key(&agent)
+            && self.assignments.node_of(agent) == by
+            && self.recovery.serves(agent)
+            && !self.is_stateful(agent)
+            && !self.is_return(agent, by);
+        if is_needless {
+            let (assignments, leader) = (self.assignments.clone(), self.cluster.leader(cx.now));
+            self.reclaim(vec![agent], assignments, leader, cx);
+        }
+    }
+
+    /// Moves agents back to this node, or asks the `leader` for it where voters agree on moves.
+    /// `assignments` has them elsewhere. False if this node has to let them go.
+    fn reclaim(
+        &mut self,
+        agents: Vec<AgentId>,
+        mut assignments: Assignments,
+        leader: Option<NodeId>,
+        cx: &mut Cx<'_>,
+    ) -> bool {
+        let is_recent = |at: &Instant| cx.now.saturating_since(*at) < RECLAIM_AGAIN;
+        self.leaving.kept_at.retain(|_, at| is_recent(at));
+        let insisted = agents.iter().any(|agent| self.leaving.kept_at.contains_key(agent));
+        if agents.is_empty() || insisted || assignments.membership(self.id) != Membership::Member {
             return false;
         }
-        self.kept_at = Some(cx.now);
+        self.leaving.kept_at.extend(agents.iter().map(|agent| (*agent, cx.now)));
         if self.coordination.is_some() {
-            gone.iter().for_each(|agent| {
-                cx.send(
-                    from,
-                    StackMessage::TakeBack { agent: *agent, epoch: merged.epoch_of(*agent) },
-                )
-            });
+            for agent in agents {
+                let epoch = assignments.epoch_of(agent);
+                match leader {
+                    Some(leader) if leader == self.id => self.take_back(agent, epoch, leader, cx),
+                    Some(leader) => cx.send(leader, StackMessage::TakeBack { agent, epoch }),
+                    None => _ = self.leaving.kept_at.remove(&agent),
+                }
+            }
             return true;
         }
-        for agent in &gone {
-            merged.move_to(*agent, self.id);
+        for agent in &agents {
+            assignments.move_to(*agent, self.id);
             cx.record(Record::Moved { agent: *agent, to: self.id });
             cx.record(Record::RecoveryWithdrawn(*agent));
         }
-        let before = std::mem::replace(&mut self.assignments, merged);
+        let before = std::mem::replace(&mut self.assignments, assignments);
         let changed: Vec<_> = before.differences(&self.assignments);
         self.announce(cx);
-        gone.into_iter().for_each(|agent| self.replicate(agent, cx));
+        agents.into_iter().for_each(|agent| self.replicate(agent, cx));
         self.carry_out_moves(changed, &before, cx);
-        false
+        true
     }
 
     /// Whether a move brings an agent back to its own host. That says nothing against the host that
@@ -182,7 +216,7 @@ impl Node {
                     self.recovery.refer(agent, cx.now);
                 }
             } else if node == self.id && here {
-                if self.leaving.0.remove(&agent).is_some() && self.is_stateful(agent) {
+                if self.leaving.waits.remove(&agent).is_some() && self.is_stateful(agent) {
                     // Its replacement may have acknowledged entries that are missing here, so the
                     // agent is restarted from the state replicas.
                     self.dismiss(agent, cx);
@@ -191,9 +225,9 @@ impl Node {
                 }
             } else if here && self.may_stay(agent) {
                 let until = cx.now.saturating_add(self.configuration.placement.give_up);
-                self.leaving.0.entry(agent).or_insert(Wait { ask_at: cx.now, until });
+                self.leaving.waits.entry(agent).or_insert(Wait { ask_at: cx.now, until });
             } else if here {
-                self.leaving.0.remove(&agent);
+                self.leaving.waits.remove(&agent);
                 self.dismiss(agent, cx);
             }
         }
@@ -218,7 +252,7 @@ impl Node {
     /// Asks the new nodes of leaving agents whether the replacements are ready.
     pub(super) fn ask_for_relief(&mut self, cx: &mut Cx<'_>) {
         let now = cx.now;
-        for (agent, wait) in self.leaving.0.iter_mut().filter(|(_, wait)| wait.ask_at <= now) {
+        for (agent, wait) in self.leaving.waits.iter_mut().filter(|(_, wait)| wait.ask_at <= now) {
             wait.ask_at = now.saturating_add(ASK_AGAIN);
             cx.send(self.assignments.node_of(*agent), StackMessage::Relieve { agent: *agent });
         }
@@ -227,7 +261,7 @@ impl Node {
         let lost = |agent| {
             self.peers.suspects(self.assignments.node_of(agent)) || !self.recovery.serves(agent)
         };
-        let late = self.leaving.0.iter().filter(|(agent, wait)| wait.until <= now && lost(**agent));
+        let late = self.leaving.waits.iter().filter(|(agent, wait)| wait.until <= now && lost(**agent));
         late.map(|(agent, _)| *agent)
             .collect::<Vec<_>>()
             .into_iter()
@@ -243,7 +277,7 @@ impl Node {
 
     /// Stops a leaving agent.
     pub(super) fn stop_leaving_agent(&mut self, agent: AgentId, cx: &mut Cx<'_>) {
-        if self.leaving.0.remove(&agent).is_some() {
+        if self.leaving.waits.remove(&agent).is_some() {
             self.dismiss(agent, cx);
         }
     }

@@ -12,6 +12,7 @@ use hms_machine::{
 use super::message::StackMessage;
 use crate::collections::{IdMap, VecMap};
 use crate::configuration::Configuration;
+use crate::health::checks::CheckConfiguration;
 use crate::overload::{Admission, Arrival, Bulkhead, Load, Shed, Shedder, Ticket};
 use crate::supervisor::quarantine::{self, Quarantine};
 
@@ -32,8 +33,8 @@ pub(crate) struct Requests {
 pub(crate) enum RequestEvidence {
     /// None has ended.
     Nothing,
-    /// It is busy and has responded a moment ago. A probe would only wait behind the other
-    /// requests.
+    /// It is busy and has responded a moment ago, or all its workers are taken. A probe would only
+    /// wait behind the other requests.
     Busy,
     /// All requests that ended succeeded.
     Works {
@@ -48,8 +49,7 @@ pub(crate) enum RequestEvidence {
         ok: u32,
         /// Those that failed.
         failed: u32,
-        /// Whether more requests wait than the agent can work on, while some succeed. A probe would
-        /// then fail or wait only for lack of capacity.
+        /// Whether a probe would fail or wait only for lack of capacity.
         crowded: bool,
     },
 }
@@ -209,16 +209,23 @@ impl Requests {
     }
 
     /// Evidence from an agent's requests since the last call of this function.
-    pub(crate) fn evidence(&mut self, agent: AgentId, now: Instant) -> RequestEvidence {
+    pub(crate) fn evidence(
+        &mut self,
+        agent: AgentId,
+        checks: &CheckConfiguration,
+        now: Instant,
+    ) -> RequestEvidence {
         let Some(server) = self.servers.get_mut(&agent) else { return RequestEvidence::Nothing };
         let works = server.succeeded_at.is_some_and(|at| now.saturating_since(at) < RECENT_SUCCESS);
+        // Its workers may wait for a dependency. If it hangs, its liveness probes fail.
+        let is_full = !checks.probe_when_full && server.admitted.len() >= server.workers as usize;
         let Tally { succeeded, failed, elapsed } = std::mem::take(&mut server.tally);
         match (succeeded, failed) {
-            (0, 0) if works && !server.admitted.is_empty() => RequestEvidence::Busy,
+            (0, 0) if is_full || (works && !server.admitted.is_empty()) => RequestEvidence::Busy,
             (0, 0) => RequestEvidence::Nothing,
             (ok, 0) => RequestEvidence::Works { ok, elapsed: elapsed / u64::from(ok) },
             (ok, failed) => {
-                let crowded = works && server.admitted.len() > server.workers as usize;
+                let crowded = is_full || (works && server.admitted.len() > server.workers as usize);
                 RequestEvidence::Fails { ok, failed, crowded }
             }
         }
@@ -296,7 +303,8 @@ mod tests {
         }
         let mut requests = Requests::default();
         requests.servers.insert(AGENT, server);
-        requests.evidence(AGENT, at(5_000))
+        let checks = CheckConfiguration { probe_when_full: true, ..configuration.checks };
+        requests.evidence(AGENT, &checks, at(5_000))
     }
 
     #[test]

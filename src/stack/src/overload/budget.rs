@@ -51,6 +51,9 @@ parameters! {
             "Holds at all times, as other systems' budgets do, and not only while the callee is \
              overloaded. On: a callee that fails some of its calls gets no more retries than one \
              that has too many.";
+        trust_shedding: bool = switch(true),
+            "Without `always`: timeouts at a callee that would shed load, and does not, are not \
+             taken for overload; off: delayed calls are not retried.";
         share: f64 = real(0.0, 1.0, 0.1),
             "Retries as a share of the attempts in flight (concurrent) or of the recent calls \
              (window). Less: less load on a failing callee, more failed calls.";
@@ -188,6 +191,11 @@ impl RetryBudget {
         self.window.add(RETRIES, now);
         self.retries += 1;
         Some(Attempt { ticket: self.attempts.issue(), role: Role::Retry { cost } })
+    }
+
+    /// The callee has no queue, whatever the last calls have suggested.
+    pub fn rule_out_overload(&mut self) {
+        self.overloaded &= !self.configuration.trust_shedding;
     }
 
     /// What an attempt has shown of the callee: how it ended, and after what time.

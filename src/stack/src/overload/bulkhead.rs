@@ -8,19 +8,22 @@
 use super::tickets::{Ticket, Tickets};
 use crate::tunables::parameters;
 
+/// The value that sets no limit.
+const UNLIMITED: u32 = 10_000;
+
 parameters! {
     /// Parameters of bulkheads. Elsewhere: Hystrix's semaphores hold 10, resilience4j 25, Envoy
-    /// 1024 per cluster. The defaults are Envoy's: a fixed limit that bursts of calls reach refuses
-    /// calls that would succeed. They only stop runaways; finer limits adapt (`concurrency`).
+    /// 1024 per cluster. The defaults set no limit: any fixed one refuses bursts that the queues
+    /// would serve in time.
     pub struct BulkheadConfiguration("bulkhead") {
         enabled: bool = switch(true),
             "Limits the calls in progress; off: a slow callee ties up everything its callers have.";
-        caller: u32 = integer(1, 10_000, 1_024),
-            "Calls that a caller may have in progress to one service. Fewer: a slow callee ties \
-             up less, bursts are refused.";
-        agent: u32 = integer(1, 10_000, 10_000),
-            "Calls that a replica may have waiting or in progress. Fewer: shorter queues, bursts \
-             are refused.";
+        caller: u32 = integer(1, 10_000, UNLIMITED),
+            "Calls that a caller may have in progress to one service; 10000 sets no limit. Fewer: a \
+             slow callee ties up less, bursts are refused.";
+        agent: u32 = integer(1, 10_000, UNLIMITED),
+            "Calls that a replica may have waiting or in progress; 10000 sets no limit. Fewer: \
+             shorter queues, bursts are refused.";
     }
 }
 
@@ -36,7 +39,7 @@ impl Bulkhead {
     /// A caller's bulkhead for one callee.
     pub fn at_caller(configuration: &BulkheadConfiguration) -> Self {
         Bulkhead {
-            limit: configuration.enabled.then_some(configuration.caller),
+            limit: configuration.enabled.then_some(configuration.caller).filter(|limit| *limit < UNLIMITED),
             tickets: Tickets::default(),
         }
     }
@@ -44,7 +47,7 @@ impl Bulkhead {
     /// The bulkhead of a server's agent.
     pub fn at_agent(configuration: &BulkheadConfiguration) -> Self {
         Bulkhead {
-            limit: configuration.enabled.then_some(configuration.agent),
+            limit: configuration.enabled.then_some(configuration.agent).filter(|limit| *limit < UNLIMITED),
             tickets: Tickets::default(),
         }
     }

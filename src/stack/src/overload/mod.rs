@@ -16,6 +16,7 @@ mod concurrency;
 mod hedge;
 #[cfg(test)]
 mod metastable;
+mod pressure;
 mod quantile;
 mod rate;
 mod retry;
@@ -29,6 +30,7 @@ pub use budget::{Attempt, BudgetConfiguration, BudgetKind, RetryBudget};
 pub use bulkhead::{Bulkhead, BulkheadConfiguration};
 pub use concurrency::{ConcurrencyAlgorithm, ConcurrencyConfiguration, Limiter};
 pub use hedge::{HedgeConfiguration, HedgeDelay, Hedger};
+pub(crate) use pressure::Pressure;
 pub use rate::{RateConfiguration, RateLimit};
 pub use retry::{Attempts, Failed, GiveUp, Prospect, RetryAdvice, RetryConfiguration};
 pub use shedding::{Admission, Arrival, Load, Shed, Shedder, SheddingConfiguration};

@@ -78,6 +78,10 @@ parameters! {
         verify_timeout: Duration = duration(ms(10), hours(1), secs(3)),
             "A recovered replica must serve requests within this time after it is ready, or the \
              recovery has failed.";
+        start_patience: f64 = real(0.0, 10.0, 0.5),
+            "Before a replica with errors is restarted, or a stateful one is moved off a silent \
+             node, the fault is waited out for this share of the measured start-up time. 0: a \
+             short fault costs a long start.";
         disk_patience: Duration = duration(ms(0), hours(1), secs(3)),
             "Time for which a disk has to be slow or failing before its replicas are moved. \
              Longer: fewer needless moves, later recoveries.";

@@ -39,7 +39,10 @@ parameters! {
         hand_over: bool = switch(true),
             "A working replica that is moved keeps working until it is ready on its new node, for \
              at most `give_up` if that node cannot be reached; off: it is stopped at once.";
-        move_back: bool = switch(false),
+        cancel: bool = switch(true),
+            "Cancels the move of a stateless replica that works again before its replacement is \
+             ready; off: it moves all the same.";
+        move_back: bool = switch(true),
             "A replica goes back to the host on which it was deployed when that has been healthy \
              for `settle`, unless this would interrupt its service or lose state; off: replicas \
              stay where faults have left them, perhaps all on one host.";

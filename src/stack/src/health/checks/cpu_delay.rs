@@ -25,10 +25,9 @@ impl Check for CpuDelay {
         Some(if slow { Status::Degraded { cause: Cause::SlowCpu } } else { Status::Healthy })
     }
 
-    /// The self-test had not ended when the next was due: at least as slow as that.
-    fn missed(&mut self, at: Instant) -> Option<Status> {
-        let slow = self.gate.observe(f64::INFINITY, at);
-        slow.then_some(Status::Degraded { cause: Cause::SlowCpu })
+    /// A self-test that is late has waited for a core, which does not show that the core is slow.
+    fn missed(&mut self, _at: Instant) -> Option<Status> {
+        None
     }
 
     fn uses(&self, kind: ReadingKind) -> bool {

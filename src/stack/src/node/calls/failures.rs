@@ -131,14 +131,16 @@ impl Calls {
             draw,
         ) {
             RetryAdvice::Retry { after } if is_allowed && is_wanted => {
-                if let Some(paid) = self.callees[end.service].budget.retry(end.outcome, cx.now) {
+                if let Some(paid) = self.callees[end.service].pay_for_retry(end.outcome, cx.now) {
                     if let Some(open) = self.open.get_mut(&end.call) {
                         open.paid = Some(paid);
                     }
                     if failed.prospect != Prospect::Soon && !self.at_ingress {
                         self.waiting.push(cx.now.saturating_add(after));
                     }
-                    return cx.retry(end.call, after);
+                    let wait = self.backpressure(end, site, view, cx.now);
+                    let wait = wait.mul_f64(1.0 - draw.uniform() / 2.0);
+                    return cx.retry(end.call, after.max(wait));
                 }
                 cx.because(Reason::RetryBudget);
                 self.try_next_fallback(end.call, setback, view, cx);
@@ -158,6 +160,25 @@ impl Calls {
                 self.try_next_fallback(end.call, setback, view, cx)
             }
         }
+    }
+
+    /// How long a client's call waits after it was turned away for overload. Each attempt that is
+    /// left keeps its share of the time until the deadline.
+    fn backpressure(
+        &self,
+        end: CallEnd,
+        site: Option<CallSite>,
+        view: ClusterView<'_>,
+        now: Instant,
+    ) -> Duration {
+        let rules = &view.configuration.retry;
+        if !(self.at_ingress && rules.denials && rules.backpressure && end.origin == Origin::Overload) {
+            return Duration::ZERO;
+        }
+        let attempts = site.and_then(|site| site.attempts_max).unwrap_or(rules.attempts);
+        let shares = attempts.min(rules.attempts).saturating_sub(end.attempt).max(2);
+        let share = end.deadline.saturating_since(now) / u64::from(shares);
+        self.callees[end.service].pressure.time_to_clear(now).min(share)
     }
 
     /// The stack's retry rules, adapted to what the caller states.
@@ -196,7 +217,7 @@ impl Calls {
                 // A call that the limits of the service have refused would be refused at all its
                 // replicas. A further attempt also needs a token of the budget.
                 Fallback::OtherReplica | Fallback::OtherZone if setback == Setback::Failed => {
-                    let paid = self.callees[open.service].budget.retry(CallOutcome::Error, cx.now);
+                    let paid = self.callees[open.service].pay_for_retry(CallOutcome::Error, cx.now);
                     if paid.is_some() {
                         open.paid = paid;
                         open.not_in = (step == Fallback::OtherZone).then_some(self.zone);

@@ -207,6 +207,10 @@ impl Calls {
         let new_callee = || {
             let mut callee = Callee::new(view.configuration, agents.len(), self.booted);
             let phase = cx.draw_at(health_checks::PHASE, call.service.index() as u64).uniform();
+            let shedding = view.configuration.shedding_of(call.service);
+            callee.sheds = shedding.enabled
+                && shedding.by_deadline
+                && !view.directory.is_external(call.service);
             callee.active.start(cx.now, phase);
             callee
         };
@@ -348,9 +352,18 @@ impl Calls {
         let CallEnd { outcome: ending, elapsed, .. } = end;
         // The outcome as far as the replica itself is responsible. Limits and budgets concern the
         // service and all that it depends on.
-        let origins = &mut self.callees[end.service].origins;
-        let judged =
-            origins.judged(&view.configuration.origin, dispatched.position, ending, end.origin);
+        let Callee { origins, pressure, .. } = &mut self.callees[end.service];
+        let origin = &view.configuration.origin;
+        let is_excused = origin.enabled
+            && origin.deadlines
+            && !self.at_ingress
+            && pressure.had_no_chance(&end, cx.now);
+        pressure.observe(&end, cx.now);
+        let judged = if is_excused {
+            CallOutcome::Refused
+        } else {
+            origins.judged(origin, dispatched.position, ending, end.origin)
+        };
         let seen = self.seen.get_or_default(agent);
         seen.outstanding -= 1;
         // An error of its own also shows that the replica is up.
@@ -367,7 +380,8 @@ impl Calls {
         // is not: its failures say nothing until there was time for a start.
         let is_up = seen.has_responded
             || cx.now.saturating_since(self.booted) >= view.configuration.supervisor.start_timeout;
-        if is_up {
+        let is_judged = is_up && !is_excused;
+        if is_judged {
             let tally = &mut seen.tally;
             if tally.succeeded == 0 && tally.failed == 0 {
                 self.tallied.push(agent);
@@ -393,7 +407,7 @@ impl Calls {
         }
         // Retries do not count, by default: a request that fails at every replica must not count
         // several times.
-        let counts = is_up && (end.attempt == 0 || view.configuration.breaker.retries);
+        let counts = is_judged && (end.attempt == 0 || view.configuration.breaker.retries);
         let callee = &mut self.callees[end.service];
         match dispatched.gate {
             Gate::Breaker(key, ticket) => {

@@ -198,15 +198,13 @@ impl Calls {
         now: Instant,
     ) {
         let count = |standing| view.peers.count(placement.service, standing);
-        // If most replicas report that they are degraded, the few healthy ones cannot carry the
-        // whole load.
-        let worst = if count(Standing::Ready) < count(Standing::Degraded) {
-            Standing::Degraded
-        } else {
-            Standing::Ready
-        };
         let callee = &self.callees[placement.service];
         let balancing = &view.configuration.balancing;
+        // If most replicas report that they are degraded, the few healthy ones cannot carry the
+        // whole load.
+        let needs_all = count(Standing::Ready) < count(Standing::Degraded)
+            || (balancing.spill && callee.pressure.is_high(now));
+        let worst = if needs_all { Standing::Degraded } else { Standing::Ready };
         let all_closed = placement.regardless || self.breakers.all_closed();
         self.candidates.clear();
         self.blocked_by_breaker = false;

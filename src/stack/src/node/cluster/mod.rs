@@ -21,6 +21,7 @@ pub(crate) use returns::may_return;
 use super::assignments::Assignments;
 use super::message::StackMessage;
 use super::peers::{Peers, Standing};
+use super::start_times::StartTimes;
 use super::state;
 use crate::configuration::Configuration;
 use crate::supervisor::guard::{Count, Guard, Outlook, Permission, Refusal, Replicas, Request};
@@ -68,6 +69,7 @@ pub(crate) struct Cluster {
     /// not be ready yet, and when.
     drained: BTreeMap<AgentId, Instant>,
     returns: returns::Returns,
+    pub(crate) start_times: StartTimes,
     leads: bool,
     look_at: Option<Instant>,
 }
@@ -109,7 +111,7 @@ pub(crate) struct LeaderView<'a> {
 }
 
 impl Cluster {
-    pub(crate) fn new(node: NodeId, configuration: &Configuration, now: Instant) -> Self {
+    pub(crate) fn new(node: NodeId, configuration: &Configuration, directory: &Directory, now: Instant) -> Self {
         Cluster {
             node,
             leadership: if configuration.coordination.enabled {
@@ -128,6 +130,7 @@ impl Cluster {
             settling: BTreeMap::new(),
             drained: BTreeMap::new(),
             returns: returns::Returns::default(),
+            start_times: StartTimes::new(directory, now),
             leads: false,
             look_at: None,
         }
@@ -405,22 +408,13 @@ impl Cluster {
         moved: &mut Vec<Order>,
         cx: &mut Cx<'_>,
     ) {
-        let patience = view.configuration.placement.patience;
-        let gone: Vec<_> = self
-            .down
-            .iter()
-            .filter(|(_, since)| since.saturating_add(patience) <= cx.now)
-            .map(|(node, _)| *node)
-            .collect();
-        for node in gone {
-            for agent in assignments
-                .agents_of(node)
-                .into_owned()
-                .into_iter()
-                .filter(|agent| !self.settling.contains_key(agent))
-                .collect::<Vec<_>>()
-            {
-                moved.extend(self.move_one(agent, node, Cause::NodeDown, view, assignments, cx));
+        let down = self.down.iter().map(|(node, since)| (*node, cx.now.saturating_since(*since)));
+        for (node, silence) in down.collect::<Vec<_>>() {
+            for agent in assignments.agents_of(node).into_owned() {
+                if silence >= self.patience(agent, view) && !self.settling.contains_key(&agent) {
+                    let cause = Cause::NodeDown;
+                    moved.extend(self.move_one(agent, node, cause, view, assignments, cx));
+                }
             }
         }
         let due: Vec<_> = self
@@ -444,6 +438,16 @@ impl Cluster {
                 );
             }
         }
+    }
+
+    /// For how long its node must seem to be down before an agent is moved. The move of a stateful
+    /// one cannot be cancelled, so it costs a whole start even if the node is back at once.
+    fn patience(&self, agent: AgentId, view: LeaderView<'_>) -> Duration {
+        let LeaderView { configuration, directory, .. } = view;
+        let service = directory.agents[agent.index()].service;
+        let is_final = directory.services[service.index()].stateful;
+        let share = if is_final { configuration.supervisor.start_patience } else { 0.0 };
+        configuration.placement.patience.max(self.start_times.patience(service, share))
     }
 
     /// Chooses a new node for an agent and moves it there, if the guard permits.

@@ -6,7 +6,8 @@ fn at(millis: u64) -> Instant {
 }
 
 fn desk(id: u32) -> Cluster {
-    Cluster::new(NodeId(id), &Configuration::default(), Instant::ZERO)
+    let directory = Directory::new(Vec::new(), Vec::new(), Vec::new());
+    Cluster::new(NodeId(id), &Configuration::default(), &directory, Instant::ZERO)
 }
 
 #[test]

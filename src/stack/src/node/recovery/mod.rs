@@ -28,6 +28,7 @@ use hms_machine::{
 use super::health_checks::Disk;
 use super::message::StackMessage;
 use super::reactions::is_disk_cause;
+use super::start_times::StartTimes;
 use crate::collections::VecMap;
 use crate::configuration::Configuration;
 use crate::supervisor::guard::{Count, Guard};
@@ -87,6 +88,7 @@ pub(crate) struct Situation<'a> {
     pub(crate) ready: &'a dyn Fn(ServiceId) -> bool,
     /// Whether a checkpoint of an agent was taken here.
     pub(crate) checkpoint: &'a dyn Fn(AgentId) -> bool,
+    pub(crate) start_times: &'a StartTimes,
     /// False while an injected fault has stopped the supervisor.
     pub(crate) runs: bool,
     /// Whether the node has no record of an earlier boot.

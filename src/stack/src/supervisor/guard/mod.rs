@@ -49,7 +49,7 @@ parameters! {
         majority: f64 = real(0.0, 1.0, 0.5),
             "When more than this share of the nodes seem to be down, nothing is moved or \
              isolated; in a zone, only if a quorum agrees.";
-        doubt_monitor: bool = switch(false),
+        doubt_monitor: bool = switch(true),
             "A leader that suspects more than `majority` of the hosts moves no replica, even if \
              they respond to it: its own monitor is more likely at fault. Off: a leader whose \
              monitor is late or blind moves their replicas to itself.";

@@ -1,0 +1,49 @@
+//! How long the services take to start, which is what a restart or a move costs.
+//!
+//! A node measures it when the cluster starts: the time until the first replica of a service is
+//! ready. A node that boots into a running cluster sees no start, and takes the cost for zero.
+
+use hms_machine::{Directory, Duration, Instant, ServiceId};
+
+use super::peers::{Peers, Standing};
+
+/// Within this time after its boot, a node has heard which replicas are ready.
+const HEARD_WITHIN: Duration = Duration::from_secs(1);
+
+/// The start-up times that a node has measured.
+#[derive(Clone, Debug)]
+pub(crate) struct StartTimes {
+    booted: Instant,
+    /// By service.
+    times: Vec<Duration>,
+    /// The services that may still be starting.
+    pending: Vec<ServiceId>,
+}
+
+impl StartTimes {
+    pub(super) fn new(directory: &Directory, now: Instant) -> Self {
+        let count = directory.services.len();
+        let pending = (0..count).map(ServiceId::from_index).collect();
+        StartTimes { booted: now, times: vec![Duration::ZERO; count], pending }
+    }
+
+    /// Looks at the services that may still be starting.
+    pub(super) fn observe(&mut self, peers: &Peers, now: Instant) {
+        let elapsed = now.saturating_since(self.booted);
+        self.pending.retain(|service| {
+            let count = |standing| peers.count(*service, standing);
+            let is_starting = count(Standing::Ready) + count(Standing::Degraded) == 0;
+            if is_starting {
+                self.times[service.index()] = elapsed;
+            }
+            is_starting || elapsed < HEARD_WITHIN
+        });
+    }
+
+    /// For how long a fault is waited out before a replica is started anew: this share of what the
+    /// start costs. The length of a fault is not known, and this bounds the cost of either mistake
+    /// (the ski-rental rule).
+    pub(crate) fn patience(&self, service: ServiceId, share: f64) -> Duration {
+        self.times[service.index()].mul_f64(share)
+    }
+}
