@@ -157,9 +157,17 @@ pub fn find(kind: Kind, named: &Path) -> Result<PathBuf, Failure> {
     if is_path || named.is_file() {
         return Ok(present_path(named));
     }
-    match by_name(kind, &name) {
+    unpacked_by_name(kind, &name)
+}
+
+/// The built-in file of this name, unpacked.
+///
+/// # Errors
+/// As [`find`].
+pub(crate) fn unpacked_by_name(kind: Kind, name: &str) -> Result<PathBuf, Failure> {
+    match by_name(kind, name) {
         Some(found) => Ok(unpacked()?.join(found.path)),
-        None => Err(unknown(kind, &name)),
+        None => Err(unknown(kind, name)),
     }
 }
 

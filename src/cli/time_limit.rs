@@ -40,6 +40,11 @@ impl TimeLimit {
         }
     }
 
+    /// The same with this limit, unless it has one.
+    pub(crate) fn or(self, limit: Duration) -> Self {
+        TimeLimit { limit: self.limit.or(Some(limit)), ..self }
+    }
+
     /// Whether the command should continue.
     pub(crate) fn should_continue(&self) -> bool {
         !interrupt::is_requested() && !self.is_over()

@@ -22,6 +22,12 @@ const BUILT_IN: [&str; 13] = [
     "datasets/parameters",
     "datasets/synthetic",
 ];
+/// Files of other folders that `hms scorecard` needs for its reference suite.
+const OF_SUITE: [&str; 3] = [
+    "experiments/scenarios/studies/failing-dependency.toml",
+    "experiments/scenarios/studies/stack-faults.toml",
+    "experiments/stacks/studies/stack-faults.toml",
+];
 /// Endings of the files that the program reads.
 const ENDINGS: [&str; 4] = ["csv", "json", "toml", "txt"];
 
@@ -52,6 +58,7 @@ fn built_in() -> io::Result<String> {
             Path::new(one).with_extension("").cmp(&Path::new(other).with_extension(""))
         });
     }
+    paths.extend(OF_SUITE.map(str::to_owned));
     let entry = |path: &String| {
         format!(
             "    ({path:?}, include_str!(concat!(env!(\"CARGO_MANIFEST_DIR\"), \"/../../\", \

@@ -124,6 +124,8 @@ pub(crate) fn service(name: &str, replicas: u32) -> Service {
         bursts: None,
         cpu_limit: None,
         external: false,
+        lease: None,
+        fencing: false,
         autoscaler: None,
     }
 }

@@ -384,6 +384,7 @@ impl<M: Machine> World<M> {
                 priority: Priority(0),
                 deadline: kernel.now().saturating_add(policy.longest()),
                 poison: false,
+                token: None,
             };
             tally.questions += 1;
             self.start_call(question, kernel);

@@ -13,6 +13,7 @@ use hms_scenario::model::CallPolicy;
 use slotmap::{Key, KeyData};
 
 use super::event::{CallKey, Event, InstanceId, JobKey, Payload, Reply, Request};
+use super::fencing::Token;
 use super::machines::InputCost;
 use super::reasons::{Blame, ServiceTally, Stage};
 use super::{Flow, Kernel, World};
@@ -54,6 +55,8 @@ pub(crate) struct NewCall {
     pub(super) deadline: Instant,
     /// Kills the process that works on it.
     pub(super) poison: bool,
+    /// Of the primary that calls.
+    pub(super) token: Option<Token>,
 }
 
 /// A call in progress.
@@ -65,6 +68,7 @@ pub(crate) struct CallState {
     pub(super) caller: Caller,
     pub(super) optional: bool,
     poison: bool,
+    token: Option<Token>,
     pub(super) started: Instant,
     /// Attempts that were sent; counted only while traffic is recorded.
     pub(super) attempts: u32,
@@ -161,6 +165,7 @@ impl<M: Machine> World<M> {
             priority,
             deadline,
             poison,
+            token,
         } = call;
         let timer = kernel.new_timer();
         let started = kernel.now();
@@ -194,6 +199,7 @@ impl<M: Machine> World<M> {
             caller,
             optional,
             poison,
+            token,
             started,
             attempts: 0,
             lost: false,
@@ -353,6 +359,7 @@ impl<M: Machine> World<M> {
             // response any more.
             left: attempt.due.saturating_since(attempt.sent),
             poison: call.poison,
+            token: call.token,
             ping: matches!(call.caller, Caller::Startup { .. }),
         };
         let from = call.node;

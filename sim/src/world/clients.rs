@@ -138,6 +138,7 @@ impl<M: Machine> World<M> {
             priority: model.priority,
             deadline: now.saturating_add(model.deadline_of(operation)),
             poison,
+            token: None,
         };
         self.start_call(new_call, kernel);
     }

@@ -219,6 +219,8 @@ pub(crate) struct Request {
     pub(crate) left: Duration,
     /// Kills the process that works on it.
     pub(crate) poison: bool,
+    /// Of the primary that calls.
+    pub(crate) token: Option<super::fencing::Token>,
     /// Only asks whether the agent is ready.
     pub(crate) ping: bool,
 }

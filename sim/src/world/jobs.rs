@@ -10,6 +10,7 @@ use hms_scenario::model::{Call, CallMode, Sync};
 use super::agents::Instance;
 use super::calls::{Caller, Ending, NewCall, child_trace};
 use super::event::{CallKey, DiskTag, Event, InstanceId, JobKey, Request, Task};
+use super::fencing::Token;
 use super::reasons::{Blame, Passage};
 use super::requests::{Admission, EndedRequest};
 use super::{Kernel, TraceKind, World};
@@ -39,6 +40,10 @@ pub(crate) struct Job {
     /// Index into the operations of its service.
     operation: usize,
     poison: bool,
+    /// Of the primary that has called.
+    pub(super) caller_token: Option<Token>,
+    /// Of its own replica when it arrived, if that is a primary.
+    pub(super) token: Option<Token>,
     priority: Priority,
     /// When its caller gives up, as far as its own node can know: the time that the way took is not
     /// in it.
@@ -107,6 +112,8 @@ impl Job {
             trace: request.trace,
             operation: request.operation as usize,
             poison: request.poison,
+            caller_token: request.token,
+            token: None,
             priority: request.priority,
             deadline: now.saturating_add(request.left),
             arrived: now,
@@ -164,6 +171,7 @@ impl Job {
             priority: self.priority,
             deadline,
             poison: false,
+            token: self.token,
         }
     }
 
@@ -271,7 +279,7 @@ impl<M: Machine> World<M> {
             return;
         }
         self.jobs[key].worked = Some(kernel.now());
-        if self.work_fails(key) {
+        if self.work_fails(key) || self.is_fenced_off(key) {
             return self.finish(key, CallOutcome::Error, kernel);
         }
         match self.jobs[key].origin {

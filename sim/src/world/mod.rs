@@ -18,6 +18,7 @@ mod dry_run;
 mod endings;
 mod event;
 mod fault_events;
+mod fencing;
 mod harm;
 mod hosts;
 mod injection;
@@ -144,6 +145,7 @@ pub struct World<M: Machine> {
     operator: Operator,
     scalers: Vec<Scaler>,
     startup: Startup,
+    fences: fencing::Fences,
     planner: Option<Planner<M::Configuration>>,
     /// Number of hosts that are paused.
     paused: usize,
@@ -191,6 +193,7 @@ impl<M: Machine> World<M> {
             flights: SlotMap::with_key(),
             calls: SlotMap::with_key(),
             jobs: SlotMap::with_key(),
+            fences: fencing::Fences::default(),
             delayed: SlotMap::with_key(),
             blocks: SlotMap::with_key(),
             lost: SlotMap::with_key(),
@@ -339,8 +342,12 @@ pub fn directory(scenario: &Scenario, topology: &Topology, placement: &Placement
         defaulted: service.default_answer,
     });
     let external = scenario.services.iter().enumerate().filter(|(_, service)| service.external);
+    let leases = scenario.services.iter().enumerate();
+    let leases =
+        leases.filter_map(|(index, service)| Some((ServiceId::from_index(index), service.lease?)));
     let mut directory = Directory::new(places.collect(), agents.collect(), services.collect())
         .with_absent(scenario.cluster.absent_at_first())
+        .with_leases(leases.collect())
         .with_external(external.map(|(index, _)| ServiceId::from_index(index)).collect());
     for (service, agents) in directory.services.iter_mut().zip(&placement.by_service) {
         service.agents.truncate(agents.len());

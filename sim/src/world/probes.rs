@@ -71,6 +71,7 @@ impl<M: Machine> World<M> {
             priority: Priority(0),
             left: Instant::MAX - now,
             poison: false,
+            token: None,
             ping: false,
         };
         let job = self.jobs.insert(Job::new(id, Origin::Probe, &request, now));

@@ -291,6 +291,8 @@ pub struct Recorder {
     pub total: Requests,
     /// Requests that the stack has turned away.
     pub(crate) shed: u64,
+    /// Calls of a former primary that a service has carried out after one of a later primary.
+    pub stale_writes: u64,
     /// Latencies since the last row of the series.
     pub(crate) window: Histogram<u64>,
     pub(crate) last: Totals,
@@ -374,6 +376,7 @@ impl Recorder {
             traffic: None,
             total: Requests::default(),
             shed: 0,
+            stale_writes: 0,
             window: latency_histogram(2),
             last: Totals::default(),
             detail,

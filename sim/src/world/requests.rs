@@ -95,14 +95,15 @@ impl<M: Machine> World<M> {
             return self.respond_to_ping(node, from, id, &request, kernel);
         }
         let (waiting, busy) = (agent.waiting.len() as u32, agent.busy);
+        let Ok(token) = self.own_token(request.agent, node, now) else {
+            return self.reject_request(node, from, &request, Reason::NotReady, kernel);
+        };
         let clock = &self.nodes[node.index()].clock;
         let deadline = clock.monotonic(now).saturating_add(request.left);
-        let key = self.jobs.insert(Job::new(
-            id,
-            Origin::Call { call: request.call, caller: from },
-            &request,
-            now,
-        ));
+        let mut job =
+            Job::new(id, Origin::Call { call: request.call, caller: from }, &request, now);
+        job.token = token;
+        let key = self.jobs.insert(job);
         let ask = hms_machine::Request {
             id: RequestId(key.data().as_ffi()),
             agent: request.agent,

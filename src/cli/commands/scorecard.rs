@@ -1,7 +1,8 @@
 //! `hms scorecard`: the figures that have targets, measured over seeds.
 
 use std::fmt::Write as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use comfy_table::presets::NOTHING;
 use comfy_table::{CellAlignment, Table};
@@ -9,6 +10,7 @@ use hms_inputs::shell::quoted;
 use hms_inputs::{Inputs, Paths};
 use hms_machine::Seed;
 use hms_machine::format::{counted, four_digits};
+use hms_study::scorecard::suite::{self, Part};
 use hms_study::scorecard::{self, Row, ScorecardError, Scored};
 use hms_study::verdict::TargetStatus;
 use hms_trial::Detail;
@@ -21,8 +23,14 @@ use crate::style::{Style, paint};
 use crate::time_limit::{TimeArguments, TimeLimit};
 use crate::{cost, interrupt, output};
 
+const SEEDS: u64 = 10;
+const SEEDS_MAX: u64 = 100_000;
+/// The time of the reference suite without `--minutes`.
+const SUITE_TIME: Duration = Duration::from_secs(600);
+
 const EXAMPLES: &str = "\
 Examples:
+  hms scorecard                      the full stack on the reference suite
   hms scorecard lan-3-zones --seeds 20
   hms scorecard my.toml swarm --stack stack.toml
   hms scorecard my.toml --seeds 1000 --minutes 10
@@ -30,6 +38,9 @@ Examples:
 
 The scenario's SLOs ([[slo]]) come first, then the built-in targets. A target is met if the whole 95 % interval of its figure is within \
 it, and missed if the whole interval is outside. Otherwise the result is inconclusive, and the table says how many seeds are needed.
+
+Without a scenario, each target is judged in one scenario of a fixed suite. Seeds are added until its verdict is decided, for at most 10 \
+minutes or --minutes. In --json, each row then also has its scenario and seeds.
 
 After --minutes, and after Ctrl-C, the scorecard covers the seeds that finished in every scenario.
 
@@ -43,16 +54,16 @@ verdict: `reached` (met), `missed`, `not shown` (inconclusive), or null if no ru
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Arguments {
-    /// Scenario files or built-in names; their runs are pooled.
-    #[arg(value_name = "SCENARIO", required = true, value_hint = clap::ValueHint::FilePath)]
+    /// Scenario files or built-in names; their runs are pooled. Default: the reference suite.
+    #[arg(value_name = "SCENARIO", value_hint = clap::ValueHint::FilePath)]
     scenarios: Vec<PathBuf>,
     /// The stack configuration: a file, a built-in name, or the folder of a search; default: each
-    /// scenario's stack.
+    /// scenario's stack, or `full` for the reference suite.
     #[arg(long, value_name = "STACK", value_hint = clap::ValueHint::AnyPath)]
     stack: Option<PathBuf>,
-    /// Number of seeds to run for each scenario.
-    #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=100_000))]
-    seeds: u64,
+    /// Number of seeds to run for each scenario; default: 10, or as many as the reference suite needs.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=SEEDS_MAX))]
+    seeds: Option<u64>,
     /// The first random seed; the others follow it.
     #[arg(long, default_value_t = 1)]
     seed: u64,
@@ -83,26 +94,23 @@ impl From<ScorecardError> for Failure {
 
 /// Runs the scenarios, calculates the figures, and prints the verdicts.
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let stack = arguments.stack.as_deref().map(built_in::stack).transpose()?;
-    let load = |named: &PathBuf| -> Result<Inputs, Failure> {
-        let scenario = built_in::find(Kind::Scenario, named)?;
-        let paths =
-            Paths { scenario: &scenario, stack: stack.as_deref(), overrides: &arguments.overrides };
-        Ok(Inputs::load(&paths, Seed(arguments.seed), Detail::Changes)?)
-    };
+    if arguments.scenarios.is_empty() {
+        return run_suite(arguments);
+    }
+    let load = |named: &PathBuf| load(named, arguments.stack.as_deref(), arguments);
     let scenarios: Vec<Inputs> = arguments.scenarios.iter().map(load).collect::<Result<_, _>>()?;
+    let wanted = arguments.seeds.unwrap_or(SEEDS);
     cost::check(
         &scenarios,
-        scenarios.len() * arguments.seeds as usize,
+        scenarios.len() * wanted as usize,
         arguments.jobs,
         arguments.json || arguments.quiet,
     )?;
     interrupt::listen()?;
     let time_limit = TimeLimit::new(&arguments.time);
-    let measured =
-        scorecard::measure(&scenarios, arguments.seeds, usize::from(arguments.jobs), &|| {
-            time_limit.should_continue()
-        });
+    let measured = scorecard::measure(&scenarios, wanted, usize::from(arguments.jobs), &|| {
+        time_limit.should_continue()
+    });
     let Scored { seeds, rows } = match measured {
         Err(error @ ScorecardError::Stopped) => {
             return Err(time_limit.failure(&format!(": {error}")));
@@ -116,11 +124,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     } else {
         output::print(&table(&rows))?;
     }
-    if seeds < arguments.seeds {
-        time_limit.ended_early(&format!(
-            ": these are the figures of {seeds} of {} seeds",
-            arguments.seeds
-        ))?;
+    if seeds < wanted {
+        time_limit.ended_early(&format!(": these are the figures of {seeds} of {wanted} seeds"))?;
     }
     let inconclusive =
         rows.iter().filter(|row| row.verdict == Some(TargetStatus::Inconclusive)).count();
@@ -134,8 +139,73 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if !arguments.json {
         output::next("", &[format!("hms presets {}", quoted(&arguments.scenarios[0]))]);
     }
+    fail_if_missed(rows.iter())
+}
+
+/// Judges the full stack, or the one that is given, on the reference suite.
+fn run_suite(arguments: &Arguments) -> Result<(), Failure> {
+    let load = |part: Part| {
+        let (scenario, full) = part.built_in();
+        // A file of the same name in the working folder is not part of the suite.
+        let scenario = built_in::unpacked_by_name(Kind::Scenario, scenario)?;
+        let full = built_in::unpacked_by_name(Kind::Stack, full)?;
+        let stack = arguments.stack.as_deref().unwrap_or(&full);
+        Ok((part, load(&scenario, Some(stack), arguments)?))
+    };
+    let parts: Vec<_> = Part::ALL.into_iter().map(load).collect::<Result<_, Failure>>()?;
+    interrupt::listen()?;
+    let time_limit = TimeLimit::new(&arguments.time).or(SUITE_TIME);
+    let show = |part: Part, seeds| {
+        if !arguments.json {
+            output::hint(&format!(
+                "running {} up to {}",
+                part.built_in().0,
+                counted(seeds, "seed")
+            ));
+        }
+    };
+    let (seeds_max, jobs) = (arguments.seeds.unwrap_or(SEEDS_MAX) as usize, arguments.jobs.into());
+    let scored =
+        match suite::measure(&parts, seeds_max, jobs, &|| time_limit.should_continue(), &show) {
+            Err(error @ ScorecardError::Stopped) => {
+                return Err(time_limit.failure(&format!(": {error}")));
+            }
+            measured => measured?,
+        };
+    let names = Part::ALL.map(|part| part.built_in().0);
+    if arguments.json {
+        let mut rows = Vec::new();
+        for (name, part) in names.iter().zip(&scored) {
+            for mut row in part.rows.iter().map(|row| json!(row)) {
+                (row["scenario"], row["seeds"]) = (json!(name), json!(part.seeds));
+                rows.push(row);
+            }
+        }
+        let seeds = scored.iter().map(|part| part.seeds).min();
+        output::print_json(&json!({ "seeds": seeds, "scenarios": names, "rows": rows }))?;
+    } else {
+        let section = |(name, part): (&&str, &Scored)| {
+            format!("{name}, {}\n{}", counted(part.seeds as usize, "seed"), table(&part.rows))
+        };
+        output::print(&names.iter().zip(&scored).map(section).collect::<Vec<_>>().join("\n"))?;
+    }
+    if !time_limit.should_continue() {
+        time_limit.ended_early("; more --minutes may decide the inconclusive targets")?;
+    }
+    fail_if_missed(scored.iter().flat_map(|part| &part.rows))
+}
+
+fn load(scenario: &Path, stack: Option<&Path>, arguments: &Arguments) -> Result<Inputs, Failure> {
+    let stack = stack.map(built_in::stack).transpose()?;
+    let scenario = built_in::find(Kind::Scenario, scenario)?;
+    let paths =
+        Paths { scenario: &scenario, stack: stack.as_deref(), overrides: &arguments.overrides };
+    Ok(Inputs::load(&paths, Seed(arguments.seed), Detail::Changes)?)
+}
+
+fn fail_if_missed<'a>(rows: impl Iterator<Item = &'a Row>) -> Result<(), Failure> {
     let missed: Vec<&str> =
-        rows.iter().filter(|row| row.pass == Some(false)).map(|row| row.label.as_ref()).collect();
+        rows.filter(|row| row.pass == Some(false)).map(|row| row.label.as_ref()).collect();
     if missed.is_empty() {
         Ok(())
     } else {

@@ -34,11 +34,12 @@ const DETAILS: [(&str, &str); 9] = [
 ];
 
 /// Objectives that both views show unless they are zero.
-const UNLESS_ZERO: [(&str, &str); 4] = [
+const UNLESS_ZERO: [(&str, &str); 5] = [
     ("degraded", "fallback responses"),
     ("state_lost", "state entries lost"),
     ("started_twice", "duplicate processes"),
     ("cascades", "cascades"),
+    ("stale_writes", "stale writes"),
 ];
 
 /// Objectives in which a fault that was never detected, or never recovered from, counts with the

@@ -256,6 +256,8 @@ fn simulated_keys(service: &Service) -> Vec<&'static str> {
         ("bursts", service.bursts.is_some()),
         ("cpu_limit", service.cpu_limit.is_some()),
         ("external", service.external),
+        ("lease", service.lease.is_some()),
+        ("fencing", service.fencing),
         ("autoscaler", service.autoscaler.is_some()),
     ];
     keys.into_iter().filter_map(|(key, is_used)| is_used.then_some(key)).collect()

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{AgentId, Bytes, NodeId, ServiceId};
+use crate::{AgentId, Bytes, Duration, NodeId, ServiceId};
 
 /// Nodes, agents and services: static knowledge of the deployment, without their health.
 #[derive(Clone, Debug)]
@@ -16,6 +16,7 @@ pub struct Directory {
     pub services: Vec<ServicePlace>,
     by_node: Vec<Vec<AgentId>>,
     external: BTreeSet<ServiceId>,
+    leases: BTreeMap<ServiceId, Duration>,
     hosts: usize,
     absent_at_first: BTreeSet<NodeId>,
     changes: BTreeMap<NodeId, Registration>,
@@ -115,6 +116,7 @@ impl Directory {
             services,
             by_node,
             external: BTreeSet::new(),
+            leases: BTreeMap::new(),
             hosts,
             absent_at_first: BTreeSet::new(),
             changes: BTreeMap::new(),
@@ -135,6 +137,18 @@ impl Directory {
             agents.retain(|agent| !external.contains(&self.agents[agent.index()].service));
         }
         Directory { external, ..self }
+    }
+
+    /// The same deployment, in which only the primary of each of these services serves requests:
+    /// the replica that holds a lease of this length.
+    #[must_use]
+    pub fn with_leases(self, leases: BTreeMap<ServiceId, Duration>) -> Self {
+        Directory { leases, ..self }
+    }
+
+    /// The services that have a primary, and the length of its lease.
+    pub fn leases(&self) -> &BTreeMap<ServiceId, Duration> {
+        &self.leases
     }
 
     /// Whether somebody else runs this service.

@@ -58,6 +58,13 @@ pub trait Machine: Clone {
         0
     }
 
+    /// The fencing token of a local agent that is sure to be the primary of its service
+    /// ([`Directory::leases`]) at this reading of the monotonic clock. A later primary has a
+    /// greater one. Without a token, such an agent refuses requests.
+    fn fencing_token(&self, _agent: AgentId, _now: Instant) -> Option<u64> {
+        None
+    }
+
     /// From now on exactly these faults are injected into the machine itself. [`Machine::deadline`]
     /// is asked again afterwards.
     fn impair(&mut self, _faults: &[StackFault], _now: Instant) {}

@@ -140,10 +140,11 @@ pub struct Outcome {
     pub objectives: Vec<Objective>,
 }
 
-/// The stack with those components on that the scenario's pushes, or other components, need, and
+/// The stack with those components on that the scenario's pushes and leases, or other components, need, and
 /// with its overrides resolved.
 pub fn effective_stack(scenario: &Scenario, mut stack: Configuration) -> Configuration {
     stack.rollout.enabled |= scenario.faults.iter().any(|fault| fault.kind.push().is_some());
+    stack.coordination.enabled |= scenario.services.iter().any(|service| service.lease.is_some());
     settings::resolve(scenario, stack.with_prerequisites())
 }
 

@@ -4,13 +4,14 @@ use std::fmt;
 use std::sync::Arc;
 
 use hms_machine::{Duration, Instant};
+use serde::{Deserialize, Serialize};
 
 use super::wire::wire;
 
 macro_rules! number {
     ($($(#[$doc:meta])* $name:ident,)*) => {$(
         $(#[$doc])*
-        #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
         pub struct $name(pub u64);
 
         impl fmt::Display for $name {
@@ -42,7 +43,7 @@ impl SessionId {
 }
 
 /// What the log holds: a request, and the time at which the leader took it in.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Command {
     /// The log's time, from the leader's [`LogClock`](super::LogClock).
     pub at: Instant,
@@ -51,7 +52,7 @@ pub struct Command {
 }
 
 /// What a client, or the leader itself, asks.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Request {
     /// Time passes. The leader proposes it when nobody asks for anything, so that leases of silent
     /// clients end.
@@ -81,7 +82,7 @@ pub enum Request {
 }
 
 /// What a request does.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Action {
     /// Nothing but to keep the session, as every request does.
     KeepAlive,
@@ -132,7 +133,7 @@ pub enum Action {
 
 /// Reads and changes of several keys. If all conditions hold, `then` takes place, and `otherwise`
 /// if not.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Transaction {
     /// What has to hold.
     pub conditions: Vec<Condition>,
@@ -143,7 +144,7 @@ pub struct Transaction {
 }
 
 /// A condition on the state before a transaction.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Condition {
     /// The key has this value; `None`: there is no such key.
     Is {
@@ -171,7 +172,7 @@ pub enum Condition {
 }
 
 /// A step of a transaction. Each answers with what the key was before.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Edit {
     /// Only reads.
     Get {
@@ -195,7 +196,7 @@ pub enum Edit {
 }
 
 /// The value of a key.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Item {
     /// The value.
     pub value: Arc<[u8]>,
@@ -206,7 +207,7 @@ pub struct Item {
 }
 
 /// Who has a lock.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Holder {
     /// The lease under which it was taken.
     pub lease: LeaseId,
@@ -215,7 +216,7 @@ pub struct Holder {
 }
 
 /// What keys may take together.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Quota {
     /// Number of keys.
     pub keys: u64,
@@ -224,7 +225,7 @@ pub struct Quota {
 }
 
 /// What a request brought.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Answer {
     /// It is done.
     Done,
@@ -260,7 +261,7 @@ pub enum Answer {
 }
 
 /// Why a request changed nothing.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, thiserror::Error, Serialize, Deserialize)]
 pub enum Rejection {
     /// The session ended. Whether requests without an answer took effect is not known any more.
     #[error("session {session} has ended: open another one, and check what its last requests did")]
@@ -331,7 +332,7 @@ impl fmt::Display for Quota {
 pub type Outcome = Result<Answer, Rejection>;
 
 /// An answer on its way to a client.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reply {
     /// To whom.
     pub client: ClientId,

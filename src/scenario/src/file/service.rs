@@ -97,6 +97,14 @@ pub struct Service {
     /// at the start. Default: none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub autoscaler: Option<Autoscaler>,
+    /// Only one replica serves requests: the primary, which holds a lease of this length, from
+    /// 100 ms to 1 h. It switches `coordination` of the stack on. Default: all replicas serve.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lease: Option<Time>,
+    /// Whether it rejects calls of a primary (see `lease`) once it has served a later one.
+    /// Otherwise they count as `stale_writes`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub fencing: bool,
 }
 
 /// The horizontal autoscaler of Kubernetes, with a target for CPU use. It acts under every stack.

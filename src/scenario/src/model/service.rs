@@ -47,6 +47,11 @@ pub struct Service {
     /// Adds replicas to `replicas`, and removes them again. Such a service is not external and has
     /// no journal.
     pub autoscaler: Option<Autoscaler>,
+    /// Only the replica that holds a lease of this length serves requests. Such a service is not
+    /// external.
+    pub lease: Option<Duration>,
+    /// Whether it rejects calls with an older fencing token than one that it has seen.
+    pub fencing: bool,
 }
 
 /// The horizontal autoscaler of Kubernetes, with a target for CPU use.

@@ -1,6 +1,6 @@
 //! Services, their calls and their state.
 
-use hms_machine::Bytes;
+use hms_machine::{Bytes, Duration};
 
 use super::Resolver;
 use super::graph;
@@ -111,6 +111,8 @@ impl Resolver<'_> {
             cpu_limit,
             external,
             autoscaler: _,
+            lease,
+            fencing,
         } = service;
         if name.is_empty() {
             self.blame(
@@ -191,7 +193,21 @@ impl Resolver<'_> {
             cpu_limit,
             external,
             autoscaler,
+            lease: lease.map(|lease| self.lease(lease, external, &place.key("lease"))),
+            fencing,
         }
+    }
+
+    fn lease(&mut self, lease: Time, external: bool, place: &Place) -> Duration {
+        if external {
+            let problem = Problem::new("", "an external service cannot have a lease");
+            self.blame(place, problem.help("remove `lease` or `external`"));
+        }
+        if !(Duration::from_millis(100)..=Duration::from_secs(3600)).contains(&lease.0) {
+            let problem = Problem::new("", format!("`{lease}` is out of range"));
+            self.blame(place, problem.expected("from 100ms to 1h, such as \"2s\""));
+        }
+        lease.0
     }
 
     fn bursts(&mut self, bursts: file::Bursts, place: &Place) -> model::Bursts {

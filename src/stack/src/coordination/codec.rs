@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use hms_machine::{AgentId, NodeId, Registration};
+use hms_raft::store::{self, Store};
 use hms_raft::{Ballot, Configuration, Entry, Payload, Position, Snapshot, Term, Write};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -38,9 +39,12 @@ impl Writer {
     pub(super) fn of(register: &Register) -> Writer {
         let mut writer = Writer::default();
         writer.put(&(&register.moves, &register.avoided, StoredRegistry::from(&register.registry)));
-        // A register that was never configured ends here.
-        if let (serial @ 1.., data) = register.configuration() {
-            writer.put(&(serial, data));
+        // A register ends after the last part that it has.
+        if register.configuration().0 > 0 || register.store.is_some() {
+            writer.put(&register.configuration());
+        }
+        if let Some(store) = &register.store {
+            writer.put(&store.to_bytes());
         }
         writer
     }
@@ -93,7 +97,12 @@ impl<'a> Reader<'a> {
         let avoided = self.take()?;
         let registry = self.take::<StoredRegistry>()?.into();
         let configuration = if self.is_at_end() { (0, Vec::new()) } else { self.take()? };
-        Some(Register { moves, avoided, registry, configuration })
+        let store = if self.is_at_end() {
+            None
+        } else {
+            Some(Box::new(Store::from_bytes(&self.take::<Vec<u8>>()?)?))
+        };
+        Some(Register { moves, avoided, registry, configuration, store })
     }
 
     pub(super) fn write(&mut self) -> Option<Write<Command>> {
@@ -128,6 +137,7 @@ enum StoredPayload {
     Admission { node: NodeId, incarnation: u64 },
     Enter(StoredRegistry),
     Configure { serial: u64, data: Vec<u8> },
+    Store(store::Command),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -188,6 +198,7 @@ impl From<&Payload<Command>> for StoredPayload {
                 Command::Avoid { agent, avoid } => Self::Avoid { agent, avoid },
                 Command::Enter(registry) => Self::Enter((&registry).into()),
                 Command::Configure { serial, data } => Self::Configure { serial, data },
+                Command::Store(command) => Self::Store(command),
             },
         }
     }
@@ -202,6 +213,7 @@ impl From<StoredPayload> for Payload<Command> {
             StoredPayload::Move(change) => Self::Command(Command::Move(change)),
             StoredPayload::Avoid { agent, avoid } => Self::Command(Command::Avoid { agent, avoid }),
             StoredPayload::Enter(registry) => Self::Command(Command::Enter(registry.into())),
+            StoredPayload::Store(command) => Self::Command(Command::Store(command)),
             StoredPayload::Configure { serial, data } => {
                 Self::Command(Command::Configure { serial, data })
             }

@@ -2,8 +2,10 @@
 //! build.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use hms_machine::{ConsensusEvent, Instant, NodeId, Seed, Streams};
+use hms_raft::store::{self, LogClock, Reply, Request};
 use hms_raft::{Configuration, Conflict, Durable, Effect, Message, Payload, Position, Raft, Role};
 
 use super::CoordinationConfiguration;
@@ -38,6 +40,10 @@ pub struct Member {
     register: Register,
     /// Moves that were agreed on since the owner asked.
     moved: Vec<Change>,
+    /// Replies of the store since the owner asked.
+    replies: Vec<Reply>,
+    /// The time of the log while this voter leads, and the term for which it holds.
+    clock: Option<(u64, LogClock)>,
     /// The last entry that the register contains.
     applied: u64,
     /// Steps since the owner asked.
@@ -72,6 +78,8 @@ impl Member {
             register: Register::default(),
             applied: 0,
             moved: Vec::new(),
+            replies: Vec::new(),
+            clock: None,
             events: Vec::new(),
             handover: 0,
             journal,
@@ -93,7 +101,9 @@ impl Member {
                 }
                 Some(Effect::Apply(entries)) => {
                     for entry in entries {
-                        if let Payload::Command(command) = entry.payload {
+                        if let Payload::Command(Command::Store(command)) = &entry.payload {
+                            self.replies.extend(self.register.apply_to_store(command));
+                        } else if let Payload::Command(command) = entry.payload {
                             self.moved.extend(self.register.apply(command));
                         }
                         self.note_applied(entry.position);
@@ -153,6 +163,23 @@ impl Member {
                 .map(|index| ConsensusEvent::Proposed { term: last.term.0, index }),
         );
         true
+    }
+
+    /// Proposes a request about sessions and locks, if this voter leads.
+    pub fn propose_to_store(&mut self, now: Instant, request: Arc<Request>) {
+        if self.leader() != Some(self.raft.id()) {
+            return;
+        }
+        let term = self.term();
+        self.clock.take_if(|(of, _)| *of != term);
+        let reached = self.register.store.as_ref().map_or(Instant::ZERO, |store| store.time());
+        let at = self.clock.get_or_insert((term, LogClock::begin(reached, now))).1.at(now);
+        self.propose(now, [Command::Store(store::Command { at, request })]);
+    }
+
+    /// Replies of the store since the last call.
+    pub fn take_replies(&mut self) -> Vec<Reply> {
+        std::mem::take(&mut self.replies)
     }
 
     /// Takes the next step of a leader towards these voters: new ones become learners, and when

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::{AgentId, NodeId};
+use hms_raft::store::{self, Limits, Reply, Store};
 
 use super::registry::Registry;
 
@@ -28,6 +29,8 @@ pub enum Command {
         /// The state, which the voters do not read.
         data: Vec<u8>,
     },
+    /// A request about sessions and locks.
+    Store(store::Command),
 }
 
 /// A move of an agent.
@@ -50,6 +53,8 @@ pub struct Register {
     pub(super) avoided: BTreeSet<AgentId>,
     pub(super) registry: Registry,
     pub(super) configuration: (u64, Vec<u8>),
+    /// The locks of primaries; `None` before the first request.
+    pub(super) store: Option<Box<Store>>,
 }
 
 impl hms_raft::Command for Command {
@@ -59,6 +64,7 @@ impl hms_raft::Command for Command {
             Command::Avoid { .. } => 6,
             Command::Enter(entries) => 5 + entries.bytes(),
             Command::Configure { data, .. } => 11 + data.len() as u64,
+            Command::Store(command) => 1 + command.bytes(),
         }
     }
 }
@@ -85,6 +91,10 @@ impl Register {
                 }
                 None
             }
+            Command::Store(command) => {
+                self.apply_to_store(&command);
+                None
+            }
             Command::Avoid { agent, avoid: true } => {
                 self.avoided.insert(agent);
                 None
@@ -94,6 +104,13 @@ impl Register {
                 None
             }
         }
+    }
+
+    /// Carries out a [`Command::Store`]. Returns the reply to its client.
+    pub(super) fn apply_to_store(&mut self, command: &store::Command) -> Option<Reply> {
+        // Nobody watches its events.
+        let new = || Box::new(Store::new(Limits { events: 1, ..Limits::default() }));
+        self.store.get_or_insert_with(new).apply(command)
     }
 
     /// The last move of each agent that has been moved.

@@ -9,8 +9,8 @@ use crate::balancing::{ActiveChecks, Connections, Outliers, Pass, PassiveChecks}
 use crate::breaker::{self, BreakerConfiguration, BreakerKey, Chain, Origins};
 use crate::configuration::Configuration;
 use crate::overload::{
-    Attempt, Bulkhead, Hedger, Limiter, Pressure, RateLimit, RetryBudget, Throttle, ThrottleConfiguration,
-    Ticket,
+    Attempt, Bulkhead, Hedger, Limiter, Pressure, RateLimit, RetryBudget, Throttle,
+    ThrottleConfiguration, Ticket,
 };
 
 /// The policies towards one service.

@@ -253,6 +253,10 @@ impl Node {
             }
         }
         member.take_events().into_iter().for_each(|event| cx.report(event));
+        let replies = member.take_replies();
+        if coordination.leads.is_some() {
+            replies.into_iter().for_each(|reply| self.send_lease_reply(reply, cx));
+        }
         for (number, agreed) in served {
             self.respond_to_read(number, agreed, cx);
         }

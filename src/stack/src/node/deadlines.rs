@@ -8,6 +8,7 @@ use hms_machine::Instant;
 use super::Node;
 use super::changes::Changes;
 use super::coordination::Coordination;
+use super::leases::Leases;
 use crate::balancing::Endpoints;
 
 /// The earliest of some deadlines, as one number: nanoseconds, and the greatest for none.
@@ -80,6 +81,7 @@ impl Node {
         others.add(self.reconcile_deadline());
         others.add(self.scaling.deadline());
         others.add(self.coordination.as_ref().and_then(Coordination::deadline));
+        others.add(self.leases.as_deref().map(Leases::deadline));
         others.add(self.changes.as_deref().and_then(Changes::deadline));
         others.add(self.endpoints.as_deref().map(Endpoints::deadline));
         Deadlines {

@@ -59,6 +59,8 @@ impl Node {
                 self.handle_moves_request(from, cx);
             }
             StackMessage::Raft(message) => self.handle_raft_message(*message, cx),
+            StackMessage::LeaseRequest(request) => self.handle_lease_request(request, cx),
+            StackMessage::LeaseReply(reply) => self.handle_lease_reply(&reply, cx),
             StackMessage::Rollout(message) => self.handle_rollout_message(from, *message, cx),
             StackMessage::Copied { agent, epoch, version } => {
                 self.copied(agent, epoch, version, cx)

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use hms_machine::change::ChangeId;
 use hms_machine::{AgentId, Bytes, Component, Instant, Message, NodeId};
+use hms_raft::store;
 
 use super::assignments::Moves;
 use crate::coordination::{self, Command};
@@ -151,6 +152,10 @@ pub enum StackMessage {
         /// The agent.
         agent: AgentId,
     },
+    /// To the leader of the voters: about the session or the lock of a replica.
+    LeaseRequest(Arc<store::Request>),
+    /// The response, once the voters have agreed on it.
+    LeaseReply(Box<store::Reply>),
 }
 
 /// The content of a heartbeat.
@@ -209,6 +214,8 @@ impl Message for StackMessage {
                 StackMessage::Endpoints { ready, .. } => {
                     Bytes(1 + 8 + 8 + 2 + 4 * ready.len() as u64)
                 }
+                StackMessage::LeaseRequest(request) => Bytes(1 + request.bytes()),
+                StackMessage::LeaseReply(_) => Bytes(1 + 8 + 8 + 1 + 16),
                 StackMessage::Check { .. } => Bytes(1 + 4 + 8),
                 StackMessage::Checked { .. } => Bytes(1 + 4 + 8 + 1),
             }
@@ -252,6 +259,8 @@ impl Message for StackMessage {
             | StackMessage::Move { .. }
             | StackMessage::Relieve { .. }
             | StackMessage::StillStarting { .. }
+            | StackMessage::LeaseRequest(_)
+            | StackMessage::LeaseReply(_)
             | StackMessage::Relieved { .. } => Component::Supervisor,
         }
     }

@@ -29,6 +29,7 @@
 //! | [`state`] | checkpoints and shipped copies |
 //! | [`cluster`] | leadership, placement, the guard for the cluster |
 //! | [`coordination`] | the voters: one of them, the leader, and everybody else |
+//! | [`leases`] | the primary of a service, by a lock at the voters |
 //! | [`changes`] | changes of configuration, and the optimizer |
 //! | [`membership`] | hosts that join and leave |
 //! | [`scaling`] | replicas that an autoscaler adds and removes |
@@ -60,6 +61,7 @@ mod health_checks;
 mod impairment;
 mod inbox;
 mod inspection;
+mod leases;
 mod life;
 mod membership;
 mod message;
@@ -97,6 +99,7 @@ use cluster_view::ClusterView;
 use coordination::Coordination;
 use deadlines::Deadlines;
 use health_checks::HealthChecks;
+use leases::Leases;
 use life::{Life, TRIAL};
 use moves::Leaving;
 use peers::{Peers, Standing};
@@ -132,6 +135,8 @@ pub struct Node {
     cluster: Cluster,
     /// `None` if there are no voters, and the lowest working node leads.
     coordination: Option<Coordination>,
+    /// `None` unless a service has a primary.
+    leases: Option<Box<Leases>>,
     /// `None` if the configuration is fixed.
     changes: Option<Box<Changes>>,
     calls: Callers,
@@ -175,6 +180,7 @@ impl Machine for Node {
             states: States::default(),
             cluster: Cluster::new(node, &configuration, &directory, now),
             coordination,
+            leases: Leases::new(directory.leases().values().copied(), now),
             changes: Changes::new(&configuration, &records),
             calls: Callers::new(&configuration, &directory, node, now),
             requests: Requests::default(),
@@ -187,8 +193,9 @@ impl Machine for Node {
             recovery_at: None,
             leaving: Leaving::default(),
             scaling: Scaling::default(),
-            reconcile_at: ((configuration.placement.move_back && configuration.placement.enabled) || !directory.changes().is_empty())
-                .then_some(now),
+            reconcile_at: ((configuration.placement.move_back && configuration.placement.enabled)
+                || !directory.changes().is_empty())
+            .then_some(now),
             directory,
             deadlines: Deadlines::default(),
         };
@@ -247,6 +254,10 @@ impl Machine for Node {
 
     fn release(&self) -> u32 {
         self.changes.as_ref().map_or(0, |changes| changes.release(self.id))
+    }
+
+    fn fencing_token(&self, agent: AgentId, now: Instant) -> Option<u64> {
+        self.leases.as_ref()?.token(agent, now)
     }
 
     fn replaces(record: &[u8]) -> Option<&'static [u8]> {
@@ -490,6 +501,7 @@ impl Node {
         self.on_endpoints_timeout(cx);
         self.ask_for_relief(cx);
         self.coordinate(cx);
+        self.on_leases_timeout(cx);
         self.reconcile(cx);
         self.on_changes_timeout(cx);
         self.lead_cluster(cx);

@@ -261,7 +261,8 @@ impl Node {
         let lost = |agent| {
             self.peers.suspects(self.assignments.node_of(agent)) || !self.recovery.serves(agent)
         };
-        let late = self.leaving.waits.iter().filter(|(agent, wait)| wait.until <= now && lost(**agent));
+        let late =
+            self.leaving.waits.iter().filter(|(agent, wait)| wait.until <= now && lost(**agent));
         late.map(|(agent, _)| *agent)
             .collect::<Vec<_>>()
             .into_iter()

@@ -39,7 +39,10 @@ impl Bulkhead {
     /// A caller's bulkhead for one callee.
     pub fn at_caller(configuration: &BulkheadConfiguration) -> Self {
         Bulkhead {
-            limit: configuration.enabled.then_some(configuration.caller).filter(|limit| *limit < UNLIMITED),
+            limit: configuration
+                .enabled
+                .then_some(configuration.caller)
+                .filter(|limit| *limit < UNLIMITED),
             tickets: Tickets::default(),
         }
     }
@@ -47,7 +50,10 @@ impl Bulkhead {
     /// The bulkhead of a server's agent.
     pub fn at_agent(configuration: &BulkheadConfiguration) -> Self {
         Bulkhead {
-            limit: configuration.enabled.then_some(configuration.agent).filter(|limit| *limit < UNLIMITED),
+            limit: configuration
+                .enabled
+                .then_some(configuration.agent)
+                .filter(|limit| *limit < UNLIMITED),
             tickets: Tickets::default(),
         }
     }

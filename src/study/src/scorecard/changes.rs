@@ -13,7 +13,7 @@ use crate::verdict::{Target, TargetStatus};
 
 /// The targets of precision and recall are the figures of Azure's Gandalf (Li et al., NSDI 2020). A
 /// target of 100 % is stated as no exception, since no interval of a share can show it.
-pub(super) const FIGURES: [Figure; 5] = [
+pub(super) static FIGURES: [Figure; 6] = [
     Figure {
         id: "AC-S1",
         criterion: "with changes: outages of most requests that they caused, per run",
@@ -60,6 +60,15 @@ pub(super) const FIGURES: [Figure; 5] = [
         target: Target::AtMost(0.0),
         unit: "",
         reading: Reading::Never(|run| exceptions(run.changes.rollbacks())),
+    },
+    Figure {
+        id: "AC-S2",
+        criterion: "time from the commit of a change until a reachable node has applied it, p99",
+        label: "rollouts: time from commit until a reachable node applies the change, p99",
+        objective: None,
+        target: Target::Below(1.0),
+        unit: " s",
+        reading: Reading::Percentile(|run| &run.changes.reachable_latencies, 0.99),
     },
 ];
 

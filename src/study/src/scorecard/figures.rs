@@ -25,7 +25,7 @@ pub(super) struct Names {
 }
 
 /// All figures: first what clients see, then in the order of the targets.
-pub(super) const FIGURES: [Figure; 21] = [
+pub(super) static FIGURES: [Figure; 21] = [
     Figure {
         id: "AS-S1",
         criterion: "outage of clients from the beginning of the fault on, where any were affected, p95",

@@ -13,6 +13,7 @@ mod optimization;
 mod reading;
 mod sample;
 mod storage;
+pub mod suite;
 mod whole;
 
 use std::borrow::Cow;
@@ -140,8 +141,18 @@ pub fn measure(
 ) -> Result<Scored, ScorecardError> {
     let runner = Runner::new(jobs).map_err(|error| ScorecardError::Threads(error.0.to_string()))?;
     let places: Vec<usize> = (0..seeds as usize * scenarios.len()).collect();
-    let sample = |&place: &usize| -> Result<Sample, ScorecardError> {
-        let (run, inputs) = (place / scenarios.len(), &scenarios[place % scenarios.len()]);
+    let run = |place: &usize| (&scenarios[place % scenarios.len()], place / scenarios.len());
+    scored(run_samples(&runner, &places.iter().map(run).collect::<Vec<_>>(), watch), scenarios)
+}
+
+/// Runs each of the inputs with the seed that is so many after its own. The result is `None` for a
+/// run that was interrupted or not begun.
+fn run_samples(
+    runner: &Runner,
+    runs: &[(&Inputs, usize)],
+    watch: &(dyn Fn() -> bool + Sync),
+) -> Vec<Option<Result<Sample, ScorecardError>>> {
+    let sample = |&(inputs, run): &(&Inputs, usize)| -> Result<Sample, ScorecardError> {
         let seed = Seed(inputs.seed().0.wrapping_add(run as u64));
         let mut trial = inputs.with_seed(seed).trial();
         if run == 0 {
@@ -156,14 +167,13 @@ pub fn measure(
         let optimized = Optimized::measure(&trial, &outcome, watch).map_err(failed)?;
         Ok(Sample { optimized, ..Sample::new(&outcome, &inputs.scenario().run) })
     };
-    let mut cells = runner.map_until_error(&places, sample);
-    // A run that was interrupted has not failed: it counts as not run.
+    let mut cells = runner.map_until_error(runs, sample);
     for cell in &mut cells {
         if let Some(Err(ScorecardError::Run { source: RunError::Interrupted { .. }, .. })) = cell {
             *cell = None;
         }
     }
-    scored(cells, scenarios)
+    cells
 }
 
 /// The scorecard of these runs, seed by seed in each of the scenarios; `None` was not run.
@@ -236,12 +246,16 @@ fn pass(verdict: TargetStatus) -> Option<bool> {
 
 /// The rows of these runs, of which so many are of one scenario.
 fn rows(samples: &[Sample], seeds: usize) -> Vec<Row> {
-    let figures = FIGURES
-        .iter()
-        .chain(&whole::FIGURES)
-        .chain(&optimization::FIGURES)
-        .chain(&changes::FIGURES);
-    figures.enumerate().map(|(place, figure)| row(figure, place as u64, samples, seeds)).collect()
+    all_figures().map(|(place, figure)| row(figure, place, samples, seeds)).collect()
+}
+
+/// The figures that are read from runs, each with its position.
+fn all_figures() -> impl Iterator<Item = (u64, &'static Figure)> {
+    (0..).zip(
+        [&FIGURES[..], &whole::FIGURES, &optimization::FIGURES, &changes::FIGURES]
+            .into_iter()
+            .flatten(),
+    )
 }
 
 fn row(figure: &Figure, place: u64, samples: &[Sample], seeds: usize) -> Row {

@@ -12,7 +12,7 @@ use super::figures::Figure;
 use super::reading::Reading;
 use crate::verdict::Target;
 
-pub(super) const FIGURES: [Figure; 5] = [
+pub(super) static FIGURES: [Figure; 5] = [
     Figure {
         id: "GA-S1",
         criterion: "with the optimizer: generations until a plan finds nothing better, most",

@@ -11,6 +11,10 @@ use super::figures::{Figure, Names};
 use super::reading::Reading;
 use crate::verdict::Target;
 
+/// The criterion of the only figure that needs faults of the stack.
+pub(super) const DURING_STACK_FAULTS: &str =
+    "with faults of the stack: requests lost while one lasts";
+
 const fn share(id: &'static str, names: Names, target: Target, reading: Reading) -> Figure {
     Figure {
         id,
@@ -25,7 +29,7 @@ const fn share(id: &'static str, names: Names, target: Target, reading: Reading)
 
 /// The budget of the whole stack is the sum of those for monitoring, metrics and breakers. Clients
 /// count as affected from an error rate of 1 % on, as in outages.
-pub(super) const FIGURES: [Figure; 5] = [
+pub(super) static FIGURES: [Figure; 5] = [
     share(
         "CB-S2",
         Names {
@@ -65,7 +69,7 @@ pub(super) const FIGURES: [Figure; 5] = [
     share(
         "IN-S1",
         Names {
-            criterion: "with faults of the stack: requests lost while one lasts",
+            criterion: DURING_STACK_FAULTS,
             label: "error rate during faults of the stack itself",
         },
         Target::Below(0.01),

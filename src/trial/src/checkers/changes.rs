@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 
 use hms_machine::change::{ChangeId, ChangeRecord, ChangeStep, Document, Notice, RELEASE, Setting};
 use hms_machine::{Duration, Instant, NodeId};
-use hms_scenario::model::Flaw;
+use hms_scenario::model::{ChangeFault, FaultKind, Flaw};
+use hms_sim::faults::{ScheduledFault, Victims};
 use hms_sim::world::{NoticeRow, SeriesRow, TraceKind, World};
 use hms_stack::Node;
 
@@ -25,6 +26,9 @@ pub struct Changes {
     /// Seconds from each commit until a node that it concerns had the version, or else went down or
     /// the run ended.
     pub latencies: Vec<f64>,
+    /// The same for the nodes that the leader could reach in the second after the commit: neither
+    /// was paused, down or cut off from the configuration store, and no partition parted them.
+    pub reachable_latencies: Vec<f64>,
     /// Changes during which clients lost most requests of a sample, and less than a tenth in the
     /// same run without any change.
     pub failures: usize,
@@ -154,8 +158,11 @@ pub(crate) fn check(world: &World<Node>, unchanged: &dyn Fn(Instant) -> Vec<Seri
     }
     let mut history = history(world);
     history.iter_mut().for_each(|change| follow(change, &applied, world));
+    let latencies = latencies(&applied, world);
+    let reachable = latencies.iter().filter(|(at, hosts, _)| is_reachable(*hosts, *at, world));
     Changes {
-        latencies: latencies(&applied, world),
+        reachable_latencies: reachable.map(|(_, _, seconds)| *seconds).collect(),
+        latencies: latencies.iter().map(|(_, _, seconds)| *seconds).collect(),
         failures: failures(&history, &world.recorder.series, unchanged),
         adaptations: adaptations(&history, &world.recorder.notices),
         blame: blame(&history, &applied),
@@ -250,8 +257,30 @@ fn follow(change: &mut Change, applied: &Applied<'_>, world: &World<Node>) {
     change.is_restored = (is_restored || had_time).then_some(is_restored);
 }
 
-/// Nodes that are down at the commit are left out, and so are versions that a node skipped.
-fn latencies(applied: &Applied<'_>, world: &World<Node>) -> Vec<f64> {
+/// Whether the faults of a run let two nodes exchange configurations in the second after `at`.
+fn is_reachable(hosts: [NodeId; 2], at: Instant, world: &World<Node>) -> bool {
+    let until = at.saturating_add(Duration::from_secs(1));
+    let hinders = |fault: &ScheduledFault| {
+        let stops = matches!(
+            fault.kind,
+            FaultKind::Pause
+                | FaultKind::Crash { .. }
+                | FaultKind::Change(ChangeFault::StoreCutOff)
+        );
+        let affects = match &fault.victims {
+            Victims::Nodes(nodes) => hosts.iter().any(|host| nodes.contains(host)),
+            victims => matches!(victims, Victims::Cluster),
+        };
+        stops && affects && fault.start < until && fault.end.is_none_or(|end| end > at)
+    };
+    !world.schedule.faults.iter().any(hinders)
+        && !super::consensus::separated(&world.scenario, &world.schedule, hosts, at, until)
+}
+
+/// For each commit and node: the time of the commit, the leader and the node, and the seconds until
+/// the node had the version. Nodes that are down at the commit are left out, and so are versions
+/// that a node skipped.
+fn latencies(applied: &Applied<'_>, world: &World<Node>) -> Vec<(Instant, [NodeId; 2], f64)> {
     let mut power: BTreeMap<NodeId, Vec<(Instant, bool)>> = BTreeMap::new();
     for row in &world.recorder.trace {
         if let TraceKind::NodeUp(node) | TraceKind::NodeDown(node) = row.kind {
@@ -271,7 +300,10 @@ fn latencies(applied: &Applied<'_>, world: &World<Node>) -> Vec<f64> {
     let mut all = Vec::new();
     for row in &world.recorder.notices {
         if let Notice::Committed(orders) = &row.notice {
-            all.extend(orders.iter().filter_map(|order| latency(row.at, order)));
+            let of = |order: &(NodeId, u64)| {
+                Some((row.at, [row.node, order.0], latency(row.at, order)?))
+            };
+            all.extend(orders.iter().filter_map(of));
         }
     }
     all

@@ -208,6 +208,8 @@ definitions! {
         run, or only with a fallback response / asynchronous calls. No client notices them.";
     "longest_outage", Seconds, false, "Longest outage of clients, whatever its cause, up to the \
         end of the run; 0 if there was none.";
+    "stale_writes", Count, false, "Calls of a former primary that a service has carried out after \
+        one of a later primary (split brain), whole run; null unless a service has a `lease`.";
 }
 
 /// Reads all objectives off a run.

@@ -189,6 +189,10 @@ impl<'a> Reader<'a> {
             "cascades" => Some(cascades.len() as f64),
             "double_leadership" => Some(leadership.double),
             "started_twice" => Some(leadership.twice as f64),
+            "stale_writes" => {
+                let has_primary = self.scenario.services.iter().any(|one| one.lease.is_some());
+                has_primary.then_some(self.recorder.stale_writes as f64)
+            }
             "state_lost" => Some(state.lost as f64),
             "state_whole" => state.share_whole(),
             "breaker_opens" => Some(breakers.opens as f64),

@@ -7,14 +7,15 @@ use std::ops::Range;
 
 use hms_scenario::Problem;
 use hms_scenario::model::Scenario;
-use hms_stack::Configuration;
 use hms_stack::overrides::{Scope, Settings};
+use hms_stack::{Configuration, Value};
 
-use super::reader::{Stated, read_file};
+use super::reader::{Found, Stated, StatedOverride, read_file};
 use crate::settings::{Mistake, mistakes};
 
 /// Longest chain of files that extend each other. A longer one is almost certainly a mistake.
 const DEPTH_MAX: usize = 16;
+const LIMITER_SWITCH: &str = "concurrency.enabled";
 
 /// The text of a stack file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -173,8 +174,23 @@ fn merge(files: &[(StackText, Stated)]) -> Configuration {
         .map(|(name, (value, _))| (*name, *value))
         .collect();
     let mut configuration = Configuration::default().with_settings(&parameters);
+    // `concurrency` was on by default in earlier releases, whose files set only its parameters.
+    let tunes_limiter = |found: &Found| {
+        !parameters.contains_key(LIMITER_SWITCH)
+            && !found.contains_key(LIMITER_SWITCH)
+            && found.keys().any(|name| name.starts_with("concurrency."))
+    };
+    configuration.concurrency.enabled |= all().any(|stated| tunes_limiter(&stated.parameters));
     for (position, stated) in all().enumerate() {
         for table in &stated.overrides {
+            let switches = |other: &StatedOverride| other.settings.contains_key(LIMITER_SWITCH);
+            let is_stated = all()
+                .flat_map(|stated| &stated.overrides)
+                .any(|other| other.scope == table.scope && switches(other));
+            if tunes_limiter(&table.settings) && !is_stated {
+                configuration.overrides =
+                    configuration.overrides.with(&table.scope, LIMITER_SWITCH, Value::Switch(true));
+            }
             for (name, (value, _)) in &table.settings {
                 // An inherited override of all calls would leave a later file's own value without
                 // any effect.

@@ -172,7 +172,11 @@ impl Calls {
         now: Instant,
     ) -> Duration {
         let rules = &view.configuration.retry;
-        if !(self.at_ingress && rules.denials && rules.backpressure && end.origin == Origin::Overload) {
+        if !(self.at_ingress
+            && rules.denials
+            && rules.backpressure
+            && end.origin == Origin::Overload)
+        {
             return Duration::ZERO;
         }
         let attempts = site.and_then(|site| site.attempts_max).unwrap_or(rules.attempts);

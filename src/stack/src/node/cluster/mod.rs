@@ -111,7 +111,12 @@ pub(crate) struct LeaderView<'a> {
 }
 
 impl Cluster {
-    pub(crate) fn new(node: NodeId, configuration: &Configuration, directory: &Directory, now: Instant) -> Self {
+    pub(crate) fn new(
+        node: NodeId,
+        configuration: &Configuration,
+        directory: &Directory,
+        now: Instant,
+    ) -> Self {
         Cluster {
             node,
             leadership: if configuration.coordination.enabled {

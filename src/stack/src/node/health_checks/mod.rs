@@ -316,7 +316,9 @@ impl HealthChecks {
                     self.checks.excuse(Subject::Agent(agent), ReadingKind::Work)
                 }
                 RequestEvidence::Nothing if waiting.contains(&agent) => {}
-                RequestEvidence::Nothing => self.probe_work(agent, configuration.checks.work_probe_share, cx),
+                RequestEvidence::Nothing => {
+                    self.probe_work(agent, configuration.checks.work_probe_share, cx)
+                }
             }
         }
         if measure && !self.asked {

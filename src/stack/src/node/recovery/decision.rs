@@ -171,7 +171,8 @@ impl Recovery {
             cause,
             attempt: supervised.attempts_made,
         });
-        let patience = situation.start_times.patience(supervised.service, supervisor.start_patience);
+        let patience =
+            situation.start_times.patience(supervised.service, supervisor.start_patience);
         let patience = patience.max(supervisor.verify_timeout);
         let judge_at = (rung == Rung::Retry).then(|| cx.now.saturating_add(patience));
         let attempt = RecoveryAttempt { rung, cause, judge_at };

@@ -140,6 +140,18 @@ impl Recovery {
         })
     }
 
+    /// Whether the agent has a process here that works, or has not been found not to.
+    pub(crate) fn runs(&self, agent: AgentId) -> bool {
+        self.supervised.get(&agent).is_some_and(|supervised| supervised.lifecycle.admitted())
+    }
+
+    /// Says whether an agent waits to become the primary of its service, and so takes no calls.
+    pub(crate) fn set_standby(&mut self, agent: AgentId, is_standby: bool) {
+        if let Some(supervised) = self.supervised.get_mut(&agent) {
+            supervised.is_standby = is_standby;
+        }
+    }
+
     /// Whether the agent has to prove that it works.
     pub(crate) fn on_trial(&self, agent: AgentId) -> bool {
         self.supervised.get(&agent).is_some_and(|supervised| supervised.lifecycle.on_trial())
@@ -209,6 +221,7 @@ impl Recovery {
                     isolated: None,
                     with_sibling: false,
                     is_draining: false,
+                    is_standby: situation.directory.leases().contains_key(&service),
                     degraded_by: None,
                     disk_degraded_since: None,
                     used: 0.0,

@@ -33,6 +33,8 @@ pub(super) struct SupervisedAgent {
     pub(super) with_sibling: bool,
     /// It is about to be restarted for a change of configuration.
     pub(super) is_draining: bool,
+    /// Its service has a primary, which it is not.
+    pub(super) is_standby: bool,
     /// Why the checks report it as degraded. It may be too early to act on it.
     pub(super) degraded_by: Option<Cause>,
     /// Since when its disk has been degraded, as long as no action was taken for that.
@@ -72,6 +74,7 @@ impl SupervisedAgent {
     /// Whether it may be sent calls.
     pub(super) fn is_ready(&self) -> bool {
         !self.is_draining
+            && !self.is_standby
             && self.probes.as_ref().map_or(self.lifecycle.admitted(), |probes| probes.is_ready())
     }
 

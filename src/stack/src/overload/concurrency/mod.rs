@@ -46,9 +46,9 @@ choices! {
 parameters! {
     /// Parameters of adaptive concurrency limits.
     pub struct ConcurrencyConfiguration("concurrency") {
-        enabled: bool = switch(true),
-            "Limits the calls in progress by what the callee's latency shows; off: an overloaded \
-             callee gets ever more of them.";
+        enabled: bool = switch(false),
+            "Limits the calls in progress by what the callee's latency shows. Stack files that \
+             set another parameter of it, and not this one, switch it on.";
         algorithm: ConcurrencyAlgorithm = choice(ConcurrencyAlgorithm::NAMES, ConcurrencyAlgorithm::Gradient2.name()),
             "How the limit is found.";
         initial: u32 = integer(1, 10_000, 100),
