@@ -61,7 +61,12 @@ fn the_wheel_works_alone_and_passes_the_python_tests_and_the_notebooks() {
     run(module(tools, "ruff check --no-cache . ../../notebooks").current_dir(&source));
     run(module(tools, "ruff format --no-cache --check . ../../notebooks").current_dir(&source));
     run(module(tools, "mypy --cache-dir /dev/null").current_dir(&source));
-    for scripts in ["experiments/proof", "experiments/tuning", "src/trial/benches/speed"] {
+    for scripts in [
+        "experiments/generated",
+        "experiments/proof",
+        "experiments/tuning",
+        "src/trial/benches/speed",
+    ] {
         for line in [
             "ruff check --no-cache --isolated --target-version py311 --select B,F,I,UP",
             "ruff format --no-cache --isolated --line-length 100 --check",

@@ -13,7 +13,18 @@ SIGMA = 0.5
 MEAN = math.exp(SIGMA**2 / 2)
 # Faults begin within this many seconds after the warm-up.
 FAULT_WINDOW = 30
-FAULTS = ["crash", "agent_crash", "replica_down", "pause", "hang", "slow_cpu", "slow_replica", "slow_service", "gray", "errors"]
+FAULTS = [
+    "crash",
+    "agent_crash",
+    "replica_down",
+    "pause",
+    "hang",
+    "slow_cpu",
+    "slow_replica",
+    "slow_service",
+    "gray",
+    "errors",
+]
 FAULTS += ["delay", "surge", "herd", "loss", "latency", "partition"]
 
 
@@ -44,7 +55,11 @@ class System:
         """The scenario as TOML."""
         lines = []
         for key, value in self.scenario.items():
-            items = "".join(f"    {inline(item)},\n" for item in value) if isinstance(value, list) else None
+            items = (
+                "".join(f"    {inline(item)},\n" for item in value)
+                if isinstance(value, list)
+                else None
+            )
             lines.append(f"{key} = [\n{items}]" if items else f"{key} = {inline(value)}")
         return "\n".join(lines) + "\n"
 
@@ -75,14 +90,22 @@ def topology(rng: random.Random, hosts: int) -> list[Service]:
     services, next_host = [], 0
     for name in ["front", "orders", "stock", "prices"][:count]:
         replicas = rng.randint(2, min(hosts, 4))
-        services.append(Service(name, [(next_host + step) % hosts for step in range(replicas)], log_uniform(rng, 1, 5)))
+        services.append(
+            Service(
+                name,
+                [(next_host + step) % hosts for step in range(replicas)],
+                log_uniform(rng, 1, 5),
+            )
+        )
         next_host += replicas
     for position, callee in enumerate(services[1:]):
         services[position if shape == "chain" else 0].callees.append(callee)
     return services
 
 
-def fault(rng: random.Random, start: float, services: list[Service], hosts: int, rate: float) -> Table:
+def fault(
+    rng: random.Random, start: float, services: list[Service], hosts: int, rate: float
+) -> Table:
     """A fault of 1 to 30 s. The seed of a run chooses the host or replica."""
     kind, service = rng.choice(FAULTS), {"service": rng.choice(services).name}
     replica, host = {**service, "replica": "random"}, {"random_nodes": 1}
@@ -106,18 +129,30 @@ def fault(rng: random.Random, start: float, services: list[Service], hosts: int,
         "partition": {"shape": "isolate", "node": rng.randrange(hosts)},
     }
     duration = {} if kind in ("agent_crash", "herd") else {"for": time(log_uniform(rng, 1, 30))}
-    return {"kind": kind, "at": time(start + rng.uniform(2, FAULT_WINDOW)), **duration, **keys[kind]}
+    return {
+        "kind": kind,
+        "at": time(start + rng.uniform(2, FAULT_WINDOW)),
+        **duration,
+        **keys[kind],
+    }
 
 
 def generate(number: int) -> System:
     """Start-up from 0.1 to 60 s, load from 10 to 85 %, client timeouts from 0.1 to 30 s, and one to three faults."""
     rng = random.Random(number)
     hosts, cores = rng.randint(3, 6), rng.randint(1, 2)
-    load, rate, timeout = rng.uniform(0.10, 0.85), log_uniform(rng, 20, 100), log_uniform(rng, 0.1, 30)
+    load, rate, timeout = (
+        rng.uniform(0.10, 0.85),
+        log_uniform(rng, 20, 100),
+        log_uniform(rng, 0.1, 30),
+    )
     startup = log_uniform(rng, 0.1, 60)
     services = topology(rng, hosts)
     # The busiest host has this share of its cores in use, unless the timeout has no room for that much work.
-    busiest = max(sum(one.weight / len(one.nodes) for one in services if host in one.nodes) for host in range(hosts))
+    busiest = max(
+        sum(one.weight / len(one.nodes) for one in services if host in one.nodes)
+        for host in range(hosts)
+    )
     for service in services:
         service.own_time = service.weight * load * cores / (busiest * rate)
     room = timeout * (1 - load) / 5 / services[0].response_time()
@@ -134,19 +169,31 @@ def generate(number: int) -> System:
 
     def table(service: Service) -> Table:
         in_progress = rate / len(service.nodes) * service.response_time()
-        workers = math.ceil(8 + 4 * in_progress / (1 - load) if is_cpu_bound or service.callees else in_progress / load)
+        workers = math.ceil(
+            8 + 4 * in_progress / (1 - load)
+            if is_cpu_bound or service.callees
+            else in_progress / load
+        )
         spent = {"kind": "lognormal", "median": time(service.own_time / MEAN), "sigma": SIGMA}
-        own_startup = startup if service is services[-1] else log_uniform(rng, max(0.1, startup / 5), startup)
+        own_startup = (
+            startup if service is services[-1] else log_uniform(rng, max(0.1, startup / 5), startup)
+        )
         return {
             "name": service.name,
             "replicas": len(service.nodes),
             "nodes": service.nodes,
             "workers": workers,
             "queue": queue,
-            "startup": {"kind": "uniform", "low": time(0.8 * own_startup), "high": time(own_startup)},
+            "startup": {
+                "kind": "uniform",
+                "low": time(0.8 * own_startup),
+                "high": time(own_startup),
+            },
             **({"work": spent} if is_cpu_bound else {"work": "100us", "wait": spent}),
             "fan_out": "parallel",
-            "call": [{"service": callee.name, **attempts(callee, timeout)} for callee in service.callees],
+            "call": [
+                {"service": callee.name, **attempts(callee, timeout)} for callee in service.callees
+            ],
         }
 
     warmup = math.ceil(startup) + 12
@@ -155,10 +202,24 @@ def generate(number: int) -> System:
         "version": 1,
         "name": f"system-{number}",
         # The last fault, a boot and a start fit into the run.
-        "run": {"duration": time(warmup + FAULT_WINDOW + 50 + math.ceil(startup)), "warmup": time(warmup)},
-        "cluster": {"nodes": hosts, "zones": rng.choice([1, 3]), "host": {"cores": cores, "boot": "10s"}},
+        "run": {
+            "duration": time(warmup + FAULT_WINDOW + 50 + math.ceil(startup)),
+            "warmup": time(warmup),
+        },
+        "cluster": {
+            "nodes": hosts,
+            "zones": rng.choice([1, 3]),
+            "host": {"cores": cores, "boot": "10s"},
+        },
         "service": [table(service) for service in services],
-        "load": [{"service": "front", "arrivals": arrivals, "timeout": time(timeout), "retries": rng.randint(0, 2)}],
+        "load": [
+            {
+                "service": "front",
+                "arrivals": arrivals,
+                "timeout": time(timeout),
+                "retries": rng.randint(0, 2),
+            }
+        ],
         "fault": [fault(rng, warmup, services, hosts, rate) for _ in range(rng.randint(1, 3))],
     }
     return System(scenario, startup)

@@ -93,3 +93,24 @@ fn a_scenario_that_is_not_there_is_a_wrong_input() {
     let bench = Bench::new();
     assert_eq!(bench.hms(&["scorecard", "nowhere.toml"]).code, Some(2));
 }
+
+#[test]
+fn without_a_scenario_the_reference_suite_measures_the_full_stack() {
+    let bench = Bench::new();
+    // A file with the name of a built-in scenario must not take its place.
+    bench.write("stack-faults", "no scenario");
+    let ended = bench.hms(&["scorecard", "--seeds", "1", "--json"]);
+    let report: serde_json::Value = serde_json::from_str(&ended.stdout).unwrap();
+    let rows = report["rows"].as_array().unwrap();
+    let of = |id: &str| rows.iter().find(|row| row["id"] == id).unwrap();
+    for (id, scenario) in [
+        ("DC-S3", "lan-3-zones-swarm"),
+        ("PM-S1", "lan-3-zones-swarm"),
+        ("CB-S1", "failing-dependency"),
+        ("AC-S1", "random-pushes"),
+        ("GA-S3", "shifting-load"),
+    ] {
+        assert_eq!((&of(id)["scenario"], &of(id)["seeds"]), (&scenario.into(), &1.into()));
+        assert!(of(id)["value"].is_number(), "{}", of(id));
+    }
+}

@@ -519,7 +519,7 @@ impl<M: Machine> World<M> {
                 | Task::Timeout
                 | Task::Persisted { .. }
                 | Task::Agent { .. }
-                | Task::Measure { .. }
+                | Task::Measure
                 | Task::Overhead => true,
             });
             self.rearm_cpu(node, kernel);

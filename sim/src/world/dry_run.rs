@@ -47,7 +47,11 @@ impl<M: Machine> World<M> {
                 if record.step == ChangeStep::RolledBack {
                     is_over = true;
                 }
-                if record.objection.is_some_and(|objection| objection != Objection::Rehearsal) {
+                // A host that is cut off stays so on the fork, whatever the change does. The canary
+                // shows whether hosts confirm.
+                let is_trouble =
+                    |objection| !matches!(objection, Objection::Rehearsal | Objection::Unconfirmed);
+                if record.objection.is_some_and(is_trouble) {
                     trouble = Some(text);
                 }
             }

@@ -27,8 +27,8 @@ const RESEND: Duration = Duration::from_millis(200);
 #[derive(Clone, Debug)]
 pub(crate) struct ReplicationProgress {
     pub(super) rule: Replication,
-    /// Shipments that have not been confirmed, and when they left.
-    under_way: Vec<(NodeId, Instant)>,
+    /// Shipments that have not been confirmed: where to, when they left, and up to which entry.
+    under_way: Vec<(NodeId, Instant, u64)>,
     /// Requests whose entries the local disk has.
     waiting: Vec<JobKey>,
     timer: TimerId,
@@ -96,26 +96,31 @@ impl<M: Machine> World<M> {
                 .find(|shipped| shipped.to == replica)
                 .map(|shipped| shipped.entries);
             let replicating = &mut instance.replicating;
-            replicating.under_way.retain(|(_, left)| now.saturating_since(*left) < RESEND);
-            if known == Some(all) || replicating.under_way.iter().any(|(to, _)| *to == replica) {
+            replicating.under_way.retain(|(_, left, _)| now.saturating_since(*left) < RESEND);
+            if known == Some(all) || replicating.under_way.iter().any(|(to, ..)| *to == replica) {
                 continue;
             }
-            replicating.under_way.push((replica, now));
+            replicating.under_way.push((replica, now, all));
             self.ship(place.node, place.agent, replica, kernel);
         }
     }
 
-    /// A state replica has said how much it has of this instance's entries, and whether there is
-    /// more for it.
+    /// A state replica has said how much it has of this instance's entries; `None`: it could not take
+    /// the shipment.
     pub(super) fn handle_replication_ack(
         &mut self,
         id: InstanceId,
         replica: NodeId,
-        more: bool,
+        held: Option<u64>,
         kernel: &mut Kernel,
     ) {
-        let replicating = &mut self.instances[id.index()].replicating;
-        replicating.under_way.retain(|(to, _)| *to != replica);
+        let instance = &mut self.instances[id.index()];
+        let more = instance.state.history().len() > held.unwrap_or(0);
+        let replicating = &mut instance.replicating;
+        // If a late confirmation started another shipment, each one that was ever sent again would
+        // have successors for ever, and keep the disk busy (RFC 1123, 4.2.3.1).
+        let is_late = |entries: u64| held.is_some_and(|held| held < entries);
+        replicating.under_way.retain(|(to, _, entries)| *to != replica || is_late(*entries));
         let mut waiting = std::mem::take(&mut replicating.waiting);
         let safe: SmallVec<[_; 4]> =
             waiting.extract_if(.., |key| self.is_replicated(id, *key)).collect();

@@ -412,8 +412,7 @@ impl<M: Machine> World<M> {
             instance.shipped.push(Shipped { to, entries: entries.max(before), checkpoint });
         }
         let entries = held.map_or(0, |(entries, _)| entries);
-        let more = self.instances[id.index()].state.history().len() > entries;
-        self.handle_replication_ack(id, to, more, kernel);
+        self.handle_replication_ack(id, to, held.map(|(entries, _)| entries), kernel);
         self.report(id, AgentEvent::Shipped { to, entries }, kernel);
     }
 

@@ -40,7 +40,7 @@ The scenario's SLOs ([[slo]]) come first, then the built-in targets. A target is
 it, and missed if the whole interval is outside. Otherwise the result is inconclusive, and the table says how many seeds are needed.
 
 Without a scenario, each target is judged in one scenario of a fixed suite. Seeds are added until its verdict is decided, for at most 10 \
-minutes or --minutes. In --json, each row then also has its scenario and seeds.
+minutes or --minutes. Stopping at a verdict makes a wrong one likelier than 5 % for a figure that is very near its target. In --json, each row then also has its scenario and seeds.
 
 After --minutes, and after Ctrl-C, the scorecard covers the seeds that finished in every scenario.
 

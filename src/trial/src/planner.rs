@@ -12,7 +12,7 @@ use hms_evolve::genome::Bounds;
 use hms_evolve::operators::selection::Tournament;
 use hms_evolve::scores::Measured;
 use hms_evolve::survival::Elitist;
-use hms_machine::change::{Losses, PlanRequest, Proposal};
+use hms_machine::change::{Document, Losses, PlanRequest, Proposal};
 use hms_machine::statistics::quantile;
 use hms_machine::{Distribution, Duration, Instant, NodeId, Ratio, Seed, ServiceId};
 use hms_scenario::model::{
@@ -26,6 +26,9 @@ use hms_stack::{Configuration, Node, document};
 /// Time for queues and estimates to settle after the agents have started.
 const SETTLING: Duration = Duration::from_secs(4);
 
+/// The optimizer rejects a proposal that saves no more requests than this.
+const BY_CHANCE: u64 = 4;
+
 /// Answers a request of the optimizer.
 pub(crate) fn plan(
     scenario: &Scenario,
@@ -33,6 +36,11 @@ pub(crate) fn plan(
     request: &PlanRequest,
     seed: Seed,
 ) -> Proposal {
+    // Clients that see no errors have nothing to gain.
+    if request.conditions.client_loss == 0.0 {
+        let (before, after) = Default::default();
+        return Proposal { change: request.change, set: Document::new(), before, after };
+    }
     let twin = Twin::new(scenario, request, installed.optimizer.horizon);
     search(installed, request, seed, &mut |candidate, seed| twin.losses(candidate, seed))
 }
@@ -51,7 +59,7 @@ pub fn search(
     let mut best = (f64::INFINITY, present.clone());
     if let Some(space) = Bounds::cube(genes.len(), -1.0, 1.0)
         .ok()
-        .filter(|space| !space.is_empty() && before.lost > 0)
+        .filter(|space| !space.is_empty() && before.lost > BY_CHANCE)
     {
         let population = present.optimizer.population as usize;
         let settings = Settings { brood: population, ..generational(population, 1) };

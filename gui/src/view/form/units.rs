@@ -16,7 +16,7 @@ enum Measure {
 }
 
 /// Parameters that count something, by what they count.
-const COUNTS: [(&str, &[&str]); 44] = [
+const COUNTS: [(&str, &[&str]); 46] = [
     ("replicas", &["guard.starts_at_once"]),
     ("successful requests", &["supervisor.verify_successes"]),
     ("attempts", &["retry.attempts", "retry.poison_resets"]),
@@ -102,6 +102,8 @@ const COUNTS: [(&str, &[&str]); 44] = [
     ("times log10(members)", &["swim.retransmit"]),
     ("times log10(limit) calls", &["concurrency.vegas_alpha", "concurrency.vegas_beta"]),
     ("times the limit, in calls", &["concurrency.vegas_probe"]),
+    ("times the timeout", &["shedding.burst"]),
+    ("times the start-up time", &["supervisor.start_patience"]),
     ("times the shortest time", &["swim.suspicion_max"]),
 ];
 

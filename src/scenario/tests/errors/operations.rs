@@ -121,3 +121,9 @@ fn an_autoscaler_has_ranges_and_needs_a_service_without_state() {
     check(&with(" }", " }\njournal = {}"), &["service[3].autoscaler", "or `journal`"]);
     check(&with(" }", " }\nexternal = true"), &["service[3].autoscaler", "or `external`"]);
 }
+
+#[test]
+fn a_lease_has_a_range_and_needs_a_service_that_the_stack_runs() {
+    check(&service("lease = '0s'"), &["service[3].lease", "from 100ms to 1h"]);
+    check(&service("lease = '2s'\nexternal = true"), &["service[3].lease", "or `external`"]);
+}

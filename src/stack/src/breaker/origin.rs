@@ -31,9 +31,6 @@ parameters! {
             "Judges a replica by its own failures only; needs servers that mark errors which they \
              pass on (HTTP 502 and 504, a status detail in gRPC). Off: a service that few \
              requests need takes its callers down with it.";
-        deadlines: bool = switch(true),
-            "A timeout does not count against a replica if the deadline of the calling request \
-             left it too little time; off: a queue at the caller opens the callee's breakers.";
     }
 }
 

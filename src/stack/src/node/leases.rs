@@ -17,6 +17,9 @@ const CLIENT: Purpose = Purpose::named("stack/lease-client");
 /// Requests for the lock within one lease.
 const RENEWALS: u64 = 4;
 
+/// The margin for clock drift is this part of a lease.
+const MARGIN_PART: u64 = 100;
+
 /// The replicas of a node that hold or want a lock.
 #[derive(Clone, Debug)]
 pub(super) struct Leases {
@@ -30,11 +33,19 @@ struct Contender {
     client: Client,
     /// Of the lock, if the last reply has granted it.
     token: Option<Token>,
+    /// The lease is given up this much before its end, since the leader's clock may be faster.
+    margin: Duration,
 }
 
 impl Contender {
+    fn sure_until(&self) -> Instant {
+        Instant::from_nanos(
+            self.client.sure_until().as_nanos().saturating_sub(self.margin.as_nanos()),
+        )
+    }
+
     fn token_at(&self, now: Instant) -> Option<Token> {
-        self.token.filter(|_| now < self.client.sure_until())
+        self.token.filter(|_| now < self.sure_until())
     }
 
     /// The request that is due: for a session, one without a reply, or a new one for the lock.
@@ -55,7 +66,7 @@ impl Leases {
 
     pub(super) fn deadline(&self) -> Instant {
         let holders = self.contenders.values().filter(|one| one.token.is_some());
-        holders.map(|one| one.client.sure_until()).fold(self.renew_at, Instant::min)
+        holders.map(Contender::sure_until).fold(self.renew_at, Instant::min)
     }
 
     /// See [`hms_machine::Machine::fencing_token`].
@@ -80,12 +91,13 @@ impl Node {
         self.publish_primaries(cx);
     }
 
-    /// The next request of each running replica, and the last of those that have stopped.
+    /// The next request of each running replica, and the last of those whose process has ended.
     fn lease_requests(&mut self, cx: &mut Cx<'_>) -> Vec<Request> {
         let Node { leases: Some(leases), recovery, directory, id, .. } = self else {
             return Vec::new();
         };
-        let stopped = leases.contenders.extract_if(.., |agent, _| !recovery.runs(*agent));
+        // A process that is being stopped may still write, so its lease is only left to run out.
+        let stopped = leases.contenders.extract_if(.., |agent, _| !recovery.has_process(*agent));
         let mut requests = Vec::new();
         for (agent, mut contender) in stopped.collect::<Vec<_>>() {
             recovery.set_standby(agent, true);
@@ -97,7 +109,11 @@ impl Node {
             let contender = leases.contenders.entry(agent).or_insert_with(|| {
                 // The id says where replies go.
                 let id = ClientId(u64::from(id.0) << 32 | cx.draw(CLIENT).next_u64() >> 32);
-                Contender { client: Client::new(id, *lease), token: None }
+                Contender {
+                    client: Client::new(id, *lease),
+                    token: None,
+                    margin: *lease / MARGIN_PART,
+                }
             });
             requests.extend(contender.next_request(service.index().to_string(), cx.now));
         }

@@ -350,6 +350,7 @@ impl Node {
             states,
             health_checks,
             cluster,
+            requests,
             id,
             ..
         } = self;
@@ -375,6 +376,7 @@ impl Node {
                 replicas(service).any(|agent| peers.standing(*agent) != Standing::Out)
             },
             checkpoint: &|agent| states.checkpoint(agent),
+            first_deadline: &|agent, after| requests.first_deadline(agent, after),
             start_times: &cluster.start_times,
             runs,
             is_first_boot,
@@ -457,6 +459,7 @@ impl Node {
                 LeaderView { configuration, directory, peers },
                 cx,
             );
+            self.check_quorums(cx);
         }
     }
 
@@ -514,7 +517,11 @@ impl Node {
     /// Runs a round of health checks.
     fn run_health_checks(&mut self, cx: &mut Cx<'_>) {
         let mut findings = Vec::new();
-        self.cluster.start_times.observe(&self.peers, cx.now);
+        self.cluster.start_times.observe(
+            &self.peers,
+            self.configuration.supervisor.start_timeout,
+            cx.now,
+        );
         let leads = self.cluster.leads();
         let Node { health_checks, requests, configuration, directory, peers, assignments, .. } =
             self;

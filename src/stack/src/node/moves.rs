@@ -120,7 +120,9 @@ impl Node {
         cx: &mut Cx<'_>,
     ) -> bool {
         let is_recent = |at: &Instant| cx.now.saturating_since(*at) < RECLAIM_AGAIN;
-        self.leaving.kept_at.retain(|_, at| is_recent(at));
+        // An order that it has obeyed stands, however long the replacement takes to start.
+        let Leaving { waits, kept_at } = &mut self.leaving;
+        kept_at.retain(|agent, at| is_recent(at) || waits.contains_key(agent));
         let insisted = agents.iter().any(|agent| self.leaving.kept_at.contains_key(agent));
         if agents.is_empty() || insisted || assignments.membership(self.id) != Membership::Member {
             return false;
@@ -225,6 +227,9 @@ impl Node {
                 }
             } else if here && self.may_stay(agent) {
                 let until = cx.now.saturating_add(self.configuration.placement.give_up);
+                self.leaving.kept_at.retain(|other, at| {
+                    *other != agent || cx.now.saturating_since(*at) < RECLAIM_AGAIN
+                });
                 self.leaving.waits.entry(agent).or_insert(Wait { ask_at: cx.now, until });
             } else if here {
                 self.leaving.waits.remove(&agent);
@@ -232,7 +237,7 @@ impl Node {
             }
         }
         self.admit_agents(&came, true, cx);
-        self.publish_status(cx);
+        self.check_quorums(cx);
         for node in (0..self.directory.nodes.len()).map(NodeId::from_index) {
             if let Some(facts) =
                 self.watch.facts(node).filter(|facts| node != self.id && *facts != Facts::default())

@@ -231,6 +231,12 @@ impl Requests {
         }
     }
 
+    /// The first deadline after an instant among the requests that an agent has.
+    pub(crate) fn first_deadline(&self, agent: AgentId, after: Instant) -> Option<Instant> {
+        let deadlines = self.servers.get(&agent)?.admitted.values().map(|one| one.deadline);
+        deadlines.filter(|deadline| *deadline > after).min()
+    }
+
     /// The process of an agent has crashed: the requests in progress are suspected. True if that
     /// leads to a quarantine.
     pub(crate) fn died(

@@ -27,8 +27,9 @@ impl StartTimes {
         StartTimes { booted: now, times: vec![Duration::ZERO; count], pending }
     }
 
-    /// Looks at the services that may still be starting.
-    pub(super) fn observe(&mut self, peers: &Peers, now: Instant) {
+    /// Looks at the services that may still be starting. One that takes longer than `longest` is
+    /// down, and says no more about its start.
+    pub(super) fn observe(&mut self, peers: &Peers, longest: Duration, now: Instant) {
         let elapsed = now.saturating_since(self.booted);
         self.pending.retain(|service| {
             let count = |standing| peers.count(*service, standing);
@@ -36,7 +37,7 @@ impl StartTimes {
             if is_starting {
                 self.times[service.index()] = elapsed;
             }
-            is_starting || elapsed < HEARD_WITHIN
+            (is_starting && elapsed < longest) || elapsed < HEARD_WITHIN
         });
     }
 

@@ -5,11 +5,29 @@ use super::assignments::Assignments;
 use super::health_checks::HealthChecks;
 use super::recovery::Recovery;
 use super::watch::Statement;
-use super::{Cx, Node};
+use super::{Cx, Node, state};
+use crate::supervisor::state::Acknowledge;
 
 impl Node {
     pub(super) fn statement(&self) -> Statement {
         statement(&self.recovery, &self.health_checks, &self.assignments)
+    }
+
+    /// Finds the local agents that cannot acknowledge writes, because too many of their state
+    /// replicas are suspected.
+    pub(super) fn check_quorums(&mut self, cx: &Cx<'_>) {
+        let Node { recovery, configuration, directory, assignments, peers, .. } = self;
+        let is_needed = configuration.state.ready_needs_quorum
+            && configuration.state.acknowledge == Acknowledge::Quorum
+            && peers.suspected().of_them > 0;
+        recovery.note_quorums(|agent| {
+            let service = directory.agents[agent.index()].service;
+            let is_up = |node| !peers.suspects(node);
+            is_needed
+                && directory.services[service.index()].stateful
+                && !state::is_within_reach(agent, configuration, assignments, is_up)
+        });
+        self.publish_status(cx);
     }
 
     /// Reports a changed status to the node's own beliefs, and to the peers by gossip.

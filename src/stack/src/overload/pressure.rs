@@ -1,4 +1,4 @@
-//! What a caller's own attempts show of the load at a callee: how long responses take, and since
+//! What a caller's own attempts show of the load at a callee: how fast it serves them, and since
 //! when it turns calls away.
 
 use hms_machine::{CallEnd, CallOutcome, Duration, Instant, Origin};
@@ -7,14 +7,15 @@ use crate::tunables::secs;
 
 /// An overload is over when it has not shown for this long.
 const FADES: Duration = secs(1);
-/// The newest response counts as one of this many in the usual latency.
+/// The newest time between two successes counts as one of this many.
 const MEMORY: u64 = 8;
 
 /// The signs of overload at one callee.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Pressure {
-    /// Smoothed latency of the attempts that succeeded.
-    latency: Duration,
+    /// Smoothed time between two successes, and the latest one.
+    gap: Duration,
+    succeeded_at: Option<Instant>,
     /// The first and the latest refusal of the latest overload.
     refusals: Option<(Instant, Instant)>,
     timed_out_at: Option<Instant>,
@@ -26,7 +27,8 @@ impl Pressure {
     pub(crate) fn observe(&mut self, end: &CallEnd, now: Instant) {
         match end.outcome {
             CallOutcome::Ok => {
-                self.latency = self.latency - self.latency / MEMORY + end.elapsed / MEMORY
+                let gap = now.saturating_since(self.succeeded_at.replace(now).unwrap_or(now));
+                self.gap = self.gap - self.gap / MEMORY + gap / MEMORY;
             }
             CallOutcome::Refused if end.origin == Origin::Overload => {
                 self.refusals = Some((self.refuses_since(now).unwrap_or(now), now))
@@ -48,18 +50,10 @@ impl Pressure {
             || self.timed_out_at.is_some_and(|at| now.saturating_since(at) < FADES)
     }
 
-    /// Whether an attempt has timed out because its caller's deadline left it too little time for a
-    /// usual response.
-    pub(crate) fn had_no_chance(&self, end: &CallEnd, now: Instant) -> bool {
-        end.outcome == CallOutcome::TimedOut
-            && end.deadline <= now
-            && end.elapsed < self.latency.saturating_mul(2)
-    }
-
     /// A guess at how much longer the overload lasts: as long as it has lasted, and at least until
-    /// the present queue has been served twice.
-    pub(crate) fn time_to_clear(&self, now: Instant) -> Duration {
+    /// so many `open` calls have been served at the present rate.
+    pub(crate) fn time_to_clear(&self, open: usize, now: Instant) -> Duration {
         let lasted = self.refuses_since(now).map(|since| now.saturating_since(since));
-        lasted.map_or(Duration::ZERO, |lasted| lasted.max(self.latency.saturating_mul(2)))
+        lasted.map_or(Duration::ZERO, |lasted| lasted.max(self.gap.saturating_mul(open as u64)))
     }
 }

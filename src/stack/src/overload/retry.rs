@@ -65,8 +65,8 @@ parameters! {
             "A client's call that a breaker or a limit did not let out asks again, after the same \
              backoff.";
         backpressure: bool = switch(true),
-            "With `denials`: a client's call that was turned away for overload waits for the \
-             overload to pass, within its deadline; off: a burst uses up its attempts at once.";
+            "With `denials`: a client's call that was shed, or has no retry budget, waits \
+             for the overload to pass, within its deadline; off: a burst uses up its attempts at once.";
         poison_resets: u32 = integer(1, 10, 2),
             "Attempts that took their server's process with them before the call counts as \
              poison. Fewer: less damage, more innocent calls fail.";

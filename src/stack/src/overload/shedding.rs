@@ -38,6 +38,9 @@ parameters! {
         margin: f64 = real(0.5, 4.0, 1.25),
             "The estimated wait is multiplied by this before it is held against a deadline. More: \
              fewer calls that come too late, more needless refusals.";
+        burst: f64 = real(0.0, 100.0, 1.0),
+            "`margin` and `by_delay` apply only after an overload has lasted this many \
+             timeouts. Fewer: shorter queues sooner, bursts are refused.";
         by_delay: bool = switch(true),
             "Refuses calls that would wait long while a queue stands and calls in it come too \
              late for their callers.";
@@ -142,6 +145,8 @@ pub struct Shedder {
     standing: bool,
     /// Whether a call came too late in the present interval, and in the last one.
     late: [bool; 2],
+    /// When calls began to come too late, and when the latest did.
+    overload: Option<(Instant, Instant)>,
     /// Levels below this are admitted; at least those of priority 0.
     level: usize,
     /// Arrivals of the interval by level.
@@ -166,6 +171,7 @@ impl Shedder {
             waits: Waits::default(),
             standing: false,
             late: [false; 2],
+            overload: None,
             level: LEVELS,
             seen: [0; LEVELS],
         }
@@ -191,8 +197,12 @@ impl Shedder {
             return Admission::Admit;
         }
         let wait = self.expected_wait(load);
+        let patience = arrival.deadline.map(|deadline| deadline.saturating_since(now));
+        let is_lasting = self.is_lasting(patience.unwrap_or_default(), now);
+        let margin = self.configuration.margin;
+        let margin = if is_lasting { margin } else { margin.min(1.0) };
         let late = self.configuration.by_deadline
-            && arrival.deadline.is_some_and(|deadline| self.late(wait, deadline, now));
+            && patience.is_some_and(|patience| patience < self.time_needed(wait).mul_f64(margin));
         let target = self.target(load.workers);
         let given_up = self.late.contains(&true);
         if late {
@@ -201,6 +211,7 @@ impl Shedder {
         } else if self.configuration.by_delay
             && self.standing
             && given_up
+            && is_lasting
             && wait > target.saturating_mul(2)
         {
             Admission::Shed(Shed::Delay)
@@ -253,10 +264,20 @@ impl Shedder {
         self.standing
     }
 
-    fn late(&self, wait: Duration, deadline: Instant, now: Instant) -> bool {
-        let service = Duration::from_nanos_f64(self.service.unwrap_or(0.0));
-        let needed = wait.saturating_add(service).mul_f64(self.configuration.margin);
-        deadline.saturating_since(now) < needed
+    fn time_needed(&self, wait: Duration) -> Duration {
+        wait.saturating_add(Duration::from_nanos_f64(self.service.unwrap_or(0.0)))
+    }
+
+    /// Whether calls have been coming too late for longer than in a burst. An overload is over when
+    /// none has for twice the `patience` of callers: a queue that was cut needs time to grow again.
+    fn is_lasting(&mut self, patience: Duration, now: Instant) -> bool {
+        let quiet = patience.max(self.configuration.interval).saturating_mul(2);
+        self.overload.take_if(|(_, latest)| now.saturating_since(*latest) > quiet);
+        if self.late.contains(&true) {
+            self.overload = Some((self.overload.map_or(now, |(first, _)| first), now));
+        }
+        let lasted = self.overload.map(|(first, _)| now.saturating_since(first));
+        lasted.unwrap_or_default() >= patience.mul_f64(self.configuration.burst)
     }
 
     /// The target in use.

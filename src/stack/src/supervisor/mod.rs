@@ -53,6 +53,9 @@ parameters! {
             "After which ends a replica is restarted: all, only abnormal ones, or none.";
         shutdown: Duration = duration(ms(1), hours(1), secs(5)),
             "A replica that was told to stop is killed after this time.";
+        drain: bool = switch(true),
+            "A replica that hangs or has errors is stopped only when callers have left it, and \
+             its requests get half of their remaining time; off: it is killed at once.";
         backoff: Duration = duration(ms(1), mins(1), ms(100)),
             "Backoff before the first restart of a replica. Longer: slower recovery, less load on \
              the services that the replica needs.";
@@ -95,8 +98,8 @@ parameters! {
             "Number of unanswered probes in a row after which a replica counts as hung. Fewer: \
              faster detection, more needless restarts.";
         leak_share: f64 = real(0.0, 1.0, 0.8),
-            "A replica that leaks memory or handles is restarted once it uses this share of them. \
-             Lower: more reserve, more restarts.";
+            "A replica that leaks memory or handles is restarted once it uses this share of them, \
+             or up to a quarter less, so that replicas take turns. Lower: more reserve, more restarts.";
         leader_stable: Duration = duration(ms(1), mins(10), ms(500)),
             "Time for which a node must have been the lowest working one before it acts as the \
              leader. Shorter: faster moves, more often two leaders.";

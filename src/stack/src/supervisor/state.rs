@@ -39,6 +39,9 @@ parameters! {
             "Which disks must have an entry before it is acknowledged: the own (`local`), one \
              more (`replica`), or a majority (`quorum`). More: less can be lost, later responses, \
              and none while too many nodes are down.";
+        ready_needs_quorum: bool = switch(true),
+            "With `quorum`: a replica that reaches too few of its state replicas reports that it \
+             is not ready; off: callers go on sending it writes, which time out.";
     }
 }
 

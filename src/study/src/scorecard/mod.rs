@@ -142,14 +142,18 @@ pub fn measure(
     let runner = Runner::new(jobs).map_err(|error| ScorecardError::Threads(error.0.to_string()))?;
     let places: Vec<usize> = (0..seeds as usize * scenarios.len()).collect();
     let run = |place: &usize| (&scenarios[place % scenarios.len()], place / scenarios.len());
-    scored(run_samples(&runner, &places.iter().map(run).collect::<Vec<_>>(), watch), scenarios)
+    scored(
+        run_samples(&runner, &places.iter().map(run).collect::<Vec<_>>(), true, watch),
+        scenarios,
+    )
 }
 
-/// Runs each of the inputs with the seed that is so many after its own. The result is `None` for a
+/// Runs each of the inputs with the seed that is so many after its own. To judge the optimizer takes a second run. The result is `None` for a
 /// run that was interrupted or not begun.
 fn run_samples(
     runner: &Runner,
     runs: &[(&Inputs, usize)],
+    judges_optimizer: bool,
     watch: &(dyn Fn() -> bool + Sync),
 ) -> Vec<Option<Result<Sample, ScorecardError>>> {
     let sample = |&(inputs, run): &(&Inputs, usize)| -> Result<Sample, ScorecardError> {
@@ -164,7 +168,8 @@ fn run_samples(
             source,
         };
         let outcome = trial.run_watched(&mut |_| watch()).map_err(failed)?;
-        let optimized = Optimized::measure(&trial, &outcome, watch).map_err(failed)?;
+        let optimized = judges_optimizer.then(|| Optimized::measure(&trial, &outcome, watch));
+        let optimized = optimized.transpose().map_err(failed)?.unwrap_or_default();
         Ok(Sample { optimized, ..Sample::new(&outcome, &inputs.scenario().run) })
     };
     let mut cells = runner.map_until_error(runs, sample);

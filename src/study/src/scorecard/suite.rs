@@ -95,7 +95,10 @@ pub fn measure(
             show(*part, seeds);
             let runs: Vec<_> = (done..seeds).map(|run| (inputs, run)).collect();
             // Later runs that have ended are those that are quick, so they would be no fair sample.
-            for sample in run_samples(&runner, &runs, watch).into_iter().map_while(|cell| cell) {
+            for sample in run_samples(&runner, &runs, *part == Part::Optimizer, watch)
+                .into_iter()
+                .map_while(|cell| cell)
+            {
                 samples[at].push(sample?);
             }
         }

@@ -17,6 +17,8 @@ mod detection;
 mod evidence;
 mod healing;
 mod incidents;
+mod leases;
+mod mechanisms;
 mod metrics;
 mod outages;
 mod overrides;
@@ -43,6 +45,13 @@ fn run(scenario: &str, configuration: Configuration, seed: u64) -> Outcome {
     Trial::new(Arc::new(document.scenario), configuration, Seed(seed))
         .run()
         .expect("the run ends by itself")
+}
+
+/// The text of a file below `experiments/scenarios`.
+#[expect(clippy::disallowed_methods, reason = "a test reads the files it checks")]
+fn scenario_file(name: &str) -> String {
+    let path = format!("{}/../../experiments/scenarios/{name}.toml", env!("CARGO_MANIFEST_DIR"));
+    std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
 /// The default stack, but that callers learn nothing from their own calls, so that they do not hide

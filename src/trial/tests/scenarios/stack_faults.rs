@@ -67,15 +67,10 @@ fn late_monitors_detect_a_crash_later() {
 
 #[test]
 fn blind_monitors_suspect_everybody_and_a_leader_that_doubts_its_own_moves_nothing() {
-    assert!(
-        graceful(&[&fault("monitor_blind", ALL)], Configuration::default()).objective("moved")
-            > Some(0.0)
-    );
+    let trusting = with(|all| all.guard.doubt_monitor = false);
+    assert!(graceful(&[&fault("monitor_blind", ALL)], trusting).objective("moved") > Some(0.0));
     for (target, blind) in [("target = { node = 0 }", 1), (ALL, 5)] {
-        let outcome = graceful(
-            &[&fault("monitor_blind", target)],
-            with(|all| all.guard.doubt_monitor = true),
-        );
+        let outcome = graceful(&[&fault("monitor_blind", target)], Configuration::default());
         assert_eq!(
             times(&outcome, |record| matches!(record, Record::Suspected(_))).len(),
             4 * blind

@@ -24,9 +24,6 @@ parameters! {
         work_probe_every: Duration = duration(ms(10), hours(1), ms(200)),
             "Time between two work probes (synthetic requests) of a replica, which find gray \
              failures without traffic. Shorter: faster detection, more load.";
-        work_probe_share: f64 = real(0.001, 100.0, 0.05),
-            "Largest share of one worker's time that work probes take; four times as much while \
-             requests fail. Higher: faster detection where work takes long, less capacity.";
         probe_when_full: bool = switch(false),
             "Sends work probes even while all workers of a replica are taken. On: a replica that \
              waits for a slow dependency is taken for broken, and is restarted.";

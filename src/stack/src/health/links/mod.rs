@@ -9,7 +9,8 @@
 //!
 //! **Attribution.** If one peer contributed most of the evidence, the fault is attributed to that
 //! peer. Otherwise evidence from all heartbeats is attributed to this node itself, and evidence
-//! from a zone to the peer in it that contributed most.
+//! from a zone to the peer in it that contributed most. While this node blames itself, it blames no
+//! peer for the same symptom.
 //!
 //! **Limits.** A delay looks like a clock that was set back, except that a delay varies and a clock
 //! offset does not. If the node itself was stopped, heartbeats waited in its own inbox; see
@@ -183,6 +184,8 @@ enum Scope {
     Peer,
     Zone,
     All,
+    /// A peer or a zone, while all heartbeats together point at this node.
+    Explained,
 }
 
 impl Links {
@@ -316,6 +319,8 @@ impl Links {
             Question::Lost | Question::Mangled => &*loss,
             Question::Late | Question::Early => &*late,
         };
+        let blamed = all.as_ref().and_then(|tests| tests.blamed[question as usize]);
+        let is_own_fault = matches!(blamed, Some((FaultyNode::Own, _)));
         let peer = &mut peers[position];
         let lines = [
             (Scope::Peer, &mut peer.line),
@@ -327,6 +332,8 @@ impl Links {
                 line.as_ref().is_some_and(|tests| !tests.evidence[question as usize].is_idle());
             if bad.is_some() || has_evidence {
                 let tests = line.get_or_insert_default();
+                let scope =
+                    if is_own_fault && scope != Scope::All { Scope::Explained } else { scope };
                 tests.observe(scope, question, bad, weights, least.early, now, report);
                 line.take_if(|tests| tests.evidence.iter().all(SequentialTest::is_idle));
             }
@@ -367,6 +374,7 @@ impl Tests {
         }
         if raised {
             let node = match (scope, evidence.culprit(CULPRIT)) {
+                (Scope::Explained, _) => FaultyNode::Own,
                 (_, Some(culprit)) => FaultyNode::Peer(culprit),
                 (Scope::Peer | Scope::Zone, None) => {
                     evidence.worst().map_or(FaultyNode::Own, FaultyNode::Peer)

@@ -131,18 +131,23 @@ impl Calls {
             draw,
         ) {
             RetryAdvice::Retry { after } if is_allowed && is_wanted => {
-                if let Some(paid) = self.callees[end.service].pay_for_retry(end.outcome, cx.now) {
+                let wait = self.backpressure(end, site, view, cx.now);
+                let wait = wait.mul_f64(1.0 - draw.uniform() / 2.0);
+                let paid = self.callees[end.service].pay_for_retry(end.outcome, cx.now);
+                if paid.is_none() {
+                    cx.because(Reason::RetryBudget);
+                }
+                if paid.is_some() || self.waits_out_overload(view) {
                     if let Some(open) = self.open.get_mut(&end.call) {
-                        open.paid = Some(paid);
+                        open.paid = paid;
+                        open.unpaid = paid.is_none().then_some(end.outcome);
+                        open.held_until = (wait > after).then(|| cx.now.saturating_add(wait));
                     }
                     if failed.prospect != Prospect::Soon && !self.at_ingress {
                         self.waiting.push(cx.now.saturating_add(after));
                     }
-                    let wait = self.backpressure(end, site, view, cx.now);
-                    let wait = wait.mul_f64(1.0 - draw.uniform() / 2.0);
-                    return cx.retry(end.call, after.max(wait));
+                    return cx.retry(end.call, after);
                 }
-                cx.because(Reason::RetryBudget);
                 self.try_next_fallback(end.call, setback, view, cx);
             }
             // Too late for any replica, or not safe to repeat at any.
@@ -162,6 +167,12 @@ impl Calls {
         }
     }
 
+    /// Whether calls wait for an overload to pass. Those of servers would hold a worker meanwhile.
+    fn waits_out_overload(&self, view: ClusterView<'_>) -> bool {
+        let rules = &view.configuration.retry;
+        self.at_ingress && rules.denials && rules.backpressure
+    }
+
     /// How long a client's call waits after it was turned away for overload. Each attempt that is
     /// left keeps its share of the time until the deadline.
     fn backpressure(
@@ -172,17 +183,13 @@ impl Calls {
         now: Instant,
     ) -> Duration {
         let rules = &view.configuration.retry;
-        if !(self.at_ingress
-            && rules.denials
-            && rules.backpressure
-            && end.origin == Origin::Overload)
-        {
+        if !self.waits_out_overload(view) || end.origin != Origin::Overload {
             return Duration::ZERO;
         }
         let attempts = site.and_then(|site| site.attempts_max).unwrap_or(rules.attempts);
         let shares = attempts.min(rules.attempts).saturating_sub(end.attempt).max(2);
         let share = end.deadline.saturating_since(now) / u64::from(shares);
-        self.callees[end.service].pressure.time_to_clear(now).min(share)
+        self.callees[end.service].pressure.time_to_clear(self.open.len(), now).min(share)
     }
 
     /// The stack's retry rules, adapted to what the caller states.

@@ -133,6 +133,10 @@ struct OpenCall {
     attempts: Attempts,
     /// The budget's permission for the next attempt.
     paid: Option<Attempt>,
+    /// How the last attempt ended, while the next one waits for that permission.
+    unpaid: Option<CallOutcome>,
+    /// The next attempt waits until then for an overload to pass.
+    held_until: Option<Instant>,
     in_flight: SmallVec<[(AgentId, Dispatched); 1]>,
     /// Otherwise it is never hedged.
     is_idempotent: bool,
@@ -233,6 +237,8 @@ impl Calls {
             trace: call.trace,
             attempts: Attempts::default(),
             paid: None,
+            unpaid: None,
+            held_until: None,
             in_flight: SmallVec::new(),
             is_idempotent: cx.call_site().is_none_or(|site| site.idempotent),
             hedged: 0,
@@ -251,6 +257,17 @@ impl Calls {
         if self.quarantine.admit(call.trace, cx.now) == Admission::Refuse {
             cx.because(Reason::Quarantine);
             return self.fall_back_or_give_up(call.id, view, cx);
+        }
+        if let Some(until) = open.held_until.take().filter(|until| *until > cx.now) {
+            return cx.retry(call.id, until - cx.now);
+        }
+        if let Some(ending) = open.unpaid {
+            open.paid = self.callees[call.service].pay_for_retry(ending, cx.now);
+            if open.paid.is_none() {
+                cx.because(Reason::RetryBudget);
+                return self.on_attempt_denied(&call, view, cx);
+            }
+            open.unpaid = None;
         }
         let placement = Placement {
             not_in: open.not_in.take(),
@@ -353,17 +370,9 @@ impl Calls {
         // The outcome as far as the replica itself is responsible. Limits and budgets concern the
         // service and all that it depends on.
         let Callee { origins, pressure, .. } = &mut self.callees[end.service];
-        let origin = &view.configuration.origin;
-        let is_excused = origin.enabled
-            && origin.deadlines
-            && !self.at_ingress
-            && pressure.had_no_chance(&end, cx.now);
         pressure.observe(&end, cx.now);
-        let judged = if is_excused {
-            CallOutcome::Refused
-        } else {
-            origins.judged(origin, dispatched.position, ending, end.origin)
-        };
+        let judged =
+            origins.judged(&view.configuration.origin, dispatched.position, ending, end.origin);
         let seen = self.seen.get_or_default(agent);
         seen.outstanding -= 1;
         // An error of its own also shows that the replica is up.
@@ -380,8 +389,7 @@ impl Calls {
         // is not: its failures say nothing until there was time for a start.
         let is_up = seen.has_responded
             || cx.now.saturating_since(self.booted) >= view.configuration.supervisor.start_timeout;
-        let is_judged = is_up && !is_excused;
-        if is_judged {
+        if is_up {
             let tally = &mut seen.tally;
             if tally.succeeded == 0 && tally.failed == 0 {
                 self.tallied.push(agent);
@@ -407,7 +415,7 @@ impl Calls {
         }
         // Retries do not count, by default: a request that fails at every replica must not count
         // several times.
-        let counts = is_judged && (end.attempt == 0 || view.configuration.breaker.retries);
+        let counts = is_up && (end.attempt == 0 || view.configuration.breaker.retries);
         let callee = &mut self.callees[end.service];
         match dispatched.gate {
             Gate::Breaker(key, ticket) => {

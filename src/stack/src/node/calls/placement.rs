@@ -217,8 +217,11 @@ impl Calls {
                 && self.breakers.phase(&view.configuration.breaker, key, now) == BreakerPhase::Open;
             let standing =
                 if balancing.discovery { view.peers.standing(*agent) } else { Standing::Ready };
-            // A replica that is no endpoint is unknown to the caller, even in a panic.
-            let is_unlisted = standing == Standing::Out && view.configuration.endpoints.enabled;
+            // A replica that is no endpoint is unknown to the caller, even in a panic. A standby
+            // would refuse the call.
+            let is_unlisted = standing == Standing::Out
+                && (view.configuration.endpoints.enabled
+                    || view.directory.leases().contains_key(&placement.service));
             if is_unlisted || except.iter().any(|(known, _)| known == agent) {
                 continue;
             }

@@ -48,9 +48,6 @@ const PENDING_MIN: Duration = Duration::from_millis(100);
 const TRIALS_AT_FIRST: u32 = 100;
 const TRIALS_APART: u32 = 10;
 
-/// While requests fail, work probes may take this many times their usual share of a worker.
-const URGENCY: f64 = 4.0;
-
 type Cx<'a> = Context<'a, StackMessage>;
 
 /// The health checks of one node.
@@ -309,16 +306,14 @@ impl HealthChecks {
                     if crowded {
                         self.checks.excuse(Subject::Agent(agent), ReadingKind::Work);
                     } else if !waiting.contains(&agent) {
-                        self.probe_work(agent, URGENCY * configuration.checks.work_probe_share, cx);
+                        self.probe_work(agent, cx);
                     }
                 }
                 RequestEvidence::Busy => {
                     self.checks.excuse(Subject::Agent(agent), ReadingKind::Work)
                 }
                 RequestEvidence::Nothing if waiting.contains(&agent) => {}
-                RequestEvidence::Nothing => {
-                    self.probe_work(agent, configuration.checks.work_probe_share, cx)
-                }
+                RequestEvidence::Nothing => self.probe_work(agent, cx),
             }
         }
         if measure && !self.asked {
@@ -331,13 +326,8 @@ impl HealthChecks {
         clocks.into_iter().for_each(|change| self.clock(change, directory, cx));
     }
 
-    /// Sends a work probe, unless probes would then take more than this share of a worker's time.
-    fn probe_work(&mut self, agent: AgentId, share: f64, cx: &mut Cx<'_>) {
-        let pace = self.paces.get_or_default(agent);
-        if pace.is_too_soon(share, cx.now) {
-            return self.checks.excuse(Subject::Agent(agent), ReadingKind::Work);
-        }
-        pace.sent(cx.now);
+    fn probe_work(&mut self, agent: AgentId, cx: &mut Cx<'_>) {
+        self.paces.get_or_default(agent).sent(cx.now);
         cx.probe(agent, Probe::Work);
     }
 

@@ -21,8 +21,6 @@ pub(super) struct Pace {
     real: Option<Duration>,
     /// When the newest probe that is under way was sent.
     asked: Option<Instant>,
-    /// When the newest probe was sent, even if it has ended.
-    probed_at: Instant,
     /// Probes in a row that got no response in time.
     late: u32,
 }
@@ -30,7 +28,6 @@ pub(super) struct Pace {
 impl Pace {
     /// A probe is sent, because none is under way or those that are come too late.
     pub(super) fn sent(&mut self, now: Instant) {
-        self.probed_at = now;
         if self.asked.replace(now).is_some() {
             self.late = self.late.saturating_add(1);
         }
@@ -63,13 +60,6 @@ impl Pace {
             None => (configuration.supervisor.start_timeout, 1),
         };
         self.late < late_max && self.asked.is_some_and(|at| now.saturating_since(at) < patience)
-    }
-
-    /// Whether another probe now would make probes take more than this share of a worker's time. A
-    /// probe that is overdue is followed up in any case.
-    pub(super) fn is_too_soon(&self, share: f64, now: Instant) -> bool {
-        let since = now.saturating_since(self.probed_at);
-        self.asked.is_none() && self.usual().is_some_and(|usual| since.mul_f64(share) < usual)
     }
 
     /// The shorter of the two times: after a fault, one of them may still contain waits that are

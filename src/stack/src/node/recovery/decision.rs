@@ -14,6 +14,9 @@ use crate::supervisor::ladder::{self, Available};
 use crate::supervisor::lifecycle::{Advice, State, Then};
 use crate::supervisor::tree::ExitReason;
 
+/// The last replica of a service is restarted for a leak up to this share sooner than the first.
+const LEAK_SPREAD: f64 = 0.25;
+
 impl Recovery {
     /// Chooses a recovery action, asks the guard for permission, and begins the action.
     pub(super) fn decide(
@@ -52,7 +55,12 @@ impl Recovery {
         let supervisor = &situation.configuration.supervisor_of(supervised.service);
         // A disk that is recovering by itself is no reason to take an agent down.
         let mends = is_disk_cause(cause) && (situation.disk)() == Disk::Recovering;
-        let until = if mends || supervised.can_wait(cause, supervisor.leak_share) {
+        // Replicas that leak alike must not restart at once, before each other's guard knows of it.
+        let replicas = &situation.directory.services[supervised.service.index()].agents;
+        let position = replicas.partition_point(|other| *other < agent) as f64;
+        let earlier = LEAK_SPREAD * position / replicas.len().max(1) as f64;
+        let until = if mends || supervised.can_wait(cause, supervisor.leak_share * (1.0 - earlier))
+        {
             Some(now.saturating_add(HELD))
         } else {
             supervised.watched_until(cause, supervisor.disk_patience, now)
@@ -117,8 +125,11 @@ impl Recovery {
             isolating: rung == Rung::Isolate,
         };
         let total = situation.directory.services[supervised.service.index()].agents.len() as u32;
-        let replicas =
-            Replicas { total, healthy: &healthy, agent_serves: serves && rung != Rung::Retry };
+        // A standby takes over from a primary, although it is not ready now.
+        let has_standby =
+            total > 1 && situation.directory.leases().contains_key(&supervised.service);
+        let agent_serves = serves && rung != Rung::Retry && !has_standby;
+        let replicas = Replicas { total, healthy: &healthy, agent_serves };
         // A node needs no quorum for observations of its own agents.
         let believers = Count { of_them: 1, all: 1 };
         let outlook = Outlook { cluster: situation.cluster, zone: situation.zone, believers };
@@ -180,11 +191,12 @@ impl Recovery {
         if rung == Rung::Retry {
             return;
         }
+        let was_serving = supervised.lifecycle.admitted();
         let then = if rung == Rung::Isolate { Then::Isolated } else { Then::Failed };
         if supervised.lifecycle.stop(then) == Advice::Stop {
-            // Only an agent that leaks still works well, so only such an agent gets time to finish
-            // its requests.
-            cx.stop(agent, if leaks(cause) { supervisor.shutdown } else { Duration::ZERO });
+            // An agent that leaks still works well, so it gets all the time for its requests.
+            let grace = if leaks(cause) { supervisor.shutdown } else { Duration::ZERO };
+            supervised.stop_process(agent, (was_serving, grace), situation, cx);
             if rung == Rung::Isolate {
                 self.isolate(agent, situation, cx);
             }

@@ -21,8 +21,8 @@ mod trees;
 use std::collections::BTreeMap;
 
 use hms_machine::{
-    AgentEvent, AgentId, Cause, Component, Context, Directory, Duration, Exit, NodeId, Probe,
-    Reading, Record, Rung, ServiceId, StateReplicas, StateSource,
+    AgentEvent, AgentId, Cause, Component, Context, Directory, Duration, Exit, Instant, NodeId,
+    Probe, Reading, Record, Rung, ServiceId, StateReplicas, StateSource,
 };
 
 use super::health_checks::Disk;
@@ -88,6 +88,8 @@ pub(crate) struct Situation<'a> {
     pub(crate) ready: &'a dyn Fn(ServiceId) -> bool,
     /// Whether a checkpoint of an agent was taken here.
     pub(crate) checkpoint: &'a dyn Fn(AgentId) -> bool,
+    /// The first deadline after an instant among the requests that an agent has.
+    pub(crate) first_deadline: &'a dyn Fn(AgentId, Instant) -> Option<Instant>,
     pub(crate) start_times: &'a StartTimes,
     /// False while an injected fault has stopped the supervisor.
     pub(crate) runs: bool,
@@ -145,10 +147,22 @@ impl Recovery {
         self.supervised.get(&agent).is_some_and(|supervised| supervised.lifecycle.admitted())
     }
 
+    /// Whether the agent has a process here, in whatever state.
+    pub(crate) fn has_process(&self, agent: AgentId) -> bool {
+        self.supervised.get(&agent).is_some_and(SupervisedAgent::has_process)
+    }
+
     /// Says whether an agent waits to become the primary of its service, and so takes no calls.
     pub(crate) fn set_standby(&mut self, agent: AgentId, is_standby: bool) {
         if let Some(supervised) = self.supervised.get_mut(&agent) {
             supervised.is_standby = is_standby;
+        }
+    }
+
+    /// Says which agents reach too few of their state replicas, and so take no calls.
+    pub(crate) fn note_quorums(&mut self, lacks_quorum: impl Fn(AgentId) -> bool) {
+        for (agent, supervised) in self.supervised.iter_mut() {
+            supervised.lacks_quorum = lacks_quorum(*agent);
         }
     }
 
@@ -221,11 +235,13 @@ impl Recovery {
                     isolated: None,
                     with_sibling: false,
                     is_draining: false,
+                    lacks_quorum: false,
                     is_standby: situation.directory.leases().contains_key(&service),
                     degraded_by: None,
                     disk_degraded_since: None,
                     used: 0.0,
                     prove_at: None,
+                    stop_at: None,
                     ask_at: None,
                     refused: None,
                 };
@@ -398,7 +414,7 @@ impl Recovery {
     ) {
         let Some(supervised) = self.supervised.get_mut(&agent) else { return };
         let before = supervised.lifecycle.state();
-        (supervised.degraded_by, supervised.prove_at) = (None, None);
+        (supervised.degraded_by, supervised.prove_at, supervised.stop_at) = (None, None, None);
         let news = supervised
             .lifecycle
             .exited(&situation.configuration.supervisor_of(supervised.service), cx.now);

@@ -4,12 +4,15 @@ use std::mem::Discriminant;
 
 use hms_machine::{AgentId, Cause, Duration, Instant, Rung, ServiceId, StateSource};
 
-use super::Cx;
+use super::{Cx, Situation};
 use crate::node::deadlines::Earliest;
 use crate::supervisor::guard::Refusal;
 use crate::supervisor::lifecycle::{Lifecycle, State};
 use crate::supervisor::probes::Probes;
 use crate::supervisor::tree::ChildId;
+
+/// Rare heartbeats do not delay a restart by more than this.
+const NOTICE_MAX: Duration = Duration::from_millis(500);
 
 /// A local agent under supervision.
 #[derive(Clone, Debug)]
@@ -35,6 +38,8 @@ pub(super) struct SupervisedAgent {
     pub(super) is_draining: bool,
     /// Its service has a primary, which it is not.
     pub(super) is_standby: bool,
+    /// It reaches too few of its state replicas to acknowledge a write.
+    pub(super) lacks_quorum: bool,
     /// Why the checks report it as degraded. It may be too early to act on it.
     pub(super) degraded_by: Option<Cause>,
     /// Since when its disk has been degraded, as long as no action was taken for that.
@@ -43,6 +48,8 @@ pub(super) struct SupervisedAgent {
     pub(super) used: f64,
     /// When the next work probe is sent, after one has failed during verification.
     pub(super) prove_at: Option<Instant>,
+    /// When its process is told to stop, and the time that it gets then.
+    pub(super) stop_at: Option<(Instant, Duration)>,
     /// When the leader is asked again to find another place.
     pub(super) ask_at: Option<Instant>,
     /// Why the guard refused the current action last.
@@ -66,6 +73,7 @@ impl SupervisedAgent {
         first.add(self.held.map(|(at, _)| at));
         first.add(self.attempt.and_then(|attempt| attempt.judge_at));
         first.add(self.released_at());
+        first.add(self.stop_at.map(|(at, _)| at));
         first.add(self.prove_due());
         first.add(self.ask_due());
         first.get()
@@ -75,6 +83,7 @@ impl SupervisedAgent {
     pub(super) fn is_ready(&self) -> bool {
         !self.is_draining
             && !self.is_standby
+            && !self.lacks_quorum
             && self.probes.as_ref().map_or(self.lifecycle.admitted(), |probes| probes.is_ready())
     }
 
@@ -84,6 +93,27 @@ impl SupervisedAgent {
             probes.started(cx.now);
         }
         cx.start(agent, self.source);
+    }
+
+    /// Stops its process, which gets the time `grace` to finish its requests. One that has been
+    /// serving is drained first.
+    pub(super) fn stop_process(
+        &mut self,
+        agent: AgentId,
+        (was_serving, grace): (bool, Duration),
+        situation: Situation<'_>,
+        cx: &mut Cx<'_>,
+    ) {
+        let supervisor = situation.configuration.supervisor_of(self.service);
+        if !(was_serving && supervisor.drain) {
+            return cx.stop(agent, grace);
+        }
+        // Callers learn from the next heartbeat that it is not ready.
+        let notice = situation.configuration.health.heartbeat.mul_f64(1.5).min(NOTICE_MAX);
+        let at = cx.now.saturating_add(notice);
+        let left = (situation.first_deadline)(agent, at).map(|first| first.saturating_since(at));
+        let for_requests = (left.unwrap_or_default() / 2).min(supervisor.shutdown);
+        self.stop_at = Some((at, grace.max(for_requests)));
     }
 
     pub(super) fn has_process(&self) -> bool {

@@ -57,6 +57,9 @@ impl Recovery {
         outcomes: &mut Vec<RecoveryOutcome>,
     ) {
         let Some(supervised) = self.supervised.get_mut(&agent) else { return };
+        if let Some((_, grace)) = supervised.stop_at.take_if(|(at, _)| *at <= cx.now) {
+            cx.stop(agent, grace);
+        }
         let proving = matches!(supervised.lifecycle.state(), State::Verifying { .. });
         let starting = matches!(supervised.lifecycle.state(), State::Starting { .. });
         match supervised
@@ -72,7 +75,12 @@ impl Recovery {
                     (false, false) => Cause::Hang,
                 };
                 cx.record(Record::AgentFailed { agent, cause });
-                cx.stop(agent, Duration::ZERO);
+                supervised.stop_process(
+                    agent,
+                    (cause == Cause::Hang, Duration::ZERO),
+                    situation,
+                    cx,
+                );
                 self.fail_attempt(agent, cx);
                 // The next action is chosen when the process has ended, because only then can a new
                 // one start.

@@ -1,0 +1,116 @@
+//! Each mechanism of the default stack lowers the error rate in a scenario, and each fix of a harm
+//! does. With `--nocapture`, the tests print the tables of `docs/healing.md`.
+
+use hms_stack::Configuration;
+use hms_trial::parse_stack;
+
+use crate::committed::committed;
+use crate::{run, scenario_file};
+
+const SEEDS: [u64; 4] = [101, 102, 103, 104];
+
+/// The error rate in %, by seed.
+fn error_rates(scenario: &str, stack: &Configuration) -> [f64; 4] {
+    let text = scenario_file(&format!("studies/{scenario}"));
+    SEEDS.map(|seed| {
+        100.0
+            * run(&text, stack.clone(), seed).objective("client_loss").expect("there are requests")
+    })
+}
+
+fn mean(rates: [f64; 4]) -> f64 {
+    rates.iter().sum::<f64>() / 4.0
+}
+
+/// Checks that settings raise the mean error rate and lower it on no seed. Returns the default's.
+fn assert_worse_with(settings: &str, scenario: &str) -> f64 {
+    let default = error_rates(scenario, &Configuration::default());
+    let changed = error_rates(scenario, &parse_stack(settings).expect("valid settings"));
+    println!("| `{settings}` | `{scenario}` | {:.2} | {:.2} |", mean(default), mean(changed));
+    let is_never_better = default.iter().zip(changed).all(|(default, changed)| *default <= changed);
+    assert!(
+        is_never_better && mean(changed) > mean(default) + 0.1,
+        "{settings} in {scenario}: {changed:?} against {default:?}"
+    );
+    mean(default)
+}
+
+#[test]
+fn each_component_that_acts_lowers_the_error_rate_in_an_ordinary_scenario() {
+    for (component, scenario) in [
+        ("health", "mechanisms/host-down"),
+        ("checks", "mechanisms/failing-disk"),
+        ("prediction", "mechanisms/fast-leak"),
+        ("supervisor", "mechanisms/process-crashes"),
+        ("ladder", "mechanisms/failing-disk"),
+        ("guard", "mechanisms/all-replicas-fail"),
+        ("placement", "mechanisms/host-lost"),
+        ("state", "mechanisms/long-journal"),
+        ("quarantine", "mechanisms/poison-at-only-replica"),
+        ("origin", "mechanisms/rare-dependency-fails"),
+        ("breaker", "mechanisms/provider-hangs"),
+        ("fallback", "mechanisms/provider-down"),
+        ("retry", "mechanisms/only-replica-restarts"),
+        ("retry_budget", "mechanisms/busy-provider"),
+        ("outlier", "mechanisms/gray-replica"),
+        ("shedding", "mechanisms/lasting-surge"),
+    ] {
+        assert_worse_with(&format!("{component}.enabled = false"), scenario);
+    }
+}
+
+#[test]
+fn each_harm_returns_without_its_fix_and_the_default_is_no_worse_than_no_stack() {
+    for (settings, scenario) in [
+        ("placement = { cancel = false, move_back = false }", "slow-starter-pauses"),
+        ("placement.cancel = false", "short-pause"),
+        ("placement.move_back = false", "busy-host-reboots"),
+        ("supervisor.start_patience = 0", "stateful-slow-starter-pauses"),
+        ("supervisor.drain = false", "short-hang"),
+        ("checks.probe_when_full = true", "waiting-workers"),
+        ("balancing.spill = false", "slow-half"),
+        ("state.ready_needs_quorum = false", "lost-state-quorum"),
+        ("retry.backpressure = false", "burst"),
+        ("retry_budget.trust_shedding = false", "delayed-calls"),
+        ("shedding.burst = 0", "patient-clients"),
+    ] {
+        let scenario = format!("harm/{scenario}");
+        let default = assert_worse_with(settings, &scenario);
+        let off = mean(error_rates(&scenario, &committed("off")));
+        println!("  off: {off:.2}");
+        assert!(default <= off + 0.5, "{scenario}: {default} % against {off} %");
+    }
+}
+
+#[test]
+fn a_busy_host_is_not_taken_for_a_slow_one() {
+    let calm = scenario_file("studies/harm/short-pause");
+    let calm = calm.split("fault = ").next().unwrap();
+    let outcome = run(calm, Configuration::default(), 1);
+    let is_slow = |row: &&hms_trial::TraceRow| {
+        matches!(
+            row.kind,
+            hms_trial::TraceKind::Stack {
+                record: hms_machine::Record::NodeDegraded {
+                    cause: hms_machine::Cause::SlowCpu,
+                    ..
+                },
+                ..
+            }
+        )
+    };
+    assert_eq!(outcome.recorder.trace.iter().filter(is_slow).count(), 0);
+}
+
+#[test]
+fn a_file_that_sets_a_parameter_of_concurrency_gets_it_unless_it_says_otherwise() {
+    let is_on = |text| parse_stack(text).unwrap().concurrency.enabled;
+    assert!(!is_on("") && is_on("concurrency.initial = 50"));
+    assert!(!is_on("concurrency = { enabled = false, initial = 50 }"));
+    let of_override = |more: &str| {
+        let text = format!("[[override]]\nto = 'db'\nconcurrency.initial = 50\n{more}");
+        parse_stack(&text).unwrap()
+    };
+    assert_eq!(of_override(""), of_override("concurrency.enabled = true"));
+    assert_ne!(of_override(""), of_override("concurrency.enabled = false"));
+}
