@@ -7,8 +7,10 @@ use crate::tunables::secs;
 
 /// An overload is over when it has not shown for this long.
 const FADES: Duration = secs(1);
+/// The usual rate is that of the successes of up to twice this time.
+const USUAL_SPAN: Duration = secs(60);
 /// The newest time between two successes counts as one of this many.
-const MEMORY: u64 = 8;
+const MEMORY: u64 = 32;
 
 /// The signs of overload at one callee.
 #[derive(Clone, Copy, Debug, Default)]
@@ -16,6 +18,8 @@ pub(crate) struct Pressure {
     /// Smoothed time between two successes, and the latest one.
     gap: Duration,
     succeeded_at: Option<Instant>,
+    /// A number of successes, and the time that they took.
+    usual: (u64, Duration),
     /// The first and the latest refusal of the latest overload.
     refusals: Option<(Instant, Instant)>,
     timed_out_at: Option<Instant>,
@@ -29,6 +33,9 @@ impl Pressure {
             CallOutcome::Ok => {
                 let gap = now.saturating_since(self.succeeded_at.replace(now).unwrap_or(now));
                 self.gap = self.gap - self.gap / MEMORY + gap / MEMORY;
+                let (count, span) = (self.usual.0 + 1, self.usual.1.saturating_add(gap));
+                self.usual =
+                    if span > USUAL_SPAN * 2 { (count / 2, span / 2) } else { (count, span) };
             }
             CallOutcome::Refused if end.origin == Origin::Overload => {
                 self.refusals = Some((self.refuses_since(now).unwrap_or(now), now))
@@ -48,6 +55,17 @@ impl Pressure {
     pub(crate) fn is_high(&self, now: Instant) -> bool {
         self.refuses_since(now).is_some()
             || self.timed_out_at.is_some_and(|at| now.saturating_since(at) < FADES)
+    }
+
+    /// Whether the callee is likely to serve so many `held` calls within a time, beside its usual
+    /// load.
+    pub(crate) fn can_catch_up(&self, held: usize, within: Duration) -> bool {
+        // Under overload it serves as fast as it can. That rate is noisy, so a small spare share of
+        // it counts for much less.
+        let (count, span) = self.usual;
+        let busy = self.gap.saturating_mul(count).as_secs_f64() / span.as_secs_f64().max(1e-9);
+        let spare = (1.0 - busy).max(0.0);
+        self.gap.saturating_mul(held as u64) <= within.mul_f64(spare * spare)
     }
 
     /// A guess at how much longer the overload lasts: as long as it has lasted, and at least until

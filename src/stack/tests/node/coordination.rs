@@ -70,7 +70,7 @@ fn one_voter_leads_and_another_one_after_it_has_failed() {
 #[test]
 fn the_agents_of_a_voter_that_fails_are_moved_once_the_others_agree_and_it_does_not_start_them_when_it_returns()
  {
-    let mut cluster = six(|_| ());
+    let mut cluster = six(|all| all.placement.move_back = false);
     let failed = leader(&cluster);
     let agent = AgentId(failed / 2);
     cluster.crash(NodeId(failed));
@@ -98,7 +98,10 @@ fn a_leader_that_is_cut_off_with_its_neighbour_moves_nothing_and_the_others_move
 #[test]
 fn all_moves_are_known_after_a_power_cut_of_the_whole_cluster_and_forgotten_without_coordination() {
     for coordinated in [true, false] {
-        let mut cluster = six(|all| all.coordination.enabled = coordinated);
+        let mut cluster = six(|all| {
+            *all = crate::without_returns(all.clone());
+            all.coordination.enabled = coordinated;
+        });
         cluster.crash(NodeId(2));
         cluster.run(secs(30));
         let place = cluster.runs_on(AgentId(1));

@@ -19,6 +19,12 @@ fn with(change: impl FnOnce(&mut Configuration)) -> Configuration {
     configuration
 }
 
+/// The same, but replicas stay where they were moved.
+fn without_returns(mut configuration: Configuration) -> Configuration {
+    (configuration.placement.move_back, configuration.placement.cancel) = (false, false);
+    configuration
+}
+
 fn secs(secs: u64) -> Duration {
     Duration::from_secs(secs)
 }

@@ -56,7 +56,7 @@ fn the_agents_of_a_node_that_is_down_run_elsewhere_and_do_not_with_placement_off
 #[test]
 fn a_node_that_returns_does_not_start_what_was_moved_away() {
     for configuration in modes() {
-        let mut cluster = six(configuration);
+        let mut cluster = six(crate::without_returns(configuration));
         cluster.run(secs(5));
         cluster.crash(NodeId(2));
         cluster.run(secs(30));
@@ -75,7 +75,7 @@ fn a_node_that_returns_does_not_start_what_was_moved_away() {
 #[test]
 fn a_node_that_was_only_cut_off_stops_what_was_moved_away_when_it_is_back() {
     for configuration in modes() {
-        let mut cluster = six(configuration);
+        let mut cluster = six(crate::without_returns(configuration));
         cluster.run(secs(5));
         cluster.isolate(&[2]);
         cluster.run(secs(30));
@@ -93,7 +93,7 @@ fn a_node_that_was_only_cut_off_stops_what_was_moved_away_when_it_is_back() {
 
 #[test]
 fn an_agent_that_was_moved_away_works_on_while_its_stand_in_starts_however_long_that_takes() {
-    let mut cluster = six(Configuration::default());
+    let mut cluster = six(crate::without_returns(Configuration::default()));
     cluster.run(secs(5));
     cluster.script(1).startup = Some(secs(25));
     cluster.isolate(&[2]);
@@ -230,7 +230,8 @@ fn an_agent_whose_new_node_dies_before_it_has_started_is_moved_again() {
 
 #[test]
 fn an_agent_that_no_recovery_helps_moves_although_no_node_is_suspected() {
-    let mut cluster = six(with(|all| all.supervisor.start_timeout = secs(1)));
+    let mut cluster =
+        six(crate::without_returns(with(|all| all.supervisor.start_timeout = secs(1))));
     cluster.run(secs(5));
     cluster.script(1).startup = None;
     cluster.script(1).heals = false;
@@ -287,4 +288,24 @@ fn a_refusal_that_stays_the_same_is_recorded_once() {
     let held = cluster.records_of(|record| matches!(record, Record::RecoveryHeld(_)));
     assert!(held.len() <= 3, "{held:?}");
     assert_eq!(moves(&cluster), [] as [u32; 0]);
+}
+
+#[test]
+fn a_move_is_cancelled_when_the_old_process_is_back_before_its_replacement_is_ready() {
+    for coordinated in [false, true] {
+        let mut cluster = six(crate::with(|all| {
+            all.coordination.enabled = coordinated;
+            all.placement.move_back = false;
+        }));
+        cluster.run(secs(5));
+        cluster.script(1).startup = Some(secs(25));
+        cluster.isolate(&[2]);
+        cluster.run(secs(8));
+        cluster.cut.clear();
+        cluster.run(secs(40));
+        assert!(!moves(&cluster).is_empty(), "it was moved");
+        assert_eq!((cluster.runs_on(AgentId(1)), cluster.ready()), (vec![2], 3));
+        let starts_at_home = cluster.started.iter().filter(|(_, node, _)| *node == NodeId(2));
+        assert_eq!(starts_at_home.count(), 1, "its first process has served all the time");
+    }
 }

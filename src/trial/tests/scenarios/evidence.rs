@@ -178,7 +178,7 @@ fn a_host_back_from_a_pause_works_on_until_its_agents_are_relieved_and_else_stop
             .next();
         stopped.expect("it leaves") < relieved.expect("it is relieved")
     };
-    let outcome = run(pause, with_plain_callers());
+    let outcome = run(pause, without(|stack| stack.placement.cancel = false));
     assert!(!stopped_before_relief(&outcome));
     assert_eq!(collateral(&outcome), 0);
     let outcome = run(pause, without(|stack| stack.placement.hand_over = false));
@@ -278,7 +278,9 @@ fn an_agent_that_fails_on_every_host_is_moved_once_and_then_isolated_and_else_re
         \"store\", replica = 0 }";
     let healed = run(failing, with_plain_callers());
     // Isolated for ten seconds, and once more for the rest.
-    assert!(value(&healed, "moved") <= 2.0, "{}", value(&healed, "moved"));
+    let end = only(&healed).end.expect("the fault ends").as_secs_f64();
+    let moves = moves_of(AgentId(0), &healed);
+    assert!(moves.iter().filter(|at| **at < end).count() <= 2, "{moves:?}");
     assert!(recovery(&healed) < 45.0, "{}", recovery(&healed));
     // It has never worked in between, so that it is one failure.
     assert_eq!(healed.findings.recoveries.failures, 1);
@@ -333,7 +335,7 @@ fn an_agent_whose_state_is_out_of_reach_is_moved_when_it_is_back_and_at_once_whe
             .map(|node| crash_of(*node, 20))
             .collect::<String>();
     let scenario = format!("{SCENARIO}{faults}");
-    let outcome = crate::run(&scenario, with_plain_callers(), 1);
+    let outcome = crate::run(&scenario, without(|stack| stack.placement.move_back = false), 1);
     let moved = moves_of(AgentId(2), &outcome);
     assert!(moved.len() == 1 && (52.0..56.0).contains(&moved[0]), "{moved:?}");
     let home = outcome

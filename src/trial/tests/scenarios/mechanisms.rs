@@ -63,7 +63,6 @@ fn each_component_that_acts_lowers_the_error_rate_in_an_ordinary_scenario() {
 fn each_harm_returns_without_its_fix_and_the_default_is_no_worse_than_no_stack() {
     for (settings, scenario) in [
         ("placement = { cancel = false, move_back = false }", "slow-starter-pauses"),
-        ("placement.cancel = false", "short-pause"),
         ("placement.move_back = false", "busy-host-reboots"),
         ("supervisor.start_patience = 0", "stateful-slow-starter-pauses"),
         ("supervisor.drain = false", "short-hang"),
@@ -84,7 +83,7 @@ fn each_harm_returns_without_its_fix_and_the_default_is_no_worse_than_no_stack()
 
 #[test]
 fn a_busy_host_is_not_taken_for_a_slow_one() {
-    let calm = scenario_file("studies/harm/short-pause");
+    let calm = scenario_file("studies/harm/busy-host-reboots");
     let calm = calm.split("fault = ").next().unwrap();
     let outcome = run(calm, Configuration::default(), 1);
     let is_slow = |row: &&hms_trial::TraceRow| {

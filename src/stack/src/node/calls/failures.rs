@@ -4,6 +4,8 @@
 //! by `retry.attempts` and by what the caller allows
 //! ([`CallSite::may_retry`](hms_machine::CallSite)).
 
+use std::cmp::Reverse;
+
 use hms_machine::{
     AgentId, Call, CallEnd, CallId, CallOutcome, CallSite, Duration, FallbackResponse, Instant,
     Origin, Purpose, Reason, Record, ServicePlace,
@@ -142,6 +144,7 @@ impl Calls {
                         open.paid = paid;
                         open.unpaid = paid.is_none().then_some(end.outcome);
                         open.held_until = (wait > after).then(|| cx.now.saturating_add(wait));
+                        self.held.extend(open.held_until.map(Reverse));
                     }
                     if failed.prospect != Prospect::Soon && !self.at_ingress {
                         self.waiting.push(cx.now.saturating_add(after));
@@ -174,9 +177,10 @@ impl Calls {
     }
 
     /// How long a client's call waits after it was turned away for overload. Each attempt that is
-    /// left keeps its share of the time until the deadline.
+    /// left keeps its share of the time until the deadline. Calls that the callee could not
+    /// catch up with do not wait, since they would only prolong the overload.
     fn backpressure(
-        &self,
+        &mut self,
         end: CallEnd,
         site: Option<CallSite>,
         view: ClusterView<'_>,
@@ -186,9 +190,16 @@ impl Calls {
         if !self.waits_out_overload(view) || end.origin != Origin::Overload {
             return Duration::ZERO;
         }
+        while self.held.peek().is_some_and(|Reverse(until)| *until <= now) {
+            self.held.pop();
+        }
+        let left = end.deadline.saturating_since(now);
+        if !self.callees[end.service].pressure.can_catch_up(self.held.len(), left) {
+            return Duration::ZERO;
+        }
         let attempts = site.and_then(|site| site.attempts_max).unwrap_or(rules.attempts);
         let shares = attempts.min(rules.attempts).saturating_sub(end.attempt).max(2);
-        let share = end.deadline.saturating_since(now) / u64::from(shares);
+        let share = left / u64::from(shares);
         self.callees[end.service].pressure.time_to_clear(self.open.len(), now).min(share)
     }
 

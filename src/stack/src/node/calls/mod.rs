@@ -15,7 +15,8 @@ mod backends;
 mod failures;
 mod placement;
 
-use std::collections::BTreeSet;
+use std::cmp::Reverse;
+use std::collections::{BTreeSet, BinaryHeap};
 
 use hms_machine::{
     AgentId, BreakerState, Call, CallEnd, CallId, CallOutcome, Cause, Component, Context,
@@ -57,6 +58,8 @@ pub(crate) struct Calls {
     at_ingress: bool,
     /// Until when calls of servers wait for a restart.
     waiting: Vec<Instant>,
+    /// Until when calls of clients wait for an overload to pass.
+    held: BinaryHeap<Reverse<Instant>>,
     /// When the node started.
     booted: Instant,
     /// Services that have been called.
@@ -162,6 +165,7 @@ impl Calls {
             zone: directory.nodes[me.index()].zone,
             at_ingress: directory.nodes[me.index()].edge,
             waiting: Vec::new(),
+            held: BinaryHeap::new(),
             booted: now,
             callees: Callees::default(),
             seen: VecMap::new(),

@@ -40,10 +40,17 @@ impl Cluster {
         let home = |agent: AgentId| directory.agents[agent.index()].node;
         let is_fit =
             |node| peers.is_member(node) && self.is_up(node, peers) && !peers.degraded(node);
+        // A return would end a start that may be nearly over, or forget what the ladder has tried.
+        let is_starting_or_failing = |agent: AgentId| {
+            let may_be_standby =
+                directory.leases().contains_key(&directory.agents[agent.index()].service);
+            peers.standing(agent) == Standing::Out && !may_be_standby
+        };
         let could_return = |agent: &AgentId| {
             assignments.node_of(*agent) != home(*agent)
                 && may_return(*agent, configuration, directory)
                 && is_fit(home(*agent))
+                && !is_starting_or_failing(*agent)
         };
         let waiting: Vec<_> =
             (0..directory.agents.len()).map(AgentId::from_index).filter(could_return).collect();
