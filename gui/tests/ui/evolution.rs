@@ -252,9 +252,11 @@ fn campaign() -> (tempfile::TempDir, Bench) {
 
 #[test]
 fn a_search_is_started_paused_stopped_and_resumed() {
-    let (_guard, mut bench) = campaign();
+    let (guard, mut bench) = campaign();
+    // The search must outlast the frames that it takes to pause it, on a busy machine too.
+    std::fs::write(guard.path().join("small.toml"), SCENARIO.replace("\"10s\"", "\"200s\""))
+        .unwrap();
     bench.get_by_label("Start").click();
-    bench.run_steps(2);
     until(&mut bench, "the search", |app| app.view.evolving.is_some());
     assert!(bench.query_by_label_contains("No search is open").is_none(), "one runs");
     bench.get_by_label("Pause the search").click();

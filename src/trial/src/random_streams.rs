@@ -49,7 +49,7 @@ const fn count(name: &'static str) -> RandomStream {
 
 /// All streams: first those of a request, in the order of its path, then those of hosts and of the
 /// stack's own work.
-pub const RANDOM_STREAMS: [RandomStream; 39] = [
+pub const RANDOM_STREAMS: [RandomStream; 40] = [
     call("stack/route"),
     call("stack/leave"),
     call("stack/breaker"),
@@ -85,6 +85,7 @@ pub const RANDOM_STREAMS: [RandomStream; 39] = [
     count("stack/check-jitter"),
     count("stack/check-phase"),
     count("stack/heartbeat-phase"),
+    count("stack/lease-client"),
     count("stack/probe-phase"),
     count("stack/restart-pause"),
     count("stack/swim"),

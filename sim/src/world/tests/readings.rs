@@ -57,12 +57,12 @@ fn a_slow_processor_shows_in_the_time_of_a_measurement() {
 }
 
 #[test]
-fn a_crowded_processor_shows_as_well() {
+fn a_busy_processor_does_not_look_slow() {
     let mut scenario = pair(200.0, 0.02);
     scenario.cluster.hosts[0].cores = 1;
     let simulation = scripted(scenario, watchful);
     let last = readings(&simulation, 0).pop().expect("twenty of them");
-    assert!(last.cpu_elapsed > Duration::from_millis(10), "{last:?}");
+    assert_eq!(last.cpu_elapsed, last.cpu_expected);
 }
 
 #[test]

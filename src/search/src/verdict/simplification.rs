@@ -176,7 +176,7 @@ mod tests {
     #[test]
     fn a_change_that_keeps_a_constraint_is_not_reset_though_that_would_lose_less() {
         let campaign =
-            Bench::new(&CAMPAIGN.replace("overhead_cpu <= 0.5", "stack_messages <= base - 1"))
+            Bench::new(&CAMPAIGN.replace("overhead_cpu <= 0.5", "stack_messages <= base - 10"))
                 .campaign();
         let (cache, seeds) = (Cache::new(), SeedPlan::new(campaign.settings.master_seed).search);
         let evaluator = campaign.evaluator(&campaign.scenarios, &cache, 2, &|_| true).unwrap();

@@ -341,6 +341,7 @@ mod tests {
             let mut configuration = Configuration::default();
             (configuration.shedding.by_deadline, configuration.shedding.by_priority) =
                 (false, false);
+            configuration.shedding.burst = 0.0;
             let node = NodePlace { region: 0, zone: 0, edge: false, memory: Bytes(1) };
             let service = ServicePlace { workers: 1, queue: 1_000, ..ServicePlace::default() };
             let agent = AgentPlace { service: ServiceId(0), node: NodeId(0) };

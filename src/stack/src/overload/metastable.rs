@@ -342,7 +342,8 @@ fn a_retry_budget_alone_lets_the_dead_queue_drain_in_the_end() {
 
 #[test]
 fn a_concurrency_limit_alone_keeps_the_queue_short() {
-    let limited = Policies { concurrency: ConcurrencyConfiguration::default(), ..Policies::off() };
+    let mut limited = Policies::off();
+    limited.concurrency.enabled = true;
     assert!(extremes(limited, LATE).0 > 0.95, "{}", extremes(limited, LATE).0);
 }
 

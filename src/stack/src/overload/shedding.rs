@@ -373,7 +373,11 @@ mod tests {
 
     #[test]
     fn a_call_that_would_complete_too_late_is_refused_and_admitted_with_the_gate_off() {
-        let mut on = server(SheddingConfiguration::default());
+        // In a burst there is no margin: (30 + 1) × 10 ms.
+        let mut early = server(SheddingConfiguration::default());
+        assert_eq!(early.admit(call(0, 310), waiting(30), at(0)), Admission::Admit);
+        assert_eq!(early.admit(call(0, 309), waiting(30), at(0)), Admission::Shed(Shed::Late));
+        let mut on = server(SheddingConfiguration { burst: 0.0, ..Default::default() });
         // (30 + 1) × 10 ms × 1.25 = 387.5 ms.
         assert_eq!(on.admit(call(0, 387), waiting(30), at(0)), Admission::Shed(Shed::Late));
         assert_eq!(on.admit(call(0, 388), waiting(30), at(0)), Admission::Admit);
@@ -394,7 +398,7 @@ mod tests {
     #[test]
     fn a_standing_queue_is_cut_to_twice_the_target_while_calls_come_too_late_and_a_burst_is_not() {
         let configuration =
-            SheddingConfiguration { by_priority: false, ..SheddingConfiguration::default() };
+            SheddingConfiguration { by_priority: false, burst: 0.0, ..Default::default() };
         let mut shedder = server(configuration);
         interval(&mut shedder, 0, 90);
         assert_eq!(shedder.admit(call(0, 100_000), waiting(50), at(200)), Admission::Admit);

@@ -66,10 +66,17 @@ pub(super) fn expand(
         expander.stack = Some(StackSource::named_in(path, text, stack.get_ref())?);
     }
     let mut configurations = Vec::new();
+    let mut first_with_id = BTreeMap::new();
     for combination in 0..combinations {
         let chosen = expander.choose(combination);
         if let Some(configuration) = expander.configure(folder, chosen, configurations.len())? {
-            configurations.push(configuration);
+            let first = *first_with_id
+                .entry(configuration.inputs.run_id().to_owned())
+                .or_insert(configurations.len());
+            let same = configurations.get(first);
+            if !same.is_some_and(|same| differed_in_a_release(same, &configuration)) {
+                configurations.push(configuration);
+            }
         }
         if expander.problems.len() >= PROBLEMS_MAX {
             break;
@@ -79,6 +86,23 @@ pub(super) fn expand(
         expander.check(&configurations);
     }
     if expander.problems.is_empty() { Ok(configurations) } else { Err(wrong(expander.problems)) }
+}
+
+/// Parameters whose default differs from that of a release.
+const NEW_DEFAULTS: [&str; 4] = [
+    "stack.bulkhead.caller",
+    "stack.concurrency.enabled",
+    "stack.guard.doubt_monitor",
+    "stack.placement.move_back",
+];
+
+/// Whether two equal configurations may have differed under the defaults of a release. Such a
+/// campaign stays valid, and runs the first of them.
+fn differed_in_a_release(one: &Configuration, other: &Configuration) -> bool {
+    let sets_one = |configuration: &Configuration| {
+        configuration.settings.iter().any(|setting| NEW_DEFAULTS.contains(&setting.path.as_str()))
+    };
+    sets_one(one) != sets_one(other)
 }
 
 /// The seed of a replicate. It depends on the campaign's seed, the scenario and the number of the

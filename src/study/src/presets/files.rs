@@ -67,9 +67,13 @@ pub fn load_folder(folder: &Path) -> Result<Vec<Preset>, PresetError> {
         return Err(PresetError::Empty { path: folder.to_owned() });
     }
     let mut presets = paths.iter().map(|path| load_file(path)).collect::<Result<Vec<_>, _>>()?;
-    // The default and the stack switched off are in every comparison already.
+    // The default and the stack switched off are in every comparison already, and `full` is no
+    // other system.
     presets.retain(|preset| {
-        preset.stack != Configuration::default() && preset.stack != super::switched_off()
+        let is_full = preset.name == "full" && preset.stack.optimizer.enabled;
+        preset.stack != Configuration::default()
+            && preset.stack != super::switched_off()
+            && !is_full
     });
     // The folder of an older release has these two under our names, with the values of that
     // release.

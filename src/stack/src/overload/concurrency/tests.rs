@@ -25,8 +25,12 @@ pub(super) fn sample(millis: u64, in_progress: u32) -> Sample {
     }
 }
 
+fn switched_on() -> ConcurrencyConfiguration {
+    ConcurrencyConfiguration { enabled: true, ..ConcurrencyConfiguration::default() }
+}
+
 fn limiter(algorithm: ConcurrencyAlgorithm) -> Limiter {
-    Limiter::new(ConcurrencyConfiguration { algorithm, ..ConcurrencyConfiguration::default() })
+    Limiter::new(ConcurrencyConfiguration { algorithm, ..switched_on() })
 }
 
 /// Callers wait this long.
@@ -191,11 +195,8 @@ fn off_it_admits_all() {
 
 #[test]
 fn limits_out_of_order_are_conflicts() {
-    let configuration = ConcurrencyConfiguration {
-        limit_min: 200,
-        vegas_alpha: 7,
-        ..ConcurrencyConfiguration::default()
-    };
+    let configuration =
+        ConcurrencyConfiguration { limit_min: 200, vegas_alpha: 7, ..switched_on() };
     let names: Vec<_> =
         configuration.conflicts().into_iter().map(|conflict| conflict.names).collect();
     assert_eq!(
@@ -220,7 +221,7 @@ proptest! {
         steps in prop::collection::vec((any::<bool>(), 0usize..64, 0u64..1 << 32, any_ending()), 1..300),
     ) {
         let (algorithm, limit_max) = (ALGORITHMS[which], limit_min + room);
-        let configuration = ConcurrencyConfiguration { algorithm, limit_min, limit_max, ..ConcurrencyConfiguration::default() };
+        let configuration = ConcurrencyConfiguration { algorithm, limit_min, limit_max, ..switched_on() };
         let mut limiter = Limiter::new(configuration);
         let (mut out, mut now) = (Vec::new(), Instant::ZERO);
         for (acquire, which, nanos, ending) in steps {
