@@ -276,11 +276,10 @@ fn an_agent_that_fails_on_every_host_is_moved_once_and_then_isolated_and_else_re
  {
     let failing = "kind = \"crash_loop\"\nafter = \"100ms\"\nfor = \"20s\"\ntarget = { service = \
         \"store\", replica = 0 }";
-    let healed = run(failing, with_plain_callers());
+    // A move back to its first host is no step of the ladder.
+    let healed = run(failing, without(|stack| stack.placement.move_back = false));
     // Isolated for ten seconds, and once more for the rest.
-    let end = only(&healed).end.expect("the fault ends").as_secs_f64();
-    let moves = moves_of(AgentId(0), &healed);
-    assert!(moves.iter().filter(|at| **at < end).count() <= 2, "{moves:?}");
+    assert!(value(&healed, "moved") <= 2.0, "{}", value(&healed, "moved"));
     assert!(recovery(&healed) < 45.0, "{}", recovery(&healed));
     // It has never worked in between, so that it is one failure.
     assert_eq!(healed.findings.recoveries.failures, 1);
