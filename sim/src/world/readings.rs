@@ -1,8 +1,8 @@
 //! Readings: what a host and its agents report about themselves when their node asks.
 //!
 //! The question is a small piece of work on the host's processor, so a crowded processor delays the
-//! response, and a slow one also shows in its CPU time. Everything in it is what an operating system can tell
-//! without knowing of faults: counters, sizes, states of processes.
+//! response, and a slow one also shows in its CPU time. Everything in it is what an operating
+//! system can tell without knowing of faults: counters, sizes, states of processes.
 
 use std::sync::Arc;
 

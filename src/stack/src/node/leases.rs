@@ -51,9 +51,9 @@ impl Contender {
     /// The request that is due: for a session, one without a reply, or a new one for the lock.
     fn next_request(&mut self, lock: String, now: Instant) -> Option<Request> {
         let Some(lease) = self.client.lease() else { return Some(self.client.begin()) };
-        let unanswered = self.client.unanswered().next();
+        let pending = self.client.unanswered().next();
         let acquire = Action::Acquire { lock, lease, waits: false };
-        unanswered.or_else(|| Some(self.client.ask(now, acquire)?.1))
+        pending.or_else(|| Some(self.client.ask(now, acquire)?.1))
     }
 }
 

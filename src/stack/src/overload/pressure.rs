@@ -5,7 +5,7 @@ use hms_machine::{CallEnd, CallOutcome, Duration, Instant, Origin};
 
 use crate::tunables::secs;
 
-/// An overload is over when it has not shown for this long.
+/// An overload is over after this long without a sign of it.
 const FADES: Duration = secs(1);
 /// The usual rate is that of the successes of up to twice this time.
 const USUAL_SPAN: Duration = secs(60);

@@ -148,8 +148,8 @@ pub fn measure(
     )
 }
 
-/// Runs each of the inputs with the seed that is so many after its own. To judge the optimizer takes a second run. The result is `None` for a
-/// run that was interrupted or not begun.
+/// Runs each of the inputs with the seed that is so many after its own. To judge the optimizer
+/// takes a second run. The result is `None` for a run that was interrupted or not begun.
 fn run_samples(
     runner: &Runner,
     runs: &[(&Inputs, usize)],
