@@ -3,7 +3,7 @@
 //!
 //! A call is known by its *trace id*, a function of the client's request and of the place in the
 //! call graph, so that every draw for it (delays, work, errors) is the same whatever the stack
-//! does. Each attempt adds its ordinal.
+//! does. Each attempt adds its ordinal, and the calls that it causes get trace ids of their own.
 
 use hms_machine::{
     AgentId, CallId, CallOutcome, CallSource, Duration, Input, Instant, Machine, NodeId, Origin,
@@ -111,6 +111,13 @@ pub fn child_trace(parent: u64, index: u64) -> u64 {
     z = (z ^ z >> 30).wrapping_mul(0xBF58_476D_1CE4_E5B9);
     z = (z ^ z >> 27).wrapping_mul(0x94D0_49BB_1331_11EB);
     z ^ z >> 31
+}
+
+/// The trace id of the `index`-th call that a server makes for one attempt of the call `parent`.
+/// It differs between attempts, so that a retry does not repeat the errors and delays further down.
+#[inline]
+pub fn downstream_trace(parent: u64, attempt: u32, index: u64) -> u64 {
+    child_trace(parent, u64::from(attempt) << 32 | index)
 }
 
 #[inline]

@@ -8,7 +8,7 @@ use hms_machine::{
 use hms_scenario::model::{Call, CallMode, Sync};
 
 use super::agents::Instance;
-use super::calls::{Caller, Ending, NewCall, child_trace};
+use super::calls::{Caller, Ending, NewCall, downstream_trace};
 use super::event::{CallKey, DiskTag, Event, InstanceId, JobKey, Request, Task};
 use super::fencing::Token;
 use super::reasons::{Blame, Passage};
@@ -158,7 +158,7 @@ impl Job {
                 (Caller::Job(key), call.policy.deadline_from(now, self.deadline))
             }
         };
-        let trace = child_trace(self.trace, self.children);
+        let trace = downstream_trace(self.trace, self.attempt, self.children);
         self.children += 1;
         NewCall {
             node: instance.place.node,

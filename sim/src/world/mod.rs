@@ -100,7 +100,7 @@ use state_replicas::Block;
 /// start-up times.
 pub mod draws {
     pub use super::agents::{CRASH_LOOP, STARTUP};
-    pub use super::calls::{OUTAGE, child_trace};
+    pub use super::calls::{OUTAGE, child_trace, downstream_trace};
     pub use super::clients::{MIX, POISON};
     pub use super::hosts::{BOOT, CLOCK};
     pub use super::jobs::{CALLS, ERRORS, WAIT, WORK, WRITES};

@@ -12,8 +12,7 @@ pub(crate) struct AttemptId {
     pub(crate) trace: u64,
     /// The number of the attempt; hedges have a range of their own.
     pub(crate) ordinal: u32,
-    /// The caller's node and its number for the call. The trace id repeats when a request further
-    /// up is retried.
+    /// The caller's node and its number for the call.
     pub(crate) call: (NodeId, u64),
 }
 

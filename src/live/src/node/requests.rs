@@ -7,7 +7,7 @@ use hms_machine::{
     AgentEvent, AgentId, CallOutcome, Duration, Effect, Input, Instant, Origin, Priority, Probe,
     Reason, RequestId,
 };
-use hms_sim::world::draws::child_trace;
+use hms_sim::world::draws::{child_trace, downstream_trace};
 use serde::{Deserialize, Serialize};
 
 use super::Driver;
@@ -226,7 +226,7 @@ impl Driver {
                 attempt: job.work.attempt,
             },
             service: call.service,
-            trace: child_trace(job.work.attempt.trace, job.calls),
+            trace: downstream_trace(job.work.attempt.trace, job.work.attempt.ordinal, job.calls),
             priority: job.priority,
             deadline: call.policy.deadline_from(now, job.deadline),
             policy: call.policy,

@@ -144,3 +144,20 @@ fn a_connect_timeout_shortens_attempts_to_a_host_that_is_down_but_not_to_a_proce
     assert!(p90("crash", "{ node = 1 }", "") > 1.0);
     assert!(p90("hang", "{ service = \"api\", replica = 1 }", quick) > 1.0);
 }
+
+#[test]
+fn a_retry_does_not_repeat_the_errors_further_down() {
+    let scenario = r#"
+version = 1
+run = { duration = "60s", warmup = "5s" }
+cluster = { nodes = 3 }
+service = [
+    { name = "web", replicas = 2, call = [{ service = "api", retries = 0 }] },
+    { name = "api", replicas = 2, errors = 0.2 },
+]
+load = [{ service = "web", arrivals = "100/s", timeout = "2s", retries = 2 }]
+"#;
+    let failed = run(scenario, committed("off"), 1).objective("client_loss").unwrap();
+    // Three independent attempts: 0.2^3, with a standard deviation of 0.0012.
+    assert!((failed - 0.008).abs() < 0.004, "{failed}");
+}
