@@ -116,7 +116,9 @@ impl<M: Machine> World<M> {
         };
         if !self.is_external(request.agent) {
             self.charge_call(node);
+            let load = self.nodes[node.index()].host.as_ref().map(|host| host.cpu.load());
             self.drive(node, InputCost::Fixed, kernel, |machine, cx| {
+                cx.set_cpu_load(load);
                 machine.handle(Input::Request(ask), cx)
             });
         }

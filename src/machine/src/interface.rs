@@ -291,6 +291,7 @@ pub struct Context<'a, M> {
     component: Component,
     reason: Option<Reason>,
     call_site: Option<CallSite>,
+    cpu_load: Option<f64>,
     consensus: Option<&'a mut Vec<ConsensusEvent>>,
     notices: Option<&'a mut Vec<Notice>>,
 }
@@ -329,6 +330,7 @@ impl<'a, M> Context<'a, M> {
             component: Component::Health,
             reason: None,
             call_site: None,
+            cpu_load: None,
             consensus: None,
             notices: None,
         }
@@ -344,6 +346,17 @@ impl<'a, M> Context<'a, M> {
     /// allows. `None` for other inputs, and with a driver that does not say.
     pub fn call_site(&self) -> Option<CallSite> {
         self.call_site
+    }
+
+    /// Sets what [`Context::cpu_load`] returns. A driver does so before an [`Input::Request`].
+    pub fn set_cpu_load(&mut self, load: Option<f64>) {
+        self.cpu_load = load;
+    }
+
+    /// Runnable tasks per core of the host, at an [`Input::Request`]. `None` for other inputs, and
+    /// with a driver that does not say.
+    pub fn cpu_load(&self) -> Option<f64> {
+        self.cpu_load
     }
 
     /// The same context, which appends to `events` what [`Context::report`] is told.

@@ -144,6 +144,12 @@ impl<T> Cpu<T> {
         }
     }
 
+    /// Runnable tasks per core.
+    #[inline]
+    pub fn load(&self) -> f64 {
+        (self.running.len() + self.waiting.len()) as f64 / self.cores as f64
+    }
+
     /// When something happens next by itself: the next completion or slice end. A timer armed for
     /// it must be re-armed after every other call. Not later than the present while finished tasks
     /// have not been taken.

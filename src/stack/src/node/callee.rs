@@ -9,7 +9,7 @@ use crate::balancing::{ActiveChecks, Connections, Outliers, Pass, PassiveChecks}
 use crate::breaker::{self, BreakerConfiguration, BreakerKey, Chain, Origins};
 use crate::configuration::Configuration;
 use crate::overload::{
-    Attempt, Bulkhead, Hedger, Limiter, Pressure, RateLimit, RetryBudget, Throttle,
+    Attempt, Bulkhead, Hedger, Limiter, Pressure, RateLimit, RetryBudget, SharedErrors, Throttle,
     ThrottleConfiguration, Ticket,
 };
 
@@ -22,6 +22,7 @@ pub(super) struct Callee {
     limiter: Limiter,
     pub(super) budget: RetryBudget,
     pub(super) pressure: Pressure,
+    pub(super) errors: SharedErrors,
     /// Whether its replicas turn away what they cannot serve in time.
     pub(super) sheds: bool,
     pub(super) hedger: Hedger,
@@ -182,6 +183,7 @@ impl Callee {
             limiter: Limiter::new(configuration.concurrency),
             budget: RetryBudget::new(configuration.retry_budget),
             pressure: Pressure::default(),
+            errors: SharedErrors::default(),
             sheds: false,
             hedger: Hedger::new(configuration.hedge),
             outliers: Outliers::new(configuration.outlier, replicas, now),

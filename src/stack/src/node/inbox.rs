@@ -53,6 +53,11 @@ impl Node {
                 let news = self.watch.gossip(from, &message, cx);
                 self.handle_detector_news(news, cx);
             }
+            StackMessage::Ping => cx.send(from, StackMessage::Pong),
+            StackMessage::Pong => {
+                let news = self.watch.handle_pong(from);
+                self.handle_detector_news(news, cx);
+            }
             StackMessage::Metrics(report) => self.handle_metrics_report(from, report, cx),
             StackMessage::Ask => {
                 cx.charge(Component::Supervisor);

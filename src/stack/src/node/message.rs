@@ -156,6 +156,10 @@ pub enum StackMessage {
     LeaseRequest(Arc<store::Request>),
     /// The response, once the voters have agreed on it.
     LeaseReply(Box<store::Reply>),
+    /// From a host that monitors the receiver in place of failed ones, or checks its own links.
+    Ping,
+    /// The response.
+    Pong,
 }
 
 /// The content of a heartbeat.
@@ -192,7 +196,7 @@ impl Message for StackMessage {
                 StackMessage::Metrics(report) => Bytes(1) + report.bytes(),
                 StackMessage::Moves(moves) => Bytes(1 + 2) + moves.bytes(),
                 StackMessage::Order { moves, .. } => Bytes(1 + 2 + 8) + moves.bytes(),
-                StackMessage::Ask => Bytes(1),
+                StackMessage::Ask | StackMessage::Ping | StackMessage::Pong => Bytes(1),
                 StackMessage::Answer { moves, .. } | StackMessage::Agreed { moves, .. } => {
                     Bytes(1 + 2 + 8) + moves.bytes()
                 }
@@ -241,6 +245,8 @@ impl Message for StackMessage {
             | StackMessage::Report { .. }
             | StackMessage::Metrics(_)
             | StackMessage::Endpoints { .. }
+            | StackMessage::Ping
+            | StackMessage::Pong
             | StackMessage::Check { .. }
             | StackMessage::Checked { .. } => Component::Health,
             StackMessage::Moves(_)

@@ -9,6 +9,7 @@
 //! | module | what it handles |
 //! |---|---|
 //! | [`watch`] | heartbeats, detectors and links, or SWIM |
+//! | [`succession`] | monitors the hosts whose own monitors have failed |
 //! | [`life`], [`mod@statement`], [`message`] | boots and incarnations; the status that a node reports; messages between nodes |
 //! | [`peers`], [`assignments`] | beliefs about other nodes and their agents; where agents have been moved to |
 //! | [`cluster_view`] | references to both, for decisions |
@@ -76,6 +77,7 @@ mod serving;
 mod start_times;
 mod state;
 mod statement;
+mod succession;
 mod watch;
 
 use std::sync::Arc;
@@ -477,10 +479,12 @@ impl Node {
             self.start_agents(known, cx);
         }
         if is_due(self.watch.deadline()) {
-            let Node { watch, life, recovery, health_checks, assignments, .. } = &mut *self;
+            let Node { watch, life, recovery, health_checks, assignments, configuration, .. } =
+                &mut *self;
             let digest = assignments.digest();
             let news = watch.on_timeout(
                 life.incarnation,
+                &configuration.health,
                 || statement(recovery, health_checks, assignments),
                 cx,
             );

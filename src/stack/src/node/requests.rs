@@ -26,6 +26,8 @@ type Cx<'a> = Context<'a, StackMessage>;
 pub(crate) struct Requests {
     servers: VecMap<AgentId, Server>,
     quarantine: Quarantine,
+    /// Runnable tasks per core when the latest request arrived.
+    cpu_load: f64,
 }
 
 /// What real requests say about an agent.
@@ -85,6 +87,8 @@ struct Admitted {
     ticket: Ticket,
     /// When its caller gives up.
     deadline: Instant,
+    /// Runnable tasks per core when it arrived.
+    cpu_load: f64,
 }
 
 impl Requests {
@@ -124,7 +128,20 @@ impl Requests {
             deadline: Some(request.deadline),
         };
         let load = Load { waiting: request.waiting, workers: server.workers };
-        match server.shedder.admit(arrival, load, cx.now) {
+        self.cpu_load = cx.cpu_load().unwrap_or(0.0);
+        let patience = request.deadline.saturating_since(cx.now);
+        // An idle agent takes the request in any case: others may have caused the load, and its
+        // estimates have to stay fresh.
+        let admission = match server.shedder.admit(arrival, load, cx.now) {
+            Admission::Admit
+                if request.busy > 0
+                    && server.shedder.is_crowded_out(patience, load, self.cpu_load, cx.now) =>
+            {
+                Admission::Shed(Shed::Late)
+            }
+            admission => admission,
+        };
+        match admission {
             Admission::Admit => {
                 server.arrivals += 1;
                 server.admitted.insert(
@@ -134,6 +151,7 @@ impl Requests {
                         trace: request.trace,
                         ticket,
                         deadline: request.deadline,
+                        cpu_load: self.cpu_load,
                     },
                 );
                 if server.shedder.drops_late() {
@@ -196,6 +214,8 @@ impl Requests {
         match outcome {
             CallOutcome::Ok => {
                 server.shedder.finished(worked);
+                let cpu_load = admitted.cpu_load.midpoint(self.cpu_load);
+                server.shedder.ran_at(cpu_load, cx.now > admitted.deadline);
                 server.tally.succeeded += 1;
                 server.tally.elapsed += elapsed;
                 server.succeeded_at = Some(cx.now);
@@ -304,7 +324,7 @@ mod tests {
             let ticket = server.bulkhead.acquire().unwrap();
             server.admitted.insert(
                 RequestId(arrival),
-                Admitted { arrival, trace: arrival, ticket, deadline: Instant::MAX },
+                Admitted { arrival, trace: arrival, ticket, deadline: Instant::MAX, cpu_load: 0.0 },
             );
         }
         let mut requests = Requests::default();

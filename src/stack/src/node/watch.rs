@@ -12,10 +12,13 @@ use hms_machine::{
 };
 
 use super::message::{Beat, StackMessage};
+use super::succession::Succession;
 use crate::configuration::Configuration;
 use crate::health::links::{Arrival, FaultyNode, LinkChange, LinkFault, Links};
 use crate::health::swim::{self, Facts, Group, Output, Standing, Swim, SwimMessage, Turn};
-use crate::health::{Detector, HealthMode, Heartbeat, Heartbeats, SuspicionChange};
+use crate::health::{
+    Detector, HealthConfiguration, HealthMode, Heartbeat, Heartbeats, SuspicionChange,
+};
 
 const PHASE: Purpose = Purpose::named("stack/heartbeat-phase");
 
@@ -61,6 +64,8 @@ pub(crate) enum Watch {
         /// If the node is woken later than requested by more than this, it was stopped in the
         /// meantime.
         lateness: Duration,
+        /// `None` while the hosts before this one have live monitors.
+        succession: Option<Box<Succession>>,
     },
     /// By random probes and gossip.
     Swim {
@@ -101,12 +106,12 @@ impl Ring {
     }
 
     /// Number of nodes that this node monitors.
-    fn watched(self) -> u32 {
+    pub(super) fn watched(self) -> u32 {
         if self.is_ingress() { self.nodes } else { self.monitors }
     }
 
     /// The node at a position of the detector's list.
-    fn peer(self, position: usize) -> NodeId {
+    pub(super) fn peer(self, position: usize) -> NodeId {
         let position = position as u32;
         if self.is_ingress() {
             NodeId(position)
@@ -120,18 +125,28 @@ impl Ring {
         if peer.0 >= self.nodes || peer.0 == self.id {
             return None;
         }
-        let position = if self.is_ingress() {
-            peer.0
-        } else {
-            (self.id + self.nodes - 1 - peer.0) % self.nodes
-        };
-        (position < self.watched()).then_some(position as usize)
+        let position = if self.is_ingress() { peer.index() } else { self.distance(peer) };
+        (position < self.watched() as usize).then_some(position)
+    }
+
+    /// The number of hosts between a host and this one.
+    pub(super) fn distance(self, peer: NodeId) -> usize {
+        ((self.id + self.nodes - 1 - peer.0) % self.nodes) as usize
+    }
+
+    /// The positions of the other hosts, which send no heartbeats to this node.
+    pub(super) fn beyond(self) -> impl Iterator<Item = usize> {
+        self.watched() as usize..self.nodes as usize - 1
+    }
+
+    /// The hosts that monitor this node.
+    pub(super) fn followers(self) -> impl Iterator<Item = NodeId> {
+        (1..=self.monitors).map(move |step| NodeId((self.id + step) % self.nodes))
     }
 
     /// The nodes and ingress nodes that monitor this node.
     fn monitors(self) -> impl Iterator<Item = NodeId> {
-        let followers = (1..=self.monitors).map(move |step| NodeId((self.id + step) % self.nodes));
-        followers.chain((self.nodes..self.nodes + self.ingress_nodes).map(NodeId))
+        self.followers().chain((self.nodes..self.nodes + self.ingress_nodes).map(NodeId))
     }
 }
 
@@ -161,6 +176,7 @@ impl Watch {
                         .enabled
                         .then(|| Box::new(Links::new(&configuration.links, &zones))),
                     lateness: health.pause_lateness,
+                    succession: None,
                 }
             }
             HealthMode::Swim => {
@@ -223,7 +239,9 @@ impl Watch {
         beat: &Beat,
         cx: &Cx<'_>,
     ) -> Option<Vec<News>> {
-        let Watch::Ring { ring, detector, heartbeats, links, lateness } = self else { return None };
+        let Watch::Ring { ring, detector, heartbeats, links, lateness, .. } = self else {
+            return None;
+        };
         let position = ring.position(from)?;
         let age = cx.wall.saturating_since(beat.sent);
         let heartbeat = Heartbeat { incarnation: beat.incarnation, sequence: beat.sequence, age };
@@ -247,6 +265,14 @@ impl Watch {
             });
         }
         Some(news)
+    }
+
+    /// Takes the response to a ping.
+    pub(crate) fn handle_pong(&mut self, from: NodeId) -> Vec<News> {
+        let Watch::Ring { ring, succession: Some(succession), .. } = self else {
+            return Vec::new();
+        };
+        succession.handle_pong(*ring, from).into_iter().collect()
     }
 
     /// Takes a SWIM message.
@@ -318,12 +344,14 @@ impl Watch {
     pub(crate) fn on_timeout(
         &mut self,
         incarnation: u64,
+        health: &HealthConfiguration,
         statement: impl FnOnce() -> Statement,
         cx: &mut Cx<'_>,
     ) -> Vec<News> {
         match self {
             Watch::Off => Vec::new(),
-            Watch::Ring { ring, detector, heartbeats, links, lateness } => {
+            Watch::Ring { ring, detector, heartbeats, links, lateness, succession } => {
+                let mut news = Vec::new();
                 let overdue = heartbeats
                     .as_ref()
                     .map(|heartbeats| cx.now.saturating_since(heartbeats.deadline()));
@@ -346,8 +374,15 @@ impl Watch {
                     ring.monitors().for_each(|monitor| {
                         cx.send(monitor, StackMessage::Heartbeat(Arc::clone(&beat)))
                     });
+                    let suspects = |position| detector.suspects(position);
+                    if succession.is_some() || Succession::is_needed(*ring, suspects) {
+                        let round = succession.get_or_insert_default();
+                        for node in round.next_round(*ring, health, suspects, &mut news) {
+                            cx.send(node, StackMessage::Ping);
+                        }
+                        succession.take_if(|succession| succession.is_empty());
+                    }
                 }
-                let mut news = Vec::new();
                 detector.look(cx.now, |change| match change {
                     SuspicionChange::Suspected(position) => {
                         if let Some(links) = links {

@@ -38,8 +38,9 @@ parameters! {
             "Longest backoff before any retry.";
         pause_alone: Duration = duration(Duration::from_micros(1), mins(1), secs(2)),
             "Longest backoff where no other replica could serve the call: before the second retry \
-             and later ones, and before the first if the whole service fails. Longer: calls \
-             outlive the restart of a service, and their responses come later.";
+             and later ones, and before the first if the whole service fails. Up to this, \
+             a client also backs off four times longer while several replicas give errors. \
+             Longer: calls outlive the restart of a service, and their responses come later.";
         turnaround: bool = switch(false),
             "Backs off only where a refused attempt is repeated at the same replica, and retries \
              at once otherwise (HAProxy's turn-around timer).";
@@ -72,6 +73,9 @@ parameters! {
              poison. Fewer: less damage, more innocent calls fail.";
     }
 }
+
+/// How many times longer a backoff is with [`Prospect::SharedErrors`].
+const SHARED_ERRORS_FACTOR: u64 = 4;
 
 /// Ended attempts of a call, the latest included.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -111,6 +115,8 @@ pub enum Prospect {
     SameReplica,
     /// The whole service fails: every retry waits.
     Restart,
+    /// Several replicas respond with errors, so another one is no better: backoffs are longer.
+    SharedErrors,
 }
 
 /// What to do with a call whose attempt has ended.
@@ -218,6 +224,11 @@ impl RetryConfiguration {
     fn wait(&self, retry: u32, prospect: Prospect, left: Option<Duration>) -> Duration {
         match prospect {
             Prospect::Soon => Duration::ZERO,
+            Prospect::SharedErrors => {
+                let longer =
+                    self.backoff(retry).saturating_mul(SHARED_ERRORS_FACTOR).min(self.pause_alone);
+                left.map_or(longer, |left| longer.min(left / 2))
+            }
             Prospect::SameReplica if retry <= 1 => Duration::ZERO,
             Prospect::SameReplica | Prospect::Restart => {
                 left.map_or(self.pause_alone, |left| self.pause_alone.min(left / 2))

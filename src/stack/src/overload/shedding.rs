@@ -7,7 +7,8 @@
 //! - *deadline*: the wait is estimated as queue × mean service time / workers. A call that would
 //!   not finish before its deadline is refused while its caller can still go elsewhere, and one
 //!   whose deadline has passed in the queue is dropped unworked (Google SRE book, ch. 22
-//!   "Addressing cascading failures").
+//!   "Addressing cascading failures"). Where workers outnumber cores, calls wait for the CPU and
+//!   not in the queue, so their work time is estimated from the host's CPU load as well.
 //! - *delay*: where even the shortest wait of an interval was above a target, the queue is a
 //!   standing one and only adds latency; calls that would wait more than twice the target are then
 //!   refused (CoDel, Nichols and Jacobson, ACM Queue 2012, in the form for servers of Maurer, "Fail
@@ -38,6 +39,10 @@ parameters! {
         margin: f64 = real(0.5, 4.0, 1.25),
             "The estimated wait is multiplied by this before it is held against a deadline. More: \
              fewer calls that come too late, more needless refusals.";
+        cpu_margin: f64 = real(0.0, 10.0, 2.0),
+            "With `by_deadline`, while calls come too late on a host with more than two runnable \
+             tasks per core: refuses those that do not have this many times their expected work \
+             time. 0: many workers on few cores make all calls late.";
         burst: f64 = real(0.0, 100.0, 1.0),
             "`margin` and `by_delay` apply only after an overload has lasted this many \
              timeouts. Fewer: shorter queues sooner, bursts are refused.";
@@ -132,12 +137,17 @@ const LEVELS: usize = PRIORITIES * RANKS;
 /// Share of a new service time in the mean (a memory of about 20 calls).
 const SMOOTHING: f64 = 0.05;
 
+/// Above this many runnable tasks per core, a refusal leaves no core idle.
+const CROWDED: f64 = 2.0;
+
 /// The admission of one server.
 #[derive(Clone, Debug)]
 pub struct Shedder {
     configuration: SheddingConfiguration,
     /// Mean service time in nanoseconds; `None` before the first call has ended.
     service: Option<f64>,
+    /// Mean CPU load during those calls, at least 1.
+    cpu_load: f64,
     /// When the present interval ends.
     interval_ends: Instant,
     waits: Waits,
@@ -167,6 +177,7 @@ impl Shedder {
         Shedder {
             configuration,
             service: None,
+            cpu_load: 1.0,
             interval_ends: Instant::ZERO,
             waits: Waits::default(),
             standing: false,
@@ -222,6 +233,39 @@ impl Shedder {
         }
     }
 
+    /// Whether an admitted call is refused after all, because sharing the cores would make it late
+    /// like others before it. `cpu_load` is in runnable tasks per core.
+    pub(crate) fn is_crowded_out(
+        &mut self,
+        patience: Duration,
+        load: Load,
+        cpu_load: f64,
+        now: Instant,
+    ) -> bool {
+        if cpu_load <= CROWDED
+            || !self.drops_late()
+            || self.overload_lasted(patience, now).is_none()
+        {
+            return false;
+        }
+        let work = self.service.unwrap_or(0.0) * cpu_load / self.cpu_load;
+        let work = Duration::from_nanos_f64(work * self.configuration.cpu_margin);
+        let is_late = !work.is_zero() && patience < work.saturating_add(self.expected_wait(load));
+        if is_late {
+            self.came_too_late();
+        }
+        is_late
+    }
+
+    /// The CPU load during a call that has [finished](Shedder::finished), and whether its caller
+    /// had given up.
+    pub(crate) fn ran_at(&mut self, cpu_load: f64, was_late: bool) {
+        self.cpu_load += SMOOTHING * (cpu_load.max(1.0) - self.cpu_load);
+        if was_late && cpu_load > CROWDED && self.configuration.cpu_margin > 0.0 {
+            self.came_too_late();
+        }
+    }
+
     /// Whether a call whose deadline passes in the queue is to be dropped when a worker would take
     /// it up.
     pub fn drops_late(&self) -> bool {
@@ -268,16 +312,21 @@ impl Shedder {
         wait.saturating_add(Duration::from_nanos_f64(self.service.unwrap_or(0.0)))
     }
 
-    /// Whether calls have been coming too late for longer than in a burst. An overload is over when
-    /// none has for twice the `patience` of callers: a queue that was cut needs time to grow again.
+    /// Whether calls have been coming too late for longer than in a burst.
     fn is_lasting(&mut self, patience: Duration, now: Instant) -> bool {
+        let lasted = self.overload_lasted(patience, now).unwrap_or_default();
+        lasted >= patience.mul_f64(self.configuration.burst)
+    }
+
+    /// For how long calls have been coming too late. An overload is over when none has for twice
+    /// the `patience` of callers: a queue that was cut needs time to grow again.
+    fn overload_lasted(&mut self, patience: Duration, now: Instant) -> Option<Duration> {
         let quiet = patience.max(self.configuration.interval).saturating_mul(2);
         self.overload.take_if(|(_, latest)| now.saturating_since(*latest) > quiet);
         if self.late.contains(&true) {
             self.overload = Some((self.overload.map_or(now, |(first, _)| first), now));
         }
-        let lasted = self.overload.map(|(first, _)| now.saturating_since(first));
-        lasted.unwrap_or_default() >= patience.mul_f64(self.configuration.burst)
+        self.overload.map(|(first, _)| now.saturating_since(first))
     }
 
     /// The target in use.

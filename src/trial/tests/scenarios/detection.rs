@@ -383,3 +383,42 @@ fn a_contract_of_four_tenths_of_a_second_is_kept_and_is_not_asked_for_with_the_c
     assert!(took(contract.clone()) <= 0.41, "{}", took(contract));
     assert!(took(with_plain_callers()) > 0.5, "{}", took(with_plain_callers()));
 }
+
+/// The hosts that some host suspects at the end of a run on a ring with two monitors per host, and
+/// the number of wrong suspicions.
+fn suspected_with_two_monitors(fault: &str) -> (Vec<u32>, usize) {
+    let scenario = format!(
+        "version = 1\nrun.duration = '20s'\ncluster = {{ nodes = 16, host.boot = '1s' }}\nservice \
+         = [{{ name = 'job', replicas = 16 }}]\nfault = [{{ at = '5s', {fault} }}]"
+    );
+    let outcome = crate::run(&scenario, with(|stack| stack.health.monitors = 2), 1);
+    let mut suspected = std::collections::BTreeSet::new();
+    for row in &outcome.recorder.trace {
+        match row.kind {
+            TraceKind::Stack { node, record: Record::Suspected(peer) } => {
+                suspected.insert((peer.0, node))
+            }
+            TraceKind::Stack { node, record: Record::Trusted(peer) } => {
+                suspected.remove(&(peer.0, node))
+            }
+            _ => false,
+        };
+    }
+    let mut hosts: Vec<_> = suspected.into_iter().map(|(peer, _)| peer).collect();
+    hosts.dedup();
+    (hosts, outcome.findings.detectors.mistakes)
+}
+
+#[test]
+fn hosts_that_fail_with_all_their_monitors_are_suspected_until_they_are_back() {
+    let crash = "kind = 'crash', target = { nodes = [3, 4, 5, 6, 7, 8, 9] }";
+    let lasting = suspected_with_two_monitors(&format!("{crash}, for = '1min'"));
+    assert_eq!(lasting, ((3..=9).collect(), 0));
+    assert_eq!(suspected_with_two_monitors(&format!("{crash}, for = '5s'")), (vec![], 0));
+}
+
+#[test]
+fn a_host_that_is_cut_off_suspects_only_those_that_send_it_heartbeats() {
+    let cut = "kind = 'partition', shape = 'isolate', node = 8, for = '1min'";
+    assert_eq!(suspected_with_two_monitors(cut).0, [6, 7, 8]);
+}

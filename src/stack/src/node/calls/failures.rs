@@ -1,4 +1,4 @@
-//! What follows when a call is not has_responded: another attempt, a fallback response, or the end.
+//! What follows when a call fails: another attempt, a fallback response, or the end.
 //!
 //! Retries and fallback steps to another replica or zone are all attempts. Their number is limited
 //! by `retry.attempts` and by what the caller allows
@@ -75,6 +75,12 @@ impl Calls {
             Prospect::Soon
         } else if self.callees[end.service].is_out() {
             Prospect::Restart
+        } else if self.at_ingress
+            && end.outcome == CallOutcome::Error
+            && self.callees[end.service].errors.are_shared(now)
+            && (end.attempt == 0 || !self.is_only_replica(end, view, now))
+        {
+            Prospect::SharedErrors
         } else if (end.outcome == CallOutcome::Refused && end.attempt > 0)
             || self.is_only_replica(end, view, now)
         {

@@ -373,8 +373,9 @@ impl Calls {
         let CallEnd { outcome: ending, elapsed, .. } = end;
         // The outcome as far as the replica itself is responsible. Limits and budgets concern the
         // service and all that it depends on.
-        let Callee { origins, pressure, .. } = &mut self.callees[end.service];
+        let Callee { origins, pressure, errors, .. } = &mut self.callees[end.service];
         pressure.observe(&end, cx.now);
+        errors.observe(&end, cx.now);
         let judged =
             origins.judged(&view.configuration.origin, dispatched.position, ending, end.origin);
         let seen = self.seen.get_or_default(agent);
