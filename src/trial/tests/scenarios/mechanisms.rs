@@ -69,6 +69,7 @@ fn each_harm_returns_without_its_fix_and_the_default_is_within_a_point_of_no_sta
         ("supervisor.drain = false", "long-hang"),
         ("retry.pause_alone = '1us'", "brief-errors"),
         ("shedding.cpu_margin = 0", "crowded-cores"),
+        ("outlier.keep_one = false", "all-near-timeout"),
         ("checks.probe_when_full = true", "waiting-workers"),
         ("balancing.spill = false", "slow-half"),
         ("state.ready_needs_quorum = false", "lost-state-quorum"),

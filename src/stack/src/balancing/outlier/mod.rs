@@ -83,7 +83,8 @@ parameters! {
             "Number of successful probes in a row that end an ejection. 0 (Envoy): the replica \
              gets all its calls again at the first `interval` after its time.";
         keep_one: bool = switch(true),
-            "Never ejects the last replica, and tries ejected ones at once when the others fail; \
+            "Never ejects the last replica, tries ejected ones at once when the others fail, and \
+             needs four times as many timeouts in a row while the others time out too; \
              off (Envoy): only `ejected_share` limits ejections.";
     }
 }
@@ -99,6 +100,9 @@ impl OutlierConfiguration {
         (longest < first).then(|| Conflict { names, message: message() }).into_iter().collect()
     }
 }
+
+/// How many times more timeouts in a row an ejection takes while all replicas time out.
+const SHARED_TIMEOUTS_FACTOR: u32 = 4;
 
 /// One caller's verdicts on the replicas of one service.
 #[derive(Clone, Debug)]
@@ -124,6 +128,8 @@ struct Replica {
     /// Raised whenever responses to earlier calls lose their meaning.
     epoch: u32,
     failures_in_row: u32,
+    /// When a call to it last timed out.
+    timed_out_at: Option<Instant>,
     /// Ejections, less one for each interval of service since.
     ejections: u32,
     /// Calls that ended in this interval, and those of them that went well.
@@ -276,7 +282,15 @@ impl Outliers {
                     replica.failures_in_row =
                         if succeeded { 0 } else { replica.failures_in_row + 1 };
                 }
-                if replica.failures_in_row < self.configuration.consecutive {
+                if ending == CallOutcome::TimedOut {
+                    replica.timed_out_at = Some(now);
+                }
+                let (failures, least) = (replica.failures_in_row, self.configuration.consecutive);
+                if failures < least
+                    || (failures < least * SHARED_TIMEOUTS_FACTOR
+                        && ending == CallOutcome::TimedOut
+                        && self.others_time_out(position, now))
+                {
                     return None;
                 }
                 if self.may_eject() {
@@ -385,6 +399,19 @@ impl Outliers {
                 *until = now.min(*until);
             }
         }
+    }
+
+    /// Whether calls to all other replicas in service have timed out lately. An ejection would
+    /// lengthen their queues, and so add to the timeouts.
+    fn others_time_out(&self, position: usize, now: Instant) -> bool {
+        let is_recent = |at: Instant| now.saturating_since(at) < self.configuration.interval;
+        let timing_out = self.replicas.iter().filter(|(other, replica)| {
+            **other != position
+                && replica.state == State::Serving
+                && replica.timed_out_at.is_some_and(is_recent)
+        });
+        // With a replica ejected, the failure has to lead to its probe.
+        self.configuration.keep_one && self.out == 0 && timing_out.count() + 1 >= self.all
     }
 
     fn may_eject(&self) -> bool {
