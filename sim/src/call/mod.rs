@@ -57,8 +57,10 @@ pub struct CallSpec {
     pub site: CallSite,
     /// Timeouts and retries.
     pub policy: CallPolicy,
-    /// The key of all draws for the call.
+    /// The key of the draws for the call's attempts.
     pub trace: u64,
+    /// Stands for what is asked: unlike the trace id, it stays when a request further up is retried.
+    pub content: u64,
     /// How important it is.
     pub priority: Priority,
     /// When it was made.
@@ -461,7 +463,9 @@ impl<Note: Copy + Default> CallMachine<Note> {
     /// What a cache knows depends on what is asked, not on when.
     fn has_fallback(&self, callee: &Service, kind: FallbackResponse, streams: &Streams) -> bool {
         match kind {
-            FallbackResponse::Cache => streams.draw(CACHE, self.spec.trace, 0).chance(callee.cache),
+            FallbackResponse::Cache => {
+                streams.draw(CACHE, self.spec.content, 0).chance(callee.cache)
+            }
             FallbackResponse::Default => callee.default_answer,
         }
     }

@@ -40,6 +40,7 @@ fn asked(policy: CallPolicy) -> CallMachine {
         site,
         policy,
         trace: 1,
+        content: 1,
         priority: Priority(1),
         started: at(0),
         deadline: at(DEADLINE),

@@ -381,6 +381,7 @@ impl<M: Machine> World<M> {
                 optional: false,
                 policy: policy.clone(),
                 trace: trace_of_start(agent, start, tally.questions),
+                content: trace_of_start(agent, start, tally.questions),
                 priority: Priority(0),
                 deadline: kernel.now().saturating_add(policy.longest()),
                 poison: false,

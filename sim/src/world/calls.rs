@@ -4,6 +4,8 @@
 //! A call is known by its *trace id*, a function of the client's request and of the place in the
 //! call graph, so that every draw for it (delays, work, errors) is the same whatever the stack
 //! does. Each attempt adds its ordinal, and the calls that it causes get trace ids of their own.
+//! What a request asks for (which calls it needs, whether it writes or is cached) is drawn by its
+//! *content id*, which no retry changes.
 
 use hms_machine::{
     AgentId, CallId, CallOutcome, CallSource, Duration, Input, Instant, Machine, NodeId, Origin,
@@ -50,6 +52,8 @@ pub(crate) struct NewCall {
     pub(super) optional: bool,
     pub(super) policy: CallPolicy,
     pub(super) trace: u64,
+    /// Stands for what is asked: unlike the trace id, it stays when a request further up is retried.
+    pub(super) content: u64,
     pub(super) priority: Priority,
     /// When the caller gives up, true time.
     pub(super) deadline: Instant,
@@ -169,6 +173,7 @@ impl<M: Machine> World<M> {
             optional,
             policy,
             trace,
+            content,
             priority,
             deadline,
             poison,
@@ -196,6 +201,7 @@ impl<M: Machine> World<M> {
             site,
             policy,
             trace,
+            content,
             priority,
             started,
             deadline,
@@ -334,7 +340,8 @@ impl<M: Machine> World<M> {
             tally.retries += u64::from(attempt.is_retry());
             tally.hedges += u64::from(attempt.is_hedge());
         }
-        let CallSpec { service, site, trace, priority, .. } = *self.calls[key].machine.spec();
+        let CallSpec { service, site, trace, content, priority, .. } =
+            *self.calls[key].machine.spec();
         if let Some(traffic) = &mut self.recorder.traffic {
             traffic.counts(kernel.now(), site.caller, service).attempts += 1;
             self.calls[key].attempts += 1;
@@ -361,6 +368,7 @@ impl<M: Machine> World<M> {
             agent: attempt.agent,
             operation: site.operation,
             trace,
+            content,
             priority,
             // A callee may as well stop when this attempt is given up: nobody waits for its
             // response any more.

@@ -135,6 +135,7 @@ impl<M: Machine> World<M> {
             optional: false,
             policy,
             trace,
+            content: trace,
             priority: model.priority,
             deadline: now.saturating_add(model.deadline_of(operation)),
             poison,

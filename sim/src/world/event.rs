@@ -214,6 +214,8 @@ pub(crate) struct Request {
     /// Index into the operations of the agent's service.
     pub(crate) operation: u32,
     pub(crate) trace: u64,
+    /// Stands for what is asked: unlike the trace id, it stays when a request further up is retried.
+    pub(crate) content: u64,
     pub(crate) priority: Priority,
     /// Until its caller gives up, when it was sent.
     pub(crate) left: Duration,

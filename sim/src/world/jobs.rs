@@ -8,7 +8,7 @@ use hms_machine::{
 use hms_scenario::model::{Call, CallMode, Sync};
 
 use super::agents::Instance;
-use super::calls::{Caller, Ending, NewCall, downstream_trace};
+use super::calls::{Caller, Ending, NewCall, child_trace, downstream_trace};
 use super::event::{CallKey, DiskTag, Event, InstanceId, JobKey, Request, Task};
 use super::fencing::Token;
 use super::reasons::{Blame, Passage};
@@ -24,9 +24,9 @@ pub const WORK: Purpose = Purpose::named("service/work");
 pub const WAIT: Purpose = Purpose::named("service/wait");
 /// Whether the work fails, by trace id and attempt.
 pub const ERRORS: Purpose = Purpose::named("service/errors");
-/// Whether a call is made, by trace id and position of the call.
+/// Whether a call is made, by content id and position of the call.
 pub const CALLS: Purpose = Purpose::named("service/calls");
-/// Whether a request appends to the journal, by trace id.
+/// Whether a request appends to the journal, by content id.
 pub const WRITES: Purpose = Purpose::named("service/writes");
 
 /// A request at an agent.
@@ -37,6 +37,8 @@ pub(crate) struct Job {
     /// Which attempt of its call it is: the ordinal of its draws.
     pub(super) attempt: u32,
     pub(super) trace: u64,
+    /// Stands for what is asked: unlike the trace id, it stays when a request further up is retried.
+    content: u64,
     /// Index into the operations of its service.
     operation: usize,
     poison: bool,
@@ -110,6 +112,7 @@ impl Job {
             origin,
             attempt: request.attempt,
             trace: request.trace,
+            content: request.content,
             operation: request.operation as usize,
             poison: request.poison,
             caller_token: request.token,
@@ -159,6 +162,7 @@ impl Job {
             }
         };
         let trace = downstream_trace(self.trace, self.attempt, self.children);
+        let content = child_trace(self.content, self.children);
         self.children += 1;
         NewCall {
             node: instance.place.node,
@@ -168,6 +172,7 @@ impl Job {
             optional: call.mode == CallMode::Optional,
             policy: call.policy.clone(),
             trace,
+            content,
             priority: self.priority,
             deadline,
             poison: false,
@@ -326,7 +331,7 @@ impl<M: Machine> World<M> {
             }
             stage = call.stage;
             let wanted = made < call.count
-                && (made > 0 || self.streams.chance(CALLS, job.trace, index as u64, call.chance));
+                && (made > 0 || self.streams.chance(CALLS, job.content, index as u64, call.chance));
             if wanted {
                 job.next_call = (index, made + 1);
                 let instance = &self.instances[job.instance.index()];
@@ -386,7 +391,7 @@ impl<M: Machine> World<M> {
         let writes = self.scenario.services[place.service.index()]
             .journal
             .as_ref()
-            .filter(|journal| self.streams.chance(WRITES, job.trace, 0, journal.writes));
+            .filter(|journal| self.streams.chance(WRITES, job.content, 0, journal.writes));
         let Some(journal) = writes else { return self.finish(key, CallOutcome::Ok, kernel) };
         let bytes = journal.entry;
         let entry = self.agents[place.agent.index()].ledger.hand_out();

@@ -61,13 +61,15 @@ impl<M: Machine> World<M> {
         if !agent.ready() || full || agent.out_of_handles(now) {
             return self.probed(id, Probe::Work, false, Duration::ZERO, kernel);
         }
+        let trace = trace_of_probe(place.agent, ordinal);
         let request = Request {
             call: CallKey::default(),
             attempt: 0,
             losses: 0,
             agent: place.agent,
             operation: 0,
-            trace: trace_of_probe(place.agent, ordinal),
+            trace,
+            content: trace,
             priority: Priority(0),
             left: Instant::MAX - now,
             poison: false,

@@ -10,6 +10,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct AttemptId {
     pub(crate) trace: u64,
+    /// Stands for what is asked: unlike the trace id, it stays when a request further up is retried.
+    pub(crate) content: u64,
     /// The number of the attempt; hedges have a range of their own.
     pub(crate) ordinal: u32,
     /// The caller's node and its number for the call.

@@ -54,7 +54,7 @@ impl Service for Stated {
             if let Some(journal) = &model.journal
                 && setup
                     .streams
-                    .draw(draws::WRITES, request.work.attempt.trace, 0)
+                    .draw(draws::WRITES, request.work.attempt.content, 0)
                     .chance(journal.writes)
             {
                 request.append(zeros(journal.entry)).await?;
@@ -137,7 +137,7 @@ async fn call_others(request: &Request, operation: &model::Operation) -> Result<
         for (index, call) in (first..).zip(stage) {
             if !setup
                 .streams
-                .draw(draws::CALLS, request.work.attempt.trace, index as u64)
+                .draw(draws::CALLS, request.work.attempt.content, index as u64)
                 .chance(call.chance)
             {
                 continue;

@@ -234,11 +234,13 @@ impl Driver {
             self.flush_journal(agent);
             return self.continue_replication(agent);
         };
+        let trace = draws::child_trace(process.started.as_nanos(), self.number());
         let new_call = NewCall {
             caller: Caller::Startup { process, need },
             service,
             policy: NEEDS,
-            trace: draws::child_trace(process.started.as_nanos(), self.number()),
+            trace,
+            content: trace,
             priority: Priority(0),
             deadline: self.now() + NEEDS.timeout,
             poison: false,

@@ -42,6 +42,8 @@ pub(super) struct NewCall {
     pub(super) service: ServiceId,
     pub(super) policy: CallPolicy,
     pub(super) trace: u64,
+    /// Stands for what is asked: unlike the trace id, it stays when a request further up is retried.
+    pub(super) content: u64,
     pub(super) priority: Priority,
     pub(super) deadline: Instant,
     pub(super) poison: bool,
@@ -60,7 +62,8 @@ pub(super) struct Open {
 
 impl Driver {
     pub(super) fn start_call(&mut self, at: Instant, new: NewCall) {
-        let NewCall { caller, service, policy, trace, priority, deadline, poison, body } = new;
+        let NewCall { caller, service, policy, trace, content, priority, deadline, poison, body } =
+            new;
         let call = self.number();
         let of_process =
             |process: ProcessId| CallSource::Service(self.setup.service_id(process.agent));
@@ -82,6 +85,7 @@ impl Driver {
             site,
             policy,
             trace,
+            content,
             priority,
             started: at,
             deadline,
@@ -140,8 +144,8 @@ impl Driver {
     fn send_attempt(&mut self, call: u64, attempt: Attempt<()>) {
         let Attempt { ordinal, agent, node, sent: now, due, .. } = attempt;
         let open = &self.calls[&call];
-        let CallSpec { service, trace, priority, .. } = *open.machine.spec();
-        let id = AttemptId { trace, ordinal, call: (self.id, call) };
+        let CallSpec { service, trace, content, priority, .. } = *open.machine.spec();
+        let id = AttemptId { trace, content, ordinal, call: (self.id, call) };
         let (left, ping) =
             (due.saturating_since(now), matches!(open.caller, Caller::Startup { .. }));
         let request = Request {
@@ -217,7 +221,8 @@ impl Driver {
             return;
         };
         self.set_call_timer(call);
-        let id = AttemptId { trace: end.trace, ordinal, call: (self.id, call) };
+        let content = self.open(call).machine.spec().content;
+        let id = AttemptId { trace: end.trace, content, ordinal, call: (self.id, call) };
         let held = reply.as_ref().map(|reply| reply.held);
         let step = CallStep::AttemptEnded {
             attempt: id,

@@ -179,6 +179,7 @@ impl Driver {
         let job = self.number();
         let attempt = AttemptId {
             trace: child_trace(!u64::from(agent.0), job),
+            content: child_trace(!u64::from(agent.0), job),
             ordinal: 0,
             call: (self.id, job),
         };
@@ -227,6 +228,7 @@ impl Driver {
             },
             service: call.service,
             trace: downstream_trace(job.work.attempt.trace, job.work.attempt.ordinal, job.calls),
+            content: child_trace(job.work.attempt.content, job.calls),
             priority: job.priority,
             deadline: call.policy.deadline_from(now, job.deadline),
             policy: call.policy,

@@ -479,12 +479,20 @@ impl Node {
             self.start_agents(known, cx);
         }
         if is_due(self.watch.deadline()) {
-            let Node { watch, life, recovery, health_checks, assignments, configuration, .. } =
-                &mut *self;
+            let Node {
+                watch,
+                life,
+                recovery,
+                health_checks,
+                assignments,
+                configuration,
+                peers,
+                ..
+            } = &mut *self;
             let digest = assignments.digest();
             let news = watch.on_timeout(
                 life.incarnation,
-                &configuration.health,
+                (&configuration.health, peers),
                 || statement(recovery, health_checks, assignments),
                 cx,
             );

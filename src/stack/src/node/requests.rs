@@ -215,7 +215,7 @@ impl Requests {
             CallOutcome::Ok => {
                 server.shedder.finished(worked);
                 let cpu_load = admitted.cpu_load.midpoint(self.cpu_load);
-                server.shedder.ran_at(cpu_load, cx.now > admitted.deadline);
+                server.shedder.ran_at(cpu_load, worked, cx.now > admitted.deadline);
                 server.tally.succeeded += 1;
                 server.tally.elapsed += elapsed;
                 server.succeeded_at = Some(cx.now);

@@ -4,15 +4,16 @@
 //! its heartbeats. So the next two live hosts of the ring take over: they ping it once per
 //! heartbeat, until it responds and has live monitors again.
 //!
-//! A missing response counts only in a round in which one of this node's own monitors has
-//! responded. A node that is cut off thus does not suspect the whole ring.
+//! A missing response counts only in a round in which some host has responded. A node that is
+//! cut off thus does not suspect the whole ring.
 
 use std::collections::BTreeMap;
 
-use hms_machine::NodeId;
+use hms_machine::{Instant, NodeId};
 
+use super::peers::Peers;
 use super::watch::{News, Ring};
-use crate::health::HealthConfiguration;
+use crate::health::{Detector, HealthConfiguration};
 
 /// The leader takes a host for down when two others report it.
 const SUCCESSORS: u32 = 2;
@@ -20,12 +21,14 @@ const SUCCESSORS: u32 = 2;
 const ROUNDS_LEAST: u64 = 3;
 
 /// The hosts that this node monitors in place of their own monitors.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub(crate) struct Succession {
     /// By position on the ring, counted backwards from this node.
     hosts: BTreeMap<usize, Pinged>,
-    /// Whether one of this node's monitors has responded in this round.
+    /// Whether any host has responded in this round.
     is_connected: bool,
+    /// Pings without a response after which a host is suspected.
+    rounds: u64,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -37,6 +40,13 @@ struct Pinged {
 }
 
 impl Succession {
+    /// It accepts as long a silence as the configured detector does of a host that is new to it.
+    pub(crate) fn new(health: &HealthConfiguration) -> Self {
+        let silence = Detector::new(health, 1, Instant::ZERO).suspect_at(0).as_nanos();
+        let rounds = silence.div_ceil(health.heartbeat.as_nanos().max(1)).max(ROUNDS_LEAST);
+        Succession { hosts: BTreeMap::new(), is_connected: false, rounds }
+    }
+
     /// Whether too few of the hosts that send heartbeats to this node are trusted. `suspects` takes
     /// a position on the ring.
     pub(crate) fn is_needed(ring: Ring, suspects: impl Fn(usize) -> bool) -> bool {
@@ -51,11 +61,10 @@ impl Succession {
     pub(crate) fn next_round(
         &mut self,
         ring: Ring,
-        health: &HealthConfiguration,
+        peers: &Peers,
         suspects: impl Fn(usize) -> bool,
         news: &mut Vec<News>,
     ) -> Vec<NodeId> {
-        let rounds = health.timeout.as_nanos().div_ceil(health.heartbeat.as_nanos().max(1));
         let was_connected = std::mem::take(&mut self.is_connected);
         // The reach doubles with each round, so a long row of failed hosts is covered quickly.
         let mut may_add = if was_connected || self.hosts.is_empty() {
@@ -64,8 +73,10 @@ impl Succession {
             0
         };
         let mut lacking = lacking(ring, suspects);
+        let has_response = self.hosts.values().any(|host| host.has_responded);
         let mut before = std::mem::take(&mut self.hosts);
-        for position in ring.beyond() {
+        let is_present = |position: &usize| !peers.is_absent(ring.peer(*position));
+        for position in ring.beyond().filter(is_present) {
             if lacking == 0 {
                 break;
             }
@@ -81,7 +92,7 @@ impl Succession {
                 lacking -= 1;
             } else if was_connected {
                 host.missed += 1;
-                if host.missed >= rounds.max(ROUNDS_LEAST) && !host.is_suspected {
+                if host.missed >= self.rounds && !host.is_suspected {
                     host.is_suspected = true;
                     news.push(News::Suspected(ring.peer(position)));
                 }
@@ -90,10 +101,10 @@ impl Succession {
         }
         // Only a response ends a suspicion.
         self.hosts.extend(before.into_iter().filter(|(_, host)| host.is_suspected));
-        let hosts = self.hosts.keys().map(|position| ring.peer(*position));
-        let mut pinged: Vec<_> = hosts.collect();
-        if !pinged.is_empty() {
-            pinged.extend(ring.followers());
+        let hosts = self.hosts.keys().copied().filter(is_present);
+        let mut pinged: Vec<_> = hosts.map(|position| ring.peer(position)).collect();
+        if lacking > 0 && !has_response && !pinged.is_empty() {
+            pinged.extend(ring.spread().filter(|host| !peers.is_absent(*host)));
             pinged.sort_unstable();
             pinged.dedup();
         }
@@ -102,7 +113,7 @@ impl Succession {
 
     /// A node has responded to a ping.
     pub(crate) fn handle_pong(&mut self, ring: Ring, from: NodeId) -> Option<News> {
-        self.is_connected |= ring.followers().any(|follower| follower == from);
+        self.is_connected = true;
         let host = self.hosts.get_mut(&ring.distance(from))?;
         let before = std::mem::replace(host, Pinged { has_responded: true, ..Pinged::default() });
         before.is_suspected.then_some(News::Trusted(from))

@@ -12,6 +12,7 @@ use hms_machine::{
 };
 
 use super::message::{Beat, StackMessage};
+use super::peers::Peers;
 use super::succession::Succession;
 use crate::configuration::Configuration;
 use crate::health::links::{Arrival, FaultyNode, LinkChange, LinkFault, Links};
@@ -139,14 +140,17 @@ impl Ring {
         self.watched() as usize..self.nodes as usize - 1
     }
 
-    /// The hosts that monitor this node.
-    pub(super) fn followers(self) -> impl Iterator<Item = NodeId> {
-        (1..=self.monitors).map(move |step| NodeId((self.id + step) % self.nodes))
+    /// A few hosts all over the ring: those 1, 2, 4, … steps ahead.
+    pub(super) fn spread(self) -> impl Iterator<Item = NodeId> {
+        let steps =
+            (0..u32::BITS).map(|power| 1 << power).take_while(move |step| *step < self.nodes);
+        steps.map(move |step| NodeId((self.id + step) % self.nodes))
     }
 
     /// The nodes and ingress nodes that monitor this node.
     fn monitors(self) -> impl Iterator<Item = NodeId> {
-        self.followers().chain((self.nodes..self.nodes + self.ingress_nodes).map(NodeId))
+        let followers = (1..=self.monitors).map(move |step| NodeId((self.id + step) % self.nodes));
+        followers.chain((self.nodes..self.nodes + self.ingress_nodes).map(NodeId))
     }
 }
 
@@ -344,7 +348,7 @@ impl Watch {
     pub(crate) fn on_timeout(
         &mut self,
         incarnation: u64,
-        health: &HealthConfiguration,
+        (health, peers): (&HealthConfiguration, &Peers),
         statement: impl FnOnce() -> Statement,
         cx: &mut Cx<'_>,
     ) -> Vec<News> {
@@ -376,8 +380,9 @@ impl Watch {
                     });
                     let suspects = |position| detector.suspects(position);
                     if succession.is_some() || Succession::is_needed(*ring, suspects) {
-                        let round = succession.get_or_insert_default();
-                        for node in round.next_round(*ring, health, suspects, &mut news) {
+                        let round =
+                            succession.get_or_insert_with(|| Box::new(Succession::new(health)));
+                        for node in round.next_round(*ring, peers, suspects, &mut news) {
                             cx.send(node, StackMessage::Ping);
                         }
                         succession.take_if(|succession| succession.is_empty());

@@ -1,35 +1,34 @@
-//! Whether the replicas of a callee give errors together. A retry then needs the cause to pass,
-//! because another replica is no better.
+//! Whether the replicas of a callee give many errors together. A retry then needs the cause to
+//! pass, because another replica is no better.
 
-use hms_machine::{AgentId, CallEnd, CallOutcome, Duration, Instant, Origin};
+use hms_machine::{AgentId, CallEnd, CallOutcome, Origin};
 
-/// Errors that are further apart have nothing to do with each other.
-const RELATED: Duration = Duration::from_secs(1);
+/// Fewest errors among the last 16 attempts. Single errors at a low rate are best retried at once.
+const ERRORS_LEAST: u32 = 3;
 
-/// The latest errors of one callee.
+/// The last 16 attempts at one callee, the latest in the lowest bit.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct SharedErrors {
-    latest: Option<(AgentId, Instant)>,
-    /// When an error last came from a dependency, or soon after one of another replica.
-    shared_at: Option<Instant>,
+    errors: u16,
+    /// Errors of a dependency, or at another replica than the error before.
+    shared: u16,
+    latest: Option<AgentId>,
 }
 
 impl SharedErrors {
     /// An attempt has ended.
     #[inline]
-    pub(crate) fn observe(&mut self, end: &CallEnd, now: Instant) {
-        if end.outcome != CallOutcome::Error {
-            return;
-        }
-        let before = self.latest.replace((end.agent, now));
-        let follows_another = before
-            .is_some_and(|(agent, at)| agent != end.agent && now.saturating_since(at) < RELATED);
-        if follows_another || end.origin == Origin::Dependency {
-            self.shared_at = Some(now);
+    pub(crate) fn observe(&mut self, end: &CallEnd) {
+        (self.errors, self.shared) = (self.errors << 1, self.shared << 1);
+        if end.outcome == CallOutcome::Error {
+            let before = self.latest.replace(end.agent);
+            let follows_another = self.errors != 0 && before != Some(end.agent);
+            self.shared |= u16::from(follows_another || end.origin == Origin::Dependency);
+            self.errors |= 1;
         }
     }
 
-    pub(crate) fn are_shared(&self, now: Instant) -> bool {
-        self.shared_at.is_some_and(|at| now.saturating_since(at) < RELATED)
+    pub(crate) fn are_shared(self) -> bool {
+        self.shared != 0 && self.errors.count_ones() >= ERRORS_LEAST
     }
 }

@@ -40,9 +40,8 @@ parameters! {
             "The estimated wait is multiplied by this before it is held against a deadline. More: \
              fewer calls that come too late, more needless refusals.";
         cpu_margin: f64 = real(0.0, 10.0, 2.0),
-            "With `by_deadline`, while calls come too late on a host with more than two runnable \
-             tasks per core: refuses those that do not have this many times their expected work \
-             time. 0: many workers on few cores make all calls late.";
+            "With `by_deadline`, while a crowded CPU slows calls and makes them late: refuses those \
+             that do not have this many times their expected work time. 0 turns it off.";
         burst: f64 = real(0.0, 100.0, 1.0),
             "`margin` and `by_delay` apply only after an overload has lasted this many \
              timeouts. Fewer: shorter queues sooner, bursts are refused.";
@@ -139,6 +138,8 @@ const SMOOTHING: f64 = 0.05;
 
 /// Above this many runnable tasks per core, a refusal leaves no core idle.
 const CROWDED: f64 = 2.0;
+/// Calls suffer from a crowded host if they take this many times as long as on a calm one.
+const SLOWED: f64 = 2.0;
 
 /// The admission of one server.
 #[derive(Clone, Debug)]
@@ -148,6 +149,8 @@ pub struct Shedder {
     service: Option<f64>,
     /// Mean CPU load during those calls, at least 1.
     cpu_load: f64,
+    /// Mean service time in nanoseconds of the calls on a host that was not crowded.
+    calm_service: Option<f64>,
     /// When the present interval ends.
     interval_ends: Instant,
     waits: Waits,
@@ -178,6 +181,7 @@ impl Shedder {
             configuration,
             service: None,
             cpu_load: 1.0,
+            calm_service: None,
             interval_ends: Instant::ZERO,
             waits: Waits::default(),
             standing: false,
@@ -242,28 +246,39 @@ impl Shedder {
         cpu_load: f64,
         now: Instant,
     ) -> bool {
-        if cpu_load <= CROWDED
-            || !self.drops_late()
-            || self.overload_lasted(patience, now).is_none()
+        if cpu_load <= CROWDED || !self.is_slowed() || self.overload_lasted(patience, now).is_none()
         {
             return false;
         }
         let work = self.service.unwrap_or(0.0) * cpu_load / self.cpu_load;
         let work = Duration::from_nanos_f64(work * self.configuration.cpu_margin);
-        let is_late = !work.is_zero() && patience < work.saturating_add(self.expected_wait(load));
+        let is_late = patience < work.saturating_add(self.expected_wait(load));
         if is_late {
             self.came_too_late();
         }
         is_late
     }
 
-    /// The CPU load during a call that has [finished](Shedder::finished), and whether its caller
-    /// had given up.
-    pub(crate) fn ran_at(&mut self, cpu_load: f64, was_late: bool) {
+    /// A call that has [finished](Shedder::finished) took `service` at this CPU load. `was_late`:
+    /// its caller had given up.
+    pub(crate) fn ran_at(&mut self, cpu_load: f64, service: Duration, was_late: bool) {
         self.cpu_load += SMOOTHING * (cpu_load.max(1.0) - self.cpu_load);
-        if was_late && cpu_load > CROWDED && self.configuration.cpu_margin > 0.0 {
+        if cpu_load <= CROWDED {
+            let nanos = service.as_nanos() as f64;
+            let mean = self.calm_service.get_or_insert(nanos);
+            *mean += SMOOTHING * (nanos - *mean);
+        } else if was_late && self.is_slowed() {
             self.came_too_late();
         }
+    }
+
+    /// Whether `cpu_margin` applies. It does not to calls that mostly wait for something else than
+    /// the CPU: a crowded host hardly slows them, and refusing them frees nothing.
+    fn is_slowed(&self) -> bool {
+        let times = self.service.zip(self.calm_service);
+        self.drops_late()
+            && self.configuration.cpu_margin > 0.0
+            && times.is_some_and(|(service, calm)| service > SLOWED * calm)
     }
 
     /// Whether a call whose deadline passes in the queue is to be dropped when a worker would take

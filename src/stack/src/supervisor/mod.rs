@@ -55,8 +55,7 @@ parameters! {
             "A replica that was told to stop is killed after this time.";
         drain: bool = switch(true),
             "A replica that hangs or has errors is stopped only when callers have left it, and \
-             its requests get half of their remaining time (up to 30 s, or `shutdown` if no other \
-             replica serves); off: it is killed at once.";
+             its requests get half of their remaining time; off: it is killed at once.";
         backoff: Duration = duration(ms(1), mins(1), ms(100)),
             "Backoff before the first restart of a replica. Longer: slower recovery, less load on \
              the services that the replica needs.";

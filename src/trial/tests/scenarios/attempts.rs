@@ -161,3 +161,20 @@ load = [{ service = "web", arrivals = "100/s", timeout = "2s", retries = 2 }]
     // Three independent attempts: 0.2^3, with a standard deviation of 0.0012.
     assert!((failed - 0.008).abs() < 0.004, "{failed}");
 }
+
+#[test]
+fn a_retry_needs_the_same_calls_further_down() {
+    let scenario = r#"
+version = 1
+run = { duration = "60s", warmup = "5s" }
+cluster = { nodes = 3 }
+service = [
+    { name = "web", call = [{ service = "api", retries = 0 }] },
+    { name = "api", call = [{ service = "db", chance = 0.1, retries = 0 }] },
+    { name = "db", errors = 1 },
+]
+load = [{ service = "web", arrivals = "100/s", timeout = "2s", retries = 2 }]
+"#;
+    let failed = run(scenario, committed("off"), 1).objective("client_loss").unwrap();
+    assert!((failed - 0.1).abs() < 0.02, "{failed}");
+}

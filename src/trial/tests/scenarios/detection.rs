@@ -384,14 +384,18 @@ fn a_contract_of_four_tenths_of_a_second_is_kept_and_is_not_asked_for_with_the_c
     assert!(took(with_plain_callers()) > 0.5, "{}", took(with_plain_callers()));
 }
 
-/// The hosts that some host suspects at the end of a run on a ring with two monitors per host, and
-/// the number of wrong suspicions.
-fn suspected_with_two_monitors(fault: &str) -> (Vec<u32>, usize) {
+/// A ring of 16 hosts with two monitors each, and a fault at 5 s.
+fn with_two_monitors(fault: &str) -> Outcome {
     let scenario = format!(
         "version = 1\nrun.duration = '20s'\ncluster = {{ nodes = 16, host.boot = '1s' }}\nservice \
          = [{{ name = 'job', replicas = 16 }}]\nfault = [{{ at = '5s', {fault} }}]"
     );
-    let outcome = crate::run(&scenario, with(|stack| stack.health.monitors = 2), 1);
+    crate::run(&scenario, with(|stack| stack.health.monitors = 2), 1)
+}
+
+/// The hosts that some host suspects at the end, and the number of wrong suspicions.
+fn suspected_with_two_monitors(fault: &str) -> (Vec<u32>, usize) {
+    let outcome = with_two_monitors(fault);
     let mut suspected = std::collections::BTreeSet::new();
     for row in &outcome.recorder.trace {
         match row.kind {
@@ -421,4 +425,14 @@ fn hosts_that_fail_with_all_their_monitors_are_suspected_until_they_are_back() {
 fn a_host_that_is_cut_off_suspects_only_those_that_send_it_heartbeats() {
     let cut = "kind = 'partition', shape = 'isolate', node = 8, for = '1min'";
     assert_eq!(suspected_with_two_monitors(cut).0, [6, 7, 8]);
+}
+
+#[test]
+fn a_host_whose_own_monitors_have_failed_still_monitors_others() {
+    let crash = "kind = 'crash', target = { nodes = [3, 4, 5, 6, 7, 9, 10, 13, 14] }, for = '1min'";
+    let outcome = with_two_monitors(crash);
+    let by_host_8 = outcome.recorder.trace.iter().filter(|row| {
+        matches!(row.kind, TraceKind::Stack { node: NodeId(8), record: Record::Suspected(_) })
+    });
+    assert_eq!(by_host_8.count(), 5);
 }

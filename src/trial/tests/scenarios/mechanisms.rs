@@ -66,7 +66,6 @@ fn each_harm_returns_without_its_fix_and_the_default_is_within_a_point_of_no_sta
         ("placement.move_back = false", "busy-host-reboots"),
         ("supervisor.start_patience = 0", "stateful-slow-starter-pauses"),
         ("supervisor.drain = false", "short-hang"),
-        ("supervisor.drain = false", "long-hang"),
         ("retry.pause_alone = '1us'", "brief-errors"),
         ("shedding.cpu_margin = 0", "crowded-cores"),
         ("outlier.keep_one = false", "all-near-timeout"),
@@ -118,4 +117,24 @@ fn a_file_that_sets_a_parameter_of_concurrency_gets_it_unless_it_says_otherwise(
     };
     assert_eq!(of_override(""), of_override("concurrency.enabled = true"));
     assert_ne!(of_override(""), of_override("concurrency.enabled = false"));
+}
+
+#[test]
+fn a_service_that_mostly_waits_is_not_shed_for_a_crowded_cpu() {
+    let scenario = r#"
+version = 1
+run = { duration = "40s", warmup = "5s" }
+cluster = { nodes = 1, host = { cores = 1 } }
+service = [
+    { name = "api", workers = 100, work = "200us", wait = { kind = "lognormal", median = "500ms", sigma = 0.3 } },
+    { name = "batch", workers = 4, work = "20ms" },
+]
+load = [
+    { service = "api", arrivals = "50/s", timeout = "900ms", retries = 0 },
+    { service = "batch", arrivals = "48/s", timeout = "30s", retries = 0 },
+]
+"#;
+    let failed = |stack| run(scenario, stack, 1).objective("client_loss");
+    let without = failed(parse_stack("shedding.cpu_margin = 0").unwrap());
+    assert_eq!(failed(Configuration::default()), without);
 }

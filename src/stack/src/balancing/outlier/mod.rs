@@ -128,8 +128,8 @@ struct Replica {
     /// Raised whenever responses to earlier calls lose their meaning.
     epoch: u32,
     failures_in_row: u32,
-    /// When a call to it last timed out.
-    timed_out_at: Option<Instant>,
+    /// Which of its last 16 calls timed out, the latest in the lowest bit, and when that ended.
+    timeouts: (u16, Instant),
     /// Ejections, less one for each interval of service since.
     ejections: u32,
     /// Calls that ended in this interval, and those of them that went well.
@@ -282,9 +282,8 @@ impl Outliers {
                     replica.failures_in_row =
                         if succeeded { 0 } else { replica.failures_in_row + 1 };
                 }
-                if ending == CallOutcome::TimedOut {
-                    replica.timed_out_at = Some(now);
-                }
+                replica.timeouts =
+                    (replica.timeouts.0 << 1 | u16::from(ending == CallOutcome::TimedOut), now);
                 let (failures, least) = (replica.failures_in_row, self.configuration.consecutive);
                 if failures < least
                     || (failures < least * SHARED_TIMEOUTS_FACTOR
@@ -401,17 +400,19 @@ impl Outliers {
         }
     }
 
-    /// Whether calls to all other replicas in service have timed out lately. An ejection would
-    /// lengthen their queues, and so add to the timeouts.
+    /// Whether several calls have timed out lately at each other replica that gets calls. An
+    /// ejection would lengthen their queues, and so add to the timeouts.
     fn others_time_out(&self, position: usize, now: Instant) -> bool {
-        let is_recent = |at: Instant| now.saturating_since(at) < self.configuration.interval;
-        let timing_out = self.replicas.iter().filter(|(other, replica)| {
-            **other != position
-                && replica.state == State::Serving
-                && replica.timed_out_at.is_some_and(is_recent)
-        });
+        let others = self.replicas.iter().filter(|(other, _)| **other != position);
+        let mut recent = others
+            .map(|(_, replica)| replica.timeouts)
+            .filter(|(_, at)| now.saturating_since(*at) < self.configuration.interval)
+            .peekable();
         // With a replica ejected, the failure has to lead to its probe.
-        self.configuration.keep_one && self.out == 0 && timing_out.count() + 1 >= self.all
+        self.configuration.keep_one
+            && self.out == 0
+            && recent.peek().is_some()
+            && recent.all(|(timeouts, _)| timeouts.count_ones() >= 2)
     }
 
     fn may_eject(&self) -> bool {

@@ -77,7 +77,7 @@ impl Calls {
             Prospect::Restart
         } else if self.at_ingress
             && end.outcome == CallOutcome::Error
-            && self.callees[end.service].errors.are_shared(now)
+            && self.callees[end.service].errors.are_shared()
             && (end.attempt == 0 || !self.is_only_replica(end, view, now))
         {
             Prospect::SharedErrors

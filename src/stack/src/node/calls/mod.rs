@@ -375,7 +375,7 @@ impl Calls {
         // service and all that it depends on.
         let Callee { origins, pressure, errors, .. } = &mut self.callees[end.service];
         pressure.observe(&end, cx.now);
-        errors.observe(&end, cx.now);
+        errors.observe(&end);
         let judged =
             origins.judged(&view.configuration.origin, dispatched.position, ending, end.origin);
         let seen = self.seen.get_or_default(agent);

@@ -13,8 +13,6 @@ use crate::supervisor::tree::ChildId;
 
 /// Rare heartbeats do not delay a restart by more than this.
 const NOTICE_MAX: Duration = Duration::from_millis(500);
-/// Longest wait for the requests of a replica that is to be stopped.
-const DRAIN_MAX: Duration = Duration::from_secs(30);
 
 /// A local agent under supervision.
 #[derive(Clone, Debug)]
@@ -114,16 +112,8 @@ impl SupervisedAgent {
         let notice = situation.configuration.health.heartbeat.mul_f64(1.5).min(NOTICE_MAX);
         let at = cx.now.saturating_add(notice);
         let left = (situation.first_deadline)(agent, at).map(|first| first.saturating_since(at));
-        let for_requests = left.unwrap_or_default() / 2;
-        let grace = grace.max(for_requests.min(supervisor.shutdown));
-        // While another replica serves, patient requests are worth a later restart.
-        let is_covered = (situation.healthy)(self.service).iter().any(|other| *other != agent);
-        let longer = if is_covered {
-            for_requests.min(DRAIN_MAX).saturating_sub(grace)
-        } else {
-            Duration::ZERO
-        };
-        self.stop_at = Some((at.saturating_add(longer), grace));
+        let for_requests = (left.unwrap_or_default() / 2).min(supervisor.shutdown);
+        self.stop_at = Some((at, grace.max(for_requests)));
     }
 
     pub(super) fn has_process(&self) -> bool {
