@@ -330,7 +330,7 @@ fn the_stress_test_keeps_a_timeout_from_failing_calls_that_are_only_delayed() {
         error_rate(&bench, &["delayed.toml", "--stack", &out])
     };
     // Without the stress test it is chance whether the timeout is long enough.
-    let unlucky = (1..=5).find(|seed| search(*seed, &["--no-stress"]) > 0.1);
+    let unlucky = (1..=10).find(|seed| search(*seed, &["--no-stress"]) > 0.1);
     assert!(search(unlucky.expect("a timeout is too short"), &[]) < 0.01);
 }
 

@@ -399,10 +399,10 @@ fn suspected_with_two_monitors(fault: &str) -> (Vec<u32>, usize) {
     let mut suspected = std::collections::BTreeSet::new();
     for row in &outcome.recorder.trace {
         match row.kind {
-            TraceKind::Stack { node, record: Record::Suspected(peer) } => {
+            TraceKind::Stack { node, record: Record::Suspected(peer), .. } => {
                 suspected.insert((peer.0, node))
             }
-            TraceKind::Stack { node, record: Record::Trusted(peer) } => {
+            TraceKind::Stack { node, record: Record::Trusted(peer), .. } => {
                 suspected.remove(&(peer.0, node))
             }
             _ => false,
@@ -432,7 +432,7 @@ fn a_host_whose_own_monitors_have_failed_still_monitors_others() {
     let crash = "kind = 'crash', target = { nodes = [3, 4, 5, 6, 7, 9, 10, 13, 14] }, for = '1min'";
     let outcome = with_two_monitors(crash);
     let by_host_8 = outcome.recorder.trace.iter().filter(|row| {
-        matches!(row.kind, TraceKind::Stack { node: NodeId(8), record: Record::Suspected(_) })
+        matches!(row.kind, TraceKind::Stack { node: NodeId(8), record: Record::Suspected(_), .. })
     });
     assert_eq!(by_host_8.count(), 5);
 }
