@@ -105,8 +105,11 @@ fn the_answer_is_the_same_on_any_number_of_threads_and_after_an_interruption() {
         assert!(read(&format!("one/{file}")) == read(&format!("three/{file}")), "{file}");
     }
 
-    // A process that is killed leaves a part of its log.
+    // Cores that would be idle run only trials that the search needs.
     let log = read("three/cells.bin");
+    assert_eq!(log.len(), read("one/cells.bin").len());
+
+    // A process that is killed leaves a part of its log.
     fs::write(bench.path("three/cells.bin"), &log[..log.len() / 2]).unwrap();
     bench
         .hms(&[&SHORT[..], &["--out", "three"]].concat())

@@ -9,6 +9,7 @@
 //! fails (a panic, too many events, or too many pending events) is an `Err` in its cell.
 
 pub(crate) mod goals;
+mod idle;
 pub(crate) mod program;
 pub(crate) mod reading;
 pub(crate) mod remote;
@@ -29,6 +30,7 @@ use hms_study::trials::{self, Measured, Step};
 use hms_trial::{DEFINITIONS, RandomStream, Trial, Unit};
 use thiserror::Error;
 
+use idle::{Closer, Cores};
 use reading::Reading;
 use remote::Workers;
 
@@ -63,6 +65,8 @@ pub struct Evaluator<'a> {
     combination: Combination,
     cache: &'a Cache,
     runner: Runner,
+    /// Those that the trials of [`Evaluator::read`] use.
+    cores: Cores,
     baseline: Option<BaselineRuns>,
     /// By scenario and objective, the unit in which losses count; empty if they count as they are.
     least: Vec<Vec<Option<f64>>>,
@@ -108,6 +112,7 @@ impl<'a> Evaluator<'a> {
             scenarios,
             combination,
             cache,
+            cores: Cores::new(runner.threads()),
             runner,
             baseline: None,
             least: Vec::new(),
@@ -141,6 +146,7 @@ impl<'a> Evaluator<'a> {
             combination: self.combination,
             cache: self.cache,
             runner: self.runner.clone(),
+            cores: Cores::new(self.threads()),
             baseline: None,
             least: Vec::new(),
             watch: self.watch,
@@ -336,10 +342,40 @@ impl<'a> Evaluator<'a> {
         self.each(runs, |inputs| {
             let measure = || match self.workers {
                 Some(workers) => self.measure_on(workers, inputs),
-                None => Reading::measure(inputs, self.watch),
+                None => {
+                    // Not before: a thread that waits for a spare trial has to leave it its core.
+                    let _core = self.cores.take();
+                    Reading::measure(inputs, self.watch)
+                }
             };
             let measured = self.cache.get(&Reading::id(inputs), measure).ok_or(Stopped)?;
             Ok(measured.map(|values| Reading::new(values, inputs.scenario())))
+        })
+    }
+
+    /// Calls `search`. Meanwhile, cores that its calls of [`Evaluator::read`] leave idle run the
+    /// trials that it reads `later`, in their order. Workers run none of them early.
+    pub(crate) fn fill_idle_cores<T>(&self, later: &[Inputs], search: impl FnOnce() -> T) -> T {
+        let later = Mutex::new(later.iter());
+        let next = || later.lock().unwrap_or_else(PoisonError::into_inner).next();
+        let work = || {
+            while let Some(inputs) = next() {
+                self.cache.get(&Reading::id(inputs), || {
+                    let core = self.cores.wait_for_idle()?;
+                    Reading::measure(inputs, &|step| (self.watch)(step) && core.give_way())
+                })?;
+            }
+            Some(())
+        };
+        // The search itself always has work for one core.
+        let spare = if self.workers.is_some() { 0 } else { self.threads() - 1 };
+        std::thread::scope(|scope| {
+            let _closer = Closer(&self.cores);
+            for _ in 0..spare {
+                // A thread that cannot be started is not missed.
+                let _ = std::thread::Builder::new().spawn_scoped(scope, work);
+            }
+            search()
         })
     }
 

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use hms_evolve::noise::seeds::{Decision, Role, SeedPlan, Seeds};
+use hms_inputs::Inputs;
 use hms_machine::Seed;
 use hms_results::Build;
 use hms_scenario::model::{Arrivals, Slo, SloGoal, SloScope};
@@ -113,7 +114,7 @@ pub fn tune(
         began,
         trials: Trials::new(problem, &evaluator),
     };
-    let result = run.complete();
+    let result = evaluator.fill_idle_cores(&last_runs_of_baseline(problem), || run.complete());
     // A search that was interrupted relies on the log, so a failure to write it comes first.
     if let Some(error) = cache.take_error() {
         return Err(EvolveError::from(error).into());
@@ -135,6 +136,23 @@ fn evaluator<'a>(
     let evaluator =
         Evaluator::new(vec![scenario], Combination::Mean, cache, threads, options.watch);
     Ok(evaluator.map_err(EvolveError::Threads)?.with_workers(options.workers))
+}
+
+/// The baseline's trials on the validation and held-out seeds, which every search ends with.
+fn last_runs_of_baseline(problem: &TuningProblem) -> Vec<Inputs> {
+    let seeds = SeedPlan::new(problem.seed);
+    let validation = first_seeds(&seeds.validation, VALIDATION_SEEDS.0);
+    // The baseline is fixed from the start, and only the verdict reads these trials.
+    let (_, held_out) = seeds.held_out.open(Decision::final_choice(BASELINE, seeds.validation));
+    let held_out = first_seeds(&held_out, HELD_OUT_SEEDS.0);
+    let mut runs = Vec::new();
+    for (seeds, others) in [(&validation, VALIDATION_SEEDS.1), (&held_out, HELD_OUT_SEEDS.1)] {
+        for (condition, seeds) in Sample::new(seeds, &seeds[..others]).batches() {
+            let inputs = problem.conditions[&condition].with_stack(problem.space.apply(BASELINE));
+            runs.extend(seeds.iter().map(|seed| inputs.with_seed(*seed)));
+        }
+    }
+    runs
 }
 
 fn check_workers(evaluator: &Evaluator<'_>) -> Result<(), TuningError> {
