@@ -1,5 +1,7 @@
 //! Services, their calls and their state.
 
+use std::collections::BTreeSet;
+
 use hms_machine::{Bytes, Duration};
 
 use super::Resolver;
@@ -54,7 +56,28 @@ impl Resolver<'_> {
         }
         self.acyclic("the call graph has a cycle", &calls);
         self.acyclic("services wait for each other at start", &needs);
+        self.check_fencing(&made, &calls, place);
         made
+    }
+
+    /// Only the calls of a primary have a token that their callee could check.
+    fn check_fencing(
+        &mut self,
+        services: &[model::Service],
+        calls: &[Vec<(String, Place)>],
+        place: &Place,
+    ) {
+        let primaries = services.iter().zip(calls).filter(|(caller, _)| caller.lease.is_some());
+        let called: BTreeSet<&String> =
+            primaries.flat_map(|(_, callees)| callees).map(|(name, _)| name).collect();
+        for (index, service) in services.iter().enumerate() {
+            if service.fencing && !called.contains(&service.name) {
+                let message = "`fencing` has no effect: no service with a `lease` calls this one";
+                let problem = Problem::new("", message)
+                    .help("give its caller a `lease`, such as \"2s\", or remove `fencing`");
+                self.blame(&place.index(index).key("fencing"), problem);
+            }
+        }
     }
 
     /// Reports a cycle among the edges that lead from each service to others. An edge is a name and

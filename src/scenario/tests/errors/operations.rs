@@ -123,6 +123,11 @@ fn an_autoscaler_has_ranges_and_needs_a_service_without_state() {
 }
 
 #[test]
+fn fencing_needs_a_caller_with_a_lease() {
+    check(&service("fencing = true"), &["service[3].fencing", "no service with a `lease` calls"]);
+}
+
+#[test]
 fn a_lease_has_a_range_and_needs_a_service_that_the_stack_runs() {
     check(&service("lease = '0s'"), &["service[3].lease", "from 100ms to 1h"]);
     check(&service("lease = '2s'\nexternal = true"), &["service[3].lease", "or `external`"]);
