@@ -1,7 +1,8 @@
-"""Compares the default stack with `off`, `istio` and `full` on generated systems.
+"""Compares the default stack with `off`, two kinds of Istio and `full` on generated systems.
 
-All stacks run every system on the same seeds, with the attempts that the system states. Where a
-stack looks worse than its rival on these, a test on further seeds decides. Needs polars and scipy.
+All stacks run every system on the same seeds, with the attempts that the system states. `istio`
+retries only refusals; `istio-retrying` retries what the default stack does. Where a stack looks
+worse than its rival on these seeds, a test on further ones decides. Needs polars and scipy.
 """
 
 import argparse
@@ -21,6 +22,11 @@ SCREENING_SEEDS = 3
 TEST_SEEDS = 12
 # Of a one-sided paired t-test, for each system.
 LEVEL = 0.025
+# What each kind of Istio adds to the preset.
+ISTIOS = {
+    "istio": "",
+    "istio-retrying": "retry = { errors = true, timeouts = true, resets = true }\n",
+}
 
 
 @dataclass
@@ -31,20 +37,24 @@ class Study:
     folder: Path
 
     def write_system(self, number: int) -> None:
-        """Writes a scenario, whose own stack is Istio with a liveness probe that allows its start."""
+        """Writes a scenario for each Istio, with a liveness probe that allows its start."""
         system = systems.generate(number)
         delay = math.ceil(1.5 * system.startup)
         stack = f'extends = "istio"\nprobes.liveness_initial_delay_seconds = {delay}\n'
-        (self.folder / f"istio-{number}.toml").write_text(stack)
-        scenario = f'stack = "istio-{number}.toml"\n{system.text()}'
-        (self.folder / f"system-{number}.toml").write_text(scenario)
+        for istio, settings in ISTIOS.items():
+            folder = self.folder / istio
+            folder.mkdir(exist_ok=True)
+            (folder / f"stack-{number}.toml").write_text(stack + settings)
+            scenario = f'stack = "stack-{number}.toml"\n{system.text()}'
+            (folder / f"system-{number}.toml").write_text(scenario)
 
     def run(self, stack: str, names: list[str], purpose: str) -> pl.DataFrame:
         """The error rate in %, in a column named after the stack, by scenario and seed."""
         seed, count = (1, SCREENING_SEEDS) if purpose == "screening" else (2, TEST_SEEDS)
-        files = json.dumps([f"{name}.toml" for name in names])
+        folder = stack if stack in ISTIOS else "istio"
+        files = json.dumps([f"{folder}/{name}.toml" for name in names])
         lines = ["version = 1", f"scenarios = {files}", f"seed = {seed}", f"replicates = {count}"]
-        lines += [] if stack == "istio" else [f'stack = "{stack}"']
+        lines += [] if stack in ISTIOS else [f'stack = "{stack}"']
         campaign = self.folder / f"{purpose}-{stack}.toml"
         campaign.write_text("\n".join(lines) + "\n")
         out = campaign.with_suffix("")
@@ -89,16 +99,17 @@ def main() -> None:
     numbers = range(arguments.first, arguments.first + arguments.count)
     for number in numbers:
         study.write_system(number)
-    names, stacks = [f"system-{number}" for number in numbers], ["off", "istio", "default", "full"]
+    names, stacks = [f"system-{number}" for number in numbers], ["off", *ISTIOS, "default", "full"]
     runs = pl.concat([study.run(stack, names, "screening") for stack in stacks], how="align")
     means = runs.group_by("scenario").agg(pl.col(stacks).mean())
     rates = [f"{stack} {means[stack].to_numpy().mean():.2f} %" for stack in stacks]
     print("mean error rate:", ", ".join(rates))
-    failing = means.filter(pl.col("istio") + pl.col("default") > 0)
-    ratio = statistics.median(failing["default"] / failing["istio"])
-    print(f"errors of default / istio, median of the {len(failing)} with any: {ratio:.2f}")
-    study.report_harm(means, "default", "off")
-    study.report_harm(means, "default", "istio")
+    for istio in ISTIOS:
+        failing = means.filter(pl.col(istio) + pl.col("default") > 0)
+        ratio = statistics.median(failing["default"] / failing[istio])
+        print(f"errors of default / {istio}, median of the {len(failing)} with any: {ratio:.2f}")
+    for rival in ["off", *ISTIOS]:
+        study.report_harm(means, "default", rival)
     study.report_harm(means, "full", "default")
 
 
