@@ -2,12 +2,13 @@
 //!
 //! Costs are multiples of a request in the [`floor`], which runs right before each measurement, so
 //! that they compare between machines. Each is the median of several rounds, in CPU time of this
-//! thread. `-- requests`, `-- idle`, `-- trials` and `-- simpy` print a part; SimPy is taken from
+//! thread. `-- requests`, `-- idle`, `-- bounds`, `-- trials` and `-- simpy` print a part; SimPy is taken from
 //! the Python that `HMS_PYTHON` names, or from `python3`. `-- 10000-heartbeat` and `-- 10000-swim`
 //! run only on request: they simulate a minute of 10,000 nodes, and print the peak memory.
 
 #![expect(clippy::disallowed_methods, reason = "the floor uses the platform's mathematics")]
 
+mod bare;
 mod floor;
 
 use std::process::Command;
@@ -124,6 +125,21 @@ fn idle() {
     println!("{:<45} {:>10.2} {:>28}", "1,000 nodes, relative to 20", many / few, "1.2");
 }
 
+/// The same goals for the models of [`bare`].
+fn bounds() {
+    report("bound: a request", "3", || {
+        let (seconds, events) = timed(|| bare::requests(FLOOR_REQUESTS));
+        (seconds / f64::from(FLOOR_REQUESTS), format!("{events} events"))
+    });
+    let [few, many] = [(20, "60"), (1_000, "")].map(|(nodes, goal)| {
+        report(&format!("bound: one of {nodes} nodes"), goal, || {
+            let (seconds, events) = timed(|| bare::heartbeats(nodes, IDLE_SECONDS));
+            (seconds / f64::from(nodes * IDLE_SECONDS), format!("{events} events"))
+        })
+    });
+    println!("{:<45} {:>10.2} {:>28}", "bound: 1,000 nodes, relative to 20", many / few, "1.2");
+}
+
 fn trials(wants: &dyn Fn(&str) -> bool) {
     for (name, text) in TRIALS.into_iter().filter(|(name, _)| wants("trials") || wants(name)) {
         let trial = trial(text, &Configuration::default());
@@ -182,6 +198,9 @@ fn main() {
     }
     if wants("idle") {
         idle();
+    }
+    if wants("bounds") {
+        bounds();
     }
     trials(&wants);
     if wants("simpy") {
