@@ -41,6 +41,9 @@ pub struct Clock {
     /// Wall minus monotonic reading without strobes, ns.
     offset: i128,
     strobes: Vec<Strobe>,
+    /// For this long after `since`, readings can be computed in 64 bits: a hundred days at 1 ppm,
+    /// a day at 100 ppm.
+    short_span: u64,
 }
 
 /// The wall reading is set forward by `by`, then back, then forward again.
@@ -54,14 +57,17 @@ struct Strobe {
 impl Clock {
     /// A clock that is off by `offset` ns and drifts by `drift` parts per billion; see [`ppb`].
     pub fn new(offset: i64, drift: i64) -> Self {
-        Clock {
+        let mut clock = Clock {
             since: 0,
             reading: 0,
             fraction: 0,
-            drift: drift.clamp(-DRIFT_MAX, DRIFT_MAX),
+            drift: 0,
             offset: i128::from(offset),
             strobes: Vec::new(),
-        }
+            short_span: 0,
+        };
+        clock.set_drift(Instant::ZERO, drift);
+        clock
     }
 
     /// The monotonic reading at the true time `now`; it stops at [`Instant::MAX`].
@@ -135,6 +141,9 @@ impl Clock {
         (self.reading, self.fraction) = self.position(now);
         self.since = now.as_nanos();
         self.drift = drift.clamp(-DRIFT_MAX, DRIFT_MAX);
+        // The reading grows by at most twice the elapsed time.
+        let room = (u64::MAX - self.reading.max(self.since)) / 2;
+        self.short_span = room.min(((i64::MAX - BILLION) / self.drift.abs().max(1)) as u64);
     }
 
     /// The wall reading jumps by `by`, forward or back, for good.
@@ -164,16 +173,16 @@ impl Clock {
         self.strobes.remove(position.expect("a strobe ended that had not begun"));
     }
 
-    /// The whole ns of [`Clock::position`]. A hundred days since the last change at 1 ppm, or a
-    /// day at 100 ppm, take the short way in 64 bits.
+    /// The whole ns of [`Clock::position`].
     #[inline(always)]
     fn whole_position(&self, now: Instant) -> u64 {
-        let short = || {
-            let elapsed = i64::try_from(now.as_nanos().checked_sub(self.since)?).ok()?;
-            let gained = elapsed.checked_mul(self.drift)?.checked_add(self.fraction)?;
-            self.reading.checked_add_signed(elapsed.checked_add(gained.div_euclid(BILLION))?)
-        };
-        short().unwrap_or_else(|| self.position(now).0)
+        // An instant before `since` wraps beyond the short span.
+        let elapsed = now.as_nanos().wrapping_sub(self.since);
+        if elapsed >= self.short_span {
+            return self.position(now).0;
+        }
+        let gained = (elapsed as i64 * self.drift + self.fraction).div_euclid(BILLION);
+        (self.reading + elapsed).wrapping_add_signed(gained)
     }
 
     /// The monotonic reading: whole ns and the fraction in 10^-9 ns.

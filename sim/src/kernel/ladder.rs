@@ -179,12 +179,14 @@ impl<E: Copy> Ladder<E> {
     }
 
     fn push_bottom(&mut self, entry: Entry<E>) {
-        let key = entry.key();
         // Few entries are earlier, so they are moved one by one and not by a call of `memmove`.
         let mut place = self.bottom.len();
         self.bottom.push(entry);
         let bottom = self.bottom.as_mut_slice();
-        while place > 0 && bottom[place - 1].key() < key {
+        let is_earlier = |other: &Entry<E>| {
+            other.time < entry.time || (other.time == entry.time && other.seq < entry.seq)
+        };
+        while place > 0 && is_earlier(&bottom[place - 1]) {
             bottom[place] = bottom[place - 1];
             place -= 1;
         }

@@ -255,7 +255,6 @@ impl Network {
             MessageKey::of_link(draws::link_number(from, to), self.ordinals.next(from, to))
         });
         let draws = Draws { streams, key };
-        let regions = (self.topology.region_of(from), self.topology.region_of(to));
         let cut = !self.reachable(now, from, to);
         let on_path = path.fate(|| self.links.line(from, to), &draws);
         let is_undisturbed = !cut
@@ -263,6 +262,7 @@ impl Network {
             && path.limit(None).is_none()
             && !self.impairments.may_affect(from, to);
         if is_undisturbed {
+            let regions = || (self.topology.region_of(from), self.topology.region_of(to));
             let latency = self.paths.latency(distance, regions, &draws, draws::Part::Latency);
             return Fate::Deliver { at: now.saturating_add(latency), again: None, corrupt: false };
         }
@@ -296,7 +296,7 @@ impl Network {
             return Fate::Dropped(DropReason::FaultLoss);
         }
 
-        let regions = (self.topology.region_of(from), self.topology.region_of(to));
+        let regions = || (self.topology.region_of(from), self.topology.region_of(to));
         let arrival = |part| {
             departure
                 .saturating_add(self.paths.latency(distance, regions, draws, part))

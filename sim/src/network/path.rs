@@ -54,14 +54,14 @@ impl Paths {
     pub(super) fn latency(
         &self,
         distance: Distance,
-        regions: (usize, usize),
+        regions: impl FnOnce() -> (usize, usize),
         draws: &Draws<'_>,
         part: Part,
     ) -> Duration {
         let draw = draws.of(part);
         match &self.matrix {
             Some(matrix) if distance == Distance::Wan => {
-                let pair = matrix.pair(regions);
+                let pair = matrix.pair(regions());
                 pair.base.saturating_add(pair.jitter.duration_from(draw))
             }
             _ => self.at(distance).path.latency.duration_from(draw),

@@ -286,6 +286,7 @@ impl<M: Machine> World<M> {
     }
 
     /// The node has chosen a replica.
+    #[inline(never)]
     pub(super) fn call_routed(
         &mut self,
         call: CallId,

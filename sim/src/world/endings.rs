@@ -11,7 +11,7 @@ use crate::call::NextStep;
 
 impl<M: Machine> World<M> {
     /// Goes on after an attempt that has failed or was not sent.
-    #[cold]
+    #[inline(never)]
     pub(super) fn take_next_step(&mut self, key: CallKey, kernel: &mut Kernel) {
         if !self.caller_waits(self.calls[key].caller) {
             return self.end_call(key, Ending::Failed, kernel);

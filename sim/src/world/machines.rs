@@ -137,9 +137,19 @@ impl<M: Machine> World<M> {
             None => {}
         }
         if self.effects.len() > 1 || !self.reported.is_empty() || !self.notices.is_empty() {
-            self.apply_outputs(node, reason, kernel);
-        } else if let Some(effect) = self.effects.pop() {
-            self.apply_effect(node, effect, reason, kernel);
+            return self.apply_outputs(node, reason, kernel);
+        }
+        // The effects of calls and requests need not go through the large function.
+        match self.effects.pop() {
+            None => {}
+            Some(Effect::Route { call, agent, node }) => {
+                self.call_routed(call, agent, node, kernel)
+            }
+            Some(Effect::Admit(request)) => self.request_judged(request, Admission::Admitted, None),
+            Some(Effect::AdmitInTime(request)) => {
+                self.request_judged(request, Admission::InTime, None)
+            }
+            Some(effect) => self.apply_effect(node, effect, reason, kernel),
         }
     }
 
@@ -187,7 +197,10 @@ impl<M: Machine> World<M> {
             }
         }
         for effect in effects.drain(..) {
-            self.apply_effect(node, effect, reason, kernel);
+            match effect {
+                Effect::Send { to, message } => self.send_stack_message(node, to, message, kernel),
+                effect => self.apply_effect(node, effect, reason, kernel),
+            }
         }
         self.buffers.push(effects);
     }
@@ -221,14 +234,7 @@ impl<M: Machine> World<M> {
         kernel: &mut Kernel,
     ) {
         match effect {
-            Effect::Send { to, message } if self.is_withheld(node, to, &message) => {}
-            Effect::Send { to, message } => {
-                self.recorder.stack_bytes_by[message.component().index()] += message.bytes().0;
-                if message.carries_metrics() {
-                    self.recorder.metrics_bytes += message.bytes().0;
-                }
-                self.transmit(node, to, Payload::Stack(message), kernel);
-            }
+            Effect::Send { to, message } => self.send_stack_message(node, to, message, kernel),
             Effect::Persist { record, token } => self.persist(node, record, token, kernel),
             Effect::Start { agent, source } => self.start_agent(node, agent, source, kernel),
             Effect::Stop { agent, grace } => self.stop_agent(node, agent, grace, kernel),
@@ -254,6 +260,25 @@ impl<M: Machine> World<M> {
             Effect::Shed(request) => self.request_judged(request, Admission::Shed, reason),
             Effect::Record(record) => self.record_stack_event(node, record, kernel),
         }
+    }
+
+    #[inline(never)]
+    fn send_stack_message(
+        &mut self,
+        from: NodeId,
+        to: NodeId,
+        message: M::Message,
+        kernel: &mut Kernel,
+    ) {
+        if self.is_withheld(from, to, &message) {
+            return;
+        }
+        let bytes = message.bytes().0;
+        self.recorder.stack_bytes_by[message.component().index()] += bytes;
+        if message.carries_metrics() {
+            self.recorder.metrics_bytes += bytes;
+        }
+        self.transmit(from, to, Payload::Stack(message), kernel);
     }
 
     /// Informs the machine of an instance's node, as its operating system would.

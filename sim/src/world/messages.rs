@@ -59,6 +59,9 @@ impl<M: Machine> World<M> {
     /// Hands a message to the network. The random numbers of a request and its reply are keyed by
     /// the call and attempt to which they belong, so what the stack sends in between cannot change
     /// their fate. Those of a message of the stack are keyed by its number on its link.
+    ///
+    /// Inlined, so that a payload is written once, straight into the table of flights.
+    #[inline(always)]
     pub(super) fn transmit(
         &mut self,
         from: NodeId,
@@ -88,43 +91,36 @@ impl<M: Machine> World<M> {
             Envelope { from, to, bytes, class },
             key,
         );
-        let digest = digest(from, to, bytes.0, kind);
-        match fate {
-            Fate::Dropped(reason) => {
-                // A full queue is caused by the senders, not by the network.
-                if reason != DropReason::Overflow
-                    && let Some((call, attempt)) = payload.attempt()
-                {
-                    self.mark_attempt_lost(call, attempt);
-                }
-                self.schedule_retransmission(Lost { from, to, payload }, kernel.now(), kernel);
-            }
-            // Held for ever by a clog without an end: in flight until the run ends.
-            Fate::Held => {}
-            Fate::Deliver { at, again, corrupt } => {
-                let packets = 1 + u32::from(again.is_some());
-                let (taken, sent) = (false, kernel.now());
-                let flight = self.flights.insert(Flight {
-                    from,
-                    to,
-                    bytes,
-                    packets,
-                    taken,
-                    corrupt,
-                    sent,
-                    due: at,
-                    payload,
-                });
-                kernel.schedule_at(at, Event::Deliver(flight, digest));
-                if let Some(again) = again {
-                    kernel.schedule_at(again, Event::Deliver(flight, digest));
-                }
-            }
-        }
         if self.recorder.detail == Detail::Full {
             let taken = !matches!(fate, Fate::Dropped(_));
             self.record(kernel, TraceKind::Sent { from, to, bytes, taken });
         }
+        let (due, again, corrupt) = match fate {
+            Fate::Deliver { at, again, corrupt } => (at, again, corrupt),
+            Fate::Dropped(reason) => {
+                return self.lose_at_sender(Lost { from, to, payload }, reason, kernel);
+            }
+            // Held for ever by a clog without an end: in flight until the run ends.
+            Fate::Held => return,
+        };
+        let (packets, taken, sent) = (1 + u32::from(again.is_some()), false, kernel.now());
+        let flight = Flight { from, to, bytes, packets, taken, corrupt, sent, due, payload };
+        let event = Event::Deliver(self.flights.insert(flight), digest(from, to, bytes.0, kind));
+        kernel.schedule_at(due, event);
+        if let Some(again) = again {
+            kernel.schedule_at(again, event);
+        }
+    }
+
+    #[cold]
+    fn lose_at_sender(&mut self, lost: Lost<M::Message>, reason: DropReason, kernel: &mut Kernel) {
+        // A full queue is caused by the senders, not by the network.
+        if reason != DropReason::Overflow
+            && let Some((call, attempt)) = lost.payload.attempt()
+        {
+            self.mark_attempt_lost(call, attempt);
+        }
+        self.schedule_retransmission(lost, kernel.now(), kernel);
     }
 
     pub(super) fn receiver(&self, flight: FlightKey) -> NodeId {
@@ -134,39 +130,47 @@ impl<M: Machine> World<M> {
     /// A packet has come to the end of its way.
     #[inline(never)]
     pub(super) fn on_packet_arrival(&mut self, key: FlightKey, kernel: &mut Kernel) {
-        let flight = &self.flights[key];
-        let (envelope, corrupt) = (flight.envelope(), flight.corrupt);
-        let Envelope { from, to, .. } = envelope;
+        let flight = &mut self.flights[key];
+        let envelope @ Envelope { from, to, .. } = flight.envelope();
         if self.network.arrive(kernel.now(), envelope).is_err() {
             return self.lose_packet(key, kernel);
         }
-        if corrupt || self.nodes[to.index()].machine.is_none() {
-            let reason = if corrupt { DropReason::Corrupt } else { DropReason::ReceiverDown };
-            self.network.drop_at_receiver(envelope, reason);
-            return if corrupt { self.lose_packet(key, kernel) } else { self.drop_packet(key) };
+        if flight.corrupt || self.nodes[to.index()].machine.is_none() {
+            return self.refuse_packet(key, kernel);
         }
         self.network.deliver(envelope);
-        self.flights[key].taken = true;
+        flight.taken = true;
         if self.recorder.detail == Detail::Full {
-            self.record(kernel, TraceKind::Received { from, to });
+            self.recorder.note(kernel, TraceKind::Received { from, to });
         }
-        match &self.flights[key].payload {
+        match flight.payload {
             Payload::Stack(_) => self.feed_through_cpu(to, Task::Deliver(key), kernel),
             Payload::Request(request) => {
-                let request = *request;
                 self.drop_packet(key);
                 self.handle_request(to, from, request, kernel);
             }
             Payload::Reply(reply) => {
-                let reply = *reply;
                 self.drop_packet(key);
                 self.handle_reply(reply, kernel);
             }
-            Payload::State(message) => {
+            Payload::State(ref message) => {
                 let message = message.clone();
                 self.drop_packet(key);
                 self.state_message(to, from, message, kernel);
             }
+        }
+    }
+
+    /// The packet is damaged, or its receiver is down.
+    #[cold]
+    fn refuse_packet(&mut self, key: FlightKey, kernel: &mut Kernel) {
+        let flight = &self.flights[key];
+        if flight.corrupt {
+            self.network.drop_at_receiver(flight.envelope(), DropReason::Corrupt);
+            self.lose_packet(key, kernel);
+        } else {
+            self.network.drop_at_receiver(flight.envelope(), DropReason::ReceiverDown);
+            self.drop_packet(key);
         }
     }
 

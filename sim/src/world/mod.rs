@@ -314,7 +314,7 @@ impl<M: Machine> World<M> {
 
     #[cold]
     fn record(&mut self, kernel: &Kernel, kind: TraceKind) {
-        self.recorder.trace.push(TraceRow { at: kernel.now(), seq: kernel.current_seq(), kind });
+        self.recorder.note(kernel, kind);
     }
 }
 

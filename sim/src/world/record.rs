@@ -385,6 +385,12 @@ impl Recorder {
         }
     }
 
+    /// Adds a row to the trace, for the event that is being dispatched.
+    #[cold]
+    pub(super) fn note(&mut self, kernel: &super::Kernel, kind: TraceKind) {
+        self.trace.push(TraceRow { at: kernel.now(), seq: kernel.current_seq(), kind });
+    }
+
     /// A client has made a request. Instants do not go back.
     pub fn request_started(&mut self, load: usize, at: Instant) {
         self.total.started += 1;

@@ -28,7 +28,7 @@ pub struct Call {
 }
 
 /// Who makes a call.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum CallSource {
     /// A replica of this service.
     Service(ServiceId),

@@ -19,6 +19,7 @@
 //! times as long; so it is not the default.
 
 use hms_machine::{AgentId, Draw, Duration};
+use smallvec::SmallVec;
 
 use crate::tunables::{choices, mins, ms, parameters, secs};
 
@@ -127,9 +128,9 @@ impl BalancingConfiguration {
         if count == candidates.len() {
             return self.choose(count, |position| candidates[position], turn.last, draw);
         }
-        let left: Vec<_> =
-            candidates.iter().copied().filter(|candidate| narrowed.keeps(candidate)).collect();
-        self.choose(count, |position| left[position], turn.last, draw)
+        let left: SmallVec<[&Candidate; 16]> =
+            candidates.iter().filter(|candidate| narrowed.keeps(candidate)).collect();
+        self.choose(count, |position| *left[position], turn.last, draw)
     }
 
     /// Whether the choice depends on [`Candidate::latency`].

@@ -69,7 +69,7 @@ impl Origins {
             return ending;
         }
         let passed = ending == CallOutcome::Error && origin == Origin::Dependency;
-        let own = self.by_position.at(position);
+        let own = self.by_position.get_or_default(position);
         for count in [&mut *own, &mut self.all] {
             count.calls += 1;
             count.errors += u32::from(passed);

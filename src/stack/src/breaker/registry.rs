@@ -4,6 +4,8 @@
 //! A call is wrapped by [`Registry::permit`] before it goes out and [`Registry::outcome`] when it
 //! ends; the caller knows no breaker.
 
+use std::hash::{Hash, Hasher};
+
 use hms_machine::{AgentId, Draw, Instant, Ratio, ServiceId};
 
 use super::{
@@ -20,6 +22,13 @@ pub struct BreakerKey {
     pub service: ServiceId,
     /// The replica; `None` for the service as a whole.
     pub agent: Option<AgentId>,
+}
+
+/// One number, so that the replicas of all services have different shortcuts in a map.
+impl Hash for BreakerKey {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.agent.map_or(self.service.0, |agent| agent.0).hash(state);
+    }
 }
 
 impl BreakerKey {
@@ -135,13 +144,13 @@ pub struct Registry<K = BreakerKey> {
     tripped: usize,
 }
 
-impl<K: Ord + Copy> Default for Registry<K> {
+impl<K: Ord + Copy + Hash> Default for Registry<K> {
     fn default() -> Self {
         Registry { breakers: VecMap::new(), tripped: 0 }
     }
 }
 
-impl<K: Ord + Copy> Registry<K> {
+impl<K: Ord + Copy + Hash> Registry<K> {
     /// See [`Breaker::permit`]. While breakers are not enabled none is made.
     pub fn permit(
         &mut self,

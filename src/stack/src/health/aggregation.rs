@@ -203,6 +203,9 @@ impl Rollup {
 
     /// Sets the level of a node, without its agents.
     pub fn set_node(&mut self, node: NodeId, level: Level, mut report: impl FnMut(LevelChange)) {
+        if self.nodes[node.index()].own == level {
+            return;
+        }
         let cluster = self.cluster();
         let of_node = self.node(node);
         let own = std::mem::replace(&mut self.nodes[node.index()].own, level);
@@ -226,8 +229,11 @@ impl Rollup {
 
     /// An agent has moved to another node.
     pub fn place(&mut self, agent: AgentId, node: NodeId, mut report: impl FnMut(LevelChange)) {
-        let cluster = self.cluster();
         let Agent { level, node: old, .. } = self.agents[agent.index()];
+        if node == old {
+            return;
+        }
+        let cluster = self.cluster();
         let (replica, of_old, of_new) = (self.replica(agent), self.node(old), self.node(node));
         self.nodes[old.index()].hosted.retain(|hosted| *hosted != agent);
         *self.nodes[old.index()].agents.count(level) -= 1;
@@ -236,9 +242,7 @@ impl Rollup {
         self.agents[agent.index()].node = node;
         self.turn_replica(agent, replica, &mut report);
         self.turn_node(old, of_old, &mut report);
-        if node != old {
-            self.turn_node(node, of_new, &mut report);
-        }
+        self.turn_node(node, of_new, &mut report);
         note(Subject::Cluster, cluster, self.cluster(), &mut report);
     }
 

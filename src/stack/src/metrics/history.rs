@@ -274,7 +274,7 @@ pub struct History<K> {
     series: VecMap<K, Series>,
 }
 
-impl<K: Ord + Copy> History<K> {
+impl<K: Ord + Copy + std::hash::Hash> History<K> {
     /// An empty history.
     pub fn new(retention: Retention) -> Self {
         History { retention, series: VecMap::new() }

@@ -127,14 +127,26 @@ impl Callers {
         let is_uniform = self.groups.len() == 1
             && !self.base.balancing.per_caller
             && self.base.overrides.is_empty();
-        let site = match cx.call_site() {
-            Some(site) if !is_uniform => site,
-            Some(_) | None => return (&mut self.groups[0].calls, &self.base),
-        };
-        let key = (
-            (site.caller, site.replica),
-            self.base.overrides.number_of_call(site.caller, callee, site.operation),
-        );
+        if !is_uniform && let Some(site) = cx.call_site() {
+            return self.select_by_site(
+                (id, callee),
+                (site.caller, site.replica),
+                site.operation,
+                directory,
+            );
+        }
+        (&mut self.groups[0].calls, &self.base)
+    }
+
+    #[inline(never)]
+    fn select_by_site(
+        &mut self,
+        (id, callee): (CallId, ServiceId),
+        caller: Caller,
+        operation: u32,
+        directory: &Directory,
+    ) -> (&mut Calls, &Configuration) {
+        let key = (caller, self.base.overrides.number_of_call(caller.0, callee, operation));
         let Callers { me, booted, base, groups, routes, .. } = self;
         let route = routes.get_or_insert_with(key, || {
             find_route(key, base, groups, || Calls::new(directory, *me, *booted))
@@ -151,7 +163,9 @@ impl Callers {
 
     /// When [`Callers::on_timeout`] is due next.
     pub(crate) fn deadline(&self) -> Option<Instant> {
-        self.groups.iter().map(|group| Earliest::of(group.calls.deadline())).min()?.get()
+        let mut first = Earliest::default();
+        self.groups.iter().for_each(|group| first.add(group.calls.deadline()));
+        first.get()
     }
 
     /// Sends the hedged requests and health checks that are due.
@@ -221,7 +235,9 @@ impl Callers {
     /// Comparisons of agents with their peers, where there is new data since the last call of this
     /// function.
     pub(crate) fn compared(&mut self, now: Instant) -> Vec<(AgentId, Reading)> {
-        self.groups.iter_mut().flat_map(|group| group.calls.compared(now)).collect()
+        let mut all = Vec::new();
+        self.groups.iter_mut().for_each(|group| all.append(&mut group.calls.compared(now)));
+        all
     }
 }
 

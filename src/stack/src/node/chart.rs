@@ -189,7 +189,7 @@ impl Chart {
     ) -> Option<Anomaly> {
         let weights = self.error_weights?;
         // A test without evidence is like none.
-        if failed == 0 && self.errors.is_empty() {
+        if failed == 0 && !self.errors.contains_key(&subject.key()) {
             return None;
         }
         let evidence = self.errors.get_or_default(subject.key());

@@ -60,6 +60,9 @@ impl Comparisons {
 
     /// Comparisons of the agents with new data since the last call of this function.
     pub(crate) fn readings(&mut self, now: Instant) -> Vec<(AgentId, Reading)> {
+        if self.new.is_empty() {
+            return Vec::new();
+        }
         let new = std::mem::take(&mut self.new);
         let compared = |agent: AgentId| {
             let (key, _) = self.places.get(&agent)?;

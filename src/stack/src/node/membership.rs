@@ -22,8 +22,11 @@ const STEP: Duration = Duration::from_millis(250);
 impl Node {
     pub(super) fn reconcile_deadline(&self) -> Option<Instant> {
         let due = self.reconcile_at?;
-        let registers_itself =
-            || self.coordination.is_none() && !self.unregistered(&self.assignments).is_empty();
+        let registers_itself = || {
+            self.coordination.is_none()
+                && !self.directory.changes().is_empty()
+                && !self.unregistered(&self.assignments).is_empty()
+        };
         if self.cluster.leads() || registers_itself() { Some(due) } else { None }
     }
 

@@ -179,19 +179,24 @@ pub struct Beat {
     pub moves: u32,
 }
 
-impl Message for StackMessage {
-    fn bytes(&self) -> Bytes {
+impl Beat {
+    /// Kind, incarnation, sequence, clock, digest, flag, count; four bytes for each agent.
+    #[inline]
+    fn bytes(&self) -> u64 {
+        1 + 8 + 8 + 8 + 4 + 1 + 2 + 4 * self.ready.len() as u64
+    }
+}
+
+impl StackMessage {
+    /// The size of any message. It is not inlined where heartbeats are sent.
+    fn any_bytes(&self) -> Bytes {
         // The membership counts its own headers; the clock comes on top.
         if let StackMessage::Swim { message, .. } = self {
             return message.bytes() + Bytes(8);
         }
         Bytes(HEADERS)
             + match self {
-                // Kind, incarnation, sequence, clock, digest, flag, count; four bytes for each
-                // agent.
-                StackMessage::Heartbeat(beat) => {
-                    Bytes(1 + 8 + 8 + 8 + 4 + 1 + 2 + 4 * beat.ready.len() as u64)
-                }
+                StackMessage::Heartbeat(beat) => Bytes(beat.bytes()),
                 StackMessage::Swim { .. } => Bytes::ZERO,
                 StackMessage::Metrics(report) => Bytes(1) + report.bytes(),
                 StackMessage::Moves(moves) => Bytes(1 + 2) + moves.bytes(),
@@ -223,6 +228,16 @@ impl Message for StackMessage {
                 StackMessage::Check { .. } => Bytes(1 + 4 + 8),
                 StackMessage::Checked { .. } => Bytes(1 + 4 + 8 + 1),
             }
+    }
+}
+
+impl Message for StackMessage {
+    #[inline]
+    fn bytes(&self) -> Bytes {
+        match self {
+            StackMessage::Heartbeat(beat) => Bytes(HEADERS + beat.bytes()),
+            other => other.any_bytes(),
+        }
     }
 
     fn is_about_configuration(&self) -> bool {

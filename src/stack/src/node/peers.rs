@@ -230,8 +230,10 @@ impl Peers {
             return;
         }
         let well = self.well(node);
-        for agent in assignments.slots_of(node) {
-            self.stands(*agent, if ready.contains(agent) { well } else { Standing::Out });
+        for (position, agent) in assignments.slots_of(node).iter().enumerate() {
+            // Usually all are ready, and then both lists are equal.
+            let is_ready = ready.get(position) == Some(agent) || ready.contains(agent);
+            self.stands(*agent, if is_ready { well } else { Standing::Out });
         }
     }
 

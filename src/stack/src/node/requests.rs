@@ -193,12 +193,11 @@ impl Requests {
     ) {
         cx.charge(Component::Overload);
         let Some(server) = self.servers.get_mut(&agent) else { return };
-        let Some(admitted) = server.admitted.swap_remove(&id) else { return };
+        let Some(admitted) = server.admitted.remove(&id) else { return };
         if outcome == CallOutcome::Reset {
             // Workers take requests in the order of arrival, so only the oldest can have been in
             // progress.
-            let before =
-                server.admitted.values().filter(|other| other.arrival < admitted.arrival).count();
+            let before = server.admitted.count(|other| other.arrival < admitted.arrival);
             if before + server.suspects.len() < server.workers as usize {
                 server.suspects.push(admitted.trace);
             }
@@ -253,8 +252,8 @@ impl Requests {
 
     /// The first deadline after an instant among the requests that an agent has.
     pub(crate) fn first_deadline(&self, agent: AgentId, after: Instant) -> Option<Instant> {
-        let deadlines = self.servers.get(&agent)?.admitted.values().map(|one| one.deadline);
-        deadlines.filter(|deadline| *deadline > after).min()
+        let admitted = &self.servers.get(&agent)?.admitted;
+        admitted.earliest(|one| (one.deadline > after).then_some(one.deadline))
     }
 
     /// The process of an agent has crashed: the requests in progress are suspected. True if that

@@ -36,9 +36,11 @@ impl Recent {
     /// The (upper) median, if there are at least `volume` of them.
     fn median(&self, volume: u32) -> Option<Duration> {
         let count = self.nanos.len();
-        let mut nanos = [0; KEPT];
-        nanos[..count].copy_from_slice(&self.nanos);
-        (count > 0 && count >= volume as usize).then(|| median(&mut nanos[..count]))
+        (count > 0 && count >= volume as usize).then(|| {
+            let mut nanos = [0; KEPT];
+            nanos[..count].copy_from_slice(&self.nanos);
+            median(&mut nanos[..count])
+        })
     }
 }
 
@@ -51,6 +53,9 @@ pub(super) fn by_success_rate(
     configuration: &OutlierConfiguration,
     replicas: &VecMap<usize, Replica>,
 ) -> Vec<(usize, OutlierCause)> {
+    if replicas.values().all(|replica| replica.succeeded == replica.ended) {
+        return Vec::new();
+    }
     let serving = replicas.iter().filter(|(_, replica)| replica.state == State::Serving);
     let counted = serving.filter(|(_, replica)| replica.ended >= configuration.success_volume);
     let mut rates: Vec<_> = counted
@@ -80,8 +85,11 @@ pub(super) fn by_latency(
     configuration: &OutlierConfiguration,
     replicas: &VecMap<usize, Replica>,
 ) -> Vec<(usize, OutlierCause)> {
+    if !configuration.by_latency || replicas.values().all(|replica| replica.latencies.late == 0) {
+        return Vec::new();
+    }
     let mut medians = medians(configuration, replicas);
-    if !configuration.by_latency || medians.len() < configuration.latency_hosts as usize {
+    if medians.len() < configuration.latency_hosts as usize {
         return Vec::new();
     }
     medians.sort_by(|one, other| other.1.cmp(&one.1).then(one.0.cmp(&other.0)));

@@ -265,7 +265,7 @@ impl Outliers {
             return None;
         }
         let like_before = self.out > 0 && self.is_slow(latency);
-        let replica = self.replicas.at(position);
+        let replica = self.replicas.get_or_default(position);
         if pass.epoch != Some(replica.epoch) {
             return None;
         }

@@ -82,6 +82,9 @@ fn sum(ok: u64, errors: u64) -> u128 {
 
 /// Lower end of Wilson's interval for `errors` of `total` requests.
 fn share_at_least(errors: u64, total: u64) -> f64 {
+    if errors == 0 {
+        return 0.0;
+    }
     wilson_lower_bound(errors as f64 / total as f64, total as f64, CAUTION)
 }
 

@@ -7,7 +7,7 @@
 use hms_machine::{AgentId, Bytes, Duration, Instant, NodeId, ServiceId};
 
 /// The subject of a reading, a status or an alert.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Subject {
     /// An agent of this node, seen from its own node.
     Agent(AgentId),
@@ -43,7 +43,7 @@ pub enum SubjectKind {
 
 /// A subject as one number, in the order of subjects. Every reading is looked up by its subject, and
 /// numbers compare several times as fast.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct SubjectKey(u64);
 
 impl Subject {
@@ -156,7 +156,7 @@ pub enum Reading {
 }
 
 /// Kinds of reading: what a check can be fed with.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ReadingKind {
     /// See [`Reading::Probe`].
     Probe,

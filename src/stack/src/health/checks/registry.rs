@@ -256,10 +256,7 @@ impl Checks {
         let Some(entries) = self.entries.get_mut(&subject.key()) else { return };
         let kind = reading.kind();
         let mut has_postponed = false;
-        for entry in entries {
-            if entry.kinds & 1 << kind as u16 == 0 {
-                continue;
-            }
+        for entry in entries.iter_mut().filter(|entry| entry.kinds & 1 << kind as u16 != 0) {
             let status = entry.check.observe(reading, now);
             match entry.schedule {
                 Schedule::Pull { what, .. } => entry.asked &= what != kind,

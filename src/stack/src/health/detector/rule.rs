@@ -81,8 +81,8 @@ impl Rule {
     }
 
     /// Measurements that are kept.
-    pub(super) fn window(self) -> usize {
-        match self {
+    pub(super) fn window(&self) -> usize {
+        match *self {
             Rule::Timeout { .. } | Rule::ChenS { .. } => 0,
             Rule::PhiNormal { window, .. }
             | Rule::PhiExponential { window, .. }
@@ -91,8 +91,8 @@ impl Rule {
     }
 
     /// When a peer is suspected that was never seen.
-    pub(super) fn first_deadline(self, now: Instant) -> Instant {
-        let silence = match self {
+    pub(super) fn first_deadline(&self, now: Instant) -> Instant {
+        let silence = match *self {
             Rule::Timeout { timeout } => timeout,
             Rule::PhiNormal { .. } | Rule::PhiExponential { .. } => {
                 self.silence(&self.first_window())
@@ -105,9 +105,9 @@ impl Rule {
     }
 
     /// The assumed intervals of a peer before there are measurements.
-    fn first_window(self) -> Window {
+    fn first_window(&self) -> Window {
         let mut window = Window::new(2);
-        match self {
+        match *self {
             Rule::Timeout { .. } | Rule::Chen { .. } | Rule::ChenS { .. } => {}
             Rule::PhiNormal { first, .. } => first_estimate_normal(&mut window, first),
             // As Cassandra: one interval, too long rather than too short.
@@ -117,15 +117,15 @@ impl Rule {
     }
 
     /// Learns the interval of its sender from a heartbeat; `peer` still holds the state before it.
-    pub(super) fn learn(self, peer: &mut Peer, heartbeat: Heartbeat, now: Instant) {
-        match self {
+    pub(super) fn learn(&self, peer: &mut Peer, heartbeat: Heartbeat, now: Instant) {
+        match *self {
             Rule::Timeout { .. } | Rule::ChenS { .. } => {}
             Rule::PhiNormal { longest, .. } | Rule::PhiExponential { longest, .. } => {
                 match peer.newest {
                     None => {
-                        if let Rule::PhiNormal { first, .. } = self {
+                        if let Rule::PhiNormal { first, .. } = *self {
                             first_estimate_normal(&mut peer.window, first);
-                        } else if let Rule::PhiExponential { first, .. } = self {
+                        } else if let Rule::PhiExponential { first, .. } = *self {
                             peer.window.push(nanos(first));
                         }
                     }
@@ -156,8 +156,8 @@ impl Rule {
     }
 
     /// When the peer is suspected if this heartbeat, which was learned already, is its last.
-    pub(super) fn suspect_at(self, peer: &Peer, heartbeat: Heartbeat, now: Instant) -> Instant {
-        match self {
+    pub(super) fn suspect_at(&self, peer: &Peer, heartbeat: Heartbeat, now: Instant) -> Instant {
+        match *self {
             Rule::Timeout { .. } | Rule::PhiNormal { .. } | Rule::PhiExponential { .. } => {
                 now.saturating_add(self.silence(&peer.window))
             }
@@ -181,11 +181,11 @@ impl Rule {
 
     /// Allowed silence after the last heartbeat; zero for Chen's rules, which measure from the
     /// schedule.
-    fn silence(self, window: &Window) -> Duration {
-        match self {
+    fn silence(&self, window: &Window) -> Duration {
+        match *self {
             Rule::Timeout { timeout } => timeout,
             Rule::PhiNormal { reach, pause, deviation_min, .. } => {
-                let allowed = window.mean() + reach * window.deviation().max(deviation_min);
+                let allowed = window.mean() + reach * window.deviation_at_least(deviation_min);
                 pause.saturating_add(rounded_up(allowed))
             }
             Rule::PhiExponential { reach, pause, .. } => {
@@ -196,7 +196,7 @@ impl Rule {
     }
 
     /// See [`super::Detector::phi`].
-    pub(super) fn phi(self, peer: &Peer, silence: Duration) -> f64 {
+    pub(super) fn phi(&self, peer: &Peer, silence: Duration) -> f64 {
         let first;
         let window = if peer.newest.is_none() {
             first = self.first_window();
@@ -204,7 +204,7 @@ impl Rule {
         } else {
             &peer.window
         };
-        match self {
+        match *self {
             Rule::Timeout { .. } | Rule::Chen { .. } | Rule::ChenS { .. } => {
                 let allowed =
                     peer.suspect_at.saturating_since(peer.last_heartbeat).as_nanos().max(1);
@@ -212,7 +212,7 @@ impl Rule {
             }
             Rule::PhiNormal { pause, deviation_min, .. } => {
                 let beyond = silence.as_nanos() as f64 - pause.as_nanos() as f64 - window.mean();
-                phi::normal(beyond / window.deviation().max(deviation_min))
+                phi::normal(beyond / window.deviation_at_least(deviation_min))
             }
             Rule::PhiExponential { pause, .. } => phi::exponential(
                 silence.saturating_sub(pause).as_nanos() as f64 / window.mean().max(1.0),
@@ -245,6 +245,6 @@ fn nanos(duration: Duration) -> i64 {
 /// No peer may be suspected before phi has reached its threshold.
 fn rounded_up(nanos: f64) -> Duration {
     // `ceil` is a call into a library on processors without SSE 4.1.
-    let whole = nanos as u64;
-    Duration::from_nanos(whole.saturating_add(u64::from((whole as f64) < nanos)))
+    let whole = (nanos as i64).max(0);
+    Duration::from_nanos(whole as u64 + u64::from((whole as f64) < nanos))
 }

@@ -49,15 +49,15 @@ impl Window {
         if self.values.is_empty() { 0.0 } else { float(self.sum) / self.values.len() as f64 }
     }
 
-    /// Standard deviation of the window as a population, in nanoseconds; 0 of an empty window.
-    pub(crate) fn deviation(&self) -> f64 {
-        if self.values.is_empty() {
-            return 0.0;
-        }
-        let count = self.values.len() as i128;
+    /// Standard deviation of the window as a population, in nanoseconds, or `least` if that is
+    /// more or the window is empty.
+    pub(crate) fn deviation_at_least(&self, least: f64) -> f64 {
+        let count = self.values.len() as i64;
         // Exact in integers, where a difference of two large floats would leave noise.
-        let scaled = count * self.squares - self.sum * self.sum;
-        float(scaled).sqrt() / self.values.len() as f64
+        let scaled = float(i128::from(count) * self.squares - self.sum * self.sum);
+        // Regular heartbeats are far below it, and need neither the root nor the division.
+        let half = 0.5 * least * count as f64;
+        if scaled <= half * half { least } else { (scaled.sqrt() / count as f64).max(least) }
     }
 }
 
@@ -81,11 +81,11 @@ mod tests {
     #[test]
     fn mean_and_deviation_are_those_of_a_population() {
         let mut window = Window::new(10);
-        assert_eq!((window.mean(), window.deviation()), (0.0, 0.0));
+        assert_eq!((window.mean(), window.deviation_at_least(0.0)), (0.0, 0.0));
         [2, 4, 4, 4, 5, 5, 7, 9].into_iter().for_each(|value| window.push(value));
-        assert_eq!((window.mean(), window.deviation()), (5.0, 2.0));
+        assert_eq!((window.mean(), window.deviation_at_least(0.0)), (5.0, 2.0));
         window.clear();
-        assert_eq!((window.mean(), window.deviation()), (0.0, 0.0));
+        assert_eq!((window.mean(), window.deviation_at_least(0.0)), (0.0, 0.0));
     }
 
     proptest! {
@@ -96,7 +96,7 @@ mod tests {
             let mut fresh = Window::new(capacity);
             values.iter().rev().take(capacity).for_each(|value| fresh.push(*value));
             prop_assert_eq!((running.sum, running.squares), (fresh.sum, fresh.squares));
-            prop_assert!(running.deviation() >= 0.0);
+            prop_assert!(running.deviation_at_least(0.0) >= 0.0);
         }
     }
 }

@@ -114,7 +114,7 @@ impl Calls {
     }
 
     /// The last attempt of a call has failed.
-    #[cold]
+    #[inline(never)]
     pub(super) fn retry_or_not(&mut self, end: CallEnd, view: ClusterView<'_>, cx: &mut Cx<'_>) {
         let failed = Failed {
             attempts: self.open[&end.call].attempts,

@@ -100,6 +100,7 @@ struct Tally {
 struct Seen {
     /// Attempts under way.
     outstanding: u32,
+    /// Observed only while balancing uses it.
     latency: PeakLatency,
     /// Attempts that have ended since they were last read.
     tally: Tally,
@@ -149,7 +150,7 @@ struct OpenCall {
     /// The next attempt must go to another zone than this.
     not_in: Option<u32>,
     /// The replicas of its failed attempts.
-    tried: Vec<AgentId>,
+    tried: SmallVec<[AgentId; 4]>,
     /// The attempt, while it waits for a connection.
     queued: Option<Box<Call>>,
     /// The position of the replica whose connection it keeps for its retry.
@@ -236,7 +237,7 @@ impl Calls {
             }
             self.serve_queue(call.service, view, cx);
         }
-        let open = self.open.entry(call.id).or_insert_with(|| OpenCall {
+        let open = self.open.get_or_insert_with(call.id, || OpenCall {
             service: call.service,
             trace: call.trace,
             attempts: Attempts::default(),
@@ -249,7 +250,7 @@ impl Calls {
             hedge_at: None,
             fallback: FallbackProgress::Call,
             not_in: None,
-            tried: Vec::new(),
+            tried: SmallVec::new(),
             queued: None,
             reserved: None,
             deadline: call.deadline,
@@ -415,7 +416,10 @@ impl Calls {
         self.comparisons.ended(callee, (ending, elapsed), &view.configuration.checks, cx.now);
         // A refusal is quick and says nothing about the duration of work; nor does a response that
         // failed because of a dependency.
-        if !matches!(ending, CallOutcome::Refused | CallOutcome::Reset) && judged == ending {
+        if view.configuration.balancing.uses_latency()
+            && !matches!(ending, CallOutcome::Refused | CallOutcome::Reset)
+            && judged == ending
+        {
             seen.latency.observe(elapsed, view.configuration.balancing.decay, cx.now);
         }
         // Retries do not count, by default: a request that fails at every replica must not count
@@ -468,7 +472,7 @@ impl Calls {
     /// Removes all data of a call that is over; attempts that are still under way count as given
     /// up.
     fn close_call(&mut self, id: CallId) {
-        let Some(open) = self.open.swap_remove(&id) else { return };
+        let Some(open) = self.open.remove(&id) else { return };
         if let Some(at) = open.hedge_at {
             self.hedges.remove(&(at, id));
         }
@@ -500,6 +504,9 @@ impl Calls {
     /// When [`Calls::on_timeout`] is due next.
     #[inline]
     pub(crate) fn deadline(&self) -> Option<Instant> {
+        if self.hedges.is_empty() {
+            return self.check_at;
+        }
         super::earlier(self.hedges.first().map(|(at, _)| *at), self.check_at)
     }
 
@@ -548,10 +555,7 @@ impl Calls {
                 open.deadline.saturating_add(SWEEP_EVERY)
             }
         };
-        let gone = self.open.iter().filter(|(_, open)| over(open) < now);
-        let mut gone: Vec<_> = gone.map(|(id, _)| *id).collect();
-        gone.sort_unstable();
-        for id in gone {
+        for id in self.open.keys_where(|open| over(open) < now) {
             self.close_call(id);
         }
     }

@@ -166,11 +166,11 @@ impl Desk {
         else {
             return 0;
         };
-        let in_flight = self
-            .calls
-            .open
-            .iter()
-            .flat_map(|(call, open)| open.in_flight.iter().map(|attempt| (*call, *attempt)));
+        let open = &self.calls.open;
+        let in_flight = open
+            .keys_where(|_| true)
+            .into_iter()
+            .flat_map(|call| open[&call].in_flight.iter().map(move |attempt| (call, *attempt)));
         let probes =
             in_flight.filter(|(_, (other, dispatched))| *other == agent && is_probe(dispatched));
         let sent = probes.map(|(call, _)| self.sent[&(call, agent)]);

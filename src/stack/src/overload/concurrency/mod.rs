@@ -195,7 +195,7 @@ impl Limiter {
         now: Instant,
     ) {
         let in_progress = self.tickets.held();
-        if !self.tickets.redeem(ticket) {
+        if !self.tickets.redeem(ticket) || !self.configuration.enabled {
             return;
         }
         let Some(sample) = self.sampling.ended(ending, latency, in_progress, now) else { return };

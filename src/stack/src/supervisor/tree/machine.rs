@@ -138,6 +138,10 @@ impl Tree {
 
     /// When to call [`Tree::timeout`] next.
     pub fn deadline(&self) -> Option<Instant> {
+        self.deadline
+    }
+
+    fn find_deadline(&self) -> Option<Instant> {
         let due = |member: &Member| {
             let own = match member.status {
                 Status::Stopping { kill_at } => kill_at,
@@ -210,6 +214,7 @@ impl Tree {
                 self.proceed(next, &mut turn);
             }
         }
+        self.deadline = self.find_deadline();
     }
 
     fn member(&self, id: ChildId) -> &Member {

@@ -261,6 +261,8 @@ pub struct Tree {
     members: Vec<Member>,
     /// Jitter of backoffs.
     draw: Draw,
+    /// As of the last input.
+    deadline: Option<Instant>,
 }
 
 #[derive(Clone, Debug)]

@@ -19,7 +19,7 @@ impl Tree {
     /// # Errors
     /// [`TreeError`] if names are not unique or dependencies are unknown or circular.
     pub fn new(specification: &SupervisorSpec, draw: Draw) -> Result<Self, TreeError> {
-        let mut tree = Tree { members: Vec::new(), draw };
+        let mut tree = Tree { members: Vec::new(), draw, deadline: None };
         let root = ChildSpec {
             name: "root".to_owned(),
             restart: Restart::Temporary,
