@@ -15,11 +15,12 @@ pub(crate) mod reading;
 pub(crate) mod remote;
 mod violations;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use hms_evolve::noise::objective::Aggregate;
 use hms_inputs::Inputs;
+use hms_inputs::cost::check_memory;
 use hms_machine::Seed;
 use hms_machine::statistics::mean;
 use hms_stack::Configuration;
@@ -65,8 +66,10 @@ pub struct Evaluator<'a> {
     combination: Combination,
     cache: &'a Cache,
     runner: Runner,
-    /// Those that the trials of [`Evaluator::read`] use.
+    /// Counts the cores that the trials of [`Evaluator::read`] use.
     cores: Cores,
+    /// Ids of the spare trials that the search has not read yet. They count as progress then.
+    unread: Mutex<BTreeSet<String>>,
     baseline: Option<BaselineRuns>,
     /// By scenario and objective, the unit in which losses count; empty if they count as they are.
     least: Vec<Vec<Option<f64>>>,
@@ -113,6 +116,7 @@ impl<'a> Evaluator<'a> {
             combination,
             cache,
             cores: Cores::new(runner.threads()),
+            unread: Mutex::default(),
             runner,
             baseline: None,
             least: Vec::new(),
@@ -147,6 +151,7 @@ impl<'a> Evaluator<'a> {
             cache: self.cache,
             runner: self.runner.clone(),
             cores: Cores::new(self.threads()),
+            unread: Mutex::default(),
             baseline: None,
             least: Vec::new(),
             watch: self.watch,
@@ -343,12 +348,16 @@ impl<'a> Evaluator<'a> {
             let measure = || match self.workers {
                 Some(workers) => self.measure_on(workers, inputs),
                 None => {
-                    // Not before: a thread that waits for a spare trial has to leave it its core.
+                    // Only after the lookup: a spare trial that this thread waits for needs the core.
                     let _core = self.cores.take();
                     Reading::measure(inputs, self.watch)
                 }
             };
-            let measured = self.cache.get(&Reading::id(inputs), measure).ok_or(Stopped)?;
+            let id = Reading::id(inputs);
+            let measured = self.cache.get(&id, measure).ok_or(Stopped)?;
+            if self.unread.lock().unwrap_or_else(PoisonError::into_inner).remove(&id) {
+                (self.watch)(Step::Ended);
+            }
             Ok(measured.map(|values| Reading::new(values, inputs.scenario())))
         })
     }
@@ -356,19 +365,30 @@ impl<'a> Evaluator<'a> {
     /// Calls `search`. Meanwhile, cores that its calls of [`Evaluator::read`] leave idle run the
     /// trials that it reads `later`, in their order. Workers run none of them early.
     pub(crate) fn fill_idle_cores<T>(&self, later: &[Inputs], search: impl FnOnce() -> T) -> T {
+        // The search itself always has work for one core, and a paused trial keeps its memory.
+        let fits = |spare: &usize| {
+            let jobs = self.threads() + spare;
+            self.workers.is_none()
+                && later.first().is_some_and(|one| check_memory(one, jobs).is_ok())
+        };
+        let spare = (1..self.threads()).rfind(fits).unwrap_or(0);
         let later = Mutex::new(later.iter());
         let next = || later.lock().unwrap_or_else(PoisonError::into_inner).next();
         let work = || {
             while let Some(inputs) = next() {
-                self.cache.get(&Reading::id(inputs), || {
+                let id = Reading::id(inputs);
+                let measure = || {
                     let core = self.cores.wait_for_idle()?;
-                    Reading::measure(inputs, &|step| (self.watch)(step) && core.give_way())
-                })?;
+                    let watch = |_| (self.watch)(Step::Advanced(0)) && core.give_way();
+                    let measured = Reading::measure(inputs, &watch)?;
+                    self.unread.lock().unwrap_or_else(PoisonError::into_inner).insert(id.clone());
+                    Some(measured)
+                };
+                if self.cache.get(&id, measure).is_none() {
+                    return;
+                }
             }
-            Some(())
         };
-        // The search itself always has work for one core.
-        let spare = if self.workers.is_some() { 0 } else { self.threads() - 1 };
         std::thread::scope(|scope| {
             let _closer = Closer(&self.cores);
             for _ in 0..spare {
