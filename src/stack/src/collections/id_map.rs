@@ -6,7 +6,7 @@ use std::ops::Index;
 use hashbrown::HashMap;
 use hms_machine::Instant;
 
-/// The order of its entries depends on the processor, so no method shows it.
+/// The order of its entries depends on the processor, so only `Debug` shows it.
 #[derive(Clone, Debug)]
 pub(crate) struct IdMap<K, V>(HashMap<K, V, BuildHasherDefault<IdHasher>>);
 

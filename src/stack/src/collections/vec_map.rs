@@ -200,7 +200,9 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_behaves_like_a_b_tree(steps in prop::collection::vec((0u8..6, 0u8..70, 0u32..9), 0..200)) {
+        fn it_behaves_like_a_b_tree(
+            steps in prop::collection::vec((0u8..6, 0u8..70, 0u32..9), 0..200),
+        ) {
             let (mut map, mut tree) = (VecMap::new(), BTreeMap::new());
             for (step, key, value) in steps {
                 match step {

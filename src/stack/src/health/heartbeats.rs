@@ -31,6 +31,11 @@ impl Heartbeats {
         Some(sequence)
     }
 
+    /// The time between two heartbeats.
+    pub fn period(&self) -> Duration {
+        self.every
+    }
+
     /// When the next heartbeat is due.
     pub fn deadline(&self) -> Instant {
         self.start.saturating_add(self.every.saturating_mul(self.next))

@@ -156,7 +156,7 @@ pub enum StackMessage {
     LeaseRequest(Arc<store::Request>),
     /// The response, once the voters have agreed on it.
     LeaseReply(Box<store::Reply>),
-    /// From a host that monitors the receiver in place of failed ones, or checks its own links.
+    /// From a host that monitors the receiver in place of failed ones, or checks its links.
     Ping,
     /// The response.
     Pong,
@@ -177,10 +177,12 @@ pub struct Beat {
     pub degraded: bool,
     /// Digest of the moves that the sender knows of.
     pub moves: u32,
+    /// Whether the sender misses the heartbeats of the receiver.
+    pub misses_receiver: bool,
 }
 
 impl Beat {
-    /// Kind, incarnation, sequence, clock, digest, flag, count; four bytes for each agent.
+    /// Kind, incarnation, sequence, clock, digest, flags, count; four bytes for each agent.
     #[inline]
     fn bytes(&self) -> u64 {
         1 + 8 + 8 + 8 + 4 + 1 + 2 + 4 * self.ready.len() as u64

@@ -10,6 +10,7 @@
 //! |---|---|
 //! | [`watch`] | heartbeats, detectors and links, or SWIM |
 //! | [`succession`] | monitors the hosts whose own monitors have failed |
+//! | [`one_way`] | finds hosts that are heard but cannot be reached |
 //! | [`life`], [`mod@statement`], [`message`] | boots and incarnations; the status that a node reports; messages between nodes |
 //! | [`peers`], [`assignments`] | beliefs about other nodes and their agents; where agents have been moved to |
 //! | [`cluster_view`] | references to both, for decisions |
@@ -68,6 +69,7 @@ mod membership;
 mod message;
 mod metrics;
 mod moves;
+mod one_way;
 mod peers;
 mod reactions;
 mod recovery;
@@ -420,6 +422,7 @@ impl Node {
             match news {
                 News::Suspected(node) => self.set_suspected(node, true, cx),
                 News::Trusted(node) => self.set_suspected(node, false, cx),
+                News::Reachable { node, is } => self.avoid_host(node, !is, cx),
                 News::LinkChanged { node, cause, bad } => {
                     self.health_checks.fault_changed(node, cause, bad, &self.directory, cx)
                 }
@@ -452,12 +455,17 @@ impl Node {
             cx.record(if suspected { Record::Suspected(node) } else { Record::Trusted(node) });
             self.health_checks.peer(node, suspected, &self.directory, cx);
         }
-        self.peers.suspect(node, suspected, &self.assignments);
+        self.avoid_host(node, suspected, cx);
+    }
+
+    /// Acts as if a host had failed, or ends that.
+    fn avoid_host(&mut self, node: NodeId, avoided: bool, cx: &mut Cx<'_>) {
+        self.peers.suspect(node, avoided, &self.assignments);
         if !self.is_ingress() {
             let Node { cluster, configuration, directory, peers, .. } = self;
             cluster.set_suspected(
                 node,
-                suspected,
+                avoided,
                 LeaderView { configuration, directory, peers },
                 cx,
             );

@@ -12,6 +12,7 @@ use hms_machine::{
 };
 
 use super::message::{Beat, StackMessage};
+use super::one_way::{OneWay, Step};
 use super::peers::Peers;
 use super::succession::Succession;
 use crate::configuration::Configuration;
@@ -43,6 +44,8 @@ pub(crate) enum News {
     Suspected(NodeId),
     /// The node is believed to work again.
     Trusted(NodeId),
+    /// Whether messages reach a host whose heartbeats arrive.
+    Reachable { node: NodeId, is: bool },
     /// The node reports this status; `ready` is by position among its agents.
     Facts { node: NodeId, facts: Facts },
     /// The links to and from the node, or its clock, have become bad or good.
@@ -50,6 +53,7 @@ pub(crate) enum News {
 }
 
 /// The failure detection of a node.
+#[expect(clippy::large_enum_variant, reason = "a node has one, and usually the large one")]
 #[derive(Clone, Debug)]
 pub(crate) enum Watch {
     /// The node neither monitors nor is monitored.
@@ -67,6 +71,7 @@ pub(crate) enum Watch {
         lateness: Duration,
         /// `None` while the hosts before this one have live monitors.
         succession: Option<Box<Succession>>,
+        one_way: OneWay,
     },
     /// By random probes and gossip.
     Swim {
@@ -181,6 +186,7 @@ impl Watch {
                         .then(|| Box::new(Links::new(&configuration.links, &zones))),
                     lateness: health.pause_lateness,
                     succession: None,
+                    one_way: OneWay::default(),
                 }
             }
             HealthMode::Swim => {
@@ -241,9 +247,9 @@ impl Watch {
         &mut self,
         from: NodeId,
         beat: &Beat,
-        cx: &Cx<'_>,
+        cx: &mut Cx<'_>,
     ) -> Option<Vec<News>> {
-        let Watch::Ring { ring, detector, heartbeats, links, lateness, .. } = self else {
+        let Watch::Ring { ring, detector, heartbeats, links, lateness, one_way, .. } = self else {
             return None;
         };
         let position = ring.position(from)?;
@@ -268,15 +274,29 @@ impl Watch {
                 news.push(link_changed(ring, change))
             });
         }
+        // Peers are expected to miss a node that sends no heartbeats yet.
+        if beat.misses_receiver
+            && !detector.suspects(position)
+            && let Some(heartbeats) = heartbeats
+        {
+            let timeout = detector.suspect_at(position).saturating_since(cx.now);
+            match one_way.missed_by(from, (heartbeats.period(), timeout), cx.now) {
+                Some(Step::Ping) => cx.send(from, StackMessage::Ping),
+                Some(Step::Reachable(is)) => news.extend(reachable(from, is)),
+                None => {}
+            }
+        } else if one_way.forget(from) {
+            news.extend(reachable(from, true));
+        }
         Some(news)
     }
 
     /// Takes the response to a ping.
     pub(crate) fn handle_pong(&mut self, from: NodeId) -> Vec<News> {
-        let Watch::Ring { ring, succession: Some(succession), .. } = self else {
-            return Vec::new();
-        };
-        succession.handle_pong(*ring, from).into_iter().collect()
+        let Watch::Ring { ring, succession, one_way, .. } = self else { return Vec::new() };
+        one_way.handle_pong(from);
+        let succession = succession.as_mut();
+        succession.and_then(|succession| succession.handle_pong(*ring, from)).into_iter().collect()
     }
 
     /// Takes a SWIM message.
@@ -354,7 +374,7 @@ impl Watch {
     ) -> Vec<News> {
         match self {
             Watch::Off => Vec::new(),
-            Watch::Ring { ring, detector, heartbeats, links, lateness, succession } => {
+            Watch::Ring { ring, detector, heartbeats, links, lateness, succession, one_way } => {
                 let mut news = Vec::new();
                 let overdue = heartbeats
                     .as_ref()
@@ -374,10 +394,19 @@ impl Watch {
                         ready,
                         degraded,
                         moves,
+                        misses_receiver: false,
                     });
-                    ring.monitors().for_each(|monitor| {
-                        cx.send(monitor, StackMessage::Heartbeat(Arc::clone(&beat)))
-                    });
+                    let tells = links.is_some() && detector.suspects_any();
+                    for monitor in ring.monitors() {
+                        let is_missed =
+                            tells && ring.position(monitor).is_some_and(|at| detector.suspects(at));
+                        let beat = if is_missed {
+                            Arc::new(Beat { misses_receiver: true, ..Beat::clone(&beat) })
+                        } else {
+                            Arc::clone(&beat)
+                        };
+                        cx.send(monitor, StackMessage::Heartbeat(beat));
+                    }
                     let suspects = |position| detector.suspects(position);
                     if succession.is_some() || Succession::is_needed(*ring, suspects) {
                         let round =
@@ -393,7 +422,15 @@ impl Watch {
                         if let Some(links) = links {
                             links.forget(position, |change| news.push(link_changed(ring, change)));
                         }
-                        news.push(News::Suspected(ring.peer(position)));
+                        let node = ring.peer(position);
+                        if one_way.forget(node) {
+                            news.push(News::LinkChanged {
+                                node,
+                                cause: Cause::Network,
+                                bad: false,
+                            });
+                        }
+                        news.push(News::Suspected(node));
                     }
                     SuspicionChange::Trusted(position) => {
                         news.push(News::Trusted(ring.peer(position)))
@@ -417,6 +454,12 @@ impl Watch {
             }
         }
     }
+}
+
+/// The alarm and the reaction when a host that is heard becomes unreachable, or reachable again.
+#[cold]
+fn reachable(node: NodeId, is: bool) -> [News; 2] {
+    [News::LinkChanged { node, cause: Cause::Network, bad: !is }, News::Reachable { node, is }]
 }
 
 /// Translates a change of a link.

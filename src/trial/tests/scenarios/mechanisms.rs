@@ -39,6 +39,7 @@ fn assert_worse_with(settings: &str, scenario: &str) -> f64 {
 fn each_component_that_acts_lowers_the_error_rate_in_an_ordinary_scenario() {
     for (component, scenario) in [
         ("health", "mechanisms/host-down"),
+        ("links", "mechanisms/one-way-partition"),
         ("checks", "mechanisms/failing-disk"),
         ("prediction", "mechanisms/fast-leak"),
         ("supervisor", "mechanisms/process-crashes"),

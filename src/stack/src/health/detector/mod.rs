@@ -185,6 +185,11 @@ impl Detector {
         self.peers[position].suspected
     }
 
+    /// Whether any peer is suspected.
+    pub fn suspects_any(&self) -> bool {
+        self.peers.iter().any(|peer| peer.suspected)
+    }
+
     /// How suspicious the silence of the peer at `position` is: phi of the model for the phi
     /// detectors (compare with the threshold), and for the others the share of the allowed silence
     /// that is over, so that the peer is suspected at 1.

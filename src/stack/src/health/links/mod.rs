@@ -32,8 +32,9 @@ parameters! {
     /// Parameters of the tests of links and clocks.
     pub struct LinkConfiguration("links") {
         enabled: bool = switch(true),
-            "Tests heartbeats for loss, delay and clocks that were set; off: only missing \
-             heartbeats are noticed. Needs `health.mode` = `heartbeat`.";
+            "Tests heartbeats for loss, delay and clocks that were set, and avoids hosts that are \
+             heard but cannot be reached; off: only missing heartbeats are noticed. \
+             Needs `health.mode` = `heartbeat`.";
         loss_usual: f64 = real(0.000_01, 0.1, 0.001),
             "Share of heartbeats that a healthy network may lose, double or deliver out of order.";
         loss_bad: f64 = real(0.001, 0.9, 0.03),

@@ -100,7 +100,7 @@ struct Tally {
 struct Seen {
     /// Attempts under way.
     outstanding: u32,
-    /// Observed only while balancing uses it.
+    /// Observed only if balancing uses it, or a rollout may make it do so.
     latency: PeakLatency,
     /// Attempts that have ended since they were last read.
     tally: Tally,
@@ -416,11 +416,12 @@ impl Calls {
         self.comparisons.ended(callee, (ending, elapsed), &view.configuration.checks, cx.now);
         // A refusal is quick and says nothing about the duration of work; nor does a response that
         // failed because of a dependency.
-        if view.configuration.balancing.uses_latency()
+        let Configuration { balancing, rollout, .. } = view.configuration;
+        if (balancing.uses_latency() || rollout.enabled)
             && !matches!(ending, CallOutcome::Refused | CallOutcome::Reset)
             && judged == ending
         {
-            seen.latency.observe(elapsed, view.configuration.balancing.decay, cx.now);
+            seen.latency.observe(elapsed, balancing.decay, cx.now);
         }
         // Retries do not count, by default: a request that fails at every replica must not count
         // several times.
