@@ -1,6 +1,5 @@
-//! Lower bounds: the work that stays, however the model around it is written. Both models use the
-//! kernel and the random streams of HMS, which give equal results on every platform and equal
-//! conditions to all stacks. Neither has hosts, a network, faults or records.
+//! What a model costs at least with the present kernel, random streams, failure detector and link
+//! tests. Neither model here has hosts, a network, faults or records.
 
 use hms_machine::{Distribution, Duration, Instant, Purpose, Seed, Streams};
 use hms_sim::kernel::{Limits, Model, Scheduler, Simulation, TimerId};

@@ -2,9 +2,10 @@
 //!
 //! Costs are multiples of a request in the [`floor`], which runs right before each measurement, so
 //! that they compare between machines. Each is the median of several rounds, in CPU time of this
-//! thread. `-- requests`, `-- idle`, `-- bounds`, `-- trials` and `-- simpy` print a part; SimPy is taken from
-//! the Python that `HMS_PYTHON` names, or from `python3`. `-- 10000-heartbeat` and `-- 10000-swim`
-//! run only on request: they simulate a minute of 10,000 nodes, and print the peak memory.
+//! thread. `-- requests`, `-- idle`, `-- bare`, `-- trials` and `-- simpy` print a part; SimPy is
+//! taken from the Python that `HMS_PYTHON` names, or from `python3`. `-- 10000-heartbeat` and
+//! `-- 10000-swim` run only on request: they simulate a minute of 10,000 nodes, and print the peak
+//! memory.
 
 #![expect(clippy::disallowed_methods, reason = "the floor uses the platform's mathematics")]
 
@@ -126,18 +127,18 @@ fn idle() {
 }
 
 /// The same goals for the models of [`bare`].
-fn bounds() {
-    report("bound: a request", "3", || {
+fn bare_models() {
+    report("bare: a request", "3", || {
         let (seconds, events) = timed(|| bare::requests(FLOOR_REQUESTS));
         (seconds / f64::from(FLOOR_REQUESTS), format!("{events} events"))
     });
     let [few, many] = [(20, "60"), (1_000, "")].map(|(nodes, goal)| {
-        report(&format!("bound: one of {nodes} nodes"), goal, || {
+        report(&format!("bare: one of {nodes} nodes"), goal, || {
             let (seconds, events) = timed(|| bare::heartbeats(nodes, IDLE_SECONDS));
             (seconds / f64::from(nodes * IDLE_SECONDS), format!("{events} events"))
         })
     });
-    println!("{:<45} {:>10.2} {:>28}", "bound: 1,000 nodes, relative to 20", many / few, "1.2");
+    println!("{:<45} {:>10.2} {:>28}", "bare: 1,000 nodes, relative to 20", many / few, "1.2");
 }
 
 fn trials(wants: &dyn Fn(&str) -> bool) {
@@ -199,8 +200,8 @@ fn main() {
     if wants("idle") {
         idle();
     }
-    if wants("bounds") {
-        bounds();
+    if wants("bare") {
+        bare_models();
     }
     trials(&wants);
     if wants("simpy") {
