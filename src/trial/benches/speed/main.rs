@@ -2,15 +2,16 @@
 //!
 //! Costs are multiples of a request in the [`floor`], which runs right before each measurement, so
 //! that they compare between machines. Each is the median of several rounds, in CPU time of this
-//! thread. `-- requests`, `-- idle`, `-- bare`, `-- trials` and `-- simpy` print a part; SimPy is
-//! taken from the Python that `HMS_PYTHON` names, or from `python3`. `-- 10000-heartbeat` and
-//! `-- 10000-swim` run only on request: they simulate a minute of 10,000 nodes, and print the peak
-//! memory.
+//! thread. `-- requests`, `-- idle`, `-- bare`, `-- trials`, `-- periodic` and `-- simpy` print a
+//! part; SimPy is taken from the Python that `HMS_PYTHON` names, or from `python3`.
+//! `-- 10000-heartbeat` and `-- 10000-swim` run only on request: they simulate a minute of 10,000
+//! nodes, and print the peak memory.
 
 #![expect(clippy::disallowed_methods, reason = "the floor uses the platform's mathematics")]
 
 mod bare;
 mod floor;
+mod periodic;
 
 use std::process::Command;
 use std::sync::Arc;
@@ -206,5 +207,8 @@ fn main() {
     trials(&wants);
     if wants("simpy") {
         simpy();
+    }
+    if wants("periodic") {
+        periodic::print();
     }
 }
