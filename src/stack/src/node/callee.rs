@@ -69,6 +69,10 @@ impl Callees {
         self.0.get(service.index())?.as_deref()
     }
 
+    pub(super) fn get_mut(&mut self, service: ServiceId) -> Option<&mut Callee> {
+        self.0.get_mut(service.index())?.as_deref_mut()
+    }
+
     pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = (ServiceId, &mut Callee)> {
         let callees = self.0.iter_mut().enumerate();
         callees.filter_map(|(index, callee)| {

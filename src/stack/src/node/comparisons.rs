@@ -58,6 +58,13 @@ impl Comparisons {
         }
     }
 
+    /// Forgets the latencies of an agent.
+    pub(crate) fn forget(&mut self, agent: AgentId) {
+        if let Some(group) = self.places.get(&agent).and_then(|(key, _)| self.groups.get_mut(key)) {
+            group.forget(Subject::Peer(agent));
+        }
+    }
+
     /// Comparisons of the agents with new data since the last call of this function.
     pub(crate) fn readings(&mut self, now: Instant) -> Vec<(AgentId, Reading)> {
         if self.new.is_empty() {

@@ -11,6 +11,7 @@ use super::{Cx, Node};
 impl Node {
     /// Takes a heartbeat, and updates the deadlines that it may have moved.
     pub(super) fn on_heartbeat(&mut self, from: NodeId, beat: &Beat, cx: &mut Cx<'_>) {
+        let lost = self.watch.lost_before(from, beat);
         let Some(news) = self.watch.handle_heartbeat(from, beat, cx) else { return };
         self.health_checks.handle_timestamp(
             from,
@@ -23,6 +24,7 @@ impl Node {
         if !is_routine {
             self.handle_detector_news(news, cx);
         }
+        self.update_probations(from, beat, lost, cx);
         self.peers.record_status(
             from,
             beat.incarnation,

@@ -179,6 +179,10 @@ pub struct Beat {
     pub moves: u32,
     /// Whether the sender misses the heartbeats of the receiver.
     pub misses_receiver: bool,
+    /// Whether the sender's agents depend on hosts whose links to it have just failed.
+    pub is_cut_off: bool,
+    /// Whether the sender has skipped the heartbeats before this one, as it does in a pause.
+    pub follows_pause: bool,
 }
 
 impl Beat {

@@ -11,6 +11,7 @@
 //! | [`watch`] | heartbeats, detectors and links, or SWIM |
 //! | [`succession`] | monitors the hosts whose own monitors have failed |
 //! | [`one_way`] | finds hosts that are heard but cannot be reached |
+//! | [`probation`] | avoids hosts whose links have just failed |
 //! | [`life`], [`mod@statement`], [`message`] | boots and incarnations; the status that a node reports; messages between nodes |
 //! | [`peers`], [`assignments`] | beliefs about other nodes and their agents; where agents have been moved to |
 //! | [`cluster_view`] | references to both, for decisions |
@@ -71,6 +72,7 @@ mod metrics;
 mod moves;
 mod one_way;
 mod peers;
+mod probation;
 mod reactions;
 mod recovery;
 mod requests;

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use hms_machine::{AgentId, Directory, Membership, NodeId, ServiceId};
 
 use super::assignments::Assignments;
+use super::probation::Probations;
 use super::scaling::exists;
 use crate::collections::VecMap;
 use crate::supervisor::guard::Count;
@@ -32,6 +33,7 @@ pub(crate) struct Peers {
     zones: Vec<Count>,
     /// Agents that work, but that callers on several nodes have given up for now.
     avoided: BTreeSet<AgentId>,
+    pub(crate) probations: Probations,
 }
 
 /// The beliefs about one node, in one byte: every node has them of every other.
@@ -112,6 +114,7 @@ impl Peers {
             standings,
             zones,
             avoided: BTreeSet::new(),
+            probations: Probations::default(),
         }
     }
 
@@ -202,6 +205,7 @@ impl Peers {
             *of_them = if suspected { *of_them + 1 } else { *of_them - 1 };
         }
         // Its last status may be outdated; it will report a new one when it is back.
+        self.probations.set_cut_off(node, false);
         let standing = if suspected { Standing::Out } else { self.well(node) };
         for agent in assignments.agents_of(node).iter() {
             self.stands(*agent, standing);

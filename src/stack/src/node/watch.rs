@@ -242,6 +242,27 @@ impl Watch {
         }
     }
 
+    /// Number of hosts whose heartbeats this node expects.
+    pub(crate) fn monitored(&self) -> usize {
+        match self {
+            Watch::Off | Watch::Swim { .. } => 0,
+            Watch::Ring { ring, .. } => ring.watched() as usize,
+        }
+    }
+
+    /// Number of heartbeats that the network has lost right before this new one. A pause or a reboot
+    /// of the sender loses none.
+    #[inline]
+    pub(crate) fn lost_before(&self, from: NodeId, beat: &Beat) -> u64 {
+        let Watch::Ring { ring, detector, .. } = self else { return 0 };
+        match ring.position(from).and_then(|position| detector.newest(position)) {
+            Some((incarnation, last)) if incarnation == beat.incarnation && !beat.follows_pause => {
+                beat.sequence.saturating_sub(last).saturating_sub(1)
+            }
+            Some(_) | None => 0,
+        }
+    }
+
     /// Takes a heartbeat. `None` if its sender is not monitored.
     pub(crate) fn handle_heartbeat(
         &mut self,
@@ -383,6 +404,7 @@ impl Watch {
                 if was_paused && let Some(links) = links {
                     links.stopped(cx.now);
                 }
+                let follows_pause = overdue >= heartbeats.as_ref().map(Heartbeats::period);
                 if let Some(sequence) =
                     heartbeats.as_mut().and_then(|heartbeats| heartbeats.due(cx.now))
                 {
@@ -395,6 +417,8 @@ impl Watch {
                         degraded,
                         moves,
                         misses_receiver: false,
+                        is_cut_off: peers.probations.is_cut_off(NodeId(ring.id)),
+                        follows_pause,
                     });
                     let tells = links.is_some() && detector.suspects_any();
                     for monitor in ring.monitors() {

@@ -15,7 +15,8 @@
 //!   at scale", ACM Queue 2015). CoDel's fixed target fits packets; here it is at least
 //!   `target_services` mean service times, and the interval twice that, so that slow services are
 //!   not always "overloaded". It acts only while calls come too late: as long as their callers wait
-//!   for them, a long queue serves more of them than a short one.
+//!   for them, a long queue serves more of them than a short one. Nor does it act while fewer calls
+//!   arrive than leave, since the queue then drains by itself.
 //! - *priority*: an admission level that sinks while the mean wait of an interval is above the
 //!   target, and rises slowly when not (DAGOR, Zhou et al., "Overload control for scaling WeChat
 //!   microservices", SoCC'18, §4.2). A call's level is its priority (0 highest to 3) and, within
@@ -44,7 +45,8 @@ parameters! {
              that do not have this many times their expected work time. 0 turns it off.";
         burst: f64 = real(0.0, 100.0, 1.0),
             "`margin` and `by_delay` apply only after an overload has lasted this many \
-             timeouts. Fewer: shorter queues sooner, bursts are refused.";
+             timeouts. Fewer: shorter queues sooner, bursts are refused. With 0, `by_delay` also \
+             applies to a queue that is draining.";
         by_delay: bool = switch(true),
             "Refuses calls that would wait long while a queue stands and calls in it come too \
              late for their callers.";
@@ -156,6 +158,8 @@ pub struct Shedder {
     waits: Waits,
     /// Whether the queue stood in the last interval.
     standing: bool,
+    /// Whether fewer calls arrived than left in the last interval.
+    is_draining: bool,
     /// Whether a call came too late in the present interval, and in the last one.
     late: [bool; 2],
     /// When calls began to come too late, and when the latest did.
@@ -185,6 +189,7 @@ impl Shedder {
             interval_ends: Instant::ZERO,
             waits: Waits::default(),
             standing: false,
+            is_draining: false,
             late: [false; 2],
             overload: None,
             level: LEVELS,
@@ -227,6 +232,7 @@ impl Shedder {
             && self.standing
             && given_up
             && is_lasting
+            && !(self.is_draining && self.configuration.burst > 0.0)
             && wait > target.saturating_mul(2)
         {
             Admission::Shed(Shed::Delay)
@@ -357,6 +363,7 @@ impl Shedder {
         let target = self.target(workers);
         let waits = std::mem::take(&mut self.waits);
         self.standing = waits.count > 0 && waits.shortest > target;
+        self.is_draining = self.seen.iter().sum::<u32>() < waits.count;
         let overloaded = waits.count > 0 && waits.sum / u64::from(waits.count) > target;
         self.move_level(overloaded);
         self.late = [false, self.late[0]];

@@ -384,6 +384,14 @@ impl Outliers {
         self.out = 0;
     }
 
+    /// Forgets the calls to a replica that have ended, but not its ejections.
+    pub(crate) fn forget_samples(&mut self, position: usize) {
+        if let Some(replica) = self.replicas.get_mut(&position) {
+            (replica.failures_in_row, replica.ended, replica.succeeded) = (0, 0, 0);
+            replica.latencies = judge::Recent::default();
+        }
+    }
+
     /// Number of replicas that are ejected or being probed.
     pub fn ejected(&self) -> usize {
         self.out

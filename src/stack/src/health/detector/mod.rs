@@ -185,6 +185,11 @@ impl Detector {
         self.peers[position].suspected
     }
 
+    /// The incarnation and number of the newest heartbeat of the peer at `position`.
+    pub(crate) fn newest(&self, position: usize) -> Option<(u64, u64)> {
+        self.peers[position].newest
+    }
+
     /// Whether any peer is suspected.
     pub fn suspects_any(&self) -> bool {
         self.peers.iter().any(|peer| peer.suspected)

@@ -35,6 +35,10 @@ parameters! {
             "Tests heartbeats for loss, delay and clocks that were set, and avoids hosts that are \
              heard but cannot be reached; off: only missing heartbeats are noticed. \
              Needs `health.mode` = `heartbeat`.";
+        probation: Duration = duration(ms(0), hours(1), secs(10)),
+            "After three heartbeats in a row were lost, callers prefer other hosts for this long; \
+             0: they return at once. Longer: covers links that fail at longer intervals, leaves \
+             capacity unused for longer.";
         loss_usual: f64 = real(0.000_01, 0.1, 0.001),
             "Share of heartbeats that a healthy network may lose, double or deliver out of order.";
         loss_bad: f64 = real(0.001, 0.9, 0.03),

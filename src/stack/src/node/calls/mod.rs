@@ -561,6 +561,22 @@ impl Calls {
         }
     }
 
+    /// Forgets the outcomes and latencies of calls to an agent.
+    pub(crate) fn forget_samples(&mut self, agent: AgentId, directory: &Directory) {
+        let service = directory.agents[agent.index()].service;
+        self.comparisons.forget(agent);
+        if let Some(callee) = self.callees.get_mut(service)
+            && let Ok(position) = directory.services[service.index()].agents.binary_search(&agent)
+        {
+            callee.outliers.forget_samples(position);
+        }
+    }
+
+    /// Whether an attempt has ever been sent.
+    pub(crate) fn has_called(&self) -> bool {
+        self.seen.len() > 0
+    }
+
     /// Appends the attempts that succeeded and that failed since the last call of this function,
     /// by agent.
     pub(crate) fn observed(&mut self, all: &mut Vec<(AgentId, u32, u32)>) {

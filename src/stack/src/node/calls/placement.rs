@@ -184,6 +184,7 @@ impl Calls {
             && placement.not_in.is_none()
             && view.configuration.balancing.takes_any(placement.previous)
             && view.peers.count(service, Standing::Ready) as usize == all
+            && !(view.peers.probations.avoids_any() && view.configuration.balancing.discovery)
             && self.callees[service].takes_any()
             && self.breakers.all_closed()
     }
@@ -197,12 +198,9 @@ impl Calls {
         view: ClusterView<'_>,
         now: Instant,
     ) {
-        let count = |standing| view.peers.count(placement.service, standing);
         let callee = &self.callees[placement.service];
         let balancing = &view.configuration.balancing;
-        // If most replicas report that they are degraded, the few healthy ones cannot carry the
-        // whole load.
-        let needs_all = count(Standing::Ready) < count(Standing::Degraded)
+        let needs_all = has_too_few_ready(placement.service, view)
             || (balancing.spill && callee.pressure.is_high(now));
         let worst = if needs_all { Standing::Degraded } else { Standing::Ready };
         let all_closed = placement.regardless || self.breakers.all_closed();
@@ -215,8 +213,11 @@ impl Calls {
             let key = BreakerKey { service: placement.service, agent: Some(*agent) };
             let behind_open = !all_closed
                 && self.breakers.phase(&view.configuration.breaker, key, now) == BreakerPhase::Open;
-            let standing =
-                if balancing.discovery { view.peers.standing(*agent) } else { Standing::Ready };
+            let standing = if balancing.discovery {
+                standing_for_calls(*agent, view)
+            } else {
+                Standing::Ready
+            };
             // A replica that is no endpoint is unknown to the caller, even in a panic. A standby
             // would refuse the call.
             let is_unlisted = standing == Standing::Out
@@ -273,6 +274,28 @@ impl Calls {
             draw,
         )
     }
+}
+
+/// The standing of a replica, at best degraded while its host is avoided for its links.
+#[inline]
+fn standing_for_calls(agent: AgentId, view: ClusterView<'_>) -> Standing {
+    let (standing, probations) = (view.peers.standing(agent), &view.peers.probations);
+    let is_avoided = probations.avoids_any() && probations.avoids(view.assignments.node_of(agent));
+    if is_avoided { standing.max(Standing::Degraded) } else { standing }
+}
+
+/// Whether the replicas that are ready cannot carry the whole load, because most are degraded.
+/// Behind links that fail, however, the others are of use only if none is ready.
+fn has_too_few_ready(service: ServiceId, view: ClusterView<'_>) -> bool {
+    let probations = &view.peers.probations;
+    let [ready, degraded] = [Standing::Ready, Standing::Degraded].map(|standing| {
+        if !probations.avoids_any() {
+            return view.peers.count(service, standing) as usize;
+        }
+        let agents = view.directory.services[service.index()].agents.iter();
+        agents.filter(|agent| standing_for_calls(**agent, view) == standing).count()
+    });
+    ready < degraded && (ready == 0 || !probations.has_failed_links())
 }
 
 fn candidate(
