@@ -1,8 +1,8 @@
 """Times to detect gray faults and to mitigate repairable ones, with `full` in `lan-3-zones-swarm`.
 
-Faults there overlap, and an outage counts for all that are active. So each figure is also given for
-the faults that were alone, and the time to mitigate also for runs with only repairable faults.
-Needs polars.
+Faults there overlap, and an outage counts for all that are active. So the time to mitigate is also
+given for runs with only repairable faults, and there by whether several faults took hosts away at
+once. Needs polars.
 """
 
 import argparse
@@ -19,48 +19,76 @@ STOPS = [*STOPS_AND_REPAIRABLE, "crash_loop", "replica_down", "poison", "clog"]
 REPAIRABLE = [*STOPS_AND_REPAIRABLE, "slow_cpu", "slow_disk", "slow_nic", "memory_leak"]
 REPAIRABLE += ["handle_leak", "bit_flips", "misdirected"]
 # The same, by their names in a swarm.
-REPAIRABLE_SWARM = ["crash", "agent_crash", "hang", "pause", "partition", "disk", "domain"]
+REPAIRABLE_SWARM = [
+    "crash",
+    "agent_crash",
+    "hang",
+    "pause",
+    "partition",
+    "disk",
+    "domain",
+]
 REPAIRABLE_SWARM += ["slow_cpu", "slow_disk", "slow_nic", "memory_leak", "handle_leak"]
-# A momentary fault, such as the crash of a process, counts as active for this long.
+# One of these faults leaves a majority of the hosts or an even split; several may leave neither.
+HOST_FAULTS = ["crash", "pause", "partition"]
+# The longest boot of the scenario.
+BOOT_NS = 15 * 10**9
+# An incident is looked at for this long at least: the target of the time to mitigate.
 SHORTEST_NS = 5 * 10**9
 
 
-def with_alone(incidents: pl.DataFrame) -> pl.DataFrame:
-    """Adds the column `alone`: whether no other fault was active at the same time."""
-    end = pl.col("end_ns").fill_null(2**62)
-    spans = incidents.with_columns(until=pl.max_horizontal(end, pl.col("start_ns") + SHORTEST_NS))
-    others = spans.select("run_id", "fault", "start_ns", "until")
-    overlapped = spans.join(others, on="run_id").filter(
-        pl.col("fault") != pl.col("fault_right"),
-        pl.col("start_ns") < pl.col("until_right"),
-        pl.col("start_ns_right") < pl.col("until"),
+def with_overlap(incidents: pl.DataFrame) -> pl.DataFrame:
+    """Adds the column `overlap`: whether two host faults were active at once during the fault.
+
+    It depends on the injected faults alone, not on what the stack has done.
+    """
+    end = (
+        pl.col("end_ns").fill_null(2**62)
+        + (pl.col("kind") == "crash").cast(pl.Int64) * BOOT_NS
     )
-    marks = overlapped.select("run_id", "fault", alone=False).unique()
+    spans = incidents.select("run_id", "fault", "kind", start="start_ns", until=end)
+    hosts = spans.filter(pl.col("kind").is_in(HOST_FAULTS))
+    pairs = hosts.join(hosts, on="run_id").filter(
+        pl.col("fault") < pl.col("fault_right")
+    )
+    together = pairs.select(
+        "run_id",
+        first=pl.max_horizontal("start", "start_right"),
+        last=pl.min_horizontal("until", "until_right"),
+    ).filter(pl.col("first") < pl.col("last"))
+    during = spans.join(together, on="run_id").filter(
+        pl.col("first") < pl.max_horizontal("until", pl.col("start") + SHORTEST_NS),
+        pl.col("start") < pl.col("last"),
+    )
+    marks = during.select("run_id", "fault", overlap=True).unique()
     marked = incidents.join(marks, on=["run_id", "fault"], how="left")
-    return marked.with_columns(pl.col("alone").fill_null(True))
+    return marked.with_columns(pl.col("overlap").fill_null(False))
 
 
-def print_rows(label: str, incidents: pl.DataFrame, time: str, reached: str) -> None:
+def print_row(label: str, incidents: pl.DataFrame, time: str, reached: str) -> None:
     """Prints the distribution of a censored time; `reached` is null where it is censored."""
     counted = incidents.filter(pl.col(time).is_not_null())
-    for name, part in [(label, counted), ("the same, alone", counted.filter("alone"))]:
-        times = [part[time].quantile(share, "higher") for share in (0.5, 0.9, 0.95)]
-        cells = " | ".join("–" if one is None else f"{one:.1f} s" for one in times)
-        print(f"| {name} | {len(part)} | {cells} | {part[reached].null_count()} |")
+    times = [counted[time].quantile(share, "higher") for share in (0.5, 0.9, 0.95)]
+    cells = " | ".join("–" if one is None else f"{one:.1f} s" for one in times)
+    print(f"| {label} | {len(counted)} | {cells} | {counted[reached].null_count()} |")
 
 
-def run(hms: str, folder: Path, seeds: int, kinds: list[str] | None = None) -> pl.DataFrame:
+def run(
+    hms: str, folder: Path, seeds: int, kinds: list[str] | None = None
+) -> pl.DataFrame:
     """The incidents of the scenario, with only these kinds of faults if any are given."""
     folder.parent.mkdir(parents=True, exist_ok=True)
-    scenario = Path(__file__).resolve().parent.parent / "scenarios" / "lan-3-zones-swarm.toml"
+    scenario = (
+        Path(__file__).resolve().parent.parent / "scenarios" / "lan-3-zones-swarm.toml"
+    )
     lines = ["version = 1", f"scenario = {json.dumps(str(scenario))}", 'stack = "full"']
-    lines += ["seed = 7001", f"replicates = {seeds}"]
+    lines += ["seed = 8001", f"replicates = {seeds}"]
     lines += [f'set."scenario.swarm.kinds" = {json.dumps(kinds)}'] if kinds else []
     campaign = folder.with_suffix(".toml")
     campaign.write_text("\n".join(lines) + "\n")
     command = [hms, "sweep", str(campaign), "--out", str(folder), "--quiet"]
     subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
-    return with_alone(pl.read_parquet(folder / "incidents.parquet"))
+    return pl.read_parquet(folder / "incidents.parquet")
 
 
 def main() -> None:
@@ -75,12 +103,23 @@ def main() -> None:
     harmful = gray.filter(pl.col("client_outage_s") > 0)
     repairable = incidents.filter(pl.col("kind").is_in(REPAIRABLE))
     print("| time | faults | p50 | p90 | p95 | never |\n|---|---|---|---|---|---|")
-    print_rows("to detect gray faults", gray, "detection_counted_s", "detection_s")
-    print_rows("to detect those with an outage", harmful, "detection_counted_s", "detection_s")
+    print_row("to detect gray faults", gray, "detection_counted_s", "detection_s")
+    print_row(
+        "to detect those with an outage", harmful, "detection_counted_s", "detection_s"
+    )
     mitigation = ("service_recovery_counted_s", "service_recovery_s")
-    print_rows("to mitigate repairable faults", repairable, *mitigation)
-    incidents = run(arguments.hms, arguments.out / "repairable", arguments.seeds, REPAIRABLE_SWARM)
-    print_rows("to mitigate them where no other kinds occur", incidents, *mitigation)
+    print_row("to mitigate repairable faults", repairable, *mitigation)
+    incidents = run(
+        arguments.hms, arguments.out / "repairable", arguments.seeds, REPAIRABLE_SWARM
+    )
+    print_row("to mitigate them where no other kinds occur", incidents, *mitigation)
+    marked, overlap = with_overlap(incidents), pl.col("overlap")
+    print_row(
+        "of these, with at most one host fault at a time",
+        marked.filter(~overlap),
+        *mitigation,
+    )
+    print_row("with several at once", marked.filter(overlap), *mitigation)
 
 
 if __name__ == "__main__":

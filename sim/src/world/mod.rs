@@ -50,6 +50,7 @@ mod traffic;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hms_machine::change::Notice;
@@ -57,7 +58,7 @@ use hms_machine::{
     AgentId, AgentPlace, Bytes, ConsensusEvent, Directory, Effect, Instant, Machine, NodeId,
     NodePlace, Purpose, Seed, ServiceId, ServicePlace, Streams,
 };
-use hms_scenario::model::Scenario;
+use hms_scenario::model::{CallMode, Scenario, Service};
 use slotmap::SlotMap;
 
 use crate::cluster::topology::Topology;
@@ -345,9 +346,15 @@ pub fn directory(scenario: &Scenario, topology: &Topology, placement: &Placement
     let leases = scenario.services.iter().enumerate();
     let leases =
         leases.filter_map(|(index, service)| Some((ServiceId::from_index(index), service.lease?)));
+    let callees = |(index, service): (usize, &Service)| {
+        let required = service.calls().filter(|call| call.mode == CallMode::Required);
+        let others = required.map(|call| call.service).filter(|callee| callee.index() != index);
+        Vec::from_iter(others.collect::<BTreeSet<_>>())
+    };
     let mut directory = Directory::new(places.collect(), agents.collect(), services.collect())
         .with_absent(scenario.cluster.absent_at_first())
         .with_leases(leases.collect())
+        .with_callees(scenario.services.iter().enumerate().map(callees).collect())
         .with_external(external.map(|(index, _)| ServiceId::from_index(index)).collect());
     for (service, agents) in directory.services.iter_mut().zip(&placement.by_service) {
         service.agents.truncate(agents.len());

@@ -17,6 +17,7 @@ pub struct Directory {
     by_node: Vec<Vec<AgentId>>,
     external: BTreeSet<ServiceId>,
     leases: BTreeMap<ServiceId, Duration>,
+    callees: Vec<Vec<ServiceId>>,
     hosts: usize,
     absent_at_first: BTreeSet<NodeId>,
     changes: BTreeMap<NodeId, Registration>,
@@ -117,6 +118,7 @@ impl Directory {
             by_node,
             external: BTreeSet::new(),
             leases: BTreeMap::new(),
+            callees: Vec::new(),
             hosts,
             absent_at_first: BTreeSet::new(),
             changes: BTreeMap::new(),
@@ -144,6 +146,18 @@ impl Directory {
     #[must_use]
     pub fn with_leases(self, leases: BTreeMap<ServiceId, Duration>) -> Self {
         Directory { leases, ..self }
+    }
+
+    /// The same deployment with the [callees](Directory::callees) of each service, indexed by
+    /// `ServiceId`.
+    #[must_use]
+    pub fn with_callees(self, callees: Vec<Vec<ServiceId>>) -> Self {
+        Directory { callees, ..self }
+    }
+
+    /// The other services without which requests of a service fail, as far as they are known.
+    pub fn callees(&self, service: ServiceId) -> &[ServiceId] {
+        self.callees.get(service.index()).map_or(&[], Vec::as_slice)
     }
 
     /// The services that have a primary, and the length of its lease.

@@ -104,16 +104,9 @@ impl Callers {
         self.replace_configuration(new);
     }
 
-    /// Whether this node has ever sent an attempt.
-    pub(crate) fn has_called(&self) -> bool {
-        self.groups.iter().any(|group| group.calls.has_called())
-    }
-
-    /// Forgets the outcomes and latencies of calls to these agents. Ejections stay.
-    pub(crate) fn forget_samples(&mut self, agents: &[AgentId], directory: &Directory) {
-        for group in &mut self.groups {
-            agents.iter().for_each(|agent| group.calls.forget_samples(*agent, directory));
-        }
+    /// Forgets the outcomes and latencies of calls to an agent. Ejections stay.
+    pub(crate) fn forget_samples(&mut self, agent: AgentId, directory: &Directory) {
+        self.groups.iter_mut().for_each(|group| group.calls.forget_samples(agent, directory));
     }
 
     /// Routes an attempt of a call.

@@ -24,7 +24,7 @@ impl Node {
         if !is_routine {
             self.handle_detector_news(news, cx);
         }
-        self.update_probations(from, beat, lost, cx);
+        self.note_links(from, beat, lost, cx.now);
         self.peers.record_status(
             from,
             beat.incarnation,

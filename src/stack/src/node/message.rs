@@ -173,20 +173,21 @@ pub struct Beat {
     pub sent: Instant,
     /// The sender's agents that take calls.
     pub ready: Vec<AgentId>,
+    /// Those of them that depend on links that have failed.
+    pub cut_off: Vec<AgentId>,
     /// Whether the sender reports itself as degraded.
     pub degraded: bool,
     /// Digest of the moves that the sender knows of.
     pub moves: u32,
     /// Whether the sender misses the heartbeats of the receiver.
     pub misses_receiver: bool,
-    /// Whether the sender's agents depend on hosts whose links to it have just failed.
-    pub is_cut_off: bool,
     /// Whether the sender has skipped the heartbeats before this one, as it does in a pause.
     pub follows_pause: bool,
 }
 
 impl Beat {
-    /// Kind, incarnation, sequence, clock, digest, flags, count; four bytes for each agent.
+    /// Kind, incarnation, sequence, clock, digest, flags, count; four bytes for each agent, with a
+    /// bit for whether it is cut off.
     #[inline]
     fn bytes(&self) -> u64 {
         1 + 8 + 8 + 8 + 4 + 1 + 2 + 4 * self.ready.len() as u64

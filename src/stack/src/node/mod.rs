@@ -11,7 +11,7 @@
 //! | [`watch`] | heartbeats, detectors and links, or SWIM |
 //! | [`succession`] | monitors the hosts whose own monitors have failed |
 //! | [`one_way`] | finds hosts that are heard but cannot be reached |
-//! | [`probation`] | avoids hosts whose links have just failed |
+//! | [`failed_links`] | avoids agents that failed links may keep from serving |
 //! | [`life`], [`mod@statement`], [`message`] | boots and incarnations; the status that a node reports; messages between nodes |
 //! | [`peers`], [`assignments`] | beliefs about other nodes and their agents; where agents have been moved to |
 //! | [`cluster_view`] | references to both, for decisions |
@@ -60,6 +60,7 @@ mod comparisons;
 mod coordination;
 mod deadlines;
 mod endpoints;
+mod failed_links;
 mod health_checks;
 mod impairment;
 mod inbox;
@@ -72,7 +73,6 @@ mod metrics;
 mod moves;
 mod one_way;
 mod peers;
-mod probation;
 mod reactions;
 mod recovery;
 mod requests;
@@ -489,6 +489,7 @@ impl Node {
             self.start_agents(known, cx);
         }
         if is_due(self.watch.deadline()) {
+            self.find_cut_off(now);
             let Node {
                 watch,
                 life,

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use hms_machine::{AgentId, Directory, Membership, NodeId, ServiceId};
 
 use super::assignments::Assignments;
-use super::probation::Probations;
+use super::failed_links::FailedLinks;
 use super::scaling::exists;
 use crate::collections::VecMap;
 use crate::supervisor::guard::Count;
@@ -33,7 +33,7 @@ pub(crate) struct Peers {
     zones: Vec<Count>,
     /// Agents that work, but that callers on several nodes have given up for now.
     avoided: BTreeSet<AgentId>,
-    pub(crate) probations: Probations,
+    pub(crate) failed_links: FailedLinks,
 }
 
 /// The beliefs about one node, in one byte: every node has them of every other.
@@ -114,7 +114,7 @@ impl Peers {
             standings,
             zones,
             avoided: BTreeSet::new(),
-            probations: Probations::default(),
+            failed_links: FailedLinks::default(),
         }
     }
 
@@ -205,7 +205,7 @@ impl Peers {
             *of_them = if suspected { *of_them + 1 } else { *of_them - 1 };
         }
         // Its last status may be outdated; it will report a new one when it is back.
-        self.probations.set_cut_off(node, false);
+        self.failed_links.set_cut_off(node, Vec::new());
         let standing = if suspected { Standing::Out } else { self.well(node) };
         for agent in assignments.agents_of(node).iter() {
             self.stands(*agent, standing);

@@ -242,12 +242,9 @@ impl Watch {
         }
     }
 
-    /// Number of hosts whose heartbeats this node expects.
-    pub(crate) fn monitored(&self) -> usize {
-        match self {
-            Watch::Off | Watch::Swim { .. } => 0,
-            Watch::Ring { ring, .. } => ring.watched() as usize,
-        }
+    /// Whether the node sends heartbeats and judges its links by those of others.
+    pub(crate) fn tests_links(&self) -> bool {
+        matches!(self, Watch::Ring { heartbeats: Some(_), links: Some(_), .. })
     }
 
     /// Number of heartbeats that the network has lost right before this new one. A pause or a reboot
@@ -417,7 +414,7 @@ impl Watch {
                         degraded,
                         moves,
                         misses_receiver: false,
-                        is_cut_off: peers.probations.is_cut_off(NodeId(ring.id)),
+                        cut_off: peers.failed_links.cut_off_at(NodeId(ring.id)).to_vec(),
                         follows_pause,
                     });
                     let tells = links.is_some() && detector.suspects_any();

@@ -15,6 +15,7 @@ mod consensus;
 mod cost;
 mod detection;
 mod evidence;
+mod failed_links;
 mod healing;
 mod incidents;
 mod leases;

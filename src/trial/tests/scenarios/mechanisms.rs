@@ -61,7 +61,7 @@ fn each_component_that_acts_lowers_the_error_rate_in_an_ordinary_scenario() {
 }
 
 #[test]
-fn each_harm_returns_without_its_fix_and_the_default_is_within_a_point_of_no_stack() {
+fn each_harm_returns_without_its_fix_and_the_default_is_no_worse_than_no_stack() {
     for (settings, scenario) in [
         ("placement = { cancel = false, move_back = false }", "slow-starter-pauses"),
         ("placement.move_back = false", "busy-host-reboots"),
@@ -81,9 +81,7 @@ fn each_harm_returns_without_its_fix_and_the_default_is_within_a_point_of_no_sta
         let default = assert_worse_with(settings, &scenario);
         let off = mean(error_rates(&scenario, &committed("off")));
         println!("  off: {off:.2}");
-        // Only the burst still has more errors than without a stack.
-        let margin = if scenario == "harm/burst" { 1.0 } else { 0.1 };
-        assert!(default <= off + margin, "{scenario}: {default} % against {off} %");
+        assert!(default <= off + 0.1, "{scenario}: {default} % against {off} %");
     }
 }
 

@@ -375,7 +375,12 @@ impl Calls {
         // The outcome as far as the replica itself is responsible. Limits and budgets concern the
         // service and all that it depends on.
         let Callee { origins, pressure, errors, .. } = &mut self.callees[end.service];
-        pressure.observe(&end, cx.now);
+        // Timeouts behind failed links are no sign of overload, and would send more calls there.
+        if ending != CallOutcome::TimedOut
+            || !view.peers.failed_links.avoids(agent, dispatched.node)
+        {
+            pressure.observe(&end, cx.now);
+        }
         errors.observe(&end);
         let judged =
             origins.judged(&view.configuration.origin, dispatched.position, ending, end.origin);
@@ -570,11 +575,6 @@ impl Calls {
         {
             callee.outliers.forget_samples(position);
         }
-    }
-
-    /// Whether an attempt has ever been sent.
-    pub(crate) fn has_called(&self) -> bool {
-        self.seen.len() > 0
     }
 
     /// Appends the attempts that succeeded and that failed since the last call of this function,

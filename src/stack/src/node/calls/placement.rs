@@ -184,7 +184,7 @@ impl Calls {
             && placement.not_in.is_none()
             && view.configuration.balancing.takes_any(placement.previous)
             && view.peers.count(service, Standing::Ready) as usize == all
-            && !(view.peers.probations.avoids_any() && view.configuration.balancing.discovery)
+            && !(view.peers.failed_links.avoids_any() && view.configuration.balancing.discovery)
             && self.callees[service].takes_any()
             && self.breakers.all_closed()
     }
@@ -213,11 +213,8 @@ impl Calls {
             let key = BreakerKey { service: placement.service, agent: Some(*agent) };
             let behind_open = !all_closed
                 && self.breakers.phase(&view.configuration.breaker, key, now) == BreakerPhase::Open;
-            let standing = if balancing.discovery {
-                standing_for_calls(*agent, view)
-            } else {
-                Standing::Ready
-            };
+            let standing =
+                if balancing.discovery { view.standing_for_calls(*agent) } else { Standing::Ready };
             // A replica that is no endpoint is unknown to the caller, even in a panic. A standby
             // would refuse the call.
             let is_unlisted = standing == Standing::Out
@@ -276,26 +273,16 @@ impl Calls {
     }
 }
 
-/// The standing of a replica, at best degraded while its host is avoided for its links.
-#[inline]
-fn standing_for_calls(agent: AgentId, view: ClusterView<'_>) -> Standing {
-    let (standing, probations) = (view.peers.standing(agent), &view.peers.probations);
-    let is_avoided = probations.avoids_any() && probations.avoids(view.assignments.node_of(agent));
-    if is_avoided { standing.max(Standing::Degraded) } else { standing }
-}
-
 /// Whether the replicas that are ready cannot carry the whole load, because most are degraded.
-/// Behind links that fail, however, the others are of use only if none is ready.
+/// Those that are only avoided for failed links are of use if none is ready.
 fn has_too_few_ready(service: ServiceId, view: ClusterView<'_>) -> bool {
-    let probations = &view.peers.probations;
-    let [ready, degraded] = [Standing::Ready, Standing::Degraded].map(|standing| {
-        if !probations.avoids_any() {
-            return view.peers.count(service, standing) as usize;
-        }
+    let ready = if view.peers.failed_links.avoids_any() {
         let agents = view.directory.services[service.index()].agents.iter();
-        agents.filter(|agent| standing_for_calls(**agent, view) == standing).count()
-    });
-    ready < degraded && (ready == 0 || !probations.has_failed_links())
+        agents.filter(|agent| view.standing_for_calls(**agent) == Standing::Ready).count()
+    } else {
+        view.peers.count(service, Standing::Ready) as usize
+    };
+    ready == 0 || ready < view.peers.count(service, Standing::Degraded) as usize
 }
 
 fn candidate(

@@ -1,0 +1,64 @@
+//! Callers avoid replicas behind links that have just failed, and no others.
+
+use hms_stack::Configuration;
+use hms_trial::{Outcome, parse_stack};
+
+use crate::{run, scenario_file};
+
+const FLAPPING: &str = "flapping = { on = '500ms', off = '1500ms' }";
+
+/// The runs with the default stack and without probations.
+fn both(scenario: &str) -> [Outcome; 2] {
+    let without = parse_stack("links.probation = '0s'").expect("valid settings");
+    [Configuration::default(), without].map(|stack| run(scenario, stack, 1))
+}
+
+fn failed(outcome: &Outcome) -> u64 {
+    outcome.recorder.loads[0].failed
+}
+
+/// Three hosts with a replica each of a service that clients call.
+fn one_service(keys: &str, fault: &str) -> String {
+    format!(
+        "version = 1
+        run = {{ duration = '40s', warmup = '5s' }}
+        cluster = {{ nodes = 3, host = {{ cores = 1, boot = '1s' }} }}
+        service = [{{ name = 'api', replicas = 3, {keys} }}]
+        load = [{{ service = 'api', arrivals = '100/s', timeout = '300ms', retries = 0 }}]
+        fault = [{{ at = '10s', {fault} }}]"
+    )
+}
+
+#[test]
+fn a_replica_whose_callees_come_and_go_fails_requests_only_the_first_time() {
+    let scenario = scenario_file("studies/mechanisms/flapping-link");
+    let [with, without] = both(&scenario).map(|outcome| failed(&outcome));
+    assert!(with * 5 < without, "{with} against {without}");
+}
+
+#[test]
+fn so_does_one_whose_state_replicas_come_and_go() {
+    let fault = format!("kind = 'partition', for = '25s', sides = [[2]], {FLAPPING}");
+    let scenario = one_service("work = '1ms', journal = { writes = 1, sync = 'always' }", &fault);
+    let [with, without] = both(&scenario).map(|outcome| failed(&outcome));
+    assert!(with * 5 < without, "{with} against {without}");
+}
+
+#[test]
+fn a_replica_that_needs_no_other_host_keeps_its_share_of_the_load() {
+    let fault = format!("kind = 'partition', for = '25s', sides = [[2]], {FLAPPING}");
+    let [with, without] = both(&one_service("work = '22ms'", &fault));
+    assert_eq!(with.hash, without.hash);
+}
+
+#[test]
+fn a_pause_or_a_reboot_leads_to_no_probation() {
+    for kind in ["pause", "crash"] {
+        let fault = format!("kind = '{kind}', for = '1s', target = {{ node = 2 }}");
+        let [with, without] = both(&one_service("work = '1ms'", &fault));
+        assert_eq!(with.hash, without.hash, "{kind}");
+    }
+    let loss = "kind = 'loss', share = 1, for = '1s', target = { node = 2 }";
+    let [with, without] = both(&one_service("work = '1ms'", loss));
+    assert_ne!(with.hash, without.hash);
+}
