@@ -50,17 +50,10 @@ class Study:
 
     def run(self, stack: str, names: list[str], purpose: str) -> pl.DataFrame:
         """The error rate in %, in a column named after the stack, by scenario and seed."""
-        seed, count = (
-            (1, SCREENING_SEEDS) if purpose == "screening" else (2, TEST_SEEDS)
-        )
+        seed, count = (1, SCREENING_SEEDS) if purpose == "screening" else (2, TEST_SEEDS)
         folder = stack if stack in ISTIOS else "istio"
         files = json.dumps([f"{folder}/{name}.toml" for name in names])
-        lines = [
-            "version = 1",
-            f"scenarios = {files}",
-            f"seed = {seed}",
-            f"replicates = {count}",
-        ]
+        lines = ["version = 1", f"scenarios = {files}", f"seed = {seed}", f"replicates = {count}"]
         lines += [] if stack in ISTIOS else [f'stack = "{stack}"']
         campaign = self.folder / f"{purpose}-{stack}.toml"
         campaign.write_text("\n".join(lines) + "\n")
@@ -68,32 +61,22 @@ class Study:
         command = [self.hms, "sweep", str(campaign), "--out", str(out), "--quiet"]
         subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
         runs = pl.read_parquet(out / "runs.parquet")
-        return runs.select(
-            "scenario", "seed", (100 * pl.col("client_loss")).alias(stack)
-        )
+        return runs.select("scenario", "seed", (100 * pl.col("client_loss")).alias(stack))
 
     def report_harm(self, means: pl.DataFrame, stack: str, rival: str) -> None:
         """Prints the systems in which a stack is significantly worse than its rival."""
         names = means.filter(pl.col(stack) > pl.col(rival))["scenario"].sort().to_list()
         found, largest = [], 0.0
         if names:
-            runs = [
-                self.run(one, names, f"{stack}-against-{rival}")
-                for one in (stack, rival)
-            ]
+            runs = [self.run(one, names, f"{stack}-against-{rival}") for one in (stack, rival)]
             pairs = runs[0].join(runs[1], on=["scenario", "seed"]).sort("scenario")
             for system in pairs.partition_by("scenario"):
                 rises = (system[stack] - system[rival]).to_numpy()
                 largest = max(largest, rises.mean())
-                if rises.mean() > stats.t.ppf(1 - LEVEL, len(rises) - 1) * stats.sem(
-                    rises
-                ):
-                    found.append(
-                        f"  {system['scenario'][0]}: +{rises.mean():.3f} points"
-                    )
+                if rises.mean() > stats.t.ppf(1 - LEVEL, len(rises) - 1) * stats.sem(rises):
+                    found.append(f"  {system['scenario'][0]}: +{rises.mean():.3f} points")
         print(
-            f"{stack} is significantly worse than {rival} in {len(found)} of {len(means)}",
-            end="",
+            f"{stack} is significantly worse than {rival} in {len(found)} of {len(means)}", end=""
         )
         print(
             f" ({len(names)} were tested; largest rise {largest:.2f} points)",
@@ -106,9 +89,7 @@ class Study:
 def main() -> None:
     """Runs the study. The same command continues one that was interrupted."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument(
-        "--first", type=int, default=20_001, help="number of the first system"
-    )
+    parser.add_argument("--first", type=int, default=20_001, help="number of the first system")
     parser.add_argument("--count", type=int, default=200, help="number of systems")
     parser.add_argument("--hms", default="hms", help="the command")
     parser.add_argument("--out", type=Path, default=Path("results/generated"))
@@ -118,22 +99,15 @@ def main() -> None:
     numbers = range(arguments.first, arguments.first + arguments.count)
     for number in numbers:
         study.write_system(number)
-    names, stacks = (
-        [f"system-{number}" for number in numbers],
-        ["off", *ISTIOS, "default", "full"],
-    )
-    runs = pl.concat(
-        [study.run(stack, names, "screening") for stack in stacks], how="align"
-    )
+    names, stacks = [f"system-{number}" for number in numbers], ["off", *ISTIOS, "default", "full"]
+    runs = pl.concat([study.run(stack, names, "screening") for stack in stacks], how="align")
     means = runs.group_by("scenario").agg(pl.col(stacks).mean())
     rates = [f"{stack} {means[stack].to_numpy().mean():.2f} %" for stack in stacks]
     print("mean error rate:", ", ".join(rates))
     for istio in ISTIOS:
         failing = means.filter(pl.col(istio) + pl.col("default") > 0)
         ratio = statistics.median(failing["default"] / failing[istio])
-        print(
-            f"errors of default / {istio}, median of the {len(failing)} with any: {ratio:.2f}"
-        )
+        print(f"errors of default / {istio}, median of the {len(failing)} with any: {ratio:.2f}")
     for rival in ["off", *ISTIOS]:
         study.report_harm(means, "default", rival)
     study.report_harm(means, "full", "default")

@@ -42,15 +42,10 @@ def with_overlap(incidents: pl.DataFrame) -> pl.DataFrame:
 
     It depends on the injected faults alone, not on what the stack has done.
     """
-    end = (
-        pl.col("end_ns").fill_null(2**62)
-        + (pl.col("kind") == "crash").cast(pl.Int64) * BOOT_NS
-    )
+    end = pl.col("end_ns").fill_null(2**62) + (pl.col("kind") == "crash").cast(pl.Int64) * BOOT_NS
     spans = incidents.select("run_id", "fault", "kind", start="start_ns", until=end)
     hosts = spans.filter(pl.col("kind").is_in(HOST_FAULTS))
-    pairs = hosts.join(hosts, on="run_id").filter(
-        pl.col("fault") < pl.col("fault_right")
-    )
+    pairs = hosts.join(hosts, on="run_id").filter(pl.col("fault") < pl.col("fault_right"))
     together = pairs.select(
         "run_id",
         first=pl.max_horizontal("start", "start_right"),
@@ -73,14 +68,10 @@ def print_row(label: str, incidents: pl.DataFrame, time: str, reached: str) -> N
     print(f"| {label} | {len(counted)} | {cells} | {counted[reached].null_count()} |")
 
 
-def run(
-    hms: str, folder: Path, seeds: int, kinds: list[str] | None = None
-) -> pl.DataFrame:
+def run(hms: str, folder: Path, seeds: int, kinds: list[str] | None = None) -> pl.DataFrame:
     """The incidents of the scenario, with only these kinds of faults if any are given."""
     folder.parent.mkdir(parents=True, exist_ok=True)
-    scenario = (
-        Path(__file__).resolve().parent.parent / "scenarios" / "lan-3-zones-swarm.toml"
-    )
+    scenario = Path(__file__).resolve().parent.parent / "scenarios" / "lan-3-zones-swarm.toml"
     lines = ["version = 1", f"scenario = {json.dumps(str(scenario))}", 'stack = "full"']
     lines += ["seed = 8001", f"replicates = {seeds}"]
     lines += [f'set."scenario.swarm.kinds" = {json.dumps(kinds)}'] if kinds else []
@@ -104,14 +95,10 @@ def main() -> None:
     repairable = incidents.filter(pl.col("kind").is_in(REPAIRABLE))
     print("| time | faults | p50 | p90 | p95 | never |\n|---|---|---|---|---|---|")
     print_row("to detect gray faults", gray, "detection_counted_s", "detection_s")
-    print_row(
-        "to detect those with an outage", harmful, "detection_counted_s", "detection_s"
-    )
+    print_row("to detect those with an outage", harmful, "detection_counted_s", "detection_s")
     mitigation = ("service_recovery_counted_s", "service_recovery_s")
     print_row("to mitigate repairable faults", repairable, *mitigation)
-    incidents = run(
-        arguments.hms, arguments.out / "repairable", arguments.seeds, REPAIRABLE_SWARM
-    )
+    incidents = run(arguments.hms, arguments.out / "repairable", arguments.seeds, REPAIRABLE_SWARM)
     print_row("to mitigate them where no other kinds occur", incidents, *mitigation)
     marked, overlap = with_overlap(incidents), pl.col("overlap")
     print_row(

@@ -60,20 +60,14 @@ class System:
                 if isinstance(value, list)
                 else None
             )
-            lines.append(
-                f"{key} = [\n{items}]" if items else f"{key} = {inline(value)}"
-            )
+            lines.append(f"{key} = [\n{items}]" if items else f"{key} = {inline(value)}")
         return "\n".join(lines) + "\n"
 
 
 def inline(value: object) -> str:
     """A value as TOML on one line."""
     if isinstance(value, dict):
-        return (
-            "{ "
-            + ", ".join(f"{key} = {inline(item)}" for key, item in value.items())
-            + " }"
-        )
+        return "{ " + ", ".join(f"{key} = {inline(item)}" for key, item in value.items()) + " }"
     if isinstance(value, list):
         return "[" + ", ".join(map(inline, value)) + "]"
     return json.dumps(value)
@@ -92,9 +86,7 @@ def log_uniform(rng: random.Random, low: float, high: float) -> float:
 def topology(rng: random.Random, hosts: int) -> list[Service]:
     """One service, a chain of two or three, or a fan-out to two or three. The first receives the load."""
     shape = rng.choice(["single", "chain", "chain", "fan-out", "fan-out"])
-    count = {"single": 1, "chain": rng.randint(2, 3), "fan-out": rng.randint(3, 4)}[
-        shape
-    ]
+    count = {"single": 1, "chain": rng.randint(2, 3), "fan-out": rng.randint(3, 4)}[shape]
     services, next_host = [], 0
     for name in ["front", "orders", "stock", "prices"][:count]:
         replicas = rng.randint(2, min(hosts, 4))
@@ -136,11 +128,7 @@ def fault(
         "latency": {"target": host, "delay": time(log_uniform(rng, 0.01, 0.5))},
         "partition": {"shape": "isolate", "node": rng.randrange(hosts)},
     }
-    duration = (
-        {}
-        if kind in ("agent_crash", "herd")
-        else {"for": time(log_uniform(rng, 1, 30))}
-    )
+    duration = {} if kind in ("agent_crash", "herd") else {"for": time(log_uniform(rng, 1, 30))}
     return {
         "kind": kind,
         "at": time(start + rng.uniform(2, FAULT_WINDOW)),
@@ -176,9 +164,7 @@ def generate(number: int) -> System:
 
     def attempts(callee: Service, outer: float) -> Table:
         retries = rng.randint(0, 2)
-        limit = min(
-            outer, max(outer / (retries + 1), callee.response_time() * 4 / (1 - load))
-        )
+        limit = min(outer, max(outer / (retries + 1), callee.response_time() * 4 / (1 - load)))
         return {"timeout": time(limit), "retries": retries}
 
     def table(service: Service) -> Table:
@@ -188,15 +174,9 @@ def generate(number: int) -> System:
             if is_cpu_bound or service.callees
             else in_progress / load
         )
-        spent = {
-            "kind": "lognormal",
-            "median": time(service.own_time / MEAN),
-            "sigma": SIGMA,
-        }
+        spent = {"kind": "lognormal", "median": time(service.own_time / MEAN), "sigma": SIGMA}
         own_startup = (
-            startup
-            if service is services[-1]
-            else log_uniform(rng, max(0.1, startup / 5), startup)
+            startup if service is services[-1] else log_uniform(rng, max(0.1, startup / 5), startup)
         )
         return {
             "name": service.name,
@@ -212,16 +192,12 @@ def generate(number: int) -> System:
             **({"work": spent} if is_cpu_bound else {"work": "100us", "wait": spent}),
             "fan_out": "parallel",
             "call": [
-                {"service": callee.name, **attempts(callee, timeout)}
-                for callee in service.callees
+                {"service": callee.name, **attempts(callee, timeout)} for callee in service.callees
             ],
         }
 
     warmup = math.ceil(startup) + 12
-    arrivals = {
-        "kind": "steps",
-        "steps": [{"at": time(warmup - 8), "rate": f"{rate:.1f}/s"}],
-    }
+    arrivals = {"kind": "steps", "steps": [{"at": time(warmup - 8), "rate": f"{rate:.1f}/s"}]}
     scenario = {
         "version": 1,
         "name": f"system-{number}",
@@ -244,8 +220,6 @@ def generate(number: int) -> System:
                 "retries": rng.randint(0, 2),
             }
         ],
-        "fault": [
-            fault(rng, warmup, services, hosts, rate) for _ in range(rng.randint(1, 3))
-        ],
+        "fault": [fault(rng, warmup, services, hosts, rate) for _ in range(rng.randint(1, 3))],
     }
     return System(scenario, startup)

@@ -319,6 +319,16 @@ impl<M: Machine> World<M> {
     }
 }
 
+/// The services that each operation of this one requires for most of its requests.
+fn essential_callees(service: &Service) -> Vec<ServiceId> {
+    let of_operations = service.operations.iter().map(|operation| {
+        let calls = operation.calls.iter();
+        let usual = calls.filter(|call| call.mode == CallMode::Required && call.chance.get() > 0.5);
+        usual.map(|call| call.service).collect::<BTreeSet<_>>()
+    });
+    Vec::from_iter(of_operations.reduce(|all, one| &all & &one).unwrap_or_default())
+}
+
 /// The deployment of a scenario, as its nodes know it. A service does not list its spares.
 pub fn directory(scenario: &Scenario, topology: &Topology, placement: &Placement) -> Directory {
     let nodes = scenario.cluster.hosts.len() + scenario.loads.len();
@@ -346,15 +356,10 @@ pub fn directory(scenario: &Scenario, topology: &Topology, placement: &Placement
     let leases = scenario.services.iter().enumerate();
     let leases =
         leases.filter_map(|(index, service)| Some((ServiceId::from_index(index), service.lease?)));
-    let callees = |(index, service): (usize, &Service)| {
-        let required = service.calls().filter(|call| call.mode == CallMode::Required);
-        let others = required.map(|call| call.service).filter(|callee| callee.index() != index);
-        Vec::from_iter(others.collect::<BTreeSet<_>>())
-    };
     let mut directory = Directory::new(places.collect(), agents.collect(), services.collect())
         .with_absent(scenario.cluster.absent_at_first())
         .with_leases(leases.collect())
-        .with_callees(scenario.services.iter().enumerate().map(callees).collect())
+        .with_callees(scenario.services.iter().map(essential_callees).collect())
         .with_external(external.map(|(index, _)| ServiceId::from_index(index)).collect());
     for (service, agents) in directory.services.iter_mut().zip(&placement.by_service) {
         service.agents.truncate(agents.len());

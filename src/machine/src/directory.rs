@@ -155,7 +155,7 @@ impl Directory {
         Directory { callees, ..self }
     }
 
-    /// The other services without which requests of a service fail, as far as they are known.
+    /// The services without which most requests of a service fail, as far as they are known.
     pub fn callees(&self, service: ServiceId) -> &[ServiceId] {
         self.callees.get(service.index()).map_or(&[], Vec::as_slice)
     }

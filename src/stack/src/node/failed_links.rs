@@ -14,6 +14,7 @@ use super::cluster_view::ClusterView;
 use super::message::Beat;
 use super::peers::Standing;
 use super::{Node, state};
+use crate::Configuration;
 use crate::collections::VecMap;
 
 /// Heartbeats in a row that must be lost for a probation. Two are often lost by chance on a lossy
@@ -90,9 +91,9 @@ impl Node {
     /// Takes a heartbeat, before which `lost` others were lost.
     #[inline]
     pub(super) fn note_links(&mut self, host: NodeId, beat: &Beat, lost: u64, now: Instant) {
-        let links = &self.configuration.links;
-        if lost >= LOST_LEAST && links.enabled && links.probation > Duration::ZERO {
-            self.peers.failed_links.probations.insert(host, now.saturating_add(links.probation));
+        if lost >= LOST_LEAST && self.avoids_failed_links() {
+            let until = now.saturating_add(self.configuration.links.probation);
+            self.peers.failed_links.probations.insert(host, until);
         }
         if !beat.cut_off.is_empty() || self.peers.failed_links.avoids_any() {
             self.end_probations(now);
@@ -102,20 +103,25 @@ impl Node {
 
     /// Finds the local agents that are cut off, for the next heartbeat.
     pub(super) fn find_cut_off(&mut self, now: Instant) {
-        if !self.watch.tests_links() {
+        // In a larger ring, callers would prefer hosts that are just as cut off but do not know it.
+        if !self.watch.monitors_all() {
             return;
         }
         self.end_probations(now);
-        // Agents of services that call each other could keep each other cut off for ever. So none is
-        // while all links of this host work.
-        let has_failed_links =
-            self.peers.failed_links.probations.len() > 0 || self.peers.suspected().of_them > 0;
+        // While all links of this host work, no other host reaches more replicas than it does.
+        let has_failed_links = self.avoids_failed_links()
+            && (self.peers.failed_links.probations.len() > 0 || self.peers.suspected().of_them > 0);
         let Node { recovery, configuration, directory, peers, assignments, .. } = &*self;
         let view = ClusterView { configuration, directory, peers, assignments };
         if has_failed_links || peers.failed_links.avoids_any() {
             let agents = recovery.ready().filter(|one| has_failed_links && view.is_cut_off(*one));
             self.report_cut_off(self.id, agents.collect());
         }
+    }
+
+    fn avoids_failed_links(&self) -> bool {
+        let Configuration { links, balancing, .. } = &*self.configuration;
+        links.enabled && links.probation > Duration::ZERO && balancing.discovery
     }
 
     #[cold]
@@ -131,7 +137,8 @@ impl Node {
             *until > now
         });
         for host in ended {
-            self.return_to(&self.assignments.agents_of(host).into_owned(), host);
+            let agents = self.assignments.agents_of(host).into_owned();
+            self.return_to(&agents, host);
         }
     }
 

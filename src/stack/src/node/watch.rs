@@ -242,9 +242,9 @@ impl Watch {
         }
     }
 
-    /// Whether the node sends heartbeats and judges its links by those of others.
-    pub(crate) fn tests_links(&self) -> bool {
-        matches!(self, Watch::Ring { heartbeats: Some(_), links: Some(_), .. })
+    /// Whether this is a host that exchanges heartbeats with all others.
+    pub(crate) fn monitors_all(&self) -> bool {
+        matches!(self, Watch::Ring { ring, heartbeats: Some(_), .. } if ring.monitors + 1 == ring.nodes)
     }
 
     /// Number of heartbeats that the network has lost right before this new one. A pause or a reboot

@@ -11,6 +11,10 @@ const FADES: Duration = secs(1);
 const USUAL_SPAN: Duration = secs(60);
 /// The newest time between two successes counts as one of this many.
 const MEMORY: u64 = 32;
+/// The newest latency counts as one of this many in the recent and in the usual latency.
+const LATENCY_MEMORY: (u64, u64) = (8, 256);
+/// A replica without a queue rarely has more calls than this beyond its usual ones.
+const OUTSTANDING_BY_CHANCE: f64 = 3.0;
 
 /// The signs of overload at one callee.
 #[derive(Clone, Copy, Debug, Default)]
@@ -23,6 +27,11 @@ pub(crate) struct Pressure {
     /// The first and the latest refusal of the latest overload.
     refusals: Option<(Instant, Instant)>,
     timed_out_at: Option<Instant>,
+    /// Smoothed latency of the latest successes, and of many while no replica was avoided.
+    recent_latency: Duration,
+    usual_latency: Duration,
+    /// Number of successes in the usual latency, up to its memory.
+    usual_samples: u64,
 }
 
 impl Pressure {
@@ -43,6 +52,30 @@ impl Pressure {
             CallOutcome::TimedOut => self.timed_out_at = Some(now),
             CallOutcome::Refused | CallOutcome::Error | CallOutcome::Reset => {}
         }
+    }
+
+    /// An attempt has succeeded after `latency`. `is_usual`: no replica was avoided.
+    #[inline]
+    pub(crate) fn observe_latency(&mut self, latency: Duration, is_usual: bool) {
+        let smoothed = |mean: Duration, memory| mean - mean / memory + latency / memory;
+        self.recent_latency = smoothed(self.recent_latency, LATENCY_MEMORY.0);
+        if is_usual && self.usual_samples == LATENCY_MEMORY.1 {
+            self.usual_latency = smoothed(self.usual_latency, LATENCY_MEMORY.1);
+        } else if is_usual {
+            self.usual_samples += 1;
+            self.usual_latency = smoothed(self.usual_latency, self.usual_samples);
+        }
+    }
+
+    /// Whether queues grow at the replicas that get calls: successes take twice as long as usual, or
+    /// the least busy one has far more `outstanding` calls than each of all `replicas` usually has.
+    pub(crate) fn has_queues(&self, outstanding: u32, replicas: usize) -> bool {
+        let (count, span) = self.usual;
+        let rate = count as f64 / span.as_secs_f64().max(1e-9);
+        let usual_outstanding = rate * self.usual_latency.as_secs_f64() / replicas as f64;
+        f64::from(outstanding) > 2.0 * usual_outstanding + OUTSTANDING_BY_CHANCE
+            || (self.usual_samples > 0
+                && self.recent_latency > self.usual_latency.saturating_mul(2))
     }
 
     /// Since when the callee has been turning calls away for overload, if it still does.

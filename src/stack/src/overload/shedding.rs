@@ -491,6 +491,22 @@ mod tests {
     }
 
     #[test]
+    fn a_standing_queue_is_not_cut_while_fewer_calls_arrive_than_leave() {
+        let verdict = |arrivals: u32| {
+            let mut shedder = server(SheddingConfiguration::default());
+            for from in (0..2_000).step_by(200) {
+                for _ in 1..arrivals {
+                    shedder.admit(call(0, from + 1_000), waiting(21), at(from));
+                }
+                shedder.came_too_late();
+                interval(&mut shedder, from, 110);
+            }
+            shedder.admit(call(0, 3_000), waiting(21), at(2_000))
+        };
+        assert_eq!([19, 21].map(verdict), [Admission::Admit, Admission::Shed(Shed::Delay)]);
+    }
+
+    #[test]
     fn long_waits_shut_out_low_priorities_first_and_never_the_highest() {
         let mut shedder = server(SheddingConfiguration {
             by_delay: false,

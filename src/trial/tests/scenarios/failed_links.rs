@@ -3,6 +3,7 @@
 use hms_stack::Configuration;
 use hms_trial::{Outcome, parse_stack};
 
+use crate::committed::committed;
 use crate::{run, scenario_file};
 
 const FLAPPING: &str = "flapping = { on = '500ms', off = '1500ms' }";
@@ -61,4 +62,52 @@ fn a_pause_or_a_reboot_leads_to_no_probation() {
     let loss = "kind = 'loss', share = 1, for = '1s', target = { node = 2 }";
     let [with, without] = both(&one_service("work = '1ms'", loss));
     assert_ne!(with.hash, without.hash);
+}
+
+/// Four replicas at `load` requests a second, three of which a partition separates from the store.
+fn behind_partition(load: u32, chance: f64, lasts: &str) -> String {
+    format!(
+        "version = 1
+        run = {{ duration = '40s', warmup = '5s' }}
+        cluster = {{ nodes = 5, host = {{ cores = 1 }} }}
+        load = [{{ service = 'api', arrivals = {load}, timeout = '300ms', retries = 0 }}]
+        fault = [{{ kind = 'partition', at = '15s', for = '{lasts}', sides = [[0, 4], [1, 2, 3]] }}]
+        [[service]]
+        name = 'api'
+        replicas = 4
+        nodes = [0, 1, 2, 3]
+        work = '10ms'
+        call = [{{ service = 'store', timeout = '200ms', retries = 0, chance = {chance:?} }}]
+        [[service]]
+        name = 'store'
+        replicas = 1
+        nodes = [4]
+        work = '100us'"
+    )
+}
+
+#[test]
+fn avoided_replicas_get_the_load_that_the_others_cannot_carry() {
+    let [with, without] = both(&behind_partition(250, 1.0, "500ms"));
+    assert_ne!(with.hash, without.hash);
+    assert!(failed(&with) <= failed(&without) + 5, "{} and {}", failed(&with), failed(&without));
+}
+
+#[test]
+fn a_replica_is_cut_off_only_from_what_most_of_its_requests_need() {
+    let [with, without] = both(&behind_partition(50, 1.0, "1min"));
+    assert!(failed(&with) < failed(&without), "{} and {}", failed(&with), failed(&without));
+    let [with, without] = both(&behind_partition(50, 0.01, "1min"));
+    assert_eq!(with.hash, without.hash);
+}
+
+#[test]
+fn presets_of_other_systems_take_no_notice_of_failed_links() {
+    let scenario = scenario_file("studies/mechanisms/flapping-link");
+    for name in ["envoy", "resilience4j", "polly", "istio", "haproxy", "nginx"] {
+        let mut without = committed(name);
+        without.links.enabled = false;
+        let [preset, without] = [committed(name), without].map(|stack| run(&scenario, stack, 1));
+        assert_eq!(failed(&preset), failed(&without), "{name}");
+    }
 }

@@ -36,9 +36,9 @@ parameters! {
              heard but cannot be reached; off: only missing heartbeats are noticed. \
              Needs `health.mode` = `heartbeat`.";
         probation: Duration = duration(ms(0), hours(1), secs(10)),
-            "After three heartbeats in a row were lost, callers prefer other hosts for this long; \
-             0: they return at once. Longer: covers links that fail at longer intervals, leaves \
-             capacity unused for longer.";
+            "After three heartbeats in a row were lost, callers prefer other hosts for this long. \
+             They also avoid replicas that are cut off from their dependencies; 0 turns both off. \
+             Longer: covers links that fail at longer intervals, uneven load for longer.";
         loss_usual: f64 = real(0.000_01, 0.1, 0.001),
             "Share of heartbeats that a healthy network may lose, double or deliver out of order.";
         loss_bad: f64 = real(0.001, 0.9, 0.03),

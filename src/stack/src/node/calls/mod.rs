@@ -375,11 +375,15 @@ impl Calls {
         // The outcome as far as the replica itself is responsible. Limits and budgets concern the
         // service and all that it depends on.
         let Callee { origins, pressure, errors, .. } = &mut self.callees[end.service];
-        // Timeouts behind failed links are no sign of overload, and would send more calls there.
-        if ending != CallOutcome::TimedOut
-            || !view.peers.failed_links.avoids(agent, dispatched.node)
-        {
+        // Time that is lost behind failed links is no sign of overload, and would send more calls
+        // there.
+        let links = &view.peers.failed_links;
+        let is_avoided = links.avoids(agent, dispatched.node);
+        if ending != CallOutcome::TimedOut || !is_avoided {
             pressure.observe(&end, cx.now);
+        }
+        if ending == CallOutcome::Ok && !is_avoided {
+            pressure.observe_latency(elapsed, !links.avoids_any());
         }
         errors.observe(&end);
         let judged =

@@ -184,9 +184,30 @@ impl Calls {
             && placement.not_in.is_none()
             && view.configuration.balancing.takes_any(placement.previous)
             && view.peers.count(service, Standing::Ready) as usize == all
-            && !(view.peers.failed_links.avoids_any() && view.configuration.balancing.discovery)
+            && !view.peers.failed_links.avoids_any()
             && self.callees[service].takes_any()
             && self.breakers.all_closed()
+    }
+
+    /// Whether the replicas that are ready cannot carry the whole load: most are degraded, or some
+    /// are avoided for failed links and queues grow at the others. Avoided ones may well work, so
+    /// they are used before calls fail.
+    fn has_too_few_ready(&self, service: ServiceId, view: ClusterView<'_>) -> bool {
+        let count = |standing| view.peers.count(service, standing);
+        if count(Standing::Ready) < count(Standing::Degraded) {
+            return true;
+        }
+        if !view.peers.failed_links.avoids_any() {
+            return false;
+        }
+        let agents = &view.directory.services[service.index()].agents;
+        let ready =
+            agents.iter().filter(|agent| view.standing_for_calls(**agent) == Standing::Ready);
+        let outstanding =
+            ready.map(|agent| self.seen.get(agent).map_or(0, |seen| seen.outstanding));
+        let has_queues = |least| self.callees[service].pressure.has_queues(least, agents.len());
+        let avoids_some = outstanding.clone().count() < count(Standing::Ready) as usize;
+        avoids_some && outstanding.min().is_none_or(has_queues)
     }
 
     /// Collects the replicas that are not behind an open breaker.
@@ -200,7 +221,7 @@ impl Calls {
     ) {
         let callee = &self.callees[placement.service];
         let balancing = &view.configuration.balancing;
-        let needs_all = has_too_few_ready(placement.service, view)
+        let needs_all = self.has_too_few_ready(placement.service, view)
             || (balancing.spill && callee.pressure.is_high(now));
         let worst = if needs_all { Standing::Degraded } else { Standing::Ready };
         let all_closed = placement.regardless || self.breakers.all_closed();
@@ -271,18 +292,6 @@ impl Calls {
             draw,
         )
     }
-}
-
-/// Whether the replicas that are ready cannot carry the whole load, because most are degraded.
-/// Those that are only avoided for failed links are of use if none is ready.
-fn has_too_few_ready(service: ServiceId, view: ClusterView<'_>) -> bool {
-    let ready = if view.peers.failed_links.avoids_any() {
-        let agents = view.directory.services[service.index()].agents.iter();
-        agents.filter(|agent| view.standing_for_calls(**agent) == Standing::Ready).count()
-    } else {
-        view.peers.count(service, Standing::Ready) as usize
-    };
-    ready == 0 || ready < view.peers.count(service, Standing::Degraded) as usize
 }
 
 fn candidate(
