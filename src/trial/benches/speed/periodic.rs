@@ -38,7 +38,7 @@ fn without_faults(text: &str, stack: &Configuration) -> Trial {
 }
 
 /// Prints each stack's time as a share of the default's in the same round.
-pub fn print() {
+pub(crate) fn print() {
     println!("\nshare of the time    without observers   and heartbeats       and checks");
     for (name, text) in TRIALS {
         let trials = stacks().map(|stack| without_faults(text, &stack));

@@ -15,7 +15,7 @@ fn both(scenario: &str) -> [Outcome; 2] {
 }
 
 fn failed(outcome: &Outcome) -> u64 {
-    outcome.recorder.loads[0].failed
+    outcome.recorder.loads[0].requests.failed
 }
 
 /// Three hosts with a replica each of a service that clients call.
