@@ -1,6 +1,6 @@
 //! `hms scorecard`.
 
-use super::{Bench, quickstart};
+use super::Bench;
 
 /// Two replicas on two hosts, one of which dies under a load that is too small to matter.
 const QUIET: &str = r#"version = 1
@@ -59,7 +59,9 @@ fn a_target_that_is_missed_ends_with_seven_and_names_it() {
     let bench = Bench::new();
     // With the supervisor off, replicas that die stay down.
     bench.write("off.toml", "[supervisor]\nenabled = false\n");
-    let ended = bench.hms(&["scorecard", &quickstart(), "--seeds", "4", "--stack", "off.toml"]);
+    let crash = "[[fault]]\nkind = 'agent_crash'\nat = '10s'\ntarget = { service = 'api' }\n";
+    bench.write("crash.toml", &(QUIET.replace("10s", "30s") + crash));
+    let ended = bench.hms(&["scorecard", "crash.toml", "--seeds", "4", "--stack", "off.toml"]);
     assert_eq!(ended.code, Some(7), "{}", ended.stderr);
     assert!(ended.stderr.contains("targets missed:\n  client outage"), "{}", ended.stderr);
     assert!(

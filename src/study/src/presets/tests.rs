@@ -21,6 +21,13 @@ fn committed(name: &str) -> Configuration {
         .stack
 }
 
+/// The default stack without its avoidance of failed links, which the presets' systems lack.
+fn without_probation() -> Configuration {
+    let mut stack = Configuration::default();
+    stack.links.probation = Duration::ZERO;
+    stack
+}
+
 #[track_caller]
 fn assert_same(name: &str, expected: Configuration) {
     let found = parameters(&committed(name));
@@ -70,7 +77,7 @@ fn the_files_of_breakers_set_nothing_else_but_what_their_systems_have() {
     for name in ["gobreaker", "failsafe-go", "pekko-breaker"] {
         assert_same(
             name,
-            Configuration { breaker: committed(name).breaker, origin, ..Configuration::default() },
+            Configuration { breaker: committed(name).breaker, origin, ..without_probation() },
         );
     }
     for (name, attempts) in [("hystrix", 1), ("polly", 4), ("resilience4j", 3)] {
@@ -135,7 +142,7 @@ fn the_files_of_supervisors_have_the_published_figures_and_set_nothing_else() {
         ("pekko-backoff", 1_000_000, secs(1), secs(3), secs(30), 0.2),
     ] {
         let supervisor = committed(name).supervisor;
-        assert_same(name, Configuration { supervisor, ..Configuration::default() });
+        assert_same(name, Configuration { supervisor, ..without_probation() });
         assert_eq!((supervisor.intensity, supervisor.period), (intensity, period), "{name}");
         let pauses = (supervisor.backoff, supervisor.backoff_max, supervisor.jitter);
         assert_eq!(pauses, (first, longest, jitter), "{name}");
