@@ -217,7 +217,7 @@ impl Draw {
         if self.next_block > 0 {
             return self.open_uniform();
         }
-        open_uniform(philox4x64(self.key, [0, self.ordinal, self.entity, COUNTER_OF_DRAWS])[0])
+        open_uniform(first_word(self.key[0], self.key[1], self.ordinal, self.entity))
     }
 
     /// Uniform over 0..n without bias (Lemire, "Fast random integer generation in an interval", ACM
@@ -261,6 +261,12 @@ impl Draw {
 #[inline]
 const fn open_uniform(word: u64) -> f64 {
     ((word >> 12) as f64 + 0.5) * (1.0 / (1u64 << 52) as f64)
+}
+
+/// The first word of a draw. Not inlined, like [`Draw::refill`].
+#[inline(never)]
+const fn first_word(seed: u64, purpose: u64, ordinal: u64, entity: u64) -> u64 {
+    philox4x64([seed, purpose], [0, ordinal, entity, COUNTER_OF_DRAWS])[0]
 }
 
 const WORDS: usize = 4;

@@ -23,6 +23,7 @@ mod error;
 mod family;
 mod gamma;
 mod lifetime;
+mod lognormal_time;
 mod normal;
 pub mod special;
 #[cfg(test)]
@@ -204,10 +205,11 @@ impl Distribution {
 
     /// The same from a draw that is needed for nothing else. That is faster for the usual
     /// distribution of times.
+    #[inline(always)]
     pub fn duration_from(&self, mut draw: Draw) -> Duration {
         match self {
             Distribution::LogNormal(lognormal) => {
-                Duration::from_nanos_f64(lognormal.quantile(draw.into_open_uniform()))
+                lognormal_time::at(lognormal, draw.into_open_uniform())
             }
             other => other.sample_duration(&mut draw),
         }

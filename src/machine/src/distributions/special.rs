@@ -140,6 +140,12 @@ pub fn normal_density(z: f64) -> f64 {
 /// Statistics 37, 1988), accurate to 1e-15.
 #[inline]
 pub fn normal_quantile(p: f64) -> f64 {
+    normal_quantile_by(p, |x, coefficients| polynomial(x, coefficients))
+}
+
+/// [`normal_quantile`] with a given way to evaluate polynomials, lowest power first.
+#[inline(always)]
+pub(super) fn normal_quantile_by(p: f64, polynomial: impl Fn(f64, &[f64; 8]) -> f64) -> f64 {
     const CENTRE: f64 = 0.425;
     let offset = p - 0.5;
     if offset.abs() <= CENTRE {
