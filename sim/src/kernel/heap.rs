@@ -4,7 +4,7 @@
 use std::cmp::Ordering;
 use std::collections::BinaryHeap;
 
-use super::queue::Entry;
+use super::queue::{Entry, Item};
 
 #[derive(Clone, Debug)]
 pub(super) struct Heap<E> {
@@ -25,20 +25,17 @@ impl<E: Copy> Heap<E> {
     }
 
     #[cold]
-    pub(super) fn push(&mut self, entry: Entry<E>) {
-        self.heap.push(Reversed(entry));
+    pub(super) fn push(&mut self, time: u64, seq: u64, item: Item<E>) {
+        self.heap.push(Reversed(Entry { time, seq, item }));
     }
 
     #[cold]
-    pub(super) fn pop_until(&mut self, until: u64) -> Option<Entry<E>> {
-        if self.heap.peek()?.0.time > until {
-            return None;
-        }
-        self.heap.pop().map(|reversed| reversed.0)
+    pub(super) fn remove_first(&mut self) {
+        self.heap.pop();
     }
 
-    pub(super) fn peek(&self) -> Option<Entry<E>> {
-        self.heap.peek().map(|reversed| reversed.0)
+    pub(super) fn first(&self) -> Option<&Entry<E>> {
+        self.heap.peek().map(|reversed| &reversed.0)
     }
 
     pub(super) fn retain(&mut self, mut keep: impl FnMut(&Entry<E>) -> bool) {

@@ -20,7 +20,7 @@
 
 use std::collections::VecDeque;
 
-use super::queue::Entry;
+use super::queue::{Entry, Item};
 
 const DIGIT_BITS: u32 = 6;
 const SLOTS: usize = 1 << DIGIT_BITS;
@@ -101,18 +101,19 @@ impl<E: Copy> Ladder<E> {
         self.len += 1;
         if entry.time > self.bottom_last {
             let rung = top_digit(entry.time ^ self.base);
-            self.push_slot(rung, entry);
+            self.push_later(rung, entry.time, entry.seq, entry.item);
         } else if entry.time == self.present_time
             && self.present.back().is_none_or(|back| back.seq < entry.seq)
         {
             self.present.push_back(entry);
         } else {
-            self.push_bottom(entry);
+            self.push_bottom(entry.time, entry.seq, entry.item);
         }
     }
 
+    /// Brings the earliest entry to the end of the bottom.
     #[inline(always)]
-    pub(super) fn pop_until(&mut self, until: u64) -> Option<Entry<E>> {
+    pub(super) fn stage_first(&mut self) -> Option<&Entry<E>> {
         if !self.present.is_empty() {
             self.stage_present();
         } else if self.bottom.is_empty() {
@@ -123,13 +124,18 @@ impl<E: Copy> Ladder<E> {
                 self.stage_present();
             }
         }
-        let entry = self.bottom.pop_if(|entry| entry.time <= until)?;
+        self.bottom.last()
+    }
+
+    /// Removes the entry that [`Ladder::stage_first`] has just returned.
+    #[inline(always)]
+    pub(super) fn remove_staged(&mut self) {
+        let entry = self.bottom.pop().expect("an entry is staged");
         if self.present.is_empty() {
             self.present_time = entry.time;
         }
         self.len -= 1;
         self.floor = entry.time;
-        Some(entry)
     }
 
     pub(super) fn peek(&mut self) -> Option<Entry<E>> {
@@ -178,7 +184,16 @@ impl<E: Copy> Ladder<E> {
         }
     }
 
-    fn push_bottom(&mut self, entry: Entry<E>) {
+    /// Takes the fields of an entry, which stay in registers. A whole one would be written to memory
+    /// in parts and read back in one piece, which stalls the processor.
+    #[inline(never)]
+    fn push_later(&mut self, rung: usize, time: u64, seq: u64, item: Item<E>) {
+        self.push_slot(rung, Entry { time, seq, item });
+    }
+
+    #[inline(always)]
+    fn push_bottom(&mut self, time: u64, seq: u64, item: Item<E>) {
+        let entry = Entry { time, seq, item };
         // Few entries are earlier, so they are moved one by one and not by a call of `memmove`.
         let mut place = self.bottom.len();
         self.bottom.push(entry);
@@ -321,7 +336,7 @@ impl<E: Copy> Ladder<E> {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn push_slot(&mut self, rung: usize, entry: Entry<E>) {
         let digit = ((entry.time >> (rung as u32 * DIGIT_BITS)) & DIGIT_MASK) as usize;
         let slot = &mut self.slots[rung * SLOTS + digit];

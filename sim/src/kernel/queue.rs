@@ -71,24 +71,33 @@ impl<E: Copy> Queue<E> {
     pub(super) fn push(&mut self, entry: Entry<E>) {
         match self {
             Queue::Ladder(ladder) => ladder.push(entry),
-            Queue::Heap(heap) => heap.push(entry),
+            Queue::Heap(heap) => heap.push(entry.time, entry.seq, entry.item),
         }
     }
 
     /// Removes and returns the earliest entry, if its time is `until` or earlier.
     #[inline(always)]
     pub(super) fn pop_until(&mut self, until: u64) -> Option<Entry<E>> {
-        match self {
-            Queue::Ladder(ladder) => ladder.pop_until(until),
-            Queue::Heap(heap) => heap.pop_until(until),
+        // Copied once, straight from its place in either structure.
+        let entry = *match self {
+            Queue::Ladder(ladder) => ladder.stage_first()?,
+            Queue::Heap(heap) => heap.first()?,
+        };
+        if entry.time > until {
+            return None;
         }
+        match self {
+            Queue::Ladder(ladder) => ladder.remove_staged(),
+            Queue::Heap(heap) => heap.remove_first(),
+        }
+        Some(entry)
     }
 
     /// The earliest entry.
     pub(super) fn peek(&mut self) -> Option<Entry<E>> {
         match self {
             Queue::Ladder(ladder) => ladder.peek(),
-            Queue::Heap(heap) => heap.peek(),
+            Queue::Heap(heap) => heap.first().copied(),
         }
     }
 
