@@ -29,6 +29,14 @@ impl NarrowVec {
         word.map_or(0, |word| u64::from_le_bytes(*word) & self.mask())
     }
 
+    /// Brings numbers into the processor's cache. In this short loop the reads wait for memory
+    /// together; between other work, each would wait by itself. Indices beyond the end are ignored.
+    #[inline]
+    pub(crate) fn preload(&self, indices: impl Iterator<Item = usize>) {
+        let bytes = indices.filter_map(|index| self.bytes.get(index.checked_mul(self.width)?));
+        std::hint::black_box(bytes.fold(0, |all, byte| all | byte));
+    }
+
     #[inline]
     pub(crate) fn set(&mut self, index: usize, value: u64) {
         assert!(index < self.len, "number {index} of {}", self.len);

@@ -17,6 +17,8 @@ use crate::collections::NarrowVec;
 
 /// In place of the transmissions of an update that was replaced, or sent often enough.
 const GONE: u8 = u8::MAX;
+/// Updates whose beliefs are fetched from memory together.
+const BATCH: usize = 20;
 
 /// The queue of updates. They stay at their positions in a log, from the oldest to the newest.
 #[derive(Clone, Debug)]
@@ -75,10 +77,12 @@ impl Broadcasts {
     /// Appends updates of at most `bytes` bytes for one receiver to `updates`, of those that were
     /// sent equally often the newest first. An update that was sent `limit` times is dropped. Its
     /// content is the present belief, `believed`, except that a further member suspects one.
+    /// `preload` is told beforehand which beliefs may be needed.
     pub(super) fn take(
         &mut self,
         mut bytes: u64,
         limit: u32,
+        preload: impl Fn(&[NodeId]),
         believed: impl Fn(NodeId) -> Update,
         updates: &mut Vec<Update>,
     ) {
@@ -88,18 +92,22 @@ impl Broadcasts {
         let mut taken = SmallVec::<[usize; 64]>::new();
         updates.reserve(self.waiting.min(taken.capacity()));
         'levels: for sent in 0..self.levels.len() {
-            for _ in 0..self.levels[sent].count {
-                let log = &self.transmissions[..self.levels[sent].end];
-                let position = log.iter().rposition(|known| usize::from(*known) == sent);
-                let position = position.expect("a level has as many updates as it counts");
-                let update = self.claimed(believed(self.node_at(position)));
-                // Updates differ little in size: one that does not fit means that the message is
-                // full.
-                let Some(left) = bytes.checked_sub(update.bytes()) else { break 'levels };
-                bytes = left;
-                updates.push(update);
-                taken.push(position);
-                self.levels[sent].end = position;
+            let mut unread = self.levels[sent].count;
+            while unread > 0 {
+                let count = unread.min(BATCH);
+                unread -= count;
+                let (positions, nodes) = self.newest_of_level(sent, count);
+                preload(&nodes[..count]);
+                for (position, node) in positions[..count].iter().zip(nodes) {
+                    let update = self.claimed(believed(node));
+                    // Updates differ little in size: one that does not fit means that the message
+                    // is full.
+                    let Some(left) = bytes.checked_sub(update.bytes()) else { break 'levels };
+                    bytes = left;
+                    updates.push(update);
+                    taken.push(*position);
+                    self.levels[sent].end = *position;
+                }
             }
         }
         taken.into_iter().for_each(|position| self.count_transmission(position, limit));
@@ -107,6 +115,19 @@ impl Broadcasts {
             // Most queues are empty most of the time, and every member has one.
             *self = Broadcasts::new(self.positions.len() as u32);
         }
+    }
+
+    /// Positions and members of the newest `count` updates before the end of a level.
+    fn newest_of_level(&self, sent: usize, count: usize) -> ([usize; BATCH], [NodeId; BATCH]) {
+        let (mut positions, mut nodes) = ([0; BATCH], [NodeId(0); BATCH]);
+        let mut end = self.levels[sent].end;
+        for index in 0..count {
+            let found =
+                self.transmissions[..end].iter().rposition(|known| usize::from(*known) == sent);
+            end = found.expect("a level has as many updates as it counts");
+            (positions[index], nodes[index]) = (end, self.node_at(end));
+        }
+        (positions, nodes)
     }
 
     /// Whether there are no updates.
@@ -202,7 +223,7 @@ mod tests {
 
     fn taken(broadcasts: &mut Broadcasts, bytes: u64, limit: u32) -> Vec<u32> {
         let mut updates = Vec::new();
-        broadcasts.take(bytes, limit, news, &mut updates);
+        broadcasts.take(bytes, limit, |_| {}, news, &mut updates);
         updates.iter().map(|update| update.node.0).collect()
     }
 
@@ -227,7 +248,7 @@ mod tests {
         let mut broadcasts = Broadcasts::new(40);
         let transmissions = |broadcasts: &mut Broadcasts| {
             let mut updates = Vec::new();
-            broadcasts.take(1_000, 9, news, &mut updates);
+            broadcasts.take(1_000, 9, |_| {}, news, &mut updates);
             updates[0].claim
         };
         broadcasts.add_accuser(NodeId(1), NodeId(7));
@@ -319,7 +340,7 @@ mod tests {
             let mut transmissions = [0u32; 40];
             while !broadcasts.is_empty() {
                 let mut updates = Vec::new();
-                broadcasts.take(bytes, 5, news, &mut updates);
+                broadcasts.take(bytes, 5, |_| {}, news, &mut updates);
                 prop_assert!(!updates.is_empty() && updates.iter().map(|update| update.bytes()).sum::<u64>() <= bytes);
                 updates.iter().for_each(|update| transmissions[update.node.index()] += 1);
             }

@@ -32,20 +32,34 @@ impl Members {
     }
 
     /// `None` for an observer.
-    #[inline]
+    #[inline(always)]
     pub(super) fn get(&self, node: NodeId) -> Option<Member> {
         (node.index() < self.incarnations.len()).then(|| self.of(node))
     }
 
     /// # Panics
     /// For an observer.
-    #[inline]
+    #[inline(always)]
     pub(super) fn of(&self, node: NodeId) -> Member {
         Member {
             incarnation: self.incarnations.get(node.index()),
             facts: self.facts[self.positions.get(node.index()) as usize].0,
             accusation: self.accusations.get(&node).copied(),
         }
+    }
+
+    /// Speeds up reading the beliefs about these members; see [`NarrowVec::preload`].
+    pub(super) fn preload(&self, nodes: impl Iterator<Item = NodeId> + Clone) {
+        self.incarnations.preload(nodes.clone().map(NodeId::index));
+        self.positions.preload(nodes.map(NodeId::index));
+    }
+
+    /// Whether a claim that a member is alive is known or outdated, as most gossip is.
+    #[inline]
+    pub(super) fn knows_alive(&self, node: NodeId, incarnation: u64) -> bool {
+        node.index() < self.incarnations.len()
+            && incarnation <= self.incarnations.get(node.index())
+            && !self.accusations.contains_key(&node)
     }
 
     pub(super) fn set(&mut self, node: NodeId, member: Member) {

@@ -203,6 +203,7 @@ impl Swim {
     /// A message from `from`.
     pub fn handle_message(&mut self, from: NodeId, message: &SwimMessage, turn: &mut Turn<'_>) {
         let hearsay = matches!(message, SwimMessage::Sync { .. });
+        self.members.preload(message.updates().iter().map(|update| update.node));
         for update in message.updates() {
             self.take_up(*update, hearsay, turn);
         }
@@ -304,7 +305,8 @@ impl Swim {
             let member = members.of(node);
             Update { node, incarnation: member.incarnation, claim: member.claim() }
         };
-        broadcasts.take(left, *retransmissions, believed, &mut updates);
+        let preload = |nodes: &[NodeId]| members.preload(nodes.iter().copied());
+        broadcasts.take(left, *retransmissions, preload, believed, &mut updates);
         updates
     }
 
@@ -348,6 +350,9 @@ impl Swim {
         let Update { node, incarnation, claim } = update;
         if node == self.group.id {
             return self.defend(incarnation, claim, turn.now);
+        }
+        if matches!(claim, Claim::Alive(_)) && self.members.knows_alive(node, incarnation) {
+            return;
         }
         let Some(member) = self.members.get(node) else { return };
         let handle_alive = member.standing() == Standing::Alive && member.incarnation > 0;
