@@ -79,6 +79,10 @@ parameters! {
         spill: bool = switch(true),
             "Replicas on degraded hosts get calls again while calls are shed or time out; off: \
              the healthy ones get all calls, even if they cannot serve them.";
+        avoid_errors: bool = switch(true),
+            "With `origin`: a replica's recent errors and timeouts count as calls in progress, \
+             and a retry prefers a degraded host to the replica that has failed; off: one that \
+             fails quickly looks idle, and gets more calls than the others.";
         retry_target: RetryTarget = choice(RetryTarget::NAMES, RetryTarget::Other.name()),
             "Where a retry goes: to another replica than the last attempt, if there is one \
              (HAProxy: `option redispatch 1`); to an untried one, if there is one (Istio); only \

@@ -11,6 +11,7 @@ mod endpoints;
 mod latency;
 mod outlier;
 mod passive_check;
+mod recent_errors;
 
 pub use active_check::{ActiveCheckConfiguration, ActiveChecks, CheckAction};
 pub use choice::{BalancingChoice, BalancingConfiguration, Candidate, RetryTarget, Turn};
@@ -19,3 +20,4 @@ pub use endpoints::{EndpointConfiguration, Endpoints, ReportNumber};
 pub use latency::PeakLatency;
 pub use outlier::{OutlierCause, OutlierConfiguration, OutlierVerdict, Outliers, Pass};
 pub use passive_check::{PassiveCheckConfiguration, PassiveChecks};
+pub(crate) use recent_errors::RecentErrors;

@@ -118,7 +118,8 @@ parameters! {
              or the `service` as a whole, so that they are turned away.";
         admitted_least: f64 = real(0.0, 1.0, 0.1),
             "Share of the calls that go out although all replicas are behind open breakers; twice \
-             as many as succeed if that is more, and all from a success to the next failure. 0: \
+             as many as succeed if that is more, and all for a second after a success, or until \
+             a later call gets no response. 0: \
              none, so that a service at which half of the calls succeed can be cut off \
              completely.";
         retries: bool = switch(false),

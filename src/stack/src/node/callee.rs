@@ -39,6 +39,9 @@ pub(super) struct Callee {
     resorted: Instant,
     /// Attempts that have failed since the latest response of any replica.
     failures_in_a_row: u32,
+    /// When the latest attempt that succeeded was sent and when it ended, unless a later one has
+    /// got no response.
+    success: Option<(Instant, Instant)>,
     /// The fallbacks for a call that cannot be served in the usual way.
     pub(super) chain: Chain,
     /// The replica of the latest attempt, for taking turns.
@@ -161,8 +164,7 @@ pub(super) struct Dispatched {
 /// So many failures in a row show that the whole service fails: at an error rate of one half, 1
 /// failure in 128 follows seven others.
 const OUT_AFTER: u32 = 8;
-/// A replica without a call under way is tried again after this, so that breakers make an outage
-/// hardly longer than it is.
+/// A service is tried again after this, so that breakers make an outage hardly longer than it is.
 const RESORT_EVERY: Duration = Duration::from_millis(50);
 /// Window of the limit on calls past open breakers.
 const RESORT_WINDOW: Duration = Duration::from_secs(1);
@@ -198,6 +200,7 @@ impl Callee {
             resort: Throttle::new(last_resort(&configuration.breaker)),
             resorted: now,
             failures_in_a_row: 0,
+            success: None,
             chain: configuration.fallback.chain(),
             last: None,
         }
@@ -238,11 +241,13 @@ impl Callee {
     }
 
     /// Whether a call goes out although all replicas are behind breakers: all do while the service
-    /// responds. `idle`: the chosen replica has no call of this node under way.
-    pub(super) fn resort(&mut self, idle: bool, now: Instant, draw: &mut Draw) -> bool {
-        let due = idle && now.saturating_since(self.resorted) >= RESORT_EVERY;
-        let admitted = self.resort.is_enabled()
-            && (self.resort.admit(now, draw) || self.failures_in_a_row == 0 || due);
+    /// responds. `may_probe`: the caller can afford one more call that may hang.
+    pub(super) fn resort(&mut self, may_probe: bool, now: Instant, draw: &mut Draw) -> bool {
+        let due = may_probe && now.saturating_since(self.resorted) >= RESORT_EVERY;
+        let responds = self.failures_in_a_row == 0
+            || self.success.is_some_and(|(_, at)| now.saturating_since(at) < RESORT_WINDOW);
+        let admitted =
+            self.resort.is_enabled() && (self.resort.admit(now, draw) || responds || due);
         if admitted {
             self.resorted = now;
         }
@@ -307,9 +312,48 @@ impl Callee {
         self.bulkhead.release(permit.bulkhead);
         self.failures_in_a_row =
             if ending == CallOutcome::Ok { 0 } else { self.failures_in_a_row.saturating_add(1) };
+        let sent = Instant::from_nanos(now.as_nanos().saturating_sub(latency.as_nanos()));
+        match ending {
+            CallOutcome::Ok => self.success = Some((sent, now)),
+            // While some calls succeed, a quick error is no worse than a breaker's refusal.
+            CallOutcome::Error => {}
+            // Attempts from an outage still time out after its end.
+            CallOutcome::TimedOut | CallOutcome::Refused | CallOutcome::Reset => {
+                self.success.take_if(|(success_sent, _)| *success_sent < sent);
+            }
+        }
         self.limiter.release(permit.limiter, ending, latency, now);
         if matches!(ending, CallOutcome::Ok | CallOutcome::Error) {
             self.throttle.accepted(now);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hms_machine::{Purpose, Seed, Streams};
+
+    use super::*;
+
+    /// Of 100 calls past open breakers, those that go out after a success and then this failure.
+    fn admitted_after(failure: CallOutcome, latency: Duration) -> usize {
+        let mut callee = Callee::new(&Configuration::default(), 2, Instant::ZERO);
+        let draw = &mut Streams::new(Seed(1)).draw(Purpose::named("test/resort"), 0, 0);
+        let mut now = Instant::ZERO + Duration::from_secs(10);
+        for (outcome, latency) in [(CallOutcome::Ok, Duration::from_millis(1)), (failure, latency)]
+        {
+            now += Duration::from_millis(200);
+            let permit = callee.acquire_permit(false, now, draw).expect("no limits are set");
+            callee.ended(permit, outcome, latency, now);
+        }
+        (0..100).filter(|_| callee.resort(false, now, draw)).count()
+    }
+
+    #[test]
+    fn a_success_lets_calls_past_open_breakers_until_a_later_call_gets_no_response() {
+        let (sent_after, sent_before) = (Duration::from_millis(100), Duration::from_secs(1));
+        assert_eq!(admitted_after(CallOutcome::Error, sent_after), 100);
+        assert_eq!(admitted_after(CallOutcome::TimedOut, sent_before), 100);
+        assert!(admitted_after(CallOutcome::TimedOut, sent_after) < 30);
     }
 }

@@ -17,3 +17,10 @@ pub(crate) struct ClusterView<'a> {
     pub(crate) peers: &'a Peers,
     pub(crate) assignments: &'a Assignments,
 }
+
+impl ClusterView<'_> {
+    /// Whether `balancing.avoid_errors` applies: it has to know whose errors they are.
+    pub(super) fn avoids_errors(self) -> bool {
+        self.configuration.balancing.avoid_errors && self.configuration.origin.enabled
+    }
+}

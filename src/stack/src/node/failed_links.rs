@@ -61,7 +61,10 @@ impl ClusterView<'_> {
     #[inline]
     pub(super) fn standing_for_calls(self, agent: AgentId) -> Standing {
         let (standing, links) = (self.peers.standing(agent), &self.peers.failed_links);
-        let is_avoided = links.avoids_any() && links.avoids(agent, self.assignments.node_of(agent));
+        let old_host = self.peers.old_host(agent);
+        let standing = old_host.map_or(standing, |host| self.peers.well(host));
+        let host = || old_host.unwrap_or_else(|| self.assignments.node_of(agent));
+        let is_avoided = links.avoids_any() && links.avoids(agent, host());
         if is_avoided { standing.max(Standing::Degraded) } else { standing }
     }
 

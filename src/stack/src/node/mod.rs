@@ -345,6 +345,7 @@ impl Node {
     /// Calls `decide` with the recovery and the information that it needs for decisions.
     fn with_situation<T>(&mut self, decide: impl FnOnce(&mut Recovery, Situation<'_>) -> T) -> T {
         let runs = !self.suffers(StackFault::SupervisorDead);
+        let monitors_all = self.watch.monitors_all();
         let is_first_boot = !self.life.remembered;
         let Node {
             recovery,
@@ -386,6 +387,7 @@ impl Node {
             start_times: &cluster.start_times,
             runs,
             is_first_boot,
+            monitors_all,
             disk: &|| health_checks.disk(),
             work_time: &|agent| health_checks.work_time(agent),
         };
@@ -627,6 +629,10 @@ impl Node {
             AgentEvent::Probed { probe, ok, elapsed } => {
                 if probe != Probe::Liveness {
                     cx.charge(Component::Health);
+                } else if ok && self.recovery.end_hang(agent, cx) {
+                    // What the checks have seen during the hang would get it restarted now.
+                    self.health_checks.forget(agent);
+                    self.health_checks.watch(agent, &self.configuration, cx);
                 }
                 let mut findings = Vec::new();
                 let Node { health_checks, configuration, directory, .. } = self;

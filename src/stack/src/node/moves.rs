@@ -5,7 +5,8 @@
 //! keeps working until its replacement on the new node is ready. Its node asks the new one
 //! repeatedly, until that one reports that the replacement is ready, until the move is taken back,
 //! or for `placement.give_up`: a new node that cannot be reached cannot respond, and other nodes
-//! may reach it. An agent that does not work is stopped at once.
+//! may reach it. A stateless agent then lingers until callers have left it. A hung agent whose node
+//! has asked for the move is leaving too; any other that does not work is stopped at once.
 //!
 //! For a while, two processes of the agent run. The older process of a stateful agent acknowledges
 //! nothing more once its replacement has asked the state replicas for the state (see
@@ -20,6 +21,7 @@ use hms_machine::{AgentId, Context, Duration, Instant, Membership, NodeId, Recor
 use super::assignments::{Assignments, Moves};
 use super::message::StackMessage;
 use super::{Node, scaling, state};
+use crate::Configuration;
 use crate::health::swim::Facts;
 
 /// An order that is older than this may have been carried out on the new node already: hardly any
@@ -47,6 +49,10 @@ struct Wait {
     ask_at: Instant,
     /// When waiting ends.
     until: Instant,
+    /// When the replacement was first reported as ready.
+    relieved_at: Option<Instant>,
+    /// This node has asked for the move, so the agent stays if the new node fails.
+    is_for_hang: bool,
 }
 
 impl Leaving {
@@ -200,6 +206,11 @@ impl Node {
             self.peers.moved(agent, node);
             self.cluster.moved(agent, before.node_of(agent), node, cx.now);
             let here = self.recovery.supervises(agent);
+            if self.recovery.keeps_hung(agent) {
+                // This node has asked for the move, so it may cancel it however often.
+                self.leaving.kept_at.remove(&agent);
+                self.recovery.note_move(agent, node != self.id);
+            }
             if node == self.id && !here && self.life.wait_until.is_none() {
                 let copies = self.is_stateful(agent) && before.node_of(agent) != self.id;
                 came.push((
@@ -230,7 +241,9 @@ impl Node {
                 self.leaving.kept_at.retain(|other, at| {
                     *other != agent || cx.now.saturating_since(*at) < RECLAIM_AGAIN
                 });
-                self.leaving.waits.entry(agent).or_insert(Wait { ask_at: cx.now, until });
+                let is_for_hang = self.recovery.keeps_hung(agent);
+                let wait = Wait { ask_at: cx.now, until, relieved_at: None, is_for_hang };
+                self.leaving.waits.entry(agent).or_insert(wait).relieved_at = None;
             } else if here {
                 self.leaving.waits.remove(&agent);
                 self.dismiss(agent, cx);
@@ -251,23 +264,39 @@ impl Node {
     /// ready.
     fn may_stay(&self, agent: AgentId) -> bool {
         let fenced = !self.is_stateful(agent) || self.configuration.state.replicates();
-        self.configuration.placement.hand_over && fenced && self.recovery.serves(agent)
+        self.configuration.placement.hand_over && fenced && self.may_serve(agent)
+    }
+
+    /// Whether an agent works, or hangs and may work again.
+    fn may_serve(&self, agent: AgentId) -> bool {
+        self.recovery.serves(agent) || self.recovery.keeps_hung(agent)
     }
 
     /// Asks the new nodes of leaving agents whether the replacements are ready.
     pub(super) fn ask_for_relief(&mut self, cx: &mut Cx<'_>) {
         let now = cx.now;
+        let mut stranded = Vec::new();
         for (agent, wait) in self.leaving.waits.iter_mut().filter(|(_, wait)| wait.ask_at <= now) {
             wait.ask_at = now.saturating_add(ASK_AGAIN);
-            cx.send(self.assignments.node_of(*agent), StackMessage::Relieve { agent: *agent });
+            let host = self.assignments.node_of(*agent);
+            cx.send(host, StackMessage::Relieve { agent: *agent });
+            if wait.is_for_hang && self.peers.suspects(host) {
+                self.leaving.kept_at.remove(agent);
+                stranded.push(*agent);
+            }
+        }
+        if !stranded.is_empty() {
+            self.reclaim(stranded, self.assignments.clone(), self.cluster.leader(now), cx);
         }
         // While the new node can be reached and the replacement is not ready, the only working
         // process must not be stopped.
-        let lost = |agent| {
-            self.peers.suspects(self.assignments.node_of(agent)) || !self.recovery.serves(agent)
-        };
-        let late =
-            self.leaving.waits.iter().filter(|(agent, wait)| wait.until <= now && lost(**agent));
+        let lost =
+            |agent| self.peers.suspects(self.assignments.node_of(agent)) || !self.may_serve(agent);
+        let late = self
+            .leaving
+            .waits
+            .iter()
+            .filter(|(agent, wait)| wait.until <= now && !wait.is_for_hang && lost(**agent));
         late.map(|(agent, _)| *agent)
             .collect::<Vec<_>>()
             .into_iter()
@@ -276,8 +305,30 @@ impl Node {
 
     /// The new node of a leaving agent reports that the replacement is ready.
     pub(super) fn relieved(&mut self, agent: AgentId, by: NodeId, cx: &mut Cx<'_>) {
-        if self.assignments.node_of(agent) == by {
-            self.stop_leaving_agent(agent, cx);
+        let linger = self.linger_time(agent);
+        if self.assignments.node_of(agent) == by
+            && let Some(wait) = self.leaving.waits.get_mut(&agent)
+        {
+            let since = *wait.relieved_at.get_or_insert(cx.now);
+            if cx.now.saturating_since(since) >= linger {
+                self.stop_leaving_agent(agent, cx);
+            }
+        }
+    }
+
+    /// For how long a leaving agent keeps working beside its replacement.
+    fn linger_time(&self, agent: AgentId) -> Duration {
+        let Configuration { placement, health, .. } = &*self.configuration;
+        let has_primary =
+            self.directory.leases().contains_key(&self.directory.agents[agent.index()].service);
+        if self.is_stateful(agent) || has_primary || !self.recovery.serves(agent) {
+            Duration::ZERO
+        } else if self.is_return(agent, self.id) && self.peers.is_member(self.id) {
+            // It is about to be moved back here, which then needs no start.
+            placement.settle * 2
+        } else {
+            // Callers learn of the replacement from a heartbeat.
+            health.heartbeat.mul_f64(1.5).min(placement.settle)
         }
     }
 

@@ -33,6 +33,8 @@ pub(crate) struct Peers {
     zones: Vec<Count>,
     /// Agents that work, but that callers on several nodes have given up for now.
     avoided: BTreeSet<AgentId>,
+    /// Stateless agents that were moved, and the old hosts that still report them as ready.
+    old_hosts: VecMap<AgentId, NodeId>,
     pub(crate) failed_links: FailedLinks,
 }
 
@@ -114,6 +116,7 @@ impl Peers {
             standings,
             zones,
             avoided: BTreeSet::new(),
+            old_hosts: VecMap::new(),
             failed_links: FailedLinks::default(),
         }
     }
@@ -206,6 +209,7 @@ impl Peers {
         }
         // Its last status may be outdated; it will report a new one when it is back.
         self.failed_links.set_cut_off(node, Vec::new());
+        self.old_hosts.retain(|_, host| *host != node);
         let standing = if suspected { Standing::Out } else { self.well(node) };
         for agent in assignments.agents_of(node).iter() {
             self.stands(*agent, standing);
@@ -234,10 +238,37 @@ impl Peers {
             return;
         }
         let well = self.well(node);
-        for (position, agent) in assignments.slots_of(node).iter().enumerate() {
+        let slots = assignments.slots_of(node);
+        self.note_leaving(node, ready, slots);
+        for (position, agent) in slots.iter().enumerate() {
             // Usually all are ready, and then both lists are equal.
             let is_ready = ready.get(position) == Some(agent) || ready.contains(agent);
             self.stands(*agent, if is_ready { well } else { Standing::Out });
+        }
+    }
+
+    /// Notes the agents that are `ready` on a host although they have no slot there any more.
+    #[inline]
+    pub(crate) fn note_leaving(&mut self, host: NodeId, ready: &[AgentId], slots: &[AgentId]) {
+        if self.old_hosts.len() == 0 && ready.iter().eq(slots) {
+            return;
+        }
+        self.old_hosts.retain(|_, known| *known != host);
+        for agent in ready.iter().filter(|agent| !slots.contains(agent)) {
+            let service = self.directory.agents[agent.index()].service;
+            if !self.directory.services[service.index()].stateful {
+                self.old_hosts.insert(*agent, host);
+            }
+        }
+    }
+
+    /// The host on which a moved agent still works while it is not ready on its new one.
+    #[inline]
+    pub(crate) fn old_host(&self, agent: AgentId) -> Option<NodeId> {
+        if self.standing(agent) == Standing::Out {
+            self.old_hosts.get(&agent).copied()
+        } else {
+            None
         }
     }
 
@@ -322,7 +353,8 @@ impl Peers {
         }
     }
 
-    fn well(&self, node: NodeId) -> Standing {
+    /// The standing of the ready agents of a node.
+    pub(crate) fn well(&self, node: NodeId) -> Standing {
         if self.nodes[node.index()].is(Belief::Degraded) {
             Standing::Degraded
         } else {

@@ -41,10 +41,14 @@ impl StartTimes {
         });
     }
 
+    pub(crate) fn of(&self, service: ServiceId) -> Duration {
+        self.times[service.index()]
+    }
+
     /// For how long a fault is waited out before a replica is started anew: this share of what the
     /// start costs. The length of a fault is not known, and this bounds the cost of either mistake
     /// (the ski-rental rule).
     pub(crate) fn patience(&self, service: ServiceId, share: f64) -> Duration {
-        self.times[service.index()].mul_f64(share)
+        self.of(service).mul_f64(share)
     }
 }

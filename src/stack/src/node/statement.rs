@@ -45,6 +45,7 @@ impl Node {
             // Callers on this node learn of it no sooner than those on others.
             endpoints.changed(statement.ready.clone(), cx.now);
         } else {
+            self.peers.note_leaving(self.id, &statement.ready, agents);
             for agent in agents {
                 self.peers.local(*agent, statement.ready.contains(agent), statement.degraded);
             }

@@ -78,6 +78,11 @@ impl Pressure {
                 && self.recent_latency > self.usual_latency.saturating_mul(2))
     }
 
+    /// Whether successes take nearly this long, so that such a timeout can happen at any replica.
+    pub(crate) fn is_near(&self, timeout: Duration) -> bool {
+        self.recent_latency.saturating_mul(3) > timeout
+    }
+
     /// Since when the callee has been turning calls away for overload, if it still does.
     pub(crate) fn refuses_since(&self, now: Instant) -> Option<Instant> {
         let (first, latest) = self.refusals?;

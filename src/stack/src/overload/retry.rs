@@ -39,7 +39,7 @@ parameters! {
         pause_alone: Duration = duration(Duration::from_micros(1), mins(1), secs(2)),
             "Longest backoff where no other replica could serve the call: before the second retry \
              and later ones, and before the first if the whole service fails. Up to this, \
-             a client also backs off four times longer while errors are frequent and shared. \
+             a caller also backs off four times longer while errors are frequent and shared. \
              Longer: calls outlive the restart of a service, and their responses come later.";
         turnaround: bool = switch(false),
             "Backs off only where a refused attempt is repeated at the same replica, and retries \

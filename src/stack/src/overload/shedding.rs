@@ -44,9 +44,9 @@ parameters! {
             "With `by_deadline`, while a crowded CPU slows calls and makes them late: refuses those \
              that do not have this many times their expected work time. 0 turns it off.";
         burst: f64 = real(0.0, 100.0, 1.0),
-            "`margin` and `by_delay` apply only after an overload has lasted this many \
-             timeouts. Fewer: shorter queues sooner, bursts are refused. With 0, `by_delay` also \
-             applies to a queue that is draining.";
+            "`margin` applies only after an overload has lasted this many timeouts, and `by_delay` \
+             after three times as many. Fewer: shorter queues sooner, bursts are refused. With 0, \
+             `by_delay` also applies to a queue that is draining.";
         by_delay: bool = switch(true),
             "Refuses calls that would wait long while a queue stands and calls in it come too \
              late for their callers.";
@@ -137,6 +137,9 @@ const RANKS: usize = 32;
 const LEVELS: usize = PRIORITIES * RANKS;
 /// Share of a new service time in the mean (a memory of about 20 calls).
 const SMOOTHING: f64 = 0.05;
+/// The calls of a burst keep coming back for this many timeouts. Shedding by delay would use up
+/// their attempts although the queue serves them in time.
+const ATTEMPTS: u64 = 3;
 
 /// Above this many runnable tasks per core, a refusal leaves no core idle.
 const CROWDED: f64 = 2.0;
@@ -218,9 +221,11 @@ impl Shedder {
         }
         let wait = self.expected_wait(load);
         let patience = arrival.deadline.map(|deadline| deadline.saturating_since(now));
-        let is_lasting = self.is_lasting(patience.unwrap_or_default(), now);
+        let timeout = patience.unwrap_or_default();
+        let lasted = self.overload_lasted(timeout, now).unwrap_or_default();
+        let burst = timeout.mul_f64(self.configuration.burst);
         let margin = self.configuration.margin;
-        let margin = if is_lasting { margin } else { margin.min(1.0) };
+        let margin = if lasted >= burst { margin } else { margin.min(1.0) };
         let late = self.configuration.by_deadline
             && patience.is_some_and(|patience| patience < self.time_needed(wait).mul_f64(margin));
         let target = self.target(load.workers);
@@ -231,7 +236,7 @@ impl Shedder {
         } else if self.configuration.by_delay
             && self.standing
             && given_up
-            && is_lasting
+            && lasted >= burst.saturating_mul(ATTEMPTS)
             && !(self.is_draining && self.configuration.burst > 0.0)
             && wait > target.saturating_mul(2)
         {
@@ -331,12 +336,6 @@ impl Shedder {
 
     fn time_needed(&self, wait: Duration) -> Duration {
         wait.saturating_add(Duration::from_nanos_f64(self.service.unwrap_or(0.0)))
-    }
-
-    /// Whether calls have been coming too late for longer than in a burst.
-    fn is_lasting(&mut self, patience: Duration, now: Instant) -> bool {
-        let lasted = self.overload_lasted(patience, now).unwrap_or_default();
-        lasted >= patience.mul_f64(self.configuration.burst)
     }
 
     /// For how long calls have been coming too late. An overload is over when none has for twice

@@ -56,6 +56,10 @@ parameters! {
         drain: bool = switch(true),
             "A replica that hangs or has errors is stopped only when callers have left it, and \
              its requests get half of their remaining time; off: it is killed at once.";
+        replace_hung: bool = switch(true),
+            "A stateless replica that hangs and takes over 4 s to start is kept until a \
+             replacement is ready on another host, or for `start_patience` if there is no such \
+             host; off: it is restarted at once, so a short hang costs a whole start.";
         backoff: Duration = duration(ms(1), mins(1), ms(100)),
             "Backoff before the first restart of a replica. Longer: slower recovery, less load on \
              the services that the replica needs.";
@@ -83,8 +87,8 @@ parameters! {
              recovery has failed.";
         start_patience: f64 = real(0.0, 10.0, 0.5),
             "Before a replica with errors is restarted, or a stateful one is moved off a silent \
-             node, the fault is waited out for this share of the measured start-up time. 0: a \
-             short fault costs a long start.";
+             node, the fault is waited out for this share of the measured start-up time; ten \
+             times as long between two such restarts. 0: a short fault costs a long start.";
         disk_patience: Duration = duration(ms(0), hours(1), secs(3)),
             "Time for which a disk has to be slow or failing before its replicas are moved. \
              Longer: fewer needless moves, later recoveries.";

@@ -16,6 +16,7 @@ mod cost;
 mod detection;
 mod evidence;
 mod failed_links;
+mod hangs;
 mod healing;
 mod incidents;
 mod leases;

@@ -48,7 +48,7 @@ fn each_component_that_acts_lowers_the_error_rate_in_an_ordinary_scenario() {
         ("placement", "mechanisms/host-lost"),
         ("state", "mechanisms/long-journal"),
         ("quarantine", "mechanisms/poison-at-only-replica"),
-        ("origin", "mechanisms/rare-dependency-fails"),
+        ("origin", "mechanisms/dependency-fails"),
         ("breaker", "mechanisms/provider-hangs"),
         ("fallback", "mechanisms/provider-down"),
         ("retry", "mechanisms/only-replica-restarts"),
@@ -76,6 +76,12 @@ fn each_harm_returns_without_its_fix_and_the_default_is_no_worse_than_no_stack()
         ("retry.backpressure = false", "burst"),
         ("retry_budget.trust_shedding = false", "delayed-calls"),
         ("shedding.burst = 0", "patient-clients"),
+        ("supervisor.replace_hung = false", "slow-starter-hangs"),
+        ("placement.hand_over = false", "slow-starter-returns"),
+        ("balancing.avoid_errors = false", "fast-failing-replica"),
+        ("balancing.avoid_errors = false", "retry-at-avoided-host"),
+        ("outlier.keep_one = false", "shared-errors"),
+        ("retry.pause_alone = '1us'", "brief-dependency-errors"),
     ] {
         let scenario = format!("harm/{scenario}");
         let default = assert_worse_with(settings, &scenario);
@@ -83,6 +89,14 @@ fn each_harm_returns_without_its_fix_and_the_default_is_no_worse_than_no_stack()
         println!("  off: {off:.2}");
         assert!(default <= off + 0.1, "{scenario}: {default} % against {off} %");
     }
+}
+
+/// Only a restart shows that restarts do not help, so a little of this harm remains.
+#[test]
+fn restarts_that_do_not_cure_errors_are_rare() {
+    let default = assert_worse_with("supervisor.start_patience = 0", "harm/futile-restarts");
+    println!("  off: {:.2}", mean(error_rates("harm/futile-restarts", &committed("off"))));
+    assert!(default < 0.5, "{default} %");
 }
 
 #[test]

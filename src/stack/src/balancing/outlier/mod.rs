@@ -84,7 +84,7 @@ parameters! {
              gets all its calls again at the first `interval` after its time.";
         keep_one: bool = switch(true),
             "Never ejects the last replica, tries ejected ones at once when the others fail, and \
-             needs four times as many timeouts in a row while the others time out too; \
+             needs four times as many timeouts or errors in a row while the others have them too; \
              off (Envoy): only `ejected_share` limits ejections.";
     }
 }
@@ -101,8 +101,8 @@ impl OutlierConfiguration {
     }
 }
 
-/// How many times more timeouts in a row an ejection takes while all replicas time out.
-const SHARED_TIMEOUTS_FACTOR: u32 = 4;
+/// How many times more failures in a row an ejection takes while all replicas have them.
+const SHARED_FAILURES_FACTOR: u32 = 4;
 
 /// One caller's verdicts on the replicas of one service.
 #[derive(Clone, Debug)]
@@ -128,8 +128,9 @@ struct Replica {
     /// Raised whenever responses to earlier calls lose their meaning.
     epoch: u32,
     failures_in_row: u32,
-    /// Which of its last 16 calls timed out, the latest in the lowest bit, and when that ended.
-    timeouts: (u16, Instant),
+    /// Which of its last 16 calls timed out or got an error, the latest in the lowest bit,
+    /// and when that ended.
+    failures: (u16, Instant),
     /// Ejections, less one for each interval of service since.
     ejections: u32,
     /// Calls that ended in this interval, and those of them that went well.
@@ -271,6 +272,7 @@ impl Outliers {
         }
         let refused = ending == CallOutcome::Refused && !self.configuration.refusals;
         let succeeded = ending == CallOutcome::Ok;
+        let may_be_shared = matches!(ending, CallOutcome::TimedOut | CallOutcome::Error);
         match replica.state {
             State::Serving => {
                 replica.ended += 1;
@@ -282,13 +284,12 @@ impl Outliers {
                     replica.failures_in_row =
                         if succeeded { 0 } else { replica.failures_in_row + 1 };
                 }
-                replica.timeouts =
-                    (replica.timeouts.0 << 1 | u16::from(ending == CallOutcome::TimedOut), now);
+                replica.failures = (replica.failures.0 << 1 | u16::from(may_be_shared), now);
                 let (failures, least) = (replica.failures_in_row, self.configuration.consecutive);
                 if failures < least
-                    || (failures < least * SHARED_TIMEOUTS_FACTOR
-                        && ending == CallOutcome::TimedOut
-                        && self.others_time_out(position, now))
+                    || (failures < least * SHARED_FAILURES_FACTOR
+                        && may_be_shared
+                        && self.others_fail(position, now))
                 {
                     return None;
                 }
@@ -408,19 +409,19 @@ impl Outliers {
         }
     }
 
-    /// Whether several calls have timed out lately at each other replica that gets calls. An
-    /// ejection would lengthen their queues, and so add to the timeouts.
-    fn others_time_out(&self, position: usize, now: Instant) -> bool {
+    /// Whether several calls have failed lately at each other replica that gets calls. An
+    /// ejection would lengthen their queues, and avoid no failure.
+    fn others_fail(&self, position: usize, now: Instant) -> bool {
         let others = self.replicas.iter().filter(|(other, _)| **other != position);
         let mut recent = others
-            .map(|(_, replica)| replica.timeouts)
+            .map(|(_, replica)| replica.failures)
             .filter(|(_, at)| now.saturating_since(*at) < self.configuration.interval)
             .peekable();
         // With a replica ejected, the failure has to lead to its probe.
         self.configuration.keep_one
             && self.out == 0
             && recent.peek().is_some()
-            && recent.all(|(timeouts, _)| timeouts.count_ones() >= 2)
+            && recent.all(|(failures, _)| failures.count_ones() >= 2)
     }
 
     fn may_eject(&self) -> bool {

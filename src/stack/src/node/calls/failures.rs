@@ -7,8 +7,8 @@
 use std::cmp::Reverse;
 
 use hms_machine::{
-    AgentId, Call, CallEnd, CallId, CallOutcome, CallSite, Duration, FallbackResponse, Instant,
-    Origin, Purpose, Reason, Record, ServicePlace,
+    AgentId, Call, CallEnd, CallId, CallOutcome, CallSite, CallSource, Duration, FallbackResponse,
+    Instant, Origin, Purpose, Reason, Record, ServiceId, ServicePlace,
 };
 
 use super::{Calls, Cx, Placement};
@@ -70,16 +70,23 @@ impl Calls {
     }
 
     /// What another attempt can hope for.
-    fn prospect(&mut self, end: CallEnd, view: ClusterView<'_>, now: Instant) -> Prospect {
+    fn prospect(&mut self, end: CallEnd, view: ClusterView<'_>, cx: &Cx<'_>) -> Prospect {
+        let now = cx.now;
+        // A server holds a worker during its backoff, which short deadlines leave no time for.
+        let has_time = self.at_ingress
+            || end.deadline.saturating_since(now) > view.configuration.retry.pause_alone;
+        let has_shared_errors = has_time
+            && end.outcome == CallOutcome::Error
+            && self.callees[end.service].errors.are_shared();
         if !self.may_wait(view, now) {
-            Prospect::Soon
+            if has_shared_errors && is_essential(end.service, view, cx) {
+                Prospect::SharedErrors
+            } else {
+                Prospect::Soon
+            }
         } else if self.callees[end.service].is_out() {
             Prospect::Restart
-        } else if self.at_ingress
-            && end.outcome == CallOutcome::Error
-            && self.callees[end.service].errors.are_shared()
-            && (end.attempt == 0 || !self.is_only_replica(end, view, now))
-        {
+        } else if has_shared_errors && (end.attempt == 0 || !self.is_only_replica(end, view, now)) {
             Prospect::SharedErrors
         } else if (end.outcome == CallOutcome::Refused && end.attempt > 0)
             || self.is_only_replica(end, view, now)
@@ -119,7 +126,7 @@ impl Calls {
         let failed = Failed {
             attempts: self.open[&end.call].attempts,
             ending: end.outcome,
-            prospect: self.prospect(end, view, cx.now),
+            prospect: self.prospect(end, view, cx),
         };
         cx.because(Reason::RetryRules);
         let draw = &mut cx.draw_at(RETRY, end.trace.wrapping_add(u64::from(end.attempt)));
@@ -290,6 +297,16 @@ impl Calls {
         self.close_call(id);
         cx.fall_back(id, response);
     }
+}
+
+/// Whether the calling server needs this service for most of its requests, and has no fallback
+/// response. A worker that waits for the service then keeps few other requests from being served.
+pub(super) fn is_essential(service: ServiceId, view: ClusterView<'_>, cx: &Cx<'_>) -> bool {
+    let Some(CallSource::Service(caller)) = cx.call_site().map(|site| site.caller) else {
+        return false;
+    };
+    let place = &view.directory.services[service.index()];
+    view.directory.callees(caller).contains(&service) && !place.cached && !place.defaulted
 }
 
 /// The first fallback response of a chain that the service has.

@@ -30,7 +30,9 @@ use super::comparisons::{self, Comparisons};
 use super::health_checks;
 use super::message::StackMessage;
 use super::peers::Standing;
-use crate::balancing::{Candidate, OutlierCause, OutlierVerdict, PeakLatency, RetryTarget};
+use crate::balancing::{
+    Candidate, OutlierCause, OutlierVerdict, PeakLatency, RecentErrors, RetryTarget,
+};
 use crate::breaker::{
     BreakerKey, BreakerOutcome, BreakerPhase, Ended, FallbackProgress, Registry, Transition,
 };
@@ -102,6 +104,8 @@ struct Seen {
     outstanding: u32,
     /// Observed only if balancing uses it, or a rollout may make it do so.
     latency: PeakLatency,
+    /// Observed only with `balancing.avoid_errors`.
+    errors: RecentErrors,
     /// Attempts that have ended since they were last read.
     tally: Tally,
     /// Whether it has responded at least once.
@@ -125,7 +129,7 @@ impl Seen {
                 && !view.directory.services[view.directory.agents[agent.index()].service.index()]
                     .stateful
         };
-        self.responds_from.filter(still_serves).unwrap_or(assigned)
+        view.peers.old_host(agent).or(self.responds_from.filter(still_serves)).unwrap_or(assigned)
     }
 }
 
@@ -390,6 +394,10 @@ impl Calls {
             origins.judged(&view.configuration.origin, dispatched.position, ending, end.origin);
         let seen = self.seen.get_or_default(agent);
         seen.outstanding -= 1;
+        let is_by_chance = ending == CallOutcome::TimedOut && pressure.is_near(elapsed);
+        if view.avoids_errors() && !is_by_chance {
+            seen.errors.observe(judged, cx.now);
+        }
         // An error of its own also shows that the replica is up.
         let is_own_error = ending == CallOutcome::Error && end.origin == Origin::Callee;
         if ending == CallOutcome::Ok || is_own_error {

@@ -5,6 +5,7 @@ use hms_machine::{
     AgentId, Call, CallId, CallOutcome, Draw, Duration, Instant, Purpose, Reason, ServiceId,
 };
 
+use super::failures::is_essential;
 use super::{Calls, Cx, Seen, TRIP, record_transition};
 use crate::balancing::{BalancingConfiguration, Candidate, RetryTarget, Turn};
 use crate::breaker::{BreakerKey, BreakerPhase, BreakerScope, Permit};
@@ -160,7 +161,10 @@ impl Calls {
         )?;
         let draw = &mut cx.draw_at(RESORT, placement.ordinal);
         let idle = self.seen.get(&agent).is_none_or(|seen| seen.outstanding == 0);
-        self.callees[placement.service].resort(idle, cx.now, draw).then_some((agent, Gate::Resort))
+        let may_probe = idle || is_essential(placement.service, view, cx);
+        self.callees[placement.service]
+            .resort(may_probe, cx.now, draw)
+            .then_some((agent, Gate::Resort))
     }
 
     /// Returns the budget's token for a retry that does not take place.
@@ -222,7 +226,8 @@ impl Calls {
         let callee = &self.callees[placement.service];
         let balancing = &view.configuration.balancing;
         let needs_all = self.has_too_few_ready(placement.service, view)
-            || (balancing.spill && callee.pressure.is_high(now));
+            || (balancing.spill && callee.pressure.is_high(now))
+            || (view.avoids_errors() && placement.has_tried_all_ready(view));
         let worst = if needs_all { Standing::Degraded } else { Standing::Ready };
         let all_closed = placement.regardless || self.breakers.all_closed();
         self.candidates.clear();
@@ -301,8 +306,7 @@ fn candidate(
     zone_local: bool,
     (balancing, now): (&BalancingConfiguration, Instant),
 ) -> Candidate {
-    let (outstanding, latency) =
-        seen.get(&agent).map_or_else(Default::default, |seen| (seen.outstanding, seen.latency));
+    let Seen { outstanding, latency, errors, .. } = seen.get(&agent).copied().unwrap_or_default();
     // The latency fades only without calls under way. So one call tries a slow replica again, and
     // the others avoid it until that call has completed.
     let latency = match outstanding {
@@ -310,7 +314,7 @@ fn candidate(
         0 => latency.faded(balancing.decay, now),
         _ => latency.value(),
     };
-    Candidate { agent, eligible, outstanding, latency, zone_local }
+    Candidate { agent, eligible, outstanding: errors.weigh(outstanding, now), latency, zone_local }
 }
 
 /// An attempt that wants a replica.
@@ -340,6 +344,16 @@ impl Placement {
             paid: None,
             regardless: false,
         }
+    }
+
+    /// Whether this is a retry for which only degraded replicas are left.
+    fn has_tried_all_ready(self, view: ClusterView<'_>) -> bool {
+        let mut agents = view.directory.services[self.service.index()].agents.iter();
+        self.previous.is_some_and(|previous| {
+            agents.all(|agent| {
+                *agent == previous || view.standing_for_calls(*agent) != Standing::Ready
+            })
+        })
     }
 
     /// The attempt that the driver asks about.

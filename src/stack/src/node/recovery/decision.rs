@@ -16,6 +16,9 @@ use crate::supervisor::tree::ExitReason;
 
 /// The last replica of a service is restarted for a leak up to this share sooner than the first.
 const LEAK_SPREAD: f64 = 0.25;
+/// Restarts for errors are this many times `supervisor.start_patience` apart. By default, restarts
+/// that do not help then keep a replica down for a fifth of the time at most.
+const RESTARTS_APART: u64 = 10;
 
 impl Recovery {
     /// Chooses a recovery action, asks the guard for permission, and begins the action.
@@ -28,6 +31,12 @@ impl Recovery {
         outcomes: &mut Vec<RecoveryOutcome>,
     ) {
         let Some(cause) = self.cause_to_act_on(agent, cause, situation, cx.now) else { return };
+        if cause == Cause::Hang {
+            self.consider_replacement(agent, situation, cx);
+        }
+        if self.keeps_hung(agent) {
+            return;
+        }
         let Some(rung) = self.choose(agent, cause, situation, cx.now) else { return };
         if self.is_permitted(agent, cause, rung, situation, cx) {
             self.begin(agent, cause, rung, situation, cx, outcomes);
@@ -59,7 +68,13 @@ impl Recovery {
         let replicas = &situation.directory.services[supervised.service.index()].agents;
         let position = replicas.partition_point(|other| *other < agent) as f64;
         let earlier = LEAK_SPREAD * position / replicas.len().max(1) as f64;
-        let until = if mends || supervised.can_wait(cause, supervisor.leak_share * (1.0 - earlier))
+        let restart_has_not_helped = cause == Cause::Errors
+            && supervised.degraded_by == Some(cause)
+            && supervised.lifecycle.admitted()
+            && now < supervised.errors_tolerated_until;
+        let until = if mends
+            || restart_has_not_helped
+            || supervised.can_wait(cause, supervisor.leak_share * (1.0 - earlier))
         {
             Some(now.saturating_add(HELD))
         } else {
@@ -184,6 +199,9 @@ impl Recovery {
         });
         let patience =
             situation.start_times.patience(supervised.service, supervisor.start_patience);
+        if (cause, rung) == (Cause::Errors, Rung::Restart) {
+            supervised.errors_tolerated_until = cx.now.saturating_add(patience * RESTARTS_APART);
+        }
         let patience = patience.max(supervisor.verify_timeout);
         let judge_at = (rung == Rung::Retry).then(|| cx.now.saturating_add(patience));
         let attempt = RecoveryAttempt { rung, cause, judge_at };

@@ -12,6 +12,7 @@
 //! ([`RecoveryOutcome::Move`]).
 
 mod decision;
+mod hangs;
 mod isolation;
 mod probing;
 mod supervised_agent;
@@ -66,7 +67,7 @@ pub(crate) struct Recovery {
 /// What the node has to ask of the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RecoveryOutcome {
-    /// No action on this node helps the agent: the leader has to find another node.
+    /// The leader has to find another node: no action here helps, or the agent hangs ([`hangs`]).
     Move(AgentId),
 }
 
@@ -95,6 +96,8 @@ pub(crate) struct Situation<'a> {
     pub(crate) runs: bool,
     /// Whether the node has no record of an earlier boot.
     pub(crate) is_first_boot: bool,
+    /// Whether all hosts monitor each other, so that the leader sees when a replacement is ready.
+    pub(crate) monitors_all: bool,
     /// Health of the host's disk.
     pub(crate) disk: &'a dyn Fn() -> Disk,
     /// How long a synthetic request to an agent usually takes here, if one ever got a response.
@@ -138,7 +141,9 @@ impl Recovery {
     /// Whether the agent works here and no recovery is under way.
     pub(crate) fn serves(&self, agent: AgentId) -> bool {
         self.supervised.get(&agent).is_some_and(|supervised| {
-            supervised.lifecycle.admitted() && supervised.attempt.is_none()
+            supervised.lifecycle.admitted()
+                && supervised.attempt.is_none()
+                && supervised.hang.is_none()
         })
     }
 
@@ -232,6 +237,8 @@ impl Recovery {
                     }),
                     attempts_made: u32::from(moved),
                     held: None,
+                    hang: None,
+                    errors_tolerated_until: Instant::ZERO,
                     isolated: None,
                     with_sibling: false,
                     is_draining: false,
@@ -414,6 +421,7 @@ impl Recovery {
     ) {
         let Some(supervised) = self.supervised.get_mut(&agent) else { return };
         let before = supervised.lifecycle.state();
+        supervised.hang = None;
         (supervised.degraded_by, supervised.prove_at, supervised.stop_at) = (None, None, None);
         let news = supervised
             .lifecycle

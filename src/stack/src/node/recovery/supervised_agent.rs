@@ -4,6 +4,7 @@ use std::mem::Discriminant;
 
 use hms_machine::{AgentId, Cause, Duration, Instant, Rung, ServiceId, StateSource};
 
+use super::hangs::Hang;
 use super::{Cx, Situation};
 use crate::node::deadlines::Earliest;
 use crate::supervisor::guard::Refusal;
@@ -30,6 +31,10 @@ pub(super) struct SupervisedAgent {
     pub(super) attempts_made: u32,
     /// When the next action is to be chosen, and for which cause.
     pub(super) held: Option<(Instant, Cause)>,
+    /// `None` unless it hangs and was not restarted at once.
+    pub(super) hang: Option<Hang>,
+    /// Until when errors lead to no recovery, because it has just been restarted for errors.
+    pub(super) errors_tolerated_until: Instant,
     /// Until when it is isolated.
     pub(super) isolated: Option<Instant>,
     /// Its process was stopped because its supervisor restarts it with a sibling.
@@ -76,12 +81,14 @@ impl SupervisedAgent {
         first.add(self.stop_at.map(|(at, _)| at));
         first.add(self.prove_due());
         first.add(self.ask_due());
+        first.add(self.hang.and_then(Hang::deadline));
         first.get()
     }
 
     /// Whether it may be sent calls.
     pub(super) fn is_ready(&self) -> bool {
         !self.is_draining
+            && self.hang.is_none()
             && !self.is_standby
             && !self.lacks_quorum
             && self.probes.as_ref().map_or(self.lifecycle.admitted(), |probes| probes.is_ready())

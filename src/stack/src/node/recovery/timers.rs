@@ -62,10 +62,18 @@ impl Recovery {
         }
         let proving = matches!(supervised.lifecycle.state(), State::Verifying { .. });
         let starting = matches!(supervised.lifecycle.state(), State::Starting { .. });
-        match supervised
-            .lifecycle
-            .advise(&situation.configuration.supervisor_of(supervised.service), cx.now)
-        {
+        let mut supervisor = situation.configuration.supervisor_of(supervised.service);
+        let is_probe_due = supervised.lifecycle.deadline().is_some_and(|due| due <= cx.now);
+        if is_probe_due && supervised.lifecycle.missed_probes() >= supervisor.probe_failures {
+            self.consider_replacement(agent, situation, cx);
+        }
+        outcomes.extend(self.on_hang_timeout(agent, cx.now));
+        if self.keeps_hung(agent) {
+            // It is probed until it responds or is replaced.
+            supervisor.probe_failures = u32::MAX;
+        }
+        let Some(supervised) = self.supervised.get_mut(&agent) else { return };
+        match supervised.lifecycle.advise(&supervisor, cx.now) {
             Advice::Nothing => {}
             Advice::Probe => cx.probe(agent, Probe::Liveness),
             Advice::Stop => {

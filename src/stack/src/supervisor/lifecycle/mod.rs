@@ -155,6 +155,15 @@ impl Lifecycle {
         self.backoff.attempts()
     }
 
+    /// Liveness probes in a row that a running agent has not responded to; 0 in other states.
+    pub(crate) fn missed_probes(&self) -> u32 {
+        if let State::Running(liveness) | State::Degraded(liveness) = self.state {
+            liveness.missed_probes
+        } else {
+            0
+        }
+    }
+
     /// Whether it takes part in the work.
     pub fn admitted(&self) -> bool {
         matches!(self.state, State::Running(_) | State::Degraded(_))

@@ -1,0 +1,70 @@
+//! Makes a replica with recent errors look busy to load balancing.
+//!
+//! Errors are quick, so a failing replica has few calls in progress and would attract the most
+//! (Google SRE book, ch. 20, "Load balancing in the datacenter"). Unlike an ejection, the penalty
+//! takes no capacity away: the replica gets calls when the others have several times as many.
+
+use hms_machine::{CallOutcome, Duration, Instant};
+
+/// Weight of the latest outcome in the share of errors.
+const WEIGHT: f32 = 0.25;
+/// A replica that always fails looks this many times busier.
+const PENALTY: f32 = 7.0;
+/// Without calls, the share fades to nothing in this time.
+const FADES: Duration = Duration::from_secs(5);
+/// A smaller share counts as none.
+const NEGLIGIBLE: f32 = 0.01;
+
+/// The smoothed share of errors among one caller's attempts at one replica.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct RecentErrors {
+    share: f32,
+    at: Instant,
+}
+
+impl RecentErrors {
+    /// An attempt has ended.
+    #[inline]
+    pub(crate) fn observe(&mut self, outcome: CallOutcome, now: Instant) {
+        let error = match outcome {
+            CallOutcome::Ok => 0.0,
+            CallOutcome::Error | CallOutcome::TimedOut => 1.0,
+            // These come from overload or from a process that is gone.
+            CallOutcome::Refused | CallOutcome::Reset => return,
+        };
+        let share = self.share_at(now);
+        *self = RecentErrors { share: share + WEIGHT * (error - share), at: now };
+    }
+
+    /// The calls in progress that balancing sees of a replica that has `outstanding`.
+    #[inline]
+    pub(crate) fn weigh(&self, outstanding: u32, now: Instant) -> u32 {
+        outstanding + ((outstanding + 1) as f32 * PENALTY * self.share_at(now)) as u32
+    }
+
+    #[inline]
+    fn share_at(&self, now: Instant) -> f32 {
+        if self.share < NEGLIGIBLE {
+            return 0.0;
+        }
+        let left = FADES.saturating_sub(now.saturating_since(self.at));
+        self.share * (left.as_secs_f64() / FADES.as_secs_f64()) as f32
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_penalty_is_bounded_and_ends_with_successes_or_with_time() {
+        let (mut errors, now) = (RecentErrors::default(), Instant::ZERO);
+        errors.observe(CallOutcome::Refused, now);
+        assert_eq!(errors.weigh(3, now), 3);
+        (0..100).for_each(|_| errors.observe(CallOutcome::Error, now));
+        assert!((30..=31).contains(&errors.weigh(3, now)));
+        assert_eq!(errors.weigh(3, now + FADES), 3);
+        (0..20).for_each(|_| errors.observe(CallOutcome::Ok, now));
+        assert_eq!(errors.weigh(300, now), 300);
+    }
+}

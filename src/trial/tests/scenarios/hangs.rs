@@ -1,0 +1,65 @@
+//! A hung replica that takes 20 s to start is replaced, waited for or restarted.
+
+use hms_machine::{AgentId, Duration, Instant};
+use hms_trial::{TraceKind, parse_stack};
+
+use crate::run;
+
+/// The processes of the hung replica that become ready: seconds after the hang began, and host.
+fn starts(stack: &str, hosts: u32, lasts: &str, other_faults: &str) -> Vec<(u64, u32)> {
+    let scenario = format!(
+        r#"version = 1
+        run = {{ duration = "90s", warmup = "25s" }}
+        cluster.nodes = {hosts}
+        service = [{{ name = "api", replicas = 2, nodes = [0, 1], startup = "20s" }}]
+        load = [{{ service = "api", arrivals = "20/s" }}]
+        fault = [
+            {{ kind = "hang", at = "30s", for = "{lasts}", target = {{ service = "api", replica = 0 }} }},
+            {other_faults}
+        ]"#
+    );
+    let began = Instant::ZERO + Duration::from_secs(30);
+    let trace = run(&scenario, parse_stack(stack).expect("valid settings"), 1).recorder.trace;
+    let ready = trace.iter().filter(|row| row.at > began).filter_map(|row| match row.kind {
+        TraceKind::AgentReady { agent: AgentId(0), node } => {
+            Some(((row.at - began).as_secs_f64() as u64, node.0))
+        }
+        _ => None,
+    });
+    ready.collect()
+}
+
+const STACKS: [&str; 2] = ["", "coordination = { enabled = true, voters = 3 }"];
+
+#[test]
+fn a_short_hang_costs_no_start() {
+    for stack in STACKS {
+        assert_eq!(starts(stack, 3, "5s", ""), []);
+    }
+    assert_eq!(starts("", 2, "5s", ""), []);
+    assert_eq!(starts("supervisor.replace_hung = false", 3, "5s", "").len(), 1);
+}
+
+#[test]
+fn a_lasting_hang_is_replaced_on_the_spare_host_and_the_replica_returns() {
+    for stack in STACKS {
+        let starts = starts(stack, 3, "60s", "");
+        assert!(matches!(starts[..], [(20..=22, 2), (_, 0)]), "{stack}: {starts:?}");
+    }
+}
+
+#[test]
+fn without_a_spare_host_it_is_restarted_after_half_a_start() {
+    let starts = starts("", 2, "60s", "");
+    assert!(matches!(starts[..], [(30..=32, 0)]), "{starts:?}");
+}
+
+#[test]
+fn it_is_restarted_in_place_if_the_host_of_its_replacement_fails() {
+    for (stack, hosts) in [(STACKS[0], "[2]"), (STACKS[1], "[2]"), (STACKS[0], "[1, 2]")] {
+        let crash =
+            format!(r#"{{ kind = "crash", at = "33s", for = "50s", target.nodes = {hosts} }}"#);
+        let starts = starts(stack, 3, "60s", &crash);
+        assert!(matches!(starts[..], [(23..=27, 0)]), "{stack}, {hosts}: {starts:?}");
+    }
+}
