@@ -323,7 +323,10 @@ impl Node {
             self.directory.leases().contains_key(&self.directory.agents[agent.index()].service);
         if self.is_stateful(agent) || has_primary || !self.recovery.serves(agent) {
             Duration::ZERO
-        } else if self.is_return(agent, self.id) && self.peers.is_member(self.id) {
+        } else if placement.cancel
+            && self.is_return(agent, self.id)
+            && self.peers.is_member(self.id)
+        {
             // It is about to be moved back here, which then needs no start.
             placement.settle * 2
         } else {

@@ -490,19 +490,21 @@ mod tests {
     }
 
     #[test]
-    fn a_standing_queue_is_not_cut_while_fewer_calls_arrive_than_leave() {
-        let verdict = |arrivals: u32| {
+    fn a_standing_queue_is_cut_only_after_three_timeouts_and_not_while_it_drains() {
+        let verdict = |arrivals: u32, lasted: u64| {
             let mut shedder = server(SheddingConfiguration::default());
-            for from in (0..2_000).step_by(200) {
+            for from in (0..lasted).step_by(200) {
                 for _ in 1..arrivals {
                     shedder.admit(call(0, from + 1_000), waiting(21), at(from));
                 }
                 shedder.came_too_late();
                 interval(&mut shedder, from, 110);
             }
-            shedder.admit(call(0, 3_000), waiting(21), at(2_000))
+            shedder.admit(call(0, lasted + 1_000), waiting(21), at(lasted))
         };
-        assert_eq!([19, 21].map(verdict), [Admission::Admit, Admission::Shed(Shed::Delay)]);
+        assert_eq!(verdict(21, 4_000), Admission::Shed(Shed::Delay));
+        assert_eq!(verdict(19, 4_000), Admission::Admit);
+        assert_eq!(verdict(21, 2_000), Admission::Admit);
     }
 
     #[test]

@@ -152,6 +152,14 @@ fn trials(wants: &dyn Fn(&str) -> bool) {
     }
 }
 
+/// Runs a trial and nothing else for some seconds, for `parts.py` to sample.
+fn repeat(text: &str) {
+    let (trial, mut seconds) = (trial(text, &Configuration::default()), 0.0);
+    while seconds < 8.0 {
+        seconds += run(&trial).0;
+    }
+}
+
 fn large_cluster(mode: HealthMode) {
     let mut stack = Configuration::default();
     stack.health.mode = mode;
@@ -190,6 +198,9 @@ fn main() {
         }
     }
     let wants = |part: &str| wanted.is_empty() || wanted.iter().any(|wanted| wanted == part);
+    if wanted.first().is_some_and(|first| first == "profile") {
+        return TRIALS.iter().filter(|(name, _)| wants(name)).for_each(|(_, text)| repeat(text));
+    }
     println!("{:<32} {:>12} {:>10} {:>22} {:>5}", "", "CPU µs", "× floor", "range", "goal");
     report("a request in the floor", "", || {
         let (seconds, latency) = timed(|| floor::run(FLOOR_REQUESTS));

@@ -186,6 +186,18 @@ fn a_host_back_from_a_pause_works_on_until_its_agents_are_relieved_and_else_stop
 }
 
 #[test]
+fn a_host_back_after_its_agents_were_replaced_keeps_their_processes_for_their_return() {
+    let stops_any = |cancel: bool| {
+        let pause = "kind = \"pause\"\nfor = \"8s\"\ntarget = { node = 1 }";
+        let outcome = run(pause, without(|stack| stack.placement.cancel = cancel));
+        outcome.recorder.trace.iter().any(|row| {
+            matches!(row.kind, TraceKind::AgentDown { node: hms_machine::NodeId(1), .. })
+        })
+    };
+    assert_eq!([true, false].map(stops_any), [false, true]);
+}
+
+#[test]
 fn a_paused_host_is_left_out_within_five_seconds_and_not_with_health_off() {
     let pause = "kind = \"pause\"\nfor = \"50s\"\ntarget = { node = 0 }";
     assert!(recovery(&run(pause, with_plain_callers())) < 5.0);
