@@ -39,6 +39,7 @@ fn judge_quickly(all: &mut Configuration) {
 pub(crate) fn breakers_alone() -> Configuration {
     with(|all| {
         judge_quickly(all);
+        all.balancing.avoid_errors = false;
         all.outlier.enabled = false;
         all.checks.enabled = false;
         all.retry.enabled = false;
@@ -98,6 +99,8 @@ fn replicas_that_pass_on_errors_of_others_stay_in_use_and_do_not_without_the_ori
         let mut cluster = Cluster::new(with(|all| {
             judge_quickly(all);
             all.origin.enabled = origin;
+            // Otherwise errors that all replicas have lead to no ejection either way.
+            all.outlier.keep_one = false;
             all.retry.enabled = false;
             all.fallback.enabled = false;
         }));
