@@ -326,8 +326,10 @@ impl Node {
         } else if placement.cancel
             && self.is_return(agent, self.id)
             && self.peers.is_member(self.id)
+            && !self.has_seen_rollout()
         {
-            // It is about to be moved back here, which then needs no start.
+            // It is about to be moved back here, which then needs no start. Rollouts restart no
+            // leaving process, so after one this may be of an outdated release.
             placement.settle * 2
         } else {
             // Callers learn of the replacement from a heartbeat.

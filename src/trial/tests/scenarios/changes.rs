@@ -362,3 +362,12 @@ fn the_optimizer_lowers_losses_in_bounded_steps_and_its_advice_changes_nothing()
         "{shares:?}"
     );
 }
+
+/// A host boots with a bad release while it is cut off, and its replica has been moved meanwhile.
+#[test]
+fn a_process_that_was_leaving_during_a_rollback_does_not_keep_the_bad_release() {
+    let scenario = crate::scenario_file("rollouts/random-pushes");
+    let outcome = crate::run(&scenario, crate::committed::committed("full"), 6090);
+    let (restored, all) = outcome.findings.changes.expect("rollouts are on").rollbacks();
+    assert!(all > 0 && restored == all, "{restored} of {all}");
+}

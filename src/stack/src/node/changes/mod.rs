@@ -196,6 +196,11 @@ impl Node {
         }
     }
 
+    /// Whether this node knows of any committed change.
+    pub(super) fn has_seen_rollout(&self) -> bool {
+        self.changes.as_ref().is_some_and(|changes| changes.store.latest.is_some())
+    }
+
     /// Does what is due.
     pub(super) fn on_changes_timeout(&mut self, cx: &mut Cx<'_>) {
         let Some(changes) = &mut self.changes else { return };
