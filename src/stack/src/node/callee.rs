@@ -5,6 +5,7 @@ use std::ops::{Index, IndexMut};
 
 use hms_machine::{AgentId, CallOutcome, Draw, Duration, Instant, NodeId, Reason, ServiceId};
 
+use super::failed_links::Reach;
 use crate::balancing::{ActiveChecks, Connections, Outliers, Pass, PassiveChecks};
 use crate::breaker::{self, BreakerConfiguration, BreakerKey, Chain, Origins};
 use crate::configuration::Configuration;
@@ -22,6 +23,8 @@ pub(super) struct Callee {
     limiter: Limiter,
     pub(super) budget: RetryBudget,
     pub(super) pressure: Pressure,
+    /// That of the preferred replicas, at the latest choice among them.
+    pub(super) best_reach: Reach,
     pub(super) errors: SharedErrors,
     /// Whether its replicas turn away what they cannot serve in time.
     pub(super) sheds: bool,
@@ -189,6 +192,7 @@ impl Callee {
             limiter: Limiter::new(configuration.concurrency),
             budget: RetryBudget::new(configuration.retry_budget),
             pressure: Pressure::default(),
+            best_reach: Reach::Steady,
             errors: SharedErrors::default(),
             sheds: false,
             hedger: Hedger::new(configuration.hedge),

@@ -337,9 +337,10 @@ impl Node {
         }
         if leads && !(changes.is_empty() && entries.is_empty()) {
             let (before, is_order) = (self.assignments.digest(), !began && !changes.is_empty());
+            let agents: Vec<_> = changes.iter().map(|change| change.agent).collect();
             self.merge(&Moves::of(changes).with(entries), cx);
             if before != self.assignments.digest() {
-                if is_order { self.announce(cx) } else { self.spread(cx) }
+                if is_order { self.announce(&agents, cx) } else { self.spread(cx) }
             }
         }
     }

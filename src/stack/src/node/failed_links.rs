@@ -2,7 +2,8 @@
 //!
 //! - **Probation.** Links that have just failed often fail again. If callers returned at once, each
 //!   new failure would cost the calls that are made until it is detected. So the agents of a host
-//!   whose heartbeats were lost are avoided for `links.probation`.
+//!   whose heartbeats were lost are avoided for `links.probation`. That host is told, since its own
+//!   calls need both directions too.
 //! - **Cut-off agents.** Callers outside a partition, such as ingress nodes, miss no heartbeat. So
 //!   each host tells them which of its agents depend on hosts that it suspects or has on probation.
 //!
@@ -17,17 +18,49 @@ use super::{Node, state};
 use crate::Configuration;
 use crate::collections::VecMap;
 
-/// Heartbeats in a row that must be lost for a probation. Two are often lost by chance on a lossy
-/// network, where all hosts are equally bad.
-const LOST_LEAST: u64 = 3;
+/// Heartbeats that must be lost for a probation: in a row, or of the last [`LOSS_WINDOW`] while
+/// two thirds of the hosts have lost none.
+const LOST_LEAST: usize = 3;
+const LOSS_WINDOW: u64 = 30;
+
+/// The state of the links that a call to an agent needs, from best to worst.
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    Default,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    serde::Serialize,
+    serde::Deserialize,
+)]
+pub(crate) enum Reach {
+    #[default]
+    Steady,
+    /// It may well work, but needs a host on probation, or a degraded one for its state quorum.
+    Unsteady,
+    /// It reaches no replica of a service that most of its requests need.
+    CutOff,
+}
+
+/// The recently lost heartbeats of a host.
+#[derive(Clone, Copy, Debug, Default)]
+struct Losses {
+    /// Until when each of the latest ones counts, oldest first.
+    counted_until: [Instant; LOST_LEAST],
+    told_until: Instant,
+}
 
 /// The agents that callers avoid because of failed links.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FailedLinks {
     /// The hosts on probation, and until when.
     probations: VecMap<NodeId, Instant>,
+    losses: VecMap<NodeId, Losses>,
     /// By host, this one included; no list is empty.
-    cut_off: VecMap<NodeId, Vec<AgentId>>,
+    cut_off: VecMap<NodeId, Vec<(AgentId, Reach)>>,
 }
 
 impl FailedLinks {
@@ -36,18 +69,63 @@ impl FailedLinks {
         self.probations.len() + self.cut_off.len() > 0
     }
 
+    /// The worst links that a call to an agent needs, to its host or from there on.
     #[inline]
-    pub(crate) fn avoids(&self, agent: AgentId, host: NodeId) -> bool {
-        self.avoids_any()
-            && (self.probations.contains_key(&host) || self.cut_off_at(host).contains(&agent))
+    pub(crate) fn reach(&self, agent: AgentId, host: NodeId) -> Reach {
+        if !self.avoids_any() {
+            return Reach::Steady;
+        }
+        match self.cut_off_at(host).iter().find(|(reported, _)| *reported == agent) {
+            Some((_, reach)) => *reach,
+            None if self.probations.contains_key(&host) => Reach::Unsteady,
+            None => Reach::Steady,
+        }
     }
 
-    pub(super) fn cut_off_at(&self, host: NodeId) -> &[AgentId] {
+    /// Whether lost heartbeats have just put a host on probation, which it is to be told.
+    #[inline]
+    pub(super) fn is_lossy(&self, host: NodeId, now: Instant) -> bool {
+        self.probations.len() > 0
+            && self.losses.get(&host).is_some_and(|losses| losses.told_until > now)
+    }
+
+    /// Counts `lost` heartbeats in a row of one of so many `hosts`, and returns whether they call
+    /// for a probation. `period` is that of the heartbeats.
+    #[cold]
+    fn count_losses(
+        &mut self,
+        (host, hosts): (NodeId, usize),
+        lost: u64,
+        period: Duration,
+        now: Instant,
+    ) -> bool {
+        let after = |periods| now.saturating_add(period.saturating_mul(periods));
+        self.losses.retain(|_, losses| losses.counted_until[LOST_LEAST - 1] > now);
+        let affected = self.losses.len() + usize::from(!self.losses.contains_key(&host));
+        let Losses { counted_until, told_until } = self.losses.get_or_default(host);
+        for _ in 0..lost.min(LOST_LEAST as u64) {
+            counted_until[0] = after(LOSS_WINDOW);
+            counted_until.rotate_left(1);
+        }
+        // On a network that is lossy everywhere, avoiding some hosts would only overload the others.
+        let stands_out = counted_until[0] > now && 3 * affected <= hosts;
+        let is_lossy = lost >= LOST_LEAST as u64 || stands_out;
+        if is_lossy {
+            *told_until = after(LOST_LEAST as u64);
+        }
+        is_lossy
+    }
+
+    pub(super) fn cut_off_at(&self, host: NodeId) -> &[(AgentId, Reach)] {
         self.cut_off.get(&host).map_or(&[], Vec::as_slice)
     }
 
     /// Returns the agents that were cut off there before.
-    pub(super) fn set_cut_off(&mut self, host: NodeId, agents: Vec<AgentId>) -> Vec<AgentId> {
+    pub(super) fn set_cut_off(
+        &mut self,
+        host: NodeId,
+        agents: Vec<(AgentId, Reach)>,
+    ) -> Vec<(AgentId, Reach)> {
         let before = match agents.is_empty() {
             true => self.cut_off.remove(&host),
             false => self.cut_off.insert(host, agents),
@@ -57,36 +135,42 @@ impl FailedLinks {
 }
 
 impl ClusterView<'_> {
-    /// The standing of an agent for callers: at best degraded while it is avoided for failed links.
+    /// The standing of an agent on the host at which it is called, and its reach.
     #[inline]
-    pub(super) fn standing_for_calls(self, agent: AgentId) -> Standing {
-        let (standing, links) = (self.peers.standing(agent), &self.peers.failed_links);
-        let old_host = self.peers.old_host(agent);
-        let standing = old_host.map_or(standing, |host| self.peers.well(host));
-        let host = || old_host.unwrap_or_else(|| self.assignments.node_of(agent));
-        let is_avoided = links.avoids_any() && links.avoids(agent, host());
-        if is_avoided { standing.max(Standing::Degraded) } else { standing }
+    pub(super) fn standing_for_calls(self, agent: AgentId) -> (Standing, Reach) {
+        let links = &self.peers.failed_links;
+        match self.peers.old_host(agent) {
+            Some(host) => (self.peers.well(host), links.reach(agent, host)),
+            None => {
+                (self.peers.standing(agent), links.reach(agent, self.assignments.node_of(agent)))
+            }
+        }
     }
 
-    /// Whether a service has an agent that takes calls and is not avoided for failed links.
-    fn reaches(self, service: ServiceId) -> bool {
-        self.directory.services[service.index()].agents.iter().any(|agent| {
-            self.peers.standing(*agent) != Standing::Out
-                && !self.peers.failed_links.avoids(*agent, self.assignments.node_of(*agent))
-        })
+    /// The best reach among the agents of a service that take calls.
+    fn reach_of_service(self, service: ServiceId) -> Reach {
+        let agents = self.directory.services[service.index()].agents.iter();
+        let up = agents
+            .map(|agent| self.standing_for_calls(*agent))
+            .filter(|(standing, _)| *standing != Standing::Out);
+        up.map(|(_, reach)| reach).min().unwrap_or(Reach::CutOff)
     }
 
-    /// Whether a local agent needs failed links to acknowledge a write, or for a required call.
-    fn is_cut_off(self, agent: AgentId) -> bool {
+    /// How well a local agent reaches the hosts that acknowledge its writes, and its required callees.
+    fn reach_of_local(self, agent: AgentId) -> Reach {
         let ClusterView { configuration, directory, peers, assignments } = self;
         let (service, probations) =
             (directory.agents[agent.index()].service, &peers.failed_links.probations);
-        let is_steady = |host| !peers.suspects(host) && !probations.contains_key(&host);
-        // Without a probation, an agent that lacks its quorum is not ready anyway.
-        let lacks_quorum = probations.len() > 0
-            && directory.services[service.index()].stateful
+        let is_up = |host| !peers.suspects(host);
+        let is_steady =
+            |host| is_up(host) && !peers.degraded(host) && !probations.contains_key(&host);
+        // Where too few are up, `state.ready_needs_quorum` decides.
+        let lacks_quorum = directory.services[service.index()].stateful
+            && state::is_within_reach(agent, configuration, assignments, is_up)
             && !state::is_within_reach(agent, configuration, assignments, is_steady);
-        lacks_quorum || directory.callees(service).iter().any(|callee| !self.reaches(*callee))
+        let callees =
+            directory.callees(service).iter().map(|callee| self.reach_of_service(*callee));
+        callees.fold(if lacks_quorum { Reach::Unsteady } else { Reach::Steady }, Reach::max)
     }
 }
 
@@ -94,7 +178,15 @@ impl Node {
     /// Takes a heartbeat, before which `lost` others were lost.
     #[inline]
     pub(super) fn note_links(&mut self, host: NodeId, beat: &Beat, lost: u64, now: Instant) {
-        if lost >= LOST_LEAST && self.avoids_failed_links() {
+        let period = self.configuration.health.heartbeat;
+        let is_lossy = lost > 0
+            && self.peers.failed_links.count_losses(
+                (host, self.watch.hosts_heard()),
+                lost,
+                period,
+                now,
+            );
+        if (is_lossy || beat.has_lossy_link) && self.avoids_failed_links() {
             let until = now.saturating_add(self.configuration.links.probation);
             self.peers.failed_links.probations.insert(host, until);
         }
@@ -117,7 +209,11 @@ impl Node {
         let Node { recovery, configuration, directory, peers, assignments, .. } = &*self;
         let view = ClusterView { configuration, directory, peers, assignments };
         if has_failed_links || peers.failed_links.avoids_any() {
-            let agents = recovery.ready().filter(|one| has_failed_links && view.is_cut_off(*one));
+            let agents = recovery
+                .ready()
+                .filter(|_| has_failed_links)
+                .map(|agent| (agent, view.reach_of_local(agent)))
+                .filter(|(_, reach)| *reach != Reach::Steady);
             self.report_cut_off(self.id, agents.collect());
         }
     }
@@ -128,9 +224,9 @@ impl Node {
     }
 
     #[cold]
-    fn report_cut_off(&mut self, host: NodeId, agents: Vec<AgentId>) {
+    fn report_cut_off(&mut self, host: NodeId, agents: Vec<(AgentId, Reach)>) {
         let before = self.peers.failed_links.set_cut_off(host, agents);
-        self.return_to(&before, host);
+        self.return_to(&Vec::from_iter(before.into_iter().map(|(agent, _)| agent)), host);
     }
 
     fn end_probations(&mut self, now: Instant) {
@@ -148,7 +244,10 @@ impl Node {
     /// Forgets the calls to those of these agents that are no longer avoided. Their last calls are
     /// from the time of the failure, and would get them ejected now.
     fn return_to(&mut self, agents: &[AgentId], host: NodeId) {
-        for agent in agents.iter().filter(|agent| !self.peers.failed_links.avoids(**agent, host)) {
+        for agent in agents
+            .iter()
+            .filter(|agent| self.peers.failed_links.reach(**agent, host) == Reach::Steady)
+        {
             self.calls.forget_samples(*agent, &self.directory);
         }
     }

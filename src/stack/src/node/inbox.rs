@@ -64,7 +64,12 @@ impl Node {
             StackMessage::Ask => {
                 cx.charge(Component::Supervisor);
                 self.handle_moves_request(from, cx);
+                let times = self.cluster.start_times.measured();
+                if !times.is_empty() {
+                    cx.send(from, StackMessage::StartTimes(times.into()));
+                }
             }
+            StackMessage::StartTimes(times) => self.cluster.start_times.adopt(&times),
             StackMessage::Raft(message) => self.handle_raft_message(*message, cx),
             StackMessage::LeaseRequest(request) => self.handle_lease_request(request, cx),
             StackMessage::LeaseReply(reply) => self.handle_lease_reply(&reply, cx),
@@ -103,9 +108,9 @@ impl Node {
                 self.merge(&moves, cx);
                 self.handle_moves_reply(known, true, cx);
             }
-            StackMessage::Order { moves, sent } => {
+            StackMessage::Order { moves, agents, sent } => {
                 cx.charge(Component::Supervisor);
-                if !self.keep_what_works(from, &moves, sent, cx) {
+                if !self.keep_what_works(from, (&moves, &agents), sent, cx) {
                     self.merge(&moves, cx);
                 }
             }

@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hms_machine::change::ChangeId;
-use hms_machine::{AgentId, Bytes, Component, Instant, Message, NodeId};
+use hms_machine::{AgentId, Bytes, Component, Duration, Instant, Message, NodeId, ServiceId};
 use hms_raft::store;
 
 use super::assignments::Moves;
+use super::failed_links::Reach;
 use crate::coordination::{self, Command};
 use crate::health::swim::SwimMessage;
 use crate::metrics::Report;
@@ -36,11 +37,15 @@ pub enum StackMessage {
     Order {
         /// What has been moved, the newest moves among it.
         moves: Arc<Moves>,
+        /// The agents of the newest moves; on the wire, one bit of each move.
+        agents: Arc<Vec<AgentId>>,
         /// Reading of the sender's wall clock.
         sent: Instant,
     },
     /// "What has been moved?" A node that boots asks before it starts its agents.
     Ask,
+    /// To a node that has asked: how long services take to start.
+    StartTimes(Arc<Vec<(ServiceId, Duration)>>),
     /// The response.
     Answer {
         /// What has been moved.
@@ -174,20 +179,22 @@ pub struct Beat {
     /// The sender's agents that take calls.
     pub ready: Vec<AgentId>,
     /// Those of them that depend on links that have failed.
-    pub cut_off: Vec<AgentId>,
+    pub(crate) cut_off: Vec<(AgentId, Reach)>,
     /// Whether the sender reports itself as degraded.
     pub degraded: bool,
     /// Digest of the moves that the sender knows of.
     pub moves: u32,
     /// Whether the sender misses the heartbeats of the receiver.
     pub misses_receiver: bool,
+    /// Whether it has just lost several of them.
+    pub has_lossy_link: bool,
     /// Whether the sender has skipped the heartbeats before this one, as it does in a pause.
     pub follows_pause: bool,
 }
 
 impl Beat {
-    /// Kind, incarnation, sequence, clock, digest, flags, count; four bytes for each agent, with a
-    /// bit for whether it is cut off.
+    /// Kind, incarnation, sequence, clock, digest, flags, count; four bytes for each agent, with two
+    /// bits for its reach.
     #[inline]
     fn bytes(&self) -> u64 {
         1 + 8 + 8 + 8 + 4 + 1 + 2 + 4 * self.ready.len() as u64
@@ -209,6 +216,7 @@ impl StackMessage {
                 StackMessage::Moves(moves) => Bytes(1 + 2) + moves.bytes(),
                 StackMessage::Order { moves, .. } => Bytes(1 + 2 + 8) + moves.bytes(),
                 StackMessage::Ask | StackMessage::Ping | StackMessage::Pong => Bytes(1),
+                StackMessage::StartTimes(times) => Bytes(1 + 2 + 12 * times.len() as u64),
                 StackMessage::Answer { moves, .. } | StackMessage::Agreed { moves, .. } => {
                     Bytes(1 + 2 + 8) + moves.bytes()
                 }
@@ -274,6 +282,7 @@ impl Message for StackMessage {
             StackMessage::Moves(_)
             | StackMessage::Order { .. }
             | StackMessage::Ask
+            | StackMessage::StartTimes(_)
             | StackMessage::RequestVote { .. }
             | StackMessage::Vote { .. }
             | StackMessage::Answer { .. }

@@ -591,8 +591,9 @@ impl Node {
             return;
         }
         debug_assert!(!before.moves().covers(self.assignments.moves()));
-        self.announce(cx);
-        self.carry_out_moves(moved.into_iter().map(|order| order.agent).collect(), &before, cx);
+        let agents: Vec<_> = moved.into_iter().map(|order| order.agent).collect();
+        self.announce(&agents, cx);
+        self.carry_out_moves(agents, &before, cx);
     }
 
     /// Passes an event of a local process to the components, and carries out the recovery that
@@ -615,8 +616,7 @@ impl Node {
         };
         match event {
             AgentEvent::Exited(_) => {
-                // An agent that was to be handed over is not started again here.
-                self.stop_leaving_agent(agent, cx);
+                self.on_leaving_agent_exit(agent, cx);
                 self.states.ended(agent);
                 // Observations of the process that has ended say nothing about the next one.
                 self.health_checks.forget(agent);

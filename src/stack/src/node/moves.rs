@@ -3,10 +3,9 @@
 //!
 //! An agent that works here, but was moved while its node was paused or cut off, is *leaving*: it
 //! keeps working until its replacement on the new node is ready. Its node asks the new one
-//! repeatedly, until that one reports that the replacement is ready, until the move is taken back,
-//! or for `placement.give_up`: a new node that cannot be reached cannot respond, and other nodes
-//! may reach it. A stateless agent then lingers until callers have left it. A hung agent whose node
-//! has asked for the move is leaving too; any other that does not work is stopped at once.
+//! repeatedly, until that one reports that the replacement is ready or the move is taken back. A
+//! stateless agent then lingers until callers have left it. A hung agent whose node has asked for
+//! the move is leaving too; any other that does not work is stopped at once.
 //!
 //! For a while, two processes of the agent run. The older process of a stateful agent acknowledges
 //! nothing more once its replacement has asked the state replicas for the state (see
@@ -47,7 +46,7 @@ pub(super) struct Leaving {
 struct Wait {
     /// When the new node is asked next.
     ask_at: Instant,
-    /// When waiting ends.
+    /// From then on, the agent is stopped if it does not work.
     until: Instant,
     /// When the replacement was first reported as ready.
     relieved_at: Option<Instant>,
@@ -71,15 +70,16 @@ impl Node {
 
     /// Takes back an order that moves working agents away because the leader wrongly took this node
     /// for failed. This must happen before their replacements have started, so an order that
-    /// arrives late is obeyed. An order that is repeated is obeyed as well: agents on a node that
-    /// the others cannot hear are of no use, however well they work.
+    /// arrives late is obeyed, and so are all moves but those of the `ordered` agents. An order that
+    /// is repeated is obeyed as well: agents on a node that the others cannot hear are of no use,
+    /// however well they work.
     ///
     /// Where voters agree on moves, they have to agree on this one, too: the leader is asked for
     /// it, and the order waits. True if it does.
     pub(super) fn keep_what_works(
         &mut self,
         from: NodeId,
-        moves: &Moves,
+        (moves, ordered): (&Moves, &[AgentId]),
         sent: Instant,
         cx: &mut Cx<'_>,
     ) -> bool {
@@ -95,7 +95,8 @@ impl Node {
             .filter(|agent| merged.node_of(*agent) != self.id && self.recovery.serves(*agent));
         let gone: Vec<_> = gone
             .filter(|agent| {
-                self.assignments.node_of(*agent) == self.id
+                ordered.contains(agent)
+                    && self.assignments.node_of(*agent) == self.id
                     && !self.is_return(*agent, merged.node_of(*agent))
             })
             .collect();
@@ -152,7 +153,7 @@ impl Node {
         }
         let before = std::mem::replace(&mut self.assignments, assignments);
         let changed: Vec<_> = before.differences(&self.assignments);
-        self.announce(cx);
+        self.announce(&agents, cx);
         agents.into_iter().for_each(|agent| self.replicate(agent, cx));
         self.carry_out_moves(changed, &before, cx);
         true
@@ -164,13 +165,15 @@ impl Node {
         self.configuration.placement.move_back && self.directory.agents[agent.index()].node == to
     }
 
-    /// Sends the known moves to all nodes.
-    pub(super) fn announce(&self, cx: &mut Cx<'_>) {
+    /// Sends the known moves to all nodes, of which those of these agents are new.
+    pub(super) fn announce(&self, agents: &[AgentId], cx: &mut Cx<'_>) {
+        let agents = Arc::new(agents.to_vec());
         let moves = self.assignments.moves();
         let others =
             (0..self.directory.nodes.len()).map(NodeId::from_index).filter(|node| *node != self.id);
         others.for_each(|node| {
-            cx.send(node, StackMessage::Order { moves: Arc::clone(moves), sent: cx.wall })
+            let (moves, agents) = (Arc::clone(moves), Arc::clone(&agents));
+            cx.send(node, StackMessage::Order { moves, agents, sent: cx.wall })
         });
     }
 
@@ -282,21 +285,18 @@ impl Node {
             cx.send(host, StackMessage::Relieve { agent: *agent });
             if wait.is_for_hang && self.peers.suspects(host) {
                 self.leaving.kept_at.remove(agent);
+                // Its restart must not wait for the move back, for which there may be no quorum.
+                self.recovery.note_move(*agent, false);
                 stranded.push(*agent);
             }
         }
         if !stranded.is_empty() {
             self.reclaim(stranded, self.assignments.clone(), self.cluster.leader(now), cx);
         }
-        // While the new node can be reached and the replacement is not ready, the only working
-        // process must not be stopped.
-        let lost =
-            |agent| self.peers.suspects(self.assignments.node_of(agent)) || !self.may_serve(agent);
-        let late = self
-            .leaving
-            .waits
-            .iter()
-            .filter(|(agent, wait)| wait.until <= now && !wait.is_for_hang && lost(**agent));
+        // A process that works is kept even if the new node is silent: it may be the only one.
+        let late = self.leaving.waits.iter().filter(|(agent, wait)| {
+            wait.until <= now && !wait.is_for_hang && !self.may_serve(**agent)
+        });
         late.map(|(agent, _)| *agent)
             .collect::<Vec<_>>()
             .into_iter()
@@ -334,6 +334,15 @@ impl Node {
         } else {
             // Callers learn of the replacement from a heartbeat.
             health.heartbeat.mul_f64(1.5).min(placement.settle)
+        }
+    }
+
+    /// An agent that was to be handed over is not started again here, unless it hung and the host
+    /// of its replacement has failed.
+    pub(super) fn on_leaving_agent_exit(&mut self, agent: AgentId, cx: &mut Cx<'_>) {
+        let has_hung = self.leaving.waits.get(&agent).is_some_and(|wait| wait.is_for_hang);
+        if !(has_hung && self.peers.suspects(self.assignments.node_of(agent))) {
+            self.stop_leaving_agent(agent, cx);
         }
     }
 

@@ -1,7 +1,8 @@
 //! How long the services take to start, which is what a restart or a move costs.
 //!
 //! A node measures it when the cluster starts: the time until the first replica of a service is
-//! ready. A node that boots into a running cluster sees no start, and takes the cost for zero.
+//! ready. A node that boots into a running cluster sees no start, and is told the times by the
+//! nodes that it asks for the moves.
 
 use hms_machine::{Directory, Duration, Instant, ServiceId};
 
@@ -16,7 +17,7 @@ pub(crate) struct StartTimes {
     booted: Instant,
     /// By service.
     times: Vec<Duration>,
-    /// The services that may still be starting.
+    /// The services that may still be starting, in order.
     pending: Vec<ServiceId>,
 }
 
@@ -39,6 +40,25 @@ impl StartTimes {
             }
             (is_starting && elapsed < longest) || elapsed < HEARD_WITHIN
         });
+    }
+
+    /// The times that are final and above zero.
+    pub(super) fn measured(&self) -> Vec<(ServiceId, Duration)> {
+        let all = (0..).map(ServiceId::from_index).zip(self.times.iter().copied());
+        all.filter(|(service, time)| {
+            !time.is_zero() && self.pending.binary_search(service).is_err()
+        })
+        .collect()
+    }
+
+    /// Takes the times that another node has measured.
+    pub(super) fn adopt(&mut self, measured: &[(ServiceId, Duration)]) {
+        for (service, time) in measured {
+            if let Ok(position) = self.pending.binary_search(service) {
+                self.pending.remove(position);
+                self.times[service.index()] = *time;
+            }
+        }
     }
 
     pub(crate) fn of(&self, service: ServiceId) -> Duration {

@@ -247,6 +247,12 @@ impl Watch {
         matches!(self, Watch::Ring { ring, heartbeats: Some(_), .. } if ring.monitors + 1 == ring.nodes)
     }
 
+    /// Number of hosts that send heartbeats to this node, and itself if it is one.
+    pub(crate) fn hosts_heard(&self) -> usize {
+        let Watch::Ring { ring, .. } = self else { return 0 };
+        ring.watched() as usize + usize::from(!ring.is_ingress())
+    }
+
     /// Number of heartbeats that the network has lost right before this new one. A pause or a reboot
     /// of the sender loses none.
     #[inline]
@@ -414,15 +420,17 @@ impl Watch {
                         degraded,
                         moves,
                         misses_receiver: false,
+                        has_lossy_link: false,
                         cut_off: peers.failed_links.cut_off_at(NodeId(ring.id)).to_vec(),
                         follows_pause,
                     });
                     let tells = links.is_some() && detector.suspects_any();
                     for monitor in ring.monitors() {
-                        let is_missed =
+                        let has_lossy_link = peers.failed_links.is_lossy(monitor, cx.now);
+                        let misses_receiver =
                             tells && ring.position(monitor).is_some_and(|at| detector.suspects(at));
-                        let beat = if is_missed {
-                            Arc::new(Beat { misses_receiver: true, ..Beat::clone(&beat) })
+                        let beat = if misses_receiver || has_lossy_link {
+                            Arc::new(Beat { misses_receiver, has_lossy_link, ..Beat::clone(&beat) })
                         } else {
                             Arc::clone(&beat)
                         };

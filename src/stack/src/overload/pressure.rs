@@ -15,6 +15,8 @@ const MEMORY: u64 = 32;
 const LATENCY_MEMORY: (u64, u64) = (8, 256);
 /// A replica without a queue rarely has more calls than this beyond its usual ones.
 const OUTSTANDING_BY_CHANCE: f64 = 3.0;
+/// So many slow attempts of the last sixteen show a queue. Lost messages delay fewer, but by more.
+const SLOW_LEAST: u32 = 12;
 
 /// The signs of overload at one callee.
 #[derive(Clone, Copy, Debug, Default)]
@@ -32,6 +34,8 @@ pub(crate) struct Pressure {
     usual_latency: Duration,
     /// Number of successes in the usual latency, up to its memory.
     usual_samples: u64,
+    /// One bit for each of the latest attempts: it timed out, or took twice as long as usual.
+    slow: u16,
 }
 
 impl Pressure {
@@ -49,7 +53,10 @@ impl Pressure {
             CallOutcome::Refused if end.origin == Origin::Overload => {
                 self.refusals = Some((self.refuses_since(now).unwrap_or(now), now))
             }
-            CallOutcome::TimedOut => self.timed_out_at = Some(now),
+            CallOutcome::TimedOut => {
+                self.timed_out_at = Some(now);
+                self.slow = self.slow << 1 | 1;
+            }
             CallOutcome::Refused | CallOutcome::Error | CallOutcome::Reset => {}
         }
     }
@@ -59,6 +66,8 @@ impl Pressure {
     pub(crate) fn observe_latency(&mut self, latency: Duration, is_usual: bool) {
         let smoothed = |mean: Duration, memory| mean - mean / memory + latency / memory;
         self.recent_latency = smoothed(self.recent_latency, LATENCY_MEMORY.0);
+        let is_slow = self.usual_samples > 0 && latency > self.usual_latency.saturating_mul(2);
+        self.slow = self.slow << 1 | u16::from(is_slow);
         if is_usual && self.usual_samples == LATENCY_MEMORY.1 {
             self.usual_latency = smoothed(self.usual_latency, LATENCY_MEMORY.1);
         } else if is_usual {
@@ -67,15 +76,27 @@ impl Pressure {
         }
     }
 
-    /// Whether queues grow at the replicas that get calls: successes take twice as long as usual, or
-    /// the least busy one has far more `outstanding` calls than each of all `replicas` usually has.
+    /// Whether queues may grow at the replicas that get calls: successes take twice as long as usual,
+    /// or the least busy one has far more `outstanding` calls than each of all `replicas` usually has.
     pub(crate) fn has_queues(&self, outstanding: u32, replicas: usize) -> bool {
+        self.is_crowded(outstanding, replicas)
+            || (self.usual_samples > 0
+                && self.recent_latency > self.usual_latency.saturating_mul(2))
+    }
+
+    /// The same beyond doubt: the `used` replicas turn calls away, or many attempts are slow, or
+    /// their larger share of the load does not explain the `outstanding` calls.
+    pub(crate) fn is_overloaded(&self, outstanding: u32, used: usize, now: Instant) -> bool {
+        self.refuses_since(now).is_some()
+            || self.slow.count_ones() >= SLOW_LEAST
+            || self.is_crowded(outstanding / 2, used)
+    }
+
+    fn is_crowded(&self, outstanding: u32, replicas: usize) -> bool {
         let (count, span) = self.usual;
         let rate = count as f64 / span.as_secs_f64().max(1e-9);
         let usual_outstanding = rate * self.usual_latency.as_secs_f64() / replicas as f64;
         f64::from(outstanding) > 2.0 * usual_outstanding + OUTSTANDING_BY_CHANCE
-            || (self.usual_samples > 0
-                && self.recent_latency > self.usual_latency.saturating_mul(2))
     }
 
     /// Whether successes take nearly this long, so that such a timeout can happen at any replica.

@@ -99,7 +99,7 @@ fn an_agent_that_was_moved_away_works_on_while_its_stand_in_starts_however_long_
     cluster.isolate(&[2]);
     cluster.run(secs(8));
     cluster.cut.clear();
-    // Longer than a node waits for a new home that it cannot reach.
+    // Longer than `placement.give_up`.
     cluster.run(secs(14));
     assert!(cluster.runs_on(AgentId(1)).contains(&2), "{:?}", cluster.runs_on(AgentId(1)));
     cluster.run(secs(20));
@@ -307,5 +307,35 @@ fn a_move_is_cancelled_when_the_old_process_is_back_before_its_replacement_is_re
         assert_eq!((cluster.runs_on(AgentId(1)), cluster.ready()), (vec![2], 3));
         let starts_at_home = cluster.started.iter().filter(|(_, node, _)| *node == NodeId(2));
         assert_eq!(starts_at_home.count(), 1, "its first process has served all the time");
+    }
+}
+
+#[test]
+fn a_working_process_is_kept_if_its_new_host_fails_and_no_further_move_is_possible() {
+    let mut cluster = six(crate::without_returns(Configuration::default()));
+    cluster.run(secs(5));
+    cluster.script(1).startup = Some(secs(25));
+    cluster.isolate(&[2]);
+    cluster.run(secs(8));
+    cluster.cut.clear();
+    cluster.run(secs(1));
+    [0, 1, 3, 4, 5].into_iter().for_each(|node| cluster.crash(NodeId(node)));
+    cluster.run(secs(30));
+    assert_eq!((moves(&cluster), cluster.runs_on(AgentId(1))), (vec![1], vec![2]));
+}
+
+#[test]
+fn an_old_move_is_not_taken_back_because_it_arrives_with_a_new_order() {
+    // The partition ends at various times around the order for the agent of node 4.
+    for delay in (1_000..2_500).step_by(20) {
+        let mut cluster = six(crate::without_returns(Configuration::default()));
+        cluster.run(secs(5));
+        cluster.isolate(&[2]);
+        cluster.run(secs(8));
+        cluster.crash(NodeId(4));
+        cluster.run(ms(delay));
+        cluster.cut.retain(|(from, to)| (from.0, to.0) != (0, 2));
+        cluster.run(secs(3));
+        assert_eq!(moves(&cluster), [1, 2], "{delay} ms");
     }
 }

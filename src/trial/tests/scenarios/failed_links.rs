@@ -111,3 +111,37 @@ fn presets_of_other_systems_take_no_notice_of_failed_links() {
         assert_eq!(failed(&preset), failed(&without), "{name}");
     }
 }
+
+#[test]
+fn a_lossy_host_is_avoided_although_it_rarely_loses_three_heartbeats_in_a_row() {
+    let fault = "kind = 'loss', share = 0.1, for = '30s', target = { node = 2 }";
+    let scenario = one_service("work = '1ms'", fault).replace("'100/s'", "'400/s'");
+    let p99 = |outcome: Outcome| outcome.objective("latency_all_p99").unwrap();
+    let [with, without] = both(&scenario).map(p99);
+    assert!(with * 10.0 < without, "{with} against {without}");
+}
+
+#[test]
+fn a_host_learns_that_its_own_messages_are_lost() {
+    let scenario = "version = 1
+        run = { duration = '40s', warmup = '5s' }
+        cluster.nodes = 3
+        service = [
+            { name = 'api', nodes = [0], workers = 50, call = [{ service = 'store', retries = 0 }] },
+            { name = 'store', replicas = 2, nodes = [1, 2] },
+        ]
+        load = [{ service = 'api', arrivals = 50, retries = 0 }]
+        fault = [{ kind = 'loss', at = '5s', share = 0.2, target = { from = [0], to = [2], both = false } }]";
+    let p99 = |outcome: Outcome| outcome.objective("latency_all_p99").unwrap();
+    let [with, without] = both(scenario).map(p99);
+    assert!(with * 5.0 < without, "{with} against {without}");
+}
+
+#[test]
+fn a_replica_with_spare_capacity_takes_all_the_load_of_those_that_are_cut_off() {
+    let scenario = behind_partition(300, 1.0, "1min")
+        .replace("work = '10ms'", "work = '100us'\nwait = '10ms'\nworkers = 100");
+    let outcome = run(&scenario, parse_stack("placement.enabled = false").unwrap(), 1);
+    let late = outcome.recorder.series.iter().filter(|row| row.at.as_nanos() > 18_000_000_000);
+    assert_eq!(late.map(|row| row.requests.failed).sum::<u64>(), 0);
+}

@@ -56,10 +56,28 @@ fn without_a_spare_host_it_is_restarted_after_half_a_start() {
 
 #[test]
 fn it_is_restarted_in_place_if_the_host_of_its_replacement_fails() {
-    for (stack, hosts) in [(STACKS[0], "[2]"), (STACKS[1], "[2]"), (STACKS[0], "[1, 2]")] {
+    for (stack, hosts) in STACKS.into_iter().flat_map(|stack| [(stack, "[2]"), (stack, "[1, 2]")]) {
         let crash =
             format!(r#"{{ kind = "crash", at = "33s", for = "50s", target.nodes = {hosts} }}"#);
         let starts = starts(stack, 3, "60s", &crash);
         assert!(matches!(starts[..], [(23..=27, 0)]), "{stack}, {hosts}: {starts:?}");
+    }
+}
+
+#[test]
+fn a_host_that_has_rebooted_still_knows_what_a_start_costs() {
+    let scenario = r#"version = 1
+        run = { duration = "130s", warmup = "25s" }
+        cluster = { nodes = 3, host.boot = "1s" }
+        service = [{ name = "api", replicas = 2, nodes = [0, 1], startup = "20s" }]
+        load = [{ service = "api", arrivals = "20/s" }]
+        fault = [
+            { kind = "crash", at = "30s", for = "1s", target.node = 0 },
+            { kind = "hang", at = "100s", for = "5s", target = { service = "api", replica = 0 } },
+        ]"#;
+    for stack in STACKS {
+        let trace = run(scenario, parse_stack(stack).unwrap(), 1).recorder.trace;
+        let last = trace.iter().rfind(|row| matches!(row.kind, TraceKind::AgentReady { .. }));
+        assert!(last.unwrap().at < Instant::ZERO + Duration::from_secs(100), "{stack}: {last:?}");
     }
 }

@@ -80,6 +80,7 @@ fn each_harm_returns_without_its_fix_and_the_default_is_no_worse_than_no_stack()
         ("placement.hand_over = false", "slow-starter-returns"),
         ("balancing.avoid_errors = false", "fast-failing-replica"),
         ("balancing.avoid_errors = false", "retry-at-avoided-host"),
+        ("balancing.avoid_errors = false", "reads-without-quorum"),
         ("outlier.keep_one = false", "shared-errors"),
         ("retry.pause_alone = '1us'", "brief-dependency-errors"),
     ] {

@@ -36,7 +36,7 @@ parameters! {
              heard but cannot be reached; off: only missing heartbeats are noticed. \
              Needs `health.mode` = `heartbeat`.";
         probation: Duration = duration(ms(0), hours(1), secs(10)),
-            "After three heartbeats in a row were lost, callers prefer other hosts for this long. \
+            "After three heartbeats of a host were lost, callers prefer other hosts for this long. \
              They also avoid replicas that are cut off from their dependencies; 0 turns both off. \
              Longer: covers links that fail at longer intervals, uneven load for longer.";
         loss_usual: f64 = real(0.000_01, 0.1, 0.001),

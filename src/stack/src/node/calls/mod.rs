@@ -12,6 +12,7 @@
 //! attempt; like a retry it needs a token of the budget.
 
 mod backends;
+mod eligibility;
 mod failures;
 mod placement;
 
@@ -378,11 +379,11 @@ impl Calls {
         let CallEnd { outcome: ending, elapsed, .. } = end;
         // The outcome as far as the replica itself is responsible. Limits and budgets concern the
         // service and all that it depends on.
-        let Callee { origins, pressure, errors, .. } = &mut self.callees[end.service];
+        let Callee { origins, pressure, errors, best_reach, .. } = &mut self.callees[end.service];
         // Time that is lost behind failed links is no sign of overload, and would send more calls
         // there.
         let links = &view.peers.failed_links;
-        let is_avoided = links.avoids(agent, dispatched.node);
+        let is_avoided = links.reach(agent, dispatched.node) > *best_reach;
         if ending != CallOutcome::TimedOut || !is_avoided {
             pressure.observe(&end, cx.now);
         }

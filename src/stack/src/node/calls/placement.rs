@@ -12,6 +12,7 @@ use crate::breaker::{BreakerKey, BreakerPhase, BreakerScope, Permit};
 use crate::collections::VecMap;
 use crate::node::callee::{Dispatched, Gate};
 use crate::node::cluster_view::ClusterView;
+use crate::node::failed_links::Reach;
 use crate::node::peers::Standing;
 use crate::overload::Attempt;
 
@@ -193,27 +194,6 @@ impl Calls {
             && self.breakers.all_closed()
     }
 
-    /// Whether the replicas that are ready cannot carry the whole load: most are degraded, or some
-    /// are avoided for failed links and queues grow at the others. Avoided ones may well work, so
-    /// they are used before calls fail.
-    fn has_too_few_ready(&self, service: ServiceId, view: ClusterView<'_>) -> bool {
-        let count = |standing| view.peers.count(service, standing);
-        if count(Standing::Ready) < count(Standing::Degraded) {
-            return true;
-        }
-        if !view.peers.failed_links.avoids_any() {
-            return false;
-        }
-        let agents = &view.directory.services[service.index()].agents;
-        let ready =
-            agents.iter().filter(|agent| view.standing_for_calls(**agent) == Standing::Ready);
-        let outstanding =
-            ready.map(|agent| self.seen.get(agent).map_or(0, |seen| seen.outstanding));
-        let has_queues = |least| self.callees[service].pressure.has_queues(least, agents.len());
-        let avoids_some = outstanding.clone().count() < count(Standing::Ready) as usize;
-        avoids_some && outstanding.min().is_none_or(has_queues)
-    }
-
     /// Collects the replicas that are not behind an open breaker.
     #[inline(never)]
     pub(super) fn gather_candidates(
@@ -223,12 +203,9 @@ impl Calls {
         view: ClusterView<'_>,
         now: Instant,
     ) {
+        let limits = self.eligibility(placement, view, now);
         let callee = &self.callees[placement.service];
         let balancing = &view.configuration.balancing;
-        let needs_all = self.has_too_few_ready(placement.service, view)
-            || (balancing.spill && callee.pressure.is_high(now))
-            || (view.avoids_errors() && placement.has_tried_all_ready(view));
-        let worst = if needs_all { Standing::Degraded } else { Standing::Ready };
         let all_closed = placement.regardless || self.breakers.all_closed();
         self.candidates.clear();
         self.blocked_by_breaker = false;
@@ -239,8 +216,11 @@ impl Calls {
             let key = BreakerKey { service: placement.service, agent: Some(*agent) };
             let behind_open = !all_closed
                 && self.breakers.phase(&view.configuration.breaker, key, now) == BreakerPhase::Open;
-            let standing =
-                if balancing.discovery { view.standing_for_calls(*agent) } else { Standing::Ready };
+            let (standing, reach) = if balancing.discovery {
+                view.standing_for_calls(*agent)
+            } else {
+                (Standing::Ready, Reach::Steady)
+            };
             // A replica that is no endpoint is unknown to the caller, even in a panic. A standby
             // would refuse the call.
             let is_unlisted = standing == Standing::Out
@@ -251,7 +231,10 @@ impl Calls {
             }
             let zone = view.directory.nodes[view.assignments.node_of(*agent).index()].zone;
             let fits = placement.not_in != Some(zone);
-            let eligible = fits && standing <= worst && callee.is_healthy(position, now);
+            let eligible = fits
+                && standing <= limits.standing
+                && reach <= limits.reach
+                && callee.is_healthy(position, now);
             if !behind_open && callee.connections.has_room(position) {
                 self.candidates.push(candidate(
                     &self.seen,
@@ -267,6 +250,7 @@ impl Calls {
             }
         }
         self.narrow_for_retry(placement, balancing.retry_target);
+        self.narrow_ineligible(placement, view);
     }
 
     /// Picks one of the gathered candidates, or of all replicas if the choice is `free`.
@@ -344,16 +328,6 @@ impl Placement {
             paid: None,
             regardless: false,
         }
-    }
-
-    /// Whether this is a retry for which only degraded replicas are left.
-    fn has_tried_all_ready(self, view: ClusterView<'_>) -> bool {
-        let mut agents = view.directory.services[self.service.index()].agents.iter();
-        self.previous.is_some_and(|previous| {
-            agents.all(|agent| {
-                *agent == previous || view.standing_for_calls(*agent) != Standing::Ready
-            })
-        })
     }
 
     /// The attempt that the driver asks about.

@@ -65,6 +65,8 @@ pub(crate) struct Cluster {
     settling: BTreeMap<AgentId, (NodeId, Instant)>,
     /// Agents whose move was refused, and why; `None`: their state is out of reach.
     refused: BTreeMap<AgentId, Option<Discriminant<Refusal>>>,
+    /// Until then, refused moves wait for nodes that are about to be back.
+    returns_until: Instant,
     /// Agents that this leader has moved off a draining host, or back to their own, and that may
     /// not be ready yet, and when.
     drained: BTreeMap<AgentId, Instant>,
@@ -130,6 +132,7 @@ impl Cluster {
             roll_call: None,
             report_at: None,
             refused: BTreeMap::new(),
+            returns_until: Instant::ZERO,
             down: BTreeMap::new(),
             leaving: BTreeMap::new(),
             settling: BTreeMap::new(),
@@ -181,6 +184,9 @@ impl Cluster {
         cx: &mut Cx<'_>,
     ) {
         self.observe(view, cx);
+        if !suspected {
+            self.await_returns(cx.now);
+        }
         // Suspicions are reported repeatedly while they last; the end of one is reported once,
         // here.
         if let Some(leader) =
@@ -208,6 +214,14 @@ impl Cluster {
         self.report_at = Some((cx.now.saturating_add(REPEAT), leader));
     }
 
+    /// A node is back. After a partition the others follow at once, but the first ones would already
+    /// permit the moves that were refused during it. Nodes that come and go must not hold them for ever.
+    fn await_returns(&mut self, now: Instant) {
+        if self.returns_until.saturating_add(AGAIN * 2) <= now {
+            self.returns_until = now.saturating_add(AGAIN);
+        }
+    }
+
     /// A node has responded to the roll call, so it can be reached.
     pub(crate) fn handle_vote(
         &mut self,
@@ -216,8 +230,11 @@ impl Cluster {
         granted: bool,
         now: Instant,
     ) {
-        if self.roll_call.is_some_and(|(since, _)| asked >= since) {
-            self.votes.insert(from, (asked, granted));
+        if let Some((began, _)) = self.roll_call.filter(|(began, _)| asked >= *began) {
+            let is_back = self.votes.insert(from, (asked, granted)).is_none() && asked > began;
+            if is_back {
+                self.await_returns(now);
+            }
             // A node that leads already decides at its next regular time.
             if !self.leads {
                 self.look_at = Some(now);
@@ -416,7 +433,9 @@ impl Cluster {
         let down = self.down.iter().map(|(node, since)| (*node, cx.now.saturating_since(*since)));
         for (node, silence) in down.collect::<Vec<_>>() {
             for agent in assignments.agents_of(node).into_owned() {
-                if silence >= self.patience(agent, view) && !self.settling.contains_key(&agent) {
+                let is_held = self.settling.contains_key(&agent)
+                    || (cx.now < self.returns_until && self.refused.contains_key(&agent));
+                if silence >= self.patience(agent, view) && !is_held {
                     let cause = Cause::NodeDown;
                     moved.extend(self.move_one(agent, node, cause, view, assignments, cx));
                 }

@@ -1,0 +1,108 @@
+//! Decides how bad a replica may be and still get a call.
+//!
+//! Callers prefer the replicas with the best [`Reach`], and among these the ones on healthy hosts.
+//! The others may well work, so they are used at the first sign of overload. Only those that are cut
+//! off wait until it is certain.
+
+use hms_machine::{AgentId, Instant};
+use smallvec::SmallVec;
+
+use super::{Calls, Placement};
+use crate::node::cluster_view::ClusterView;
+use crate::node::failed_links::Reach;
+use crate::node::peers::Standing;
+
+/// The worst replicas that are eligible for an attempt.
+#[derive(Clone, Copy)]
+pub(super) struct Eligibility {
+    pub(super) standing: Standing,
+    pub(super) reach: Reach,
+}
+
+/// A replica that is believed to take calls, and is not ejected.
+struct Replica {
+    agent: AgentId,
+    standing: Standing,
+    reach: Reach,
+}
+
+impl Calls {
+    /// The limits for this attempt. Notes in the callee which replicas are preferred.
+    pub(super) fn eligibility(
+        &mut self,
+        placement: Placement,
+        view: ClusterView<'_>,
+        now: Instant,
+    ) -> Eligibility {
+        let (service, balancing) = (placement.service, &view.configuration.balancing);
+        let (callee, agents) =
+            (&mut self.callees[service], &view.directory.services[service.index()].agents);
+        let healthy =
+            agents.iter().enumerate().filter(|(position, _)| callee.is_healthy(*position, now));
+        let replicas = healthy.map(|(_, &agent)| {
+            let (standing, reach) = view.standing_for_calls(agent);
+            Replica { agent, standing, reach }
+        });
+        let up: SmallVec<[Replica; 16]> =
+            replicas.filter(|replica| replica.standing != Standing::Out).collect();
+        let best = up.iter().map(|replica| replica.reach).min().unwrap_or_default();
+        callee.best_reach = best;
+        let preferred = || up.iter().filter(|replica| replica.reach == best);
+        let ready = || preferred().filter(|replica| replica.standing == Standing::Ready);
+
+        let is_retry = view.avoids_errors() && placement.previous.is_some();
+        let has_failed = |replica: &Replica| Some(replica.agent) == placement.previous;
+        let outstanding =
+            |replica: &Replica| self.seen.get(&replica.agent).map_or(0, |seen| seen.outstanding);
+        let least = preferred().map(outstanding).min().unwrap_or(0);
+        let is_high = balancing.spill && callee.pressure.is_high(now);
+        let avoids_some = preferred().count() < up.len();
+        let needs_unsteady = avoids_some
+            && (is_high
+                || callee.pressure.has_queues(least, agents.len())
+                || (is_retry && preferred().all(has_failed)));
+        let is_connected = |replica: &&Replica| replica.reach < Reach::CutOff;
+        let connected = up.iter().filter(is_connected);
+        let needs_cut_off =
+            || {
+                connected.clone().map(outstanding).min().is_none_or(|least| {
+                    callee.pressure.is_overloaded(least, connected.count(), now)
+                })
+            };
+        let reach = if !needs_unsteady {
+            best
+        } else if needs_cut_off() {
+            Reach::CutOff
+        } else {
+            Reach::Unsteady
+        };
+        let count = |standing| view.peers.count(service, standing);
+        let needs_degraded = needs_unsteady
+            || count(Standing::Ready) < count(Standing::Degraded)
+            || is_high
+            || ((view.avoids_errors() || avoids_some) && ready().all(has_failed));
+        Eligibility {
+            standing: if needs_degraded { Standing::Degraded } else { Standing::Ready },
+            reach,
+        }
+    }
+
+    /// If no candidate is eligible, drops those that are least likely to respond. An ejected replica
+    /// is better than one that is down, and a stateful one that is not ready may lack only its
+    /// quorum, without which it still serves reads.
+    pub(super) fn narrow_ineligible(&mut self, placement: Placement, view: ClusterView<'_>) {
+        let applies = view.avoids_errors() && view.configuration.balancing.discovery;
+        if !applies || self.candidates.iter().any(|candidate| candidate.eligible) {
+            return;
+        }
+        let is_stateful = view.directory.services[placement.service.index()].stateful;
+        let may_respond = |agent| {
+            view.standing_for_calls(agent).0 != Standing::Out
+                || (is_stateful && !view.peers.suspects(view.assignments.node_of(agent)))
+        };
+        let mut agents = self.candidates.iter().map(|candidate| candidate.agent);
+        if agents.any(|agent| may_respond(agent) && Some(agent) != placement.previous) {
+            self.candidates.retain(|candidate| may_respond(candidate.agent));
+        }
+    }
+}
