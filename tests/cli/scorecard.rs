@@ -38,6 +38,7 @@ fn json_has_a_row_for_each_target_with_the_documented_keys() {
         assert_eq!(
             keys,
             [
+                "blocked",
                 "criterion",
                 "high",
                 "id",
@@ -115,4 +116,15 @@ fn without_a_scenario_the_reference_suite_measures_the_full_stack() {
         assert_eq!((&of(id)["scenario"], &of(id)["seeds"]), (&scenario.into(), &1.into()));
         assert!(of(id)["value"].is_number(), "{}", of(id));
     }
+}
+
+#[test]
+fn the_time_without_a_majority_is_shown_beside_the_time_to_mitigate() {
+    let bench = Bench::new();
+    let pause = "[[fault]]\nkind = 'pause'\nat = '10s'\nfor = '9s'\ntarget.nodes = [0, 1]\n";
+    bench.write("pause.toml", &(QUIET.replace("10s", "40s") + "timeout = '100ms'\n" + pause));
+    let text = bench.hms(&["scorecard", "pause.toml", "--seeds", "2"]).stdout;
+    assert!(text.contains("That alone makes up 8."), "{text}");
+    let unblocked = text.lines().find(|line| line.contains("is not blocked")).unwrap();
+    assert!(unblocked.ends_with("not measured"), "{unblocked}");
 }

@@ -55,6 +55,7 @@ use path::{PathFate, Paths};
 pub use accounting::{Class, Counters, DropReason, Traffic};
 pub use draws::MessageKey;
 pub use nodes::{LinkSet, NodeSet};
+pub use partition::blocked_links;
 
 /// What the network sees of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -74,6 +74,16 @@ impl Cut {
     }
 }
 
+/// Whether a partition of so many hosts blocks the link from one node to another, as a function of
+/// these. A flapping one counts as on.
+pub fn blocked_links(
+    shape: &PartitionShape,
+    hosts: usize,
+) -> impl Fn(NodeId, NodeId) -> bool + use<> {
+    let cut = Cut::new(shape, hosts, Instant::ZERO);
+    move |from, to| cut.cuts(Instant::ZERO, from, to)
+}
+
 /// Whether a phase of length `on` at the begin of each period is in progress; a period without
 /// length is always on.
 fn is_on(elapsed: Duration, on: Duration, period: Duration) -> bool {

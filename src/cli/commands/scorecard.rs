@@ -244,5 +244,13 @@ fn table(rows: &[Row]) -> String {
     }
     let mut text = String::new();
     let _ = writeln!(text, "{}", table.trim_fmt());
+    if let Some(blocked) = rows.iter().find_map(|row| row.blocked).filter(|time| *time > 0.0) {
+        let _ = writeln!(
+            text,
+            "\nRecovery is blocked during a fault of kind `outage`, and while no host reaches a majority\n\
+             over intact links. That alone makes up {} s of the time to mitigate repairable faults (p95).",
+            four_digits(blocked)
+        );
+    }
     text
 }

@@ -43,8 +43,8 @@ pub use hms_machine::statistics::quantile;
 pub use hms_sim::kernel::{QueueKind, TraceHash};
 pub use hms_sim::world::{Detail, LoadRecord, Requests, SeriesRow, TraceKind, TraceRow};
 pub use incidents::{
-    CauseKind, DetectionKind, Incident, Outage, OutageCause, Promise, fault_label, fault_targets,
-    kind_name,
+    Blockers, CauseKind, DetectionKind, Incident, Outage, OutageCause, Promise, fault_label,
+    fault_targets, kind_name,
 };
 pub use literal::literal;
 pub use objectives::{DEFINITIONS, Definition, Objective, Unit};

@@ -106,5 +106,6 @@ pub(super) fn validation() -> Row {
         pass: pass(verdict),
         verdict: Some(verdict),
         seeds_needed: None,
+        blocked: None,
     }
 }

@@ -24,8 +24,12 @@ pub(super) struct Names {
     pub(super) label: &'static str,
 }
 
+/// The criterion of the time to mitigate repairable faults.
+pub(super) const REPAIRABLE: &str =
+    "the same after crash, pause, slow, leak, disk and zone faults, p95";
+
 /// All figures: first what clients see, then in the order of the targets.
-pub(super) static FIGURES: [Figure; 21] = [
+pub(super) static FIGURES: [Figure; 22] = [
     Figure {
         id: "AS-S1",
         criterion: "outage of clients from the beginning of the fault on, where any were affected, p95",
@@ -100,12 +104,21 @@ pub(super) static FIGURES: [Figure; 21] = [
     },
     Figure {
         id: "AS-S1",
-        criterion: "the same after crash, pause, slow, leak, disk and zone faults, p95",
+        criterion: REPAIRABLE,
         label: "time to mitigate crash, pause, slow, leak, disk and zone faults, p95",
         objective: None,
         target: Target::Below(5.0),
         unit: " s",
         reading: Reading::Percentile(|run| &run.healed, 0.95),
+    },
+    Figure {
+        id: "AS-S1",
+        criterion: "time to mitigate repairable faults where recovery is not blocked, p95",
+        label: "time to mitigate repairable faults where recovery is not blocked, p95",
+        objective: None,
+        target: Target::Below(5.0),
+        unit: " s",
+        reading: Reading::Percentile(|run| &run.unblocked, 0.95),
     },
     Figure {
         id: "AS-S2",

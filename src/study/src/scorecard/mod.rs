@@ -29,9 +29,9 @@ use thiserror::Error;
 use crate::runner::Runner;
 use crate::statistics::{CONFIDENCE, estimate};
 use crate::verdict::{Target, TargetStatus, judge_mean};
-use figures::{FIGURES, Figure};
+use figures::{FIGURES, Figure, REPAIRABLE};
 use optimization::Optimized;
-use reading::Read;
+use reading::{Read, Reading};
 use sample::Sample;
 
 /// The target for an objective of a single run.
@@ -93,6 +93,9 @@ pub struct Row {
     /// How many seeds would decide it, if it is not decided; `None` if the number is impractically
     /// large.
     pub seeds_needed: Option<u64>,
+    /// For the time to mitigate repairable faults: the same percentile of only the seconds in which
+    /// recovery was blocked ([`hms_trial::Blockers`]).
+    pub blocked: Option<f64>,
 }
 
 /// The rows of a scorecard.
@@ -170,7 +173,7 @@ fn run_samples(
         let outcome = trial.run_watched(&mut |_| watch()).map_err(failed)?;
         let optimized = judges_optimizer.then(|| Optimized::measure(&trial, &outcome, watch));
         let optimized = optimized.transpose().map_err(failed)?.unwrap_or_default();
-        Ok(Sample { optimized, ..Sample::new(&outcome, &inputs.scenario().run) })
+        Ok(Sample { optimized, ..Sample::new(&outcome, inputs.scenario()) })
     };
     let mut cells = runner.map_until_error(runs, sample);
     for cell in &mut cells {
@@ -228,6 +231,7 @@ fn own(scenario: &Scenario, runs: &[Sample], several: bool) -> Vec<Row> {
         Row {
             id: OWN,
             label: Cow::Owned(format!("SLO: {name}")),
+            blocked: None,
             criterion: Cow::Owned(name),
             target: target.text(unit),
             value: found.map(|found| found.mean),
@@ -267,10 +271,13 @@ fn row(figure: &Figure, place: u64, samples: &[Sample], seeds: usize) -> Row {
     let Read { value, interval, judged } =
         figure.reading.read(samples, seeds, figure.target, place);
     let verdict = judged.map(|judged| judged.verdict);
+    let blocked =
+        || Reading::Percentile(|run| &run.blocked_parts, 0.95).value(&Vec::from_iter(samples));
     Row {
         id: figure.id,
         criterion: Cow::Borrowed(figure.criterion),
         label: Cow::Borrowed(figure.label),
+        blocked: (figure.criterion == REPAIRABLE).then(blocked).flatten(),
         target: figure.target.text(figure.unit),
         value,
         low: interval.map(|ends| ends.0),
@@ -364,7 +371,7 @@ mod tests {
             // The clients' outage is a separate figure.
             let passes: Vec<_> =
                 rows[1..].iter().filter(|row| row.id == id).map(|row| row.pass).collect();
-            assert_eq!(passes, [Some(false), Some(true)], "{id}");
+            assert_eq!(passes[..2], [Some(false), Some(true)], "{id}");
         }
     }
 

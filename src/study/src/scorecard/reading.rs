@@ -44,7 +44,8 @@ pub(super) struct Read {
 }
 
 impl Reading {
-    fn value(self, runs: &[&Sample]) -> Option<f64> {
+    /// The figure without its uncertainty.
+    pub(super) fn value(self, runs: &[&Sample]) -> Option<f64> {
         match self {
             Reading::Percentile(times, rank) => quantile(&mut pooled(runs, times), rank),
             Reading::Share(read) => {

@@ -1,11 +1,11 @@
 //! The contribution of one run to the figures.
 
 use hms_machine::{Component, Duration};
-use hms_scenario::model::Run;
+use hms_scenario::model::Scenario;
 use hms_trial::checkers::cascades::Kind;
 use hms_trial::checkers::changes::Changes;
 use hms_trial::checkers::consensus::Consensus;
-use hms_trial::{Incident, Outcome};
+use hms_trial::{Blockers, Incident, Outcome};
 
 use super::optimization::Optimized;
 use super::whole::StackSample;
@@ -31,6 +31,10 @@ pub(super) struct Sample {
     /// The same for the kinds of fault that recovery can help against while they last
     /// ([`Promise::healed`](hms_trial::Promise::healed)).
     pub(super) healed: Vec<f64>,
+    /// The part of each of these times in which recovery was blocked ([`Blockers`]).
+    pub(super) blocked_parts: Vec<f64>,
+    /// The times of `healed` whose faults began without a blocker.
+    pub(super) unblocked: Vec<f64>,
     /// Alarms of every kind, and those without a cause.
     pub(super) alarms: f64,
     pub(super) false_alarms: f64,
@@ -61,7 +65,8 @@ pub(super) struct Sample {
 }
 
 impl Sample {
-    pub(super) fn new(outcome: &Outcome, run: &Run) -> Sample {
+    pub(super) fn new(outcome: &Outcome, scenario: &Scenario) -> Sample {
+        let (run, blockers) = (&scenario.run, Blockers::new(&scenario.cluster, outcome));
         let length = run.duration;
         let findings = &outcome.findings;
         let (detectors, overhead) = (&findings.detectors, &findings.overhead);
@@ -98,6 +103,12 @@ impl Sample {
             stops: seconds(|incident| incident.promise.detected, &noticed),
             recoveries: seconds(|_| true, &recovery),
             healed: seconds(|incident| incident.promise.healed, &recovery),
+            blocked_parts: seconds(|incident| incident.promise.healed, &|incident| {
+                blockers.part_of(incident, length)
+            }),
+            unblocked: seconds(|incident| incident.promise.healed, &|incident| {
+                recovery(incident).filter(|_| !blockers.affect(incident))
+            }),
             alarms: findings.alarms.raised() as f64,
             false_alarms: findings.alarms.wrong() as f64,
             mistakes: detectors.mistakes as f64,

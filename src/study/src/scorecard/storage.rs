@@ -54,6 +54,7 @@ pub(super) fn rows(stack: &Configuration) -> Vec<Row> {
             pass: pass(verdict),
             verdict: Some(verdict),
             seeds_needed: None,
+            blocked: None,
         }
     };
     let (history, error) =

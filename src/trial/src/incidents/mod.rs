@@ -7,6 +7,7 @@
 //! verified when each that went down has responded to a request since.
 
 mod attempts;
+mod blockers;
 mod detection;
 mod first_effect;
 mod open;
@@ -31,6 +32,7 @@ use crate::recovery::Recovery;
 use crate::timeline::Timeline;
 use open::Open;
 
+pub use blockers::Blockers;
 pub use detection::DetectionKind;
 pub(crate) use detection::{Seen, Subject, seen};
 pub(crate) use outage::over;

@@ -3,6 +3,7 @@
 
 mod attempts;
 mod autoscaler;
+mod blockers;
 mod boutique;
 mod breakers;
 mod calm;

@@ -1,0 +1,129 @@
+//! The times in which recovery is blocked: a whole service has an injected outage, which each new
+//! process has too, or no host reaches a majority, which moves and replicated writes need. A link
+//! with injected loss or throttling does not count for a majority: if every quorum needs such a link,
+//! no recovery avoids it.
+//!
+//! They follow from the faults and the boot times alone, so they are the same for every stack.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use hms_machine::{Duration, Instant, NodeId};
+use hms_scenario::model::{Cluster, FaultKind, LinkFault};
+use hms_sim::faults::{ScheduledFault, Victims};
+use hms_sim::network::{LinkSet, blocked_links};
+use hms_sim::world::TraceKind;
+
+use super::Incident;
+use crate::Outcome;
+
+/// A fault counts as blocked if a blocker is present this soon after its start: the target of the
+/// time to mitigate.
+const SOON: Duration = Duration::from_secs(5);
+/// In a large cluster, only about this many hosts are tried as the one that reaches a majority.
+const HOSTS_TRIED: usize = 64;
+
+/// The times of a run with an injected outage of a service, or without a majority of the hosts.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Blockers(Vec<Range<Instant>>);
+
+impl Blockers {
+    /// Reads them from a run on this cluster.
+    pub fn new(cluster: &Cluster, outcome: &Outcome) -> Self {
+        let hosts = || (0..cluster.hosts.len()).map(NodeId::from_index);
+        let absences: Vec<_> = hosts().map(|host| cluster.absences(host)).collect();
+        let (mut stopped, mut outages, mut link_faults) =
+            (BTreeSet::new(), BTreeSet::new(), BTreeMap::new());
+        let (mut periods, mut since) = (Vec::new(), None);
+        for rows in outcome.recorder.trace.chunk_by(|one, next| one.at == next.at) {
+            let mut has_changed = false;
+            for row in rows {
+                has_changed |= match row.kind {
+                    TraceKind::NodeDown(host) | TraceKind::NodePaused(host) => stopped.insert(host),
+                    TraceKind::NodeUp(host) | TraceKind::NodeResumed(host) => stopped.remove(&host),
+                    TraceKind::FaultBegan(id) => match outcome.schedule.get(id) {
+                        ScheduledFault { kind: FaultKind::Outage { .. }, .. } => outages.insert(id),
+                        fault => failing_links(fault, absences.len())
+                            .is_some_and(|links| link_faults.insert(id, links).is_none()),
+                    },
+                    TraceKind::FaultEnded(id) => {
+                        outages.remove(&id) || link_faults.remove(&id).is_some()
+                    }
+                    _ => false,
+                };
+            }
+            if !has_changed {
+                continue;
+            }
+            let now = rows[0].at;
+            let members = hosts().filter(|host| {
+                !absences[host.index()].iter().any(|absence| absence.contains(&now))
+            });
+            let working: Vec<_> = members.clone().filter(|host| !stopped.contains(host)).collect();
+            let is_linked = |one, other| {
+                !link_faults.values().any(|fails| fails(one, other) || fails(other, one))
+            };
+            if outages.is_empty() && has_majority(&working, members.count(), is_linked) {
+                periods.extend(since.take().map(|since| since..now));
+            } else {
+                since.get_or_insert(now);
+            }
+        }
+        periods.extend(since.map(|since| since..Instant::MAX));
+        Blockers(periods)
+    }
+
+    /// Whether one is present within five seconds of the start of a fault, whatever the stack does.
+    pub fn affect(&self, incident: &Incident) -> bool {
+        !self.within(incident.start..incident.start.saturating_add(SOON)).is_zero()
+    }
+
+    /// The part of [`Incident::service_recovery_or_worst`] in which one was present.
+    pub fn part_of(&self, incident: &Incident, run: Duration) -> Option<Duration> {
+        let from = incident.since().unwrap_or(incident.start);
+        let until = incident.restored.unwrap_or(Instant::ZERO + run);
+        incident.suffered.map(|_| self.within(from..until))
+    }
+
+    fn within(&self, span: Range<Instant>) -> Duration {
+        let first = self.0.partition_point(|period| period.end <= span.start);
+        let periods = self.0[first..].iter().take_while(|period| period.start < span.end);
+        periods.fold(Duration::ZERO, |sum, period| {
+            sum + period.end.min(span.end).saturating_since(period.start.max(span.start))
+        })
+    }
+}
+
+/// Whether a fault affects the link from one host to another.
+type Links = Box<dyn Fn(NodeId, NodeId) -> bool>;
+
+/// The links on which a fault loses messages; `None` if it is not of such a kind.
+fn failing_links(fault: &ScheduledFault, hosts: usize) -> Option<Links> {
+    match &fault.kind {
+        FaultKind::Partition(shape) => Some(Box::new(blocked_links(shape, hosts))),
+        FaultKind::Link(
+            LinkFault::Loss { .. } | LinkFault::Corrupt { .. } | LinkFault::Throttle { .. },
+        ) => {
+            let links = match &fault.victims {
+                Victims::Links { from, to, both } => LinkSet::between(from, to, *both),
+                Victims::Nodes(nodes) => LinkSet::touching(nodes, hosts),
+                Victims::Cluster => return Some(Box::new(|from, to| from != to)),
+                // Where replicas run depends on the stack.
+                Victims::Agents(_) | Victims::Service(_) | Victims::Load(_) => return None,
+            };
+            Some(Box::new(move |from, to| from != to && links.contains(from, to)))
+        }
+        _ => None,
+    }
+}
+
+/// Whether a working host is linked to more than half of all `members`, itself included.
+fn has_majority(
+    working: &[NodeId],
+    members: usize,
+    is_linked: impl Fn(NodeId, NodeId) -> bool,
+) -> bool {
+    // An odd step does not skip a side that has every second host.
+    let mut tried = working.iter().step_by((working.len() / HOSTS_TRIED) | 1);
+    tried.any(|one| 2 * working.iter().filter(|other| is_linked(*one, **other)).count() > members)
+}
