@@ -36,6 +36,11 @@ impl RecentErrors {
         *self = RecentErrors { share: share + WEIGHT * (error - share), at: now };
     }
 
+    /// Whether one of about the last ten attempts has failed.
+    pub(crate) fn are_frequent(&self, now: Instant) -> bool {
+        self.share_at(now) >= NEGLIGIBLE
+    }
+
     /// The calls in progress that balancing sees of a replica that has `outstanding`.
     #[inline]
     pub(crate) fn weigh(&self, outstanding: u32, now: Instant) -> u32 {

@@ -44,8 +44,7 @@ pub(super) struct Read {
 }
 
 impl Reading {
-    /// The figure without its uncertainty.
-    pub(super) fn value(self, runs: &[&Sample]) -> Option<f64> {
+    fn value(self, runs: &[&Sample]) -> Option<f64> {
         match self {
             Reading::Percentile(times, rank) => quantile(&mut pooled(runs, times), rank),
             Reading::Share(read) => {

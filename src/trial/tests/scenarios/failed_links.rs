@@ -145,3 +145,12 @@ fn a_replica_with_spare_capacity_takes_all_the_load_of_those_that_are_cut_off() 
     let late = outcome.recorder.series.iter().filter(|row| row.at.as_nanos() > 18_000_000_000);
     assert_eq!(late.map(|row| row.requests.failed).sum::<u64>(), 0);
 }
+
+#[test]
+fn a_lossy_host_is_not_avoided_for_a_replica_that_fails() {
+    let faults = "kind = 'loss', share = 0.1, target.node = 0 },
+        { at = '10s', kind = 'gray', errors = 0.3, target = { service = 'api', replica = 1 }";
+    let scenario = one_service("work = '1ms'", faults).replace("replicas = 3", "replicas = 2");
+    let [with, without] = both(&scenario).map(|outcome| failed(&outcome));
+    assert!(with * 2 < without * 3, "{with} against {without}");
+}

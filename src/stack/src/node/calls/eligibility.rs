@@ -1,8 +1,8 @@
 //! Decides how bad a replica may be and still get a call.
 //!
-//! Callers prefer the replicas with the best [`Reach`], and among these the ones on healthy hosts.
-//! The others may well work, so they are used at the first sign of overload. Only those that are cut
-//! off wait until it is certain.
+//! Callers prefer the replicas on healthy hosts, and among these the ones with the best [`Reach`].
+//! The others may well work, so they are used at the first sign of overload or of errors. Only those
+//! that are cut off wait until an overload is certain.
 
 use hms_machine::{AgentId, Instant};
 use smallvec::SmallVec;
@@ -45,9 +45,12 @@ impl Calls {
         });
         let up: SmallVec<[Replica; 16]> =
             replicas.filter(|replica| replica.standing != Standing::Out).collect();
-        let best = up.iter().map(|replica| replica.reach).min().unwrap_or_default();
+        // An unsteady link is better than a degraded host, which may be what makes it unsteady.
+        let rank =
+            |replica: &&Replica| (replica.reach == Reach::CutOff, replica.standing, replica.reach);
+        let best = up.iter().min_by_key(rank).map_or(Reach::Steady, |replica| replica.reach);
         callee.best_reach = best;
-        let preferred = || up.iter().filter(|replica| replica.reach == best);
+        let preferred = || up.iter().filter(|replica| replica.reach <= best);
         let ready = || preferred().filter(|replica| replica.standing == Standing::Ready);
 
         let is_retry = view.avoids_errors() && placement.previous.is_some();
@@ -57,10 +60,13 @@ impl Calls {
         let least = preferred().map(outstanding).min().unwrap_or(0);
         let is_high = balancing.spill && callee.pressure.is_high(now);
         let avoids_some = preferred().count() < up.len();
+        let has_errors = |replica: &Replica| {
+            self.seen.get(&replica.agent).is_some_and(|seen| seen.errors.are_frequent(now))
+        };
+        let has_no_good_one =
+            ready().all(|replica| has_errors(replica) || (is_retry && has_failed(replica)));
         let needs_unsteady = avoids_some
-            && (is_high
-                || callee.pressure.has_queues(least, agents.len())
-                || (is_retry && preferred().all(has_failed)));
+            && (has_no_good_one || is_high || callee.pressure.has_queues(least, agents.len()));
         let is_connected = |replica: &&Replica| replica.reach < Reach::CutOff;
         let connected = up.iter().filter(is_connected);
         let needs_cut_off =
@@ -80,7 +86,7 @@ impl Calls {
         let needs_degraded = needs_unsteady
             || count(Standing::Ready) < count(Standing::Degraded)
             || is_high
-            || ((view.avoids_errors() || avoids_some) && ready().all(has_failed));
+            || (view.avoids_errors() && ready().all(has_failed));
         Eligibility {
             standing: if needs_degraded { Standing::Degraded } else { Standing::Ready },
             reach,
