@@ -124,7 +124,7 @@ fn the_time_without_a_majority_is_shown_beside_the_time_to_mitigate() {
     let pause = "[[fault]]\nkind = 'pause'\nat = '10s'\nfor = '9s'\ntarget.nodes = [0, 1]\n";
     bench.write("pause.toml", &(QUIET.replace("10s", "40s") + "timeout = '100ms'\n" + pause));
     let text = bench.hms(&["scorecard", "pause.toml", "--seeds", "2"]).stdout;
-    assert!(text.contains("That alone makes up 8."), "{text}");
+    assert!(text.contains("blocked for 2 of 2") && text.contains("lasted for 9"), "{text}");
     let unblocked = text.lines().find(|line| line.contains("is not blocked")).unwrap();
     assert!(unblocked.ends_with("not measured"), "{unblocked}");
 }

@@ -244,12 +244,13 @@ fn table(rows: &[Row]) -> String {
     }
     let mut text = String::new();
     let _ = writeln!(text, "{}", table.trim_fmt());
-    if let Some(blocked) = rows.iter().find_map(|row| row.blocked).filter(|time| *time > 0.0) {
+    if let Some(scorecard::Blocked { faults, of, p95 }) = rows.iter().find_map(|row| row.blocked) {
         let _ = writeln!(
             text,
-            "\nRecovery is blocked during a fault of kind `outage`, and while no host reaches a majority\n\
-             over intact links. That alone makes up {} s of the time to mitigate repairable faults (p95).",
-            four_digits(blocked)
+            "\nRecovery counts as blocked for {faults} of {of} repairable faults with an outage: within 5 s,\n\
+             no host reached a majority over intact links, or a fault of kind `outage` was active.\n\
+             That lasted for {} s from the start of the fault (p95 of all {of}).",
+            four_digits(p95)
         );
     }
     text

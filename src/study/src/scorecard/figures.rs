@@ -105,7 +105,7 @@ pub(super) static FIGURES: [Figure; 22] = [
     Figure {
         id: "AS-S1",
         criterion: REPAIRABLE,
-        label: "time to mitigate crash, pause, slow, leak, disk and zone faults, p95",
+        label: "time to mitigate repairable faults (crash, pause, slow, leak, disk, zone), p95",
         objective: None,
         target: Target::Below(5.0),
         unit: " s",

@@ -31,7 +31,7 @@ use crate::statistics::{CONFIDENCE, estimate};
 use crate::verdict::{Target, TargetStatus, judge_mean};
 use figures::{FIGURES, Figure, REPAIRABLE};
 use optimization::Optimized;
-use reading::{Read, Reading};
+use reading::Read;
 use sample::Sample;
 
 /// The target for an objective of a single run.
@@ -93,9 +93,29 @@ pub struct Row {
     /// How many seeds would decide it, if it is not decided; `None` if the number is impractically
     /// large.
     pub seeds_needed: Option<u64>,
-    /// For the time to mitigate repairable faults: the same percentile of only the seconds in which
-    /// recovery was blocked ([`hms_trial::Blockers`]).
-    pub blocked: Option<f64>,
+    /// Only for the time to mitigate repairable faults, if recovery from some was blocked.
+    pub blocked: Option<Blocked>,
+}
+
+/// How often and how long recovery was blocked ([`hms_trial::Blockers`]).
+#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
+pub struct Blocked {
+    /// Faults with a blocker in their first five seconds.
+    pub faults: usize,
+    /// All faults of the row.
+    pub of: usize,
+    /// Seconds from the start of a fault until its blockers ended, p95 over all faults of the row.
+    pub p95: f64,
+}
+
+impl Blocked {
+    fn new(samples: &[Sample]) -> Option<Self> {
+        let mut times: Vec<f64> =
+            samples.iter().flat_map(|run| &run.blocked_for).copied().collect();
+        let faults = times.iter().filter(|time| **time > 0.0).count();
+        let p95 = hms_trial::quantile(&mut times, 0.95)?;
+        (faults > 0).then_some(Blocked { faults, of: times.len(), p95 })
+    }
 }
 
 /// The rows of a scorecard.
@@ -271,13 +291,11 @@ fn row(figure: &Figure, place: u64, samples: &[Sample], seeds: usize) -> Row {
     let Read { value, interval, judged } =
         figure.reading.read(samples, seeds, figure.target, place);
     let verdict = judged.map(|judged| judged.verdict);
-    let blocked =
-        || Reading::Percentile(|run| &run.blocked_parts, 0.95).value(&Vec::from_iter(samples));
     Row {
         id: figure.id,
         criterion: Cow::Borrowed(figure.criterion),
         label: Cow::Borrowed(figure.label),
-        blocked: (figure.criterion == REPAIRABLE).then(blocked).flatten(),
+        blocked: (figure.criterion == REPAIRABLE).then(|| Blocked::new(samples)).flatten(),
         target: figure.target.text(figure.unit),
         value,
         low: interval.map(|ends| ends.0),

@@ -31,8 +31,8 @@ pub(super) struct Sample {
     /// The same for the kinds of fault that recovery can help against while they last
     /// ([`Promise::healed`](hms_trial::Promise::healed)).
     pub(super) healed: Vec<f64>,
-    /// The part of each of these times in which recovery was blocked ([`Blockers`]).
-    pub(super) blocked_parts: Vec<f64>,
+    /// For each of these faults, for how long recovery was blocked ([`Blockers::time_left`]).
+    pub(super) blocked_for: Vec<f64>,
     /// The times of `healed` whose faults began without a blocker.
     pub(super) unblocked: Vec<f64>,
     /// Alarms of every kind, and those without a cause.
@@ -103,11 +103,11 @@ impl Sample {
             stops: seconds(|incident| incident.promise.detected, &noticed),
             recoveries: seconds(|_| true, &recovery),
             healed: seconds(|incident| incident.promise.healed, &recovery),
-            blocked_parts: seconds(|incident| incident.promise.healed, &|incident| {
-                blockers.part_of(incident, length)
+            blocked_for: seconds(|incident| incident.promise.healed, &|incident| {
+                incident.suffered.map(|_| blockers.time_left(incident, length).unwrap_or_default())
             }),
             unblocked: seconds(|incident| incident.promise.healed, &|incident| {
-                recovery(incident).filter(|_| !blockers.affect(incident))
+                recovery(incident).filter(|_| blockers.time_left(incident, length).is_none())
             }),
             alarms: findings.alarms.raised() as f64,
             false_alarms: findings.alarms.wrong() as f64,

@@ -3,7 +3,8 @@
 //! with injected loss or throttling does not count for a majority: if every quorum needs such a link,
 //! no recovery avoids it.
 //!
-//! They follow from the faults and the boot times alone, so they are the same for every stack.
+//! They follow from the faults and the boot times alone, so they are the same for every stack. They
+//! are no proof: a service that needs no quorum can be mitigated without a majority.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -20,6 +21,10 @@ use crate::Outcome;
 /// A fault counts as blocked if a blocker is present this soon after its start: the target of the
 /// time to mitigate.
 const SOON: Duration = Duration::from_secs(5);
+/// Faults of at most this share of the calls or messages cause no outage.
+const HARMLESS: f64 = 0.01;
+/// Bytes a second below which a throttled link has an effect (see `first_effect`).
+const THROTTLED: u64 = 3_000_000;
 /// In a large cluster, only about this many hosts are tried as the one that reaches a majority.
 const HOSTS_TRIED: usize = 64;
 
@@ -42,7 +47,11 @@ impl Blockers {
                     TraceKind::NodeDown(host) | TraceKind::NodePaused(host) => stopped.insert(host),
                     TraceKind::NodeUp(host) | TraceKind::NodeResumed(host) => stopped.remove(&host),
                     TraceKind::FaultBegan(id) => match outcome.schedule.get(id) {
-                        ScheduledFault { kind: FaultKind::Outage { .. }, .. } => outages.insert(id),
+                        ScheduledFault { kind: FaultKind::Outage { severity }, .. }
+                            if severity.get() > HARMLESS =>
+                        {
+                            outages.insert(id)
+                        }
                         fault => failing_links(fault, absences.len())
                             .is_some_and(|links| link_faults.insert(id, links).is_none()),
                     },
@@ -73,37 +82,24 @@ impl Blockers {
         Blockers(periods)
     }
 
-    /// Whether one is present within five seconds of the start of a fault, whatever the stack does.
-    pub fn affect(&self, incident: &Incident) -> bool {
-        !self.within(incident.start..incident.start.saturating_add(SOON)).is_zero()
-    }
-
-    /// The part of [`Incident::service_recovery_or_worst`] in which one was present.
-    pub fn part_of(&self, incident: &Incident, run: Duration) -> Option<Duration> {
-        let from = incident.since().unwrap_or(incident.start);
-        let until = incident.restored.unwrap_or(Instant::ZERO + run);
-        incident.suffered.map(|_| self.within(from..until))
-    }
-
-    fn within(&self, span: Range<Instant>) -> Duration {
-        let first = self.0.partition_point(|period| period.end <= span.start);
-        let periods = self.0[first..].iter().take_while(|period| period.start < span.end);
-        periods.fold(Duration::ZERO, |sum, period| {
-            sum + period.end.min(span.end).saturating_since(period.start.max(span.start))
-        })
+    /// From the start of a fault to the end of the blockers that are present in its first five
+    /// seconds, or to the end of the run; `None` if there is none.
+    pub fn time_left(&self, incident: &Incident, run: Duration) -> Option<Duration> {
+        let begun =
+            self.0.partition_point(|period| period.start < incident.start.saturating_add(SOON));
+        let last = self.0[..begun].last().filter(|period| period.end > incident.start)?;
+        Some(last.end.min(Instant::ZERO + run).saturating_since(incident.start))
     }
 }
 
 /// Whether a fault affects the link from one host to another.
 type Links = Box<dyn Fn(NodeId, NodeId) -> bool>;
 
-/// The links on which a fault loses messages; `None` if it is not of such a kind.
+/// The links on which a fault loses or holds messages; `None` if it is not of such a kind.
 fn failing_links(fault: &ScheduledFault, hosts: usize) -> Option<Links> {
     match &fault.kind {
         FaultKind::Partition(shape) => Some(Box::new(blocked_links(shape, hosts))),
-        FaultKind::Link(
-            LinkFault::Loss { .. } | LinkFault::Corrupt { .. } | LinkFault::Throttle { .. },
-        ) => {
+        FaultKind::Link(link) if is_severe(link) => {
             let links = match &fault.victims {
                 Victims::Links { from, to, both } => LinkSet::between(from, to, *both),
                 Victims::Nodes(nodes) => LinkSet::touching(nodes, hosts),
@@ -114,6 +110,17 @@ fn failing_links(fault: &ScheduledFault, hosts: usize) -> Option<Links> {
             Some(Box::new(move |from, to| from != to && links.contains(from, to)))
         }
         _ => None,
+    }
+}
+
+fn is_severe(fault: &LinkFault) -> bool {
+    match fault {
+        LinkFault::Loss { share } | LinkFault::Corrupt { share } => share.get() > HARMLESS,
+        LinkFault::Throttle { bandwidth } => *bandwidth <= THROTTLED,
+        LinkFault::Clog => true,
+        LinkFault::Latency { .. } | LinkFault::Duplicate { .. } | LinkFault::Reorder { .. } => {
+            false
+        }
     }
 }
 

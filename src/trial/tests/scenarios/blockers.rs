@@ -1,5 +1,6 @@
 //! Which faults count as blocked depends on the other faults, and not on the stack.
 
+use hms_machine::Duration;
 use hms_trial::Blockers;
 
 use crate::committed::committed;
@@ -25,8 +26,13 @@ fn is_blocked_by(fault: &str, at: u32) -> bool {
     let [off, full] = ["off", "full"].map(|stack| run(&text, committed(stack), 1));
     let blockers = Blockers::new(&cluster, &full);
     assert_eq!(blockers, Blockers::new(&cluster, &off), "{fault}");
-    blockers
-        .affect(full.incidents.iter().find(|incident| incident.name == "first").expect("the crash"))
+    let crash = full.incidents.iter().find(|incident| incident.name == "first").expect("the crash");
+    let left = blockers.time_left(crash, Duration::from_secs(30));
+    assert!(
+        left.is_none_or(|left| left == Duration::from_secs(u64::from(at) + 4 - 10)),
+        "{left:?}"
+    );
+    left.is_some()
 }
 
 #[test]
@@ -35,6 +41,7 @@ fn a_lost_majority_or_an_outage_blocks_the_faults_in_whose_first_seconds_it_is_p
         "kind = 'pause', target.node = 0",
         "kind = 'partition', sides = [[0], [1, 2]]",
         "kind = 'loss', share = 0.3, target.node = 0",
+        "kind = 'clog', target.node = 0",
         "kind = 'outage', target.service = 'api'",
     ] {
         assert_eq!(
@@ -50,6 +57,7 @@ fn faults_that_leave_a_majority_block_nothing() {
     for fault in [
         "kind = 'pause', target.node = 3",
         "kind = 'loss', share = 0.3, target.node = 4",
+        "kind = 'loss', share = 0.001, target.node = 0",
         "kind = 'slow_cpu', speed = 0.1, target.node = 0",
         "kind = 'hang', target.service = 'api'",
     ] {
