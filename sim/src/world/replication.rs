@@ -131,6 +131,15 @@ impl<M: Machine> World<M> {
         }
     }
 
+    /// Whether an instance needs its state replicas, and one of a later epoch is ready.
+    pub(super) fn is_replaced(&self, id: InstanceId) -> bool {
+        let own = &self.instances[id.index()].replicating;
+        let ids = &self.agents[self.place(id).agent.index()].instances;
+        let mut all = ids.iter().map(|other| &self.instances[other.index()]);
+        own.needed() > 0
+            && all.any(|other| other.ready() && other.replicating.rule.epoch > own.rule.epoch)
+    }
+
     fn is_replicated(&self, id: InstanceId, key: JobKey) -> bool {
         let instance = &self.instances[id.index()];
         let Some(job) = self.jobs.get(key) else { return true };

@@ -108,9 +108,15 @@ impl<M: Machine> World<M> {
             .offers
             .taken()
             .map_or(instance.source, |from| StateSource::Replica(StateReplicas::one(from)));
-        let Audit { acknowledged, kept } =
-            self.agents[agent.index()].ledger.rebuilt(instance.state.history());
-        self.record(kernel, TraceKind::StateRebuilt { agent, node, acknowledged, kept, source });
+        // What a replaced instance lacks is not lost: its successor has it.
+        if !self.is_replaced(id) {
+            let history = self.instances[id.index()].state.history();
+            let Audit { acknowledged, kept } = self.agents[agent.index()].ledger.rebuilt(history);
+            self.record(
+                kernel,
+                TraceKind::StateRebuilt { agent, node, acknowledged, kept, source },
+            );
+        }
         let journal = self.scenario.services[service.index()]
             .journal
             .as_ref()

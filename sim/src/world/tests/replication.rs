@@ -167,6 +167,20 @@ fn an_instance_that_has_been_replaced_acknowledges_nothing_any_more() {
 }
 
 #[test]
+fn what_a_replaced_instance_lacks_is_lost_only_if_its_successor_is_gone() {
+    let is_whole = |successor_stops| {
+        let simulation = overtaken(&[
+            (12, 0, Order::Route(A, NodeId(3))),
+            (15, 0, Order::Stop(A, Duration::ZERO)),
+            (successor_stops, 3, Order::Stop(A, Duration::ZERO)),
+            (20, 0, Order::Start(A, StateSource::Local)),
+        ]);
+        rebuilt(&simulation).iter().all(|(acknowledged, kept)| kept == acknowledged)
+    };
+    assert!(is_whole(99) && !is_whole(18));
+}
+
+#[test]
 fn an_instance_that_was_moved_back_may_ship_again() {
     let simulation = overtaken(&[(15, 3, Order::Stop(A, Duration::ZERO)), (15, 0, rule_of(1, 2))]);
     assert_eq!(succeeded(&simulation, 11, 15), 0);
