@@ -207,7 +207,7 @@ impl Node {
             }
             let node = self.assignments.node_of(agent);
             self.peers.moved(agent, node);
-            self.cluster.moved(agent, before.node_of(agent), node, cx.now);
+            self.cluster.moved(agent, (before.node_of(agent), node), &self.peers, cx.now);
             let here = self.recovery.supervises(agent);
             if self.recovery.keeps_hung(agent) {
                 // This node has asked for the move, so it may cancel it however often.

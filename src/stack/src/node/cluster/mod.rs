@@ -70,6 +70,8 @@ pub(crate) struct Cluster {
     /// Agents that this leader has moved off a draining host, or back to their own, and that may
     /// not be ready yet, and when.
     drained: BTreeMap<AgentId, Instant>,
+    /// The host that each moved agent has left last, and its incarnation then.
+    came_from: BTreeMap<AgentId, (NodeId, u64)>,
     returns: returns::Returns,
     pub(crate) start_times: StartTimes,
     leads: bool,
@@ -137,6 +139,7 @@ impl Cluster {
             leaving: BTreeMap::new(),
             settling: BTreeMap::new(),
             drained: BTreeMap::new(),
+            came_from: BTreeMap::new(),
             returns: returns::Returns::default(),
             start_times: StartTimes::new(directory, now),
             leads: false,
@@ -291,7 +294,14 @@ impl Cluster {
 
     /// An agent has been moved, by this or another leader. If it has returned to its old node, the
     /// earlier move no longer counts.
-    pub(crate) fn moved(&mut self, agent: AgentId, from: NodeId, to: NodeId, now: Instant) {
+    pub(crate) fn moved(
+        &mut self,
+        agent: AgentId,
+        (from, to): (NodeId, NodeId),
+        peers: &Peers,
+        now: Instant,
+    ) {
+        self.came_from.insert(agent, (from, peers.incarnation(from)));
         if self.settling.get(&agent).is_some_and(|(home, _)| *home == to) {
             self.settling.remove(&agent);
         } else {
@@ -433,7 +443,9 @@ impl Cluster {
         let down = self.down.iter().map(|(node, since)| (*node, cx.now.saturating_since(*since)));
         for (node, silence) in down.collect::<Vec<_>>() {
             for agent in assignments.agents_of(node).into_owned() {
-                let is_held = self.settling.contains_key(&agent)
+                // No other leader disputes a planned move.
+                let is_held = (self.settling.contains_key(&agent)
+                    && !self.drained.contains_key(&agent))
                     || (cx.now < self.returns_until && self.refused.contains_key(&agent));
                 if silence >= self.patience(agent, view) && !is_held {
                     let cause = Cause::NodeDown;
@@ -502,7 +514,12 @@ impl Cluster {
         let (replicas, memory) = (&place.agents, place.memory);
         let leaving = Leaving { node: from, zone: zone_down.then_some(zone), memory };
         let candidates = self.candidates(service.index(), view, assignments);
-        let to = placement::place(&view.configuration.placement, leaving, &candidates)?;
+        let choose =
+            |among: &[Candidate]| placement::place(&view.configuration.placement, leaving, among);
+        let old_host = self.host_of_old_process(agent, view).filter(|_| place.stateful);
+        let free: Vec<_> =
+            candidates.iter().filter(|host| Some(host.node) != old_host).copied().collect();
+        let to = choose(&free).or_else(|| choose(&candidates))?;
         let request =
             Request { agent, service, node: from, zone, destructive: true, isolating: false };
         let healthy = replicas
@@ -535,6 +552,7 @@ impl Cluster {
         }
         // The leader only orders the move; the new node carries it out.
         self.guard.ended(agent);
+        self.drained.remove(&agent);
         let cause = if zone_down { Cause::ZoneDown } else { cause };
         let order = Order { agent, to, cause };
         if !self.leadership.is_appointed() {
@@ -542,6 +560,15 @@ impl Cluster {
         }
         assignments.move_to(agent, to);
         Some(order)
+    }
+
+    /// The host on which the old process of a stateful agent may still run. It may be fenced off,
+    /// so a start there would first have to stop it.
+    fn host_of_old_process(&self, agent: AgentId, view: LeaderView<'_>) -> Option<NodeId> {
+        let Configuration { placement, state, .. } = view.configuration;
+        let (host, incarnation) = *self.came_from.get(&agent)?;
+        let has_rebooted = view.peers.incarnation(host) > incarnation;
+        (placement.hand_over && state.replicates() && !has_rebooted).then_some(host)
     }
 
     /// Records that an agent is not moved for now: once per reason, not at every repetition.
