@@ -1,5 +1,7 @@
 //! Makes agents the second choice of callers while failed links may keep them from serving.
 //!
+//! - **Unresponsive hosts.** If a call times out while two heartbeats are overdue, the host is
+//!   reported and avoided until it is heard again or the failure detector suspects it.
 //! - **Probation.** Links that have just failed often fail again. If callers returned at once, each
 //!   new failure would cost the calls that are made until it is detected. So the agents of a host
 //!   whose heartbeats were lost are avoided for `links.probation`. That host is told, since its own
@@ -9,12 +11,12 @@
 //!
 //! This changes only where calls go: recoveries and moves take no notice of it.
 
-use hms_machine::{AgentId, Duration, Instant, NodeId, ServiceId};
+use hms_machine::{AgentId, Cause, Duration, Instant, NodeId, ServiceId};
 
 use super::cluster_view::ClusterView;
 use super::message::Beat;
 use super::peers::Standing;
-use super::{Node, state};
+use super::{Cx, Node, state};
 use crate::Configuration;
 use crate::collections::VecMap;
 
@@ -22,6 +24,8 @@ use crate::collections::VecMap;
 /// two thirds of the hosts have lost none.
 const LOST_LEAST: usize = 3;
 const LOSS_WINDOW: u64 = 30;
+/// For this long, a report of a busy host explains slow responses.
+const BUSY_FOR: Duration = Duration::from_secs(1);
 
 /// The state of the links that a call to an agent needs, from best to worst.
 #[derive(
@@ -41,7 +45,7 @@ pub(crate) enum Reach {
     Steady,
     /// It may well work, but needs a host on probation, or a degraded one for its state quorum.
     Unsteady,
-    /// It reaches no replica of a service that most of its requests need.
+    /// Its host is unresponsive, or it reaches no replica of a service that most of its requests need.
     CutOff,
 }
 
@@ -59,6 +63,9 @@ pub(crate) struct FailedLinks {
     /// The hosts on probation, and until when.
     probations: VecMap<NodeId, Instant>,
     losses: VecMap<NodeId, Losses>,
+    unresponsive: Vec<NodeId>,
+    /// Until when a host without cut-off agents counts as busy.
+    busy_until: Instant,
     /// By host, this one included; no list is empty.
     cut_off: VecMap<NodeId, Vec<(AgentId, Reach)>>,
 }
@@ -66,7 +73,19 @@ pub(crate) struct FailedLinks {
 impl FailedLinks {
     #[inline]
     pub(crate) fn avoids_any(&self) -> bool {
-        self.probations.len() + self.cut_off.len() > 0
+        self.probations.len() + self.cut_off.len() + self.unresponsive.len() > 0
+    }
+
+    /// Requests wait at a host. Behind failed links they do so without any overload.
+    pub(super) fn note_busy(&mut self, host: NodeId, now: Instant) {
+        if self.cut_off_at(host).iter().all(|(_, reach)| *reach < Reach::CutOff) {
+            self.busy_until = now.saturating_add(BUSY_FOR);
+        }
+    }
+
+    /// Whether slow responses may come from queues rather than from the network.
+    pub(crate) fn is_any_host_busy(&self, now: Instant) -> bool {
+        now < self.busy_until
     }
 
     /// The worst links that a call to an agent needs, to its host or from there on.
@@ -76,8 +95,10 @@ impl FailedLinks {
             return Reach::Steady;
         }
         match self.cut_off_at(host).iter().find(|(reported, _)| *reported == agent) {
+            _ if self.unresponsive.contains(&host) => Reach::CutOff,
             Some((_, reach)) => *reach,
             None if self.probations.contains_key(&host) => Reach::Unsteady,
+
             None => Reach::Steady,
         }
     }
@@ -194,6 +215,52 @@ impl Node {
             self.end_probations(now);
             self.report_cut_off(host, beat.cut_off.clone());
         }
+        // In a larger ring, a host that is not heard may be the busy one.
+        if beat.is_busy
+            || (self.peers.failed_links.avoids_any()
+                && self.watch.hosts_heard() < self.directory.hosts())
+        {
+            self.peers.failed_links.note_busy(host, now);
+        }
+    }
+
+    /// An attempt at an agent has timed out.
+    #[cold]
+    pub(super) fn check_unresponsive(&mut self, agent: AgentId, cx: &mut Cx<'_>) {
+        let host = self.peers.old_host(agent).unwrap_or_else(|| self.assignments.node_of(agent));
+        // On a lossy link, both signs come by chance.
+        let losses = self.peers.failed_links.losses.get(&host);
+        if self.avoids_failed_links()
+            && losses.is_none_or(|losses| losses.counted_until[LOST_LEAST - 1] <= cx.now)
+            && !self.peers.suspects(host)
+            && !self.peers.is_absent(host)
+            && !self.peers.failed_links.unresponsive.contains(&host)
+            && self.watch.is_overdue(host, self.configuration.health.heartbeat, cx.now)
+        {
+            self.peers.failed_links.unresponsive.push(host);
+            self.report_unresponsive(host, true, cx);
+        }
+    }
+
+    /// A host was heard, or is suspected.
+    #[inline]
+    pub(super) fn end_unresponsive(&mut self, host: NodeId, cx: &mut Cx<'_>) {
+        if self.peers.failed_links.unresponsive.contains(&host) {
+            self.peers.failed_links.unresponsive.retain(|other| *other != host);
+            self.report_unresponsive(host, false, cx);
+        }
+    }
+
+    #[cold]
+    fn report_unresponsive(&mut self, host: NodeId, is_unresponsive: bool, cx: &mut Cx<'_>) {
+        self.health_checks.fault_changed(
+            host,
+            Cause::NodeDown,
+            is_unresponsive,
+            &self.directory,
+            cx,
+        );
+        self.update_deadlines();
     }
 
     /// Finds the local agents that are cut off, for the next heartbeat.

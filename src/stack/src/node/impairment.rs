@@ -71,7 +71,11 @@ impl Impairment {
         let (blind, late) = (self.has(StackFault::MonitorBlind), self.delay().is_some());
         match &input {
             Input::Message {
-                message: StackMessage::Heartbeat(_) | StackMessage::Swim { .. } | StackMessage::Pong,
+                message:
+                    StackMessage::Heartbeat(_)
+                    | StackMessage::Swim { .. }
+                    | StackMessage::Pong
+                    | StackMessage::Crashed { .. },
                 ..
             } if blind || late => {
                 if !blind && self.monitor.len() < WAITING_MAX {

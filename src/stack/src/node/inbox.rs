@@ -24,6 +24,7 @@ impl Node {
         if !is_routine {
             self.handle_detector_news(news, cx);
         }
+        self.end_unresponsive(from, cx);
         self.note_links(from, beat, lost, cx.now);
         self.peers.record_status(
             from,
@@ -54,6 +55,10 @@ impl Node {
                 );
                 let news = self.watch.gossip(from, &message, cx);
                 self.handle_detector_news(news, cx);
+            }
+            StackMessage::Crashed { agent } => {
+                self.peers.note_crash(agent, cx.now);
+                self.peers.take_out(agent, from, &self.assignments);
             }
             StackMessage::Ping => cx.send(from, StackMessage::Pong),
             StackMessage::Pong => {

@@ -165,6 +165,11 @@ pub enum StackMessage {
     Ping,
     /// The response.
     Pong,
+    /// To the sender's monitors: the process of an agent has just crashed.
+    Crashed {
+        /// The agent.
+        agent: AgentId,
+    },
 }
 
 /// The content of a heartbeat.
@@ -182,6 +187,8 @@ pub struct Beat {
     pub(crate) cut_off: Vec<(AgentId, Reach)>,
     /// Whether the sender reports itself as degraded.
     pub degraded: bool,
+    /// Whether requests there wait for a worker or a core.
+    pub(crate) is_busy: bool,
     /// Digest of the moves that the sender knows of.
     pub moves: u32,
     /// Whether the sender misses the heartbeats of the receiver.
@@ -233,6 +240,7 @@ impl StackMessage {
                 StackMessage::Move { .. }
                 | StackMessage::Relieve { .. }
                 | StackMessage::StillStarting { .. }
+                | StackMessage::Crashed { .. }
                 | StackMessage::Relieved { .. } => Bytes(1 + 4),
                 StackMessage::Report { .. } => Bytes(1 + 4 + 1),
                 StackMessage::Endpoints { ready, .. } => {
@@ -278,6 +286,7 @@ impl Message for StackMessage {
             | StackMessage::Ping
             | StackMessage::Pong
             | StackMessage::Check { .. }
+            | StackMessage::Crashed { .. }
             | StackMessage::Checked { .. } => Component::Health,
             StackMessage::Moves(_)
             | StackMessage::Order { .. }

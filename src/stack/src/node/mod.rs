@@ -58,6 +58,7 @@ mod cluster;
 mod cluster_view;
 mod comparisons;
 mod coordination;
+mod crashes;
 mod deadlines;
 mod endpoints;
 mod failed_links;
@@ -88,8 +89,8 @@ use std::sync::Arc;
 
 use hms_machine::change::Instruction;
 use hms_machine::{
-    AgentEvent, AgentId, Boot, Component, Context, Directory, Exit, Input, Instant, Machine,
-    NodeId, Probe, Record, ServiceId, StackFault, StateSource,
+    AgentEvent, AgentId, Boot, Component, Context, Directory, Input, Instant, Machine, NodeId,
+    Probe, Record, ServiceId, StackFault, StateSource,
 };
 
 use crate::Configuration;
@@ -455,6 +456,7 @@ impl Node {
     }
 
     fn set_suspected(&mut self, node: NodeId, suspected: bool, cx: &mut Cx<'_>) {
+        self.end_unresponsive(node, cx);
         if self.peers.report(node, suspected) {
             cx.record(if suspected { Record::Suspected(node) } else { Record::Trusted(node) });
             self.health_checks.peer(node, suspected, &self.directory, cx);
@@ -491,6 +493,10 @@ impl Node {
             self.start_agents(known, cx);
         }
         if is_due(self.watch.deadline()) {
+            let is_busy = self.requests.is_busy(now);
+            if is_busy {
+                self.peers.failed_links.note_busy(self.id, now);
+            }
             self.find_cut_off(now);
             let Node {
                 watch,
@@ -505,7 +511,7 @@ impl Node {
             let digest = assignments.digest();
             let news = watch.on_timeout(
                 life.incarnation,
-                (&configuration.health, peers),
+                (&configuration.health, peers, is_busy),
                 || statement(recovery, health_checks, assignments),
                 cx,
             );
@@ -602,13 +608,7 @@ impl Node {
         cx.charge(Component::Supervisor);
         self.check_responder.event(agent, event, cx);
         let poisoned = match event {
-            AgentEvent::Exited(Exit::Abnormal) => {
-                self.requests.died(agent, &self.configuration, cx)
-            }
-            AgentEvent::Exited(Exit::OutOfMemory | Exit::Stopped | Exit::CorruptState) => {
-                self.requests.stopped(agent);
-                false
-            }
+            AgentEvent::Exited(exit) => self.on_exit(agent, exit, cx),
             AgentEvent::Ready
             | AgentEvent::Probed { .. }
             | AgentEvent::Checkpointed { .. }

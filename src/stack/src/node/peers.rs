@@ -9,7 +9,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use hms_machine::{AgentId, Directory, Membership, NodeId, ServiceId};
+use hms_machine::{AgentId, Directory, Instant, Membership, NodeId, ServiceId};
 
 use super::assignments::Assignments;
 use super::failed_links::FailedLinks;
@@ -35,6 +35,7 @@ pub(crate) struct Peers {
     avoided: BTreeSet<AgentId>,
     /// Stateless agents that were moved, and the old hosts that still report them as ready.
     old_hosts: VecMap<AgentId, NodeId>,
+    crashes: VecMap<AgentId, Instant>,
     pub(crate) failed_links: FailedLinks,
 }
 
@@ -117,6 +118,7 @@ impl Peers {
             zones,
             avoided: BTreeSet::new(),
             old_hosts: VecMap::new(),
+            crashes: VecMap::new(),
             failed_links: FailedLinks::default(),
         }
     }
@@ -129,6 +131,15 @@ impl Peers {
     /// Number of a service's agents with this standing.
     pub(crate) fn count(&self, service: ServiceId, standing: Standing) -> u32 {
         self.standings[service.index()][standing as usize]
+    }
+
+    /// When a process of the agent last crashed, as far as this node was told.
+    pub(crate) fn crashed_at(&self, agent: AgentId) -> Option<Instant> {
+        self.crashes.get(&agent).copied()
+    }
+
+    pub(crate) fn note_crash(&mut self, agent: AgentId, now: Instant) {
+        self.crashes.insert(agent, now);
     }
 
     pub(crate) fn suspects(&self, node: NodeId) -> bool {
@@ -244,6 +255,14 @@ impl Peers {
             // Usually all are ready, and then both lists are equal.
             let is_ready = ready.get(position) == Some(agent) || ready.contains(agent);
             self.stands(*agent, if is_ready { well } else { Standing::Out });
+        }
+    }
+
+    /// A host reports that its process of an agent has crashed. Its next status replaces that.
+    pub(crate) fn take_out(&mut self, agent: AgentId, host: NodeId, assignments: &Assignments) {
+        self.old_hosts.retain(|moved, old| (*moved, *old) != (agent, host));
+        if assignments.is_on(agent, host) {
+            self.stands(agent, Standing::Out);
         }
     }
 

@@ -28,6 +28,8 @@ pub(crate) struct Requests {
     quarantine: Quarantine,
     /// Runnable tasks per core when the latest request arrived.
     cpu_load: f64,
+    /// Until when the node reports that requests wait for a worker or a core.
+    busy_until: Instant,
 }
 
 /// What real requests say about an agent.
@@ -129,6 +131,9 @@ impl Requests {
         };
         let load = Load { waiting: request.waiting, workers: server.workers };
         self.cpu_load = cx.cpu_load().unwrap_or(0.0);
+        if request.busy >= server.workers || self.cpu_load >= 1.0 {
+            self.busy_until = cx.now.saturating_add(configuration.health.heartbeat * 2);
+        }
         let patience = request.deadline.saturating_since(cx.now);
         // An idle agent takes the request in any case: others may have caused the load, and its
         // estimates have to stay fresh.
@@ -170,6 +175,11 @@ impl Requests {
                 cx.shed(request.id);
             }
         }
+    }
+
+    /// Whether a request has just had to wait for a worker or a core.
+    pub(crate) fn is_busy(&self, now: Instant) -> bool {
+        now < self.busy_until
     }
 
     /// Takes another configuration. Admitted requests keep their places.
@@ -254,6 +264,11 @@ impl Requests {
     pub(crate) fn first_deadline(&self, agent: AgentId, after: Instant) -> Option<Instant> {
         let admitted = &self.servers.get(&agent)?.admitted;
         admitted.earliest(|one| (one.deadline > after).then_some(one.deadline))
+    }
+
+    /// Whether an agent that has just crashed was working on requests.
+    pub(crate) fn was_working(&self, agent: AgentId) -> bool {
+        self.servers.get(&agent).is_some_and(|server| !server.suspects.is_empty())
     }
 
     /// The process of an agent has crashed: the requests in progress are suspected. True if that

@@ -14,6 +14,9 @@ impl Node {
     }
 
     pub(super) fn on_call_ended(&mut self, end: CallEnd, cx: &mut Cx<'_>) {
+        if end.outcome == CallOutcome::TimedOut {
+            self.check_unresponsive(end.agent, cx);
+        }
         let (calls, view) = self.calls_and_view();
         calls.ended(end, view, cx);
         self.deadlines.calls = Earliest::of(self.calls.deadline());

@@ -266,6 +266,15 @@ impl Watch {
         }
     }
 
+    /// Whether two heartbeats of a host are overdue, and no pause of this node explains that.
+    pub(crate) fn is_overdue(&self, host: NodeId, period: Duration, now: Instant) -> bool {
+        let Watch::Ring { ring, detector, links: Some(links), .. } = self else { return false };
+        let was_paused = links.was_stopped(now)
+            || self.deadline().is_some_and(|due| now.saturating_since(due) > period / 2);
+        let silence = ring.position(host).and_then(|position| detector.silence(position, now));
+        !was_paused && silence >= Some(period * 2 + period / 8)
+    }
+
     /// Takes a heartbeat. `None` if its sender is not monitored.
     pub(crate) fn handle_heartbeat(
         &mut self,
@@ -313,6 +322,13 @@ impl Watch {
             news.extend(reachable(from, true));
         }
         Some(news)
+    }
+
+    /// Sends a message to the nodes that get the heartbeats of this one.
+    pub(crate) fn tell_monitors(&self, message: &StackMessage, cx: &mut Cx<'_>) {
+        if let Watch::Ring { ring, heartbeats: Some(_), .. } = self {
+            ring.monitors().for_each(|monitor| cx.send(monitor, message.clone()));
+        }
     }
 
     /// Takes the response to a ping.
@@ -392,7 +408,7 @@ impl Watch {
     pub(crate) fn on_timeout(
         &mut self,
         incarnation: u64,
-        (health, peers): (&HealthConfiguration, &Peers),
+        (health, peers, is_busy): (&HealthConfiguration, &Peers, bool),
         statement: impl FnOnce() -> Statement,
         cx: &mut Cx<'_>,
     ) -> Vec<News> {
@@ -418,6 +434,7 @@ impl Watch {
                         sent: cx.wall,
                         ready,
                         degraded,
+                        is_busy,
                         moves,
                         misses_receiver: false,
                         has_lossy_link: false,

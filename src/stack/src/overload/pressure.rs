@@ -76,23 +76,19 @@ impl Pressure {
         }
     }
 
-    /// Whether queues may grow at the replicas that get calls: successes take twice as long as usual,
-    /// or the least busy one has far more `outstanding` calls than each of all `replicas` usually has.
-    pub(crate) fn has_queues(&self, outstanding: u32, replicas: usize) -> bool {
-        self.is_crowded(outstanding, replicas)
-            || (self.usual_samples > 0
-                && self.recent_latency > self.usual_latency.saturating_mul(2))
+    /// Whether the latest successes took twice as long as usual on average.
+    pub(crate) fn is_slow(&self) -> bool {
+        self.usual_samples > 0 && self.recent_latency > self.usual_latency.saturating_mul(2)
     }
 
-    /// The same beyond doubt: the `used` replicas turn calls away, or many attempts are slow, or
-    /// their larger share of the load does not explain the `outstanding` calls.
-    pub(crate) fn is_overloaded(&self, outstanding: u32, used: usize, now: Instant) -> bool {
-        self.refuses_since(now).is_some()
-            || self.slow.count_ones() >= SLOW_LEAST
-            || self.is_crowded(outstanding / 2, used)
+    /// Whether most of the latest attempts did.
+    pub(crate) fn are_most_slow(&self) -> bool {
+        self.slow.count_ones() >= SLOW_LEAST
     }
 
-    fn is_crowded(&self, outstanding: u32, replicas: usize) -> bool {
+    /// Whether a replica has far more `outstanding` calls than the usual load explains, if so many
+    /// `replicas` share it.
+    pub(crate) fn is_crowded(&self, outstanding: u32, replicas: usize) -> bool {
         let (count, span) = self.usual;
         let rate = count as f64 / span.as_secs_f64().max(1e-9);
         let usual_outstanding = rate * self.usual_latency.as_secs_f64() / replicas as f64;

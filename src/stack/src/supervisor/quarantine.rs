@@ -32,6 +32,10 @@ parameters! {
              refused. Fewer: fewer crashes, more harmless requests are refused.";
         deaths_alone: u32 = integer(1, 100, 1),
             "The same number for a request that was the only one in progress each time.";
+        keep_capacity: bool = switch(true),
+            "If over 80 % of a service's replicas are down or crashed within a minute, a crash \
+             during a request resets the backoff and the limits on restarts; \
+             off: frequent poison keeps all replicas in backoff.";
         hold: Duration = duration(secs(1), hours(24), mins(5)),
             "Time for which a request is refused; it doubles each time the request is quarantined \
              again.";

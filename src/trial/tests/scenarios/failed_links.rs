@@ -1,7 +1,8 @@
 //! Callers avoid replicas behind links that have just failed, and no others.
 
+use hms_machine::{Cause, Record};
 use hms_stack::Configuration;
-use hms_trial::{Outcome, parse_stack};
+use hms_trial::{Outcome, TraceKind, parse_stack};
 
 use crate::committed::committed;
 use crate::{run, scenario_file};
@@ -54,14 +55,18 @@ fn a_replica_that_needs_no_other_host_keeps_its_share_of_the_load() {
 
 #[test]
 fn a_pause_or_a_reboot_leads_to_no_probation() {
+    let has_probation = |fault: &str| {
+        let hash = |settings| {
+            run(&one_service("work = '1ms'", fault), parse_stack(settings).unwrap(), 1).hash
+        };
+        hash("") != hash("links.probation = '1s'")
+    };
     for kind in ["pause", "crash"] {
         let fault = format!("kind = '{kind}', for = '1s', target = {{ node = 2 }}");
-        let [with, without] = both(&one_service("work = '1ms'", &fault));
-        assert_eq!(with.hash, without.hash, "{kind}");
+        assert!(!has_probation(&fault), "{kind}");
     }
     let loss = "kind = 'loss', share = 1, for = '1s', target = { node = 2 }";
-    let [with, without] = both(&one_service("work = '1ms'", loss));
-    assert_ne!(with.hash, without.hash);
+    assert!(has_probation(loss));
 }
 
 /// Four replicas at `load` requests a second, three of which a partition separates from the store.
@@ -153,4 +158,53 @@ fn a_lossy_host_is_not_avoided_for_a_replica_that_fails() {
     let scenario = one_service("work = '1ms'", faults).replace("replicas = 3", "replicas = 2");
     let [with, without] = both(&scenario).map(|outcome| failed(&outcome));
     assert!(with * 2 < without * 3, "{with} against {without}");
+}
+
+#[test]
+fn an_unresponsive_host_is_reported_and_avoided_before_it_is_suspected() {
+    let scenario = one_service("work = '1ms'", "kind = 'pause', for = '450ms', target.node = 2")
+        .replace("'300ms'", "'150ms'");
+    let [with, without] = ["", "links.probation = '0s'"].map(|settings| {
+        let stack =
+            format!("balancing.choice = 'round_robin'\noutlier.enabled = false\n{settings}");
+        run(&scenario, parse_stack(&stack).unwrap(), 1)
+    });
+    assert!(failed(&with) * 4 < failed(&without) * 3, "{} and {}", failed(&with), failed(&without));
+    let incident = &with.incidents[0];
+    assert_eq!(incident.cause, Some(Cause::NodeDown));
+    assert!((incident.detected.unwrap() - incident.start).as_secs_f64() < 0.25);
+}
+
+#[test]
+fn a_slow_network_is_not_taken_for_an_overload_that_needs_the_cut_off_replicas() {
+    let scenario = behind_partition(50, 1.0, "1min")
+        .replace("work = '10ms'", "work = '100us'\nworkers = 100")
+        .replace("cores = 1", "cores = 4")
+        .replace(
+            "fault = [",
+            "fault = [{ kind = 'slow_nic', at = '20s', delay = '5ms', target.node = 4 }, ",
+        );
+    let outcome = run(&scenario, parse_stack("placement.enabled = false").unwrap(), 1);
+    let late = outcome.recorder.series.iter().filter(|row| row.at.as_nanos() > 18_000_000_000);
+    assert_eq!(late.map(|row| row.requests.failed).sum::<u64>(), 0);
+}
+
+#[test]
+fn timeouts_beside_single_lost_heartbeats_raise_no_alarm() {
+    let scenario = "version = 1
+        run = { duration = '2min', warmup = '5s' }
+        cluster.nodes = 3
+        network.loss = 0.005
+        load = [{ service = 'api', arrivals = 300, timeout = '60ms', retries = 0 }]
+        [[service]]
+        name = 'api'
+        replicas = 3
+        workers = 100
+        wait = { kind = 'lognormal', median = '12ms', sigma = 1 }";
+    let outcome = run(scenario, Configuration::default(), 1);
+    assert!(failed(&outcome) > 500);
+    assert!(!outcome.recorder.trace.iter().any(|row| matches!(
+        row.kind,
+        TraceKind::Stack { record: Record::NodeDegraded { cause: Cause::NodeDown, .. }, .. }
+    )));
 }

@@ -14,6 +14,7 @@ mod closed_loads;
 mod committed;
 mod consensus;
 mod cost;
+mod crashes;
 mod detection;
 mod evidence;
 mod failed_links;

@@ -83,6 +83,7 @@ fn each_harm_returns_without_its_fix_and_the_default_is_no_worse_than_no_stack()
         ("balancing.avoid_errors = false", "reads-without-quorum"),
         ("outlier.keep_one = false", "shared-errors"),
         ("retry.pause_alone = '1us'", "brief-dependency-errors"),
+        ("quarantine.keep_capacity = false", "frequent-poison"),
     ] {
         let scenario = format!("harm/{scenario}");
         let default = assert_worse_with(settings, &scenario);

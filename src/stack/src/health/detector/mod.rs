@@ -190,6 +190,12 @@ impl Detector {
         self.peers[position].newest
     }
 
+    /// The time since the last heartbeat of the peer at `position`, if there was one.
+    pub(crate) fn silence(&self, position: usize, now: Instant) -> Option<Duration> {
+        let peer = &self.peers[position];
+        peer.newest.map(|_| now.saturating_since(peer.last_heartbeat))
+    }
+
     /// Whether any peer is suspected.
     pub fn suspects_any(&self) -> bool {
         self.peers.iter().any(|peer| peer.suspected)

@@ -37,7 +37,8 @@ parameters! {
              Needs `health.mode` = `heartbeat`.";
         probation: Duration = duration(ms(0), hours(1), secs(10)),
             "After three heartbeats of a host were lost, callers prefer other hosts for this long. \
-             They also avoid replicas that are cut off from their dependencies; 0 turns both off. \
+             They also avoid cut-off replicas, and report and avoid unresponsive hosts; 0 turns all \
+             that off. \
              Longer: covers links that fail at longer intervals, uneven load for longer.";
         loss_usual: f64 = real(0.000_01, 0.1, 0.001),
             "Share of heartbeats that a healthy network may lose, double or deliver out of order.";
@@ -228,6 +229,11 @@ impl Links {
         self.deaf_until = now.saturating_add(STOPPED);
     }
 
+    /// Whether heartbeats may still be waiting in the inbox after [`Links::stopped`].
+    pub(crate) fn was_stopped(&self, now: Instant) -> bool {
+        now < self.deaf_until
+    }
+
     /// A peer is taken for failed: evidence from its heartbeats is dropped.
     pub fn forget(&mut self, position: usize, mut report: impl FnMut(LinkChange)) {
         let peer = &mut self.peers[position];
@@ -245,6 +251,7 @@ impl Links {
         mut report: impl FnMut(LinkChange),
     ) {
         let Arrival { incarnation, sequence, difference } = arrival;
+        let is_deaf = self.was_stopped(now);
         let peer = &mut self.peers[position];
         let fresh = peer.newest.is_none_or(|(life, _)| life < incarnation);
         if fresh {
@@ -263,11 +270,7 @@ impl Links {
         // A gap counts once, however long it is: a sender that was stopped for a while has skipped
         // the numbers of that time.
         let gap = sequence > newest + 1;
-        let off = if now < self.deaf_until {
-            None
-        } else {
-            Some(peer.usual.observe(difference, self.least))
-        };
+        let off = if is_deaf { None } else { Some(peer.usual.observe(difference, self.least)) };
         let is_quiet = peer.line.is_none() && self.zones[peer.zone].is_none() && self.all.is_none();
         if is_quiet && !gap && off == Some(Off::No) {
             peer.off_since = None;

@@ -65,16 +65,20 @@ impl Calls {
         };
         let has_no_good_one =
             ready().all(|replica| has_errors(replica) || (is_retry && has_failed(replica)));
-        let needs_unsteady = avoids_some
-            && (has_no_good_one || is_high || callee.pressure.has_queues(least, agents.len()));
+        // A slow network is no overload.
+        let (pressure, is_busy) = (&callee.pressure, view.peers.failed_links.is_any_host_busy(now));
+        let may_have_queues =
+            || (is_busy && pressure.is_slow()) || pressure.is_crowded(least, agents.len());
+        let needs_unsteady = avoids_some && (has_no_good_one || is_high || may_have_queues());
         let is_connected = |replica: &&Replica| replica.reach < Reach::CutOff;
         let connected = up.iter().filter(is_connected);
-        let needs_cut_off =
-            || {
-                connected.clone().map(outstanding).min().is_none_or(|least| {
-                    callee.pressure.is_overloaded(least, connected.count(), now)
-                })
-            };
+        let needs_cut_off = || {
+            connected.clone().map(outstanding).min().is_none_or(|least| {
+                pressure.refuses_since(now).is_some()
+                    || (is_busy && pressure.are_most_slow())
+                    || pressure.is_crowded(least / 2, connected.count())
+            })
+        };
         let reach = if !needs_unsteady {
             best
         } else if needs_cut_off() {

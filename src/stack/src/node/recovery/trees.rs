@@ -55,6 +55,19 @@ impl Recovery {
         self.act(name, actions, situation, cx);
     }
 
+    /// Lets the next restart of an agent count as its first, unless a recovery is under way.
+    pub(crate) fn forget_restarts(&mut self, agent: AgentId) {
+        if self.serves(agent)
+            && let Some(&SupervisedAgent { tree: (name, child), service, .. }) =
+                self.supervised.get(&agent)
+            && let Some(tree) = self.trees.get_mut(&name)
+        {
+            tree.forget_restarts(child);
+            self.ladder.release(agent);
+            self.guard.refund(self.node, service, self.zone);
+        }
+    }
+
     /// Removes the agent from its supervisor. If its process ends later, that is no failure.
     pub(super) fn leave_tree(&mut self, agent: AgentId, situation: Situation<'_>, cx: &mut Cx<'_>) {
         let Some(supervised) = self.supervised.get_mut(&agent) else { return };

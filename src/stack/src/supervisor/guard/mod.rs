@@ -238,6 +238,13 @@ impl Guard {
         Permission::Granted
     }
 
+    /// Returns the tokens of one recovery.
+    pub(crate) fn refund(&mut self, node: NodeId, service: ServiceId, zone: u32) {
+        let buckets = [self.nodes.get_mut(&node), self.zones.get_mut(&(service, zone))];
+        // The next refill applies the limit.
+        buckets.into_iter().flatten().for_each(|bucket| bucket.tokens += 1);
+    }
+
     /// The recovery of the agent has ended, well or not.
     pub fn ended(&mut self, agent: AgentId) {
         self.under_way.remove(&agent);

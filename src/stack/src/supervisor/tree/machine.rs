@@ -113,6 +113,14 @@ impl Tree {
         });
     }
 
+    /// Resets the backoff of a child, and the count of restarts of its supervisor.
+    pub(crate) fn forget_restarts(&mut self, child: ChildId) {
+        self.members[child.0 as usize].backoff = Default::default();
+        if let Some(parent) = self.member(child).parent {
+            self.supervisor(parent).notes.clear();
+        }
+    }
+
     /// Kills the children that did not end in time, and makes the restarts whose backoff is over.
     pub fn timeout(&mut self, now: Instant, actions: &mut Vec<Action>) {
         self.turn(now, actions, |tree, turn| {
