@@ -7,9 +7,12 @@
 use hms_machine::{Directory, Duration, Instant, ServiceId};
 
 use super::peers::{Peers, Standing};
+use crate::supervisor::SupervisorConfiguration;
 
 /// Within this time after its boot, a node has heard which replicas are ready.
 const HEARD_WITHIN: Duration = Duration::from_secs(1);
+/// A start may take this many times `supervisor.start_patience`: by default, three usual starts.
+const START_PATIENCES: f64 = 6.0;
 
 /// The start-up times that a node has measured.
 #[derive(Clone, Debug)]
@@ -63,6 +66,19 @@ impl StartTimes {
 
     pub(crate) fn of(&self, service: ServiceId) -> Duration {
         self.times[service.index()]
+    }
+
+    /// When a start is given up. One that takes most of `start_timeout` anyway gets more time: a
+    /// short delay would otherwise cost a second start.
+    pub(crate) fn timeout(
+        &self,
+        service: ServiceId,
+        supervisor: &SupervisorConfiguration,
+    ) -> Duration {
+        let has_ever_started = self.of(service) < supervisor.start_timeout;
+        let share =
+            if has_ever_started { supervisor.start_patience * START_PATIENCES } else { 0.0 };
+        supervisor.start_timeout.max(self.patience(service, share))
     }
 
     /// For how long a fault is waited out before a replica is started anew: this share of what the

@@ -81,7 +81,8 @@ parameters! {
              work, and sends liveness probes (`probe_every`); off: it only restarts processes \
              that have ended.";
         start_timeout: Duration = duration(ms(100), hours(24), mins(1)),
-            "A replica that is not ready this long after its start is stopped and started again.";
+            "A replica that is not ready this long after its start is stopped and started again. \
+             It gets at least six times `start_patience` of its measured start-up time.";
         verify_timeout: Duration = duration(ms(10), hours(1), secs(3)),
             "A recovered replica must serve requests within this time after it is ready, or the \
              recovery has failed.";

@@ -84,6 +84,7 @@ fn each_harm_returns_without_its_fix_and_the_default_is_no_worse_than_no_stack()
         ("outlier.keep_one = false", "shared-errors"),
         ("retry.pause_alone = '1us'", "brief-dependency-errors"),
         ("quarantine.keep_capacity = false", "frequent-poison"),
+        ("supervisor.start_patience = 0", "delayed-slow-start"),
     ] {
         let scenario = format!("harm/{scenario}");
         let default = assert_worse_with(settings, &scenario);

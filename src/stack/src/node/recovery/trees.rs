@@ -221,10 +221,10 @@ impl Recovery {
                     self.gate.ended(agent);
                     continue;
                 };
-                if supervised
-                    .lifecycle
-                    .start(&situation.configuration.supervisor_of(supervised.service), cx.now)
-                {
+                let mut supervisor = situation.configuration.supervisor_of(supervised.service);
+                supervisor.start_timeout =
+                    situation.start_times.timeout(supervised.service, &supervisor);
+                if supervised.lifecycle.start(&supervisor, cx.now) {
                     supervised.start_process(agent, cx);
                 } else {
                     self.gate.ended(agent);
