@@ -61,7 +61,7 @@ fn a_failure_is_all_that_the_leader_loses_behind_and_a_configuration_counts_once
 
 #[test]
 fn the_best_without_what_it_does_not_need_is_the_first_finalist_and_wins_where_both_are_as_good() {
-    let campaign = Bench::new(CAMPAIGN).campaign();
+    let campaign = Bench::relying_on_heartbeats().campaign();
     let (cache, seeds) = (Cache::new(), SeedPlan::new(campaign.settings.master_seed));
     let evaluator = campaign.evaluator(&campaign.scenarios, &cache, 2, &|_| true).unwrap();
     let fast =

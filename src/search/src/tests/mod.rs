@@ -54,6 +54,14 @@ impl Bench {
         Bench { folder }
     }
 
+    /// [`CAMPAIGN`] from a baseline whose callers learn of crashes only from heartbeats.
+    pub(crate) fn relying_on_heartbeats() -> Bench {
+        let bench = Bench::new(&format!("stack = 'base.toml'\n{CAMPAIGN}"));
+        std::fs::write(bench.path("base.toml"), "version = 1\nhealth.announce_crashes = false")
+            .unwrap();
+        bench
+    }
+
     pub(crate) fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }

@@ -134,7 +134,7 @@ mod tests {
 
     #[test]
     fn changes_without_effect_are_reset_and_others_stay() {
-        let campaign = Bench::new(CAMPAIGN).campaign();
+        let campaign = Bench::relying_on_heartbeats().campaign();
         let (cache, seeds) = (Cache::new(), SeedPlan::new(campaign.settings.master_seed).search);
         let evaluator = campaign.evaluator(&campaign.scenarios, &cache, 2, &|_| true).unwrap();
         // Faster heartbeats find crashes sooner; how few retries count as poison plays no part

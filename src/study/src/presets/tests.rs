@@ -142,7 +142,9 @@ fn the_files_of_supervisors_have_the_published_figures_and_set_nothing_else() {
         ("pekko-backoff", 1_000_000, secs(1), secs(3), secs(30), 0.2),
     ] {
         let supervisor = committed(name).supervisor;
-        assert_same(name, Configuration { supervisor, ..without_probation() });
+        let mut expected = Configuration { supervisor, ..without_probation() };
+        expected.quarantine.keep_capacity = false;
+        assert_same(name, expected);
         assert_eq!((supervisor.intensity, supervisor.period), (intensity, period), "{name}");
         let pauses = (supervisor.backoff, supervisor.backoff_max, supervisor.jitter);
         assert_eq!(pauses, (first, longest, jitter), "{name}");
