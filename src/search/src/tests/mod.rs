@@ -57,8 +57,11 @@ impl Bench {
     /// [`CAMPAIGN`] from a baseline whose callers learn of crashes only from heartbeats.
     pub(crate) fn relying_on_heartbeats() -> Bench {
         let bench = Bench::new(&format!("stack = 'base.toml'\n{CAMPAIGN}"));
-        std::fs::write(bench.path("base.toml"), "version = 1\nhealth.announce_crashes = false")
-            .unwrap();
+        std::fs::write(
+            bench.path("base.toml"),
+            "version = 1\nhealth.announce_crashes = false\nlinks.probation = '0s'",
+        )
+        .unwrap();
         bench
     }
 
