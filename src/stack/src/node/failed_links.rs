@@ -98,7 +98,6 @@ impl FailedLinks {
             _ if self.unresponsive.contains(&host) => Reach::CutOff,
             Some((_, reach)) => *reach,
             None if self.probations.contains_key(&host) => Reach::Unsteady,
-
             None => Reach::Steady,
         }
     }
