@@ -371,3 +371,12 @@ fn a_process_that_was_leaving_during_a_rollback_does_not_keep_the_bad_release() 
     let (restored, all) = outcome.findings.changes.expect("rollouts are on").rollbacks();
     assert!(all > 0 && restored == all, "{restored} of {all}");
 }
+
+/// In this run, partitions keep a slow poison paused from its canary on.
+#[test]
+fn waves_do_not_pass_while_a_rollout_is_paused() {
+    let outcome = run(RANDOM, crate::committed::committed("full"), 30_137);
+    let push = first(&outcome);
+    assert!(push.flaw.is_some() && push.step(ChangeStep::Paused).is_some(), "{push:#?}");
+    assert_eq!(push.is_caught(), Some(true), "{push:#?}");
+}

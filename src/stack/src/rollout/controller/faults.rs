@@ -97,6 +97,15 @@ impl Controller {
         self.judge(changed_first(waves, &self.store), now);
     }
 
+    /// Waves do not pass in a pause, because the fault may have made the baseline look as bad.
+    pub(super) fn judge_again(&mut self, now: Instant) {
+        if let Some(Progress::Waves(waves)) =
+            self.store.latest.as_ref().map(|latest| &latest.progress)
+        {
+            self.judge(changed_first(waves.clone(), &self.store), now);
+        }
+    }
+
     /// A pause must not prolong harm that nothing else would notice.
     pub(super) fn objection_in_pause(&self, now: Instant) -> Option<(Objection, String)> {
         let RolloutConfiguration { host_wait, patience, loss, .. } = self.configuration;

@@ -382,7 +382,7 @@ impl Controller {
             return self.roll_back(objection, now);
         }
         if waves.stage() == Stage::Finishing {
-            return self.pass();
+            return if self.is_paused { self.judge_again(now) } else { self.pass() };
         }
         while let Some(order) = waves.poll() {
             if order.is_restart && !self.restarts {
