@@ -95,6 +95,8 @@ pub(crate) struct Instance {
     /// Position among the agents of its host.
     pub(super) slot: AgentSlot,
     pub(super) waiting: VecDeque<JobKey>,
+    /// See [`hms_machine::Context::set_time_needed`].
+    pub(super) time_needed: Duration,
     pub(super) busy: u32,
     /// Requests that wait on a process that is stuck.
     pub(super) stuck: Vec<JobKey>,
@@ -167,6 +169,7 @@ impl Instance {
             flush_timer: kernel.new_timer(),
             slot,
             waiting: VecDeque::new(),
+            time_needed: Duration::ZERO,
             busy: 0,
             stuck: Vec::new(),
             has_stuck_probe: false,

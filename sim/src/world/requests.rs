@@ -36,7 +36,7 @@ pub(crate) enum Admission {
     Asked,
     Shed,
     Admitted,
-    /// It is dropped if its caller has given up when a worker would take it up.
+    /// It is dropped if it has too little time left when a worker would take it up.
     InTime,
 }
 
@@ -117,10 +117,13 @@ impl<M: Machine> World<M> {
         if !self.is_external(request.agent) {
             self.charge_call(node);
             let load = self.nodes[node.index()].host.as_ref().map(|host| host.cpu.load());
+            let mut time_needed = Duration::ZERO;
             self.drive(node, InputCost::Fixed, kernel, |machine, cx| {
                 cx.set_cpu_load(load);
-                machine.handle(Input::Request(ask), cx)
+                machine.handle(Input::Request(ask), cx);
+                time_needed = cx.time_needed();
             });
+            self.instances[id.index()].time_needed = time_needed;
         }
         // What the node did meanwhile may have stopped the agent.
         let ready = self.instances[id.index()].ready();
@@ -180,7 +183,7 @@ impl<M: Machine> World<M> {
         }
     }
 
-    /// The next request that a worker takes up. Requests before it whose callers have given up are
+    /// The next request that a worker takes up. Requests before it that would be too late are
     /// dropped, if the node asked for that.
     pub(super) fn next_waiting(
         &mut self,
@@ -189,10 +192,14 @@ impl<M: Machine> World<M> {
         dropped: &mut Vec<EndedRequest>,
     ) -> Option<JobKey> {
         let place = self.place(id);
+        let agent = &self.instances[id.index()];
+        let (newest, done) =
+            (&self.jobs[*agent.waiting.back()?], now.saturating_add(agent.time_needed));
+        let too_late = if newest.deadline > done { done } else { now };
         loop {
             let key = self.instances[id.index()].waiting.pop_front()?;
             let job = &self.jobs[key];
-            if job.admission != Admission::InTime || job.deadline > now {
+            if job.admission != Admission::InTime || job.deadline > too_late {
                 return Some(key);
             }
             let job = self.jobs.remove(key).expect("just seen");

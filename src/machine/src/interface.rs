@@ -292,6 +292,7 @@ pub struct Context<'a, M> {
     reason: Option<Reason>,
     call_site: Option<CallSite>,
     cpu_load: Option<f64>,
+    time_needed: Duration,
     consensus: Option<&'a mut Vec<ConsensusEvent>>,
     notices: Option<&'a mut Vec<Notice>>,
 }
@@ -331,6 +332,7 @@ impl<'a, M> Context<'a, M> {
             reason: None,
             call_site: None,
             cpu_load: None,
+            time_needed: Duration::ZERO,
             consensus: None,
             notices: None,
         }
@@ -479,10 +481,22 @@ impl<'a, M> Context<'a, M> {
     }
 
     /// Lets a request in, to be dropped if its deadline has passed when a worker would take it up.
-    /// Its caller has given up by then and gets no response; for the node it ends as
-    /// [`CallOutcome::TimedOut`].
+    /// Its caller gets no response; for the node it ends as [`CallOutcome::TimedOut`]. See also
+    /// [`Context::set_time_needed`].
     pub fn admit_in_time(&mut self, request: RequestId) {
         self.effects.push(Effect::AdmitInTime(request));
+    }
+
+    /// States, at an [`Input::Request`], how much time its agent needs for a request at present.
+    /// Until the next one, those that were [admitted in time](Context::admit_in_time) are dropped
+    /// if they have less left, and the newest waiting one has more.
+    pub fn set_time_needed(&mut self, time: Duration) {
+        self.time_needed = time;
+    }
+
+    /// What [`Context::set_time_needed`] was told, or zero.
+    pub fn time_needed(&self) -> Duration {
+        self.time_needed
     }
 
     /// Refuses a request; its caller learns of it at once.

@@ -14,6 +14,7 @@ use crate::observation::Observation;
 pub(super) struct Admission {
     pub(super) effect: Option<Effect<StackMessage>>,
     pub(super) reason: Option<Reason>,
+    pub(super) time_needed: hms_machine::Duration,
 }
 
 impl Driver {
@@ -46,7 +47,8 @@ impl Driver {
         }
         self.stack.handle(input, &mut cx);
         self.usage.inputs[cx.component().index()] += 1;
-        let mut decision = Admission { effect: None, reason: cx.reason() };
+        let mut decision =
+            Admission { effect: None, reason: cx.reason(), time_needed: cx.time_needed() };
         steps.into_iter().for_each(|step| self.observe_at(now, Observation::Consensus(step)));
         for effect in effects {
             match effect {

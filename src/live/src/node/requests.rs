@@ -57,6 +57,8 @@ impl Reply {
 #[derive(Default)]
 pub(super) struct Jobs {
     pub(super) waiting: VecDeque<Job>,
+    /// See [`hms_machine::Context::set_time_needed`].
+    time_needed: Duration,
     pub(super) busy: BTreeMap<u64, Job>,
     pub(super) succeeded: u64,
     pub(super) failed: u64,
@@ -66,7 +68,7 @@ pub(super) struct Job {
     pub(super) work: Work,
     priority: Priority,
     pub(super) deadline: Instant,
-    /// It is dropped if its deadline passes in the queue.
+    /// It is dropped if its time runs out in the queue.
     in_time: bool,
     arrived: Instant,
     taken: Option<Instant>,
@@ -135,6 +137,7 @@ impl Driver {
             waiting: jobs.waiting.len() as u32,
             busy: jobs.busy.len() as u32,
         }));
+        self.process(agent).jobs.time_needed = decision.time_needed;
         let reason = if let Some(Effect::Shed(_)) = decision.effect {
             self.usage.shed += 1;
             decision.reason.unwrap_or(Reason::Unstated)
@@ -195,7 +198,10 @@ impl Driver {
         while self.process(agent).jobs.busy.len() < workers {
             let process = self.process(agent);
             let Some(job) = process.jobs.waiting.pop_front() else { return };
-            if job.in_time && job.deadline <= now {
+            let done = now.saturating_add(process.jobs.time_needed);
+            let gives_way =
+                process.jobs.waiting.back().is_some_and(|newest| newest.deadline > done);
+            if job.in_time && job.deadline <= if gives_way { done } else { now } {
                 process.jobs.failed += 1;
                 self.usage.shed += 1;
                 self.finish(agent, &job, CallOutcome::TimedOut, None);

@@ -77,8 +77,9 @@ parameters! {
             "Leaves out replicas that the caller's node knows not to be ready; off: the caller \
              has a fixed list of replicas (HAProxy, nginx).";
         spill: bool = switch(true),
-            "Replicas on degraded hosts get calls again while calls are shed or time out; off: \
-             the healthy ones get all calls, even if they cannot serve them.";
+            "While calls queue, are shed or time out, replicas on degraded hosts get calls again, \
+             and with `outlier.keep_one` ejected ones are probed sooner; off: the healthy ones get \
+             all calls, even if they cannot serve them.";
         avoid_errors: bool = switch(true),
             "With `origin`: a replica's recent errors and timeouts count as calls in progress, \
              and a retry prefers a degraded host to the replica that has failed; off: one that \

@@ -14,6 +14,7 @@
 use hms_machine::{AgentId, Cause, Duration, Instant, NodeId, ServiceId};
 
 use super::cluster_view::ClusterView;
+use super::host_load::HostLoad;
 use super::message::Beat;
 use super::peers::Standing;
 use super::{Cx, Node, state};
@@ -215,7 +216,7 @@ impl Node {
             self.report_cut_off(host, beat.cut_off.clone());
         }
         // In a larger ring, a host that is not heard may be the busy one.
-        if beat.is_busy
+        if beat.load != HostLoad::Light
             || (self.peers.failed_links.avoids_any()
                 && self.watch.hosts_heard() < self.directory.hosts())
         {

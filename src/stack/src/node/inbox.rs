@@ -26,6 +26,7 @@ impl Node {
         }
         self.end_unresponsive(from, cx);
         self.note_links(from, beat, lost, cx.now);
+        self.peers.loads.record(from, beat.load, cx.now);
         self.peers.record_status(
             from,
             beat.incarnation,

@@ -9,6 +9,7 @@ use hms_raft::store;
 
 use super::assignments::Moves;
 use super::failed_links::Reach;
+use super::host_load::HostLoad;
 use crate::coordination::{self, Command};
 use crate::health::swim::SwimMessage;
 use crate::metrics::Report;
@@ -187,8 +188,8 @@ pub struct Beat {
     pub(crate) cut_off: Vec<(AgentId, Reach)>,
     /// Whether the sender reports itself as degraded.
     pub degraded: bool,
-    /// Whether requests there wait for a worker or a core.
-    pub(crate) is_busy: bool,
+    /// Whether requests wait there.
+    pub(crate) load: HostLoad,
     /// Digest of the moves that the sender knows of.
     pub moves: u32,
     /// Whether the sender misses the heartbeats of the receiver.

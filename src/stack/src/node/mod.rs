@@ -63,6 +63,7 @@ mod deadlines;
 mod endpoints;
 mod failed_links;
 mod health_checks;
+mod host_load;
 mod impairment;
 mod inbox;
 mod inspection;
@@ -106,6 +107,7 @@ use cluster_view::ClusterView;
 use coordination::Coordination;
 use deadlines::Deadlines;
 use health_checks::HealthChecks;
+use host_load::HostLoad;
 use leases::Leases;
 use life::{Life, TRIAL};
 use moves::Leaving;
@@ -383,6 +385,12 @@ impl Node {
             ready: &|service| {
                 replicas(service).any(|agent| peers.standing(*agent) != Standing::Out)
             },
+            is_needed: &|agent, now| {
+                let others = replicas(directory.agents[agent.index()].service)
+                    .filter(|other| **other != agent && peers.standing(**other) != Standing::Out);
+                let loads = others.map(|other| peers.loads.of(assignments.node_of(*other), now));
+                loads.min() > Some(HostLoad::Busy) && requests.serves_some(agent, now)
+            },
             checkpoint: &|agent| states.checkpoint(agent),
             first_deadline: &|agent, after| requests.first_deadline(agent, after),
             start_times: &cluster.start_times,
@@ -493,8 +501,9 @@ impl Node {
             self.start_agents(known, cx);
         }
         if is_due(self.watch.deadline()) {
-            let is_busy = self.requests.is_busy(now);
-            if is_busy {
+            let load = self.requests.host_load(now);
+            self.peers.loads.record(self.id, load, now);
+            if load != HostLoad::Light {
                 self.peers.failed_links.note_busy(self.id, now);
             }
             self.find_cut_off(now);
@@ -511,7 +520,7 @@ impl Node {
             let digest = assignments.digest();
             let news = watch.on_timeout(
                 life.incarnation,
-                (&configuration.health, peers, is_busy),
+                (&configuration.health, peers, load),
                 || statement(recovery, health_checks, assignments),
                 cx,
             );

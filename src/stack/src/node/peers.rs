@@ -13,6 +13,7 @@ use hms_machine::{AgentId, Directory, Instant, Membership, NodeId, ServiceId};
 
 use super::assignments::Assignments;
 use super::failed_links::FailedLinks;
+use super::host_load::HostLoads;
 use super::scaling::exists;
 use crate::collections::VecMap;
 use crate::supervisor::guard::Count;
@@ -37,6 +38,7 @@ pub(crate) struct Peers {
     old_hosts: VecMap<AgentId, NodeId>,
     crashes: VecMap<AgentId, Instant>,
     pub(crate) failed_links: FailedLinks,
+    pub(crate) loads: HostLoads,
 }
 
 /// The beliefs about one node, in one byte: every node has them of every other.
@@ -119,6 +121,7 @@ impl Peers {
             avoided: BTreeSet::new(),
             old_hosts: VecMap::new(),
             crashes: VecMap::new(),
+            loads: HostLoads::default(),
             failed_links: FailedLinks::default(),
         }
     }

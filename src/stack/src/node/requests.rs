@@ -9,6 +9,7 @@ use hms_machine::{
     Request, RequestId,
 };
 
+use super::host_load::{HostLoad, LoadMeter};
 use super::message::StackMessage;
 use crate::collections::{IdMap, VecMap};
 use crate::configuration::Configuration;
@@ -19,6 +20,9 @@ use crate::supervisor::quarantine::{self, Quarantine};
 /// An agent at which a request has succeeded within this time works.
 const RECENT_SUCCESS: Duration = Duration::from_secs(1);
 
+/// An agent with errors gets few requests, so its last success counts for longer.
+const OCCASIONAL_SUCCESS: Duration = Duration::from_secs(10);
+
 type Cx<'a> = Context<'a, StackMessage>;
 
 /// The requests at the agents of a node.
@@ -28,8 +32,6 @@ pub(crate) struct Requests {
     quarantine: Quarantine,
     /// Runnable tasks per core when the latest request arrived.
     cpu_load: f64,
-    /// Until when the node reports that requests wait for a worker or a core.
-    busy_until: Instant,
 }
 
 /// What real requests say about an agent.
@@ -64,6 +66,7 @@ struct Server {
     shedder: Shedder,
     bulkhead: Bulkhead,
     workers: u32,
+    meter: LoadMeter,
     admitted: IdMap<RequestId, Admitted>,
     arrivals: u64,
     /// Requests that have ended since the evidence was last read.
@@ -115,6 +118,7 @@ impl Requests {
                 workers: directory.services[service.index()].workers,
                 admitted: IdMap::default(),
                 arrivals: 0,
+                meter: LoadMeter::default(),
                 suspects: Vec::new(),
                 tally: Tally::default(),
                 succeeded_at: None,
@@ -131,9 +135,8 @@ impl Requests {
         };
         let load = Load { waiting: request.waiting, workers: server.workers };
         self.cpu_load = cx.cpu_load().unwrap_or(0.0);
-        if request.busy >= server.workers || self.cpu_load >= 1.0 {
-            self.busy_until = cx.now.saturating_add(configuration.health.heartbeat * 2);
-        }
+        let until = cx.now.saturating_add(configuration.health.heartbeat * 2);
+        server.meter.observe(request.busy < server.workers, self.cpu_load, until);
         let patience = request.deadline.saturating_since(cx.now);
         // An idle agent takes the request in any case: others may have caused the load, and its
         // estimates have to stay fresh.
@@ -146,6 +149,7 @@ impl Requests {
             }
             admission => admission,
         };
+        cx.set_time_needed(server.shedder.least_time_left());
         match admission {
             Admission::Admit => {
                 server.arrivals += 1;
@@ -177,9 +181,19 @@ impl Requests {
         }
     }
 
-    /// Whether a request has just had to wait for a worker or a core.
-    pub(crate) fn is_busy(&self, now: Instant) -> bool {
-        now < self.busy_until
+    /// What the latest requests show of the host's load.
+    pub(crate) fn host_load(&self, now: Instant) -> HostLoad {
+        self.servers
+            .iter()
+            .map(|(_, server)| server.meter.load(server.shedder.has_slowdown(), now))
+            .max()
+            .unwrap_or_default()
+    }
+
+    /// Whether some requests to an agent have succeeded lately.
+    pub(crate) fn serves_some(&self, agent: AgentId, now: Instant) -> bool {
+        let succeeded_at = self.servers.get(&agent).and_then(|server| server.succeeded_at);
+        succeeded_at.is_some_and(|at| now.saturating_since(at) < OCCASIONAL_SUCCESS)
     }
 
     /// Takes another configuration. Admitted requests keep their places.
@@ -225,11 +239,12 @@ impl Requests {
                 server.shedder.finished(worked);
                 let cpu_load = admitted.cpu_load.midpoint(self.cpu_load);
                 server.shedder.ran_at(cpu_load, worked, cx.now > admitted.deadline);
+                server.shedder.ran_after(waited, cpu_load, worked);
                 server.tally.succeeded += 1;
                 server.tally.elapsed += elapsed;
                 server.succeeded_at = Some(cx.now);
             }
-            // It was dropped after its deadline, which is no fault of the agent.
+            // It was dropped for lack of time, which is no fault of the agent.
             CallOutcome::TimedOut => server.shedder.came_too_late(),
             CallOutcome::Error | CallOutcome::Refused | CallOutcome::Reset => {
                 server.tally.failed += 1
@@ -326,6 +341,7 @@ mod tests {
             workers: 2,
             admitted: IdMap::default(),
             arrivals: admitted,
+            meter: LoadMeter::default(),
             suspects: Vec::new(),
             tally: Tally {
                 succeeded: ok,

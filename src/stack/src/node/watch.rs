@@ -11,6 +11,7 @@ use hms_machine::{
     AgentId, Cause, Component, Context, Directory, Duration, Instant, NodeId, Purpose,
 };
 
+use super::host_load::HostLoad;
 use super::message::{Beat, StackMessage};
 use super::one_way::{OneWay, Step};
 use super::peers::Peers;
@@ -408,7 +409,7 @@ impl Watch {
     pub(crate) fn on_timeout(
         &mut self,
         incarnation: u64,
-        (health, peers, is_busy): (&HealthConfiguration, &Peers, bool),
+        (health, peers, load): (&HealthConfiguration, &Peers, HostLoad),
         statement: impl FnOnce() -> Statement,
         cx: &mut Cx<'_>,
     ) -> Vec<News> {
@@ -434,7 +435,7 @@ impl Watch {
                         sent: cx.wall,
                         ready,
                         degraded,
-                        is_busy,
+                        load,
                         moves,
                         misses_receiver: false,
                         has_lossy_link: false,

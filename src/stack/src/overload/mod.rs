@@ -23,6 +23,7 @@ mod retry;
 mod sampling;
 mod shared_errors;
 mod shedding;
+mod slowdown;
 mod throttle;
 mod tickets;
 mod window;

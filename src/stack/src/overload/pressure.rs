@@ -95,6 +95,11 @@ impl Pressure {
         f64::from(outstanding) > 2.0 * usual_outstanding + OUTSTANDING_BY_CHANCE
     }
 
+    /// Whether most attempts are slow, or even the replica with the `least` calls is crowded.
+    pub(crate) fn has_queues(&self, least: u32, replicas: usize) -> bool {
+        self.are_most_slow() || self.is_crowded(least, replicas)
+    }
+
     /// Whether successes take nearly this long, so that such a timeout can happen at any replica.
     pub(crate) fn is_near(&self, timeout: Duration) -> bool {
         self.recent_latency.saturating_mul(3) > timeout

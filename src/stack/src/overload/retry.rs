@@ -67,7 +67,9 @@ parameters! {
              backoff.";
         backpressure: bool = switch(true),
             "With `denials`: a client's call that was shed, or has no retry budget, waits \
-             for the overload to pass, within its deadline; off: a burst uses up its attempts at once.";
+             for the overload to pass, within its deadline, and its last retry waits for errors of \
+             the whole service to pass, for up to eight times `pause_alone`; off: a burst uses up \
+             its attempts at once.";
         poison_resets: u32 = integer(1, 10, 2),
             "Attempts that took their server's process with them before the call counts as \
              poison. Fewer: less damage, more innocent calls fail.";

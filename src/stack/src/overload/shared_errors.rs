@@ -1,10 +1,14 @@
 //! Whether the replicas of a callee give many errors together. A retry then needs the cause to
 //! pass, because another replica is no better.
 
-use hms_machine::{AgentId, CallEnd, CallOutcome, Origin};
+use hms_machine::{AgentId, CallEnd, CallOutcome, Duration, Instant, Origin};
 
 /// Fewest errors among the last 16 attempts. Single errors at a low rate are best retried at once.
 const ERRORS_LEAST: u32 = 3;
+/// Fewest errors among them that are worth waiting out.
+const OUTAGE_LEAST: u32 = 8;
+/// Errors that return within this time have not ended.
+const QUIET: Duration = Duration::from_secs(5);
 
 /// The last 16 attempts at one callee, the latest in the lowest bit.
 #[derive(Clone, Copy, Debug, Default)]
@@ -13,19 +17,34 @@ pub(crate) struct SharedErrors {
     /// Errors of a dependency, or at another replica than the error before.
     shared: u16,
     latest: Option<AgentId>,
+    /// The first and the latest time at which errors were shared, with no [`QUIET`] between them.
+    period: Option<(Instant, Instant)>,
 }
 
 impl SharedErrors {
     /// An attempt has ended.
     #[inline]
-    pub(crate) fn observe(&mut self, end: &CallEnd) {
+    pub(crate) fn observe(&mut self, end: &CallEnd, now: Instant) {
         (self.errors, self.shared) = (self.errors << 1, self.shared << 1);
         if end.outcome == CallOutcome::Error {
             let before = self.latest.replace(end.agent);
             let follows_another = self.errors != 0 && before != Some(end.agent);
             self.shared |= u16::from(follows_another || end.origin == Origin::Dependency);
             self.errors |= 1;
+            if self.are_shared() {
+                let period =
+                    self.period.filter(|(_, latest)| now.saturating_since(*latest) < QUIET);
+                self.period = Some((period.map_or(now, |(first, _)| first), now));
+            }
         }
+    }
+
+    /// A guess at how much longer shared errors last: twice as long as they have. `None` once they
+    /// have outlasted the time that a call has `left`, so that calls fail fast in a long outage.
+    pub(crate) fn time_to_pass(self, left: Duration, now: Instant) -> Option<Duration> {
+        let lasted = now.saturating_since(self.period?.0);
+        let is_outage = self.are_shared() && self.errors.count_ones() >= OUTAGE_LEAST;
+        (is_outage && lasted < left).then(|| lasted.saturating_mul(2))
     }
 
     pub(crate) fn are_shared(self) -> bool {

@@ -8,7 +8,9 @@
 //!   not finish before its deadline is refused while its caller can still go elsewhere, and one
 //!   whose deadline has passed in the queue is dropped unworked (Google SRE book, ch. 22
 //!   "Addressing cascading failures"). Where workers outnumber cores, calls wait for the CPU and
-//!   not in the queue, so their work time is estimated from the host's CPU load as well.
+//!   not in the queue, so their work time is estimated from the host's CPU load as well. At the
+//!   start of an overload it is not known whether a slowdown will last, so calls are let in if the
+//!   usual speed would serve them, and skipped later if too little time is left.
 //! - *delay*: where even the shortest wait of an interval was above a target, the queue is a
 //!   standing one and only adds latency; calls that would wait more than twice the target are then
 //!   refused (CoDel, Nichols and Jacobson, ACM Queue 2012, in the form for servers of Maurer, "Fail
@@ -26,6 +28,7 @@
 
 use hms_machine::{Duration, Instant};
 
+use super::slowdown::Slowdown;
 use crate::tunables::{Conflict, mins, ms, parameters};
 
 parameters! {
@@ -43,6 +46,11 @@ parameters! {
         cpu_margin: f64 = real(0.0, 10.0, 2.0),
             "With `by_deadline`, while a crowded CPU slows calls and makes them late: refuses those \
              that do not have this many times their expected work time. 0 turns it off.";
+        work_margin: f64 = real(0.0, 10.0, 2.0),
+            "With `by_deadline`, while calls take longer than usual: a worker skips those with less \
+             time left than the mean service time plus this many deviations (50 % at most), if a \
+             newer one has more, and arrivals in a `burst` are judged by the usual time. \
+             0 turns both off.";
         burst: f64 = real(0.0, 100.0, 1.0),
             "`margin` applies only after an overload has lasted this many timeouts, and `by_delay` \
              after three times as many. Fewer: shorter queues sooner, bursts are refused. With 0, \
@@ -156,6 +164,7 @@ pub struct Shedder {
     cpu_load: f64,
     /// Mean service time in nanoseconds of the calls on a host that was not crowded.
     calm_service: Option<f64>,
+    slowdown: Slowdown,
     /// When the present interval ends.
     interval_ends: Instant,
     waits: Waits,
@@ -189,6 +198,7 @@ impl Shedder {
             service: None,
             cpu_load: 1.0,
             calm_service: None,
+            slowdown: Slowdown::default(),
             interval_ends: Instant::ZERO,
             waits: Waits::default(),
             standing: false,
@@ -225,7 +235,11 @@ impl Shedder {
         let lasted = self.overload_lasted(timeout, now).unwrap_or_default();
         let burst = timeout.mul_f64(self.configuration.burst);
         let margin = self.configuration.margin;
-        let margin = if lasted >= burst { margin } else { margin.min(1.0) };
+        let margin = if lasted >= burst {
+            margin
+        } else {
+            margin.min(1.0) * self.slowdown().map_or(1.0, Slowdown::usual_share)
+        };
         let late = self.configuration.by_deadline
             && patience.is_some_and(|patience| patience < self.time_needed(wait).mul_f64(margin));
         let target = self.target(load.workers);
@@ -257,11 +271,20 @@ impl Shedder {
         cpu_load: f64,
         now: Instant,
     ) -> bool {
-        if cpu_load <= CROWDED || !self.is_slowed() || self.overload_lasted(patience, now).is_none()
-        {
+        if cpu_load <= CROWDED || !self.is_slowed() {
             return false;
         }
-        let work = self.service.unwrap_or(0.0) * cpu_load / self.cpu_load;
+        let Some(lasted) = self.overload_lasted(patience, now) else { return false };
+        let mut work = self.service.unwrap_or(0.0) * cpu_load / self.cpu_load;
+        if lasted < patience.mul_f64(self.configuration.burst)
+            && let Some(slowdown) = self.slowdown()
+        {
+            // A call that joins the queue can still be skipped.
+            if load.waiting > 0 {
+                return false;
+            }
+            work = work.min(slowdown.usual() * cpu_load);
+        }
         let work = Duration::from_nanos_f64(work * self.configuration.cpu_margin);
         let is_late = patience < work.saturating_add(self.expected_wait(load));
         if is_late {
@@ -281,6 +304,27 @@ impl Shedder {
         } else if was_late && self.is_slowed() {
             self.came_too_late();
         }
+    }
+
+    /// Such a call had `waited` for a worker.
+    pub(crate) fn ran_after(&mut self, waited: Duration, cpu_load: f64, service: Duration) {
+        self.slowdown.observe(service, waited.is_zero() && cpu_load <= CROWDED);
+    }
+
+    /// Whether calls take longer than usual.
+    pub(crate) fn has_slowdown(&self) -> bool {
+        self.slowdown.is_under_way()
+    }
+
+    /// The slowdown, while `work_margin` applies.
+    fn slowdown(&self) -> Option<&Slowdown> {
+        (self.configuration.work_margin > 0.0 && self.has_slowdown()).then_some(&self.slowdown)
+    }
+
+    /// A waiting call with less time than this until its deadline gives way to newer ones.
+    pub(crate) fn least_time_left(&self) -> Duration {
+        self.slowdown()
+            .map_or(Duration::ZERO, |slowdown| slowdown.time_needed(self.configuration.work_margin))
     }
 
     /// Whether `cpu_margin` applies. It does not to calls that mostly wait for something else than

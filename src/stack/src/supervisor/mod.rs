@@ -89,7 +89,8 @@ parameters! {
         start_patience: f64 = real(0.0, 10.0, 0.5),
             "Before a replica with errors is restarted, or a stateful one is moved off a silent \
              node, the fault is waited out for this share of the measured start-up time; ten \
-             times as long between two such restarts. 0: a short fault costs a long start.";
+             times as long between two such restarts, or while it serves some requests and the \
+             others are overloaded. 0: a short fault costs a long start.";
         disk_patience: Duration = duration(ms(0), hours(1), secs(3)),
             "Time for which a disk has to be slow or failing before its replicas are moved. \
              Longer: fewer needless moves, later recoveries.";

@@ -63,8 +63,8 @@ fn each_component_that_acts_lowers_the_error_rate_in_an_ordinary_scenario() {
 #[test]
 fn each_harm_returns_without_its_fix_and_the_default_is_no_worse_than_no_stack() {
     for (settings, scenario) in [
-        ("placement = { cancel = false, move_back = false }", "slow-starter-pauses"),
-        ("placement.move_back = false", "busy-host-reboots"),
+        ("placement = { cancel = false, move_back = false, load_max = 1 }", "slow-starter-pauses"),
+        ("placement = { move_back = false, load_max = 1 }", "busy-host-reboots"),
         ("supervisor.start_patience = 0", "stateful-slow-starter-pauses"),
         ("supervisor.drain = false", "short-hang"),
         ("retry.pause_alone = '1us'", "brief-errors"),
@@ -85,6 +85,11 @@ fn each_harm_returns_without_its_fix_and_the_default_is_no_worse_than_no_stack()
         ("retry.pause_alone = '1us'", "brief-dependency-errors"),
         ("quarantine.keep_capacity = false", "frequent-poison"),
         ("supervisor.start_patience = 0", "delayed-slow-start"),
+        ("supervisor.start_patience = 0", "needed-gray-replica"),
+        ("balancing.spill = false", "ejection-under-load"),
+        ("balancing.spill = false", "needed-degraded-host"),
+        ("placement.load_max = 1", "move-to-saturated-host"),
+        ("retry.backpressure = false", "errors-within-deadline"),
     ] {
         let scenario = format!("harm/{scenario}");
         let default = assert_worse_with(settings, &scenario);
@@ -100,6 +105,26 @@ fn restarts_that_do_not_cure_errors_are_rare() {
     let default = assert_worse_with("supervisor.start_patience = 0", "harm/futile-restarts");
     println!("  off: {:.2}", mean(error_rates("harm/futile-restarts", &committed("off"))));
     assert!(default < 0.5, "{default} %");
+}
+
+/// Calls are skipped for a moment after the slowdown has ended, so some of this harm remains.
+#[test]
+fn a_slowdown_that_passes_is_mostly_absorbed_by_the_queue() {
+    let default = assert_worse_with("shedding.work_margin = 0", "harm/passing-slowdown");
+    println!("  off: {:.2}", mean(error_rates("harm/passing-slowdown", &committed("off"))));
+    assert!(default < 6.0, "{default} %");
+}
+
+#[test]
+fn no_call_is_skipped_without_a_slowdown() {
+    let scenario = "version = 1
+        run = { duration = '60s', warmup = '5s' }
+        cluster = { nodes = 2 }
+        service = [{ name = 'api', replicas = 2, workers = 11, wait = '200ms' }]
+        load = [{ service = 'api', arrivals = '100/s', timeout = '320ms', retries = 0 }]";
+    let [with, without] = ["", "shedding.work_margin = 0"]
+        .map(|settings| run(scenario, parse_stack(settings).unwrap(), 1).objective("client_loss"));
+    assert!(with > Some(0.0) && with == without, "{with:?} against {without:?}");
 }
 
 #[test]

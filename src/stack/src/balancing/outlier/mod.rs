@@ -296,9 +296,7 @@ impl Outliers {
                 if self.may_eject() {
                     return Some(self.eject(position, OutlierCause::Failures, now));
                 }
-                if self.configuration.keep_one {
-                    self.probe_all(now);
-                }
+                self.probe_all(Duration::ZERO, now);
                 None
             }
             // The pass of an ejected replica has no epoch, and ejecting raised that of the others.
@@ -393,18 +391,26 @@ impl Outliers {
         }
     }
 
+    /// Whether a replica is neither ejected nor being probed.
+    pub(crate) fn serves(&self, position: usize) -> bool {
+        self.replicas.get(&position).is_none_or(|replica| replica.state == State::Serving)
+    }
+
     /// Number of replicas that are ejected or being probed.
     pub fn ejected(&self) -> usize {
         self.out
     }
 
-    /// The remaining replicas do not respond: ejected ones are probed now, not when their time is
-    /// over.
+    /// The remaining replicas do not suffice. With `keep_one`, ejected ones are probed within
+    /// `wait` for each of their recent ejections.
     #[cold]
-    fn probe_all(&mut self, now: Instant) {
+    pub(crate) fn probe_all(&mut self, wait: Duration, now: Instant) {
+        if !self.configuration.keep_one {
+            return;
+        }
         for replica in self.replicas.values_mut() {
             if let State::Ejected { until } = &mut replica.state {
-                *until = now.min(*until);
+                *until = now.saturating_add(wait * u64::from(replica.ejections)).min(*until);
             }
         }
     }

@@ -4,13 +4,16 @@
 //! The others may well work, so they are used at the first sign of overload or of errors. Only those
 //! that are cut off wait until an overload is certain.
 
-use hms_machine::{AgentId, Instant};
+use hms_machine::{AgentId, Duration, Instant, ServiceId};
 use smallvec::SmallVec;
 
 use super::{Calls, Placement};
 use crate::node::cluster_view::ClusterView;
 use crate::node::failed_links::Reach;
 use crate::node::peers::Standing;
+
+/// Takes the place of `outlier.ejection` while queues grow at the other replicas.
+const EJECTION_UNDER_LOAD: Duration = Duration::from_millis(500);
 
 /// The worst replicas that are eligible for an attempt.
 #[derive(Clone, Copy)]
@@ -35,6 +38,9 @@ impl Calls {
         now: Instant,
     ) -> Eligibility {
         let (service, balancing) = (placement.service, &view.configuration.balancing);
+        if balancing.spill && self.callees[service].outliers.ejected() > 0 {
+            self.shorten_ejections(service, view, now);
+        }
         let (callee, agents) =
             (&mut self.callees[service], &view.directory.services[service.index()].agents);
         let healthy =
@@ -87,13 +93,35 @@ impl Calls {
             Reach::Unsteady
         };
         let count = |standing| view.peers.count(service, standing);
+        let ready_have_queues = || {
+            let least = ready().map(outstanding).min().unwrap_or(0);
+            is_busy && pressure.has_queues(least, agents.len())
+        };
         let needs_degraded = needs_unsteady
             || count(Standing::Ready) < count(Standing::Degraded)
             || is_high
-            || (view.avoids_errors() && ready().all(has_failed));
+            || (balancing.spill && ready_have_queues())
+            || (view.avoids_errors() && has_no_good_one);
         Eligibility {
             standing: if needs_degraded { Standing::Degraded } else { Standing::Ready },
             reach,
+        }
+    }
+
+    /// Has ejected replicas probed sooner if the others cannot carry the load.
+    #[cold]
+    fn shorten_ejections(&mut self, service: ServiceId, view: ClusterView<'_>, now: Instant) {
+        let (callee, agents) =
+            (&mut self.callees[service], &view.directory.services[service.index()].agents);
+        let serving = agents.iter().enumerate().filter(|(position, agent)| {
+            callee.outliers.serves(*position) && view.peers.standing(**agent) != Standing::Out
+        });
+        let least =
+            serving.map(|(_, agent)| self.seen.get(agent).map_or(0, |seen| seen.outstanding)).min();
+        if callee.pressure.refuses_since(now).is_some() {
+            callee.outliers.probe_all(Duration::ZERO, now);
+        } else if callee.pressure.has_queues(least.unwrap_or(0), agents.len()) {
+            callee.outliers.probe_all(EJECTION_UNDER_LOAD, now);
         }
     }
 

@@ -13,6 +13,7 @@ use hms_machine::{
 
 use super::{Calls, Cx, Placement};
 use crate::breaker::{Chain, Fallback};
+use crate::node::callee::Callee;
 use crate::node::cluster_view::ClusterView;
 use crate::overload::{Failed, GiveUp, Prospect, RetryAdvice, RetryConfiguration};
 
@@ -20,6 +21,9 @@ const RETRY: Purpose = Purpose::named("stack/retry");
 
 /// A call that is queued until its callee is back is tried again after this.
 const QUEUE_BACKOFF: Duration = Duration::from_millis(250);
+
+/// A client's last retry waits for at most this many times `retry.pause_alone`.
+const LAST_RETRY_FACTOR: u64 = 8;
 
 /// Why a call turns to its fallback chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -189,9 +193,8 @@ impl Calls {
         self.at_ingress && rules.denials && rules.backpressure
     }
 
-    /// How long a client's call waits after it was turned away for overload. Each attempt that is
-    /// left keeps its share of the time until the deadline. Calls that the callee could not
-    /// catch up with do not wait, since they would only prolong the overload.
+    /// How long a client's call waits for an overload or for shared errors to pass. Each attempt
+    /// that is left keeps its share of the time until the deadline.
     fn backpressure(
         &mut self,
         end: CallEnd,
@@ -199,21 +202,33 @@ impl Calls {
         view: ClusterView<'_>,
         now: Instant,
     ) -> Duration {
-        let rules = &view.configuration.retry;
-        if !self.waits_out_overload(view) || end.origin != Origin::Overload {
+        if !self.waits_out_overload(view) {
             return Duration::ZERO;
         }
         while self.held.peek().is_some_and(|Reverse(until)| *until <= now) {
             self.held.pop();
         }
-        let left = end.deadline.saturating_since(now);
-        if !self.callees[end.service].pressure.can_catch_up(self.held.len(), left) {
-            return Duration::ZERO;
-        }
+        let rules = &view.configuration.retry;
         let attempts = site.and_then(|site| site.attempts_max).unwrap_or(rules.attempts);
         let shares = attempts.min(rules.attempts).saturating_sub(end.attempt).max(2);
-        let share = left / u64::from(shares);
-        self.callees[end.service].pressure.time_to_clear(self.open.len(), now).min(share)
+        let left = end.deadline.saturating_since(now);
+        let Callee { pressure, errors, chain, .. } = &self.callees[end.service];
+        let wait = if end.origin == Origin::Overload {
+            // In a lasting overload, calls that the callee cannot catch up with would only prolong it.
+            let is_new =
+                pressure.refuses_since(now).is_some_and(|since| now.saturating_since(since) < left);
+            (is_new || pressure.can_catch_up(self.held.len(), left))
+                .then(|| pressure.time_to_clear(self.open.len(), now))
+        } else {
+            // Only the last chance of a call is worth so long a wait.
+            let may_wait = end.outcome == CallOutcome::Error
+                && shares == 2
+                && site.is_none_or(|site| site.backoff.is_none())
+                && first_fallback(chain, &view.directory.services[end.service.index()]).is_none();
+            let longest = rules.pause_alone.saturating_mul(LAST_RETRY_FACTOR);
+            errors.time_to_pass(left, now).filter(|_| may_wait).map(|wait| wait.min(longest))
+        };
+        wait.unwrap_or_default().min(left / u64::from(shares))
     }
 
     /// The stack's retry rules, adapted to what the caller states.

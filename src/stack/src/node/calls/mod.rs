@@ -390,7 +390,7 @@ impl Calls {
         if ending == CallOutcome::Ok && !is_avoided {
             pressure.observe_latency(elapsed, !links.avoids_any());
         }
-        errors.observe(&end);
+        errors.observe(&end, cx.now);
         let judged =
             origins.judged(&view.configuration.origin, dispatched.position, ending, end.origin);
         let seen = self.seen.get_or_default(agent);

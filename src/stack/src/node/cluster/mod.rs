@@ -19,6 +19,7 @@ use hms_machine::{
 pub(crate) use returns::may_return;
 
 use super::assignments::Assignments;
+use super::host_load::HostLoad;
 use super::message::StackMessage;
 use super::peers::{Peers, Standing};
 use super::start_times::StartTimes;
@@ -282,6 +283,7 @@ impl Cluster {
             self.reports.entry(about).or_default().insert(by, now);
         } else if let Some(reporters) = self.reports.get_mut(&about) {
             reporters.remove(&by);
+            self.await_returns(now);
         }
         self.look_at = Some(now);
     }
@@ -513,7 +515,10 @@ impl Cluster {
         }
         let (replicas, memory) = (&place.agents, place.memory);
         let leaving = Leaving { node: from, zone: zone_down.then_some(zone), memory };
-        let candidates = self.candidates(service.index(), view, assignments);
+        let mut candidates = self.candidates(service.index(), view, assignments);
+        if !place.stateful && cause == Cause::NodeDown {
+            avoid_saturated(&mut candidates, view, cx.now);
+        }
         let choose =
             |among: &[Candidate]| placement::place(&view.configuration.placement, leaving, among);
         let old_host = self.host_of_old_process(agent, view).filter(|_| place.stateful);
@@ -630,6 +635,21 @@ impl Cluster {
             })
             .collect()
     }
+}
+
+/// Makes hosts with a saturated CPU the last choice, and removes those that have a replica already.
+/// A second one there would add no capacity, but draw more calls to the same cores.
+fn avoid_saturated(candidates: &mut Vec<Candidate>, view: LeaderView<'_>, now: Instant) {
+    if view.configuration.placement.load_max >= 1.0 {
+        return;
+    }
+    candidates.retain_mut(|host| {
+        let is_saturated = view.peers.loads.of(host.node, now) == HostLoad::Saturated;
+        if is_saturated {
+            host.load = 1.0;
+        }
+        !is_saturated || host.replicas == 0
+    });
 }
 
 /// How many of `nodes` are such, and how many there are.

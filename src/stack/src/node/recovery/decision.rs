@@ -68,12 +68,13 @@ impl Recovery {
         let replicas = &situation.directory.services[supervised.service.index()].agents;
         let position = replicas.partition_point(|other| *other < agent) as f64;
         let earlier = LEAK_SPREAD * position / replicas.len().max(1) as f64;
-        let restart_has_not_helped = cause == Cause::Errors
+        let are_errors_tolerated = cause == Cause::Errors
             && supervised.degraded_by == Some(cause)
             && supervised.lifecycle.admitted()
-            && now < supervised.errors_tolerated_until;
+            && (now < supervised.errors_tolerated_until
+                || (now < supervised.spared_until && (situation.is_needed)(agent, now)));
         let until = if mends
-            || restart_has_not_helped
+            || are_errors_tolerated
             || supervised.can_wait(cause, supervisor.leak_share * (1.0 - earlier))
         {
             Some(now.saturating_add(HELD))
@@ -199,8 +200,11 @@ impl Recovery {
         });
         let patience =
             situation.start_times.patience(supervised.service, supervisor.start_patience);
-        if (cause, rung) == (Cause::Errors, Rung::Restart) {
-            supervised.errors_tolerated_until = cx.now.saturating_add(patience * RESTARTS_APART);
+        let much_later = cx.now.saturating_add(patience * RESTARTS_APART);
+        match (cause, rung) {
+            (Cause::Errors, Rung::Retry) => supervised.spared_until = much_later,
+            (Cause::Errors, Rung::Restart) => supervised.errors_tolerated_until = much_later,
+            _ => {}
         }
         let patience = patience.max(supervisor.verify_timeout);
         let judge_at = (rung == Rung::Retry).then(|| cx.now.saturating_add(patience));

@@ -87,6 +87,8 @@ pub(crate) struct Situation<'a> {
     pub(crate) within_reach: &'a dyn Fn(AgentId) -> bool,
     /// Whether a service is believed ready.
     pub(crate) ready: &'a dyn Fn(ServiceId) -> bool,
+    /// Whether an agent serves some requests while requests queue on the hosts of all others.
+    pub(crate) is_needed: &'a dyn Fn(AgentId, Instant) -> bool,
     /// Whether a checkpoint of an agent was taken here.
     pub(crate) checkpoint: &'a dyn Fn(AgentId) -> bool,
     /// The first deadline after an instant among the requests that an agent has.
@@ -239,6 +241,7 @@ impl Recovery {
                     held: None,
                     hang: None,
                     errors_tolerated_until: Instant::ZERO,
+                    spared_until: Instant::ZERO,
                     isolated: None,
                     with_sibling: false,
                     is_draining: false,

@@ -35,6 +35,8 @@ pub(super) struct SupervisedAgent {
     pub(super) hang: Option<Hang>,
     /// Until when errors lead to no recovery, because it has just been restarted for errors.
     pub(super) errors_tolerated_until: Instant,
+    /// The same while its capacity is needed.
+    pub(super) spared_until: Instant,
     /// Until when it is isolated.
     pub(super) isolated: Option<Instant>,
     /// Its process was stopped because its supervisor restarts it with a sibling.
