@@ -7,6 +7,8 @@ use crate::tunables::secs;
 
 /// An overload is over after this long without a sign of it.
 const FADES: Duration = secs(1);
+/// The calls of a thundering herd are turned away within this time.
+const SIMULTANEOUS: Duration = Duration::from_millis(20);
 /// The usual rate is that of the successes of up to twice this time.
 const USUAL_SPAN: Duration = secs(60);
 /// The newest time between two successes counts as one of this many.
@@ -117,14 +119,26 @@ impl Pressure {
             || self.timed_out_at.is_some_and(|at| now.saturating_since(at) < FADES)
     }
 
+    /// The usual rate of successes as a share of the present one.
+    fn utilization(&self) -> f64 {
+        let (count, span) = self.usual;
+        self.gap.saturating_mul(count).as_secs_f64() / span.as_secs_f64().max(1e-9)
+    }
+
+    /// Whether the present rate says little of how fast the callee will catch up: its overload has
+    /// only just begun, or began `within` this time and it serves fewer calls than usual.
+    pub(crate) fn is_capacity_unknown(&self, within: Duration, now: Instant) -> bool {
+        let Some(since) = self.refuses_since(now) else { return false };
+        let lasted = now.saturating_since(since);
+        lasted < SIMULTANEOUS || (lasted < within && self.utilization() > 1.0)
+    }
+
     /// Whether the callee is likely to serve so many `held` calls within a time, beside its usual
     /// load.
     pub(crate) fn can_catch_up(&self, held: usize, within: Duration) -> bool {
         // Under overload it serves as fast as it can. That rate is noisy, so a small spare share of
         // it counts for much less.
-        let (count, span) = self.usual;
-        let busy = self.gap.saturating_mul(count).as_secs_f64() / span.as_secs_f64().max(1e-9);
-        let spare = (1.0 - busy).max(0.0);
+        let spare = (1.0 - self.utilization()).max(0.0);
         self.gap.saturating_mul(held as u64) <= within.mul_f64(spare * spare)
     }
 

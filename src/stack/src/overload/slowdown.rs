@@ -42,11 +42,11 @@ impl Slowdown {
     /// A request has succeeded. `is_usual`: it found a free worker, and no crowded CPU.
     #[inline]
     pub(super) fn observe(&mut self, service: Duration, is_usual: bool) {
-        self.recent.add(service, RECENT_MEMORY, 1.0);
         if is_usual {
             let weight = if self.is_under_way() { SLOW_WEIGHT } else { 1.0 };
             self.usual.add(service, USUAL_MEMORY, weight);
         }
+        self.recent.add(service, RECENT_MEMORY, 1.0);
     }
 
     #[inline]

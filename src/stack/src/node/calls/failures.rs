@@ -214,11 +214,10 @@ impl Calls {
         let left = end.deadline.saturating_since(now);
         let Callee { pressure, errors, chain, .. } = &self.callees[end.service];
         let wait = if end.origin == Origin::Overload {
-            // In a lasting overload, calls that the callee cannot catch up with would only prolong it.
-            let is_new =
-                pressure.refuses_since(now).is_some_and(|since| now.saturating_since(since) < left);
-            (is_new || pressure.can_catch_up(self.held.len(), left))
-                .then(|| pressure.time_to_clear(self.open.len(), now))
+            // Calls that the callee cannot catch up with would only prolong the overload.
+            (pressure.is_capacity_unknown(left, now)
+                || pressure.can_catch_up(self.held.len(), left))
+            .then(|| pressure.time_to_clear(self.open.len(), now))
         } else {
             // Only the last chance of a call is worth so long a wait.
             let may_wait = end.outcome == CallOutcome::Error
