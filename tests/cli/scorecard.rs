@@ -43,6 +43,7 @@ fn json_has_a_row_for_each_target_with_the_documented_keys() {
                 "high",
                 "id",
                 "low",
+                "missed_seeds",
                 "pass",
                 "seeds_needed",
                 "target",
@@ -127,4 +128,20 @@ fn the_time_without_a_majority_is_shown_beside_the_time_to_mitigate() {
     assert!(text.contains("blocked for 2 of 2") && text.contains("lasted for 9"), "{text}");
     let unblocked = text.lines().find(|line| line.contains("is not blocked")).unwrap();
     assert!(unblocked.ends_with("not measured"), "{unblocked}");
+}
+
+#[test]
+fn a_cascade_is_shown_with_its_seed() {
+    let bench = Bench::new();
+    let scenario = QUIET
+        .replace("10s", "60s")
+        .replace("replicas = 2", "workers = 1\nqueue = 1000\nwork = '40ms'");
+    let surge = "timeout = '1s'\nretries = 3\n[[fault]]\nkind = 'surge'\nat = '10s'\nfor = '5s'\n\
+        factor = 5\ntarget.load = 'users'\n";
+    bench.write("surge.toml", &(scenario + surge));
+    let text = bench
+        .hms(&["scorecard", "surge.toml", "--stack", "off", "--seed", "7", "--seeds", "1"])
+        .stdout;
+    let cascades = text.lines().find(|line| line.contains("cascading failures")).unwrap();
+    assert!(cascades.ends_with("MISSED with seed 7"), "{cascades}");
 }

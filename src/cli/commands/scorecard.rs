@@ -46,7 +46,8 @@ After --minutes, and after Ctrl-C, the scorecard covers the seeds that finished 
 
 Exit codes: 0 no target is missed, 5 too few minutes for one seed, 7 a target is missed, 130 interrupted.
 --json prints one object: seeds, scenarios,
-  rows: [{ id, criterion, target, value, low, high, pass, verdict, seeds_needed }].
+  rows: [{ id, criterion, target, value, low, high, pass, verdict, seeds_needed, missed_seeds }].
+  missed_seeds: the seeds that miss a maximum or a target of 0; try one with `hms run --seed`.
   pass: true (met), false (missed) or null (inconclusive).
 verdict: `reached` (met), `missed`, `not shown` (inconclusive), or null if no run measured the figure.";
 
@@ -213,6 +214,18 @@ fn fail_if_missed<'a>(rows: impl Iterator<Item = &'a Row>) -> Result<(), Failure
     }
 }
 
+/// The verdict of a missed target, with the first seeds to run again.
+fn missed(seeds: &[u64]) -> String {
+    match seeds {
+        [] => "MISSED".to_owned(),
+        [seed] => format!("MISSED with seed {seed}"),
+        [first, second] => format!("MISSED with seeds {first} and {second}"),
+        [first, second, more @ ..] => {
+            format!("MISSED with seeds {first}, {second} and {} more", more.len())
+        }
+    }
+}
+
 fn table(rows: &[Row]) -> String {
     let mut table = Table::new();
     table.load_style(NOTHING).set_header(["figure", "target", "measured", "95 % interval", ""]);
@@ -223,7 +236,7 @@ fn table(rows: &[Row]) -> String {
             .map(|(low, high)| format!("{} to {}", four_digits(low), four_digits(high)));
         let verdict = match (row.verdict, row.seeds_needed) {
             (Some(TargetStatus::Met), _) => paint(Style::Good, "met"),
-            (Some(TargetStatus::Missed), _) => paint(Style::Bad, "MISSED"),
+            (Some(TargetStatus::Missed), _) => paint(Style::Bad, &missed(&row.missed_seeds)),
             (Some(TargetStatus::Inconclusive), Some(seeds)) => {
                 format!("inconclusive, needs {seeds} seeds")
             }

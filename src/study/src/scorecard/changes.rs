@@ -107,5 +107,6 @@ pub(super) fn validation() -> Row {
         verdict: Some(verdict),
         seeds_needed: None,
         blocked: None,
+        missed_seeds: Vec::new(),
     }
 }

@@ -95,6 +95,8 @@ pub struct Row {
     pub seeds_needed: Option<u64>,
     /// Only for the time to mitigate repairable faults, if recovery from some was blocked.
     pub blocked: Option<Blocked>,
+    /// For a maximum or a target of 0: the seeds that miss it, in any of the scenarios.
+    pub missed_seeds: Vec<u64>,
 }
 
 /// How often and how long recovery was blocked ([`hms_trial::Blockers`]).
@@ -193,7 +195,7 @@ fn run_samples(
         let outcome = trial.run_watched(&mut |_| watch()).map_err(failed)?;
         let optimized = judges_optimizer.then(|| Optimized::measure(&trial, &outcome, watch));
         let optimized = optimized.transpose().map_err(failed)?.unwrap_or_default();
-        Ok(Sample { optimized, ..Sample::new(&outcome, inputs.scenario()) })
+        Ok(Sample { optimized, ..Sample::new(&outcome, inputs.scenario(), seed) })
     };
     let mut cells = runner.map_until_error(runs, sample);
     for cell in &mut cells {
@@ -252,6 +254,7 @@ fn own(scenario: &Scenario, runs: &[Sample], several: bool) -> Vec<Row> {
             id: OWN,
             label: Cow::Owned(format!("SLO: {name}")),
             blocked: None,
+            missed_seeds: Vec::new(),
             criterion: Cow::Owned(name),
             target: target.text(unit),
             value: found.map(|found| found.mean),
@@ -296,6 +299,7 @@ fn row(figure: &Figure, place: u64, samples: &[Sample], seeds: usize) -> Row {
         criterion: Cow::Borrowed(figure.criterion),
         label: Cow::Borrowed(figure.label),
         blocked: (figure.criterion == REPAIRABLE).then(|| Blocked::new(samples)).flatten(),
+        missed_seeds: figure.reading.missed_seeds(samples, figure.target),
         target: figure.target.text(figure.unit),
         value,
         low: interval.map(|ends| ends.0),
@@ -404,7 +408,8 @@ mod tests {
     fn one_cascade_in_many_runs_is_one_too_many() {
         let mut runs = vec![Sample::default(); 20];
         assert_eq!(of(&rows(&runs, 20), "AS-S4").pass, Some(true));
-        runs[7].cascades = 1.0;
+        (runs[7].cascades, runs[7].seed) = (1.0, 108);
+        assert_eq!(of(&rows(&runs, 20), "AS-S4").missed_seeds, [108]);
         assert_eq!(of(&rows(&runs, 20), "AS-S4").pass, Some(false));
     }
 

@@ -56,6 +56,16 @@ impl Reading {
         }
     }
 
+    /// The seeds of the runs that miss a target which a single case is enough to miss.
+    pub(super) fn missed_seeds(self, samples: &[Sample], target: Target) -> Vec<u64> {
+        let (Reading::Never(read) | Reading::Longest(read)) = self else { return Vec::new() };
+        let misses = |run: &&Sample| read(run).is_some_and(|value| !target.is_met_by(value));
+        let mut seeds: Vec<u64> = samples.iter().filter(misses).map(|run| run.seed).collect();
+        seeds.sort_unstable();
+        seeds.dedup();
+        seeds
+    }
+
     /// Calculates a figure from runs, `seeds` of each scenario, and compares it with its target.
     /// `place` gives each figure its own random draws.
     pub(super) fn read(self, samples: &[Sample], seeds: usize, target: Target, place: u64) -> Read {

@@ -1,6 +1,6 @@
 //! The contribution of one run to the figures.
 
-use hms_machine::{Component, Duration};
+use hms_machine::{Component, Duration, Seed};
 use hms_scenario::model::Scenario;
 use hms_trial::checkers::cascades::Kind;
 use hms_trial::checkers::changes::Changes;
@@ -13,6 +13,7 @@ use super::whole::StackSample;
 /// The contribution of one run to the figures.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Sample {
+    pub(super) seed: u64,
     /// Length of the run.
     pub(super) seconds: f64,
     /// Seconds from the beginning of a fault until the success rate of callers was back to normal
@@ -65,7 +66,7 @@ pub(super) struct Sample {
 }
 
 impl Sample {
-    pub(super) fn new(outcome: &Outcome, scenario: &Scenario) -> Sample {
+    pub(super) fn new(outcome: &Outcome, scenario: &Scenario, seed: Seed) -> Sample {
         let (run, blockers) = (&scenario.run, Blockers::new(&scenario.cluster, outcome));
         let length = run.duration;
         let findings = &outcome.findings;
@@ -97,6 +98,7 @@ impl Sample {
         let spread = |kind: &Kind| matches!(kind, Kind::Spread(_) | Kind::Metastable);
         let failures = findings.recoveries.failures as f64;
         Sample {
+            seed: seed.0,
             seconds: run.duration.as_secs_f64(),
             outages,
             detections: seconds(|_| true, &noticed),

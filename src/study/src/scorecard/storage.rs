@@ -55,6 +55,7 @@ pub(super) fn rows(stack: &Configuration) -> Vec<Row> {
             verdict: Some(verdict),
             seeds_needed: None,
             blocked: None,
+            missed_seeds: Vec::new(),
         }
     };
     let (history, error) =
