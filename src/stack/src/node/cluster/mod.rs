@@ -39,6 +39,10 @@ const STALE: Duration = Duration::from_millis(2500);
 /// Time between two reports to the leader.
 const REPEAT: Duration = Duration::from_secs(1);
 
+/// A report that arrives this soon after a withdrawal may have been overtaken by it. It is ignored,
+/// and repeated if it does hold.
+const REORDERING: Duration = Duration::from_millis(50);
+
 type Cx<'a> = Context<'a, StackMessage>;
 
 /// State for the decisions of a leader; every node has it, because every node may become the
@@ -50,6 +54,8 @@ pub(crate) struct Cluster {
     guard: Guard,
     /// For each suspected node: which nodes have reported it as silent, and when last.
     reports: BTreeMap<NodeId, BTreeMap<NodeId, Instant>>,
+    /// When a report about the first node was withdrawn by the second, within [`REORDERING`].
+    withdrawn: BTreeMap<(NodeId, NodeId), Instant>,
     /// Nodes that have responded to the current roll call: when the request to which they responded
     /// was sent, and whether they follow this node.
     votes: BTreeMap<NodeId, (Instant, bool)>,
@@ -131,6 +137,7 @@ impl Cluster {
             },
             guard: Guard::default(),
             reports: BTreeMap::new(),
+            withdrawn: BTreeMap::new(),
             votes: BTreeMap::new(),
             roll_call: None,
             report_at: None,
@@ -279,11 +286,15 @@ impl Cluster {
         suspected: bool,
         now: Instant,
     ) {
-        if suspected {
+        self.withdrawn.retain(|_, at| now.saturating_since(*at) < REORDERING);
+        if !suspected {
+            self.withdrawn.insert((about, by), now);
+            if let Some(reporters) = self.reports.get_mut(&about) {
+                reporters.remove(&by);
+                self.await_returns(now);
+            }
+        } else if !self.withdrawn.contains_key(&(about, by)) {
             self.reports.entry(about).or_default().insert(by, now);
-        } else if let Some(reporters) = self.reports.get_mut(&about) {
-            reporters.remove(&by);
-            self.await_returns(now);
         }
         self.look_at = Some(now);
     }

@@ -43,3 +43,13 @@ fn the_followed_node_is_the_leader_for_as_long_as_the_vote_binds_whichever_nodes
     let until = at(100) + LEASE;
     assert_eq!((desk.leader(at(100)), desk.leader(until)), (Some(NodeId(0)), Some(NodeId(1))));
 }
+
+#[test]
+fn a_report_that_its_withdrawal_has_overtaken_counts_only_if_it_is_repeated() {
+    let (mut leader, by, about) = (desk(0), NodeId(1), NodeId(2));
+    leader.handle_report(by, about, false, at(100));
+    leader.handle_report(by, about, true, at(101));
+    assert!(leader.reports.is_empty());
+    leader.handle_report(by, about, true, at(101) + REPEAT);
+    assert!(leader.reports[&about].contains_key(&by));
+}
