@@ -47,7 +47,7 @@ After --minutes, and after Ctrl-C, the scorecard covers the seeds that finished 
 Exit codes: 0 no target is missed, 5 too few minutes for one seed, 7 a target is missed, 130 interrupted.
 --json prints one object: seeds, scenarios,
   rows: [{ id, criterion, target, value, low, high, pass, verdict, seeds_needed, missed_seeds }].
-  missed_seeds: the seeds that miss a maximum or a target of 0; try one with `hms run --seed`.
+  missed_seeds: the seeds that miss a maximum or a target of 0; see `hms run SCENARIO --stack STACK --seed N`.
   pass: true (met), false (missed) or null (inconclusive).
 verdict: `reached` (met), `missed`, `not shown` (inconclusive), or null if no run measured the figure.";
 

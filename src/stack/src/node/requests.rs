@@ -92,6 +92,8 @@ struct Admitted {
     ticket: Ticket,
     /// When its caller gives up.
     deadline: Instant,
+    /// Whether a worker was free when it arrived. On a real clock, its wait is not zero even then.
+    had_worker: bool,
     /// Runnable tasks per core when it arrived.
     cpu_load: f64,
 }
@@ -107,6 +109,9 @@ impl Requests {
     ) {
         cx.charge(Component::Overload);
         if self.quarantine.admit(request.trace, cx.now) == quarantine::Admission::Refuse {
+            if let Some(server) = self.servers.get(&request.agent) {
+                cx.set_time_needed(server.shedder.least_time_left());
+            }
             cx.because(Reason::Quarantine);
             return cx.shed(request.id);
         }
@@ -124,6 +129,7 @@ impl Requests {
                 succeeded_at: None,
             }
         });
+        cx.set_time_needed(server.shedder.least_time_left());
         let Some(ticket) = server.bulkhead.acquire() else {
             cx.because(Reason::Bulkhead);
             return cx.shed(request.id);
@@ -149,7 +155,6 @@ impl Requests {
             }
             admission => admission,
         };
-        cx.set_time_needed(server.shedder.least_time_left());
         match admission {
             Admission::Admit => {
                 server.arrivals += 1;
@@ -160,6 +165,7 @@ impl Requests {
                         trace: request.trace,
                         ticket,
                         deadline: request.deadline,
+                        had_worker: request.busy < server.workers,
                         cpu_load: self.cpu_load,
                     },
                 );
@@ -239,7 +245,7 @@ impl Requests {
                 server.shedder.finished(worked);
                 let cpu_load = admitted.cpu_load.midpoint(self.cpu_load);
                 server.shedder.ran_at(cpu_load, worked, cx.now > admitted.deadline);
-                server.shedder.ran_after(waited, cpu_load, worked);
+                server.shedder.ran_after(admitted.had_worker, cpu_load, worked);
                 server.tally.succeeded += 1;
                 server.tally.elapsed += elapsed;
                 server.succeeded_at = Some(cx.now);
@@ -354,7 +360,14 @@ mod tests {
             let ticket = server.bulkhead.acquire().unwrap();
             server.admitted.insert(
                 RequestId(arrival),
-                Admitted { arrival, trace: arrival, ticket, deadline: Instant::MAX, cpu_load: 0.0 },
+                Admitted {
+                    arrival,
+                    trace: arrival,
+                    ticket,
+                    deadline: Instant::MAX,
+                    had_worker: true,
+                    cpu_load: 0.0,
+                },
             );
         }
         let mut requests = Requests::default();
@@ -423,5 +436,41 @@ mod tests {
             effects.iter().any(|effect| matches!(effect, Effect::Shed(_)))
         };
         assert!(is_cut(1_000) && !is_cut(5_000));
+    }
+
+    #[test]
+    fn a_slowdown_is_seen_on_a_real_clock_and_with_a_full_bulkhead() {
+        let mut configuration = Configuration::default();
+        configuration.bulkhead.agent = 1;
+        let node = NodePlace { region: 0, zone: 0, edge: false, memory: Bytes(1) };
+        let service = ServicePlace { workers: 1, ..ServicePlace::default() };
+        let agent = AgentPlace { service: ServiceId(0), node: NodeId(0) };
+        let directory = Directory::new(vec![node], vec![agent], vec![service]);
+        let (mut requests, mut effects) = (Requests::default(), Vec::new());
+        let mut random = NodeRandom::new(Streams::new(Seed(1)));
+        let mut needed = Duration::ZERO;
+        for step in 0..322 {
+            let (from, id, now) = (NodeId(0), RequestId(step), at(step * 1_000));
+            let request = Request {
+                id,
+                agent: AGENT,
+                from,
+                trace: step,
+                priority: Priority(0),
+                deadline: Instant::MAX,
+                waiting: 0,
+                busy: 0,
+            };
+            let cx = &mut Context::new(now, now, from, &mut random, &mut effects);
+            requests.arrived(request, &configuration, &directory, cx);
+            needed = cx.time_needed();
+            // The last request but one fills the bulkhead.
+            if step < 320 {
+                let elapsed = Duration::from_millis(if step < 300 { 10 } else { 100 });
+                requests.ended(id, AGENT, CallOutcome::Ok, Duration::from_micros(5), elapsed, cx);
+            }
+        }
+        assert!(effects.iter().any(|effect| matches!(effect, Effect::Shed(_))));
+        assert!(needed > Duration::from_millis(50), "{needed}");
     }
 }

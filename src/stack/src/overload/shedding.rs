@@ -48,8 +48,8 @@ parameters! {
              that do not have this many times their expected work time. 0 turns it off.";
         work_margin: f64 = real(0.0, 10.0, 2.0),
             "With `by_deadline`, while calls take longer than usual: a worker skips those with less \
-             time left than the mean service time plus this many deviations (50 % at most), if a \
-             newer one has more, and arrivals in a `burst` are judged by the usual time. \
+             time left than the mean service time plus this many deviations (at most half of the mean), \
+             if the newest one has more, and arrivals in a `burst` are judged by the usual time. \
              0 turns both off.";
         burst: f64 = real(0.0, 100.0, 1.0),
             "`margin` applies only after an overload has lasted this many timeouts, and `by_delay` \
@@ -306,9 +306,9 @@ impl Shedder {
         }
     }
 
-    /// Such a call had `waited` for a worker.
-    pub(crate) fn ran_after(&mut self, waited: Duration, cpu_load: f64, service: Duration) {
-        self.slowdown.observe(service, waited.is_zero() && cpu_load <= CROWDED);
+    /// Such a call found a free worker, or had to wait for one.
+    pub(crate) fn ran_after(&mut self, had_worker: bool, cpu_load: f64, service: Duration) {
+        self.slowdown.observe(service, had_worker && cpu_load <= CROWDED);
     }
 
     /// Whether calls take longer than usual.

@@ -53,7 +53,8 @@ parameters! {
             "Memory that must remain free on the new node, as a share of what the replica needs. \
              Higher: fewer replicas run out of memory, fewer nodes have room.";
         load_max: f64 = real(0.05, 1.0, 0.9),
-            "A node with a higher processor load is chosen only if there is no other. Below 1, a \
+            "A node with a higher load, estimated as a tenth per replica, is chosen only if there \
+             is no other. Below 1, a \
              stateless replica of a failed host does not join another replica on a host that \
              reports a lack of cores rather than of workers.";
     }
