@@ -149,3 +149,27 @@ impl Pressure {
         lasted.map_or(Duration::ZERO, |lasted| lasted.max(self.gap.saturating_mul(open as u64)))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn capacity_is_unknown_in_a_herd_and_a_new_slowdown_but_not_in_a_surge() {
+        // The callee usually serves a call every 100 ms.
+        let is_unknown = |gap, lasted| {
+            let now = Instant::ZERO + Duration::from_millis(lasted);
+            let pressure = Pressure {
+                gap: Duration::from_millis(gap),
+                usual: (100, secs(10)),
+                refusals: Some((Instant::ZERO, now)),
+                ..Pressure::default()
+            };
+            pressure.is_capacity_unknown(secs(4), now)
+        };
+        assert!(is_unknown(80, 5), "herd");
+        assert!(!is_unknown(80, 1_000), "surge");
+        assert!(is_unknown(300, 1_000), "new slowdown");
+        assert!(!is_unknown(300, 5_000), "lasting slowdown");
+    }
+}
