@@ -89,7 +89,7 @@ class Study:
 def main() -> None:
     """Runs the study. The same command continues one that was interrupted."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--first", type=int, default=110_001, help="number of the first system")
+    parser.add_argument("--first", type=int, default=120_001, help="number of the first system")
     parser.add_argument("--count", type=int, default=200, help="number of systems")
     parser.add_argument("--hms", default="hms", help="the command")
     parser.add_argument("--out", type=Path, default=Path("results/generated"))
@@ -111,6 +111,11 @@ def main() -> None:
     for rival in ["off", *ISTIOS]:
         study.report_harm(means, "default", rival)
     study.report_harm(means, "full", "default")
+    # Between two equal stacks, chance gives as many findings in either direction.
+    study.report_harm(means, "default", "full")
+    rises = (means["full"] - means["default"]).to_numpy()
+    margin = stats.t.ppf(1 - LEVEL, len(rises) - 1) * stats.sem(rises)
+    print(f"full - default, mean of all systems: {rises.mean():+.3f} ± {margin:.3f} points")
 
 
 if __name__ == "__main__":
