@@ -98,8 +98,8 @@ parameters! {
             "Number of nodes that monitor each node: the next ones on a ring. Ingress nodes \
              monitor all nodes. More: more callers know of a failure, more messages.";
         announce_crashes: bool = switch(true),
-            "With heartbeats, a host tells its monitors at once when a process crashes; off: \
-             callers use that replica until the next heartbeat.";
+            "With heartbeats, a host tells its monitors at once when a process crashes, and which \
+             request probably caused it; off: callers use that replica until the next heartbeat.";
         pause_guard: bool = switch(true),
             "A node that was paused itself waits for new heartbeats before it suspects others; \
              off: after a pause it suspects all of them.";

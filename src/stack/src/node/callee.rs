@@ -28,6 +28,8 @@ pub(super) struct Callee {
     pub(super) errors: SharedErrors,
     /// Whether its replicas turn away what they cannot serve in time.
     pub(super) sheds: bool,
+    /// Until when it is known to receive poison requests.
+    pub(super) poisoned_until: Instant,
     pub(super) hedger: Hedger,
     pub(super) outliers: Outliers,
     pub(super) active: ActiveChecks,
@@ -195,6 +197,7 @@ impl Callee {
             best_reach: Reach::Steady,
             errors: SharedErrors::default(),
             sheds: false,
+            poisoned_until: Instant::ZERO,
             hedger: Hedger::new(configuration.hedge),
             outliers: Outliers::new(configuration.outlier, replicas, now),
             active: ActiveChecks::new(configuration.active_check, replicas, now),

@@ -109,6 +109,13 @@ impl Callers {
         self.groups.iter_mut().for_each(|group| group.calls.forget_samples(agent, directory));
     }
 
+    /// See [`Calls::handle_blame`].
+    pub(crate) fn handle_blame(&mut self, service: ServiceId, trace: u64, now: Instant) {
+        for Group { calls, configuration, .. } in &mut self.groups {
+            calls.handle_blame(service, trace, configuration, now);
+        }
+    }
+
     /// Routes an attempt of a call.
     pub(crate) fn begin(&mut self, call: Call, view: ClusterView<'_>, cx: &mut Cx<'_>) {
         let (calls, configuration) = self.select(call.id, call.service, view.directory, cx);

@@ -1,7 +1,7 @@
 //! How loaded hosts are. Each host judges itself by the requests that arrive there, and reports
 //! that in its heartbeats. Recoveries use it so as not to make an overload worse.
 
-use hms_machine::{Duration, Instant, NodeId};
+use hms_machine::{AgentId, Directory, Duration, Instant, NodeId, ServiceId};
 
 use crate::collections::VecMap;
 
@@ -43,6 +43,8 @@ pub(super) struct LoadMeter {
     without_core: u16,
     /// Until when the latest one that had to wait counts.
     busy_until: Instant,
+    /// Heartbeats report until then that the agent sheds requests.
+    pub(super) sheds_until: Instant,
 }
 
 impl LoadMeter {
@@ -73,21 +75,51 @@ impl LoadMeter {
     }
 }
 
-/// The latest report of each host that was more than busy, and when it came.
+/// What hosts have reported of their load.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct HostLoads(VecMap<NodeId, (HostLoad, Instant)>);
+pub(crate) struct HostLoads {
+    /// The latest report of each host that was more than busy, and when it came.
+    loads: VecMap<NodeId, (HostLoad, Instant)>,
+    /// When each service was last reported to shed requests.
+    shed_at: VecMap<ServiceId, Instant>,
+}
 
 impl HostLoads {
     #[inline]
     pub(super) fn record(&mut self, host: NodeId, load: HostLoad, now: Instant) {
         if load > HostLoad::Busy {
-            self.0.insert(host, (load, now));
+            self.loads.insert(host, (load, now));
         }
+    }
+
+    #[inline]
+    pub(super) fn record_shedding(
+        &mut self,
+        agents: &[AgentId],
+        directory: &Directory,
+        now: Instant,
+    ) {
+        for place in agents.iter().filter_map(|agent| directory.agents.get(agent.index())) {
+            self.shed_at.insert(place.service, now);
+        }
+    }
+
+    /// The services that were reported `within` this time to shed requests.
+    pub(super) fn shedding(
+        &self,
+        within: Duration,
+        now: Instant,
+    ) -> impl Iterator<Item = ServiceId> {
+        self.shed_at
+            .iter()
+            .filter(move |(_, at)| now.saturating_since(**at) < within)
+            .map(|(service, _)| *service)
     }
 
     /// A host that is only busy, or sends no heartbeats to this one, counts as lightly loaded.
     pub(super) fn of(&self, host: NodeId, now: Instant) -> HostLoad {
-        let report = self.0.get(&host).filter(|(_, at)| now.saturating_since(*at) < REPORT_HOLDS);
+        let report =
+            self.loads.get(&host).filter(|(_, at)| now.saturating_since(*at) < REPORT_HOLDS);
         report.map_or(HostLoad::Light, |(load, _)| *load)
     }
 }

@@ -27,6 +27,7 @@ impl Node {
         self.end_unresponsive(from, cx);
         self.note_links(from, beat, lost, cx.now);
         self.peers.loads.record(from, beat.load, cx.now);
+        self.peers.loads.record_shedding(&beat.shedding, &self.directory, cx.now);
         self.peers.record_status(
             from,
             beat.incarnation,
@@ -60,6 +61,9 @@ impl Node {
             StackMessage::Crashed { agent } => {
                 self.peers.note_crash(agent, cx.now);
                 self.peers.take_out(agent, from, &self.assignments);
+            }
+            StackMessage::Blamed { service, trace } => {
+                self.calls.handle_blame(service, trace, cx.now)
             }
             StackMessage::Ping => cx.send(from, StackMessage::Pong),
             StackMessage::Pong => {

@@ -171,6 +171,13 @@ pub enum StackMessage {
         /// The agent.
         agent: AgentId,
     },
+    /// To the sender's monitors: a request has probably caused a crash.
+    Blamed {
+        /// The service whose agent has crashed.
+        service: ServiceId,
+        /// The request's trace id.
+        trace: u64,
+    },
 }
 
 /// The content of a heartbeat.
@@ -190,6 +197,8 @@ pub struct Beat {
     pub degraded: bool,
     /// Whether requests wait there.
     pub(crate) load: HostLoad,
+    /// Its agents that have just shed requests.
+    pub(crate) shedding: Vec<AgentId>,
     /// Digest of the moves that the sender knows of.
     pub moves: u32,
     /// Whether the sender misses the heartbeats of the receiver.
@@ -202,7 +211,7 @@ pub struct Beat {
 
 impl Beat {
     /// Kind, incarnation, sequence, clock, digest, flags, count; four bytes for each agent, with two
-    /// bits for its reach.
+    /// bits for its reach and one for shedding.
     #[inline]
     fn bytes(&self) -> u64 {
         1 + 8 + 8 + 8 + 4 + 1 + 2 + 4 * self.ready.len() as u64
@@ -249,7 +258,7 @@ impl StackMessage {
                 }
                 StackMessage::LeaseRequest(request) => Bytes(1 + request.bytes()),
                 StackMessage::LeaseReply(_) => Bytes(1 + 8 + 8 + 1 + 16),
-                StackMessage::Check { .. } => Bytes(1 + 4 + 8),
+                StackMessage::Check { .. } | StackMessage::Blamed { .. } => Bytes(1 + 4 + 8),
                 StackMessage::Checked { .. } => Bytes(1 + 4 + 8 + 1),
             }
     }
@@ -308,6 +317,7 @@ impl Message for StackMessage {
             | StackMessage::StillStarting { .. }
             | StackMessage::LeaseRequest(_)
             | StackMessage::LeaseReply(_)
+            | StackMessage::Blamed { .. }
             | StackMessage::Relieved { .. } => Component::Supervisor,
         }
     }

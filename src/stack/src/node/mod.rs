@@ -316,7 +316,7 @@ impl Node {
             }
             Input::Measured(reading) => {
                 self.states.measured(&reading, &self.configuration, cx);
-                self.recovery.measured(&reading);
+                self.recovery.measured(&reading, cx.now);
                 let mut findings = Vec::new();
                 self.health_checks.measured(
                     &reading,
@@ -502,7 +502,9 @@ impl Node {
         }
         if is_due(self.watch.deadline()) {
             let load = self.requests.host_load(now);
+            let shedding = self.requests.shedding(now);
             self.peers.loads.record(self.id, load, now);
+            self.peers.loads.record_shedding(&shedding, &self.directory, now);
             if load != HostLoad::Light {
                 self.peers.failed_links.note_busy(self.id, now);
             }
@@ -520,7 +522,7 @@ impl Node {
             let digest = assignments.digest();
             let news = watch.on_timeout(
                 life.incarnation,
-                (&configuration.health, peers, load),
+                (&configuration.health, peers, load, &shedding),
                 || statement(recovery, health_checks, assignments),
                 cx,
             );

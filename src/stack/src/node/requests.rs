@@ -176,6 +176,7 @@ impl Requests {
                 }
             }
             Admission::Shed(shed) => {
+                server.meter.sheds_until = until;
                 server.bulkhead.release(ticket);
                 cx.because(match shed {
                     Shed::Late => Reason::ShedDeadline,
@@ -194,6 +195,12 @@ impl Requests {
             .map(|(_, server)| server.meter.load(server.shedder.has_slowdown(), now))
             .max()
             .unwrap_or_default()
+    }
+
+    /// The agents that have just shed a request.
+    pub(crate) fn shedding(&self, now: Instant) -> Vec<AgentId> {
+        let servers = self.servers.iter().filter(|(_, server)| now < server.meter.sheds_until);
+        servers.map(|(agent, _)| *agent).collect()
     }
 
     /// Whether some requests to an agent have succeeded lately.
@@ -287,9 +294,9 @@ impl Requests {
         admitted.earliest(|one| (one.deadline > after).then_some(one.deadline))
     }
 
-    /// Whether an agent that has just crashed was working on requests.
-    pub(crate) fn was_working(&self, agent: AgentId) -> bool {
-        self.servers.get(&agent).is_some_and(|server| !server.suspects.is_empty())
+    /// The traces on which an agent that has just crashed was working.
+    pub(crate) fn suspects(&self, agent: AgentId) -> &[u64] {
+        self.servers.get(&agent).map_or(&[], |server| &server.suspects)
     }
 
     /// The process of an agent has crashed: the requests in progress are suspected. True if that

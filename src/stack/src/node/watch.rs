@@ -409,7 +409,7 @@ impl Watch {
     pub(crate) fn on_timeout(
         &mut self,
         incarnation: u64,
-        (health, peers, load): (&HealthConfiguration, &Peers, HostLoad),
+        (health, peers, load, shedding): (&HealthConfiguration, &Peers, HostLoad, &[AgentId]),
         statement: impl FnOnce() -> Statement,
         cx: &mut Cx<'_>,
     ) -> Vec<News> {
@@ -441,6 +441,7 @@ impl Watch {
                         has_lossy_link: false,
                         cut_off: peers.failed_links.cut_off_at(NodeId(ring.id)).to_vec(),
                         follows_pause,
+                        shedding: shedding.to_vec(),
                     });
                     let tells = links.is_some() && detector.suspects_any();
                     for monitor in ring.monitors() {

@@ -12,9 +12,10 @@
 //!   bucket empties and retries end.
 //!
 //! **Where the callee has free capacity, a retry displaces no other call.** So the budget holds
-//! only while calls wait at the callee until they are given up (`always` makes it hold at all
-//! times, as in the systems above). Then a callee that fails every second call is asked again, and
-//! one that fails because of too many calls is not.
+//! only while calls wait at the callee until they are given up, or keep failing while a service
+//! behind it sheds load (`always` makes it hold at all times, as in the systems above). Then a
+//! callee that fails every second call is asked again, and one that fails because of too many calls
+//! is not.
 //!
 //! The default is the window with 10 %: it keeps a service that is used to 80 % below its capacity
 //! when everything is retried, which Envoy's 20 % in flight does not (0.8/(1−0.2) = 1).
@@ -53,7 +54,8 @@ parameters! {
              that has too many.";
         trust_shedding: bool = switch(true),
             "Without `always`: timeouts at a callee that would shed load, and does not, are not \
-             taken for overload; off: delayed calls are not retried.";
+             taken for overload. The budget also applies when errors persist while a dependency of \
+             the callee sheds load. Off: delayed calls are not retried, and retry storms last longer.";
         share: f64 = real(0.0, 1.0, 0.1),
             "Retries as a share of the attempts in flight (concurrent) or of the recent calls \
              (window). Less: less load on a failing callee, more failed calls.";
@@ -103,6 +105,8 @@ pub struct RetryBudget {
     overloaded: bool,
     /// When a call was last given up.
     timed_out: Instant,
+    /// Until when a service behind the callee counts as overloaded.
+    enforced_until: Instant,
 }
 
 /// An attempt in flight, to be told to [`RetryBudget::ended`].
@@ -122,6 +126,9 @@ enum Role {
 /// callee that responds only with errors gives none.
 const OVERLOAD_FADES: Duration = secs(2);
 
+/// A report of overload behind the callee counts for this long.
+const ENFORCED_FOR: Duration = ms(500);
+
 const FIRSTS: usize = 0;
 const RETRIES: usize = 1;
 
@@ -139,6 +146,7 @@ impl RetryBudget {
             sampling,
             overloaded: false,
             timed_out: Instant::ZERO,
+            enforced_until: Instant::ZERO,
         }
     }
 
@@ -183,7 +191,8 @@ impl RetryBudget {
             BudgetKind::Tokens => cost <= self.tokens,
         };
         let overloaded = self.overloaded && now.saturating_since(self.timed_out) < OVERLOAD_FADES;
-        let holds = configuration.enabled && (configuration.always || overloaded);
+        let holds = configuration.enabled
+            && (configuration.always || overloaded || now < self.enforced_until);
         if holds && !allowed {
             return None;
         }
@@ -191,6 +200,11 @@ impl RetryBudget {
         self.window.add(RETRIES, now);
         self.retries += 1;
         Some(Attempt { ticket: self.attempts.issue(), role: Role::Retry { cost } })
+    }
+
+    /// A service behind the callee is overloaded, so the budget applies.
+    pub(crate) fn enforce(&mut self, now: Instant) {
+        self.enforced_until = now.saturating_add(ENFORCED_FOR);
     }
 
     /// The callee has no queue, whatever the last calls have suggested.

@@ -47,6 +47,12 @@ impl SharedErrors {
         (is_outage && lasted < left).then(|| lasted.saturating_mul(2))
     }
 
+    /// For how long errors have been shared.
+    pub(crate) fn lasted(self, now: Instant) -> Duration {
+        let period = self.period.filter(|_| self.are_shared());
+        period.map_or(Duration::ZERO, |(first, _)| now.saturating_since(first))
+    }
+
     pub(crate) fn are_shared(self) -> bool {
         self.shared != 0 && self.errors.count_ones() >= ERRORS_LEAST
     }

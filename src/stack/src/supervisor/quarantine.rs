@@ -6,7 +6,8 @@
 //! brokers (a bound on deliveries, as the `delivery-limit` of RabbitMQ's quorum queues), with
 //! crashes counted instead of deliveries.
 //!
-//! A request is known by its trace id, which is the same for all its attempts, on whichever agent.
+//! A request is known by its trace id, which is the same for all its attempts, on whichever agent. A
+//! caller enters a request that a host has blamed for a crash as if it had been the only one.
 //!
 //! Contract: at most `capacity` requests are remembered, the one seen longest ago gives way; a
 //! suspicion is dropped `memory` after its last crash; a quarantine ends after `hold`, doubled each

@@ -80,3 +80,24 @@ fn a_stateful_replica_whose_return_fails_moves_on_at_once_and_keeps_its_old_proc
         .position(|row| matches!(row.kind, TraceKind::AgentDown { exit: Exit::Stopped, .. }));
     assert!(ready < stopped);
 }
+
+#[test]
+fn once_poison_is_known_most_such_requests_crash_one_replica_and_not_two() {
+    let poison = "{ kind = 'poison', share = 0.002, at = '10s', for = '40s' }";
+    let scenario = three_replicas("work = '1ms', startup = '200ms'", poison)
+        .replace("retries = 0", "retries = 2");
+    let [with, without] = ["", "health.announce_crashes = false"]
+        .map(|settings| run_with(&scenario, settings).recorder.harm.kills.len());
+    assert!(with * 3 < without * 2, "{with} against {without}");
+}
+
+#[test]
+fn the_only_request_at_an_ordinary_crash_is_retried() {
+    let scenario = three_replicas("wait = '10ms', startup = '200ms'", CRASH_LOOP)
+        .replace("retries = 0", "retries = 2");
+    let outcome = run_with(&scenario, "");
+    let is_blame =
+        |kind| matches!(kind, TraceKind::Stack { record: Record::Quarantined { .. }, .. });
+    assert!(outcome.recorder.trace.iter().any(|row| is_blame(row.kind)));
+    assert_eq!(outcome.objective("client_loss"), Some(0.0));
+}

@@ -21,6 +21,7 @@ mod failed_links;
 mod hangs;
 mod healing;
 mod incidents;
+mod leaks;
 mod leases;
 mod mechanisms;
 mod metrics;

@@ -90,6 +90,7 @@ fn each_harm_returns_without_its_fix_and_the_default_is_no_worse_than_no_stack()
         ("balancing.spill = false", "needed-degraded-host"),
         ("placement.load_max = 1", "move-to-saturated-host"),
         ("retry.backpressure = false", "errors-within-deadline"),
+        ("retry_budget.trust_shedding = false", "retry-storm-behind-callee"),
     ] {
         let scenario = format!("harm/{scenario}");
         let default = assert_worse_with(settings, &scenario);
@@ -178,4 +179,27 @@ load = [
     let failed = |stack| run(scenario, stack, 1).objective("client_loss");
     let without = failed(parse_stack("shedding.cpu_margin = 0").unwrap());
     assert_eq!(failed(Configuration::default()), without);
+}
+
+#[test]
+fn an_overloaded_neighbour_of_a_dependency_does_not_limit_retries() {
+    let scenario = r#"
+version = 1
+run = { duration = "40s", warmup = "10s" }
+cluster = { nodes = 4 }
+service = [
+    { name = "front", replicas = 2, nodes = [0, 1], workers = 64, call = [{ service = "db", timeout = "300ms", retries = 0 }] },
+    { name = "db", replicas = 2, nodes = [2, 3], workers = 16, work = "2ms" },
+    { name = "batch", replicas = 2, nodes = [2, 3], workers = 1, work = "50ms" },
+]
+load = [
+    { service = "front", arrivals = "200/s", timeout = "1s", retries = 2 },
+    { service = "batch", arrivals = "45/s", timeout = "1s", retries = 0 },
+]
+fault = [{ kind = "errors", share = 0.3, at = "15s", for = "20s", target.service = "db" }]
+"#;
+    let [with, without] = ["", "retry_budget.trust_shedding = false"].map(|settings| {
+        run(scenario, parse_stack(settings).unwrap(), 1).recorder.loads[0].requests.failed
+    });
+    assert!(with > 0 && with == without, "{with} against {without}");
 }

@@ -12,6 +12,7 @@ use hms_machine::{
 };
 
 use super::{Calls, Cx, Placement};
+use crate::Configuration;
 use crate::breaker::{Chain, Fallback};
 use crate::node::callee::Callee;
 use crate::node::cluster_view::ClusterView;
@@ -24,6 +25,9 @@ const QUEUE_BACKOFF: Duration = Duration::from_millis(250);
 
 /// A client's last retry waits for at most this many times `retry.pause_alone`.
 const LAST_RETRY_FACTOR: u64 = 8;
+
+/// After a call has crashed several replicas, more poison requests are expected for this long.
+const POISON_LASTS: Duration = Duration::from_secs(30);
 
 /// Why a call turns to its fallback chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -132,6 +136,9 @@ impl Calls {
             ending: end.outcome,
             prospect: self.prospect(end, view, cx),
         };
+        if self.is_retry_storm(end, view, cx.now) {
+            self.callees[end.service].budget.enforce(cx.now);
+        }
         cx.because(Reason::RetryRules);
         let draw = &mut cx.draw_at(RETRY, end.trace.wrapping_add(u64::from(end.attempt)));
         let site = cx.call_site();
@@ -178,12 +185,38 @@ impl Calls {
                 cx.because(Reason::Quarantine);
                 cx.record(Record::Quarantined { trace: end.trace });
                 self.quarantine.died(&view.configuration.quarantine, &[end.trace], cx.now);
+                self.callees[end.service].poisoned_until = cx.now.saturating_add(POISON_LASTS);
                 // No other replica: it would be the next to die.
                 self.fall_back_or_give_up(end.call, view, cx);
             }
             RetryAdvice::Retry { .. } | RetryAdvice::GiveUp(_) => {
                 self.try_next_fallback(end.call, setback, view, cx)
             }
+        }
+    }
+
+    /// Whether retries are likely to sustain an overload behind the callee. Unlike a refusal, its
+    /// error comes after work, which each retry repeats. Retries still get calls through an overload
+    /// that is short compared with their deadline.
+    fn is_retry_storm(&self, end: CallEnd, view: ClusterView<'_>, now: Instant) -> bool {
+        let left = end.deadline.saturating_since(now);
+        end.origin == Origin::Dependency
+            && view.configuration.retry_budget.trust_shedding
+            && self.callees[end.service].errors.lasted(now) > left.saturating_mul(2)
+            && view.sheds_behind(end.service, now)
+    }
+
+    /// A host blames a request for a crash. After an ordinary crash it deserves its retry, so it
+    /// is quarantined only while the service is known to receive poison requests.
+    pub(crate) fn handle_blame(
+        &mut self,
+        service: ServiceId,
+        trace: u64,
+        configuration: &Configuration,
+        now: Instant,
+    ) {
+        if self.callees.get_mut(service).is_some_and(|callee| now < callee.poisoned_until) {
+            self.quarantine.died(&configuration.quarantine, &[trace], now);
         }
     }
 

@@ -68,6 +68,8 @@ impl Recovery {
         let replicas = &situation.directory.services[supervised.service.index()].agents;
         let position = replicas.partition_point(|other| *other < agent) as f64;
         let earlier = LEAK_SPREAD * position / replicas.len().max(1) as f64;
+        let leak_share = supervisor.leak_share * (1.0 - earlier);
+        let exhaustion_share = situation.configuration.checks.exhaustion_share;
         let are_errors_tolerated = cause == Cause::Errors
             && supervised.degraded_by == Some(cause)
             && supervised.lifecycle.admitted()
@@ -75,7 +77,7 @@ impl Recovery {
                 || (now < supervised.spared_until && (situation.is_needed)(agent, now)));
         let until = if mends
             || are_errors_tolerated
-            || supervised.can_wait(cause, supervisor.leak_share * (1.0 - earlier))
+            || (leaks(cause) && supervised.usage.can_wait(leak_share, exhaustion_share, now))
         {
             Some(now.saturating_add(HELD))
         } else {
@@ -128,8 +130,10 @@ impl Recovery {
         cx: &mut Cx<'_>,
     ) -> bool {
         let Some(supervised) = self.supervised.get_mut(&agent) else { return false };
-        let serves = supervised.lifecycle.admitted();
         let healthy = (situation.healthy)(supervised.service);
+        let others = healthy.iter().filter(|other| **other != agent).count() as u32;
+        let serves = supervised.lifecycle.admitted()
+            && !(cause == Cause::Handles && supervised.is_lost_to_leak(others, situation, cx.now));
         let healthy: Vec<_> =
             healthy.into_iter().filter(|other| *other != agent || serves).collect();
         let request = Request {

@@ -18,6 +18,7 @@ mod probing;
 mod supervised_agent;
 mod timers;
 mod trees;
+mod usage;
 
 use std::collections::BTreeMap;
 
@@ -249,7 +250,7 @@ impl Recovery {
                     is_standby: situation.directory.leases().contains_key(&service),
                     degraded_by: None,
                     disk_degraded_since: None,
-                    used: 0.0,
+                    usage: usage::Usage::default(),
                     prove_at: None,
                     stop_at: None,
                     ask_at: None,
@@ -512,14 +513,11 @@ impl Recovery {
     }
 
     /// Takes the resource use of the agents from a reading of the host.
-    pub(crate) fn measured(&mut self, reading: &Reading) {
+    pub(crate) fn measured(&mut self, reading: &Reading, now: Instant) {
         for agent in reading.agents.iter().filter(|agent| agent.running) {
             let Some(supervised) = self.supervised.get_mut(&agent.agent) else { continue };
-            // An agent may use all the memory that the others leave.
             let free = reading.memory_capacity.saturating_sub(reading.memory_used);
-            let memory = agent.memory.0 as f64 / (agent.memory + free).0.max(1) as f64;
-            supervised.used =
-                memory.max(f64::from(agent.handles) / f64::from(agent.handles_max.max(1)));
+            supervised.usage.observe(agent, free, now);
         }
     }
 

@@ -5,6 +5,7 @@ use std::mem::Discriminant;
 use hms_machine::{AgentId, Cause, Duration, Instant, Rung, ServiceId, StateSource};
 
 use super::hangs::Hang;
+use super::usage::Usage;
 use super::{Cx, Situation};
 use crate::node::deadlines::Earliest;
 use crate::supervisor::guard::Refusal;
@@ -51,8 +52,8 @@ pub(super) struct SupervisedAgent {
     pub(super) degraded_by: Option<Cause>,
     /// Since when its disk has been degraded, as long as no action was taken for that.
     pub(super) disk_degraded_since: Option<Instant>,
-    /// Share of its memory or handles in use, whichever is more.
-    pub(super) used: f64,
+    /// How much of its memory and handles is in use.
+    pub(super) usage: Usage,
     /// When the next work probe is sent, after one has failed during verification.
     pub(super) prove_at: Option<Instant>,
     /// When its process is told to stop, and the time that it gets then.
@@ -101,6 +102,7 @@ impl SupervisedAgent {
         if let Some(probes) = &mut self.probes {
             probes.started(cx.now);
         }
+        self.usage = Usage::default();
         cx.start(agent, self.source);
     }
 
@@ -136,10 +138,21 @@ impl SupervisedAgent {
         )
     }
 
-    /// Whether the recovery can wait: a leaking resource is not used up yet, and a restart costs
-    /// the same time later.
-    pub(super) fn can_wait(&self, cause: Cause, leak_share: f64) -> bool {
-        leaks(cause) && self.used < leak_share
+    /// Whether it lacks handles, so that the guard gains nothing by keeping it beside so many
+    /// `others` that are healthy.
+    pub(super) fn is_lost_to_leak(
+        &self,
+        others: u32,
+        situation: Situation<'_>,
+        now: Instant,
+    ) -> bool {
+        if others >= situation.configuration.guard.healthy_left {
+            return self.usage.runs_out_of_handles;
+        }
+        // The last one waits for another's start. Otherwise they would run out together next time.
+        let is_alone = situation.directory.services[self.service.index()].agents.len() == 1;
+        let starts = if is_alone { 0.0 } else { 1.0 };
+        self.usage.is_exhausted_for(situation.start_times.patience(self.service, starts), now)
     }
 
     /// Until when a degraded disk is only watched before its agent is moved. `None`: the time is
