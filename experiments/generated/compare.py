@@ -89,7 +89,7 @@ class Study:
 def main() -> None:
     """Runs the study. The same command continues one that was interrupted."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--first", type=int, default=120_001, help="number of the first system")
+    parser.add_argument("--first", type=int, default=130_001, help="number of the first system")
     parser.add_argument("--count", type=int, default=200, help="number of systems")
     parser.add_argument("--hms", default="hms", help="the command")
     parser.add_argument("--out", type=Path, default=Path("results/generated"))

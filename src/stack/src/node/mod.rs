@@ -316,7 +316,7 @@ impl Node {
             }
             Input::Measured(reading) => {
                 self.states.measured(&reading, &self.configuration, cx);
-                self.recovery.measured(&reading, cx.now);
+                self.recovery.measured(&reading, &self.directory, cx.now);
                 let mut findings = Vec::new();
                 self.health_checks.measured(
                     &reading,
@@ -398,6 +398,10 @@ impl Node {
             is_first_boot,
             monitors_all,
             disk: &|| health_checks.disk(),
+            symptoms: &|agent| {
+                let service = directory.agents[agent.index()].service;
+                health_checks.symptoms(agent, directory.services[service.index()].stateful)
+            },
             work_time: &|agent| health_checks.work_time(agent),
         };
         let decided = decide(recovery, situation);

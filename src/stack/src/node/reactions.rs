@@ -12,8 +12,7 @@ impl Node {
     pub(super) fn act_on_findings(&mut self, findings: Vec<Finding>, cx: &mut Cx<'_>) {
         for finding in self.unless_supervisor_is_dead(findings) {
             let outcomes = match finding {
-                // A restart does not help against these causes.
-                Finding::Degraded(_, Cause::Latency | Cause::Queue | Cause::Clock) => Vec::new(),
+                Finding::Degraded(_, cause) if !is_recoverable(cause) => Vec::new(),
                 Finding::Degraded(agent, cause) => self.with_situation(|recovery, situation| {
                     recovery.report_degraded(agent, cause, situation, cx)
                 }),
@@ -68,6 +67,11 @@ impl Node {
         self.publish_status(cx);
         self.lead_cluster(cx);
     }
+}
+
+/// Whether a recovery action can help against what a check has found.
+pub(super) fn is_recoverable(cause: Cause) -> bool {
+    !matches!(cause, Cause::Latency | Cause::Queue | Cause::Clock)
 }
 
 pub(super) fn is_disk_cause(cause: Cause) -> bool {

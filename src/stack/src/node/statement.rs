@@ -51,6 +51,7 @@ impl Node {
             }
         }
         self.watch.set_facts(&statement, agents, cx.now);
+        self.cluster.is_degraded = statement.degraded;
         self.last_statement = statement;
     }
 }

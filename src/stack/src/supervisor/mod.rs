@@ -106,7 +106,7 @@ parameters! {
         leak_share: f64 = real(0.0, 1.0, 0.8),
             "A replica that leaks memory or handles is restarted once it uses this share of them, \
              or up to a quarter less, so that replicas take turns, unless the leak has stopped. \
-             Lower: more reserve, more restarts.";
+             Memory counts from its base. Lower: more reserve, more restarts.";
         leader_stable: Duration = duration(ms(1), mins(10), ms(500)),
             "Time for which a node must have been the lowest working one before it acts as the \
              leader. Shorter: faster moves, more often two leaders.";

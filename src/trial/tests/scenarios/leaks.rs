@@ -56,3 +56,25 @@ fn the_last_healthy_replica_is_restarted_one_start_up_time_after_its_handles_ran
     assert_eq!(restarts(&run_leak(2, "12s", "26s")), [21]);
     assert!(restarts(&run_leak(2, "10s", "1min")).is_empty());
 }
+
+#[test]
+fn a_restart_that_is_not_urgent_waits_until_the_service_has_been_stable_for_ten_seconds() {
+    // The other replica is ready again at about 31 s.
+    let restarts = restarts(&run_leak(2, "9.6s", "26s"));
+    assert!(matches!(restarts[..], [40..=45]), "{restarts:?}");
+}
+
+#[test]
+fn replicas_that_nearly_fill_their_hosts_take_turns_and_are_not_restarted_in_a_loop() {
+    let scenario = "version = 1
+        run = { duration = '70s', warmup = '10s' }
+        cluster = { nodes = 3, host.memory = '4 GiB' }
+        service = [{ name = 'api', replicas = 3, startup = '2s', memory.base = '3700 MiB' }]
+        load = [{ service = 'api', arrivals = 40, timeout = '1s', retries = 0 }]
+        fault = [{ kind = 'memory_leak', at = '10s', rate = '10 MiB/s', target.service = 'api' }]";
+    let outcome = run(scenario, Configuration::default(), 1);
+    let rows = outcome.recorder.trace.iter();
+    let stops = rows.filter(|row| matches!(row.kind, TraceKind::AgentDown { .. })).count();
+    assert!((3..=6).contains(&stops), "{stops}");
+    assert_eq!(outcome.objective("client_loss"), Some(0.0));
+}

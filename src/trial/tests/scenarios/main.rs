@@ -28,6 +28,7 @@ mod metrics;
 mod outages;
 mod overrides;
 mod prices;
+mod restarts;
 mod retries;
 mod services;
 mod shortcuts;

@@ -53,6 +53,10 @@ impl Check for Differential {
         self.observe(&Reading::Outcomes { ok: 0, errors: 1 }, at)
     }
 
+    fn mending(&self) -> bool {
+        self.window.have_errors_stopped()
+    }
+
     fn uses(&self, kind: ReadingKind) -> bool {
         matches!(kind, ReadingKind::Probe | ReadingKind::Work | ReadingKind::Outcomes)
     }

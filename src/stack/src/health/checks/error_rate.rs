@@ -1,6 +1,6 @@
 //! Checks which share of requests or disk operations fails.
 
-use hms_machine::{Cause, Duration, Instant};
+use hms_machine::{Cause, Instant};
 
 use super::error_window::ErrorWindow;
 use super::{Check, CheckConfiguration, Reading, ReadingKind, Status};
@@ -9,19 +9,12 @@ use crate::health::Grader;
 /// From this share of failing requests on, a subject has failed rather than degraded.
 const FAILED_SHARE: f64 = 0.5;
 
-/// Where nothing has failed for this long, though there were requests, the fault may be over, even
-/// if the window still holds old failures.
-const PAST: Duration = Duration::from_millis(500);
-
 /// Degraded, or failed, while many requests fail.
 #[derive(Clone, Debug)]
 pub struct ErrorRate {
     cause: Cause,
     window: ErrorWindow,
     grader: Grader,
-    /// When something failed last, and when something was looked at last.
-    failed: Option<Instant>,
-    seen: Instant,
 }
 
 impl ErrorRate {
@@ -44,8 +37,6 @@ impl ErrorRate {
                 threshold(configuration.error_ratio),
                 threshold(FAILED_SHARE.max(configuration.error_ratio)),
             ),
-            failed: None,
-            seen: Instant::ZERO,
         }
     }
 }
@@ -53,16 +44,12 @@ impl ErrorRate {
 impl Check for ErrorRate {
     fn observe(&mut self, reading: &Reading, at: Instant) -> Option<Status> {
         let (ok, errors) = outcomes(reading)?;
-        self.seen = at;
-        if errors > 0 {
-            self.failed = Some(at);
-        }
         let share = self.window.observe(ok, errors, at)?;
         Some(Status::of(self.grader.observe(share, at), self.cause))
     }
 
     fn mending(&self) -> bool {
-        self.failed.is_none_or(|failed| self.seen.saturating_since(failed) >= PAST)
+        self.window.have_errors_stopped()
     }
 
     fn uses(&self, kind: ReadingKind) -> bool {

@@ -15,6 +15,10 @@ const CAUTION: f64 = 2.0;
 /// The window is at most this many times as long as configured.
 const STRETCH: u64 = 4;
 
+/// Where nothing has failed for this long, though there were requests, the fault may be over, even
+/// if the window still holds old failures.
+const PAST: Duration = Duration::from_millis(500);
+
 #[derive(Clone, Debug)]
 pub(super) struct ErrorWindow {
     length: Duration,
@@ -23,6 +27,9 @@ pub(super) struct ErrorWindow {
     /// Sums of the counts, so wide that they cannot overflow.
     total: u128,
     errors: u128,
+    /// When something failed last, and when something was looked at last.
+    failed: Option<Instant>,
+    seen: Instant,
 }
 
 impl ErrorWindow {
@@ -34,11 +41,22 @@ impl ErrorWindow {
             counts: VecDeque::new(),
             total: 0,
             errors: 0,
+            failed: None,
+            seen: Instant::ZERO,
         }
+    }
+
+    /// Whether the requests of the last [`PAST`] have all succeeded.
+    pub(super) fn have_errors_stopped(&self) -> bool {
+        self.failed.is_none_or(|failed| self.seen.saturating_since(failed) >= PAST)
     }
 
     /// Takes counts; the share that fails at least, if there are enough requests in the window.
     pub(super) fn observe(&mut self, ok: u64, errors: u64, at: Instant) -> Option<f64> {
+        self.seen = at;
+        if errors > 0 {
+            self.failed = Some(at);
+        }
         // A burst of pushed single outcomes shares an entry: the number of entries is bounded by 64
         // a window.
         let grain = self.length / 64;

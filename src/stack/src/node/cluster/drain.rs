@@ -38,8 +38,6 @@ impl Cluster {
         });
         let settle = configuration.placement.settle;
         let home = |agent: AgentId| directory.agents[agent.index()].node;
-        let is_fit =
-            |node| peers.is_member(node) && self.is_up(node, peers) && !peers.degraded(node);
         // A return would end a start that may be nearly over, or forget what the ladder has tried.
         let is_starting_or_failing = |agent: AgentId| {
             let may_be_standby =
@@ -49,7 +47,7 @@ impl Cluster {
         let could_return = |agent: &AgentId| {
             assignments.node_of(*agent) != home(*agent)
                 && may_return(*agent, configuration, directory)
-                && is_fit(home(*agent))
+                && self.is_fit(home(*agent), peers)
                 && !is_starting_or_failing(*agent)
         };
         let waiting: Vec<_> =

@@ -81,6 +81,8 @@ pub(crate) struct Cluster {
     came_from: BTreeMap<AgentId, (NodeId, u64)>,
     returns: returns::Returns,
     pub(crate) start_times: StartTimes,
+    /// Whether this node reports itself as degraded. [`Peers`] knows that only of the others.
+    pub(crate) is_degraded: bool,
     leads: bool,
     look_at: Option<Instant>,
 }
@@ -150,6 +152,7 @@ impl Cluster {
             came_from: BTreeMap::new(),
             returns: returns::Returns::default(),
             start_times: StartTimes::new(directory, now),
+            is_degraded: false,
             leads: false,
             look_at: None,
         }
@@ -616,6 +619,12 @@ impl Cluster {
         !self.down.contains_key(&node) && !peers.suspects(node)
     }
 
+    /// Whether a host may be given an agent.
+    fn is_fit(&self, node: NodeId, peers: &Peers) -> bool {
+        let is_degraded = if node == self.node { self.is_degraded } else { peers.degraded(node) };
+        peers.is_member(node) && self.is_up(node, peers) && !is_degraded
+    }
+
     /// The nodes as candidates for an agent of a service.
     fn candidates(
         &self,
@@ -635,9 +644,7 @@ impl Cluster {
                 Candidate {
                     node,
                     zone: place.zone,
-                    alive: view.peers.is_member(node)
-                        && self.is_up(node, view.peers)
-                        && !view.peers.degraded(node),
+                    alive: self.is_fit(node, view.peers),
                     memory_free: Bytes(place.memory.0.saturating_sub(used)),
                     replicas: agents.iter().filter(|agent| service_of(agent) == service).count()
                         as u32,

@@ -86,6 +86,14 @@ pub(crate) enum Disk {
     Degraded,
 }
 
+/// A fault that a check reports of an agent.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Symptom {
+    pub(crate) cause: Cause,
+    /// False if the newest readings were good.
+    pub(crate) persists: bool,
+}
+
 /// A result of the checks on which the node acts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Finding {
@@ -203,6 +211,18 @@ impl HealthChecks {
             .of(subject)
             .filter_map(|(_, status)| status.cause())
             .find(|cause| is_disk_cause(*cause))
+    }
+
+    /// The faults that the checks report of a local agent, and of the disk if the agent needs it.
+    pub(crate) fn symptoms(&self, agent: AgentId, needs_disk: bool) -> Vec<Symptom> {
+        let subject = Subject::Agent(agent);
+        let persists = |cause| !self.checks.mending(subject, |other| other == cause);
+        let causes = self.checks.of(subject).filter_map(|(_, status)| status.cause());
+        let disk = self
+            .disk_fault()
+            .filter(|_| needs_disk)
+            .map(|cause| Symptom { cause, persists: self.disk() == Disk::Degraded });
+        causes.map(|cause| Symptom { cause, persists: persists(cause) }).chain(disk).collect()
     }
 
     /// Health of the disk.

@@ -7,15 +7,11 @@ use hms_machine::{AgentId, Cause, Duration, Instant, Record, Rung, StateSource};
 
 use super::supervised_agent::{RecoveryAttempt, first_source, leaks};
 use super::{ASKED_AGAIN, Cx, HELD, Recovery, RecoveryOutcome, Situation};
-use crate::node::health_checks::Disk;
-use crate::node::reactions::is_disk_cause;
 use crate::supervisor::guard::{Count, Outlook, Permission, Refusal, Replicas, Request};
 use crate::supervisor::ladder::{self, Available};
 use crate::supervisor::lifecycle::{Advice, State, Then};
 use crate::supervisor::tree::ExitReason;
 
-/// The last replica of a service is restarted for a leak up to this share sooner than the first.
-const LEAK_SPREAD: f64 = 0.25;
 /// Restarts for errors are this many times `supervisor.start_patience` apart. By default, restarts
 /// that do not help then keep a replica down for a fifth of the time at most.
 const RESTARTS_APART: u64 = 10;
@@ -30,61 +26,31 @@ impl Recovery {
         cx: &mut Cx<'_>,
         outcomes: &mut Vec<RecoveryOutcome>,
     ) {
-        let Some(cause) = self.cause_to_act_on(agent, cause, situation, cx.now) else { return };
-        if cause == Cause::Hang {
+        let Some(supervised) = self.supervised.get_mut(&agent) else { return };
+        let causes = supervised.due_causes(agent, cause, situation, cx.now);
+        if !causes.is_empty() && supervised.waits_out_fault() {
+            self.fail_attempt(agent, cx);
+        }
+        if causes.contains(&Cause::Hang) {
             self.consider_replacement(agent, situation, cx);
         }
         if self.keeps_hung(agent) {
             return;
         }
-        let Some(rung) = self.choose(agent, cause, situation, cx.now) else { return };
-        if self.is_permitted(agent, cause, rung, situation, cx) {
-            self.begin(agent, cause, rung, situation, cx, outcomes);
+        let mut refused = None;
+        for cause in causes {
+            let Some(rung) = self.choose(agent, cause, situation, cx.now) else { continue };
+            match self.ask_guard(agent, cause, rung, situation, cx.now) {
+                None => return self.begin(agent, cause, rung, situation, cx, outcomes),
+                Some(refusal) => refused = refused.or(Some(discriminant(&refusal))),
+            }
         }
-    }
-
-    /// The cause for which something is done now. `None` if the fault is over, or if it is better
-    /// to wait; the agent is then looked at again later.
-    fn cause_to_act_on(
-        &mut self,
-        agent: AgentId,
-        cause: Cause,
-        situation: Situation<'_>,
-        now: Instant,
-    ) -> Option<Cause> {
-        let supervised = self.supervised.get_mut(&agent)?;
-        supervised.held = None;
-        // The fault of the disk may be over while the agent is degraded for another reason.
-        let over = is_disk_cause(cause) && (situation.disk)() == Disk::Healthy;
-        let cause = if over {
-            supervised.degraded_by.filter(|cause| !is_disk_cause(*cause))?
-        } else {
-            cause
-        };
-        let supervisor = &situation.configuration.supervisor_of(supervised.service);
-        // A disk that is recovering by itself is no reason to take an agent down.
-        let mends = is_disk_cause(cause) && (situation.disk)() == Disk::Recovering;
-        // Replicas that leak alike must not restart at once, before each other's guard knows of it.
-        let replicas = &situation.directory.services[supervised.service.index()].agents;
-        let position = replicas.partition_point(|other| *other < agent) as f64;
-        let earlier = LEAK_SPREAD * position / replicas.len().max(1) as f64;
-        let leak_share = supervisor.leak_share * (1.0 - earlier);
-        let exhaustion_share = situation.configuration.checks.exhaustion_share;
-        let are_errors_tolerated = cause == Cause::Errors
-            && supervised.degraded_by == Some(cause)
-            && supervised.lifecycle.admitted()
-            && (now < supervised.errors_tolerated_until
-                || (now < supervised.spared_until && (situation.is_needed)(agent, now)));
-        let until = if mends
-            || are_errors_tolerated
-            || (leaks(cause) && supervised.usage.can_wait(leak_share, exhaustion_share, now))
+        // Recorded once per reason, not at every repetition.
+        if let Some((supervised, reason)) = self.supervised.get_mut(&agent).zip(refused)
+            && supervised.refused.replace(reason) != Some(reason)
         {
-            Some(now.saturating_add(HELD))
-        } else {
-            supervised.watched_until(cause, supervisor.disk_patience, now)
-        };
-        supervised.held = until.map(|until| (until, cause));
-        until.is_none().then_some(cause)
+            cx.record(Record::RecoveryHeld(agent));
+        }
     }
 
     /// The next action of the ladder. `None` if it would do more harm than the fault; the agent is
@@ -113,27 +79,26 @@ impl Recovery {
             matches!(cause, Cause::SlowCpu | Cause::SlowDisk | Cause::DiskFull | Cause::DiskErrors);
         if rung == Rung::Isolate && supervised.lifecycle.admitted() && only_slow {
             self.ladder.withdraw(agent);
-            supervised.held = Some((now.saturating_add(HELD), cause));
+            supervised.hold(now.saturating_add(HELD), cause);
             return None;
         }
         Some(rung)
     }
 
-    /// Whether the guard permits the action now. If not, it is taken back and asked for again
-    /// later.
-    fn is_permitted(
+    /// Why the guard refuses the action, if it does. It is then taken back and asked for again later.
+    fn ask_guard(
         &mut self,
         agent: AgentId,
         cause: Cause,
         rung: Rung,
         situation: Situation<'_>,
-        cx: &mut Cx<'_>,
-    ) -> bool {
-        let Some(supervised) = self.supervised.get_mut(&agent) else { return false };
+        now: Instant,
+    ) -> Option<Refusal> {
+        let supervised = self.supervised.get_mut(&agent)?;
         let healthy = (situation.healthy)(supervised.service);
         let others = healthy.iter().filter(|other| **other != agent).count() as u32;
         let serves = supervised.lifecycle.admitted()
-            && !(cause == Cause::Handles && supervised.is_lost_to_leak(others, situation, cx.now));
+            && !(cause == Cause::Handles && supervised.is_lost_to_leak(others, situation, now));
         let healthy: Vec<_> =
             healthy.into_iter().filter(|other| *other != agent || serves).collect();
         let request = Request {
@@ -153,19 +118,14 @@ impl Recovery {
         // A node needs no quorum for observations of its own agents.
         let believers = Count { of_them: 1, all: 1 };
         let outlook = Outlook { cluster: situation.cluster, zone: situation.zone, believers };
-        let refusal = match self.guard.ask(
-            &situation.configuration.guard,
-            request,
-            replicas,
-            outlook,
-            cx.now,
-        ) {
-            Permission::Granted => {
-                supervised.refused = None;
-                return true;
-            }
-            Permission::Refused(refusal) => refusal,
-        };
+        let refusal =
+            match self.guard.ask(&situation.configuration.guard, request, replicas, outlook, now) {
+                Permission::Granted => {
+                    supervised.refused = None;
+                    return None;
+                }
+                Permission::Refused(refusal) => refusal,
+            };
         self.ladder.withdraw(agent);
         let again = match refusal {
             Refusal::NodeBudget(at) | Refusal::ZoneBudget(at) => at,
@@ -173,14 +133,10 @@ impl Recovery {
             | Refusal::CutOff
             | Refusal::NoQuorum
             | Refusal::LastHealthy
-            | Refusal::BlastRadius => cx.now.saturating_add(HELD),
+            | Refusal::BlastRadius => now.saturating_add(HELD),
         };
-        supervised.held = Some((again, cause));
-        // Recorded once per reason, not at every repetition.
-        if supervised.refused.replace(discriminant(&refusal)) != Some(discriminant(&refusal)) {
-            cx.record(Record::RecoveryHeld(agent));
-        }
-        false
+        supervised.hold(again, cause);
+        Some(refusal)
     }
 
     /// Begins the action: ends the process, if there is one and the action needs that.
@@ -195,6 +151,10 @@ impl Recovery {
     ) {
         let Some(supervised) = self.supervised.get_mut(&agent) else { return };
         let supervisor = &situation.configuration.supervisor_of(supervised.service);
+        supervised.held = None;
+        if !matches!(cause, Cause::SlowDisk | Cause::DiskErrors) || supervised.attempts_made > 0 {
+            supervised.disk_degraded_since = None;
+        }
         supervised.attempts_made += 1;
         cx.record(Record::RecoveryStarted {
             agent,
@@ -205,9 +165,11 @@ impl Recovery {
         let patience =
             situation.start_times.patience(supervised.service, supervisor.start_patience);
         let much_later = cx.now.saturating_add(patience * RESTARTS_APART);
-        match (cause, rung) {
-            (Cause::Errors, Rung::Retry) => supervised.spared_until = much_later,
-            (Cause::Errors, Rung::Restart) => supervised.errors_tolerated_until = much_later,
+        let has_errors = cause == Cause::Errors
+            || (leaks(cause) && situation.persists(agent, Cause::Errors).is_some());
+        match rung {
+            Rung::Retry if has_errors => supervised.spared_until = much_later,
+            Rung::Restart if has_errors => supervised.errors_tolerated_until = much_later,
             _ => {}
         }
         let patience = patience.max(supervisor.verify_timeout);
@@ -215,6 +177,8 @@ impl Recovery {
         let attempt = RecoveryAttempt { rung, cause, judge_at };
         supervised.attempt = Some(attempt);
         if rung == Rung::Retry {
+            supervised.held =
+                situation.leak_of(agent).map(|leak| (cx.now.saturating_add(HELD), leak));
             return;
         }
         let was_serving = supervised.lifecycle.admitted();

@@ -11,6 +11,7 @@
 //! rung. If no action on this node helps, the leader is asked to move the agent
 //! ([`RecoveryOutcome::Move`]).
 
+mod causes;
 mod decision;
 mod hangs;
 mod isolation;
@@ -27,9 +28,9 @@ use hms_machine::{
     Probe, Reading, Record, Rung, ServiceId, StateReplicas, StateSource,
 };
 
-use super::health_checks::Disk;
+use super::health_checks::{Disk, Symptom};
 use super::message::StackMessage;
-use super::reactions::is_disk_cause;
+use super::reactions::is_recoverable;
 use super::start_times::StartTimes;
 use crate::collections::VecMap;
 use crate::configuration::Configuration;
@@ -38,7 +39,7 @@ use crate::supervisor::ladder::Ladder;
 use crate::supervisor::lifecycle::{Advice, Lifecycle, State, Then};
 use crate::supervisor::starts::Starts;
 use crate::supervisor::tree::{ChildId, ExitReason, Tree};
-use supervised_agent::{RecoveryAttempt, SupervisedAgent};
+use supervised_agent::{RecoveryAttempt, SupervisedAgent, leaks};
 
 /// A recovery that the guard refused is asked for again after this, if the guard names no time.
 const HELD: Duration = Duration::from_millis(500);
@@ -103,6 +104,8 @@ pub(crate) struct Situation<'a> {
     pub(crate) monitors_all: bool,
     /// Health of the host's disk.
     pub(crate) disk: &'a dyn Fn() -> Disk,
+    /// The faults that the checks report of an agent, and of the disk if it is stateful.
+    pub(crate) symptoms: &'a dyn Fn(AgentId) -> Vec<Symptom>,
     /// How long a synthetic request to an agent usually takes here, if one ever got a response.
     pub(crate) work_time: &'a dyn Fn(AgentId) -> Option<Duration>,
 }
@@ -502,7 +505,7 @@ impl Recovery {
         supervised.degraded_by = Some(cause);
         let runs = matches!(supervised.lifecycle.state(), State::Running(_) | State::Degraded(_));
         if runs
-            && supervised.attempt.is_none()
+            && (supervised.attempt.is_none() || (supervised.waits_out_fault() && leaks(cause)))
             && supervised.held.is_none()
             && situation.configuration.supervisor.enabled
         {
@@ -513,11 +516,12 @@ impl Recovery {
     }
 
     /// Takes the resource use of the agents from a reading of the host.
-    pub(crate) fn measured(&mut self, reading: &Reading, now: Instant) {
+    pub(crate) fn measured(&mut self, reading: &Reading, directory: &Directory, now: Instant) {
         for agent in reading.agents.iter().filter(|agent| agent.running) {
             let Some(supervised) = self.supervised.get_mut(&agent.agent) else { continue };
             let free = reading.memory_capacity.saturating_sub(reading.memory_used);
-            supervised.usage.observe(agent, free, now);
+            let base = directory.services[supervised.service.index()].memory;
+            supervised.usage.observe(agent, base, free, now);
         }
     }
 
@@ -535,15 +539,21 @@ impl Recovery {
     ) {
         let Some(supervised) = self.supervised.get_mut(&agent) else { return };
         supervised.lifecycle.judged(false);
-        // If its disk is still degraded, that remains pending; the other fault is over.
-        let disk = supervised
-            .held
-            .filter(|(_, cause)| is_disk_cause(*cause) && (situation.disk)() != Disk::Healthy);
-        (supervised.held, supervised.degraded_by) = (disk, disk.map(|(_, cause)| cause));
-        if disk.is_none() {
+        // The disk may have recovered while the agent has a fault of its own, or the reverse.
+        let symptoms = (situation.symptoms)(agent).into_iter();
+        let remaining = symptoms.map(|symptom| symptom.cause).find(|cause| is_recoverable(*cause));
+        supervised.degraded_by = remaining;
+        if supervised.lifecycle.admitted() {
+            let may_act = supervised.attempt.is_none() || supervised.waits_out_fault();
+            supervised.held =
+                remaining.filter(|_| may_act).map(|cause| (cx.now.saturating_add(HELD), cause));
+        }
+        if (situation.disk)() == Disk::Healthy {
             supervised.disk_degraded_since = None;
         }
-        if supervised.attempt.is_some_and(|attempt| attempt.judge_at.is_some()) {
+        let has_passed =
+            |attempt: RecoveryAttempt| situation.persists(agent, attempt.cause).is_none();
+        if supervised.waits_out_fault() && supervised.attempt.is_some_and(has_passed) {
             self.on_recovered(agent, situation, cx);
         }
     }

@@ -164,7 +164,6 @@ impl SupervisedAgent {
         now: Instant,
     ) -> Option<Instant> {
         if !matches!(cause, Cause::SlowDisk | Cause::DiskErrors) || self.attempts_made > 0 {
-            self.disk_degraded_since = None;
             return None;
         }
         let until = self.disk_degraded_since.get_or_insert(now).saturating_add(patience);

@@ -3,7 +3,9 @@
 use hms_machine::{AgentId, Cause, Duration, Instant, Probe, Record};
 use smallvec::SmallVec;
 
-use super::{ASKED_AGAIN, Cx, Recovery, RecoveryOutcome, Situation, SupervisedAgent};
+use super::{
+    ASKED_AGAIN, Cx, HELD, Recovery, RecoveryAttempt, RecoveryOutcome, Situation, SupervisedAgent,
+};
 use crate::configuration::Configuration;
 use crate::node::deadlines::Earliest;
 use crate::supervisor::lifecycle::{Advice, State};
@@ -118,8 +120,18 @@ impl Recovery {
             supervised.attempt.filter(|attempt| attempt.judge_at.is_some_and(|at| at <= cx.now))
         {
             let cause = attempt.cause;
-            self.fail_attempt(agent, cx);
-            return self.decide(agent, cause, situation, cx, outcomes);
+            return match situation.persists(agent, cause) {
+                // The checks still report another fault, or the attempt would have ended already.
+                None => self.on_recovered(agent, situation, cx),
+                Some(false) => {
+                    let judge_at = Some(cx.now.saturating_add(HELD));
+                    supervised.attempt = Some(RecoveryAttempt { judge_at, ..attempt });
+                }
+                Some(true) => {
+                    self.fail_attempt(agent, cx);
+                    self.decide(agent, cause, situation, cx, outcomes);
+                }
+            };
         }
         if let Some((_, cause)) = supervised.held.filter(|(at, _)| *at <= cx.now) {
             return self.decide(agent, cause, situation, cx, outcomes);

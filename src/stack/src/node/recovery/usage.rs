@@ -8,16 +8,24 @@ use super::HELD;
 const SOON: Duration = Duration::from_secs(1);
 /// The time that the checks get to notice that a leak has stopped.
 const TREND_FADES: Duration = Duration::from_secs(30);
+/// A restart that is not urgent waits until no replica of the service has come or gone for this long.
+const STABLE: Duration = Duration::from_secs(10);
 
 /// The latest reading of an agent's process.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Usage {
-    /// Share of its memory or handles in use, whichever is more.
+    /// Share of its memory or handles in use, whichever is more. What a new process needs too
+    /// is left out of the memory, because a restart would not free it.
     share: f64,
     memory: Bytes,
     handles: u32,
     /// When one of the two was last seen to grow.
     grew_at: Instant,
+    /// When `share` was last seen to rise, which the leak of a neighbour also causes.
+    rose_at: Instant,
+    /// The number of healthy replicas of its service, and since when.
+    healthy: Option<usize>,
+    stable_since: Instant,
     read_at: Instant,
     /// Since when its handles are used up, so that it refuses all requests.
     exhausted_at: Option<Instant>,
@@ -26,8 +34,9 @@ pub(super) struct Usage {
 }
 
 impl Usage {
-    /// Takes a reading. The agent may use all the memory that is `free` on its host.
-    pub(super) fn observe(&mut self, agent: &AgentReading, free: Bytes, now: Instant) {
+    /// Takes a reading. A new process needs the memory `base`, and may use all that is `free` on
+    /// its host.
+    pub(super) fn observe(&mut self, agent: &AgentReading, base: Bytes, free: Bytes, now: Instant) {
         if agent.memory > self.memory || agent.handles > self.handles {
             self.grew_at = now;
         }
@@ -38,9 +47,21 @@ impl Usage {
         self.runs_out_of_handles =
             left == 0 || period.saturating_mul(left) < SOON.saturating_mul(gained);
         (self.memory, self.handles, self.read_at) = (agent.memory, agent.handles, now);
-        let memory = agent.memory.0 as f64 / (agent.memory + free).0.max(1) as f64;
+        let grown = agent.memory.saturating_sub(base);
+        let memory = grown.0 as f64 / (grown + free).0.max(1) as f64;
         let handles = f64::from(agent.handles) / f64::from(agent.handles_max.max(1));
-        self.share = memory.max(handles);
+        let share = memory.max(handles);
+        if share > self.share {
+            self.rose_at = now;
+        }
+        self.share = share;
+    }
+
+    /// Takes the number of healthy replicas of its service.
+    pub(super) fn note_healthy(&mut self, healthy: usize, now: Instant) {
+        if self.healthy.replace(healthy).is_some_and(|before| before != healthy) {
+            self.stable_since = now;
+        }
     }
 
     /// Whether its handles have been used up for at least this long.
@@ -49,10 +70,16 @@ impl Usage {
     }
 
     /// Whether a restart can wait: the use is below `leak_share`, or has just stopped growing below
-    /// `exhaustion_share`, so that the agent may count as healthy again.
+    /// `exhaustion_share`, so that the agent may count as healthy again. A use that does not rise
+    /// also waits until the service is stable.
     pub(super) fn can_wait(self, leak_share: f64, exhaustion_share: f64, now: Instant) -> bool {
         let flat_for = now.saturating_since(self.grew_at);
         let has_stopped = HELD < flat_for && flat_for < TREND_FADES;
-        self.share < leak_share || (has_stopped && self.share < exhaustion_share)
+        let is_urgent =
+            self.exhausted_at.is_some() || self.read_at.saturating_since(self.rose_at) <= HELD;
+        let is_stable = now.saturating_since(self.stable_since) >= STABLE;
+        self.share < leak_share
+            || (has_stopped && self.share < exhaustion_share)
+            || !(is_urgent || is_stable)
     }
 }
