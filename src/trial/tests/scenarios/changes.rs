@@ -380,3 +380,12 @@ fn waves_do_not_pass_while_a_rollout_is_paused() {
     assert!(push.flaw.is_some() && push.step(ChangeStep::Paused).is_some(), "{push:#?}");
     assert_eq!(push.is_caught(), Some(true), "{push:#?}");
 }
+
+#[test]
+fn the_last_wave_is_judged_anew_after_a_pause() {
+    // The changed replica restarts late in the pause, and its harm begins 15 s after that.
+    let outcome = run(RANDOM, crate::committed::committed("full"), 70_101);
+    let push = &changes(&outcome).history.iter().find(|push| push.reached > 0).unwrap();
+    assert!(push.flaw.is_some() && push.step(ChangeStep::Paused).is_some(), "{push:#?}");
+    assert_eq!(push.is_caught(), Some(true), "{push:#?}");
+}

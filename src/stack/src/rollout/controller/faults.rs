@@ -5,7 +5,7 @@
 
 use hms_machine::change::{ChangeStep, Objection};
 use hms_machine::{Instant, NodeId};
-use hms_rollout::Wave;
+use hms_rollout::{Stage, Wave};
 
 use super::{Controller, Phase, Strategy};
 use crate::rollout::RolloutConfiguration;
@@ -61,7 +61,12 @@ impl Controller {
                 None,
                 format!("paused for host {}, which was down or lacked its agents", host.0),
             ),
-            (true, None) => self.notify(change, ChangeStep::Resumed, None, String::new()),
+            (true, None) => {
+                self.notify(change, ChangeStep::Resumed, None, String::new());
+                if self.is_last_wave_watched() {
+                    self.judge_again(now);
+                }
+            }
             (false, None) | (true, Some(_)) => {}
         }
     }
@@ -97,7 +102,14 @@ impl Controller {
         self.judge(changed_first(waves, &self.store), now);
     }
 
-    /// Waves do not pass in a pause, because the fault may have made the baseline look as bad.
+    fn is_last_wave_watched(&self) -> bool {
+        let Phase::Waves { waves, .. } = &self.phase else { return false };
+        let last = Stage::Watching(waves.plan().waves.len() - 1);
+        waves.cause().is_none() && [last, Stage::Lasting, Stage::Finishing].contains(&waves.stage())
+    }
+
+    /// Time in a pause does not count for the last wave: the fault may have made the baseline look
+    /// as bad, or restarted the changed agents before their harm began.
     pub(super) fn judge_again(&mut self, now: Instant) {
         if let Some(Progress::Waves(waves)) =
             self.store.latest.as_ref().map(|latest| &latest.progress)
