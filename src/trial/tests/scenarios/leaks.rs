@@ -58,13 +58,6 @@ fn the_last_healthy_replica_is_restarted_one_start_up_time_after_its_handles_ran
 }
 
 #[test]
-fn a_restart_that_is_not_urgent_waits_until_the_service_has_been_stable_for_ten_seconds() {
-    // The other replica is ready again at about 31 s.
-    let restarts = restarts(&run_leak(2, "9.6s", "26s"));
-    assert!(matches!(restarts[..], [40..=45]), "{restarts:?}");
-}
-
-#[test]
 fn replicas_that_nearly_fill_their_hosts_take_turns_and_are_not_restarted_in_a_loop() {
     let scenario = "version = 1
         run = { duration = '70s', warmup = '10s' }

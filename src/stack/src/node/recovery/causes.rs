@@ -89,14 +89,13 @@ impl SupervisedAgent {
                 || (now < self.spared_until && (situation.is_needed)(agent, now)))
     }
 
-    fn can_leak_wait(&mut self, agent: AgentId, situation: Situation<'_>, now: Instant) -> bool {
+    fn can_leak_wait(&self, agent: AgentId, situation: Situation<'_>, now: Instant) -> bool {
         let Situation { configuration, directory, .. } = situation;
         // Replicas that leak alike must not restart at once, before each other's guard knows of it.
         let replicas = &directory.services[self.service.index()].agents;
         let position = replicas.partition_point(|other| *other < agent) as f64;
         let earlier = LEAK_SPREAD * position / replicas.len().max(1) as f64;
         let leak_share = configuration.supervisor_of(self.service).leak_share * (1.0 - earlier);
-        self.usage.note_healthy((situation.healthy)(self.service).len(), now);
         self.usage.can_wait(leak_share, configuration.checks.exhaustion_share, now)
     }
 }

@@ -8,8 +8,6 @@ use super::HELD;
 const SOON: Duration = Duration::from_secs(1);
 /// The time that the checks get to notice that a leak has stopped.
 const TREND_FADES: Duration = Duration::from_secs(30);
-/// A restart that is not urgent waits until no replica of the service has come or gone for this long.
-const STABLE: Duration = Duration::from_secs(10);
 
 /// The latest reading of an agent's process.
 #[derive(Clone, Copy, Debug, Default)]
@@ -21,11 +19,6 @@ pub(super) struct Usage {
     handles: u32,
     /// When one of the two was last seen to grow.
     grew_at: Instant,
-    /// When `share` was last seen to rise, which the leak of a neighbour also causes.
-    rose_at: Instant,
-    /// The number of healthy replicas of its service, and since when.
-    healthy: Option<usize>,
-    stable_since: Instant,
     read_at: Instant,
     /// Since when its handles are used up, so that it refuses all requests.
     exhausted_at: Option<Instant>,
@@ -50,18 +43,7 @@ impl Usage {
         let grown = agent.memory.saturating_sub(base);
         let memory = grown.0 as f64 / (grown + free).0.max(1) as f64;
         let handles = f64::from(agent.handles) / f64::from(agent.handles_max.max(1));
-        let share = memory.max(handles);
-        if share > self.share {
-            self.rose_at = now;
-        }
-        self.share = share;
-    }
-
-    /// Takes the number of healthy replicas of its service.
-    pub(super) fn note_healthy(&mut self, healthy: usize, now: Instant) {
-        if self.healthy.replace(healthy).is_some_and(|before| before != healthy) {
-            self.stable_since = now;
-        }
+        self.share = memory.max(handles);
     }
 
     /// Whether its handles have been used up for at least this long.
@@ -70,16 +52,10 @@ impl Usage {
     }
 
     /// Whether a restart can wait: the use is below `leak_share`, or has just stopped growing below
-    /// `exhaustion_share`, so that the agent may count as healthy again. A use that does not rise
-    /// also waits until the service is stable.
+    /// `exhaustion_share`, so that the agent may count as healthy again.
     pub(super) fn can_wait(self, leak_share: f64, exhaustion_share: f64, now: Instant) -> bool {
         let flat_for = now.saturating_since(self.grew_at);
         let has_stopped = HELD < flat_for && flat_for < TREND_FADES;
-        let is_urgent =
-            self.exhausted_at.is_some() || self.read_at.saturating_since(self.rose_at) <= HELD;
-        let is_stable = now.saturating_since(self.stable_since) >= STABLE;
-        self.share < leak_share
-            || (has_stopped && self.share < exhaustion_share)
-            || !(is_urgent || is_stable)
+        self.share < leak_share || (has_stopped && self.share < exhaustion_share)
     }
 }
