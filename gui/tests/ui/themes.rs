@@ -18,15 +18,20 @@ const SIZES: [(f32, f32); 3] = [(1280.0, 800.0), (1600.0, 1000.0), (2560.0, 1440
 /// Shares of the pixels that have the colour of the ground, and that stand out from it as text
 /// does.
 fn measured(picture: &RgbaImage, ground: egui::Color32) -> (f64, f64) {
-    let far = |pixel: &image::Rgba<u8>| {
-        let apart = |channel: usize| pixel.0[channel].abs_diff(ground.to_array()[channel]);
-        (0..3).map(apart).max().unwrap_or(0)
-    };
+    let [red, green, blue, _] = ground.to_array();
+    let (mut near, mut far) = (0_u32, 0_u32);
+    // Iterators would take minutes here, because tests are not optimized.
+    let mut pixels = picture.as_raw().as_slice();
+    while let [r, g, b, _, rest @ ..] = pixels {
+        match (r.abs_diff(red), g.abs_diff(green), b.abs_diff(blue)) {
+            (..=20, ..=20, ..=20) => near += 1,
+            (..90, ..90, ..90) => {}
+            _ => far += 1,
+        }
+        pixels = rest;
+    }
     let all = f64::from(picture.width() * picture.height());
-    let share = |fits: &dyn Fn(u8) -> bool| {
-        picture.pixels().filter(|pixel| fits(far(pixel))).count() as f64 / all
-    };
-    (share(&|apart| apart <= 20), share(&|apart| apart >= 90))
+    (f64::from(near) / all, f64::from(far) / all)
 }
 
 fn look(bench: &mut Bench, name: &str, visuals: &Visuals) {
