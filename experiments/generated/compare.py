@@ -36,9 +36,8 @@ class Study:
     hms: str
     folder: Path
 
-    def write_system(self, number: int) -> None:
+    def write_system(self, number: int, system: systems.System) -> None:
         """Writes a scenario for each Istio, with a liveness probe that allows its start."""
-        system = systems.generate(number)
         delay = math.ceil(1.5 * system.startup)
         stack = f'extends = "istio"\nprobes.liveness_initial_delay_seconds = {delay}\n'
         for istio, settings in ISTIOS.items():
@@ -89,16 +88,18 @@ class Study:
 def main() -> None:
     """Runs the study. The same command continues one that was interrupted."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--first", type=int, default=130_001, help="number of the first system")
+    parser.add_argument("--first", type=int, default=140_001, help="number of the first system")
     parser.add_argument("--count", type=int, default=200, help="number of systems")
+    parser.add_argument("--stateful", action="store_true", help="add a journal and disk faults")
     parser.add_argument("--hms", default="hms", help="the command")
     parser.add_argument("--out", type=Path, default=Path("results/generated"))
     arguments = parser.parse_args()
     arguments.out.mkdir(parents=True, exist_ok=True)
     study = Study(arguments.hms, arguments.out)
     numbers = range(arguments.first, arguments.first + arguments.count)
+    generate = systems.generate_stateful if arguments.stateful else systems.generate
     for number in numbers:
-        study.write_system(number)
+        study.write_system(number, generate(number))
     names, stacks = [f"system-{number}" for number in numbers], ["off", *ISTIOS, "default", "full"]
     runs = pl.concat([study.run(stack, names, "screening") for stack in stacks], how="align")
     means = runs.group_by("scenario").agg(pl.col(stacks).mean())

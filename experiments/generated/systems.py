@@ -223,3 +223,23 @@ def generate(number: int) -> System:
         "fault": [fault(rng, warmup, services, hosts, rate) for _ in range(rng.randint(1, 3))],
     }
     return System(scenario, startup)
+
+
+def generate_stateful(number: int) -> System:
+    """The same system, with a journal in its last service. Every second one also has a disk fault of 1 to 30 s."""
+    system, rng = generate(number), random.Random(f"state-{number}")
+    scenario = system.scenario
+    store = scenario["service"][-1]
+    store["journal"] = {"writes": round(rng.uniform(0.05, 0.5), 2)}
+    faults: list[Table] = [
+        {"kind": "slow_disk", "factor": round(log_uniform(rng, 3, 200))},
+        {"kind": "disk_errors", "share": round(log_uniform(rng, 0.02, 0.5), 2)},
+        {"kind": "disk_stall"},
+        {"kind": "disk_full"},
+    ]
+    if number % 2:
+        start = float(scenario["run"]["warmup"].removesuffix("s")) + rng.uniform(2, FAULT_WINDOW)
+        times = {"at": time(start), "for": time(log_uniform(rng, 1, 30))}
+        target = {"node": rng.choice(store["nodes"])}
+        scenario["fault"].append({**rng.choice(faults), **times, "target": target})
+    return system
