@@ -161,7 +161,13 @@ impl ClusterView<'_> {
     pub(super) fn standing_for_calls(self, agent: AgentId) -> (Standing, Reach) {
         let links = &self.peers.failed_links;
         match self.peers.old_host(agent) {
-            Some(host) => (self.peers.well(host), links.reach(agent, host)),
+            Some(host) => {
+                // Its replacement may fence it off at any time, so others are preferred.
+                let service = self.directory.agents[agent.index()].service;
+                let is_stateful = self.directory.services[service.index()].stateful;
+                let standing = if is_stateful { Standing::Degraded } else { self.peers.well(host) };
+                (standing, links.reach(agent, host))
+            }
             None => {
                 (self.peers.standing(agent), links.reach(agent, self.assignments.node_of(agent)))
             }
@@ -186,12 +192,12 @@ impl ClusterView<'_> {
         let is_steady =
             |host| is_up(host) && !peers.degraded(host) && !probations.contains_key(&host);
         // Where too few are up, `state.ready_needs_quorum` decides.
-        let lacks_quorum = directory.services[service.index()].stateful
+        let cannot_write = directory.services[service.index()].stateful
             && state::is_within_reach(agent, configuration, assignments, is_up)
             && !state::is_within_reach(agent, configuration, assignments, is_steady);
         let callees =
             directory.callees(service).iter().map(|callee| self.reach_of_service(*callee));
-        callees.fold(if lacks_quorum { Reach::Unsteady } else { Reach::Steady }, Reach::max)
+        callees.fold(if cannot_write { Reach::Unsteady } else { Reach::Steady }, Reach::max)
     }
 }
 

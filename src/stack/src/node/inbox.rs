@@ -151,9 +151,9 @@ impl Node {
             }
             // Ingress nodes never lead.
             StackMessage::Move { .. } | StackMessage::Report { .. } if self.is_ingress() => {}
-            StackMessage::Move { agent } => {
+            StackMessage::Move { agent, cause } => {
                 cx.charge(Component::Supervisor);
-                self.cluster.handle_move_request(agent, from, cx.now);
+                self.cluster.handle_move_request(agent, cause, from, cx.now);
             }
             StackMessage::Report { about, suspected } => {
                 self.cluster.handle_report(from, about, suspected, cx.now);

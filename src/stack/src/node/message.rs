@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hms_machine::change::ChangeId;
-use hms_machine::{AgentId, Bytes, Component, Duration, Instant, Message, NodeId, ServiceId};
+use hms_machine::{
+    AgentId, Bytes, Cause, Component, Duration, Instant, Message, NodeId, ServiceId,
+};
 use hms_raft::store;
 
 use super::assignments::Moves;
@@ -111,6 +113,8 @@ pub enum StackMessage {
     Move {
         /// The agent.
         agent: AgentId,
+        /// Why it has to leave.
+        cause: Cause,
     },
     /// To the new node of an agent that still works on its old one: asks whether the agent is ready
     /// there.

@@ -318,6 +318,7 @@ impl Node {
                 self.states.measured(&reading, &self.configuration, cx);
                 self.recovery.measured(&reading, &self.directory, cx.now);
                 let mut findings = Vec::new();
+                let was_stalled = self.health_checks.is_disk_stalled();
                 self.health_checks.measured(
                     &reading,
                     &self.configuration,
@@ -326,6 +327,9 @@ impl Node {
                     cx,
                 );
                 self.act_on_findings(findings, cx);
+                if was_stalled != self.health_checks.is_disk_stalled() {
+                    self.check_writes(cx);
+                }
                 if self.health_checks.wants_a_write() {
                     self.write_life(TRIAL, cx);
                 }
@@ -487,7 +491,7 @@ impl Node {
                 LeaderView { configuration, directory, peers },
                 cx,
             );
-            self.check_quorums(cx);
+            self.check_writes(cx);
         }
     }
 

@@ -4,8 +4,9 @@
 //! An agent that works here, but was moved while its node was paused or cut off, is *leaving*: it
 //! keeps working until its replacement on the new node is ready. Its node asks the new one
 //! repeatedly, until that one reports that the replacement is ready or the move is taken back. A
-//! stateless agent then lingers until callers have left it. A hung agent whose node has asked for
-//! the move is leaving too; any other that does not work is stopped at once.
+//! stateless agent then lingers until callers have left it. An agent whose node has asked for the
+//! move, for a hang or a degraded disk, is leaving too; any other that does not work is stopped at
+//! once.
 //!
 //! For a while, two processes of the agent run. The older process of a stateful agent acknowledges
 //! nothing more once its replacement has asked the state replicas for the state (see
@@ -38,7 +39,7 @@ type Cx<'a> = Context<'a, StackMessage>;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Leaving {
     waits: BTreeMap<AgentId, Wait>,
-    /// When this node last kept each agent that it was ordered to give away.
+    /// When this node last kept each agent that it was ordered to give away, or asked for its move.
     kept_at: BTreeMap<AgentId, Instant>,
 }
 
@@ -55,6 +56,11 @@ struct Wait {
 }
 
 impl Leaving {
+    /// This node has asked for the move of a working agent, so it will not take the order back.
+    pub(super) fn expect_order(&mut self, agent: AgentId, now: Instant) {
+        self.kept_at.insert(agent, now);
+    }
+
     pub(super) fn deadline(&self) -> Option<Instant> {
         self.waits.values().map(|wait| wait.ask_at).min()
     }
@@ -253,7 +259,7 @@ impl Node {
             }
         }
         self.admit_agents(&came, true, cx);
-        self.check_quorums(cx);
+        self.check_writes(cx);
         for node in (0..self.directory.nodes.len()).map(NodeId::from_index) {
             if let Some(facts) =
                 self.watch.facts(node).filter(|facts| node != self.id && *facts != Facts::default())

@@ -278,7 +278,9 @@ impl Peers {
         self.old_hosts.retain(|_, known| *known != host);
         for agent in ready.iter().filter(|agent| !slots.contains(agent)) {
             let service = self.directory.agents[agent.index()].service;
-            if !self.directory.services[service.index()].stateful {
+            if !(self.directory.services[service.index()].stateful
+                && self.directory.leases().contains_key(&service))
+            {
                 self.old_hosts.insert(*agent, host);
             }
         }

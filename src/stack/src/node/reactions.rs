@@ -58,10 +58,15 @@ impl Node {
         cx: &mut Cx<'_>,
     ) {
         for outcome in outcomes {
-            let RecoveryOutcome::Move(agent) = outcome;
+            let RecoveryOutcome::Move(agent, cause) = outcome;
+            if is_disk_cause(cause) {
+                self.leaving.expect_order(agent, cx.now);
+            }
             match self.cluster.leader(cx.now) {
-                Some(leader) if leader != self.id => cx.send(leader, StackMessage::Move { agent }),
-                Some(_) | None => self.cluster.handle_move_request(agent, self.id, cx.now),
+                Some(leader) if leader != self.id => {
+                    cx.send(leader, StackMessage::Move { agent, cause })
+                }
+                Some(_) | None => self.cluster.handle_move_request(agent, cause, self.id, cx.now),
             }
         }
         self.publish_status(cx);

@@ -14,18 +14,20 @@ impl Node {
     }
 
     /// Finds the local agents that cannot acknowledge writes, because too many of their state
-    /// replicas are suspected.
-    pub(super) fn check_quorums(&mut self, cx: &Cx<'_>) {
+    /// replicas are suspected, or because the disk that they are leaving has stalled.
+    pub(super) fn check_writes(&mut self, cx: &Cx<'_>) {
         let Node { recovery, configuration, directory, assignments, peers, .. } = self;
         let is_needed = configuration.state.ready_needs_quorum
             && configuration.state.acknowledge == Acknowledge::Quorum
             && peers.suspected().of_them > 0;
-        recovery.note_quorums(|agent| {
+        let is_stalled = self.health_checks.is_disk_stalled();
+        recovery.note_blocked_writes(|agent| {
             let service = directory.agents[agent.index()].service;
             let is_up = |node| !peers.suspects(node);
-            is_needed
-                && directory.services[service.index()].stateful
-                && !state::is_within_reach(agent, configuration, assignments, is_up)
+            let lacks_quorum =
+                || is_needed && !state::is_within_reach(agent, configuration, assignments, is_up);
+            directory.services[service.index()].stateful
+                && (lacks_quorum() || (is_stalled && !assignments.is_on(agent, self.id)))
         });
         self.publish_status(cx);
     }

@@ -15,6 +15,7 @@ mod committed;
 mod consensus;
 mod cost;
 mod crashes;
+mod degraded_hosts;
 mod detection;
 mod evidence;
 mod failed_links;

@@ -43,7 +43,7 @@ fn each_component_that_acts_lowers_the_error_rate_in_an_ordinary_scenario() {
         ("checks", "mechanisms/failing-disk"),
         ("prediction", "mechanisms/fast-leak"),
         ("supervisor", "mechanisms/process-crashes"),
-        ("ladder", "mechanisms/failing-disk"),
+        ("ladder", "mechanisms/full-disk"),
         ("guard", "mechanisms/all-replicas-fail"),
         ("placement", "mechanisms/host-lost"),
         ("state", "mechanisms/long-journal"),

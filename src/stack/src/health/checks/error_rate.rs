@@ -8,6 +8,35 @@ use crate::health::Grader;
 
 /// From this share of failing requests on, a subject has failed rather than degraded.
 const FAILED_SHARE: f64 = 0.5;
+/// A disk has recovered after as many good operations in a row as would have had this many errors.
+/// One that still fails gets so far about once in a thousand tries.
+const ERRORS_EXPECTED: f64 = 7.0;
+
+/// The operations of a disk since it was found to fail. It is avoided from then on, so the window
+/// holds too few of them to show that it still fails.
+#[derive(Clone, Copy, Debug, Default)]
+struct Episode {
+    /// Up to the last error.
+    operations: f64,
+    errors: f64,
+    /// Since the last error.
+    good: f64,
+}
+
+impl Episode {
+    fn add(&mut self, ok: u64, errors: u64) {
+        self.good += ok as f64;
+        if errors > 0 {
+            self.operations += std::mem::take(&mut self.good) + errors as f64;
+            self.errors += errors as f64;
+        }
+    }
+
+    /// Whether the errors have stopped. A share below `least` counts as `least`.
+    fn is_over(self, least: f64) -> bool {
+        self.good * least.max(self.errors / self.operations.max(1.0)) >= ERRORS_EXPECTED
+    }
+}
 
 /// Degraded, or failed, while many requests fail.
 #[derive(Clone, Debug)]
@@ -15,6 +44,8 @@ pub struct ErrorRate {
     cause: Cause,
     window: ErrorWindow,
     grader: Grader,
+    error_ratio: f64,
+    episode: Option<Episode>,
 }
 
 impl ErrorRate {
@@ -32,6 +63,8 @@ impl ErrorRate {
         let threshold = |share: f64| configuration.smoothed(configuration.share(share));
         ErrorRate {
             cause,
+            error_ratio: configuration.error_ratio,
+            episode: None,
             window: ErrorWindow::new(configuration.error_window, configuration.error_volume),
             grader: Grader::new(
                 threshold(configuration.error_ratio),
@@ -44,8 +77,15 @@ impl ErrorRate {
 impl Check for ErrorRate {
     fn observe(&mut self, reading: &Reading, at: Instant) -> Option<Status> {
         let (ok, errors) = outcomes(reading)?;
+        self.episode.iter_mut().for_each(|episode| episode.add(ok, errors));
         let share = self.window.observe(ok, errors, at)?;
-        Some(Status::of(self.grader.observe(share, at), self.cause))
+        let status = Status::of(self.grader.observe(share, at), self.cause);
+        if status.cause() == Some(Cause::DiskErrors) {
+            self.episode.get_or_insert_default();
+            return Some(status);
+        }
+        self.episode.take_if(|episode| episode.is_over(self.error_ratio));
+        Some(self.episode.map_or(status, |_| Status::Degraded { cause: self.cause }))
     }
 
     fn mending(&self) -> bool {

@@ -118,8 +118,8 @@ struct Seen {
 
 impl Seen {
     /// The node to which calls of the agent go. An agent that was moved keeps working on its old
-    /// node until it is ready on the new one, and is called there meanwhile; not one with state,
-    /// whose old process acknowledges nothing more.
+    /// node until it is ready on the new one, and is called there meanwhile; one with state only
+    /// while its old node reports it as ready.
     fn destination(&self, agent: AgentId, view: ClusterView<'_>) -> NodeId {
         let assigned = view.assignments.node_of(agent);
         let still_serves = |old: &NodeId| {

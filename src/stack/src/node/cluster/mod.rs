@@ -22,6 +22,7 @@ use super::assignments::Assignments;
 use super::host_load::HostLoad;
 use super::message::StackMessage;
 use super::peers::{Peers, Standing};
+use super::reactions::is_disk_cause;
 use super::start_times::StartTimes;
 use super::state;
 use crate::configuration::Configuration;
@@ -90,6 +91,7 @@ pub(crate) struct Cluster {
 /// A node's request to move one of its agents.
 #[derive(Clone, Copy, Debug)]
 struct MoveRequest {
+    cause: Cause,
     from: NodeId,
     /// When the request was received last.
     received_at: Instant,
@@ -303,8 +305,14 @@ impl Cluster {
     }
 
     /// The node `from` asks for its agent to be moved, because it cannot recover it.
-    pub(crate) fn handle_move_request(&mut self, agent: AgentId, from: NodeId, now: Instant) {
-        self.leaving.insert(agent, MoveRequest { from, received_at: now, look_at: now });
+    pub(crate) fn handle_move_request(
+        &mut self,
+        agent: AgentId,
+        cause: Cause,
+        from: NodeId,
+        now: Instant,
+    ) {
+        self.leaving.insert(agent, MoveRequest { cause, from, received_at: now, look_at: now });
         self.look_at = Some(now);
     }
 
@@ -479,10 +487,13 @@ impl Cluster {
             if assignments.node_of(agent) != request.from {
                 self.leaving.remove(&agent);
             } else if let Some(order) =
-                self.move_one(agent, request.from, Cause::Unverified, view, assignments, cx)
+                self.move_one(agent, request.from, request.cause, view, assignments, cx)
             {
                 self.leaving.remove(&agent);
                 moved.push(order);
+            } else if is_disk_cause(request.cause) {
+                // The request is repeated unless the disk recovers.
+                self.leaving.remove(&agent);
             } else {
                 self.leaving.insert(
                     agent,
@@ -521,7 +532,8 @@ impl Cluster {
         let place = &directory.services[service.index()];
         if place.stateful
             && !state::is_within_reach(agent, view.configuration, assignments, |node| {
-                self.reaches(node)
+                // Writes wait for these disks wherever the agent runs.
+                self.reaches(node) && (!is_disk_cause(cause) || self.is_fit(node, view.peers))
             })
         {
             self.refuse(agent, None, cx);
@@ -530,15 +542,22 @@ impl Cluster {
         let (replicas, memory) = (&place.agents, place.memory);
         let leaving = Leaving { node: from, zone: zone_down.then_some(zone), memory };
         let mut candidates = self.candidates(service.index(), view, assignments);
-        if !place.stateful && cause == Cause::NodeDown {
+        let is_lost_capacity = !place.stateful && cause == Cause::NodeDown;
+        if is_lost_capacity {
             avoid_saturated(&mut candidates, view, cx.now);
+        }
+        if is_disk_cause(cause) {
+            // A slow disk is better than all replicas on the cores of the last healthy host.
+            candidates.retain(|host| host.replicas < 2);
         }
         let choose =
             |among: &[Candidate]| placement::place(&view.configuration.placement, leaving, among);
         let old_host = self.host_of_old_process(agent, view).filter(|_| place.stateful);
         let free: Vec<_> =
             candidates.iter().filter(|host| Some(host.node) != old_host).copied().collect();
-        let to = choose(&free).or_else(|| choose(&candidates))?;
+        let last_resort =
+            || choose(&self.with_degraded(&candidates, view.peers)).filter(|_| is_lost_capacity);
+        let to = choose(&free).or_else(|| choose(&candidates)).or_else(last_resort)?;
         let request =
             Request { agent, service, node: from, zone, destructive: true, isolating: false };
         let healthy = replicas
@@ -546,7 +565,8 @@ impl Cluster {
             .copied()
             .filter(|replica| view.peers.standing(*replica) != Standing::Out);
         let healthy: Vec<_> = healthy.collect();
-        let agent_serves = healthy.contains(&agent);
+        // An agent that leaves a degraded disk is not stopped before its replacement is ready.
+        let agent_serves = healthy.contains(&agent) && !is_disk_cause(cause);
         let replicas = Replicas { total: replicas.len() as u32, healthy: &healthy, agent_serves };
         let others = self.reports.get(&from).map_or(0, BTreeMap::len) as u32;
         let believers = others + u32::from(view.peers.suspects(from));
@@ -623,6 +643,12 @@ impl Cluster {
     fn is_fit(&self, node: NodeId, peers: &Peers) -> bool {
         let is_degraded = if node == self.node { self.is_degraded } else { peers.degraded(node) };
         peers.is_member(node) && self.is_up(node, peers) && !is_degraded
+    }
+
+    /// The same candidates, of which degraded hosts may be chosen too.
+    fn with_degraded(&self, candidates: &[Candidate], peers: &Peers) -> Vec<Candidate> {
+        let is_up = |node| peers.is_member(node) && self.is_up(node, peers);
+        candidates.iter().map(|host| Candidate { alive: is_up(host.node), ..*host }).collect()
     }
 
     /// The nodes as candidates for an agent of a service.

@@ -24,7 +24,7 @@ pub(crate) fn may_return(
 }
 
 /// Whether an agent responds to all requests while it moves. A stateful one acknowledges no write
-/// from the start of its replacement on.
+/// once its replacement has asked for the state.
 pub(super) fn is_seamless(is_stateful: bool, configuration: &Configuration) -> bool {
     !is_stateful && configuration.placement.hand_over
 }

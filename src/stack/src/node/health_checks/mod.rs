@@ -42,9 +42,12 @@ const SYNCS_MIN: u64 = 5;
 const SYNCS_CHARTED: u64 = 2;
 /// An operation that has been under way for this long is a reading by itself.
 const PENDING_MIN: Duration = Duration::from_millis(100);
+/// Far longer than an operation of a disk that is only slow.
+const STALL: Duration = Duration::from_secs(1);
 
 /// A degraded disk gets a test write in each of the first rounds, up to this number, and then in
-/// one of [`TRIALS_APART`]: a lasting fault must not fill the disk with test writes.
+/// one of [`TRIALS_APART`] until it seems to recover: a lasting fault must not fill the disk with
+/// test writes.
 const TRIALS_AT_FIRST: u32 = 100;
 const TRIALS_APART: u32 = 10;
 
@@ -236,6 +239,11 @@ impl HealthChecks {
         }
     }
 
+    /// Whether an operation of the disk has been under way for at least [`STALL`].
+    pub(crate) fn is_disk_stalled(&self) -> bool {
+        self.disk.pending >= STALL
+    }
+
     /// Whether to make a test write now: callers avoid a node whose disk is degraded, and without
     /// any writes the node could not see that the disk has recovered.
     pub(crate) fn wants_a_write(&mut self) -> bool {
@@ -246,7 +254,9 @@ impl HealthChecks {
         }
         self.trials += 1;
         self.disk.pending == Duration::ZERO
-            && (self.trials <= TRIALS_AT_FIRST || self.trials.is_multiple_of(TRIALS_APART))
+            && (self.trials <= TRIALS_AT_FIRST
+                || self.trials.is_multiple_of(TRIALS_APART)
+                || self.disk() == Disk::Recovering)
     }
 
     /// When [`HealthChecks::on_timeout`] is due next.

@@ -7,6 +7,7 @@ use hms_machine::{AgentId, Cause, Duration, Instant, Record, Rung, StateSource};
 
 use super::supervised_agent::{RecoveryAttempt, first_source, leaks};
 use super::{ASKED_AGAIN, Cx, HELD, Recovery, RecoveryOutcome, Situation};
+use crate::node::reactions::is_disk_cause;
 use crate::supervisor::guard::{Count, Outlook, Permission, Refusal, Replicas, Request};
 use crate::supervisor::ladder::{self, Available};
 use crate::supervisor::lifecycle::{Advice, State, Then};
@@ -40,6 +41,10 @@ impl Recovery {
         let mut refused = None;
         for cause in causes {
             let Some(rung) = self.choose(agent, cause, situation, cx.now) else { continue };
+            if rung == Rung::Relocate && self.hand_over(agent, cause, situation, cx.now) {
+                outcomes.push(RecoveryOutcome::Move(agent, cause));
+                continue;
+            }
             match self.ask_guard(agent, cause, rung, situation, cx.now) {
                 None => return self.begin(agent, cause, rung, situation, cx, outcomes),
                 Some(refusal) => refused = refused.or(Some(discriminant(&refusal))),
@@ -83,6 +88,33 @@ impl Recovery {
             return None;
         }
         Some(rung)
+    }
+
+    /// Keeps the process of an agent that has to leave a degraded disk, if that is safe. It still
+    /// serves reads, and the disk may recover before a replacement is ready. Its move is then the
+    /// leader's action alone, and is asked for as long as the fault lasts.
+    fn hand_over(
+        &mut self,
+        agent: AgentId,
+        cause: Cause,
+        situation: Situation<'_>,
+        now: Instant,
+    ) -> bool {
+        let Some(supervised) = self.supervised.get_mut(&agent) else { return false };
+        let Situation { configuration, directory, .. } = situation;
+        let is_kept = is_disk_cause(cause)
+            && supervised.lifecycle.admitted()
+            && configuration.placement.hand_over
+            && configuration.state.replicates()
+            // Otherwise callers do not learn that the old process still works.
+            && situation.monitors_all
+            // A primary has to make way for its standby.
+            && !directory.leases().contains_key(&supervised.service);
+        if is_kept {
+            self.ladder.withdraw(agent);
+            supervised.hold(now.saturating_add(ASKED_AGAIN), cause);
+        }
+        is_kept
     }
 
     /// Why the guard refuses the action, if it does. It is then taken back and asked for again later.
@@ -237,7 +269,7 @@ impl Recovery {
                     .relocate(cx.now.saturating_add(situation.configuration.placement.give_up));
                 supervised.ask_at = Some(cx.now.saturating_add(ASKED_AGAIN));
                 self.leave_tree(agent, situation, cx);
-                return outcomes.push(RecoveryOutcome::Move(agent));
+                return outcomes.push(RecoveryOutcome::Move(agent, Cause::Unverified));
             }
             Rung::Isolate => return self.isolate(agent, situation, cx),
         }

@@ -120,7 +120,7 @@ impl Recovery {
             && supervised.lifecycle.admitted()
         {
             supervised.hang = Some(Hang::Asking { since, next: now.saturating_add(ASKED_AGAIN) });
-            return Some(RecoveryOutcome::Move(agent));
+            return Some(RecoveryOutcome::Move(agent, Cause::Unverified));
         }
         supervised.hang = Some(Hang::Restarting);
         None

@@ -69,8 +69,9 @@ pub(crate) struct Recovery {
 /// What the node has to ask of the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RecoveryOutcome {
-    /// The leader has to find another node: no action here helps, or the agent hangs ([`hangs`]).
-    Move(AgentId),
+    /// The leader has to find another node: no action here helps, the agent hangs ([`hangs`]), or
+    /// its disk is degraded.
+    Move(AgentId, Cause),
 }
 
 /// Information on which decisions are based.
@@ -170,10 +171,10 @@ impl Recovery {
         }
     }
 
-    /// Says which agents reach too few of their state replicas, and so take no calls.
-    pub(crate) fn note_quorums(&mut self, lacks_quorum: impl Fn(AgentId) -> bool) {
+    /// Says which agents cannot acknowledge a write, and so take no calls.
+    pub(crate) fn note_blocked_writes(&mut self, cannot_write: impl Fn(AgentId) -> bool) {
         for (agent, supervised) in self.supervised.iter_mut() {
-            supervised.lacks_quorum = lacks_quorum(*agent);
+            supervised.cannot_write = cannot_write(*agent);
         }
     }
 
@@ -249,7 +250,7 @@ impl Recovery {
                     isolated: None,
                     with_sibling: false,
                     is_draining: false,
-                    lacks_quorum: false,
+                    cannot_write: false,
                     is_standby: situation.directory.leases().contains_key(&service),
                     degraded_by: None,
                     disk_degraded_since: None,

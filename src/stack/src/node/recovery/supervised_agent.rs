@@ -46,8 +46,8 @@ pub(super) struct SupervisedAgent {
     pub(super) is_draining: bool,
     /// Its service has a primary, which it is not.
     pub(super) is_standby: bool,
-    /// It reaches too few of its state replicas to acknowledge a write.
-    pub(super) lacks_quorum: bool,
+    /// It cannot acknowledge a write, for lack of state replicas or of a working disk.
+    pub(super) cannot_write: bool,
     /// Why the checks report it as degraded. It may be too early to act on it.
     pub(super) degraded_by: Option<Cause>,
     /// Since when its disk has been degraded, as long as no action was taken for that.
@@ -93,7 +93,7 @@ impl SupervisedAgent {
         !self.is_draining
             && self.hang.is_none()
             && !self.is_standby
-            && !self.lacks_quorum
+            && !self.cannot_write
             && self.probes.as_ref().map_or(self.lifecycle.admitted(), |probes| probes.is_ready())
     }
 

@@ -114,7 +114,7 @@ impl Recovery {
         }
         if supervised.ask_due().is_some_and(|at| at <= cx.now) {
             supervised.ask_at = Some(cx.now.saturating_add(ASKED_AGAIN));
-            outcomes.push(RecoveryOutcome::Move(agent));
+            outcomes.push(RecoveryOutcome::Move(agent, Cause::Unverified));
         }
         if let Some(attempt) =
             supervised.attempt.filter(|attempt| attempt.judge_at.is_some_and(|at| at <= cx.now))
