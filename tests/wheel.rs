@@ -34,7 +34,7 @@ fn tell(text: &str) {
 fn the_wheel_works_alone_and_passes_the_python_tests_and_the_notebooks() {
     let has_tools = |python: &_| {
         Command::new(python)
-            .args(["-c", "import maturin, nbmake"])
+            .args(["-c", "import maturin, nbmake, xdist"])
             .output()
             .is_ok_and(|ran| ran.status.success())
     };
@@ -96,7 +96,8 @@ fn the_wheel_works_alone_and_passes_the_python_tests_and_the_notebooks() {
             .args(["-c", "import sysconfig; print(sysconfig.get_path('purelib'))"]))
     };
     fs::write(Path::new(packages(&python).trim()).join("tools.pth"), packages(tools)).unwrap();
-    let mut pytest = module(&python, "pytest -q -rs -p no:cacheprovider --nbmake");
+    let mut pytest =
+        module(&python, "pytest -q -rs -p no:cacheprovider --nbmake -n 2 --dist loadfile");
     tell(&run(pytest
         .arg(source.join("tests"))
         .arg(root.join("notebooks"))
