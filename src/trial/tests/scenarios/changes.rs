@@ -389,3 +389,18 @@ fn the_last_wave_is_judged_anew_after_a_pause() {
     assert!(push.flaw.is_some() && push.step(ChangeStep::Paused).is_some(), "{push:#?}");
     assert_eq!(push.is_caught(), Some(true), "{push:#?}");
 }
+
+#[test]
+fn a_host_that_fails_again_and_again_does_not_hold_a_change_for_ever() {
+    let scenario = "version = 1
+        run = { duration = '500s', warmup = '15s' }
+        cluster = { nodes = 6, host.boot = '1s' }
+        service = [{ name = 'api', replicas = 6, work = '4ms', startup = '1s' }]
+        load = [{ service = 'api', arrivals = 100, timeout = '500ms', retries = 0 }]
+        fault = [
+            { kind = 'push', at = '20s' },
+            { kind = 'crash', every = '25s', for = '2s', target.node = 5 },
+        ]";
+    let outcome = run(scenario, stack(true, true), 1);
+    assert!(first(&outcome).end().is_some(), "{:#?}", first(&outcome));
+}

@@ -14,6 +14,9 @@ use crate::rollout::fleet::Fleet;
 use crate::rollout::orders::Orders;
 use crate::rollout::store::{Latest, Progress, Store};
 
+/// A host that fails again and again must not keep a change in its last wave for ever.
+const REPEATS_MAX: u32 = 2;
+
 impl Controller {
     pub(super) fn take_over(&mut self, latest: Latest, now: Instant) {
         self.hold(latest.version);
@@ -63,7 +66,8 @@ impl Controller {
             ),
             (true, None) => {
                 self.notify(change, ChangeStep::Resumed, None, String::new());
-                if self.is_last_wave_watched() {
+                if self.is_last_wave_watched() && self.may_repeat() {
+                    self.repeats += 1;
                     self.judge_again(now);
                 }
             }
@@ -100,6 +104,10 @@ impl Controller {
             .iter_mut()
             .for_each(|latest| latest.progress = Progress::Waves(waves.clone()));
         self.judge(changed_first(waves, &self.store), now);
+    }
+
+    pub(super) fn may_repeat(&self) -> bool {
+        self.repeats < REPEATS_MAX
     }
 
     fn is_last_wave_watched(&self) -> bool {

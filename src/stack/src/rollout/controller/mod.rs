@@ -78,6 +78,8 @@ pub(crate) struct Controller {
     orders: Orders,
     disturbances: Disturbances,
     is_paused: bool,
+    /// How often the last wave of this change was judged anew because a pause had ended.
+    repeats: u32,
     /// Whether the change restarts agents.
     restarts: bool,
     /// The strategy of the change that is under way, or of the next.
@@ -107,6 +109,7 @@ impl Controller {
             orders: Orders::default(),
             disturbances: Disturbances::default(),
             is_paused: false,
+            repeats: 0,
             restarts: false,
             strategy: Strategy::configured(&configuration),
             recent: VecDeque::new(),
@@ -233,6 +236,7 @@ impl Controller {
         let waves = fleet.waves(self.configuration.pause, |_| true);
         self.keep(edited);
         self.hold(to);
+        self.repeats = 0;
         self.store.latest = Some(Latest {
             change,
             version: to,
@@ -382,7 +386,11 @@ impl Controller {
             return self.roll_back(objection, now);
         }
         if waves.stage() == Stage::Finishing {
-            return if self.is_paused { self.judge_again(now) } else { self.pass() };
+            return if self.is_paused && self.may_repeat() {
+                self.judge_again(now)
+            } else {
+                self.pass()
+            };
         }
         while let Some(order) = waves.poll() {
             if order.is_restart && !self.restarts {
