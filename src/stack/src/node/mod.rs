@@ -386,6 +386,14 @@ impl Node {
                     !peers.suspects(node)
                 })
             },
+            writes_only_elsewhere: &|agent| {
+                let holders = state::holders(agent, configuration, assignments).nodes;
+                let is_healthy = |node: &&NodeId| {
+                    **node != *id && !peers.suspects(**node) && !peers.degraded(**node)
+                };
+                health_checks.is_disk_unusable()
+                    && 2 * holders.iter().filter(is_healthy).count() > holders.len()
+            },
             ready: &|service| {
                 replicas(service).any(|agent| peers.standing(*agent) != Standing::Out)
             },

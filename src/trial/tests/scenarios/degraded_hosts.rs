@@ -20,11 +20,11 @@ fn simulate(service: &str, faults: &str, stack: &str) -> Outcome {
         load = [{{ service = 'db', arrivals = 100, timeout = '300ms', retries = 0 }}]
         fault = [{faults}]"
     );
-    run(&scenario, parse_stack(&format!("version = 1\n{stack}")).unwrap(), 1)
+    run(&scenario, parse_stack(&format!("version = 1\n{stack}")).expect("valid settings"), 1)
 }
 
 fn error_rate(outcome: &Outcome) -> f64 {
-    outcome.objective("client_loss").unwrap()
+    outcome.objective("client_loss").expect("there are requests")
 }
 
 fn moves(outcome: &Outcome) -> usize {
@@ -41,11 +41,13 @@ fn assert_hand_over_helps(service: &str, fault: &str, share: f64) {
         let without = simulate(service, fault, &format!("{stack}\n{NO_HAND_OVER}"));
         let rates = [&with, &without].map(error_rate);
         assert!(moves(&with) > 0 && rates[0] < share * rates[1], "{stack}: {rates:?}");
-        for row in &with.recorder.trace {
-            if let TraceKind::StateRebuilt { acknowledged, kept, .. } = row.kind {
-                assert_eq!(kept, acknowledged);
+        let states = Vec::from_iter(with.recorder.trace.iter().filter_map(|row| match row.kind {
+            TraceKind::StateRebuilt { acknowledged, kept, .. } if acknowledged > 0 => {
+                Some(acknowledged - kept)
             }
-        }
+            _ => None,
+        }));
+        assert_eq!(states.iter().max(), Some(&0), "entries lost by each start");
     }
 }
 
@@ -68,11 +70,20 @@ fn a_stateful_replica_serves_while_it_returns_to_its_host() {
 }
 
 #[test]
-fn no_replica_moves_if_most_of_its_state_replicas_have_slow_disks() {
-    let fault =
-        "{ kind = 'slow_disk', factor = 20, at = '20s', for = '60s', target.nodes = [0, 1] }";
-    assert_eq!(moves(&simulate(BUSY_PAIR, fault, "")), 0);
-    assert_eq!(moves(&simulate(BUSY_PAIR, &fault.replace("0, 1", "0"), "")), 1);
+fn the_only_replica_stays_if_its_disk_is_merely_slow_or_its_state_replicas_fail_too() {
+    let slow = "{ kind = 'slow_disk', factor = 10, at = '20s', for = '60s', target.node = 0 }";
+    let two_stalled = "{ kind = 'disk_stall', at = '18s', for = '62s', target.node = 1 },
+        { kind = 'disk_stall', at = '20s', for = '60s', target.node = 0 }";
+    for faults in [slow, two_stalled] {
+        assert_eq!(moves(&simulate(SINGLE, faults, "")), 0, "{faults}");
+    }
+}
+
+#[test]
+fn replicas_leave_a_stalled_disk_for_hosts_that_have_two_already() {
+    let fault = "{ kind = 'disk_stall', at = '20s', for = '60s', target.node = 0 }";
+    let six = SINGLE.replace("replicas = 1", "replicas = 6");
+    assert_eq!(moves(&simulate(&six, fault, "")), 2);
 }
 
 #[test]

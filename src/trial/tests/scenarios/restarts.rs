@@ -8,11 +8,10 @@ use crate::run;
 
 /// The whole seconds and the causes of the restarts and moves of the first replica of `api`, which
 /// has these `keys` and shares its host with `batch`. A fault hits the first replica of the named
-/// service, that `host`, or all `hosts`.
+/// service, or that `host`.
 fn restarts(keys: &str, faults: &[(&str, &str)]) -> Vec<(u64, Cause)> {
     let faults = faults.iter().map(|(target, keys)| match *target {
         "host" => format!("{{ {keys}, target.node = 0 }}"),
-        "hosts" => format!("{{ {keys}, target.nodes = [0, 1, 2] }}"),
         service => format!("{{ {keys}, target = {{ service = '{service}', replica = 0 }} }}"),
     });
     let faults = Vec::from_iter(faults).join(", ");
@@ -73,10 +72,10 @@ fn a_fast_leak_ends_the_wait_for_errors_to_pass_and_its_restart_counts_for_both(
 }
 
 #[test]
-fn a_move_that_is_refused_does_not_hide_a_leak() {
+fn a_move_that_the_guard_refuses_does_not_hide_a_leak() {
     let leak = "kind = 'handle_leak', rate = '30/s', at = '10s', for = '50s'";
     let restarts =
-        restarts("replicas = 1, journal.writes = 1", &[("api", leak), ("hosts", SLOW_DISK)]);
+        restarts("replicas = 1, journal.writes = 1", &[("api", leak), ("host", SLOW_DISK)]);
     assert_eq!(restarts[0], (44, Cause::Handles));
 }
 

@@ -532,8 +532,7 @@ impl Cluster {
         let place = &directory.services[service.index()];
         if place.stateful
             && !state::is_within_reach(agent, view.configuration, assignments, |node| {
-                // Writes wait for these disks wherever the agent runs.
-                self.reaches(node) && (!is_disk_cause(cause) || self.is_fit(node, view.peers))
+                self.reaches(node)
             })
         {
             self.refuse(agent, None, cx);
@@ -545,10 +544,6 @@ impl Cluster {
         let is_lost_capacity = !place.stateful && cause == Cause::NodeDown;
         if is_lost_capacity {
             avoid_saturated(&mut candidates, view, cx.now);
-        }
-        if is_disk_cause(cause) {
-            // A slow disk is better than all replicas on the cores of the last healthy host.
-            candidates.retain(|host| host.replicas < 2);
         }
         let choose =
             |among: &[Candidate]| placement::place(&view.configuration.placement, leaving, among);
@@ -565,7 +560,7 @@ impl Cluster {
             .copied()
             .filter(|replica| view.peers.standing(*replica) != Standing::Out);
         let healthy: Vec<_> = healthy.collect();
-        // An agent that leaves a degraded disk is not stopped before its replacement is ready.
+        // For a degraded disk, the agent's own node has weighed the harm of the move.
         let agent_serves = healthy.contains(&agent) && !is_disk_cause(cause);
         let replicas = Replicas { total: replicas.len() as u32, healthy: &healthy, agent_serves };
         let others = self.reports.get(&from).map_or(0, BTreeMap::len) as u32;

@@ -244,6 +244,12 @@ impl HealthChecks {
         self.disk.pending >= STALL
     }
 
+    /// Whether the disk fails operations, or takes longer than [`PENDING_MIN`] for one.
+    pub(crate) fn is_disk_unusable(&self) -> bool {
+        self.disk_fault()
+            .is_some_and(|cause| cause != Cause::SlowDisk || self.disk.pending >= PENDING_MIN)
+    }
+
     /// Whether to make a test write now: callers avoid a node whose disk is degraded, and without
     /// any writes the node could not see that the disk has recovered.
     pub(crate) fn wants_a_write(&mut self) -> bool {

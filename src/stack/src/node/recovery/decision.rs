@@ -41,12 +41,22 @@ impl Recovery {
         let mut refused = None;
         for cause in causes {
             let Some(rung) = self.choose(agent, cause, situation, cx.now) else { continue };
-            if rung == Rung::Relocate && self.hand_over(agent, cause, situation, cx.now) {
-                outcomes.push(RecoveryOutcome::Move(agent, cause));
-                continue;
-            }
-            match self.ask_guard(agent, cause, rung, situation, cx.now) {
-                None => return self.begin(agent, cause, rung, situation, cx, outcomes),
+            let refusal = self.ask_guard(agent, cause, rung, situation, cx.now);
+            let is_hand_over =
+                rung == Rung::Relocate && self.can_hand_over(agent, cause, situation);
+            match refusal {
+                None if !is_hand_over => {
+                    return self.begin(agent, cause, rung, situation, cx, outcomes);
+                }
+                None => {
+                    self.leave_to_leader(agent, cause, cx.now);
+                    outcomes.push(RecoveryOutcome::Move(agent, cause));
+                }
+                Some(Refusal::LastHealthy | Refusal::BlastRadius)
+                    if is_hand_over && (situation.writes_only_elsewhere)(agent) =>
+                {
+                    outcomes.push(RecoveryOutcome::Move(agent, cause));
+                }
                 Some(refusal) => refused = refused.or(Some(discriminant(&refusal))),
             }
         }
@@ -90,31 +100,28 @@ impl Recovery {
         Some(rung)
     }
 
-    /// Keeps the process of an agent that has to leave a degraded disk, if that is safe. It still
-    /// serves reads, and the disk may recover before a replacement is ready. Its move is then the
-    /// leader's action alone, and is asked for as long as the fault lasts.
-    fn hand_over(
-        &mut self,
-        agent: AgentId,
-        cause: Cause,
-        situation: Situation<'_>,
-        now: Instant,
-    ) -> bool {
-        let Some(supervised) = self.supervised.get_mut(&agent) else { return false };
-        let Situation { configuration, directory, .. } = situation;
-        let is_kept = is_disk_cause(cause)
+    /// Whether an agent that leaves a degraded disk can keep its process until its replacement is
+    /// ready. It still serves reads, and the disk may recover meanwhile.
+    fn can_hand_over(&self, agent: AgentId, cause: Cause, situation: Situation<'_>) -> bool {
+        let Some(supervised) = self.supervised.get(&agent) else { return false };
+        is_disk_cause(cause)
             && supervised.lifecycle.admitted()
-            && configuration.placement.hand_over
-            && configuration.state.replicates()
+            && situation.configuration.placement.hand_over
+            && situation.configuration.state.replicates()
             // Otherwise callers do not learn that the old process still works.
             && situation.monitors_all
             // A primary has to make way for its standby.
-            && !directory.leases().contains_key(&supervised.service);
-        if is_kept {
-            self.ladder.withdraw(agent);
-            supervised.hold(now.saturating_add(ASKED_AGAIN), cause);
-        }
-        is_kept
+            && !situation.directory.leases().contains_key(&supervised.service)
+    }
+
+    /// Takes a permitted move back, because it counts as the leader's action alone. It is asked for
+    /// again as long as the fault lasts.
+    fn leave_to_leader(&mut self, agent: AgentId, cause: Cause, now: Instant) {
+        let Some(supervised) = self.supervised.get_mut(&agent) else { return };
+        self.ladder.withdraw(agent);
+        self.guard.ended(agent);
+        self.guard.refund(self.node, supervised.service, self.zone);
+        supervised.hold(now.saturating_add(ASKED_AGAIN), cause);
     }
 
     /// Why the guard refuses the action, if it does. It is then taken back and asked for again later.

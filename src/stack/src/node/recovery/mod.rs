@@ -88,6 +88,8 @@ pub(crate) struct Situation<'a> {
     pub(crate) state_replicas: &'a dyn Fn(AgentId) -> StateReplicas,
     /// Whether a start elsewhere would find an agent's state, as this node believes.
     pub(crate) within_reach: &'a dyn Fn(AgentId) -> bool,
+    /// Whether writes fail on this disk, and most of an agent's state replicas are on healthy hosts.
+    pub(crate) writes_only_elsewhere: &'a dyn Fn(AgentId) -> bool,
     /// Whether a service is believed ready.
     pub(crate) ready: &'a dyn Fn(ServiceId) -> bool,
     /// Whether an agent serves some requests while requests queue on the hosts of all others.
