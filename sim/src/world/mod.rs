@@ -27,6 +27,7 @@ mod ledger;
 mod machines;
 mod membership;
 mod messages;
+mod offers;
 mod operator;
 mod probes;
 mod readings;

@@ -71,10 +71,14 @@ impl<M: Machine> World<M> {
         }
         let id =
             self.instance_at(agent, node).unwrap_or_else(|| self.add_instance(agent, node, kernel));
-        let replicating = &mut self.instances[id.index()].replicating;
-        replicating.rule = rule;
+        let instance = &mut self.instances[id.index()];
+        instance.replicating.rule = rule;
+        if instance.takes_entries() {
+            // After a cancelled move, its state is newer than what its replacement has fetched.
+            instance.built = instance.term();
+        }
         // A state replica that has taken nothing so far may do so now.
-        replicating.under_way.clear();
+        instance.replicating.under_way.clear();
         self.continue_replication(id, kernel);
     }
 
@@ -149,8 +153,9 @@ impl<M: Machine> World<M> {
                 .iter()
                 .any(|shipped| shipped.to == replica && shipped.entries >= job.position)
         };
-        instance.replicating.rule.replicas.iter().filter(|replica| has(*replica)).count()
-            >= instance.replicating.needed()
+        let needed = instance.replicating.needed();
+        let copies = instance.replicating.rule.replicas.iter().filter(|replica| has(*replica));
+        needed == 0 || (copies.count() >= needed && !self.is_fenced_by_host(instance))
     }
 
     /// Whether an entry that the local disk has must wait for state replicas; then it does.

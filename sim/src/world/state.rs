@@ -106,7 +106,7 @@ impl<M: Machine> World<M> {
         let life = instance.life;
         let source = instance
             .offers
-            .taken()
+            .taken
             .map_or(instance.source, |from| StateSource::Replica(StateReplicas::one(from)));
         // What a replaced instance lacks is not lost: its successor has it.
         if !self.is_replaced(id) {

@@ -12,7 +12,7 @@
 //! A start that may take its state from several state replicas asks all of them what they have. It
 //! fetches the copy of the latest instance; of several such copies, the longest. A host on which
 //! the agent ran before also offers what it left there. Where a quorum must be asked, the state
-//! replicas are asked until a quorum has responded, and then the best copy is taken. Otherwise a
+//! replicas are asked until their [offers](super::offers) show which copy to take. Otherwise a
 //! state replica that has not responded within [`OTHERS_WAIT`] of the first response is not waited
 //! for.
 //!
@@ -32,6 +32,7 @@ use hms_machine::{
 
 use super::agents::{Instance, InstancePlace, Process};
 use super::event::{BlockKey, DiskTag, Event, InstanceId, Payload};
+use super::offers::{Held, Next, Offer, Offers};
 use super::{Kernel, World};
 use crate::cluster::disk::{DiskOutcome, OperationKind};
 use crate::cluster::storage::{Entries, Piece, StateFile};
@@ -73,37 +74,6 @@ pub(crate) struct Term {
     start: u64,
 }
 
-/// What state replicas have said to a start.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Offers {
-    responses: Vec<(NodeId, Option<Held>)>,
-    taken: Option<NodeId>,
-}
-
-/// How good a copy is: the later instance's, then the longer one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Held {
-    by: Term,
-    entries: u64,
-}
-
-impl Offers {
-    /// The state replica whose copy was chosen.
-    pub(super) fn taken(&self) -> Option<NodeId> {
-        self.taken
-    }
-
-    /// The best copy that was offered; of equals that of the state replica that responded first.
-    fn best(&self) -> Option<NodeId> {
-        let held = self
-            .responses
-            .iter()
-            .rev()
-            .filter_map(|(replica, held)| held.map(|held| (held, *replica)));
-        held.max_by_key(|(held, _)| *held).map(|(_, replica)| replica)
-    }
-}
-
 /// What the operating system of a node knows of a copy elsewhere.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Shipped {
@@ -128,8 +98,8 @@ pub(crate) struct StateMessage {
 enum Content {
     /// A start asks what there is.
     Ask { instance: InstanceId, life: u32, term: Term },
-    /// What there is; `None` where there is nothing that can be read.
-    Offer { instance: InstanceId, life: u32, held: Option<Held> },
+    /// What there is.
+    Offer { instance: InstanceId, life: u32, offer: Box<Offer> },
     /// A start asks for the copy.
     Fetch { instance: InstanceId, life: u32, term: Term },
     /// The copy; `None` where there is none that can be read.
@@ -211,18 +181,18 @@ impl<M: Machine> World<M> {
         match message.content {
             Content::Ask { instance, life, term } => {
                 self.promise(node, message.agent, term);
-                let held = self.best_here(node, message.agent).map(|(held, _)| held);
+                let offer = Box::new(self.offer(node, message.agent));
                 self.send_state(
                     node,
                     from,
                     message.agent,
                     Bytes::ZERO,
-                    Content::Offer { instance, life, held },
+                    Content::Offer { instance, life, offer },
                     kernel,
                 );
             }
-            Content::Offer { instance, life, held } => {
-                self.handle_state_offer(instance, life, from, held, kernel)
+            Content::Offer { instance, life, offer } => {
+                self.handle_state_offer(instance, life, from, *offer, kernel)
             }
             Content::Fetch { instance, life, term } => {
                 self.promise(node, message.agent, term);
@@ -238,23 +208,41 @@ impl<M: Machine> World<M> {
         }
     }
 
-    /// The best of what a host has of an agent's state: the copy that was shipped to it, or what
-    /// the agent has left there.
-    fn best_here(&self, node: NodeId, agent: AgentId) -> Option<(Held, &StateFile)> {
-        let host = self.nodes[node.index()].host.as_ref()?;
-        let state_replica = host
-            .state_replicas
-            .get(&agent)
-            .and_then(|state_replica| Some((state_replica.by?, &state_replica.file)));
+    /// What a host has of an agent's state: the copy that was shipped to it, and what the agent has
+    /// left there.
+    fn copies(&self, node: NodeId, agent: AgentId) -> impl Iterator<Item = (Term, &StateFile)> {
+        let shipped = self.state_replica(node, agent).and_then(|copy| Some((copy.by?, &copy.file)));
         let lived = self.instance_at(agent, node).map(|id| &self.instances[id.index()]);
         let left = lived
             .filter(|instance| instance.built != Term::default())
             .map(|instance| (instance.built, &instance.state));
-        let readable = |(by, file)| {
-            let file: &StateFile = file;
-            file.whole().map(|piece| (Held { by, entries: piece.end() }, file))
-        };
-        state_replica.into_iter().chain(left).filter_map(readable).max_by_key(|(held, _)| *held)
+        shipped.into_iter().chain(left)
+    }
+
+    fn state_replica(&self, node: NodeId, agent: AgentId) -> Option<&StateReplica> {
+        self.nodes[node.index()].host.as_ref()?.state_replicas.get(&agent)
+    }
+
+    /// The best copy that a host can read.
+    fn best_here(&self, node: NodeId, agent: AgentId) -> Option<(Held, &StateFile)> {
+        self.copies(node, agent)
+            .filter_map(|(by, file)| Some((Held { by, entries: file.whole()?.end() }, file)))
+            .max_by_key(|(held, _)| *held)
+    }
+
+    fn offer(&self, node: NodeId, agent: AgentId) -> Offer {
+        let written = self
+            .copies(node, agent)
+            .map(|(by, file)| Held { by, entries: file.history().len() })
+            .max();
+        Offer { intact: self.best_here(node, agent).map(|(held, _)| held), written }
+    }
+
+    /// Whether a later instance has asked this one's own host for the state. What this one writes
+    /// from then on is in no offer, so its disk no longer counts towards a quorum.
+    pub(super) fn is_fenced_by_host(&self, instance: &Instance) -> bool {
+        self.state_replica(instance.place.node, instance.place.agent)
+            .is_some_and(|copy| copy.promised > instance.term())
     }
 
     /// From now on the shipments of earlier instances are refused.
@@ -423,7 +411,7 @@ impl<M: Machine> World<M> {
         let StateSource::Replica(replicas) = instance.source else { return };
         let enough = replicas.quorum() == 1
             && instance.offers.taken.is_none()
-            && instance.offers.best().is_some();
+            && instance.offers.best(replicas).is_some();
         if asked > 0 && enough {
             return self.take_offer(id, asked, kernel);
         }
@@ -465,37 +453,40 @@ impl<M: Machine> World<M> {
         id: InstanceId,
         life: u32,
         from: NodeId,
-        held: Option<Held>,
+        offer: Offer,
         kernel: &mut Kernel,
     ) {
         let instance = &mut self.instances[id.index()];
-        let (Process::Fetching { asked }, StateSource::Replica(replicas)) =
-            (instance.process, instance.source)
+        if instance.life == life {
+            instance.offers.add(from, offer);
+            self.choose_offer(id, from, kernel);
+        }
+    }
+
+    /// Acts on the offers so far, unless one is being fetched. `from` has responded last.
+    fn choose_offer(&mut self, id: InstanceId, from: NodeId, kernel: &mut Kernel) {
+        let instance = &self.instances[id.index()];
+        let (Process::Fetching { asked }, StateSource::Replica(replicas), None) =
+            (instance.process, instance.source, instance.offers.taken)
         else {
             return;
         };
-        let known = instance.offers.responses.iter().any(|(known, _)| *known == from);
-        if instance.life != life || instance.offers.taken.is_some() || known {
-            return;
-        }
-        instance.offers.responses.push((from, held));
-        let (responses, best) = (instance.offers.responses.len(), instance.offers.best().is_some());
-        let quorum = replicas.quorum() > 1 && responses >= replicas.quorum();
-        if best && (quorum || responses == replicas.len()) {
-            self.take_offer(id, asked, kernel);
-        } else if quorum && responses == replicas.len() {
-            // None of the state replicas that would know has an entry: none was ever acknowledged.
-            kernel.cancel_timer(instance.timer);
-            let nothing =
-                Piece { checkpoint: false, before: Entries::new(), entries: Entries::new() };
-            self.state_fetched(id, Arc::new(nothing), from, kernel);
-        } else if responses == replicas.len() {
-            self.end_process(id, Exit::CorruptState, None, true, kernel);
-        } else if best && replicas.quorum() == 1 {
-            let soon = kernel.now().saturating_add(OTHERS_WAIT);
-            if kernel.timer_deadline(instance.timer).is_some_and(|deadline| soon < deadline) {
-                kernel.set_timer(instance.timer, soon, Event::Agent(id, life));
+        match instance.offers.next(replicas) {
+            Next::Fetch => self.take_offer(id, asked, kernel),
+            Next::StartEmpty => {
+                kernel.cancel_timer(instance.timer);
+                let nothing =
+                    Piece { checkpoint: false, before: Entries::new(), entries: Entries::new() };
+                self.state_fetched(id, Arc::new(nothing), from, kernel);
             }
+            Next::GiveUp => self.end_process(id, Exit::CorruptState, None, true, kernel),
+            Next::WaitBriefly => {
+                let soon = kernel.now().saturating_add(OTHERS_WAIT);
+                if kernel.timer_deadline(instance.timer).is_some_and(|deadline| soon < deadline) {
+                    kernel.set_timer(instance.timer, soon, Event::Agent(id, instance.life));
+                }
+            }
+            Next::Wait => {}
         }
     }
 
@@ -503,7 +494,8 @@ impl<M: Machine> World<M> {
     fn take_offer(&mut self, id: InstanceId, asked: u32, kernel: &mut Kernel) {
         let InstancePlace { agent, node, .. } = self.place(id);
         let instance = &mut self.instances[id.index()];
-        let Some(replica) = instance.offers.best() else { return };
+        let StateSource::Replica(replicas) = instance.source else { return };
+        let Some(replica) = instance.offers.best(replicas) else { return };
         instance.offers.taken = Some(replica);
         let content = Content::Fetch { instance: id, life: instance.life, term: instance.term() };
         let again = kernel
@@ -573,21 +565,16 @@ impl<M: Machine> World<M> {
         kernel: &mut Kernel,
     ) {
         let instance = &mut self.instances[id.index()];
-        let Process::Fetching { asked } = instance.process else { return };
-        if instance.life != life || instance.offers.taken != Some(from) {
+        let is_fetching = matches!(instance.process, Process::Fetching { .. });
+        if !is_fetching || instance.life != life || instance.offers.taken != Some(from) {
             return;
         }
-        kernel.cancel_timer(instance.timer);
-        match piece {
-            Some(piece) => self.state_fetched(id, piece, from, kernel),
-            None => {
-                // It could not be read after all; perhaps another can.
-                instance.offers.responses.retain(|(replica, _)| *replica != from);
-                match instance.offers.best() {
-                    Some(_) => self.take_offer(id, asked, kernel),
-                    None => self.end_process(id, Exit::CorruptState, None, true, kernel),
-                }
-            }
+        if let Some(piece) = piece {
+            kernel.cancel_timer(instance.timer);
+            self.state_fetched(id, piece, from, kernel);
+        } else {
+            instance.offers.note_failed_read();
+            self.choose_offer(id, from, kernel);
         }
     }
 }
