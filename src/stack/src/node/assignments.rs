@@ -67,6 +67,11 @@ impl Moves {
         changed
     }
 
+    /// How often an agent was moved.
+    pub(crate) fn epoch_of(&self, agent: AgentId) -> u32 {
+        self.agents.get(&agent).map_or(0, |assignment| assignment.epoch)
+    }
+
     /// Whether this copy contains all entries of `other`, or newer ones.
     pub(crate) fn covers(&self, other: &Moves) -> bool {
         other
@@ -83,7 +88,8 @@ impl Moves {
             let word = u64::from(agent.0) << 40
                 ^ u64::from(assignment.epoch) << 20
                 ^ u64::from(assignment.node.0);
-            digest.rotate_left(5) ^ word.wrapping_add(1).wrapping_mul(0x9E37_79B9_7F4A_7C15)
+            // Only the upper half of a product depends on all bits of the word.
+            (digest ^ word).wrapping_mul(0x9E37_79B9_7F4A_7C15).rotate_left(32)
         }) as u32
             ^ digest_of(&self.registry)
     }
@@ -148,7 +154,7 @@ impl Assignments {
 
     /// How often an agent has been moved.
     pub(crate) fn epoch_of(&self, agent: AgentId) -> u32 {
-        self.moves.agents.get(&agent).map_or(0, |assignment| assignment.epoch)
+        self.moves.epoch_of(agent)
     }
 
     /// The agents that are to run on `node`, in order.
@@ -229,6 +235,15 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    #[test]
+    fn the_digest_depends_on_which_agent_was_moved() {
+        let digest = |agent| {
+            Moves::of([Change { agent: AgentId(agent), epoch: 1, node: NodeId(2) }]).digest()
+        };
+        let digests: std::collections::BTreeSet<_> = (0..1000).map(digest).collect();
+        assert_eq!(digests.len(), 1000);
+    }
 
     fn directory() -> Arc<Directory> {
         let node = NodePlace { region: 0, zone: 0, edge: false, memory: Bytes::from_mib(1) };

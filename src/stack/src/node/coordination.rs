@@ -340,7 +340,12 @@ impl Node {
             let agents: Vec<_> = changes.iter().map(|change| change.agent).collect();
             self.merge(&Moves::of(changes).with(entries), cx);
             if before != self.assignments.digest() {
-                if is_order { self.announce(&agents, cx) } else { self.spread(cx) }
+                if is_order {
+                    self.announce(&agents, cx);
+                    self.note_own_order(&agents);
+                } else {
+                    self.spread(cx);
+                }
             }
         }
     }
@@ -407,13 +412,17 @@ impl Node {
         if !self.cluster.leads() {
             return;
         }
-        let Some(expected) = self.expected() else { return };
-        if expected.epoch_of(agent) == epoch && expected.node_of(agent) != from {
-            self.propose(
-                vec![(Change { agent, epoch: epoch + 1, node: from }, Why::TakenBack)],
-                cx,
-            );
+        let planned = self.planned();
+        if planned.epoch_of(agent) != epoch || planned.node_of(agent) == from {
+            return;
         }
+        let change = Change { agent, epoch: epoch + 1, node: from };
+        if self.coordination.is_some() {
+            return self.propose(vec![(change, Why::TakenBack)], cx);
+        }
+        record(change, Why::TakenBack, cx);
+        self.merge(&Moves::of([change]), cx);
+        self.spread(cx);
     }
 
     /// A node that has booted asks for moves. A voter makes sure that it knows all that were agreed

@@ -120,9 +120,7 @@ impl Node {
             }
             StackMessage::Order { moves, agents, sent } => {
                 cx.charge(Component::Supervisor);
-                if !self.keep_what_works(from, (&moves, &agents), sent, cx) {
-                    self.merge(&moves, cx);
-                }
+                self.handle_order(from, (&moves, &agents), sent, cx);
             }
             StackMessage::Moves(moves) => {
                 cx.charge(Component::Supervisor);
@@ -134,12 +132,15 @@ impl Node {
             }
             StackMessage::Relieve { agent } => {
                 cx.charge(Component::Supervisor);
-                let is_here = self.assignments.node_of(agent) == self.id;
-                if is_here && self.recovery.serves(agent) {
-                    cx.send(from, StackMessage::Relieved { agent });
-                } else if is_here && self.configuration.placement.cancel {
-                    cx.send(from, StackMessage::StillStarting { agent });
-                }
+                self.report_replacement(agent, from, cx);
+            }
+            StackMessage::ConfirmCancel { agent, epoch } => {
+                cx.charge(Component::Supervisor);
+                self.confirm_cancel(agent, epoch, from, cx);
+            }
+            StackMessage::Cancelled { agent, epoch, is_safe } => {
+                cx.charge(Component::Supervisor);
+                self.finish_cancellation(agent, epoch, is_safe, cx);
             }
             StackMessage::StillStarting { agent } => {
                 cx.charge(Component::Supervisor);

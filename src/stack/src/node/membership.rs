@@ -66,7 +66,7 @@ impl Node {
     }
 
     /// The assignments with all that this leader has decided, agreed on or not.
-    fn planned(&self) -> Assignments {
+    pub(super) fn planned(&self) -> Assignments {
         self.expected().unwrap_or_else(|| self.assignments.clone())
     }
 
@@ -196,6 +196,8 @@ impl Node {
             // A process that is being replaced keeps its rule: with the new epoch, state replicas
             // would not refuse it.
             if self.recovery.supervises(agent)
+                && self.states.keeps(agent)
+                && before.epoch_of(agent) == self.assignments.epoch_of(agent)
                 && before.node_of(agent) == self.id
                 && self.place_of(agent) == self.id
             {

@@ -182,6 +182,22 @@ pub enum StackMessage {
         /// The request's trace id.
         trace: u64,
     },
+    /// To the node of a stateful agent's replacement, after the agent was moved back.
+    ConfirmCancel {
+        /// The agent.
+        agent: AgentId,
+        /// The epoch of the cancelled move.
+        epoch: u32,
+    },
+    /// The response.
+    Cancelled {
+        /// The agent.
+        agent: AgentId,
+        /// The epoch of the cancelled move.
+        epoch: u32,
+        /// The replacement has stopped, and was never ready.
+        is_safe: bool,
+    },
 }
 
 /// The content of a heartbeat.
@@ -256,6 +272,8 @@ impl StackMessage {
                 | StackMessage::StillStarting { .. }
                 | StackMessage::Crashed { .. }
                 | StackMessage::Relieved { .. } => Bytes(1 + 4),
+                StackMessage::ConfirmCancel { .. } => Bytes(1 + 4 + 4),
+                StackMessage::Cancelled { .. } => Bytes(1 + 4 + 4 + 1),
                 StackMessage::Report { .. } => Bytes(1 + 4 + 1),
                 StackMessage::Endpoints { ready, .. } => {
                     Bytes(1 + 8 + 8 + 2 + 4 * ready.len() as u64)
@@ -319,6 +337,8 @@ impl Message for StackMessage {
             | StackMessage::Move { .. }
             | StackMessage::Relieve { .. }
             | StackMessage::StillStarting { .. }
+            | StackMessage::ConfirmCancel { .. }
+            | StackMessage::Cancelled { .. }
             | StackMessage::LeaseRequest(_)
             | StackMessage::LeaseReply(_)
             | StackMessage::Blamed { .. }

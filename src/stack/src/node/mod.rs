@@ -50,6 +50,7 @@ mod assignments;
 mod callee;
 mod callers;
 mod calls;
+mod cancellation;
 mod changes;
 mod chart;
 mod check_responder;
@@ -160,6 +161,7 @@ pub struct Node {
     last_statement: Statement,
     /// Agents that keep working here until their replacements are ready.
     leaving: Leaving,
+    cancellations: cancellation::Cancellations,
     /// When the cluster is next compared with what the operator wants.
     reconcile_at: Option<Instant>,
     scaling: Scaling,
@@ -201,6 +203,7 @@ impl Machine for Node {
             last_statement: Statement::default(),
             recovery_at: None,
             leaving: Leaving::default(),
+            cancellations: cancellation::Cancellations::default(),
             scaling: Scaling::default(),
             reconcile_at: ((configuration.placement.move_back && configuration.placement.enabled)
                 || !directory.changes().is_empty())
@@ -626,7 +629,8 @@ impl Node {
         debug_assert!(!before.moves().covers(self.assignments.moves()));
         let agents: Vec<_> = moved.into_iter().map(|order| order.agent).collect();
         self.announce(&agents, cx);
-        self.carry_out_moves(agents, &before, cx);
+        self.carry_out_moves(agents.clone(), &before, cx);
+        self.note_own_order(&agents);
     }
 
     /// Passes an event of a local process to the components, and carries out the recovery that
@@ -649,6 +653,7 @@ impl Node {
                 self.health_checks.forget(agent);
             }
             AgentEvent::Ready => {
+                self.cancellations.note_ready(agent);
                 self.health_checks.forget(agent);
                 self.health_checks.watch(agent, &self.configuration, cx);
             }

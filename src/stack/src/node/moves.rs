@@ -39,7 +39,7 @@ type Cx<'a> = Context<'a, StackMessage>;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Leaving {
     waits: BTreeMap<AgentId, Wait>,
-    /// When this node last kept each agent that it was ordered to give away, or asked for its move.
+    /// When this node last kept each agent that it was ordered to give away.
     kept_at: BTreeMap<AgentId, Instant>,
 }
 
@@ -56,9 +56,9 @@ struct Wait {
 }
 
 impl Leaving {
-    /// This node has asked for the move of a working agent, so it will not take the order back.
-    pub(super) fn expect_order(&mut self, agent: AgentId, now: Instant) {
-        self.kept_at.insert(agent, now);
+    /// The agent stays on this node after all.
+    pub(super) fn remove(&mut self, agent: AgentId) {
+        self.waits.remove(&agent);
     }
 
     pub(super) fn deadline(&self) -> Option<Instant> {
@@ -74,6 +74,33 @@ impl Node {
         }
     }
 
+    /// Handles an order of the leader `from`, in which the moves of the `ordered` agents are new.
+    pub(super) fn handle_order(
+        &mut self,
+        from: NodeId,
+        (moves, ordered): (&Moves, &[AgentId]),
+        sent: Instant,
+        cx: &mut Cx<'_>,
+    ) {
+        let age = cx.wall.saturating_since(sent).max(sent.saturating_since(cx.wall));
+        if age > RECLAIM_WITHIN {
+            return self.merge(moves, cx);
+        }
+        if !self.keep_what_works(from, (moves, ordered), cx) {
+            self.merge(moves, cx);
+        }
+        for agent in ordered {
+            self.cancellations.note_order(*agent, moves.epoch_of(*agent));
+        }
+    }
+
+    /// This node has just ordered the moves of these agents, and carried out its own part.
+    pub(super) fn note_own_order(&mut self, agents: &[AgentId]) {
+        for agent in agents {
+            self.cancellations.note_order(*agent, self.assignments.epoch_of(*agent));
+        }
+    }
+
     /// Takes back an order that moves working agents away because the leader wrongly took this node
     /// for failed. This must happen before their replacements have started, so an order that
     /// arrives late is obeyed, and so are all moves but those of the `ordered` agents. An order that
@@ -82,18 +109,12 @@ impl Node {
     ///
     /// Where voters agree on moves, they have to agree on this one, too: the leader is asked for
     /// it, and the order waits. True if it does.
-    pub(super) fn keep_what_works(
+    fn keep_what_works(
         &mut self,
         from: NodeId,
         (moves, ordered): (&Moves, &[AgentId]),
-        sent: Instant,
         cx: &mut Cx<'_>,
     ) -> bool {
-        if cx.wall.saturating_since(sent) > RECLAIM_WITHIN
-            || sent.saturating_since(cx.wall) > RECLAIM_WITHIN
-        {
-            return false;
-        }
         let mut merged = self.assignments.clone();
         let gone = merged
             .merge(moves)
@@ -102,6 +123,7 @@ impl Node {
         let gone: Vec<_> = gone
             .filter(|agent| {
                 ordered.contains(agent)
+                    && !self.hands_over_state(*agent)
                     && self.assignments.node_of(*agent) == self.id
                     && !self.is_return(*agent, merged.node_of(*agent))
             })
@@ -109,15 +131,38 @@ impl Node {
         self.reclaim(gone, merged, Some(from), cx) && self.coordination.is_some()
     }
 
+    /// Whether an agent's old process runs on under its old epoch during a move, which only
+    /// [`super::cancellation`] can take back.
+    fn hands_over_state(&self, agent: AgentId) -> bool {
+        self.is_stateful(agent)
+            && self.configuration.state.replicates()
+            && self.configuration.placement.hand_over
+    }
+
+    /// Tells the old node of an agent that was moved here whether it is ready, or can be cancelled.
+    pub(super) fn report_replacement(&self, agent: AgentId, to: NodeId, cx: &mut Cx<'_>) {
+        if self.assignments.node_of(agent) != self.id {
+            return;
+        }
+        let can_cancel = !self.is_stateful(agent)
+            || self.cancellations.was_never_ready(agent, self.assignments.epoch_of(agent));
+        if self.recovery.serves(agent) {
+            cx.send(to, StackMessage::Relieved { agent });
+        } else if can_cancel && self.configuration.placement.cancel {
+            cx.send(to, StackMessage::StillStarting { agent });
+        }
+    }
+
     /// The new node of a leaving agent reports that the replacement is still starting. The move is
-    /// cancelled unless it was planned, or the replacement may have fenced this process off.
+    /// cancelled unless it was planned.
     pub(super) fn cancel_move(&mut self, agent: AgentId, by: NodeId, cx: &mut Cx<'_>) {
         let is_needless = self.leaving.waits.contains_key(&agent)
             && self.assignments.node_of(agent) == by
             && self.recovery.serves(agent)
-            && !self.is_stateful(agent)
             && !self.is_return(agent, by);
-        if is_needless {
+        if is_needless && self.is_stateful(agent) {
+            self.request_cancellation(agent, cx);
+        } else if is_needless {
             let (assignments, leader) = (self.assignments.clone(), self.cluster.leader(cx.now));
             self.reclaim(vec![agent], assignments, leader, cx);
         }
@@ -145,8 +190,7 @@ impl Node {
             for agent in agents {
                 let epoch = assignments.epoch_of(agent);
                 match leader {
-                    Some(leader) if leader == self.id => self.take_back(agent, epoch, leader, cx),
-                    Some(leader) => cx.send(leader, StackMessage::TakeBack { agent, epoch }),
+                    Some(leader) => self.request_take_back(agent, epoch, leader, cx),
                     None => _ = self.leaving.kept_at.remove(&agent),
                 }
             }
@@ -163,6 +207,21 @@ impl Node {
         agents.into_iter().for_each(|agent| self.replicate(agent, cx));
         self.carry_out_moves(changed, &before, cx);
         true
+    }
+
+    /// Asks the leader to undo the move of this epoch.
+    pub(super) fn request_take_back(
+        &mut self,
+        agent: AgentId,
+        epoch: u32,
+        leader: NodeId,
+        cx: &mut Cx<'_>,
+    ) {
+        if leader == self.id {
+            self.take_back(agent, epoch, leader, cx);
+        } else {
+            cx.send(leader, StackMessage::TakeBack { agent, epoch });
+        }
     }
 
     /// Whether a move brings an agent back to its own host. That says nothing against the host that
@@ -211,7 +270,7 @@ impl Node {
             if !scaling::exists(&self.directory, agent) {
                 continue;
             }
-            let node = self.assignments.node_of(agent);
+            let (node, epoch) = (self.assignments.node_of(agent), self.assignments.epoch_of(agent));
             self.peers.moved(agent, node);
             self.cluster.moved(agent, (before.node_of(agent), node), &self.peers, cx.now);
             let here = self.recovery.supervises(agent);
@@ -222,6 +281,9 @@ impl Node {
             }
             if node == self.id && !here && self.life.wait_until.is_none() {
                 let copies = self.is_stateful(agent) && before.node_of(agent) != self.id;
+                if copies {
+                    self.cancellations.note_arrival(agent, epoch);
+                }
                 came.push((
                     agent,
                     if copies { self.state_replicas_of(agent) } else { StateSource::Local },
@@ -238,14 +300,18 @@ impl Node {
                     self.recovery.refer(agent, cx.now);
                 }
             } else if node == self.id && here {
-                if self.leaving.waits.remove(&agent).is_some() && self.is_stateful(agent) {
-                    // Its replacement may have acknowledged entries that are missing here, so the
-                    // agent is restarted from the state replicas.
-                    self.dismiss(agent, cx);
-                } else {
-                    self.replicate(agent, cx);
+                self.take_in_again(agent, cx);
+                if !self.recovery.supervises(agent) {
+                    came.push((agent, self.state_replicas_of(agent)));
                 }
             } else if here && self.may_stay(agent) {
+                let is_first_move =
+                    !self.leaving.waits.contains_key(&agent) && epoch == before.epoch_of(agent) + 1;
+                if is_first_move && self.is_stateful(agent) {
+                    self.cancellations.note_departure(agent, node, epoch);
+                } else {
+                    self.cancellations.forget_departure(agent);
+                }
                 let until = cx.now.saturating_add(self.configuration.placement.give_up);
                 self.leaving.kept_at.retain(|other, at| {
                     *other != agent || cx.now.saturating_since(*at) < RECLAIM_AGAIN
@@ -269,6 +335,25 @@ impl Node {
         }
     }
 
+    /// An agent was moved away and back while this node supervised it.
+    fn take_in_again(&mut self, agent: AgentId, cx: &mut Cx<'_>) {
+        let by = cx.now.saturating_add(self.configuration.placement.settle);
+        if self.cancellations.await_confirmation(agent, self.assignments.epoch_of(agent), by) {
+            return self.request_confirmation(agent, cx);
+        }
+        let was_leaving = self.leaving.waits.remove(&agent).is_some();
+        if self.hands_over_state(agent) || (was_leaving && self.is_stateful(agent)) {
+            // Its replacement may have acknowledged entries that are missing here, so the agent is
+            // restarted from the state replicas.
+            self.dismiss(agent, cx);
+        } else {
+            if self.states.keeps(agent) {
+                self.states.keep(agent, self.id, &self.configuration, &self.assignments, cx);
+            }
+            self.replicate(agent, cx);
+        }
+    }
+
     /// Whether an agent that was moved away should keep working here until its replacement is
     /// ready.
     fn may_stay(&self, agent: AgentId) -> bool {
@@ -284,10 +369,14 @@ impl Node {
     /// Asks the new nodes of leaving agents whether the replacements are ready.
     pub(super) fn ask_for_relief(&mut self, cx: &mut Cx<'_>) {
         let now = cx.now;
-        let mut stranded = Vec::new();
+        let (mut stranded, mut moved_back) = (Vec::new(), Vec::new());
         for (agent, wait) in self.leaving.waits.iter_mut().filter(|(_, wait)| wait.ask_at <= now) {
             wait.ask_at = now.saturating_add(ASK_AGAIN);
             let host = self.assignments.node_of(*agent);
+            if host == self.id {
+                moved_back.push(*agent);
+                continue;
+            }
             cx.send(host, StackMessage::Relieve { agent: *agent });
             if wait.is_for_hang && self.peers.suspects(host) {
                 self.leaving.kept_at.remove(agent);
@@ -296,6 +385,7 @@ impl Node {
                 stranded.push(*agent);
             }
         }
+        moved_back.into_iter().for_each(|agent| self.request_confirmation(agent, cx));
         if !stranded.is_empty() {
             self.reclaim(stranded, self.assignments.clone(), self.cluster.leader(now), cx);
         }
@@ -360,6 +450,7 @@ impl Node {
     }
 
     pub(super) fn dismiss(&mut self, agent: AgentId, cx: &mut Cx<'_>) {
+        self.cancellations.forget_departure(agent);
         self.states.forget(agent);
         self.health_checks.forget(agent);
         self.with_situation(|recovery, situation| recovery.dismiss(agent, situation, cx));
@@ -376,10 +467,14 @@ impl Node {
         ))
     }
 
-    /// Sets for which state replicas the acknowledgements of a stateful agent here wait.
+    /// Sets for which state replicas the acknowledgements of a stateful agent here wait. A
+    /// leaving one keeps its rule: with the new epoch, it could not be fenced off.
     pub(super) fn replicate(&self, agent: AgentId, cx: &mut Cx<'_>) {
         let Node { configuration, assignments, id, .. } = self;
-        if self.is_stateful(agent) && configuration.state.enabled {
+        if self.is_stateful(agent)
+            && configuration.state.enabled
+            && !self.leaving.waits.contains_key(&agent)
+        {
             cx.replicate(agent, state::replication(agent, *id, configuration, assignments));
         }
     }

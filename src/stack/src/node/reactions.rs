@@ -59,8 +59,9 @@ impl Node {
     ) {
         for outcome in outcomes {
             let RecoveryOutcome::Move(agent, cause) = outcome;
-            if is_disk_cause(cause) {
-                self.leaving.expect_order(agent, cx.now);
+            // A request that the leader still holds would undo a cancellation.
+            if is_disk_cause(cause) && !self.assignments.is_on(agent, self.id) {
+                continue;
             }
             match self.cluster.leader(cx.now) {
                 Some(leader) if leader != self.id => {

@@ -217,6 +217,11 @@ impl States {
         (filling.node == node && entries >= filling.entries?).then_some(filling.version)
     }
 
+    /// Whether the agent lives here, and has not been dismissed.
+    pub(crate) fn keeps(&self, agent: AgentId) -> bool {
+        self.0.contains_key(&agent)
+    }
+
     /// The agent lives elsewhere.
     pub(crate) fn forget(&mut self, agent: AgentId) {
         self.0.remove(&agent);

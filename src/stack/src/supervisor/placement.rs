@@ -40,7 +40,7 @@ parameters! {
             "A working replica that is moved keeps working until it is ready on its new node, for \
              at most `give_up` if that node cannot be reached; off: it is stopped at once.";
         cancel: bool = switch(true),
-            "Cancels the move of a stateless replica that works again before its replacement is \
+            "Cancels the move of a replica that works again before its replacement is \
              ready; off: it moves all the same.";
         move_back: bool = switch(true),
             "A replica goes back to the host on which it was deployed when that has been healthy \

@@ -54,7 +54,27 @@ fn assert_hand_over_helps(service: &str, fault: &str, share: f64) {
 #[test]
 fn a_short_disk_fault_does_not_cost_a_start() {
     let fault = "{ kind = 'disk_full', at = '20s', for = '6s', target.node = 0 }";
-    assert_hand_over_helps(BUSY_PAIR, fault, 0.3);
+    // The later restart shows whether state was lost.
+    let faults = format!("{fault}, {{ kind = 'agent_crash', at = '65s', target.service = 'db' }}");
+    for stack in ["", "coordination.enabled = true"] {
+        let rates = ["", NO_HAND_OVER]
+            .map(|setting| error_rate(&simulate(BUSY_PAIR, fault, &format!("{stack}\n{setting}"))));
+        assert!(rates[0] < 0.3 * rates[1], "{stack}: {rates:?}");
+        let state = simulate(BUSY_PAIR, &faults, stack).findings.state;
+        assert_eq!((state.rebuilt, state.lost), (2, 0), "{stack}");
+    }
+}
+
+#[test]
+fn a_move_is_cancelled_if_the_disk_recovers_first() {
+    let fault = "{ kind = 'disk_full', at = '20s', for = '6s', target.node = 0 }";
+    let long_replay = format!("{SINGLE}, journal.replay = '30ms'");
+    for stack in ["", "coordination.enabled = true"] {
+        let rates = ["", "placement.cancel = false"].map(|setting| {
+            error_rate(&simulate(&long_replay, fault, &format!("{stack}\n{setting}")))
+        });
+        assert!(rates[0] < 0.7 * rates[1], "{stack}: {rates:?}");
+    }
 }
 
 #[test]

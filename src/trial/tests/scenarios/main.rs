@@ -17,6 +17,7 @@ mod cost;
 mod crashes;
 mod degraded_hosts;
 mod detection;
+mod durability;
 mod evidence;
 mod failed_links;
 mod hangs;

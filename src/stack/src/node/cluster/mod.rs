@@ -504,7 +504,7 @@ impl Cluster {
     }
 
     /// For how long its node must seem to be down before an agent is moved. The move of a stateful
-    /// one cannot be cancelled, so it costs a whole start even if the node is back at once.
+    /// one interrupts its writes, and cannot always be cancelled.
     fn patience(&self, agent: AgentId, view: LeaderView<'_>) -> Duration {
         let LeaderView { configuration, directory, .. } = view;
         let service = directory.agents[agent.index()].service;

@@ -81,7 +81,7 @@ impl Recovery {
             && placement.enabled
             && placement.hand_over
             && placement.cancel;
-        // The move of a stateful agent cannot be cancelled, and a primary has a standby.
+        // A replacement would fence a stateful agent off, and a primary has a standby.
         let can_move = !situation.directory.services[service.index()].stateful
             && !situation.directory.leases().contains_key(&service);
         let is_new = supervised.hang.is_none() && supervised.lifecycle.missed_probes() > 0;
