@@ -11,7 +11,7 @@ use hms_gui::view::search::Search;
 use hms_search::Opening;
 use hms_trial::parse_stack;
 
-use crate::bench::{Bench, SCENARIO, bench_with, folder, searched, until};
+use crate::bench::{Bench, SCENARIO, bench_with, folder, searched, settle, until};
 
 fn search(bench: &Bench) -> Arc<Search> {
     Arc::clone(bench.state().view.search.as_ref().expect("a search is open"))
@@ -246,7 +246,8 @@ fn campaign() -> (tempfile::TempDir, Bench) {
     };
     let mut bench = bench_with(options, SCENARIO);
     bench.state_mut().want(Command::Open(path.join("campaign.toml")));
-    bench.run_steps(4);
+    // The menu of campaigns appears when a worker has listed them, and moves the buttons beside it.
+    settle(&mut bench);
     (guard, bench)
 }
 
