@@ -97,7 +97,7 @@ impl App {
     /// Reads the presets near a file, and finds scenarios.
     pub(super) fn look_near(&mut self, near: &Path) {
         let (near, built_in) = (near.to_owned(), self.options.built_in.clone());
-        self.workers.start(move |desk| look_near(desk, &near, built_in.as_deref()));
+        self.listing = self.workers.start(move |desk| look_near(desk, &near, built_in.as_deref()));
     }
 
     /// A scenario may name its stack. The command line uses that stack, so the window does as well.

@@ -62,8 +62,11 @@ impl App {
                     self.carry_out(Command::Focus(Panel::Evolution));
                 }
             }
-            Report::Near { presets, scenarios, campaigns } => {
-                (view.presets, view.scenarios, view.campaigns) = (presets, scenarios, campaigns);
+            Report::Near { job, presets, scenarios, campaigns } => {
+                if job == self.listing {
+                    (view.presets, view.scenarios, view.campaigns) =
+                        (presets, scenarios, campaigns);
+                }
             }
             Report::Queried(result) => view.query_result = Some(result),
             Report::Compared(held) => view.comparison = Some(held),

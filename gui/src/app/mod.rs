@@ -166,6 +166,8 @@ pub struct App {
     first_speed: advance::First,
     /// Whether the user has agreed to lose what is not kept.
     leaves: bool,
+    /// The latest job that lists nearby files. An earlier one may end after it.
+    listing: u64,
     /// The comparison of two runs in progress, and the next request.
     comparing: Option<u64>,
     compare_next: Option<crate::view::compare::Question>,
@@ -233,6 +235,7 @@ impl App {
             search_jobs: Vec::new(),
             first_speed: advance::First::default(),
             leaves: false,
+            listing: 0,
             comparing: None,
             compare_next: None,
             writings: BTreeMap::new(),

@@ -169,7 +169,7 @@ pub fn look_near(desk: &Desk, near: &Path, built_in: Option<&Path>) {
             _ => {}
         }
     }
-    desk.report(Report::Near { presets: found, scenarios, campaigns });
+    desk.report(Report::Near { job: desk.job, presets: found, scenarios, campaigns });
 }
 
 /// Files in a folder that may be scenarios, by name. A folder that cannot be read has none.

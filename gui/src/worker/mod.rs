@@ -74,6 +74,8 @@ pub enum Report {
     Surveyed(Box<Campaign>),
     /// Configurations for comparison were read, and scenarios and campaigns were found.
     Near {
+        /// The job that has looked for them.
+        job: u64,
         /// The configurations.
         presets: Vec<Preset>,
         /// The scenarios.
