@@ -37,6 +37,9 @@ parameters! {
         voters: u32 = integer(3, 9, 3),
             "Number of voters, which must be odd. They are in different zones as far as possible. \
              More: survives more failures at once, more messages. A smaller cluster has fewer.";
+        replace_voters: bool = switch(false),
+            "A healthy host takes the place of a voter that is down or degraded, if the voters stay \
+             as evenly spread over zones; off: voters change only when hosts join or leave.";
         election_min: Duration = duration(ms(10), mins(1), ms(500)),
             "Shortest time without a heartbeat of the leader after which a voter tries to replace \
              it. Shorter: less time without a leader after a crash, more needless elections on \

@@ -51,7 +51,7 @@ impl Node {
         if self.cluster.leads() {
             self.enter(self.swaps(), cx);
             self.drain(cx);
-            self.change_voters(cx);
+            let voters_change = self.change_voters(cx);
             // Afterwards only a host that fails or comes back can call for a step, and heartbeats
             // tell no sooner of that.
             let drains = self
@@ -59,8 +59,11 @@ impl Node {
                 .changes()
                 .values()
                 .any(|change| change.membership == Membership::Draining);
-            let delay =
-                if drains { STEP } else { self.configuration.health.heartbeat.max(STEP * 4) };
+            let delay = if drains || voters_change {
+                STEP
+            } else {
+                self.configuration.health.heartbeat.max(STEP * 4)
+            };
             self.reconcile_at = Some(cx.now.saturating_add(delay));
         }
     }
@@ -128,26 +131,6 @@ impl Node {
             .for_each(|change| cx.record(Record::Moved { agent: change.agent, to: change.node }));
         self.merge(&Moves::of(changes), cx);
         self.spread(cx);
-    }
-
-    /// Chooses the voters among the members as at the start. A host that is down gets no vote, but
-    /// keeps one while a majority is up.
-    fn change_voters(&mut self, cx: &mut Cx<'_>) {
-        let Some(voters) = self.voters() else { return };
-        let is_up = |node| self.cluster.is_up(node, &self.peers);
-        let among = |eligible: &dyn Fn(NodeId) -> bool| {
-            self.configuration
-                .coordination
-                .voters_among(&self.directory, |node| self.peers.is_member(node) && eligible(node))
-        };
-        let mut wanted = among(&|node| is_up(node) || voters.contains(&node));
-        if 2 * wanted.iter().filter(|node| is_up(**node)).count() <= wanted.len() {
-            if wanted == *voters {
-                return;
-            }
-            wanted = among(&is_up);
-        }
-        self.vote(cx, |member, now| member.approach(now, &wanted));
     }
 
     /// A host has confirmed so many entries of a local agent.

@@ -85,6 +85,7 @@ mod start_times;
 mod state;
 mod statement;
 mod succession;
+mod voters;
 mod watch;
 
 use std::sync::Arc;
@@ -206,6 +207,8 @@ impl Machine for Node {
             cancellations: cancellation::Cancellations::default(),
             scaling: Scaling::default(),
             reconcile_at: ((configuration.placement.move_back && configuration.placement.enabled)
+                || (configuration.coordination.enabled
+                    && configuration.coordination.replace_voters)
                 || !directory.changes().is_empty())
             .then_some(now),
             directory,
@@ -330,6 +333,7 @@ impl Node {
                     cx,
                 );
                 self.act_on_findings(findings, cx);
+                self.move_stuck_starts(cx);
                 if was_stalled != self.health_checks.is_disk_stalled() {
                     self.check_writes(cx);
                 }

@@ -51,7 +51,7 @@ struct Wait {
     until: Instant,
     /// When the replacement was first reported as ready.
     relieved_at: Option<Instant>,
-    /// This node has asked for the move, so the agent stays if the new node fails.
+    /// This node has asked for the move, so the agent is restarted here if the new node fails.
     is_for_hang: bool,
 }
 
@@ -386,6 +386,8 @@ impl Node {
             }
         }
         moved_back.into_iter().for_each(|agent| self.request_confirmation(agent, cx));
+        // A stateful agent keeps its old epoch, because its replacement may have acknowledged entries.
+        stranded.retain(|agent| !self.is_stateful(*agent));
         if !stranded.is_empty() {
             self.reclaim(stranded, self.assignments.clone(), self.cluster.leader(now), cx);
         }

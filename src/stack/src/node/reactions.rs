@@ -1,6 +1,6 @@
 //! Reactions of a node to the findings of its health checks.
 
-use hms_machine::Cause;
+use hms_machine::{Cause, StackFault};
 
 use super::health_checks::Finding;
 use super::message::StackMessage;
@@ -49,6 +49,19 @@ impl Node {
             }));
         }
         outcomes
+    }
+
+    /// Asks for the moves of stateful agents that the disk keeps from starting.
+    pub(super) fn move_stuck_starts(&mut self, cx: &mut Cx<'_>) {
+        let fault =
+            self.health_checks.disk_fault().filter(|_| !self.suffers(StackFault::SupervisorDead));
+        let Some(fault) = fault else { return self.recovery.forget_stuck_starts() };
+        let outcomes = self.with_situation(|recovery, situation| {
+            recovery.move_stuck_starts(fault, situation, cx.now)
+        });
+        if !outcomes.is_empty() {
+            self.apply_recovery_outcomes(outcomes, cx);
+        }
     }
 
     /// Carries out the outcomes of recoveries that concern the cluster.

@@ -57,7 +57,7 @@ parameters! {
             "A replica that hangs or has errors is stopped only when callers have left it, and \
              its requests get half of their remaining time; off: it is killed at once.";
         replace_hung: bool = switch(true),
-            "A stateless replica that hangs and takes over 4 s to start is kept until a \
+            "A replica that hangs and takes over 4 s to start is kept until a \
              replacement is ready on another host, or for `start_patience` if there is no such \
              host; off: it is restarted at once, so a short hang costs a whole start.";
         backoff: Duration = duration(ms(1), mins(1), ms(100)),

@@ -196,3 +196,42 @@ fault = [{ kind = "crash", at = "10s", target.node = 1 }]
     let up = run(scenario, stack(false), 1).objective("node_availability").unwrap();
     assert!((up - 40.0 / 50.0).abs() < 0.001, "{up}");
 }
+
+/// A run with `replace_voters`, in which hosts crash: which one, at which second, for how many.
+fn run_replacing(cluster: &str, crashes: &[(u32, u32, u32)], replaces: bool) -> Outcome {
+    let faults = Vec::from_iter(crashes.iter().map(|(node, at, lasts)| {
+        format!("{{ kind = 'crash', at = '{at}s', for = '{lasts}s', target.node = {node} }}")
+    }));
+    let scenario = format!(
+        "version = 1
+        run.duration = '90s'
+        cluster = {{ host.boot = '1s', {cluster} }}
+        service = [{{ name = 'api', replicas = 2 }}]
+        load = [{{ service = 'api', arrivals = 10 }}]
+        fault = [{}]",
+        faults.join(", ")
+    );
+    let mut stack = stack(true);
+    stack.coordination.replace_voters = replaces;
+    run(&scenario, stack, 1)
+}
+
+#[test]
+fn a_failed_voter_is_replaced_within_its_zone_so_that_another_may_fail() {
+    let [fixed, replaced] = [false, true].map(|replaces| {
+        run_replacing("nodes = 6, zones = 3", &[(0, 10, 80), (2, 20, 70)], replaces)
+    });
+    assert!(fixed.findings.quorum_lost.is_some() && replaced.findings.quorum_lost.is_none());
+    assert_eq!(voters(&replaced), [[0, 2, 4], [1, 2, 4], [1, 3, 4]]);
+    let zone_down = run_replacing("nodes = 6, zones = 3", &[(1, 5, 40), (0, 10, 20)], true);
+    assert_eq!(voters(&zone_down), [[0, 2, 4]]);
+}
+
+#[test]
+fn a_voter_that_leaves_neither_undoes_replacements_nor_shrinks_the_group() {
+    let leave = "zones = 1, leave = [{ nodes = [2], at = '40s', drain = '5s' }]";
+    let outcome = run_replacing(&format!("nodes = 6, {leave}"), &[(0, 10, 20), (1, 20, 10)], true);
+    assert_eq!(voters(&outcome), [[0, 1, 2], [1, 2, 3], [2, 3, 4], [0, 3, 4]]);
+    let outcome = run_replacing(&format!("nodes = 4, {leave}"), &[(0, 10, 50)], true);
+    assert_eq!(voters(&outcome), [[0, 1, 2], [1, 2, 3], [0, 1, 3]]);
+}

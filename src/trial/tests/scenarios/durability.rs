@@ -54,3 +54,13 @@ fn a_damaged_copy_is_not_restored_after_a_cancelled_move() {
         { kind = 'disk_errors', at = '29.99s', for = '4.08s', target.node = 2, share = 0.21 }";
     assert_durable(3, "replicas = 3, startup = '0.1s', journal.replay = '5000us'", faults);
 }
+
+#[test]
+fn a_restore_after_a_failed_start_does_not_cut_the_journal_at_a_damaged_entry() {
+    let faults = "{ kind = 'loss', at = '22.38s', for = '1.51s', target.node = 2, share = 0.82 },
+        { kind = 'hang', at = '32.51s', for = '6.50s', target = { service = 'db', replica = 'random' } },
+        { kind = 'disk_errors', at = '29.60s', for = '13.82s', target.node = 2, share = 0.32 },
+        { kind = 'pause', at = '29.86s', for = '1.88s', target.node = 0 },
+        { kind = 'loss', at = '8.80s', for = '1.18s', target.node = 0, share = 0.47 }";
+    assert_durable(3, "replicas = 4, startup = '6s', journal.replay = '20us'", faults);
+}

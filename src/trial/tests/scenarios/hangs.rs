@@ -1,4 +1,4 @@
-//! A hung replica that takes 20 s to start is replaced, waited for or restarted.
+//! A hung replica that is slow to start is replaced, waited for or restarted.
 
 use hms_machine::{AgentId, Duration, Instant};
 use hms_trial::{TraceKind, parse_stack};
@@ -79,5 +79,42 @@ fn a_host_that_has_rebooted_still_knows_what_a_start_costs() {
         let trace = run(scenario, parse_stack(stack).unwrap(), 1).recorder.trace;
         let last = trace.iter().rfind(|row| matches!(row.kind, TraceKind::AgentReady { .. }));
         assert!(last.unwrap().at < Instant::ZERO + Duration::from_secs(100), "{stack}: {last:?}");
+    }
+}
+
+/// The second and the host at which a stateful replica is ready again that hangs from 30 s on. Its
+/// replacement starts on host 1.
+fn stateful_start(stack: &str, other_fault: &str) -> Option<(u64, u32)> {
+    let scenario = format!(
+        "version = 1
+        run = {{ duration = '70s', warmup = '22s' }}
+        cluster.nodes = 5
+        service = [{{ name = 'db', replicas = 2, nodes = [0, 4], startup = '10s', journal.writes = 0.5 }}]
+        load = [{{ service = 'db', arrivals = 15, timeout = '300ms', retries = 0 }}]
+        fault = [{{ kind = 'hang', at = '30s', target = {{ service = 'db', replica = 0 }} }}, {other_fault}]"
+    );
+    let outcome = run(&scenario, parse_stack(stack).expect("valid settings"), 1);
+    assert_eq!(outcome.findings.state.lost, 0);
+    outcome.recorder.trace.iter().find_map(|row| match (row.at.as_secs_f64() as u64, &row.kind) {
+        (second @ 30.., TraceKind::AgentReady { agent: AgentId(0), node }) => {
+            Some((second, node.0))
+        }
+        _ => None,
+    })
+}
+
+#[test]
+fn a_stateful_replica_is_replaced_or_restarted_in_place_if_its_new_host_fails_with_the_quorum() {
+    let start = stateful_start(STACKS[1], "");
+    assert!(matches!(start, Some((40..=42, 1))), "{start:?}");
+    let start = stateful_start(STACKS[1], "{ kind = 'crash', at = '34s', target.nodes = [1, 2] }");
+    assert!(matches!(start, Some((44..=48, 0))), "{start:?}");
+}
+
+#[test]
+fn a_replacement_whose_disk_has_stalled_moves_on() {
+    for stack in STACKS {
+        let start = stateful_start(stack, "{ kind = 'disk_stall', at = '34s', target.node = 1 }");
+        assert!(matches!(start, Some((50..=60, 2..))), "{stack}: {start:?}");
     }
 }

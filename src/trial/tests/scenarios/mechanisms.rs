@@ -77,6 +77,7 @@ fn each_harm_returns_without_its_fix_and_the_default_is_no_worse_than_no_stack()
         ("retry_budget.trust_shedding = false", "delayed-calls"),
         ("shedding.burst = 0", "patient-clients"),
         ("supervisor.replace_hung = false", "slow-starter-hangs"),
+        ("supervisor.replace_hung = false", "stateful-slow-starter-hangs"),
         ("placement.hand_over = false", "slow-starter-returns"),
         ("balancing.avoid_errors = false", "fast-failing-replica"),
         ("balancing.avoid_errors = false", "retry-at-avoided-host"),

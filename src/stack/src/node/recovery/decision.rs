@@ -256,6 +256,19 @@ impl Recovery {
             Rung::Retry | Rung::Restart => {
                 supervised.source = first_source(supervised.source, attempt.cause)
             }
+            // A restore from the own disk would silently end at the first damaged entry. On a full
+            // disk, there is no room for a copy.
+            Rung::Restore
+                if situation.configuration.state.replicates()
+                    && attempt.cause != Cause::DiskFull
+                    && !copies.is_empty() =>
+            {
+                supervised.source = if (situation.within_reach)(agent) {
+                    StateSource::Replica(copies)
+                } else {
+                    first_source(supervised.source, attempt.cause)
+                };
+            }
             Rung::Restore => {
                 supervised.source = if (situation.checkpoint)(agent) {
                     StateSource::Previous

@@ -81,8 +81,9 @@ impl Recovery {
             && placement.enabled
             && placement.hand_over
             && placement.cancel;
-        // A replacement would fence a stateful agent off, and a primary has a standby.
-        let can_move = !situation.directory.services[service.index()].stateful
+        let is_stateful = situation.directory.services[service.index()].stateful;
+        // Only state replicas can fence an old process off, and a primary has a standby.
+        let can_move = (!is_stateful || situation.configuration.state.replicates())
             && !situation.directory.leases().contains_key(&service);
         let is_new = supervised.hang.is_none() && supervised.lifecycle.missed_probes() > 0;
 
@@ -90,9 +91,11 @@ impl Recovery {
         if is_wanted && can_move && is_new && is_costly {
             // Beside another replica, a replacement might add no capacity.
             let hosts_up = situation.cluster.all - situation.cluster.of_them;
-            let has_spare_host =
-                hosts_up as usize > situation.directory.services[service.index()].agents.len();
-            supervised.hang = Some(if has_spare_host && situation.monitors_all {
+            let replicas = situation.directory.services[service.index()].agents.len();
+            let has_spare_host = hosts_up as usize > replicas;
+            // A hung stateful process that is moving gets no calls, so other replicas must take them.
+            let can_leave = !is_stateful || (replicas > 1 && (situation.within_reach)(agent));
+            supervised.hang = Some(if has_spare_host && can_leave && situation.monitors_all {
                 Hang::Asking { since: cx.now, next: cx.now }
             } else {
                 let patience = situation.start_times.patience(service, supervisor.start_patience);

@@ -16,6 +16,7 @@ mod decision;
 mod hangs;
 mod isolation;
 mod probing;
+mod stuck_starts;
 mod supervised_agent;
 mod timers;
 mod trees;
@@ -256,6 +257,7 @@ impl Recovery {
                     is_standby: situation.directory.leases().contains_key(&service),
                     degraded_by: None,
                     disk_degraded_since: None,
+                    leave_disk_at: None,
                     usage: usage::Usage::default(),
                     prove_at: None,
                     stop_at: None,

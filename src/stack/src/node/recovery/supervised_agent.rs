@@ -52,6 +52,8 @@ pub(super) struct SupervisedAgent {
     pub(super) degraded_by: Option<Cause>,
     /// Since when its disk has been degraded, as long as no action was taken for that.
     pub(super) disk_degraded_since: Option<Instant>,
+    /// When its move is asked for, while its disk keeps it from starting.
+    pub(super) leave_disk_at: Option<Instant>,
     /// How much of its memory and handles is in use.
     pub(super) usage: Usage,
     /// When the next work probe is sent, after one has failed during verification.

@@ -1,0 +1,97 @@
+//! Which hosts vote. The leader changes them when hosts join or leave and, with
+//! `coordination.replace_voters`, when a voter fails, so that the next failure leaves a quorum.
+
+use std::collections::BTreeSet;
+
+use hms_machine::NodeId;
+
+use super::{Cx, Node};
+
+impl Node {
+    /// Takes the leader's next step towards the wanted voters. True if another one is due soon.
+    pub(super) fn change_voters(&mut self, cx: &mut Cx<'_>) -> bool {
+        let Some(voters) = self.voters() else { return false };
+        let Some(mut wanted) = self.voters_by_membership(voters) else { return false };
+        let replaces = self.configuration.coordination.replace_voters;
+        if replaces {
+            wanted = self.with_fewest_changes(voters, wanted);
+        }
+        self.vote(cx, |member, now| member.approach(now, &wanted)) == Some(true) && replaces
+    }
+
+    /// Replaces only the `voters` that are unfit, unless joins or leaves call for a `fresh` choice.
+    /// So a host that has recovered does not get its vote back, and flapping changes nothing.
+    fn with_fewest_changes(
+        &self,
+        voters: &BTreeSet<NodeId>,
+        mut fresh: BTreeSet<NodeId>,
+    ) -> BTreeSet<NodeId> {
+        let is_member = |node| self.peers.is_member(node);
+        let ideal = self.configuration.coordination.voters_among(&self.directory, is_member);
+        let mut kept = voters.clone();
+        self.replace_unfit(&mut kept);
+        self.replace_unfit(&mut fresh);
+        let is_as_good = kept.iter().copied().all(is_member)
+            && [&ideal, &fresh].iter().any(|other| self.coverage(other) == self.coverage(&kept));
+        // Members that are down must not shrink the group.
+        let would_shrink = fresh.len() < ideal.len().min(kept.len());
+        if is_as_good || would_shrink { kept } else { fresh }
+    }
+
+    /// Chooses among the members as at the start. A host that is down gets no vote, but keeps one
+    /// while a majority is up. `None` if the present `voters` are right, but lack that majority.
+    fn voters_by_membership(&self, voters: &BTreeSet<NodeId>) -> Option<BTreeSet<NodeId>> {
+        let is_up = |node| self.cluster.is_up(node, &self.peers);
+        let among = |eligible: &dyn Fn(NodeId) -> bool| {
+            self.configuration
+                .coordination
+                .voters_among(&self.directory, |node| self.peers.is_member(node) && eligible(node))
+        };
+        let wanted = among(&|node| is_up(node) || voters.contains(&node));
+        if 2 * wanted.iter().filter(|node| is_up(**node)).count() > wanted.len() {
+            return Some(wanted);
+        }
+        (wanted != *voters).then(|| among(&is_up))
+    }
+
+    /// Replaces each voter that is not fit by the first fit host that keeps the coverage.
+    fn replace_unfit(&self, voters: &mut BTreeSet<NodeId>) {
+        let unfit: Vec<_> = voters.iter().copied().filter(|node| !self.is_fit(*node)).collect();
+        for outgoing in unfit {
+            let staying = voters.iter().copied().filter(|node| *node != outgoing);
+            let spares = self.peers.members().filter(|node| self.is_fit(*node));
+            let replaced = spares
+                .map(|spare| staying.clone().chain([spare]).collect())
+                .find(|replaced| self.coverage(replaced) == self.coverage(voters));
+            if let Some(replaced) = replaced {
+                *voters = replaced;
+            }
+        }
+    }
+
+    /// A change of leader interrupts decisions, so a degraded leader is fit while it can write.
+    fn is_fit(&self, node: NodeId) -> bool {
+        if !self.peers.is_member(node) {
+            false
+        } else if node == self.id {
+            !self.health_checks.is_disk_unusable()
+        } else {
+            self.cluster.is_up(node, &self.peers) && !self.peers.degraded(node)
+        }
+    }
+
+    /// How evenly hosts are spread: their numbers in each region and in each zone, sorted.
+    fn coverage(&self, hosts: &BTreeSet<NodeId>) -> [Vec<usize>; 2] {
+        let places = || hosts.iter().map(|node| self.directory.nodes[node.index()]);
+        let sizes = |mut groups: Vec<u32>| {
+            groups.sort_unstable();
+            let mut sizes: Vec<_> = groups.chunk_by(u32::eq).map(<[u32]>::len).collect();
+            sizes.sort_unstable();
+            sizes
+        };
+        [
+            sizes(places().map(|place| place.region).collect()),
+            sizes(places().map(|place| place.zone).collect()),
+        ]
+    }
+}
