@@ -11,16 +11,17 @@ pub(crate) fn eigen(matrix: &Array2<f64>) -> Option<(Vec<f64>, Array2<f64>)> {
         return None;
     }
     let count = matrix.nrows();
-    let mut vectors = matrix.clone();
+    // By columns, along which the inner loops run.
+    let mut vectors = Vec::from_iter(matrix.columns().into_iter().map(|column| column.to_vec()));
     let (mut values, mut off) = (vec![0.0; count], vec![0.0; count]);
     tridiagonalize(&mut vectors, &mut values, &mut off, count);
     diagonalize(&mut vectors, &mut values, &mut off, count)?;
-    Some((values, vectors))
+    Some((values, Array2::from_shape_fn((count, count), |(row, column)| vectors[column][row])))
 }
 
-fn tridiagonalize(v: &mut Array2<f64>, d: &mut [f64], e: &mut [f64], n: usize) {
+fn tridiagonalize(v: &mut [Vec<f64>], d: &mut [f64], e: &mut [f64], n: usize) {
     for j in 0..n {
-        d[j] = v[[n - 1, j]];
+        d[j] = v[j][n - 1];
     }
     for i in (1..n).rev() {
         let scale: f64 = d[..i].iter().map(|part| part.abs()).sum();
@@ -28,9 +29,9 @@ fn tridiagonalize(v: &mut Array2<f64>, d: &mut [f64], e: &mut [f64], n: usize) {
         if scale == 0.0 {
             e[i] = d[i - 1];
             for j in 0..i {
-                d[j] = v[[i - 1, j]];
-                v[[i, j]] = 0.0;
-                v[[j, i]] = 0.0;
+                d[j] = v[j][i - 1];
+                v[j][i] = 0.0;
+                v[i][j] = 0.0;
             }
         } else {
             for part in d[..i].iter_mut() {
@@ -45,11 +46,11 @@ fn tridiagonalize(v: &mut Array2<f64>, d: &mut [f64], e: &mut [f64], n: usize) {
             e[..i].fill(0.0);
             for j in 0..i {
                 let f = d[j];
-                v[[j, i]] = f;
-                let mut g = e[j] + v[[j, j]] * f;
+                v[i][j] = f;
+                let mut g = e[j] + v[j][j] * f;
                 for k in j + 1..i {
-                    g += v[[k, j]] * d[k];
-                    e[k] += v[[k, j]] * f;
+                    g += v[j][k] * d[k];
+                    e[k] += v[j][k] * f;
                 }
                 e[j] = g;
             }
@@ -65,10 +66,10 @@ fn tridiagonalize(v: &mut Array2<f64>, d: &mut [f64], e: &mut [f64], n: usize) {
             for j in 0..i {
                 let (f, g) = (d[j], e[j]);
                 for k in j..i {
-                    v[[k, j]] -= f * e[k] + g * d[k];
+                    v[j][k] -= f * e[k] + g * d[k];
                 }
-                d[j] = v[[i - 1, j]];
-                v[[i, j]] = 0.0;
+                d[j] = v[j][i - 1];
+                v[j][i] = 0.0;
             }
         }
         d[i] = h;
@@ -78,34 +79,32 @@ fn tridiagonalize(v: &mut Array2<f64>, d: &mut [f64], e: &mut [f64], n: usize) {
 }
 
 /// Multiplies the Householder reflections together.
-fn accumulate(v: &mut Array2<f64>, d: &mut [f64], n: usize) {
+fn accumulate(v: &mut [Vec<f64>], d: &mut [f64], n: usize) {
     for i in 0..n - 1 {
-        v[[n - 1, i]] = v[[i, i]];
-        v[[i, i]] = 1.0;
+        v[i][n - 1] = v[i][i];
+        v[i][i] = 1.0;
         let h = d[i + 1];
         if h != 0.0 {
             for k in 0..=i {
-                d[k] = v[[k, i + 1]] / h;
+                d[k] = v[i + 1][k] / h;
             }
             for j in 0..=i {
-                let g: f64 = (0..=i).map(|k| v[[k, i + 1]] * v[[k, j]]).sum();
+                let g: f64 = (0..=i).map(|k| v[i + 1][k] * v[j][k]).sum();
                 for k in 0..=i {
-                    v[[k, j]] -= g * d[k];
+                    v[j][k] -= g * d[k];
                 }
             }
         }
-        for k in 0..=i {
-            v[[k, i + 1]] = 0.0;
-        }
+        v[i + 1][..=i].fill(0.0);
     }
     for j in 0..n {
-        d[j] = v[[n - 1, j]];
-        v[[n - 1, j]] = 0.0;
+        d[j] = v[j][n - 1];
+        v[j][n - 1] = 0.0;
     }
-    v[[n - 1, n - 1]] = 1.0;
+    v[n - 1][n - 1] = 1.0;
 }
 
-fn diagonalize(v: &mut Array2<f64>, d: &mut [f64], e: &mut [f64], n: usize) -> Option<()> {
+fn diagonalize(v: &mut [Vec<f64>], d: &mut [f64], e: &mut [f64], n: usize) -> Option<()> {
     const ROUNDS: u32 = 64;
     e.rotate_left(1);
     e[n - 1] = 0.0;
@@ -121,7 +120,7 @@ fn diagonalize(v: &mut Array2<f64>, d: &mut [f64], e: &mut [f64], n: usize) -> O
                     return None;
                 }
                 f += shift(d, e, l, n);
-                sweep(v, d, e, l, m, n);
+                sweep(v, d, e, l, m);
                 if e[l].abs() <= f64::EPSILON * largest {
                     break;
                 }
@@ -147,7 +146,7 @@ fn shift(d: &mut [f64], e: &mut [f64], l: usize, n: usize) -> f64 {
 }
 
 /// One implicit QL transformation of the block l..=m.
-fn sweep(v: &mut Array2<f64>, d: &mut [f64], e: &mut [f64], l: usize, m: usize, n: usize) {
+fn sweep(v: &mut [Vec<f64>], d: &mut [f64], e: &mut [f64], l: usize, m: usize) {
     let mut p = d[m];
     let (mut c, mut c2, mut c3) = (1.0, 1.0, 1.0);
     let (el1, dl1) = (e[l + 1], d[l + 1]);
@@ -164,10 +163,9 @@ fn sweep(v: &mut Array2<f64>, d: &mut [f64], e: &mut [f64], l: usize, m: usize, 
         c = p / r;
         p = c * d[i] - s * g;
         d[i + 1] = h + s * (c * g + s * d[i]);
-        for k in 0..n {
-            let h = v[[k, i + 1]];
-            v[[k, i + 1]] = s * v[[k, i]] + c * h;
-            v[[k, i]] = c * v[[k, i]] - s * h;
+        let (before, after) = v.split_at_mut(i + 1);
+        for (left, right) in before[i].iter_mut().zip(&mut after[0]) {
+            (*left, *right) = (c * *left - s * *right, s * *left + c * *right);
         }
     }
     p = -s * s2 * c3 * el1 * e[l] / dl1;
