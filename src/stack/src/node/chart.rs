@@ -21,7 +21,7 @@ use crate::health::{Predictor, Rollup};
 use crate::metrics::History;
 
 /// How long after an anomaly a series counts as unusual.
-const UNUSUAL: Duration = Duration::from_secs(5);
+pub(super) const UNUSUAL: Duration = Duration::from_secs(5);
 /// Most requests of one reading that are fed to the test, one by one.
 const OUTCOMES_MAX: u64 = 200;
 /// Weight of the newest value in the mean by which rises are told from falls.

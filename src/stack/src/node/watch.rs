@@ -421,8 +421,10 @@ impl Watch {
                     .as_ref()
                     .map(|heartbeats| cx.now.saturating_since(heartbeats.deadline()));
                 let was_paused = overdue.is_some_and(|overdue| overdue > *lateness);
-                if was_paused && let Some(links) = links {
-                    links.stopped(cx.now);
+                match links {
+                    Some(links) if was_paused => links.stopped(cx.now),
+                    Some(links) => links.observe_timer(overdue.unwrap_or_default(), cx.now),
+                    None => {}
                 }
                 let follows_pause = overdue >= heartbeats.as_ref().map(Heartbeats::period);
                 if let Some(sequence) =

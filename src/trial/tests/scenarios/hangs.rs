@@ -112,9 +112,12 @@ fn a_stateful_replica_is_replaced_or_restarted_in_place_if_its_new_host_fails_wi
 }
 
 #[test]
-fn a_replacement_whose_disk_has_stalled_moves_on() {
-    for stack in STACKS {
-        let start = stateful_start(stack, "{ kind = 'disk_stall', at = '34s', target.node = 1 }");
-        assert!(matches!(start, Some((50..=60, 2..))), "{stack}: {start:?}");
+fn a_replacement_whose_disk_has_stalled_or_is_full_moves_on() {
+    for (stack, kind) in STACKS.iter().flat_map(|stack| [(stack, "stall"), (stack, "full")]) {
+        let start = stateful_start(
+            stack,
+            &format!("{{ kind = 'disk_{kind}', at = '34s', target.node = 1 }}"),
+        );
+        assert!(matches!(start, Some((50..=60, 2..))), "{stack}, {kind}: {start:?}");
     }
 }

@@ -1,6 +1,7 @@
 //! The whole stack in complete scenarios: what is detected, what is healed, and what is not with
 //! the mechanism off.
 
+mod alarms;
 mod attempts;
 mod autoscaler;
 mod blockers;

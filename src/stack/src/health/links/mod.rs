@@ -14,10 +14,12 @@
 //!
 //! **Limits.** A delay looks like a clock that was set back, except that a delay varies and a clock
 //! offset does not. If the node itself was stopped, heartbeats waited in its own inbox; see
-//! [`Links::stopped`]. A loss that is rarer than the heartbeats of a second shows later.
+//! [`Links::stopped`]. A loss that is rarer than the heartbeats of a second shows later. A delay
+//! that this node's own wait for a core can explain is no evidence (`scheduling.rs`).
 //!
 //! A policy: heartbeats in, changes of belief out; it sends nothing and holds no timer.
 
+mod scheduling;
 #[cfg(test)]
 mod tests;
 mod usual;
@@ -26,6 +28,7 @@ use hms_machine::{Duration, Instant};
 
 use crate::health::sequential_test::{Event, SequentialTest, Weights};
 use crate::tunables::{Conflict, hours, ms, parameters, secs, us};
+use scheduling::SchedulingDelay;
 use usual::{Least, Off, Usual};
 
 parameters! {
@@ -52,7 +55,7 @@ parameters! {
              smaller shares, later.";
         late_min: Duration = duration(us(10), secs(10), us(400)),
             "A heartbeat is late if it takes this much longer than usual, and much longer than \
-             the slowest ones usually do.";
+             the slowest ones usually do and than its receiver waits for a core.";
         clock_min: Duration = duration(us(100), secs(10), ms(8)),
             "A clock was set if its offset has changed by at least this, and by much more than \
              delays usually vary.";
@@ -182,6 +185,7 @@ pub struct Links {
     zones: Vec<Line>,
     all: Line,
     deaf_until: Instant,
+    scheduling_delay: SchedulingDelay,
 }
 
 /// How wide a line is.
@@ -220,6 +224,7 @@ impl Links {
             zones: vec![Line::default(); known.len()],
             all: Line::default(),
             deaf_until: Instant::ZERO,
+            scheduling_delay: SchedulingDelay::default(),
         }
     }
 
@@ -227,6 +232,11 @@ impl Links {
     /// age means nothing.
     pub fn stopped(&mut self, now: Instant) {
         self.deaf_until = now.saturating_add(STOPPED);
+    }
+
+    /// A timer of this node has run this much too late.
+    pub(crate) fn observe_timer(&mut self, delay: Duration, now: Instant) {
+        self.scheduling_delay.observe(delay, now);
     }
 
     /// Whether heartbeats may still be waiting in the inbox after [`Links::stopped`].
@@ -281,6 +291,9 @@ impl Links {
         let Some(off) = off else { return };
         let (late, early) = match off {
             Off::No => (None, None),
+            Off::Late(shift) if self.scheduling_delay.explains(shift) => {
+                return self.accept(position, true, now, &mut report);
+            }
             Off::Late(shift) => (event(shift), None),
             Off::Early(shift) => (None, event(shift)),
         };

@@ -19,7 +19,7 @@ use smallvec::{SmallVec, smallvec};
 
 use pace::Pace;
 
-use super::chart::Chart;
+use super::chart::{Chart, UNUSUAL};
 use super::clocks::{ClockChange, Clocks};
 use super::cluster_view::ClusterView;
 use super::message::StackMessage;
@@ -70,8 +70,10 @@ pub(crate) struct HealthChecks {
     /// The same for the anomaly detectors.
     charted: (u64, Duration),
     degraded: Option<Cause>,
-    /// Rounds for which the disk has been degraded.
+    /// Rounds for which the disk has been degraded or in doubt.
     trials: u32,
+    /// After an error, the disk is in doubt until an operation succeeds at this time or later.
+    doubted_until: Option<Instant>,
     /// Faults of nodes that are reported but not acted upon, and how many tests see each.
     noted: BTreeMap<(NodeId, Cause), u32>,
     chart: Chart,
@@ -121,6 +123,7 @@ impl HealthChecks {
             charted: (0, Duration::ZERO),
             degraded: None,
             trials: 0,
+            doubted_until: None,
             noted: BTreeMap::new(),
             chart: Chart::new(configuration),
             clocks: Clocks::default(),
@@ -251,10 +254,12 @@ impl HealthChecks {
     }
 
     /// Whether to make a test write now: callers avoid a node whose disk is degraded, and without
-    /// any writes the node could not see that the disk has recovered.
+    /// any writes the node could not see that the disk has recovered. Nor could it judge an idle
+    /// disk that has failed an operation.
     pub(crate) fn wants_a_write(&mut self) -> bool {
         // Free space is measured without a test write.
-        if self.disk_fault().is_none_or(|cause| cause == Cause::DiskFull) {
+        if self.disk_fault().map_or(self.doubted_until.is_none(), |cause| cause == Cause::DiskFull)
+        {
             self.trials = 0;
             return false;
         }
@@ -443,6 +448,11 @@ impl HealthChecks {
         let before = std::mem::replace(&mut self.disk, measured.disk);
         let done = measured.disk.operations.saturating_sub(before.operations);
         let failed = measured.disk.errors.saturating_sub(before.errors);
+        if failed > 0 && configuration.checks.enabled {
+            self.doubted_until = Some(cx.now.saturating_add(UNUSUAL));
+        } else if done > 0 {
+            self.doubted_until.take_if(|until| *until <= cx.now);
+        }
         let (known, known_busy) = self.flushes;
         let syncs = measured.disk.syncs.saturating_sub(known);
         let mut readings: SmallVec<[Reading; 4]> = smallvec![
