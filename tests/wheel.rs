@@ -51,6 +51,7 @@ fn the_wheel_works_alone_and_passes_the_python_tests_and_the_notebooks() {
     let module = |python: &Path, line: &str| {
         let mut command = Command::new(python);
         command.arg("-m").args(line.split(' ')).current_dir(folder.path());
+        command.env("MYPY_CACHE_DIR", folder.path().join("mypy"));
         command
     };
     let tools = &std::path::absolute(&tools)
@@ -60,7 +61,7 @@ fn the_wheel_works_alone_and_passes_the_python_tests_and_the_notebooks() {
 
     run(module(tools, "ruff check --no-cache . ../../notebooks").current_dir(&source));
     run(module(tools, "ruff format --no-cache --check . ../../notebooks").current_dir(&source));
-    run(module(tools, "mypy --cache-dir /dev/null").current_dir(&source));
+    run(module(tools, "mypy").current_dir(&source));
     for scripts in [
         "experiments/generated",
         "experiments/proof",
@@ -70,7 +71,7 @@ fn the_wheel_works_alone_and_passes_the_python_tests_and_the_notebooks() {
         for line in [
             "ruff check --no-cache --isolated --target-version py311 --select B,F,I,UP",
             "ruff format --no-cache --isolated --line-length 100 --check",
-            "mypy --cache-dir /dev/null --strict .",
+            "mypy --strict .",
         ] {
             run(module(tools, line).current_dir(root.join(scripts)));
         }

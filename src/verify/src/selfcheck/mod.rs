@@ -259,30 +259,20 @@ timeout = "500ms"
 
 #[cfg(test)]
 mod tests {
-    use std::sync::LazyLock;
-
     use super::*;
 
-    /// It takes some seconds on all cores, so it runs once for all tests.
-    static CHECKS: LazyLock<Vec<AnalyticCheck>> = LazyLock::new(|| analytic().unwrap());
-
+    /// The test of `hms doctor` runs the scenarios themselves.
     #[test]
-    #[ignore = "long"]
-    fn every_world_agrees_with_its_closed_form() {
-        let failed: Vec<_> = CHECKS.iter().filter(|check| !check.passed()).collect();
-        assert!(failed.is_empty(), "{failed:#?}");
-    }
-
-    #[test]
-    #[ignore = "long"]
-    fn a_wrong_closed_form_is_noticed() {
-        for check in CHECKS.iter() {
-            let wrong = AnalyticCheck {
-                expected: check.expected * (1.0 + 2.0 * check.half_width_max),
-                ..check.clone()
-            };
-            assert!(!wrong.passed(), "{wrong:?}");
-        }
+    fn a_check_fails_with_a_wrong_closed_form_or_a_wide_interval() {
+        let passes = |expected, values: [f64; 2]| {
+            let measured = estimate(&values.repeat(8), CONFIDENCE).unwrap();
+            let name = String::new();
+            AnalyticCheck { name, expected, measured, is_share: false, half_width_max: 0.05 }
+                .passed()
+        };
+        assert!(passes(1.0, [0.99, 1.01]));
+        assert!(!passes(0.97, [0.99, 1.01]) && !passes(1.03, [0.99, 1.01]));
+        assert!(!passes(1.0, [0.9, 1.1]));
     }
 
     #[test]
