@@ -37,6 +37,16 @@ fn a_slow_network_of_a_busy_host_is_still_detected() {
     }
 }
 
+#[test]
+fn busy_hosts_detect_a_slow_link_that_no_ingress_uses() {
+    let latency = "{ kind = 'latency', at = '20s', for = '10s', \
+        target = { from = [1], to = [0, 2] }, delay = '30ms' }";
+    for seed in 1..=4 {
+        let incident = &busy_hosts(latency, seed).incidents[0];
+        assert!(incident.detector.is_some_and(|node| node.index() < 3), "{incident:?}");
+    }
+}
+
 fn assert_host_alarms_begin_and_end(outcome: &Outcome) {
     let (mut open, mut has_begun) = (BTreeSet::new(), false);
     for row in &outcome.recorder.trace {
