@@ -15,6 +15,9 @@ fn a_cluster_of_one_an_even_number_of_voters_and_a_lost_majority_are_reported() 
             .stderr
             .contains("a cluster of 1 has one voter, and no leader if that fails")
     );
+    assert!(with("stack.coordination.voters=5").stderr.contains("or set coordination.voters to 3"));
+    let full = bench.hms(&["run", "three.toml", "--stack", "full"]);
+    assert!(!full.ok().is_empty() && !full.stderr.contains("voters"), "{}", full.stderr);
     with("stack.coordination.voters=4").fails(2, &["4 voters survive no more failures than 3"]);
     bench.write(
         "gone.toml",

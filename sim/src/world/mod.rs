@@ -359,6 +359,7 @@ pub fn directory(scenario: &Scenario, topology: &Topology, placement: &Placement
         leases.filter_map(|(index, service)| Some((ServiceId::from_index(index), service.lease?)));
     let mut directory = Directory::new(places.collect(), agents.collect(), services.collect())
         .with_absent(scenario.cluster.absent_at_first())
+        .with_racks(scenario.cluster.hosts.iter().map(|host| host.rack as u32).collect())
         .with_leases(leases.collect())
         .with_callees(scenario.services.iter().map(essential_callees).collect())
         .with_external(external.map(|(index, _)| ServiceId::from_index(index)).collect());

@@ -48,14 +48,14 @@ pub fn too_few_hosts(scenario: &Scenario, stack: &Configuration) -> Vec<String> 
     }
     let (mut found, wanted, replicas) =
         (Vec::new(), stack.coordination.voters as usize, stack.state.replicas());
-    if stack.coordination.enabled && fewest < wanted {
-        let voters = match (fewest - 1) | 1 {
-            1 => "one voter, and no leader if that fails".to_owned(),
-            odd => format!("{odd} voters"),
+    if stack.coordination.enabled && fewest < wanted && (fewest < 3 || !has_voters_of_full(stack)) {
+        let (voters, other_fix) = match (fewest - 1) | 1 {
+            1 => ("one voter, and no leader if that fails".to_owned(), String::new()),
+            odd => (format!("{odd} voters"), format!(", or set coordination.voters to {odd}")),
         };
         found.push(format!(
             "coordination.voters is {wanted}, but a cluster of {fewest} has \
-            {voters}. Keep at least {wanted} hosts (`cluster.nodes`)"
+            {voters}. Keep at least {wanted} hosts (`cluster.nodes`){other_fix}"
         ));
     }
     if stack.state.replicates()
@@ -69,6 +69,14 @@ pub fn too_few_hosts(scenario: &Scenario, stack: &Configuration) -> Vec<String> 
         ));
     }
     found
+}
+
+/// The built-in stack `full` is meant for small clusters too, where it has three voters.
+fn has_voters_of_full(stack: &Configuration) -> bool {
+    let file =
+        crate::built_in::FILES.iter().find(|(path, _)| *path == "experiments/stacks/full.toml");
+    let full = file.and_then(|(_, text)| hms_trial::parse_stack(text).ok());
+    full.is_some_and(|full| full.coordination == stack.coordination)
 }
 
 struct Deployment<'a> {

@@ -18,6 +18,7 @@ pub struct Directory {
     external: BTreeSet<ServiceId>,
     leases: BTreeMap<ServiceId, Duration>,
     callees: Vec<Vec<ServiceId>>,
+    racks: Vec<u32>,
     hosts: usize,
     absent_at_first: BTreeSet<NodeId>,
     changes: BTreeMap<NodeId, Registration>,
@@ -119,6 +120,7 @@ impl Directory {
             external: BTreeSet::new(),
             leases: BTreeMap::new(),
             callees: Vec::new(),
+            racks: Vec::new(),
             hosts,
             absent_at_first: BTreeSet::new(),
             changes: BTreeMap::new(),
@@ -153,6 +155,17 @@ impl Directory {
     #[must_use]
     pub fn with_callees(self, callees: Vec<Vec<ServiceId>>) -> Self {
         Directory { callees, ..self }
+    }
+
+    /// The same deployment with the [rack](Directory::rack_of) of each host, indexed by `NodeId`.
+    #[must_use]
+    pub fn with_racks(self, racks: Vec<u32>) -> Self {
+        Directory { racks, ..self }
+    }
+
+    /// Index of the rack of a host, over all zones. Without racks, each zone counts as one.
+    pub fn rack_of(&self, host: NodeId) -> u32 {
+        self.racks.get(host.index()).copied().unwrap_or(self.nodes[host.index()].zone)
     }
 
     /// The services without which most requests of a service fail, as far as they are known.

@@ -1,8 +1,8 @@
 //! Coordination: a few hosts, the voters, agree by Raft consensus on what must be decided once for
 //! the whole cluster.
 //!
-//! The *voters* are a small odd number of hosts, spread over zones and regions; they change when
-//! hosts join and leave. Each runs a
+//! The *voters* are a small odd number of hosts, spread over regions, zones and racks; they change
+//! when hosts join and leave. Each runs a
 //! [`Member`]: a server of `hms-raft` with its records on disk, and the [`Register`] that the agreed commands build. The leader of the
 //! voters leads the cluster. An agent is moved when the move is in the log, so of two decisions
 //! about one agent the second has no effect. All other nodes are clients: they learn from the
@@ -35,8 +35,9 @@ parameters! {
              and on those that all callers avoid; off: the lowest working host that a majority \
              follows leads, and moves spread without agreement.";
         voters: u32 = integer(3, 9, 3),
-            "Number of voters, which must be odd. They are in different zones as far as possible. \
-             More: survives more failures at once, more messages. A smaller cluster has fewer.";
+            "Number of voters, which must be odd. They are in different zones and racks as far as \
+             possible. More: survives more failures at once, more messages. A smaller cluster has \
+             fewer.";
         replace_voters: bool = switch(false),
             "A healthy host takes the place of a voter that is down or degraded, if the voters stay \
              as evenly spread over zones; off: voters change only when hosts join or leave.";
@@ -136,7 +137,7 @@ impl CoordinationConfiguration {
     /// number that there is.
     ///
     /// They are taken from zone to zone and from region to region, so that no zone has a second one
-    /// before each has its first.
+    /// before each has its first. Within a zone, they are taken from rack to rack.
     pub fn voters_among(
         &self,
         directory: &Directory,
@@ -149,9 +150,17 @@ impl CoordinationConfiguration {
             .filter(|(index, place)| !place.edge && eligible(NodeId::from_index(*index)));
         let zones: BTreeSet<(u32, u32)> =
             places.clone().map(|(_, place)| (place.region, place.zone)).collect();
+        let mut in_rack: BTreeMap<u32, usize> = BTreeMap::new();
+        let mut by_rack = Vec::new();
+        for (index, place) in places {
+            let earlier = in_rack.entry(directory.rack_of(NodeId::from_index(index))).or_default();
+            by_rack.push((*earlier, index, place));
+            *earlier += 1;
+        }
+        by_rack.sort_by_key(|(earlier, ..)| *earlier);
         let mut taken: BTreeMap<u32, usize> = BTreeMap::new();
         let mut hosts = Vec::new();
-        for (index, place) in places {
+        for (_, index, place) in by_rack {
             let earlier = taken.entry(place.zone).or_default();
             let zone = zones.range((place.region, 0)..(place.region, place.zone)).count();
             hosts.push(((*earlier, zone, place.region), NodeId::from_index(index)));

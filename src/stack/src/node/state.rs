@@ -123,9 +123,10 @@ pub(crate) fn holders(
             hosts.filter(|node| directory.first_membership(*node) == Membership::Member),
             directory,
         );
+        let (count, rack_of) = (configuration.state.replicas(), |node| directory.rack_of(node));
         Holders {
             version: 0,
-            nodes: placement::state_replicas(agent, &first, configuration.state.replicas()),
+            nodes: placement::state_replicas_over_racks(agent, &first, count, rack_of),
             swap: None,
         }
     })
@@ -153,13 +154,13 @@ pub(crate) fn next_swap(
         return None;
     }
     let staying = with_zones(holders.nodes.iter().copied().filter(stays), directory);
-    let crowd = |zone: u32| staying.iter().filter(|(_, other)| *other == zone).count();
+    let crowd = |host| placement::crowding(host, &staying, |node| directory.rack_of(node));
     let mut free = with_zones(
         available.iter().copied().filter(|node| !holders.nodes.contains(node)),
         directory,
     );
-    let least = free.iter().map(|(_, zone)| crowd(*zone)).min()?;
-    free.retain(|(_, zone)| crowd(*zone) == least);
+    let least = free.iter().copied().map(crowd).min()?;
+    free.retain(|host| crowd(*host) == least);
     Some(Swap { incoming: *placement::state_replicas(agent, &free, 1).first()?, outgoing })
 }
 

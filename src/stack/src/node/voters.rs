@@ -7,6 +7,14 @@ use hms_machine::NodeId;
 
 use super::{Cx, Node};
 
+/// How evenly hosts are spread: their numbers in each region, zone and rack, sorted.
+#[derive(PartialEq)]
+struct Coverage {
+    regions: Vec<usize>,
+    zones: Vec<usize>,
+    racks: Vec<usize>,
+}
+
 impl Node {
     /// Takes the leader's next step towards the wanted voters. True if another one is due soon.
     pub(super) fn change_voters(&mut self, cx: &mut Cx<'_>) -> bool {
@@ -20,7 +28,8 @@ impl Node {
     }
 
     /// Replaces only the `voters` that are unfit, unless joins or leaves call for a `fresh` choice.
-    /// So a host that has recovered does not get its vote back, and flapping changes nothing.
+    /// So a host that has recovered does not get its vote back, and flapping changes nothing,
+    /// unless its replacement had to share a rack.
     fn with_fewest_changes(
         &self,
         voters: &BTreeSet<NodeId>,
@@ -54,16 +63,20 @@ impl Node {
         (wanted != *voters).then(|| among(&is_up))
     }
 
-    /// Replaces each voter that is not fit by the first fit host that keeps the coverage.
+    /// Replaces each voter that is not fit by the first fit host that keeps the coverage, or else
+    /// that of regions and zones.
     fn replace_unfit(&self, voters: &mut BTreeSet<NodeId>) {
         let unfit: Vec<_> = voters.iter().copied().filter(|node| !self.is_fit(*node)).collect();
         for outgoing in unfit {
+            let old = self.coverage(voters);
             let staying = voters.iter().copied().filter(|node| *node != outgoing);
             let spares = self.peers.members().filter(|node| self.is_fit(*node));
             let replaced = spares
                 .map(|spare| staying.clone().chain([spare]).collect())
-                .find(|replaced| self.coverage(replaced) == self.coverage(voters));
-            if let Some(replaced) = replaced {
+                .map(|replaced| (self.coverage(&replaced), replaced))
+                .filter(|(new, _)| new.regions == old.regions && new.zones == old.zones)
+                .min_by_key(|(new, _)| new.racks != old.racks);
+            if let Some((_, replaced)) = replaced {
                 *voters = replaced;
             }
         }
@@ -80,8 +93,7 @@ impl Node {
         }
     }
 
-    /// How evenly hosts are spread: their numbers in each region and in each zone, sorted.
-    fn coverage(&self, hosts: &BTreeSet<NodeId>) -> [Vec<usize>; 2] {
+    fn coverage(&self, hosts: &BTreeSet<NodeId>) -> Coverage {
         let places = || hosts.iter().map(|node| self.directory.nodes[node.index()]);
         let sizes = |mut groups: Vec<u32>| {
             groups.sort_unstable();
@@ -89,9 +101,10 @@ impl Node {
             sizes.sort_unstable();
             sizes
         };
-        [
-            sizes(places().map(|place| place.region).collect()),
-            sizes(places().map(|place| place.zone).collect()),
-        ]
+        Coverage {
+            regions: sizes(places().map(|place| place.region).collect()),
+            zones: sizes(places().map(|place| place.zone).collect()),
+            racks: sizes(hosts.iter().map(|host| self.directory.rack_of(*host)).collect()),
+        }
     }
 }

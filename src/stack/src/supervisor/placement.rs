@@ -10,7 +10,8 @@
 //! **State replicas**: every pair of agent and node has a fixed random score, and the nodes with
 //! the highest scores hold the copies (rendezvous hashing, Thaler and Ravishankar 1998, "Using
 //! name-based mappings to increase hit rates"). If a node goes, only the copies that it held move.
-//! They are in different zones as far as possible, and hardly change when the agent moves.
+//! They are in different zones and racks as far as possible, and hardly change when the agent
+//! moves.
 
 use std::collections::BTreeMap;
 
@@ -156,24 +157,36 @@ pub fn replicas_beside(
 /// They are chosen from all nodes there are, not from those alive, so that a suspicion moves no
 /// state.
 pub fn state_replicas(agent: AgentId, nodes: &[(NodeId, u32)], count: usize) -> Vec<NodeId> {
+    state_replicas_over_racks(agent, nodes, count, |_| 0)
+}
+
+/// Like [`state_replicas`], but those of one zone are in different racks as far as it has any.
+pub fn state_replicas_over_racks(
+    agent: AgentId,
+    nodes: &[(NodeId, u32)],
+    count: usize,
+    rack_of: impl Fn(NodeId) -> u32,
+) -> Vec<NodeId> {
     let score = |node: NodeId| HOLDER.part(u64::from(agent.0)).part(u64::from(node.0)).hash();
     let mut ranked = nodes.to_vec();
     ranked.sort_by_key(|(node, _)| (std::cmp::Reverse(score(*node)), *node));
-    // How often each zone is taken already.
-    let mut taken = BTreeMap::<u32, u32>::new();
     let mut chosen = Vec::new();
     while chosen.len() < count {
-        let crowd = |zone: u32| taken.get(&zone).copied().unwrap_or(0);
-        let Some(next) =
-            (0..ranked.len()).min_by_key(|position| (crowd(ranked[*position].1), *position))
-        else {
-            break;
-        };
-        let (node, zone) = ranked.remove(next);
-        *taken.entry(zone).or_default() += 1;
-        chosen.push(node);
+        let least = (0..ranked.len()).min_by_key(|rank| crowding(ranked[*rank], &chosen, &rack_of));
+        let Some(next) = least else { break };
+        chosen.push(ranked.remove(next));
     }
-    chosen
+    chosen.into_iter().map(|(node, _)| node).collect()
+}
+
+/// How many of the `others` share the zone of a node, and how many its rack.
+pub(crate) fn crowding(
+    (node, zone): (NodeId, u32),
+    others: &[(NodeId, u32)],
+    rack_of: impl Fn(NodeId) -> u32,
+) -> (usize, usize) {
+    let in_zone = others.iter().filter(|(_, other)| *other == zone);
+    (in_zone.clone().count(), in_zone.filter(|(other, _)| rack_of(*other) == rack_of(node)).count())
 }
 
 #[cfg(test)]

@@ -55,7 +55,7 @@ choices! {
         /// if a start elsewhere reaches that other node (semi-synchronous replication as in
         /// `MySQL`).
         Replica = "replica",
-        /// More than half of the state replicas (see [`super::placement::state_replicas`]); a start
+        /// More than half of the state replicas (see [`super::placement`]); a start
         /// elsewhere asks so many that one of them must have the entry. Nothing that was
         /// acknowledged is lost with a host or a disk, or by a cut of the network; an agent that
         /// reaches no quorum acknowledges nothing (Gifford, "Weighted voting for replicated data",
@@ -76,7 +76,7 @@ impl StateConfiguration {
     }
 
     /// Number of state replicas of an agent, wherever it runs (see
-    /// [`super::placement::state_replicas`]).
+    /// [`super::placement`]).
     pub fn replicas(&self) -> usize {
         self.holders as usize + 1
     }

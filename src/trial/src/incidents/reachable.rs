@@ -86,7 +86,9 @@ impl Need {
             scenario.cluster.hosts.iter().map(|host| scenario.cluster.racks[host.rack].zone as u32);
         let hosts: Vec<(NodeId, u32)> =
             zones.enumerate().map(|(index, zone)| (NodeId::from_index(index), zone)).collect();
-        let replicas = placement::state_replicas(agent, &hosts, persistence.replicas());
+        let rack_of = |host: NodeId| scenario.cluster.hosts[host.index()].rack as u32;
+        let replicas =
+            placement::state_replicas_over_racks(agent, &hosts, persistence.replicas(), rack_of);
         let asked = persistence.answers(replicas.len());
         Some(Need { home, replicas, asked })
     }

@@ -235,3 +235,15 @@ fn a_voter_that_leaves_neither_undoes_replacements_nor_shrinks_the_group() {
     let outcome = run_replacing(&format!("nodes = 4, {leave}"), &[(0, 10, 50)], true);
     assert_eq!(voters(&outcome), [[0, 1, 2], [1, 2, 3], [0, 1, 3]]);
 }
+
+#[test]
+fn a_failed_voter_is_replaced_within_its_rack() {
+    let outcome = run_replacing("nodes = 6, racks = 3", &[(4, 10, 80)], true);
+    assert_eq!(voters(&outcome), [[0, 2, 4], [0, 2, 5]]);
+}
+
+#[test]
+fn voters_share_a_rack_only_while_no_other_has_a_spare() {
+    let outcome = run_replacing("nodes = 4, racks = 3", &[(2, 10, 30)], true);
+    assert_eq!(voters(&outcome), [[0, 2, 3], [0, 1, 3], [0, 2, 3]]);
+}

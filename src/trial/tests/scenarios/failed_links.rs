@@ -212,7 +212,7 @@ fn timeouts_beside_single_lost_heartbeats_raise_no_alarm() {
 /// In this run, the leader reaches both halves of a partition, which report each other as down.
 #[test]
 fn the_end_of_a_bridged_partition_moves_no_replica() {
-    let outcome = run(&scenario_file("lan-3-zones-swarm"), committed("full"), 30_041);
+    let outcome = run(&scenario_file("lan-3-zones-swarm"), crate::full_with_three_voters(), 30_041);
     let partition = outcome.incidents.iter().find(|incident| incident.victims.contains("bridged"));
     let end = partition.and_then(|incident| incident.end).expect("the seed draws one");
     let next_second = end..end + hms_machine::Duration::from_secs(1);

@@ -14,6 +14,7 @@ mod closed_loads;
 #[path = "../committed/mod.rs"]
 mod committed;
 mod consensus;
+mod correlated;
 mod cost;
 mod crashes;
 mod degraded_hosts;
@@ -72,5 +73,12 @@ fn with_plain_callers() -> Configuration {
     // Nor do they retry so often that no fault is visible to clients.
     configuration.retry_budget.always = true;
     configuration.balancing.choice = BalancingChoice::Random;
+    configuration
+}
+
+/// `full` with three voters in place of five.
+fn full_with_three_voters() -> Configuration {
+    let mut configuration = committed::committed("full");
+    configuration.coordination.voters = 3;
     configuration
 }
