@@ -393,6 +393,12 @@ impl<M: Machine> World<M> {
             .as_ref()
             .filter(|journal| self.streams.chance(WRITES, job.content, 0, journal.writes));
         let Some(journal) = writes else { return self.finish(key, CallOutcome::Ok, kernel) };
+        if job.deadline.saturating_since(kernel.now()) < self.instances[id.index()].write_delay {
+            // Its state replicas are at fault, so callers must not eject it: it still serves reads.
+            let job = &mut self.jobs[key];
+            (job.failed, job.blame) = (true, Some(Blame::new(place.service, Reason::Error)));
+            return self.finish(key, CallOutcome::Error, kernel);
+        }
         let bytes = journal.entry;
         let entry = self.agents[place.agent.index()].ledger.hand_out();
         self.jobs[key].entry = entry;

@@ -117,13 +117,14 @@ impl<M: Machine> World<M> {
         if !self.is_external(request.agent) {
             self.charge_call(node);
             let load = self.nodes[node.index()].host.as_ref().map(|host| host.cpu.load());
-            let mut time_needed = Duration::ZERO;
+            let mut estimates = (Duration::ZERO, Duration::ZERO);
             self.drive(node, InputCost::Fixed, kernel, |machine, cx| {
                 cx.set_cpu_load(load);
                 machine.handle(Input::Request(ask), cx);
-                time_needed = cx.time_needed();
+                estimates = (cx.time_needed(), cx.write_delay());
             });
-            self.instances[id.index()].time_needed = time_needed;
+            let instance = &mut self.instances[id.index()];
+            (instance.time_needed, instance.write_delay) = estimates;
         }
         // What the node did meanwhile may have stopped the agent.
         let ready = self.instances[id.index()].ready();

@@ -293,6 +293,7 @@ pub struct Context<'a, M> {
     call_site: Option<CallSite>,
     cpu_load: Option<f64>,
     time_needed: Duration,
+    write_delay: Duration,
     consensus: Option<&'a mut Vec<ConsensusEvent>>,
     notices: Option<&'a mut Vec<Notice>>,
 }
@@ -333,6 +334,7 @@ impl<'a, M> Context<'a, M> {
             call_site: None,
             cpu_load: None,
             time_needed: Duration::ZERO,
+            write_delay: Duration::ZERO,
             consensus: None,
             notices: None,
         }
@@ -497,6 +499,18 @@ impl<'a, M> Context<'a, M> {
     /// What [`Context::set_time_needed`] was told, or zero.
     pub fn time_needed(&self) -> Duration {
         self.time_needed
+    }
+
+    /// States, at an [`Input::Request`], how long a journal entry of its agent is expected to wait
+    /// for its acknowledgement. Until the next one, a request with less time left fails instead of
+    /// writing, with [`Origin::Dependency`].
+    pub fn set_write_delay(&mut self, delay: Duration) {
+        self.write_delay = delay;
+    }
+
+    /// What [`Context::set_write_delay`] was told, or zero.
+    pub fn write_delay(&self) -> Duration {
+        self.write_delay
     }
 
     /// Refuses a request; its caller learns of it at once.

@@ -15,6 +15,7 @@ pub(super) struct Admission {
     pub(super) effect: Option<Effect<StackMessage>>,
     pub(super) reason: Option<Reason>,
     pub(super) time_needed: hms_machine::Duration,
+    pub(super) write_delay: hms_machine::Duration,
 }
 
 impl Driver {
@@ -47,8 +48,12 @@ impl Driver {
         }
         self.stack.handle(input, &mut cx);
         self.usage.inputs[cx.component().index()] += 1;
-        let mut decision =
-            Admission { effect: None, reason: cx.reason(), time_needed: cx.time_needed() };
+        let mut decision = Admission {
+            effect: None,
+            reason: cx.reason(),
+            time_needed: cx.time_needed(),
+            write_delay: cx.write_delay(),
+        };
         steps.into_iter().for_each(|step| self.observe_at(now, Observation::Consensus(step)));
         for effect in effects {
             match effect {

@@ -61,6 +61,10 @@ impl Driver {
             job.appended.get_or_insert(now);
             job.deadline
         });
+        if deadline.saturating_since(now) < self.process(agent).jobs.write_delay {
+            // As in the simulator, it counts as the error of a dependency.
+            return self.job_call_ended(agent, job, token, None, false);
+        }
         let id = now.as_nanos();
         let piece = Piece { term: self.term(agent), from, entries: vec![Entry { id, content }] };
         let then = Then::Appended(

@@ -59,6 +59,8 @@ pub(super) struct Jobs {
     pub(super) waiting: VecDeque<Job>,
     /// See [`hms_machine::Context::set_time_needed`].
     time_needed: Duration,
+    /// See [`hms_machine::Context::set_write_delay`].
+    pub(super) write_delay: Duration,
     pub(super) busy: BTreeMap<u64, Job>,
     pub(super) succeeded: u64,
     pub(super) failed: u64,
@@ -137,7 +139,8 @@ impl Driver {
             waiting: jobs.waiting.len() as u32,
             busy: jobs.busy.len() as u32,
         }));
-        self.process(agent).jobs.time_needed = decision.time_needed;
+        let jobs = &mut self.process(agent).jobs;
+        (jobs.time_needed, jobs.write_delay) = (decision.time_needed, decision.write_delay);
         let reason = if let Some(Effect::Shed(_)) = decision.effect {
             self.usage.shed += 1;
             decision.reason.unwrap_or(Reason::Unstated)

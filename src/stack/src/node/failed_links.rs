@@ -24,6 +24,9 @@ use crate::collections::VecMap;
 /// Heartbeats that must be lost for a probation: in a row, or of the last [`LOSS_WINDOW`] while
 /// two thirds of the hosts have lost none.
 const LOST_LEAST: usize = 3;
+/// So many of them are enough while a third of the other hosts have lost none, as when a partition
+/// comes and goes quickly.
+const LOST_MANY: usize = 5;
 const LOSS_WINDOW: u64 = 30;
 /// For this long, a report of a busy host explains slow responses.
 const BUSY_FOR: Duration = Duration::from_secs(1);
@@ -54,8 +57,15 @@ pub(crate) enum Reach {
 #[derive(Clone, Copy, Debug, Default)]
 struct Losses {
     /// Until when each of the latest ones counts, oldest first.
-    counted_until: [Instant; LOST_LEAST],
+    counted_until: [Instant; LOST_MANY],
     told_until: Instant,
+}
+
+impl Losses {
+    /// Whether at least `count` heartbeats were lost of the last [`LOSS_WINDOW`].
+    fn are_at_least(&self, count: usize, now: Instant) -> bool {
+        self.counted_until[LOST_MANY - count] > now
+    }
 }
 
 /// The agents that callers avoid because of failed links.
@@ -121,18 +131,19 @@ impl FailedLinks {
         now: Instant,
     ) -> bool {
         let after = |periods| now.saturating_add(period.saturating_mul(periods));
-        self.losses.retain(|_, losses| losses.counted_until[LOST_LEAST - 1] > now);
+        self.losses.retain(|_, losses| losses.are_at_least(1, now));
         let affected = self.losses.len() + usize::from(!self.losses.contains_key(&host));
-        let Losses { counted_until, told_until } = self.losses.get_or_default(host);
-        for _ in 0..lost.min(LOST_LEAST as u64) {
-            counted_until[0] = after(LOSS_WINDOW);
-            counted_until.rotate_left(1);
+        let losses = self.losses.get_or_default(host);
+        for _ in 0..lost.min(LOST_MANY as u64) {
+            losses.counted_until[0] = after(LOSS_WINDOW);
+            losses.counted_until.rotate_left(1);
         }
         // On a network that is lossy everywhere, avoiding some hosts would only overload the others.
-        let stands_out = counted_until[0] > now && 3 * affected <= hosts;
+        let stands_out = (losses.are_at_least(LOST_LEAST, now) && 3 * affected <= hosts)
+            || (losses.are_at_least(LOST_MANY, now) && 3 * affected <= 2 * (hosts - 1));
         let is_lossy = lost >= LOST_LEAST as u64 || stands_out;
         if is_lossy {
-            *told_until = after(LOST_LEAST as u64);
+            losses.told_until = after(LOST_LEAST as u64);
         }
         is_lossy
     }
@@ -237,7 +248,7 @@ impl Node {
         // On a lossy link, both signs come by chance.
         let losses = self.peers.failed_links.losses.get(&host);
         if self.avoids_failed_links()
-            && losses.is_none_or(|losses| losses.counted_until[LOST_LEAST - 1] <= cx.now)
+            && losses.is_none_or(|losses| !losses.are_at_least(1, cx.now))
             && !self.peers.suspects(host)
             && !self.peers.is_absent(host)
             && !self.peers.failed_links.unresponsive.contains(&host)
@@ -279,15 +290,28 @@ impl Node {
         // While all links of this host work, no other host reaches more replicas than it does.
         let has_failed_links = self.avoids_failed_links()
             && (self.peers.failed_links.probations.len() > 0 || self.peers.suspected().of_them > 0);
-        let Node { recovery, configuration, directory, peers, assignments, .. } = &*self;
-        let view = ClusterView { configuration, directory, peers, assignments };
-        if has_failed_links || peers.failed_links.avoids_any() {
-            let agents = recovery
-                .ready()
-                .filter(|_| has_failed_links)
-                .map(|agent| (agent, view.reach_of_local(agent)))
-                .filter(|(_, reach)| *reach != Reach::Steady);
-            self.report_cut_off(self.id, agents.collect());
+        if !has_failed_links && !self.peers.failed_links.avoids_any() {
+            return;
+        }
+        let before = self.peers.failed_links.set_cut_off(self.id, Vec::new());
+        if has_failed_links {
+            self.mark_cut_off();
+        }
+        self.return_to(&Vec::from_iter(before.into_iter().map(|(agent, _)| agent)), self.id);
+    }
+
+    /// Rates the local agents until nothing changes, because they may call each other.
+    #[cold]
+    fn mark_cut_off(&mut self) {
+        loop {
+            let Node { recovery, configuration, directory, peers, assignments, .. } = &*self;
+            let view = ClusterView { configuration, directory, peers, assignments };
+            let rated = recovery.ready().map(|agent| (agent, view.reach_of_local(agent)));
+            let agents: Vec<_> = rated.filter(|(_, reach)| *reach != Reach::Steady).collect();
+            if agents == peers.failed_links.cut_off_at(self.id) {
+                return;
+            }
+            self.peers.failed_links.set_cut_off(self.id, agents);
         }
     }
 

@@ -596,6 +596,7 @@ impl Node {
             cx,
         );
         let now = cx.now;
+        let is_round = health_checks.is_round_due(now);
         health_checks.on_timeout(
             configuration,
             directory,
@@ -603,6 +604,9 @@ impl Node {
             &mut findings,
             cx,
         );
+        if is_round {
+            self.recovery.probe_starts(&self.configuration, cx);
+        }
         for (agent, ok, failed) in self.calls.observed() {
             let outcomes = Reading::Outcomes { ok: u64::from(ok), errors: u64::from(failed) };
             self.health_checks.called(agent, outcomes, &self.configuration, &self.directory, cx);
@@ -665,10 +669,13 @@ impl Node {
             AgentEvent::Probed { probe, ok, elapsed } => {
                 if probe != Probe::Liveness {
                     cx.charge(Component::Health);
-                } else if ok && self.recovery.end_hang(agent, cx) {
-                    // What the checks have seen during the hang would get it restarted now.
-                    self.health_checks.forget(agent);
-                    self.health_checks.watch(agent, &self.configuration, cx);
+                } else if ok {
+                    self.recovery.end_hung_start(agent, cx);
+                    if self.recovery.end_hang(agent, cx) {
+                        // What the checks have seen during the hang would get it restarted now.
+                        self.health_checks.forget(agent);
+                        self.health_checks.watch(agent, &self.configuration, cx);
+                    }
                 }
                 let mut findings = Vec::new();
                 let Node { health_checks, configuration, directory, .. } = self;

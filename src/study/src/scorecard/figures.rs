@@ -29,7 +29,7 @@ pub(super) const REPAIRABLE: &str =
     "the same after crash, pause, slow, leak, disk and zone faults, p95";
 
 /// All figures: first what clients see, then in the order of the targets.
-pub(super) static FIGURES: [Figure; 22] = [
+pub(super) static FIGURES: [Figure; 23] = [
     Figure {
         id: "AS-S1",
         criterion: "outage of clients from the beginning of the fault on, where any were affected, p95",
@@ -56,6 +56,15 @@ pub(super) static FIGURES: [Figure; 22] = [
         target: Target::Below(1.0),
         unit: " s",
         reading: Reading::Percentile(|run| &run.stops, 0.99),
+    },
+    Figure {
+        id: "HM-S1",
+        criterion: "time to detect crashes, partitions and refusals, except of replicas that are down already, p99",
+        label: "time to detect crashes, partitions and refusals, except of replicas that are down already, p99",
+        objective: None,
+        target: Target::Below(1.0),
+        unit: " s",
+        reading: Reading::Percentile(|run| &run.visible_stops, 0.99),
     },
     Figure {
         id: "HM-S2",

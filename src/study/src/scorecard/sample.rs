@@ -26,6 +26,9 @@ pub(super) struct Sample {
     /// The same for faults that stop or isolate something
     /// ([`Promise::detected`](hms_trial::Promise::detected)).
     pub(super) stops: Vec<f64>,
+    /// The same without the faults of replicas that had no process
+    /// ([`Incident::finds_no_process`]).
+    pub(super) visible_stops: Vec<f64>,
     /// Seconds from detection until the success rate of callers was back to normal
     /// ([`Incident::service_recovery_or_worst`](hms_trial::Incident::service_recovery_or_worst)).
     pub(super) recoveries: Vec<f64>,
@@ -103,6 +106,10 @@ impl Sample {
             outages,
             detections: seconds(|_| true, &noticed),
             stops: seconds(|incident| incident.promise.detected, &noticed),
+            visible_stops: seconds(
+                |incident| incident.promise.detected && !incident.finds_no_process,
+                &noticed,
+            ),
             recoveries: seconds(|_| true, &recovery),
             healed: seconds(|incident| incident.promise.healed, &recovery),
             blocked_for: seconds(|incident| incident.promise.healed, &|incident| {

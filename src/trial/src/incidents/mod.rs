@@ -65,6 +65,9 @@ pub struct Incident {
     /// Whether it is a crash or a pause of hosts that stood still and were suspected already: there
     /// was nothing left to detect, so it never shows.
     pub known: bool,
+    /// Whether it is a fault of replicas of which none had a process when it began. No node can see
+    /// it before one is started, if ever.
+    pub finds_no_process: bool,
     /// When it first affected a running host: at once, or when the first of its hosts came up;
     /// `None` if none did while it lasted.
     pub present: Option<Instant>,
@@ -294,6 +297,8 @@ struct Down {
     nodes: Vec<NodeId>,
     paused: Vec<NodeId>,
     agents: Vec<AgentId>,
+    /// The processes that start or run.
+    processes: BTreeSet<(AgentId, NodeId)>,
     /// Spares that do not exist at present: they are not down.
     absent: BTreeSet<AgentId>,
     /// Processes that take requests.
@@ -324,6 +329,7 @@ impl Down {
             TraceKind::AgentStarting { agent, node } => {
                 self.homes.retain(|(known, _)| *known != agent);
                 self.homes.push((agent, node));
+                self.processes.insert((agent, node));
             }
             TraceKind::NodeDown(node) => {
                 add(&mut self.nodes, node);
@@ -338,6 +344,7 @@ impl Down {
             }
             TraceKind::NodeUp(node) => remove(&mut self.nodes, node),
             TraceKind::AgentDown { agent, node, .. } => {
+                self.processes.remove(&(agent, node));
                 remove(&mut self.ready, (agent, node));
                 if !self.is_ready(agent) {
                     add(&mut self.agents, agent);

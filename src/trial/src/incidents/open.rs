@@ -2,7 +2,7 @@
 
 use hms_machine::{AgentId, Duration, Exit, Instant, NodeId, Record};
 use hms_scenario::model::{DiskFailure, FaultKind, Scenario};
-use hms_sim::faults::{FaultId, ScheduledFault};
+use hms_sim::faults::{FaultId, ScheduledFault, Victims};
 use hms_sim::services::placement::Placement;
 use hms_sim::world::{TraceKind, TraceRow};
 
@@ -73,6 +73,8 @@ impl<'a> Open<'a> {
             && nodes
                 .iter()
                 .all(|node| still(node) && down.suspected.iter().any(|(_, peer)| peer == node));
+        let finds_no_process = matches!(fault.victims, Victims::Agents(_))
+            && !down.processes.iter().any(|(agent, _)| targeted.contains(agent));
         let incident = Incident {
             fault: fault.id,
             name: fault.name.clone(),
@@ -83,6 +85,7 @@ impl<'a> Open<'a> {
             end: if instant { Some(fault.start) } else { fault.end.filter(|end| *end <= run_end) },
             shown: None,
             known,
+            finds_no_process,
             present: is_present(fault, &down.nodes).then_some(fault.start),
             detected: None,
             detector: None,

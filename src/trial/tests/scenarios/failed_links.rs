@@ -221,3 +221,34 @@ fn the_end_of_a_bridged_partition_moves_no_replica() {
         .filter(|row| matches!(row.kind, TraceKind::Stack { record: Record::Moved { .. }, .. }));
     assert_eq!(moves.count(), 0);
 }
+
+#[test]
+fn links_to_half_of_the_hosts_are_avoided_if_they_fail_often_but_briefly() {
+    let scenario = "version = 1
+        run = { duration = '40s', warmup = '5s' }
+        cluster.nodes = 4
+        service = [
+            { name = 'api', replicas = 2, nodes = [0, 1], workers = 50, call = [{ service = 'store', timeout = '100ms', retries = 0 }] },
+            { name = 'store', replicas = 4, nodes = [0, 1, 2, 3] },
+        ]
+        load = [{ service = 'api', arrivals = 100, retries = 0 }]
+        fault = [{ kind = 'partition', at = '10s', for = '25s', sides = [[0, 1], [2, 3]], flapping = { on = '180ms', off = '270ms' } }]";
+    let [with, without] = both(scenario).map(|outcome| failed(&outcome));
+    assert!(with * 4 < without, "{with} against {without}");
+}
+
+#[test]
+fn a_replica_stays_avoided_when_its_callee_on_the_same_host_regains_its_quorum() {
+    let scenario = "version = 1
+        run = { duration = '40s', warmup = '5s' }
+        cluster.nodes = 3
+        service = [
+            { name = 'api', replicas = 3, workers = 50, call = [{ service = 'store', timeout = '100ms', retries = 0 }] },
+            { name = 'store', replicas = 3, nodes = [0, 1, 2], journal.writes = 1 },
+        ]
+        load = [{ service = 'api', arrivals = 200, retries = 0 }]
+        fault = [{ kind = 'partition', at = '10s', for = '25s', sides = [[2]], flapping = { on = '1s', off = '150ms' } }]";
+    let outcome = run(scenario, Configuration::default(), 1);
+    let late = outcome.recorder.series.iter().filter(|row| row.at.as_nanos() > 14_000_000_000);
+    assert_eq!(late.map(|row| row.requests.failed).sum::<u64>(), 0);
+}

@@ -121,3 +121,35 @@ fn a_replacement_whose_disk_has_stalled_or_is_full_moves_on() {
         assert!(matches!(start, Some((50..=60, 2..))), "{stack}, {kind}: {start:?}");
     }
 }
+
+/// A replica crashes at 15 s, and its next process takes 8 s to start.
+fn fault_during_restart(fault: &str) -> hms_trial::Outcome {
+    let scenario = format!(
+        "version = 1
+        run = {{ duration = '40s', warmup = '10s' }}
+        cluster.nodes = 3
+        service = [{{ name = 'api', replicas = 3, startup = '8s' }}]
+        load = [{{ service = 'api', arrivals = 20 }}]
+        fault = [
+            {{ kind = 'agent_crash', at = '15s', target = {{ service = 'api', replica = 0 }} }},
+            {{ {fault}, target = {{ service = 'api', replica = 0 }} }},
+        ]"
+    );
+    run(&scenario, hms_stack::Configuration::default(), 1)
+}
+
+#[test]
+fn a_hang_during_a_restart_is_detected_within_a_second_and_costs_no_second_start() {
+    let outcome = fault_during_restart("kind = 'hang', at = '17s', for = '3s'");
+    let hang = &outcome.incidents[1];
+    assert!(hang.detection_time().is_some_and(|time| time < Duration::from_secs(1)), "{hang:?}");
+    assert_eq!((hang.finds_no_process, hang.actions), (false, 0));
+}
+
+#[test]
+fn a_crash_during_the_backoff_finds_no_process() {
+    let outcome = fault_during_restart("kind = 'agent_crash', at = '15.01s'");
+    let found =
+        outcome.incidents.iter().map(|crash| (crash.finds_no_process, crash.detected.is_some()));
+    assert_eq!(found.collect::<Vec<_>>(), [(false, true), (true, false)]);
+}

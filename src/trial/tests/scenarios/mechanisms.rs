@@ -73,6 +73,7 @@ fn each_harm_returns_without_its_fix_and_the_default_is_no_worse_than_no_stack()
         ("checks.probe_when_full = true", "waiting-workers"),
         ("balancing.spill = false", "slow-half"),
         ("state.ready_needs_quorum = false", "lost-state-quorum"),
+        ("state.reject_writes = false", "writes-hold-workers"),
         ("retry.backpressure = false", "burst"),
         ("retry_budget.trust_shedding = false", "delayed-calls"),
         ("shedding.burst = 0", "patient-clients"),

@@ -75,7 +75,9 @@ impl Calls {
         let (pressure, is_busy) = (&callee.pressure, view.peers.failed_links.is_any_host_busy(now));
         let may_have_queues =
             || (is_busy && pressure.is_slow()) || pressure.is_crowded(least, agents.len());
-        let needs_unsteady = avoids_some && (has_no_good_one || is_high || may_have_queues());
+        // Nor is a timeout while no host is busy.
+        let is_overloaded = is_high && (is_busy || pressure.refuses_since(now).is_some());
+        let needs_unsteady = avoids_some && (has_no_good_one || is_overloaded || may_have_queues());
         let is_connected = |replica: &&Replica| replica.reach < Reach::CutOff;
         let connected = up.iter().filter(is_connected);
         let needs_cut_off = || {

@@ -275,6 +275,11 @@ impl HealthChecks {
         self.round_at.into_iter().chain(self.alerts.deadline()).min()
     }
 
+    /// Whether [`HealthChecks::on_timeout`] would begin a round now.
+    pub(crate) fn is_round_due(&self, now: Instant) -> bool {
+        self.round_at.is_some_and(|due| due <= now)
+    }
+
     /// Begins a round, if one is due.
     pub(crate) fn on_timeout(
         &mut self,
@@ -285,7 +290,7 @@ impl HealthChecks {
         cx: &mut Cx<'_>,
     ) {
         self.alert(cx);
-        if self.round_at.is_none_or(|due| due > cx.now) {
+        if !self.is_round_due(cx.now) {
             return;
         }
         self.round_at = Some(cx.now.saturating_add(configuration.checks.every));

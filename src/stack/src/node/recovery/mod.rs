@@ -14,6 +14,7 @@
 mod causes;
 mod decision;
 mod hangs;
+mod hung_starts;
 mod isolation;
 mod probing;
 mod stuck_starts;
@@ -248,6 +249,7 @@ impl Recovery {
                     attempts_made: u32::from(moved),
                     held: None,
                     hang: None,
+                    start_liveness: hung_starts::StartLiveness::default(),
                     errors_tolerated_until: Instant::ZERO,
                     spared_until: Instant::ZERO,
                     isolated: None,

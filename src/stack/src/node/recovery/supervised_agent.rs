@@ -5,6 +5,7 @@ use std::mem::Discriminant;
 use hms_machine::{AgentId, Cause, Duration, Instant, Rung, ServiceId, StateSource};
 
 use super::hangs::Hang;
+use super::hung_starts::StartLiveness;
 use super::usage::Usage;
 use super::{Cx, Situation};
 use crate::node::deadlines::Earliest;
@@ -34,6 +35,7 @@ pub(super) struct SupervisedAgent {
     pub(super) held: Option<(Instant, Cause)>,
     /// `None` unless it hangs and was not restarted at once.
     pub(super) hang: Option<Hang>,
+    pub(super) start_liveness: StartLiveness,
     /// Until when errors lead to no recovery, because it has just been restarted for errors.
     pub(super) errors_tolerated_until: Instant,
     /// The same while its capacity is needed.
@@ -105,6 +107,7 @@ impl SupervisedAgent {
             probes.started(cx.now);
         }
         self.usage = Usage::default();
+        self.start_liveness = StartLiveness::default();
         cx.start(agent, self.source);
     }
 
