@@ -252,3 +252,23 @@ fn a_replica_stays_avoided_when_its_callee_on_the_same_host_regains_its_quorum()
     let late = outcome.recorder.series.iter().filter(|row| row.at.as_nanos() > 14_000_000_000);
     assert_eq!(late.map(|row| row.requests.failed).sum::<u64>(), 0);
 }
+
+/// About 4 % of the requests fail, half of them by the delays. If each timeout were taken for an
+/// overload, twice as many would.
+#[test]
+fn a_timeout_at_an_idle_replica_is_no_reason_to_use_flapping_links() {
+    let scenario = "version = 1
+        run = { duration = '40s', warmup = '5s' }
+        cluster = { nodes = 6, host.cores = 16 }
+        service = [
+            { name = 'api', nodes = [0], workers = 50, call = [{ service = 'store', timeout = '100ms', retries = 0 }] },
+            { name = 'store', replicas = 5, nodes = [1, 2, 3, 4, 5], workers = 50 },
+        ]
+        load = [{ service = 'api', arrivals = 50, retries = 0 }]
+        fault = [
+            { kind = 'partition', at = '10s', for = '25s', sides = [[0, 1, 2], [3, 4, 5]], flapping = { on = '400ms', off = '150ms' } },
+            { kind = 'delay', at = '10s', delay = '200ms', share = 0.02, target.service = 'store' },
+        ]";
+    let error_rate = run(scenario, Configuration::default(), 1).objective("client_loss").unwrap();
+    assert!(error_rate < 0.06, "{error_rate}");
+}
