@@ -393,7 +393,10 @@ impl<M: Machine> World<M> {
             .as_ref()
             .filter(|journal| self.streams.chance(WRITES, job.content, 0, journal.writes));
         let Some(journal) = writes else { return self.finish(key, CallOutcome::Ok, kernel) };
-        if job.deadline.saturating_since(kernel.now()) < self.instances[id.index()].write_delay {
+        let instance = &self.instances[id.index()];
+        if instance.replicating.is_stalled()
+            && job.deadline.saturating_since(kernel.now()) < instance.write_delay
+        {
             // Its state replicas are at fault, so callers must not eject it: it still serves reads.
             let job = &mut self.jobs[key];
             (job.failed, job.blame) = (true, Some(Blame::new(place.service, Reason::Error)));
@@ -469,6 +472,7 @@ impl<M: Machine> World<M> {
         let job = &self.jobs[key];
         let agent = self.place(job.instance).agent;
         self.agents[agent.index()].ledger.acknowledge(job.entry);
+        self.instances[job.instance.index()].replicating.note_acknowledged();
         self.finish(key, CallOutcome::Ok, kernel);
     }
 

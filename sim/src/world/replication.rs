@@ -31,6 +31,8 @@ pub(crate) struct ReplicationProgress {
     under_way: Vec<(NodeId, Instant, u64)>,
     /// Requests whose entries the local disk has.
     waiting: Vec<JobKey>,
+    /// Whether the latest write that ended was not confirmed in time.
+    has_timed_out: bool,
     timer: TimerId,
 }
 
@@ -40,6 +42,7 @@ impl ReplicationProgress {
             rule: Replication::default(),
             under_way: Vec::new(),
             waiting: Vec::new(),
+            has_timed_out: false,
             timer,
         }
     }
@@ -47,8 +50,18 @@ impl ReplicationProgress {
     /// The process has ended, and all requests with it.
     pub(super) fn end(&mut self, kernel: &mut Kernel) {
         self.waiting.clear();
+        self.has_timed_out = false;
         self.under_way.clear();
         kernel.cancel_timer(self.timer);
+    }
+
+    /// Whether a write has timed out, and another one is waiting to see if that is over.
+    pub(super) fn is_stalled(&self) -> bool {
+        self.has_timed_out && !self.waiting.is_empty()
+    }
+
+    pub(super) fn note_acknowledged(&mut self) {
+        self.has_timed_out = false;
     }
 
     fn needed(&self) -> usize {
@@ -198,7 +211,9 @@ impl<M: Machine> World<M> {
         let (late, waiting) = waiting.into_iter().partition::<Vec<_>, _>(late);
         let next =
             waiting.iter().filter_map(|key| self.jobs.get(*key)).map(|job| job.deadline).min();
-        self.instances[id.index()].replicating.waiting = waiting;
+        let replicating = &mut self.instances[id.index()].replicating;
+        replicating.waiting = waiting;
+        replicating.has_timed_out |= !late.is_empty();
         self.continue_replication(id, kernel);
         if let Some(next) = next {
             self.arm_replication_timer(id, next, kernel);

@@ -503,7 +503,8 @@ impl<'a, M> Context<'a, M> {
 
     /// States, at an [`Input::Request`], how long a journal entry of its agent is expected to wait
     /// for its acknowledgement. Until the next one, a request with less time left fails instead of
-    /// writing, with [`Origin::Dependency`].
+    /// writing, with [`Origin::Dependency`]. The estimate may be wrong, so this applies only if the
+    /// latest write has timed out and another one is waiting.
     pub fn set_write_delay(&mut self, delay: Duration) {
         self.write_delay = delay;
     }

@@ -44,6 +44,8 @@ pub(super) struct ReplicationProgress {
     confirmed: BTreeMap<NodeId, usize>,
     under_way: BTreeMap<NodeId, Instant>,
     waiting: Vec<Unconfirmed>,
+    /// Whether the latest write that ended was not confirmed in time.
+    has_timed_out: bool,
     timer_set: bool,
 }
 
@@ -61,7 +63,10 @@ impl Driver {
             job.appended.get_or_insert(now);
             job.deadline
         });
-        if deadline.saturating_since(now) < self.process(agent).jobs.write_delay {
+        let process = self.process(agent);
+        let is_stalled =
+            process.replicating.has_timed_out && !process.replicating.waiting.is_empty();
+        if is_stalled && deadline.saturating_since(now) < process.jobs.write_delay {
             // As in the simulator, it counts as the error of a dependency.
             return self.job_call_ended(agent, job, token, None, false);
         }
@@ -108,6 +113,7 @@ impl Driver {
                     .is_some_and(|held| *held >= entry.position)
             };
             if replicas.iter().filter(has).count() >= replicas.len().min(copies as usize) {
+                process.replicating.has_timed_out = false;
                 process
                     .socket
                     .send(&ToAgent::Result { token: entry.token, body: Some(Blob::default()) });
@@ -116,6 +122,7 @@ impl Driver {
                     AgentStep::Acknowledged { entry: entry.id },
                 ));
             } else if entry.deadline <= now {
+                process.replicating.has_timed_out = true;
                 process.socket.send(&ToAgent::Result { token: entry.token, body: None });
             } else {
                 process.replicating.waiting.push(entry);

@@ -604,7 +604,8 @@ impl Node {
             &mut findings,
             cx,
         );
-        if is_round {
+        // A dead supervisor would miss the responses.
+        if is_round && !self.suffers(StackFault::SupervisorDead) {
             self.recovery.probe_starts(&self.configuration, cx);
         }
         for (agent, ok, failed) in self.calls.observed() {

@@ -65,8 +65,8 @@ pub struct Incident {
     /// Whether it is a crash or a pause of hosts that stood still and were suspected already: there
     /// was nothing left to detect, so it never shows.
     pub known: bool,
-    /// Whether it is a fault of replicas of which none had a process when it began. No node can see
-    /// it before one is started, if ever.
+    /// Whether it is a fault of replicas of which none had a process while it acted, so that no
+    /// node could see it.
     pub finds_no_process: bool,
     /// When it first affected a running host: at once, or when the first of its hosts came up;
     /// `None` if none did while it lasted.

@@ -127,6 +127,10 @@ impl<'a> Open<'a> {
         if row.seq != self.began {
             self.close(self.incident.start);
         }
+        if matches!(row.kind, TraceKind::AgentStarting { agent, .. } if self.active && self.agents.contains(&agent))
+        {
+            self.incident.finds_no_process = false;
+        }
         match row.kind {
             TraceKind::FaultEnded(id) if id == self.incident.fault => {
                 self.active = false;

@@ -122,8 +122,10 @@ fn a_replacement_whose_disk_has_stalled_or_is_full_moves_on() {
     }
 }
 
+const REPLICA: &str = "service = 'api', replica = 0";
+
 /// A replica crashes at 15 s, and its next process takes 8 s to start.
-fn fault_during_restart(fault: &str) -> hms_trial::Outcome {
+fn fault_during_restart(fault: &str, target: &str) -> hms_trial::Outcome {
     let scenario = format!(
         "version = 1
         run = {{ duration = '40s', warmup = '10s' }}
@@ -132,7 +134,7 @@ fn fault_during_restart(fault: &str) -> hms_trial::Outcome {
         load = [{{ service = 'api', arrivals = 20 }}]
         fault = [
             {{ kind = 'agent_crash', at = '15s', target = {{ service = 'api', replica = 0 }} }},
-            {{ {fault}, target = {{ service = 'api', replica = 0 }} }},
+            {{ {fault}, target = {{ {target} }} }},
         ]"
     );
     run(&scenario, hms_stack::Configuration::default(), 1)
@@ -140,15 +142,28 @@ fn fault_during_restart(fault: &str) -> hms_trial::Outcome {
 
 #[test]
 fn a_hang_during_a_restart_is_detected_within_a_second_and_costs_no_second_start() {
-    let outcome = fault_during_restart("kind = 'hang', at = '17s', for = '3s'");
+    let outcome = fault_during_restart("kind = 'hang', at = '17s', for = '3s'", REPLICA);
     let hang = &outcome.incidents[1];
     assert!(hang.detection_time().is_some_and(|time| time < Duration::from_secs(1)), "{hang:?}");
     assert_eq!((hang.finds_no_process, hang.actions), (false, 0));
 }
 
 #[test]
+fn a_dead_supervisor_does_not_make_a_start_look_hung() {
+    let outcome =
+        fault_during_restart("kind = 'supervisor_dead', at = '17s', for = '12s'", "node = 0");
+    assert_eq!(outcome.incidents[1].detected, None);
+}
+
+#[test]
+fn a_crash_loop_that_begins_during_the_backoff_finds_the_next_process() {
+    let outcome = fault_during_restart("kind = 'crash_loop', at = '15.01s', for = '5s'", REPLICA);
+    assert!(!outcome.incidents[1].finds_no_process);
+}
+
+#[test]
 fn a_crash_during_the_backoff_finds_no_process() {
-    let outcome = fault_during_restart("kind = 'agent_crash', at = '15.01s'");
+    let outcome = fault_during_restart("kind = 'agent_crash', at = '15.01s'", REPLICA);
     let found =
         outcome.incidents.iter().map(|crash| (crash.finds_no_process, crash.detected.is_some()));
     assert_eq!(found.collect::<Vec<_>>(), [(false, true), (true, false)]);

@@ -214,3 +214,14 @@ fn the_budget_halves_the_errors_of_a_retry_storm_behind_the_callee() {
     });
     assert!(2.0 * with < without, "{with} % against {without} %");
 }
+
+#[test]
+fn no_write_is_rejected_where_only_a_blind_monitor_misses_the_quorum() {
+    let scenario = "version = 1
+        run = { duration = '40s', warmup = '10s' }
+        cluster.nodes = 3
+        service = [{ name = 'db', nodes = [0], journal.writes = 0.5 }]
+        load = [{ service = 'db', arrivals = 100, timeout = '500ms', retries = 0 }]
+        fault = [{ kind = 'monitor_blind', at = '15s', for = '20s', target.node = 0 }]";
+    assert_eq!(run(scenario, Configuration::default(), 1).objective("client_loss"), Some(0.0));
+}
