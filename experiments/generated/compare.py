@@ -88,7 +88,7 @@ class Study:
 def main() -> None:
     """Runs the study. The same command continues one that was interrupted."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--first", type=int, default=160_001, help="number of the first system")
+    parser.add_argument("--first", type=int, default=180_001, help="number of the first system")
     parser.add_argument("--count", type=int, default=200, help="number of systems")
     parser.add_argument("--stateful", action="store_true", help="add a journal and disk faults")
     parser.add_argument("--hms", default="hms", help="the command")
