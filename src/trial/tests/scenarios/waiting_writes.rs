@@ -1,8 +1,8 @@
 //! Writes that release their workers while they wait for state replicas.
 
-use hms_machine::{Duration, Instant};
+use hms_machine::{Duration, Instant, Record};
 use hms_stack::Configuration;
-use hms_trial::{Outcome, parse_stack};
+use hms_trial::{Outcome, TraceKind, parse_stack};
 
 use crate::run;
 
@@ -94,4 +94,19 @@ fn waiting_writes_do_not_excuse_errors_as_a_lack_of_workers() {
         distant("10ms", &service, "arrivals = 250, timeout = '1s'", fault).findings.alarms.raised()
     });
     assert!(few > 0 && few == many, "{few} against {many}");
+}
+
+/// The waiting writes are older than the poison request, but it has the only worker.
+#[test]
+fn a_waiting_write_is_not_quarantined_for_the_crash_of_a_poison_request() {
+    let service = "workers = 1, queue = 64, work = '200us', startup = '100ms'";
+    let fault = "{ kind = 'poison', share = 0.001, at = '15s', target.load = 0 }";
+    let outcome = distant("10ms", service, "arrivals = 250, timeout = '1s'", fault);
+    let quarantined = outcome.recorder.trace.iter().filter_map(|row| match row.kind {
+        TraceKind::Stack { record: Record::Quarantined { trace }, .. } => Some(trace),
+        _ => None,
+    });
+    let is_poison = |trace| outcome.recorder.harm.kills.iter().any(|kill| kill.trace == trace);
+    let verdicts: Vec<bool> = quarantined.map(is_poison).collect();
+    assert!(verdicts.len() >= 3 && !verdicts.contains(&false), "{verdicts:?}");
 }
