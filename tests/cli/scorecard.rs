@@ -43,6 +43,7 @@ fn json_has_a_row_for_each_target_with_the_documented_keys() {
                 "high",
                 "id",
                 "low",
+                "lower_bound",
                 "missed_seeds",
                 "pass",
                 "seeds_needed",
@@ -128,6 +129,44 @@ fn the_time_without_a_majority_is_shown_beside_the_time_to_mitigate() {
     assert!(text.contains("blocked for 2 of 2") && text.contains("lasted for 9"), "{text}");
     let unblocked = text.lines().find(|line| line.contains("is not blocked")).unwrap();
     assert!(unblocked.ends_with("not measured"), "{unblocked}");
+}
+
+#[test]
+fn a_lower_bound_is_shown_only_if_an_injected_outage_puts_the_target_out_of_reach() {
+    let bench = Bench::new();
+    let scorecard = |lasts: &str, service: &str, format: &[&str]| {
+        let faults = format!(
+            "[[fault]]\nkind = 'outage'\nat = '10s'\nfor = '{lasts}'\ntarget.service = 'api'\n\
+             [[fault]]\nkind = 'agent_crash'\nat = '11s'\ntarget = {{ service = 'api', replica = 0 }}"
+        );
+        let scenario = QUIET.replace("10s", "50s").replace("replicas = 2", service);
+        bench.write("outage.toml", &(scenario + &faults));
+        bench.hms(&[&["scorecard", "outage.toml", "--seeds", "2"], format].concat()).stdout
+    };
+    let text = scorecard("20s", "replicas = 2", &[]);
+    assert!(text.contains("MISSED, 17.90 s are unavoidable"), "{text}");
+    let report = scorecard("20s", "replicas = 2", &["--json"]);
+    let report: serde_json::Value = serde_json::from_str(&report).unwrap();
+    let rows = report["rows"].as_array().unwrap();
+    let bound = rows.iter().map(|row| &row["lower_bound"]).find(|bound| !bound.is_null()).unwrap();
+    assert_eq!([&bound["of"], &bound["slow"], &bound["unavoidable"]], [2, 2, 2]);
+
+    let text = scorecard("3s", "startup = '8s'", &[]);
+    let row = text.lines().find(|line| line.contains("repairable faults (crash")).unwrap();
+    assert!(row.ends_with("MISSED") && !text.contains("lower bound"), "{text}");
+}
+
+#[test]
+fn an_undetected_gray_fault_that_causes_an_outage_is_shown_with_its_seed() {
+    let bench = Bench::new();
+    let gray = "retries = 0\n[[fault]]\nkind = 'gray'\nat = '10s'\nfor = '10s'\n\
+        target = { service = 'api', replica = 0 }";
+    bench.write("gray.toml", &(QUIET.replace("10s", "40s") + gray));
+    for (stack, verdict) in [("off", "MISSED with seed 1"), ("default", "met")] {
+        let text = bench.hms(&["scorecard", "gray.toml", "--seeds", "1", "--stack", stack]).stdout;
+        let row = text.lines().find(|line| line.contains("undetected gray")).unwrap();
+        assert!(row.ends_with(verdict), "{row}");
+    }
 }
 
 #[test]

@@ -46,7 +46,8 @@ After --minutes, and after Ctrl-C, the scorecard covers the seeds that finished 
 
 Exit codes: 0 no target is missed, 5 too few minutes for one seed, 7 a target is missed, 130 interrupted.
 --json prints one object: seeds, scenarios,
-  rows: [{ id, criterion, target, value, low, high, pass, verdict, seeds_needed, missed_seeds }].
+  rows: [{ id, criterion, target, value, low, high, pass, verdict, seeds_needed, missed_seeds, blocked, lower_bound }].
+  blocked: { faults, of, p95 } and lower_bound: { p95, low, high, of, slow, unavoidable } explain the time to mitigate repairable faults; otherwise null.
   missed_seeds: the seeds that miss a maximum or a target of 0; see `hms run SCENARIO --stack STACK --seed N`.
   pass: true (met), false (missed) or null (inconclusive).
 verdict: `reached` (met), `missed`, `not shown` (inconclusive), or null if no run measured the figure.";
@@ -214,10 +215,13 @@ fn fail_if_missed<'a>(rows: impl Iterator<Item = &'a Row>) -> Result<(), Failure
     }
 }
 
-/// The verdict of a missed target, with the first seeds to run again.
-fn missed(seeds: &[u64]) -> String {
-    match seeds {
-        [] => "MISSED".to_owned(),
+/// The verdict of a missed target, with its lower bound or the first seeds to run again.
+fn missed(row: &Row) -> String {
+    match row.missed_seeds.as_slice() {
+        [] => match row.lower_bound {
+            Some(bound) => format!("MISSED, {} s are unavoidable", four_digits(bound.p95)),
+            None => "MISSED".to_owned(),
+        },
         [seed] => format!("MISSED with seed {seed}"),
         [first, second] => format!("MISSED with seeds {first} and {second}"),
         [first, second, more @ ..] => {
@@ -236,7 +240,7 @@ fn table(rows: &[Row]) -> String {
             .map(|(low, high)| format!("{} to {}", four_digits(low), four_digits(high)));
         let verdict = match (row.verdict, row.seeds_needed) {
             (Some(TargetStatus::Met), _) => paint(Style::Good, "met"),
-            (Some(TargetStatus::Missed), _) => paint(Style::Bad, &missed(&row.missed_seeds)),
+            (Some(TargetStatus::Missed), _) => paint(Style::Bad, &missed(row)),
             (Some(TargetStatus::Inconclusive), Some(seeds)) => {
                 format!("inconclusive, needs {seeds} seeds")
             }
@@ -264,6 +268,16 @@ fn table(rows: &[Row]) -> String {
              no host reached a majority over intact links, or a fault of kind `outage` was active.\n\
              That lasted for {} s from the start of the fault (p95 of all {of}).",
             four_digits(p95)
+        );
+    }
+    if let Some(bound) = rows.iter().find_map(|row| row.lower_bound) {
+        let scorecard::LowerBound { of, slow, unavoidable, .. } = bound;
+        let [p95, low, high] = [bound.p95, bound.low, bound.high].map(four_digits);
+        let _ = writeln!(
+            text,
+            "\n{slow} of {of} repairable faults take 5 s or more to mitigate. For {unavoidable}, no recovery could be faster\n\
+             than that: a fault of kind `outage` still fails all the attempts that the scenario allows.\n\
+             The lower bound of the p95 is {p95} s (95 % interval {low} to {high})."
         );
     }
     text

@@ -24,6 +24,7 @@ mod slos;
 mod stack_file;
 pub mod stepping;
 mod timeline;
+mod undetected;
 
 use std::sync::Arc;
 

@@ -107,6 +107,7 @@ pub(super) fn validation() -> Row {
         verdict: Some(verdict),
         seeds_needed: None,
         blocked: None,
+        lower_bound: None,
         missed_seeds: Vec::new(),
     }
 }

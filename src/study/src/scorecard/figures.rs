@@ -28,6 +28,9 @@ pub(super) struct Names {
 pub(super) const REPAIRABLE: &str =
     "the same after crash, pause, slow, leak, disk and zone faults, p95";
 
+/// The target of the time to mitigate, in seconds.
+pub(super) const MITIGATE_WITHIN: f64 = 5.0;
+
 /// All figures: first what clients see, then in the order of the targets.
 pub(super) static FIGURES: [Figure; 23] = [
     Figure {
@@ -107,7 +110,7 @@ pub(super) static FIGURES: [Figure; 23] = [
         criterion: "time from detection until callers are answered as before, p95",
         label: "time to mitigate, p95",
         objective: Some("service_recovery_p95"),
-        target: Target::Below(5.0),
+        target: Target::Below(MITIGATE_WITHIN),
         unit: " s",
         reading: Reading::Percentile(|run| &run.recoveries, 0.95),
     },
@@ -116,7 +119,7 @@ pub(super) static FIGURES: [Figure; 23] = [
         criterion: REPAIRABLE,
         label: "time to mitigate repairable faults (crash, pause, slow, leak, disk, zone), p95",
         objective: None,
-        target: Target::Below(5.0),
+        target: Target::Below(MITIGATE_WITHIN),
         unit: " s",
         reading: Reading::Percentile(|run| &run.healed, 0.95),
     },
@@ -125,7 +128,7 @@ pub(super) static FIGURES: [Figure; 23] = [
         criterion: "time to mitigate repairable faults where recovery is not blocked, p95",
         label: "time to mitigate repairable faults where recovery is not blocked, p95",
         objective: None,
-        target: Target::Below(5.0),
+        target: Target::Below(MITIGATE_WITHIN),
         unit: " s",
         reading: Reading::Percentile(|run| &run.unblocked, 0.95),
     },
@@ -244,3 +247,15 @@ pub(super) static FIGURES: [Figure; 23] = [
         reading: Reading::Never(|run| Some(run.consensus.as_ref()?.violations as f64)),
     },
 ];
+
+/// The figure that needs further runs. It comes last, because the position of a figure selects the
+/// random draws of its interval.
+pub(super) static UNDETECTED_HARM: [Figure; 1] = [Figure {
+    id: "HM-S1",
+    criterion: "share of runs in which an undetected gray fault causes a client outage",
+    label: "share of runs in which an undetected gray fault causes a client outage",
+    objective: None,
+    target: Target::AtMost(0.0),
+    unit: "",
+    reading: Reading::Never(|run| run.has_undetected_harm.map(f64::from)),
+}];

@@ -7,6 +7,7 @@
 //! of queries and of plans depend on the machine. A figure counts as met or missed only if its
 //! whole interval does; a figure that no run could measure has no value and no verdict.
 
+mod bound;
 mod changes;
 mod figures;
 mod optimization;
@@ -29,10 +30,12 @@ use thiserror::Error;
 use crate::runner::Runner;
 use crate::statistics::{CONFIDENCE, estimate};
 use crate::verdict::{Target, TargetStatus, judge_mean};
-use figures::{FIGURES, Figure, REPAIRABLE};
+use figures::{FIGURES, Figure, REPAIRABLE, UNDETECTED_HARM};
 use optimization::Optimized;
 use reading::Read;
 use sample::Sample;
+
+pub use bound::LowerBound;
 
 /// The target for an objective of a single run.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -95,6 +98,8 @@ pub struct Row {
     pub seeds_needed: Option<u64>,
     /// Only for the time to mitigate repairable faults, if recovery from some was blocked.
     pub blocked: Option<Blocked>,
+    /// Only for the same row, if injected outages put the target out of reach.
+    pub lower_bound: Option<LowerBound>,
     /// For a maximum or a target of 0: the seeds that miss it, in any of the scenarios.
     pub missed_seeds: Vec<u64>,
 }
@@ -174,7 +179,8 @@ pub fn measure(
 }
 
 /// Runs each of the inputs with the seed that is so many after its own. To judge the optimizer
-/// takes a second run. The result is `None` for a run that was interrupted or not begun.
+/// or an undetected fault takes further runs. The result is `None` for a run that was interrupted
+/// or not begun.
 fn run_samples(
     runner: &Runner,
     runs: &[(&Inputs, usize)],
@@ -195,7 +201,12 @@ fn run_samples(
         let outcome = trial.run_watched(&mut |_| watch()).map_err(failed)?;
         let optimized = judges_optimizer.then(|| Optimized::measure(&trial, &outcome, watch));
         let optimized = optimized.transpose().map_err(failed)?.unwrap_or_default();
-        Ok(Sample { optimized, ..Sample::new(&outcome, inputs.scenario(), seed) })
+        let has_undetected_harm = trial.has_undetected_harm(&outcome, watch).map_err(failed)?;
+        Ok(Sample {
+            optimized,
+            has_undetected_harm,
+            ..Sample::new(&outcome, inputs.scenario(), seed)
+        })
     };
     let mut cells = runner.map_until_error(runs, sample);
     for cell in &mut cells {
@@ -254,6 +265,7 @@ fn own(scenario: &Scenario, runs: &[Sample], several: bool) -> Vec<Row> {
             id: OWN,
             label: Cow::Owned(format!("SLO: {name}")),
             blocked: None,
+            lower_bound: None,
             missed_seeds: Vec::new(),
             criterion: Cow::Owned(name),
             target: target.text(unit),
@@ -284,9 +296,15 @@ fn rows(samples: &[Sample], seeds: usize) -> Vec<Row> {
 /// The figures that are read from runs, each with its position.
 fn all_figures() -> impl Iterator<Item = (u64, &'static Figure)> {
     (0..).zip(
-        [&FIGURES[..], &whole::FIGURES, &optimization::FIGURES, &changes::FIGURES]
-            .into_iter()
-            .flatten(),
+        [
+            &FIGURES[..],
+            &whole::FIGURES,
+            &optimization::FIGURES,
+            &changes::FIGURES,
+            &UNDETECTED_HARM,
+        ]
+        .into_iter()
+        .flatten(),
     )
 }
 
@@ -299,6 +317,9 @@ fn row(figure: &Figure, place: u64, samples: &[Sample], seeds: usize) -> Row {
         criterion: Cow::Borrowed(figure.criterion),
         label: Cow::Borrowed(figure.label),
         blocked: (figure.criterion == REPAIRABLE).then(|| Blocked::new(samples)).flatten(),
+        lower_bound: (figure.criterion == REPAIRABLE)
+            .then(|| LowerBound::new(samples, place))
+            .flatten(),
         missed_seeds: figure.reading.missed_seeds(samples, figure.target),
         target: figure.target.text(figure.unit),
         value,

@@ -29,12 +29,16 @@ pub(super) struct Sample {
     /// The same without the faults of replicas that had no process
     /// ([`Incident::finds_no_process`]).
     pub(super) visible_stops: Vec<f64>,
+    /// See [`Trial::has_undetected_harm`](hms_trial::Trial::has_undetected_harm).
+    pub(super) has_undetected_harm: Option<bool>,
     /// Seconds from detection until the success rate of callers was back to normal
     /// ([`Incident::service_recovery_or_worst`](hms_trial::Incident::service_recovery_or_worst)).
     pub(super) recoveries: Vec<f64>,
     /// The same for the kinds of fault that recovery can help against while they last
     /// ([`Promise::healed`](hms_trial::Promise::healed)).
     pub(super) healed: Vec<f64>,
+    /// Their lower bounds ([`Incident::service_recovery_bound`]).
+    pub(super) healed_bounds: Vec<f64>,
     /// For each of these faults, for how long recovery was blocked ([`Blockers::time_left`]).
     pub(super) blocked_for: Vec<f64>,
     /// The times of `healed` whose faults began without a blocker.
@@ -110,8 +114,12 @@ impl Sample {
                 |incident| incident.promise.detected && !incident.finds_no_process,
                 &noticed,
             ),
+            has_undetected_harm: None,
             recoveries: seconds(|_| true, &recovery),
             healed: seconds(|incident| incident.promise.healed, &recovery),
+            healed_bounds: seconds(|incident| incident.promise.healed, &|incident| {
+                incident.suffered.map(|_| incident.service_recovery_bound())
+            }),
             blocked_for: seconds(|incident| incident.promise.healed, &|incident| {
                 incident.suffered.map(|_| blockers.time_left(incident, length).unwrap_or_default())
             }),

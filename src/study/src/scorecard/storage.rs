@@ -55,6 +55,7 @@ pub(super) fn rows(stack: &Configuration) -> Vec<Row> {
             verdict: Some(verdict),
             seeds_needed: None,
             blocked: None,
+            lower_bound: None,
             missed_seeds: Vec::new(),
         }
     };

@@ -108,6 +108,9 @@ pub struct Incident {
     /// failed request, and the readiness of agents, do not matter (the module `outage` has the
     /// exact rules).
     pub restored: Option<Instant>,
+    /// The same if only those calls failed that an injected outage fails with every stack; the end
+    /// of the run at the latest.
+    pub restored_at_best: Instant,
     /// Whether capacity remained when the fault was detected: some host that worked had memory for
     /// the largest agent that was down.
     pub possible: bool,
@@ -155,6 +158,13 @@ impl Incident {
     /// out of reach then, from when it was back ([`Incident::reachable`]).
     pub fn service_recovery(&self) -> Option<Duration> {
         Some(self.restored?.saturating_since(self.since()?))
+    }
+
+    /// A lower bound on the time to mitigate, given the detection: from there until
+    /// [`Incident::restored_at_best`]. An undetected fault counts from its beginning.
+    pub fn service_recovery_bound(&self) -> Duration {
+        let until = self.restored_at_best.min(self.restored.unwrap_or(Instant::MAX));
+        until.saturating_since(self.since().unwrap_or(self.start))
     }
 
     /// From when on service could be restored: the first detection, where state was within reach or

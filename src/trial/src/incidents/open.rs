@@ -101,6 +101,7 @@ impl<'a> Open<'a> {
             suffered: None,
             suffering: Duration::ZERO,
             restored: None,
+            restored_at_best: fault.start,
             possible: true,
             reachable: None,
             recoveries: Vec::new(),

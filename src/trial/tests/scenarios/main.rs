@@ -27,6 +27,7 @@ mod healing;
 mod incidents;
 mod leaks;
 mod leases;
+mod lower_bound;
 mod mechanisms;
 mod metrics;
 mod outages;
@@ -39,6 +40,7 @@ mod shortcuts;
 mod small;
 mod stack_faults;
 mod switches;
+mod undetected;
 mod waiting_writes;
 
 use std::sync::Arc;

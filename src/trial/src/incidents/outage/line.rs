@@ -101,6 +101,14 @@ pub(super) struct Line<'a> {
 
 /// The lines of a run that have requests, those of clients first.
 pub(super) fn lines<'a>(evidence: &Evidence<'a>, events: &[Event]) -> Vec<Line<'a>> {
+    let line = |(rows, load, service)| Line::new(evidence, events, rows, load, service);
+    logs(evidence).map(line).collect()
+}
+
+/// The rows of each line, with its load and the service that it calls.
+pub(super) fn logs<'a>(
+    evidence: &Evidence<'a>,
+) -> impl Iterator<Item = (&'a [RequestRow], Option<usize>, ServiceId)> + use<'a> {
     let Evidence { scenario, request_log, .. } = *evidence;
     let of_clients = scenario
         .loads
@@ -109,12 +117,11 @@ pub(super) fn lines<'a>(evidence: &Evidence<'a>, events: &[Event]) -> Vec<Line<'
         .map(|(index, load)| (request_log.of_load(index), Some(index), load.service));
     let services = (0..scenario.services.len()).map(ServiceId::from_index);
     let of_services = services.map(|service| (request_log.to_service(service), None, service));
-    let used = of_clients.chain(of_services).filter(|(rows, ..)| !rows.is_empty());
-    used.map(|(rows, load, service)| Line::new(evidence, events, rows, load, service)).collect()
+    of_clients.chain(of_services).filter(|(rows, ..)| !rows.is_empty())
 }
 
 impl<'a> Line<'a> {
-    fn new(
+    pub(super) fn new(
         evidence: &Evidence<'_>,
         events: &[Event],
         rows: &'a [RequestRow],

@@ -3,11 +3,13 @@
 //! [`clients`] finds them in the requests of clients alone, and [`causes`] then attributes each to
 //! faults, changes of configuration or changes of membership. [`callers`] measures the effect of
 //! each fault, on clients and on calling services. Both use the rules of [`line`].
+//! [`unavoidable`] finds the part of that effect that every stack would have.
 
 mod callers;
 mod causes;
 mod clients;
 mod line;
+mod unavoidable;
 
 use hms_machine::{Duration, Instant};
 use hms_scenario::model::Run;
@@ -124,6 +126,7 @@ pub(super) fn find(evidence: &Evidence<'_>, incidents: &mut [Incident]) -> Vec<O
     let lines = line::lines(evidence, &events);
     let found = clients::find(evidence, &lines, &events);
     callers::measure(&lines, &events, &found.attributed, incidents, bucket(evidence.timeline.end));
+    unavoidable::measure(evidence, &events, incidents);
     found.outages
 }
 
