@@ -144,7 +144,7 @@ fn a_lower_bound_is_shown_only_if_an_injected_outage_puts_the_target_out_of_reac
         bench.hms(&[&["scorecard", "outage.toml", "--seeds", "2"], format].concat()).stdout
     };
     let text = scorecard("20s", "replicas = 2", &[]);
-    assert!(text.contains("MISSED, 17.90 s are unavoidable"), "{text}");
+    assert!(text.contains("MISSED, at best 18."), "{text}");
     let report = scorecard("20s", "replicas = 2", &["--json"]);
     let report: serde_json::Value = serde_json::from_str(&report).unwrap();
     let rows = report["rows"].as_array().unwrap();
@@ -153,7 +153,7 @@ fn a_lower_bound_is_shown_only_if_an_injected_outage_puts_the_target_out_of_reac
 
     let text = scorecard("3s", "startup = '8s'", &[]);
     let row = text.lines().find(|line| line.contains("repairable faults (crash")).unwrap();
-    assert!(row.ends_with("MISSED") && !text.contains("lower bound"), "{text}");
+    assert!(row.ends_with("MISSED") && !text.contains("at least"), "{text}");
 }
 
 #[test]

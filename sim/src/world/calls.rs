@@ -9,7 +9,7 @@
 
 use hms_machine::{
     AgentId, CallId, CallOutcome, CallSource, Duration, Input, Instant, Machine, NodeId, Origin,
-    Priority, Purpose, Reason, ServiceId,
+    Priority, Reason, ServiceId,
 };
 use hms_scenario::model::CallPolicy;
 use slotmap::{Key, KeyData};
@@ -21,9 +21,6 @@ use super::reasons::{Blame, ServiceTally, Stage};
 use super::{Flow, Kernel, World};
 use crate::call::{Attempt, AttemptEnding, CallMachine, CallSpec, Decision, Due};
 use crate::kernel::TimerId;
-
-/// Whether an outage hits a call, by trace id and ordinal of the attempt.
-pub const OUTAGE: Purpose = Purpose::named("call/outage");
 
 /// What waits for the end of a call.
 #[derive(Clone, Copy, Debug)]
@@ -183,6 +180,9 @@ impl<M: Machine> World<M> {
         let started = kernel.now();
         if let Caller::Job(_) | Caller::Async { .. } = caller {
             self.recorder.request_log.begin(Flow::Service(service), started);
+        }
+        if poison || self.is_doomed_by_outage(service, trace, policy.retries, deadline) {
+            self.note_doomed(caller, service, started);
         }
         let (source, replica) = match caller {
             Caller::Client { load, .. } => (CallSource::Load(load), None),
@@ -403,14 +403,6 @@ impl<M: Machine> World<M> {
             *trail = Trail { lost: is_cut_off, held: None, blame: Some(blame) };
         }
         true
-    }
-
-    fn is_hit_by_outage(&self, service: ServiceId, trace: u64, ordinal: u32) -> bool {
-        self.outages[service.index()].iter().any(|(fault, severity)| {
-            self.streams
-                .draw(OUTAGE.part(self.schedule.get(*fault).key), trace, u64::from(ordinal))
-                .chance(*severity)
-        })
     }
 
     pub(super) fn set_call_timer(&self, key: CallKey, kernel: &mut Kernel) {

@@ -29,6 +29,7 @@ mod membership;
 mod messages;
 mod offers;
 mod operator;
+mod outages;
 mod probes;
 mod readings;
 mod reasons;
@@ -102,10 +103,11 @@ use state_replicas::Block;
 /// start-up times.
 pub mod draws {
     pub use super::agents::{CRASH_LOOP, STARTUP};
-    pub use super::calls::{OUTAGE, child_trace, downstream_trace};
+    pub use super::calls::{child_trace, downstream_trace};
     pub use super::clients::{MIX, POISON};
     pub use super::hosts::{BOOT, CLOCK};
     pub use super::jobs::{CALLS, ERRORS, WAIT, WORK, WRITES};
+    pub use super::outages::OUTAGE;
     pub use crate::call::{BACKOFF, CACHE};
 }
 

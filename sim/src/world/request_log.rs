@@ -33,6 +33,9 @@ pub struct RequestRow {
     /// or served by a fallback response; or, in a closed load, successful only after a
     /// [stall](super::Stalls).
     pub failed: u64,
+    /// Those that fail whatever the stack does: poison requests, and those of which an injected
+    /// outage fails every attempt that the scenario allows. Only the simulator knows them.
+    pub doomed: u64,
     /// Number of the bucket in which the last of `failed` ended.
     pub until: u64,
 }
@@ -55,6 +58,7 @@ impl RequestRow {
             requests: self.requests + next.requests,
             succeeded: self.succeeded + next.succeeded,
             failed: self.failed + next.failed,
+            doomed: self.doomed + next.doomed,
             until: self.until.max(next.until),
         }
     }
@@ -97,6 +101,13 @@ impl RequestLog {
     /// Notes that a request is made. Instants do not go back.
     pub fn begin(&mut self, flow: Flow, at: Instant) {
         self.line(flow).begin(bucket(at));
+    }
+
+    /// Notes that a request that was just made is [doomed](RequestRow::doomed).
+    pub(super) fn doom(&mut self, flow: Flow, at: Instant) {
+        if let Some(row) = self.line(flow).row(bucket(at)) {
+            row.doomed += 1;
+        }
     }
 
     /// Notes how a request that was made at `started` has ended.

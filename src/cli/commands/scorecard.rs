@@ -219,7 +219,7 @@ fn fail_if_missed<'a>(rows: impl Iterator<Item = &'a Row>) -> Result<(), Failure
 fn missed(row: &Row) -> String {
     match row.missed_seeds.as_slice() {
         [] => match row.lower_bound {
-            Some(bound) => format!("MISSED, {} s are unavoidable", four_digits(bound.p95)),
+            Some(bound) => format!("MISSED, at best {} s", four_digits(bound.p95)),
             None => "MISSED".to_owned(),
         },
         [seed] => format!("MISSED with seed {seed}"),
@@ -275,9 +275,9 @@ fn table(rows: &[Row]) -> String {
         let [p95, low, high] = [bound.p95, bound.low, bound.high].map(four_digits);
         let _ = writeln!(
             text,
-            "\n{slow} of {of} repairable faults take 5 s or more to mitigate. For {unavoidable}, no recovery could be faster\n\
-             than that: a fault of kind `outage` still fails all the attempts that the scenario allows.\n\
-             The lower bound of the p95 is {p95} s (95 % interval {low} to {high})."
+            "\n{slow} of {of} repairable faults with an outage are not mitigated within 5 s of their detection.\n\
+             {unavoidable} of them cannot be: `outage` or `poison` faults go on failing calls despite all allowed retries.\n\
+             With the same detections, the p95 is therefore at least {p95} s (95 % interval {low} to {high})."
         );
     }
     text

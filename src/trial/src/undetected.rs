@@ -3,16 +3,19 @@
 //! Outages are attributed by time, so a harmless fault can be charged with one, and a fault with a
 //! late effect can go without. Runs with the same seed and fewer faults show the cause.
 
-use hms_machine::Instant;
+use hms_machine::{Duration, Instant};
 use hms_sim::faults::{Schedule, ScheduledFault};
 use hms_sim::kernel::RunError;
 
 use crate::{Detail, Incident, Outage, Outcome, Trial};
 
+/// An outage counts as prolonged from this much on.
+const PROLONGED: Duration = Duration::from_secs(1);
+
 impl Trial {
-    /// Whether the undetected gray faults of this trial's `outcome` cause a client outage: one that
-    /// does not occur without them, or one that occurs with them alone. `None` if there is no gray
-    /// fault to detect. It takes up to three further runs, which `watch` stops by returning false.
+    /// Whether the undetected gray faults of this trial's `outcome` cause or prolong a client
+    /// outage, either among the other faults or alone. `None` if there is no gray fault to detect.
+    /// It takes up to three further runs, which `watch` stops by returning false.
     ///
     /// # Errors
     /// As [`Trial::run_watched`].
@@ -35,29 +38,41 @@ impl Trial {
         if !has_new_outage(&outcome.outages, &[], since) {
             return Ok(Some(false));
         }
-        let outages_with = |acts: &dyn Fn(&ScheduledFault) -> bool| {
+        let run_with = |acts: &dyn Fn(&ScheduledFault) -> bool| {
             let mut schedule = Schedule::clone(&outcome.schedule);
             schedule.retain(acts);
             let trial = Trial { schedule: Some(schedule), detail: Detail::Changes, ..self.clone() };
-            trial.run_watched(&mut |_| watch()).map(|outcome| outcome.outages)
+            trial.run_watched(&mut |_| watch())
         };
         let is_undetected = |fault: &ScheduledFault| {
             undetected.binary_search_by_key(&fault.id, |incident| incident.fault).is_ok()
         };
-        let without = outages_with(&|fault| !is_undetected(fault))?;
+        let without = run_with(&|fault| !is_undetected(fault))?.outages;
         if has_new_outage(&outcome.outages, &without, since) {
             return Ok(Some(true));
         }
-        // The outage of another fault may hide theirs. The load alone may cause one too.
-        let alone = outages_with(&is_undetected)?;
-        Ok(Some(!alone.is_empty() && has_new_outage(&alone, &outages_with(&|_| false)?, since)))
+        // The outage of another fault may hide theirs. But another fault may also have left them
+        // nothing to harm, and so nothing to detect.
+        let Outcome { outages, incidents, .. } = run_with(&is_undetected)?;
+        if outages.is_empty() || incidents.iter().all(|incident| incident.detected.is_some()) {
+            return Ok(Some(false));
+        }
+        // The load alone may cause an outage too.
+        Ok(Some(has_new_outage(&outages, &run_with(&|_| false)?.outages, since)))
     }
 }
 
-/// Whether one of `outages` lasts beyond `since` and overlaps none of `others`.
+/// Whether one of `outages` lasts beyond `since`, and `others` cover none of it or leave
+/// [`PROLONGED`] of it uncovered. Both are in order of time and without overlaps.
 fn has_new_outage(outages: &[Outage], others: &[Outage], since: Instant) -> bool {
     let end = |outage: &Outage| outage.start + outage.length;
     outages.iter().filter(|outage| end(outage) > since).any(|outage| {
-        !others.iter().any(|other| other.start <= end(outage) && outage.start <= end(other))
+        let later = &others[others.partition_point(|other| end(other) < outage.start)..];
+        let overlapping = &later[..later.partition_point(|other| other.start <= end(outage))];
+        let uncovered = overlapping.iter().fold(outage.length, |left, other| {
+            let (from, until) = (other.start.max(outage.start), end(other).min(end(outage)));
+            left.saturating_sub(until.saturating_since(from))
+        });
+        overlapping.is_empty() || uncovered >= PROLONGED
     })
 }

@@ -8,7 +8,7 @@ use super::reading::Reading;
 use super::sample::Sample;
 use crate::verdict::Target;
 
-/// What injected outages add to the times to mitigate with every stack.
+/// The times to mitigate that injected outages and poison force, given the detections.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub struct LowerBound {
     /// The p95 of the faults' bounds, in seconds.

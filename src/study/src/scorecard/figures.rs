@@ -248,14 +248,13 @@ pub(super) static FIGURES: [Figure; 23] = [
     },
 ];
 
-/// The figure that needs further runs. It comes last, because the position of a figure selects the
-/// random draws of its interval.
-pub(super) static UNDETECTED_HARM: [Figure; 1] = [Figure {
+/// The figure that needs further runs.
+pub(super) static UNDETECTED_HARM: Figure = Figure {
     id: "HM-S1",
-    criterion: "share of runs in which an undetected gray fault causes a client outage",
-    label: "share of runs in which an undetected gray fault causes a client outage",
+    criterion: "share of runs in which an undetected gray fault causes or prolongs a client outage",
+    label: "share of runs in which an undetected gray fault causes or prolongs a client outage",
     objective: None,
     target: Target::AtMost(0.0),
     unit: "",
     reading: Reading::Never(|run| run.has_undetected_harm.map(f64::from)),
-}];
+};

@@ -98,7 +98,7 @@ pub struct Row {
     pub seeds_needed: Option<u64>,
     /// Only for the time to mitigate repairable faults, if recovery from some was blocked.
     pub blocked: Option<Blocked>,
-    /// Only for the same row, if injected outages put the target out of reach.
+    /// Only for the same row, if injected outages or poison put the target out of reach.
     pub lower_bound: Option<LowerBound>,
     /// For a maximum or a target of 0: the seeds that miss it, in any of the scenarios.
     pub missed_seeds: Vec<u64>,
@@ -293,19 +293,15 @@ fn rows(samples: &[Sample], seeds: usize) -> Vec<Row> {
     all_figures().map(|(place, figure)| row(figure, place, samples, seeds)).collect()
 }
 
-/// The figures that are read from runs, each with its position.
+/// The figures that are read from runs, each with the number that selects its random draws.
 fn all_figures() -> impl Iterator<Item = (u64, &'static Figure)> {
-    (0..).zip(
-        [
-            &FIGURES[..],
-            &whole::FIGURES,
-            &optimization::FIGURES,
-            &changes::FIGURES,
-            &UNDETECTED_HARM,
-        ]
-        .into_iter()
-        .flatten(),
-    )
+    let lists = [&FIGURES[..], &whole::FIGURES, &optimization::FIGURES, &changes::FIGURES];
+    let mut figures: Vec<_> = (0..).zip(lists.into_iter().flatten()).collect();
+    // It has the last number, so that the intervals of the others stay the same.
+    let harm = (figures.len() as u64, &UNDETECTED_HARM);
+    let last_of_kind = figures.iter().rposition(|(_, figure)| figure.id == UNDETECTED_HARM.id);
+    figures.insert(last_of_kind.map_or(0, |last| last + 1), harm);
+    figures.into_iter()
 }
 
 fn row(figure: &Figure, place: u64, samples: &[Sample], seeds: usize) -> Row {

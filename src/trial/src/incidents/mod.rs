@@ -108,8 +108,8 @@ pub struct Incident {
     /// failed request, and the readiness of agents, do not matter (the module `outage` has the
     /// exact rules).
     pub restored: Option<Instant>,
-    /// The same if only those calls failed that an injected outage fails with every stack; the end
-    /// of the run at the latest.
+    /// The same if only [doomed](hms_sim::world::RequestRow::doomed) requests and calls failed; the
+    /// end of the run at the latest.
     pub restored_at_best: Instant,
     /// Whether capacity remained when the fault was detected: some host that worked had memory for
     /// the largest agent that was down.

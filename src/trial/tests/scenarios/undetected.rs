@@ -14,6 +14,10 @@ const ERRORS: &str =
 const PAUSE: &str = "{ kind = 'pause', at = '10s', for = '10s', target.node = 1 }";
 
 fn has_harm(arrivals: &str, faults: &[&str]) -> Option<bool> {
+    has_harm_with("off", arrivals, faults)
+}
+
+fn has_harm_with(stack: &str, arrivals: &str, faults: &[&str]) -> Option<bool> {
     let scenario = format!(
         "version = 1
         run.duration = '40s'
@@ -24,7 +28,7 @@ fn has_harm(arrivals: &str, faults: &[&str]) -> Option<bool> {
         faults.join(", ")
     );
     let scenario = hms_scenario::parse(&scenario, &|_| Err("none".to_owned())).unwrap().scenario;
-    let trial = Trial::new(Arc::new(scenario), committed("off"), Seed(1));
+    let trial = Trial::new(Arc::new(scenario), committed(stack), Seed(1));
     let outcome = trial.run().unwrap();
     assert!(!outcome.outages.is_empty());
     trial.has_undetected_harm(&outcome, &|| true).unwrap()
@@ -59,4 +63,19 @@ fn a_fault_is_found_whose_harm_begins_after_the_next_fault() {
                 target = { service = 'api', replica = 0 } }";
     let step = "{ kind = 'clock_step', by = '1ms', at = '12s', target.node = 2 }";
     assert_eq!(has_harm("50", &[leak, step]), Some(true));
+}
+
+#[test]
+fn a_fault_is_found_that_prolongs_the_outage_of_another() {
+    let errors = ERRORS.replace("'5s'", "'15s'");
+    let burst = "{ kind = 'steps', steps = [{ at = '0s', rate = 50 }, \
+                 { at = '13s', rate = 2000 }, { at = '13.5s', rate = 50 }] }";
+    assert_eq!(has_harm(burst, &[&errors]), Some(true));
+}
+
+#[test]
+fn a_fault_of_a_paused_host_is_not_blamed_for_the_harm_that_it_would_do_if_detectable() {
+    let slow = "{ kind = 'slow_nic', delay = '400ms', at = '12s', for = '5s', target.node = 1 }";
+    let outage = "{ kind = 'outage', at = '30s', for = '2s', target.service = 'api' }";
+    assert_eq!(has_harm_with("default", "100", &[PAUSE, slow, outage]), Some(false));
 }
