@@ -242,8 +242,15 @@ mod tests {
         [10, 20, 350].into_iter().for_each(|at| request_log.begin(CLIENTS, millis(at)));
         request_log.end(CLIENTS, millis(10), millis(360), true);
         request_log.end(CLIENTS, millis(20), millis(5_020), false);
-        let first =
-            RequestRow { bucket: 0, last: 0, requests: 2, succeeded: 1, failed: 1, until: 50 };
+        let first = RequestRow {
+            bucket: 0,
+            last: 0,
+            requests: 2,
+            succeeded: 1,
+            failed: 1,
+            doomed: 0,
+            until: 50,
+        };
         assert_eq!(request_log.of_load(0)[0], first);
         assert_eq!((request_log.of_load(0)[1].bucket, request_log.of_load(0)[1].open()), (3, 1));
         assert_eq!(request_log.to_service(ServiceId(0)), []);
