@@ -27,11 +27,13 @@ fn has_harm_with(stack: &str, arrivals: &str, faults: &[&str]) -> Option<bool> {
         fault = [{}]",
         faults.join(", ")
     );
-    let scenario = hms_scenario::parse(&scenario, &|_| Err("none".to_owned())).unwrap().scenario;
+    let scenario = hms_scenario::parse(&scenario, &|_| Err("none".to_owned()))
+        .expect("the scenario is valid")
+        .scenario;
     let trial = Trial::new(Arc::new(scenario), committed(stack), Seed(1));
-    let outcome = trial.run().unwrap();
+    let outcome = trial.run().expect("the run ends by itself");
     assert!(!outcome.outages.is_empty());
-    trial.has_undetected_harm(&outcome, &|| true).unwrap()
+    trial.has_undetected_harm(&outcome, &|| true).expect("so do the further runs")
 }
 
 #[test]
