@@ -14,16 +14,6 @@ STOPS = ["crash", "agent_crash", "crash_loop", "replica_down", "poison", "hang",
 STOPS += ["partition", "clog", "disk_stall", "disk_full", "disk_errors"]
 
 
-def with_new_outage(incidents: pl.DataFrame) -> pl.DataFrame:
-    """The incidents with an outage, except those that began during the outage of another one."""
-    harmful = incidents.filter(pl.col("client_outage_s") > 0)
-    joined = harmful.join(harmful, on="run_id").filter(
-        pl.col("suffered_ns_right") < pl.col("start_ns"),
-        pl.col("start_ns") < pl.col("restored_ns_right").fill_null(2**62),
-    )
-    return harmful.join(joined, on=["run_id", "fault"], how="anti")
-
-
 def p95_interval(times: list[float]) -> str:
     """The 95 % interval of the 95th percentile, by order statistics."""
     padded = [0.0, *sorted(times), math.inf]
@@ -65,7 +55,6 @@ def main() -> None:
     print("| gray faults | number | p50 | p90 | p95 (95 % CI) | never |\n|---|---|---|---|---|---|")
     print_row("all", incidents)
     print_row("with an outage", incidents.filter(pl.col("client_outage_s") > 0))
-    print_row("with an outage that was not already under way", with_new_outage(incidents))
 
 
 if __name__ == "__main__":
