@@ -14,10 +14,6 @@ const ERRORS: &str =
 const PAUSE: &str = "{ kind = 'pause', at = '10s', for = '10s', target.node = 1 }";
 
 fn has_harm(arrivals: &str, faults: &[&str]) -> Option<bool> {
-    has_harm_with("off", arrivals, faults)
-}
-
-fn has_harm_with(stack: &str, arrivals: &str, faults: &[&str]) -> Option<bool> {
     let scenario = format!(
         "version = 1
         run.duration = '40s'
@@ -27,7 +23,11 @@ fn has_harm_with(stack: &str, arrivals: &str, faults: &[&str]) -> Option<bool> {
         fault = [{}]",
         faults.join(", ")
     );
-    let scenario = hms_scenario::parse(&scenario, &|_| Err("none".to_owned()))
+    has_harm_in(&scenario, "off")
+}
+
+fn has_harm_in(scenario: &str, stack: &str) -> Option<bool> {
+    let scenario = hms_scenario::parse(scenario, &|_| Err("none".to_owned()))
         .expect("the scenario is valid")
         .scenario;
     let trial = Trial::new(Arc::new(scenario), committed(stack), Seed(1));
@@ -75,9 +75,18 @@ fn a_fault_is_found_that_prolongs_the_outage_of_another() {
     assert_eq!(has_harm(burst, &[&errors]), Some(true));
 }
 
+/// On a running host it would cause a brief outage, but be detected.
 #[test]
-fn a_fault_of_a_paused_host_is_not_blamed_for_the_harm_that_it_would_do_if_detectable() {
-    let slow = "{ kind = 'slow_nic', delay = '400ms', at = '12s', for = '5s', target.node = 1 }";
-    let outage = "{ kind = 'outage', at = '30s', for = '2s', target.service = 'api' }";
-    assert_eq!(has_harm_with("default", "100", &[PAUSE, slow, outage]), Some(false));
+fn a_fault_of_a_paused_host_is_not_blamed() {
+    let scenario = "version = 1
+        run.duration = '55s'
+        cluster.nodes = 3
+        service = [{ name = 'api', replicas = 3, wait = '30ms' }]
+        load = [{ service = 'api', arrivals = 250, timeout = '80ms', retries = 0 }]
+        fault = [
+            { kind = 'pause', at = '9s', for = '30s', target.node = 0 },
+            { kind = 'slow_nic', delay = '100ms', at = '20s', for = '10s', target.node = 0 },
+            { kind = 'outage', at = '42s', for = '2s', target.service = 'api' },
+        ]";
+    assert_eq!(has_harm_in(scenario, "default"), Some(false));
 }
