@@ -17,6 +17,7 @@ pub mod format;
 mod ids;
 mod interface;
 mod process;
+pub mod protocol;
 mod random;
 mod reason;
 mod record;

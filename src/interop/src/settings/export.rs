@@ -1,6 +1,7 @@
 //! What an export is asked to write, and what it returns.
 
 use hms_machine::Duration;
+use hms_machine::protocol::Wire;
 
 use super::{Scope, Setting, Value};
 use crate::patch::FileChange;
@@ -28,6 +29,10 @@ pub struct Call {
     pub operation: Option<String>,
     /// The timeout of an attempt as the scenario states it; a setting of `timeout` replaces it.
     pub timeout: Option<Duration>,
+    /// What a proxy can see of it, as far as the scenario says.
+    pub wire: Wire,
+    /// Whether sending it twice executes a write twice, at the callee or further down.
+    pub is_write: bool,
 }
 
 impl Call {

@@ -18,6 +18,7 @@ mod resilience4j;
 mod routing;
 mod targets;
 
+use hms_machine::protocol::{Protocol, Wire};
 use hms_machine::{Bytes, Duration};
 
 pub use self::export::{Call, Export, Request, Service, Unsupported, value_in};
@@ -104,7 +105,18 @@ pub fn recognize(source: &Source) -> bool {
 /// # Errors
 /// If a file is malformed, is a template, or has a value that its system would reject.
 pub fn read(sources: &[Source]) -> Result<SystemSettings, BadInput> {
-    let mut found = SystemSettings::default();
+    read_for(sources, Vec::new())
+}
+
+/// As [`read`], and gives each of these operations the settings of the route that it takes.
+///
+/// # Errors
+/// As [`read`].
+pub fn read_for(
+    sources: &[Source],
+    operations: Vec<KnownOperation>,
+) -> Result<SystemSettings, BadInput> {
+    let mut found = SystemSettings { operations, ..SystemSettings::default() };
     for format in FORMATS {
         let own: Vec<&Source> =
             sources.iter().filter(|source| (format.recognize)(source)).collect();
@@ -323,6 +335,23 @@ pub struct DeclaredService {
     pub calls: Vec<String>,
     /// Whether clients reach it from outside.
     pub is_entry: bool,
+    /// For an entry: the pods of its gateway, 0 if clients pass no proxy. `None`: not known.
+    pub gateways: Option<u32>,
+    /// What it speaks, if a port, an address, an image or a proxy's settings show that.
+    pub protocol: Option<Protocol>,
+    /// Whether its health checks only open a connection.
+    pub checks_only_connect: bool,
+}
+
+/// An operation that traces or a scenario show, by their names.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct KnownOperation {
+    /// Its service.
+    pub service: String,
+    /// Its name, without the number of a kind.
+    pub name: String,
+    /// What a route can match.
+    pub wire: Wire,
 }
 
 /// A HorizontalPodAutoscaler that follows CPU utilization.
@@ -343,6 +372,8 @@ pub struct Autoscaler {
 /// What files of settings say together.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct SystemSettings {
+    /// The operations that were known before the files were read.
+    pub operations: Vec<KnownOperation>,
     /// The systems whose files were read.
     pub systems: Vec<System>,
     /// The services that they name.

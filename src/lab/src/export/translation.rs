@@ -146,6 +146,7 @@ fn calls_of(scenario: &Scenario) -> Vec<(Scope, Call)> {
             to: callee.name.clone(),
             operation: kind.map(|kind| operation_of(kind)),
             timeout: Some(policy.timeout),
+            ..Call::default()
         };
         let (from, to) = (Some(call.from.clone()), Some(call.to.clone()));
         (Scope::Calls { from, to, operation: kind.cloned() }, call)

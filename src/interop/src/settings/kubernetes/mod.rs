@@ -148,6 +148,9 @@ fn read_service<'a>(
     }
     calls.retain(|callee| callee != name && manifests.directory.has_pods(callee));
     Ok(Some(DeclaredService {
+        gateways: None,
+        protocol: None,
+        checks_only_connect: false,
         name: name.to_owned(),
         aliases: app.aliases.iter().cloned().collect(),
         replicas: Some(replicas),

@@ -54,6 +54,8 @@ spec: {{selector: {{run: {name}}}, ports: [{{name: grpc, port: 7070}}]}}
 
 fn calls() -> Vec<Call> {
     let call = |(from, to): (&str, &str)| Call {
+        wire: Default::default(),
+        is_write: false,
         from: from.to_owned(),
         is_load: from == "users",
         to: to.to_owned(),
