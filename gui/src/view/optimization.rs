@@ -206,7 +206,16 @@ impl Optimization {
                 |all| all.attempts_per_request,
                 two_decimals,
             ),
-            figure("Wasted work", "wasted_work", |all| all.wasted_work, percent),
+            if comparison.baseline.duplicate_writes.is_some() {
+                figure(
+                    "Writes executed twice",
+                    "duplicate_writes",
+                    |all| all.duplicate_writes.unwrap_or(0.0),
+                    percent,
+                )
+            } else {
+                figure("Wasted work", "wasted_work", |all| all.wasted_work, percent)
+            },
         ])
     }
 

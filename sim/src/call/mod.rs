@@ -18,7 +18,7 @@
 //! Contract, whatever the node decides:
 //! - A call has at most the stated `retries`, and a stated `backoff` comes before each.
 //! - A call that is not idempotent is never hedged, and is sent again only if every attempt so far
-//!   was refused.
+//!   was refused, unless a proxy carries it ([`CallPolicy::may_repeat`]).
 //! - The node is not asked about an attempt after the deadline, and no attempt outlasts it.
 //! - The first decision of the node counts, and one that comes at the wrong time is ignored.
 //!
@@ -223,6 +223,9 @@ impl<Note: Copy + Default> CallMachine<Note> {
         // Only a node that decides about a retry needs the rest, and most calls never come to that.
         if self.has_failed {
             (site.backoff, site.planned_left) = self.retry_plan(now, streams);
+            let proxy = self.spec.policy.proxy;
+            site.caller_left =
+                if now >= self.spec.deadline { proxy.lacks_deadline } else { proxy.lacks_timeout };
         }
         site
     }
@@ -299,7 +302,7 @@ impl<Note: Copy + Default> CallMachine<Note> {
     /// send, if one is allowed.
     pub fn hedge(&mut self, agent: AgentId, node: NodeId, now: Instant) -> Option<Attempt<Note>> {
         let has_room = self.phase == Phase::Waiting && self.used < PARALLEL_MAX;
-        if !has_room || !self.spec.policy.idempotent || now >= self.spec.deadline {
+        if !has_room || !self.spec.policy.may_repeat() || now >= self.spec.deadline {
             return None;
         }
         self.hedges += 1;
@@ -354,6 +357,11 @@ impl<Note: Copy + Default> CallMachine<Note> {
     /// The attempt with this ordinal, while the caller waits for its response.
     pub fn under_way(&self, ordinal: u32) -> Option<&Attempt<Note>> {
         self.under_way.iter().flatten().find(|attempt| attempt.ordinal == ordinal)
+    }
+
+    /// The replica and the ordinal of each attempt that is under way.
+    pub fn destinations(&self) -> [Option<(AgentId, u32)>; PARALLEL_MAX] {
+        self.under_way.each_ref().map(|place| place.as_ref().map(|one| (one.agent, one.ordinal)))
     }
 
     /// The driver's data of an attempt that is under way.
@@ -413,7 +421,7 @@ impl<Note: Copy + Default> CallMachine<Note> {
     /// Whether another attempt may follow the present one.
     fn may_retry(&self) -> bool {
         let policy = &self.spec.policy;
-        let is_safe = policy.idempotent || !self.may_have_arrived;
+        let is_safe = policy.may_repeat() || !self.may_have_arrived;
         is_safe && policy.retries.is_none_or(|retries| self.attempt < retries)
     }
 

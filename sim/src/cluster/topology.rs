@@ -249,6 +249,7 @@ pub(crate) mod tests {
         let policy =
             CallPolicy { backoff: Some(Backoff::NONE), ..CallPolicy::new(Duration::from_secs(1)) };
         Load {
+            gateways: None,
             mix: vec![hms_scenario::model::MixPart { operation: 0, share: 1.0, policy: None }],
             name: name.to_owned(),
             service: ServiceId(0),

@@ -99,6 +99,7 @@ fn host(name: String, rack: usize) -> Host {
 
 pub(crate) fn service(name: &str, replicas: u32) -> Service {
     Service {
+        server: Default::default(),
         name: name.to_owned(),
         replicas,
         resized_from: None,
@@ -106,6 +107,8 @@ pub(crate) fn service(name: &str, replicas: u32) -> Service {
         workers: 1,
         queue: 10,
         operations: vec![Operation {
+            method: None,
+            path: None,
             name: String::new(),
             work: Distribution::ZERO,
             wait: None,
@@ -132,6 +135,7 @@ pub(crate) fn service(name: &str, replicas: u32) -> Service {
 
 pub(crate) fn load(name: &str, arrivals: Arrivals) -> Load {
     Load {
+        gateways: None,
         name: name.to_owned(),
         service: ServiceId(0),
         mix: vec![MixPart { operation: 0, share: 1.0, policy: None }],

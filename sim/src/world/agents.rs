@@ -70,6 +70,7 @@ pub(crate) struct Agent {
     pub(super) ready_at: Instant,
     /// CPU time of the work that it has done since its autoscaler last measured.
     pub(super) cpu_used: Duration,
+    pub(super) inbound: super::sidecars::Inbound,
 }
 
 /// The identity of an instance.
@@ -103,6 +104,8 @@ pub(crate) struct Instance {
     pub(super) stuck: Vec<JobKey>,
     /// Whether a readiness probe waits on it too.
     pub(super) has_stuck_probe: bool,
+    /// Probes that wait for a worker, and since when.
+    pub(super) checks: VecDeque<(hms_machine::Probe, Instant)>,
     /// Everything accepted and still without a response.
     pub(super) accepted: Vec<JobKey>,
     /// What is on the host's disk.
@@ -174,6 +177,7 @@ impl Instance {
             busy: 0,
             stuck: Vec::new(),
             has_stuck_probe: false,
+            checks: VecDeque::new(),
             accepted: Vec::new(),
             state: StateFile::new(entry, snapshot),
             built: Term::default(),
@@ -386,6 +390,7 @@ impl<M: Machine> World<M> {
                 policy: policy.clone(),
                 trace: trace_of_start(agent, start, tally.questions),
                 content: trace_of_start(agent, start, tally.questions),
+                root: 0,
                 priority: Priority(0),
                 deadline: kernel.now().saturating_add(policy.longest()),
                 poison: false,
@@ -501,6 +506,7 @@ impl<M: Machine> World<M> {
         instance.waiting.clear();
         instance.stuck.clear();
         instance.has_stuck_probe = false;
+        instance.checks.clear();
         instance.busy = 0;
         // A stuck process is gone with its life; what lives in the software or its data comes back
         // with the next one.

@@ -51,6 +51,8 @@ pub(crate) struct NewCall {
     pub(super) trace: u64,
     /// Stands for what is asked: unlike the trace id, it stays when a request further up is retried.
     pub(super) content: u64,
+    /// The trace id of the client's request for which it is made.
+    pub(super) root: u64,
     pub(super) priority: Priority,
     /// When the caller gives up, true time.
     pub(super) deadline: Instant,
@@ -68,6 +70,7 @@ pub(crate) struct CallState {
     node: NodeId,
     pub(super) caller: Caller,
     pub(super) optional: bool,
+    root: u64,
     poison: bool,
     token: Option<Token>,
     pub(super) started: Instant,
@@ -171,6 +174,7 @@ impl<M: Machine> World<M> {
             policy,
             trace,
             content,
+            root,
             priority,
             deadline,
             poison,
@@ -196,6 +200,13 @@ impl<M: Machine> World<M> {
         }
         let mut site = policy.site(source, operation);
         site.replica = replica;
+        let node = match source {
+            CallSource::Load(load) => {
+                site.gateway = self.gateway_of(load as usize, trace);
+                node
+            }
+            CallSource::Service(service) => self.shared_proxy_of(service).unwrap_or(node),
+        };
         let machine = CallMachine::new(CallSpec {
             service,
             site,
@@ -211,6 +222,7 @@ impl<M: Machine> World<M> {
             node,
             caller,
             optional,
+            root,
             poison,
             token,
             started,
@@ -226,6 +238,12 @@ impl<M: Machine> World<M> {
             }
         }
         self.ask_for_route(key, kernel);
+    }
+
+    /// The node of the proxy for all callers, if a service's calls go through one.
+    fn shared_proxy_of(&self, service: ServiceId) -> Option<NodeId> {
+        let shares = self.scenario.services[service.index()].server.deployment.shares_proxy;
+        (shares && !self.scenario.loads.is_empty()).then(|| NodeId::from_index(self.hosts()))
     }
 
     /// The service and the replica whose process makes a call.
@@ -374,6 +392,8 @@ impl<M: Machine> World<M> {
             // A callee may as well stop when this attempt is given up: nobody waits for its
             // response any more.
             left: attempt.due.saturating_since(attempt.sent),
+            root: call.root,
+            is_write: !call.machine.spec().policy.idempotent,
             poison: call.poison,
             token: call.token,
             ping: matches!(call.caller, Caller::Startup { .. }),
@@ -454,7 +474,13 @@ impl<M: Machine> World<M> {
         let local_deadline =
             self.nodes[call.node.index()].clock.monotonic_at(call.machine.spec().deadline, now);
         let ending = AttemptEnding { call: call_id(key), ordinal, outcome, origin };
+        let destinations = call.machine.destinations();
         let Some((attempt, end)) = call.machine.end(ending, now, local_deadline) else { return };
+        for (agent, other) in destinations.into_iter().flatten() {
+            if end.last || other == ordinal {
+                self.leave_sidecar(agent, (key, other), kernel);
+            }
+        }
         self.set_call_timer(key, kernel);
         self.count_attempt(key, &attempt, outcome, kernel);
         self.feed_call_input(key, || Input::CallEnded(end), kernel);

@@ -17,6 +17,9 @@ pub const POISON: Purpose = Purpose::named("load/poison");
 /// The operation of a request, by load and ordinal.
 pub const MIX: Purpose = Purpose::named("load/mix");
 
+/// The pod of the gateway that a request reaches, by trace id.
+const GATEWAY: Purpose = Purpose::named("load/gateway");
+
 /// A client without think time that is refused at once asks again after this time. Otherwise
 /// simulated time would stand still. (A connection that is refused on the same machine takes tens
 /// of microseconds.)
@@ -136,12 +139,20 @@ impl<M: Machine> World<M> {
             policy,
             trace,
             content: trace,
+            root: trace,
             priority: model.priority,
             deadline: now.saturating_add(model.deadline_of(operation)),
             poison,
             token: None,
         };
         self.start_call(new_call, kernel);
+    }
+
+    pub(super) fn gateway_of(&self, load: usize, trace: u64) -> u32 {
+        match self.scenario.loads[load].gateways {
+            Some(pods @ 2..) => self.streams.draw(GATEWAY, trace, 0).below(u64::from(pods)) as u32,
+            Some(_) | None => 0,
+        }
     }
 
     fn is_poison(&self, load: usize, ordinal: u64) -> bool {

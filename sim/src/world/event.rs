@@ -70,7 +70,7 @@ pub enum Event {
     },
     /// An attempt has timed out, or the backoff before a retry is over.
     Call(CallKey),
-    /// The wait of a request is over.
+    /// The wait of a request is over, or its calls have ended while its host was paused.
     Waited(JobKey),
     /// A request that a fault has delayed reaches its replica.
     DelayOver(DelayKey),
@@ -216,6 +216,10 @@ pub(crate) struct Request {
     pub(crate) trace: u64,
     /// Stands for what is asked: unlike the trace id, it stays when a request further up is retried.
     pub(crate) content: u64,
+    /// The trace id of the client's request for which it is made.
+    pub(crate) root: u64,
+    /// It must not be executed twice.
+    pub(crate) is_write: bool,
     pub(crate) priority: Priority,
     /// Until its caller gives up, when it was sent.
     pub(crate) left: Duration,

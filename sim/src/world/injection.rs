@@ -18,10 +18,17 @@ const INJECTION: Purpose = Purpose::named("call/injection");
 pub(crate) struct Delayed {
     /// The node of its replica.
     pub(super) node: NodeId,
-    from: NodeId,
-    request: Request,
-    /// Whether it gets an error after its delay.
-    fails: bool,
+    pub(super) from: NodeId,
+    pub(super) request: Request,
+    pub(super) then: Then,
+}
+
+/// What a request meets after its delay.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Then {
+    Error,
+    Sidecar,
+    Replica,
 }
 
 impl<M: Machine> World<M> {
@@ -34,7 +41,7 @@ impl<M: Machine> World<M> {
         kernel: &mut Kernel,
     ) {
         if self.agents[request.agent.index()].faults.injections.is_empty() {
-            self.admit(node, from, request, kernel);
+            self.enter_sidecar(Delayed { node, from, request, then: Then::Sidecar }, kernel);
         } else {
             self.inject(node, from, request, kernel);
         }
@@ -43,10 +50,15 @@ impl<M: Machine> World<M> {
     #[cold]
     fn inject(&mut self, node: NodeId, from: NodeId, request: Request, kernel: &mut Kernel) {
         let (delay, fails) = self.injected(&request);
-        let delayed = Delayed { node, from, request, fails };
+        let then = if fails { Then::Error } else { Then::Sidecar };
+        let delayed = Delayed { node, from, request, then };
         if delay.is_zero() {
             return self.pass_on(delayed, kernel);
         }
+        self.hold_back(delayed, delay, kernel);
+    }
+
+    pub(super) fn hold_back(&mut self, delayed: Delayed, delay: Duration, kernel: &mut Kernel) {
         let key = self.delayed.insert(delayed);
         kernel.schedule_at(kernel.now().saturating_add(delay), Event::DelayOver(key));
     }
@@ -61,11 +73,13 @@ impl<M: Machine> World<M> {
     }
 
     fn pass_on(&mut self, delayed: Delayed, kernel: &mut Kernel) {
-        let Delayed { node, from, request, fails } = delayed;
-        if fails {
-            self.reply(node, from, self.reply_to(&request, CallOutcome::Error), kernel);
-        } else {
-            self.admit(node, from, request, kernel);
+        let Delayed { node, from, request, then } = delayed;
+        match then {
+            Then::Error => {
+                self.reply(node, from, self.reply_to(&request, CallOutcome::Error), kernel)
+            }
+            Then::Sidecar => self.enter_sidecar(delayed, kernel),
+            Then::Replica => self.admit(node, from, request, kernel),
         }
     }
 

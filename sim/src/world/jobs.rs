@@ -5,7 +5,7 @@ use hms_machine::{
     Bytes, CallOutcome, Component, Duration, Exit, Instant, Machine, NodeId, Priority, Purpose,
     Reason,
 };
-use hms_scenario::model::{Call, CallMode, Sync};
+use hms_scenario::model::{Abandoned, Call, CallMode, Sync};
 
 use super::agents::Instance;
 use super::calls::{Caller, Ending, NewCall, child_trace, downstream_trace};
@@ -38,7 +38,14 @@ pub(crate) struct Job {
     pub(super) attempt: u32,
     pub(super) trace: u64,
     /// Stands for what is asked: unlike the trace id, it stays when a request further up is retried.
-    content: u64,
+    pub(super) content: u64,
+    /// The trace id of the client's request for which it is made.
+    pub(super) root: u64,
+    is_write: bool,
+    /// What becomes of it after `deadline`.
+    pub(super) abandoned: Abandoned,
+    /// Its work has failed, which its caller learns only after its calls.
+    fails_late: bool,
     /// Index into the operations of its service.
     operation: usize,
     poison: bool,
@@ -117,6 +124,10 @@ impl Job {
             attempt: request.attempt,
             trace: request.trace,
             content: request.content,
+            root: request.root,
+            is_write: request.is_write,
+            abandoned: Abandoned::Deadline,
+            fails_late: false,
             operation: request.operation as usize,
             poison: request.poison,
             caller_token: request.token,
@@ -164,7 +175,7 @@ impl Job {
             ),
             CallMode::Required | CallMode::Optional => {
                 self.outstanding += 1;
-                (Caller::Job(key), call.policy.deadline_from(now, self.deadline))
+                (Caller::Job(key), call.policy.deadline_within(now, self.deadline, self.abandoned))
             }
         };
         let trace = downstream_trace(self.trace, self.attempt, self.children);
@@ -179,11 +190,17 @@ impl Job {
             policy: call.policy.clone(),
             trace,
             content,
+            root: self.root,
             priority: self.priority,
             deadline,
             poison: false,
             token: self.token,
         }
+    }
+
+    #[inline]
+    pub(super) fn is_cancelled(&self, now: Instant) -> bool {
+        self.abandoned == Abandoned::Cancel && self.deadline <= now
     }
 
     #[inline]
@@ -256,7 +273,10 @@ impl<M: Machine> World<M> {
     pub(super) fn job_computed(&mut self, key: JobKey, kernel: &mut Kernel) {
         let Some(job) = self.jobs.get_mut(key) else { return };
         let id = job.instance;
-        let resumes = job.throttled_until.max(kernel.now()).saturating_add(job.wait);
+        let mut resumes = job.throttled_until.max(kernel.now()).saturating_add(job.wait);
+        if job.is_cancelled(resumes) {
+            resumes = job.deadline;
+        }
         if !job.cpu.is_zero() {
             let agent = &mut self.agents[self.instances[id.index()].place.agent.index()];
             agent.cpu_used = agent.cpu_used.saturating_add(job.cpu);
@@ -279,6 +299,9 @@ impl<M: Machine> World<M> {
     pub(super) fn job_worked(&mut self, key: JobKey, kernel: &mut Kernel) {
         let Some(job) = self.jobs.get(key) else { return };
         let id = job.instance;
+        if job.worked.is_some() {
+            return self.call_dependencies(key, kernel);
+        }
         let poison = job.poison;
         if poison {
             self.recorder.harm.kill(kernel.now(), self.place(id).agent, self.jobs[key].trace);
@@ -290,7 +313,22 @@ impl<M: Machine> World<M> {
             return;
         }
         self.jobs[key].worked = Some(kernel.now());
-        if self.work_fails(key) || self.is_fenced_off(key) {
+        if self.jobs[key].is_cancelled(kernel.now()) {
+            return self.finish(key, CallOutcome::TimedOut, kernel);
+        }
+        if self.jobs[key].is_write {
+            self.note_write(key, kernel.now());
+        }
+        if self.work_fails(key) {
+            // The unfavourable case for a retry: the writes further down have been executed.
+            let service = self.place(id).service;
+            let job = &mut self.jobs[key];
+            job.fails_late = matches!(job.origin, Origin::Call { .. })
+                && self.writes.operations.contains(&(service, job.operation));
+            if !job.fails_late {
+                return self.finish(key, CallOutcome::Error, kernel);
+            }
+        } else if self.is_fenced_off(key) {
             return self.finish(key, CallOutcome::Error, kernel);
         }
         match self.jobs[key].origin {
@@ -380,14 +418,16 @@ impl<M: Machine> World<M> {
         if ending == Ending::Degraded {
             job.degraded = true;
         }
-        if job.outstanding == 0 && !job.is_calling {
+        let is_due = job.outstanding == 0 && !job.is_calling;
+        // A shared proxy goes on while the host of its caller is paused.
+        if is_due && !(self.paused > 0 && self.postpone(Event::Waited(key))) {
             self.call_dependencies(key, kernel);
         }
     }
 
     fn calls_done(&mut self, key: JobKey, kernel: &mut Kernel) {
         let job = &self.jobs[key];
-        if job.failed {
+        if job.failed || job.fails_late {
             return self.finish(key, CallOutcome::Error, kernel);
         }
         let id = job.instance;
@@ -480,7 +520,7 @@ impl<M: Machine> World<M> {
         let job = &mut self.jobs[key];
         job.released = Some(kernel.now());
         let (id, mut dropped) = (job.instance, Vec::new());
-        if let Some(next) = self.pass_on_worker(id, kernel.now(), &mut dropped) {
+        if let Some(next) = self.pass_on_worker(id, &mut dropped, kernel) {
             self.work(next, kernel);
         }
         if !dropped.is_empty() {
@@ -493,13 +533,14 @@ impl<M: Machine> World<M> {
     fn pass_on_worker(
         &mut self,
         id: InstanceId,
-        now: Instant,
         dropped: &mut Vec<EndedRequest>,
+        kernel: &mut Kernel,
     ) -> Option<JobKey> {
-        let next = self.next_waiting(id, now, dropped);
+        let next = self.next_waiting(id, kernel.now(), dropped);
         if next.is_none() {
             self.instances[id.index()].busy -= 1;
         }
+        self.answer_checks(id, next, kernel);
         next
     }
 
@@ -532,7 +573,7 @@ impl<M: Machine> World<M> {
         let slot = agent.slot;
         let mut dropped = Vec::new();
         let next = match job.released {
-            None => self.pass_on_worker(job.instance, kernel.now(), &mut dropped),
+            None => self.pass_on_worker(job.instance, &mut dropped, kernel),
             Some(_) => None,
         };
         if first {
@@ -567,6 +608,7 @@ impl<M: Machine> World<M> {
             self.job_worked(job, kernel);
         }
         self.answer_stuck_probe(id, kernel);
+        self.answer_checks(id, None, kernel);
         self.stop_if_idle(id, kernel);
     }
 }

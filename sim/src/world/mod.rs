@@ -41,6 +41,7 @@ mod requests;
 mod retransmission;
 mod sampling;
 mod scaling;
+mod sidecars;
 mod slowness;
 mod stack_faults;
 mod stalls;
@@ -48,6 +49,7 @@ mod startup;
 mod state;
 mod state_replicas;
 mod traffic;
+mod writes;
 
 #[cfg(test)]
 mod tests;
@@ -150,6 +152,7 @@ pub struct World<M: Machine> {
     scalers: Vec<Scaler>,
     startup: Startup,
     fences: fencing::Fences,
+    writes: writes::Writes,
     planner: Option<Planner<M::Configuration>>,
     /// Number of hosts that are paused.
     paused: usize,
@@ -198,6 +201,7 @@ impl<M: Machine> World<M> {
             calls: SlotMap::with_key(),
             jobs: SlotMap::with_key(),
             fences: fencing::Fences::default(),
+            writes: writes::Writes::new(&scenario),
             delayed: SlotMap::with_key(),
             blocks: SlotMap::with_key(),
             lost: SlotMap::with_key(),
@@ -227,6 +231,7 @@ impl<M: Machine> World<M> {
     }
 
     fn set_up(&mut self, kernel: &mut Kernel) {
+        self.recorder.duplicate_writes = self.scenario.has_writes().then_some(0);
         self.nodes.reserve_exact(self.directory.nodes.len());
         for index in 0..self.directory.nodes.len() {
             let node = NodeId::from_index(index);

@@ -1,6 +1,8 @@
 //! Probes of a node to its own agents.
 //!
-//! Liveness and readiness are answered by the process at no cost; a stuck one responds to neither.
+//! Liveness and readiness cost no work. They wait behind the requests that came before them, unless
+//! the service has a thread for them or they only connect ([`Health`]). A stuck process responds to
+//! neither, but its host still accepts connections.
 //! Readiness is asked over a connection, which waits and is answered when the process runs again.
 //! A probe of work is a synthetic request that has the work and wait of the service's first
 //! operation. It goes through the agent's own queue, workers and processor, fails and hangs like
@@ -11,12 +13,16 @@
 use hms_machine::{
     AgentEvent, AgentId, CallOutcome, Duration, Instant, Machine, NodeId, Priority, Probe,
 };
+use hms_scenario::model::Health;
 
 use super::agents::Process;
 use super::calls::child_trace;
-use super::event::{CallKey, InstanceId, Request};
+use super::event::{CallKey, InstanceId, JobKey, Request};
 use super::jobs::{Job, Origin};
 use super::{Kernel, World};
+
+/// Probes that wait at one replica, at most. The senders of older ones have long given up.
+const WAITING_MAX: usize = 1_024;
 
 impl<M: Machine> World<M> {
     #[inline(never)]
@@ -32,13 +38,52 @@ impl<M: Machine> World<M> {
         if agent.process == Process::Down {
             return;
         }
-        let (stuck, ready) = (agent.hangs(), agent.ready());
+        let health = self.scenario.services[agent.place.service.index()].server.when_checked();
+        let stuck = agent.hangs() && health != Health::Connect;
+        let ready = agent.ready();
         match probe {
+            Probe::Liveness | Probe::Readiness if ready && health == Health::Workers => {
+                self.queue_check(id, probe, kernel)
+            }
             Probe::Liveness if stuck => {}
             Probe::Readiness if stuck => self.instances[id.index()].has_stuck_probe = true,
             Probe::Liveness => self.probed(id, probe, true, Duration::ZERO, kernel),
             Probe::Readiness => self.probed(id, probe, ready, Duration::ZERO, kernel),
             Probe::Work => self.probe_work(id, kernel),
+        }
+    }
+
+    fn queue_check(&mut self, id: InstanceId, probe: Probe, kernel: &mut Kernel) {
+        if self.is_full(id) {
+            return self.probed(id, probe, false, Duration::ZERO, kernel);
+        }
+        let checks = &mut self.instances[id.index()].checks;
+        if checks.len() == WAITING_MAX {
+            checks.pop_front();
+        }
+        checks.push_back((probe, kernel.now()));
+        self.answer_checks(id, None, kernel);
+    }
+
+    /// Responds to the probes whose turn has come: all if a worker is idle, and otherwise those that
+    /// came before `next`, which a worker is about to take up.
+    #[inline]
+    pub(super) fn answer_checks(
+        &mut self,
+        id: InstanceId,
+        next: Option<JobKey>,
+        kernel: &mut Kernel,
+    ) {
+        while let Some(&(probe, arrived)) = self.instances[id.index()].checks.front() {
+            let agent = &mut self.instances[id.index()];
+            let has_turn = agent.busy < self.scenario.services[agent.place.service.index()].workers
+                || next.is_some_and(|next| arrived <= self.jobs[next].arrived);
+            if !has_turn || agent.hangs() {
+                return;
+            }
+            agent.checks.pop_front();
+            let ok = probe == Probe::Liveness || agent.ready();
+            self.probed(id, probe, ok, kernel.now() - arrived, kernel);
         }
     }
 
@@ -70,6 +115,8 @@ impl<M: Machine> World<M> {
             operation: 0,
             trace,
             content: trace,
+            root: trace,
+            is_write: false,
             priority: Priority(0),
             left: Instant::MAX - now,
             poison: false,

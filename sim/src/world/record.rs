@@ -293,6 +293,9 @@ pub struct Recorder {
     pub(crate) shed: u64,
     /// Calls of a former primary that a service has carried out after one of a later primary.
     pub stale_writes: u64,
+    /// Requests of clients for which a write was executed again after the warm-up; `None` if there
+    /// are no writes, or the driver does not count them.
+    pub duplicate_writes: Option<u64>,
     /// Latencies since the last row of the series.
     pub(crate) window: Histogram<u64>,
     pub(crate) last: Totals,
@@ -377,6 +380,7 @@ impl Recorder {
             total: Requests::default(),
             shed: 0,
             stale_writes: 0,
+            duplicate_writes: None,
             window: latency_histogram(2),
             last: Totals::default(),
             detail,

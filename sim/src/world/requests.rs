@@ -9,6 +9,7 @@
 use hms_machine::{
     AgentId, Bytes, CallOutcome, Duration, Input, Instant, Machine, NodeId, Reason, RequestId,
 };
+use hms_scenario::model::Abandoned;
 use slotmap::{Key, KeyData};
 
 use super::event::{CallKey, InstanceId, JobKey, Payload, Reply, Request};
@@ -105,6 +106,13 @@ impl<M: Machine> World<M> {
         let mut job =
             Job::new(id, Origin::Call { call: request.call, caller: from }, &request, now);
         job.token = token;
+        job.abandoned =
+            self.scenario.services[self.place(id).service.index()].server.when_abandoned();
+        if job.abandoned == Abandoned::Cancel {
+            // A cancellation comes when the caller gives up, however long the request was on its way.
+            job.deadline = self.awaited_until(request.call, request.attempt).unwrap_or(now);
+            self.drop_cancelled(id, kernel);
+        }
         let key = self.jobs.insert(job);
         let ask = hms_machine::Request {
             id: RequestId(key.data().as_ffi()),
@@ -194,7 +202,6 @@ impl<M: Machine> World<M> {
         now: Instant,
         dropped: &mut Vec<EndedRequest>,
     ) -> Option<JobKey> {
-        let place = self.place(id);
         let agent = &self.instances[id.index()];
         let (newest, done) =
             (&self.jobs[*agent.waiting.back()?], now.saturating_add(agent.time_needed));
@@ -202,19 +209,37 @@ impl<M: Machine> World<M> {
         loop {
             let key = self.instances[id.index()].waiting.pop_front()?;
             let job = &self.jobs[key];
-            if job.admission != Admission::InTime || job.deadline > too_late {
+            let is_late = job.admission == Admission::InTime && job.deadline <= too_late;
+            if !is_late && !job.is_cancelled(now) {
                 return Some(key);
             }
-            let job = self.jobs.remove(key).expect("just seen");
-            let agent = &mut self.instances[id.index()];
-            agent.accepted.retain(|known| *known != key);
-            agent.tally.failed += 1;
-            let slot = agent.slot;
-            self.host(place.node).memory.request_ends(slot);
-            self.recorder.shed += 1;
-            self.recorder.reasons.passed(place.service, job.passage(), now);
-            dropped.extend(EndedRequest::new(key, &job, place.agent, CallOutcome::TimedOut, now));
+            self.recorder.shed += u64::from(is_late);
+            dropped.extend(self.drop_waiting(key, now));
         }
+    }
+
+    /// Frees the places of cancelled requests at the front of the queue.
+    fn drop_cancelled(&mut self, id: InstanceId, kernel: &mut Kernel) {
+        let now = kernel.now();
+        while let Some(key) =
+            self.instances[id.index()].waiting.pop_front_if(|key| self.jobs[*key].is_cancelled(now))
+        {
+            let ended = self.drop_waiting(key, now);
+            self.report_ended_requests(self.node_of(id), ended, kernel);
+        }
+    }
+
+    /// Ends a request that has left the queue, without a response.
+    fn drop_waiting(&mut self, key: JobKey, now: Instant) -> Option<EndedRequest> {
+        let job = self.jobs.remove(key).expect("a request in a queue exists");
+        let place = self.place(job.instance);
+        let agent = &mut self.instances[job.instance.index()];
+        agent.accepted.retain(|known| *known != key);
+        agent.tally.failed += 1;
+        let slot = agent.slot;
+        self.host(place.node).memory.request_ends(slot);
+        self.recorder.reasons.passed(place.service, job.passage(), now);
+        EndedRequest::new(key, &job, place.agent, CallOutcome::TimedOut, now)
     }
 
     /// The node decides whether a request that it was just asked about is admitted; its first
@@ -251,7 +276,7 @@ impl<M: Machine> World<M> {
     }
 
     #[cold]
-    fn reject_request(
+    pub(super) fn reject_request(
         &mut self,
         node: NodeId,
         from: NodeId,
@@ -260,7 +285,11 @@ impl<M: Machine> World<M> {
         kernel: &mut Kernel,
     ) {
         let blame = Some(Blame::new(self.service_of(request.agent), reason));
-        let origin = hms_machine::Origin::of_refusal(reason);
+        // A sidecar accepts the connection in place of its replica, and responds with 503.
+        let origin = match self.sidecar_of(request.agent) {
+            Some(_) => hms_machine::Origin::Overload,
+            None => hms_machine::Origin::of_refusal(reason),
+        };
         let reply = Reply { blame, origin, ..self.reply_to(request, CallOutcome::Refused) };
         self.reply(node, from, reply, kernel);
     }

@@ -30,7 +30,7 @@ Your settings become the baseline NAME.stack.toml, which the scenario names. Val
   check: as of `hms check --against` (null without traces)";
 
 /// Without `--details`, a heading has at most this many notes, of this many characters each.
-const NOTES_SHOWN: usize = 10;
+const NOTES_SHOWN: usize = 16;
 const NOTE_LENGTH: usize = 220;
 
 /// Builds a scenario from your traces, manifests and proxy settings.

@@ -120,11 +120,12 @@ fn objective_cells(
 fn nonzero_cells(scenario: &Scenario, outcome: &Outcome) -> Vec<Cell> {
     let is_nonzero =
         |(name, _): &(&str, &str)| outcome.objective(name).is_some_and(|value| value != 0.0);
-    objective_cells(
-        &UNLESS_ZERO.into_iter().filter(is_nonzero).collect::<Vec<_>>(),
-        scenario,
-        outcome,
-    )
+    let mut shown: Vec<_> = UNLESS_ZERO.into_iter().filter(is_nonzero).collect();
+    // Where there are writes, a zero is worth knowing.
+    if outcome.objective("duplicate_writes").is_some() {
+        shown.push(("duplicate_writes", "writes executed twice"));
+    }
+    objective_cells(&shown, scenario, outcome)
 }
 
 fn write_cells(text: &mut String, cells: &[Cell]) {

@@ -376,6 +376,7 @@ fn inputs_digest(scenario: &str, files: &[SideFile], stack: &str) -> blake3::Has
     let mut scenario =
         hms_scenario::file::Scenario { description: String::new(), stack: None, ..scenario };
     let stated = fill_in_retries(&mut scenario);
+    let overruled = fill_in_idempotence(&mut scenario);
     let mut hasher = blake3::Hasher::new();
     let mut add = |part: &[u8]| {
         hasher.update(&(part.len() as u64).to_le_bytes());
@@ -391,7 +392,23 @@ fn inputs_digest(scenario: &str, files: &[SideFile], stack: &str) -> blake3::Has
     if stated.contains(&1) {
         add(&stated);
     }
+    // The stacks of releases in which a method made no write lack this parameter.
+    if overruled.contains(&1) && stack.contains("\nnon_idempotent = ") {
+        add(&overruled);
+    }
     hasher.finalize()
+}
+
+/// Writes `idempotent` of operations out where it is not stated, as earlier releases did. Returns
+/// for each whether it is stated against the operation's method.
+fn fill_in_idempotence(scenario: &mut hms_scenario::file::Scenario) -> Vec<u8> {
+    let mut overruled = Vec::new();
+    for operation in scenario.service.iter_mut().flat_map(|service| &mut service.operation) {
+        overruled
+            .push(u8::from(operation.idempotent == Some(true) && operation.is_write_by_method()));
+        operation.idempotent.get_or_insert(true);
+    }
+    overruled
 }
 
 /// Writes `retries` and `backoff` out where they are not stated, as earlier releases did, so that

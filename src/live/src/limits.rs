@@ -1,8 +1,11 @@
 //! Whether a scenario can run live on this machine, and what would fit if not. Nothing is started
 //! before that is known.
 
+use hms_machine::protocol::Protocol;
 use hms_machine::{Bytes, Duration, Instant, ServiceId};
-use hms_scenario::model::{Arrivals, CallMode, FaultKind, Load, Scenario, Service};
+use hms_scenario::model::{
+    Abandoned, Arrivals, CallMode, FaultKind, Health, Load, Scenario, Service,
+};
 use hms_trial::kind_name;
 
 use crate::error::LiveError;
@@ -214,6 +217,9 @@ fn unsupported(scenario: &Scenario) -> Vec<String> {
     {
         reasons.push(format!("load[{index}].connect_timeout: this is only simulated; take it out"));
     }
+    for (index, _) in loads.iter().enumerate().filter(|(_, load)| load.gateways > Some(1)) {
+        reasons.push(format!("load[{index}].gateways: several are only simulated; take it out"));
+    }
     for (index, service) in services.iter().enumerate() {
         for key in simulated_keys(service) {
             reasons.push(format!("service[{index}].{key}: this is only simulated; take it out"));
@@ -253,6 +259,13 @@ fn simulated_keys(service: &Service) -> Vec<&'static str> {
         ("call.optional", has_mode(CallMode::Optional)),
         ("call.async", has_mode(CallMode::Async)),
         ("call.connect_timeout", service.calls().any(|call| call.policy.connect_timeout.is_some())),
+        ("abandoned", service.server.abandoned == Some(Abandoned::Cancel)),
+        // It would cancel abandoned requests.
+        (
+            "protocol",
+            service.server.protocol == Some(Protocol::Grpc) && service.server.abandoned.is_none(),
+        ),
+        ("health", service.server.health.is_some_and(|health| health != Health::Thread)),
         ("bursts", service.bursts.is_some()),
         ("cpu_limit", service.cpu_limit.is_some()),
         ("external", service.external),

@@ -63,6 +63,11 @@ pub struct CallSite {
     /// the timeouts and backoffs of its stated attempts. The call may take longer, but a stack
     /// should not wait longer by choice.
     pub planned_left: Duration,
+    /// Which pod of its load's gateway a client has reached, from 0.
+    pub gateway: u32,
+    /// After an attempt that has timed out: whether the caller gave up by a timer that the stack,
+    /// being a proxy, does not have.
+    pub caller_left: bool,
 }
 
 impl CallSite {
@@ -78,6 +83,8 @@ impl CallSite {
             may_retry: true,
             backoff: None,
             planned_left: Duration::MAX,
+            gateway: 0,
+            caller_left: false,
         }
     }
 }

@@ -138,17 +138,21 @@ impl Wire {
 
     /// [`Wire::obstacle`] under several systems: there is one only if none of those that have the
     /// parameter can apply it.
-    pub fn obstacle_under(&self, systems: &[&str], key: &str) -> Option<Obstacle> {
+    pub fn obstacle_under(&self, systems: &[impl AsRef<str>], key: &str) -> Option<Obstacle> {
         if self.is_direct {
             return Some(Obstacle::NoProxy);
         }
         let is_of_proxies = key.starts_with("connections.") || key.starts_with("outlier.");
-        let has_key = |system: &&&str| match **system {
+        let has_key = |system: &&str| match *system {
             "kubernetes" => false,
             "grpc" | "resilience4j" => !is_of_proxies,
             _ => true,
         };
-        let obstacles = systems.iter().filter(has_key).map(|system| self.obstacle(system, key));
+        let obstacles = systems
+            .iter()
+            .map(AsRef::as_ref)
+            .filter(has_key)
+            .map(|system| self.obstacle(system, key));
         obstacles.reduce(|first, next| next.and(first)).flatten()
     }
 

@@ -32,3 +32,5 @@ pub(crate) const HOST_CHANGES_MAX: usize = 10_000;
 /// Most bytes of a request, a response or an entry of a journal, 64 GiB. All bytes of a run are
 /// added up in 64 bits.
 pub(crate) const MESSAGE_BYTES_MAX: u64 = 1 << 36;
+/// Pods of the gateway of a load.
+pub(crate) const GATEWAYS_MAX: u32 = 1_000;

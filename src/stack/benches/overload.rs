@@ -194,6 +194,6 @@ fn pick<const CHOICE: usize>(bencher: Bencher, replicas: u32) {
     let mut calls = Calls::new();
     bencher.bench_local(|| {
         let (_, mut draw) = calls.next();
-        configuration.pick(black_box(&candidates), Turn { previous: None, last: None }, &mut draw)
+        configuration.pick(black_box(&candidates), Turn::default(), &mut draw)
     });
 }

@@ -44,8 +44,8 @@ macro_rules! components {
             $($(#[doc = $doc])* pub $field: $type,)*
             /// Settings for single calls and services, which replace those above.
             pub overrides: Overrides,
-            /// The real systems whose settings these stand for, such as `istio`. They have no
-            /// effect on a run.
+            /// The real systems whose settings these stand for, such as `istio`. A run follows
+            /// those of their rules that no parameter states.
             pub systems: Arc<[String]>,
         }
 

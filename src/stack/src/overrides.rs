@@ -317,6 +317,11 @@ impl Overrides {
         Overrides { tables: Arc::clone(&self.tables), resolved: Some(Arc::new(resolved)) }
     }
 
+    /// Whether nodes have a table to read. A real system needs one without any override too.
+    pub(crate) fn is_resolved(&self) -> bool {
+        self.resolved.is_some()
+    }
+
     /// A number for the settings of a call. Calls with equal settings have the same one.
     pub(crate) fn number_of_call(
         &self,

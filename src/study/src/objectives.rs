@@ -35,6 +35,8 @@ pub fn missing(definition: &Definition) -> Missing {
         "slos_kept" | "slo_excess" => Missing::NothingBad,
         // No call was made, or no request reached a worker.
         "attempts_per_request" | "wasted_work" | "async_loss" => Missing::NothingBad,
+        // The scenario has no writes.
+        "duplicate_writes" => Missing::NothingBad,
         _ => Missing::Never,
     }
 }

@@ -112,13 +112,17 @@ fn requests(count: u64, adjective: &str) -> String {
 /// What clients saw, as a clause.
 fn errors(chronicle: &Chronicle) -> String {
     let fallbacks = chronicle.objective("degraded").filter(|share| *share > 0.0);
-    match (chronicle.objective("client_loss"), fallbacks) {
+    let errors = match (chronicle.objective("client_loss"), fallbacks) {
         (None, _) => "the run measured no requests".to_owned(),
         (Some(0.0), None) => "no request failed".to_owned(),
         (Some(0.0), Some(share)) => {
             format!("no request failed, but {} got a fallback response", percent(share))
         }
         (Some(rate), _) => format!("{} of all requests failed", percent(rate)),
+    };
+    match chronicle.objective("duplicate_writes") {
+        Some(share) => format!("{errors} ({} executed a write twice)", percent(share)),
+        None => errors,
     }
 }
 

@@ -86,6 +86,9 @@ pub(crate) struct Arguments {
     /// Does not look for other faults under which the changes are worse than the baseline.
     #[arg(long)]
     no_stress: bool,
+    /// Also recommends changes that execute more writes twice, such as retries of a payment.
+    #[arg(long)]
+    allow_duplicate_writes: bool,
     /// Tries the changes of this earlier search first, such as after the load has changed. The
     /// baseline stays the same; --from makes the earlier result the baseline.
     #[arg(long, value_name = "DIR", value_hint = clap::ValueHint::DirPath)]
@@ -162,6 +165,7 @@ impl Arguments {
         ];
         let features = [
             ("--no-stress", self.no_stress),
+            ("--allow-duplicate-writes", self.allow_duplicate_writes),
             ("--warm-start", self.warm_start.is_some()),
             ("--engine", self.engine.is_some()),
         ];

@@ -61,6 +61,9 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
     let baseline = scenario::baseline_name(&inputs, arguments.from.as_deref());
     let mut plan = TuningProblem::new(&inputs, &baseline, arguments.trials)?;
     plan.stress = !arguments.no_stress;
+    if arguments.allow_duplicate_writes {
+        plan.allow_duplicate_writes();
+    }
     if let Some(folder) = &arguments.warm_start {
         warm_start(&mut plan, folder)?;
     }

@@ -194,7 +194,12 @@ pub fn run(
 /// # Errors
 /// [`Error::NothingInCommon`].
 pub fn sides(first: Side, second: Side, objectives: &Objectives) -> Result<Outcome, Error> {
-    let Some(comparison) = comparison::compare(&first, &second, &objectives.definitions()) else {
+    let mut definitions = objectives.definitions();
+    if matches!(objectives, Objectives::Default) {
+        definitions
+            .extend(objective("duplicate_writes").filter(|writes| first.has_measured(writes)));
+    }
+    let Some(comparison) = comparison::compare(&first, &second, &definitions) else {
         let runs = [describe_runs(&first), describe_runs(&second)];
         return Err(Error::NothingInCommon { names: [first.name, second.name], runs });
     };

@@ -19,7 +19,7 @@ use hms_search::tuning::{Finding, NoRecommendation, Recommendation, TuningError}
 use hms_study::trials::Step;
 use serde_json::{Value, json};
 
-use self::translation::{Translation, describe};
+use self::translation::{Translation, describe, endangered_writes};
 use crate::Stop;
 use crate::folders::FolderKind;
 use crate::import::files::{Found, bad};
@@ -189,7 +189,8 @@ pub fn export(
         setting: describe(&one.setting),
         reason: one.reason.clone(),
     };
-    let omitted: Vec<Omission> = written.unsupported.iter().map(omission).collect();
+    let omitted: Vec<Omission> =
+        translation.withheld.iter().chain(&written.unsupported).map(omission).collect();
     if written.files.is_empty() {
         return Err(Error::NothingToWrite { system: options.system, omitted });
     }
@@ -203,7 +204,12 @@ pub fn export(
         (unified_diff(&written.files), root, names)
     };
     let effect = translation.effect(&written.applied).map_err(Error::Verdict)?;
-    let verdict = if effect.is_as_recommended {
+    if let Some(writes) = endangered_writes(&recommendation, &effect.stack) {
+        let headline = format!("As they can be written, they would repeat the writes to {writes}.");
+        return Err(Error::Worse { headlines: vec![headline], omitted });
+    }
+    let is_verdict_valid = effect.is_as_recommended && !recommendation.is_outdated;
+    let verdict = if is_verdict_valid {
         recommendation.verdict.clone()
     } else {
         progress(Event::Measuring);
@@ -215,7 +221,10 @@ pub fn export(
         }
     };
     if verdict.finding == Finding::Worse {
-        return Err(Error::Worse { headlines: verdict.headlines, omitted });
+        return Err(Error::Worse {
+            headlines: [verdict.headlines, verdict.warnings].concat(),
+            omitted,
+        });
     }
     if let Some(out) = &options.out {
         files::replace(out, text.as_bytes())?;
@@ -227,7 +236,7 @@ pub fn export(
         adjusted: effect.adjusted,
         omitted,
         remarks: written.remarks,
-        is_remeasured: !effect.is_as_recommended,
+        is_remeasured: !is_verdict_valid,
         verdict,
     })
 }

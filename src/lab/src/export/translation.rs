@@ -7,18 +7,21 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hms_inputs::parameters::parameters;
-use hms_interop::settings::{self as real, Call, Request, Service, Setting};
+use hms_interop::settings::{self as real, Call, Request, Service, Setting, Unsupported};
 use hms_interop::source::Source;
 use hms_machine::ServiceId;
+use hms_machine::protocol::operation_of;
 use hms_scenario::model::{CallPolicy, Scenario};
 use hms_search::tuning::Recommendation;
 use hms_stack::{Configuration, Value};
-use hms_trial::settings::{Scope, effective, tunable, with_setting};
+use hms_trial::settings::{Scope, effective, repeated_writes, tunable, with_setting};
 
 /// A recommendation for the exporters.
 pub(super) struct Translation<'a> {
     recommendation: &'a Recommendation,
     changes: Vec<Setting>,
+    /// The changes of an earlier release that would repeat a write.
+    pub(super) withheld: Vec<Unsupported>,
     baseline: Vec<Setting>,
     services: Vec<Service>,
     calls: Vec<Call>,
@@ -43,8 +46,7 @@ impl<'a> Translation<'a> {
             of_stack.map(|(known, value)| setting(real::Scope::Stack, known.name, value));
         let overrides = inputs.stack().overrides.settings();
         let overrides = overrides.map(|(scope, key, value)| setting(real_scope(scope), key, value));
-        let changes = recommendation.changes.iter();
-        let changes = changes.map(|(scope, key, value)| setting(real_scope(scope), key, *value));
+        let (changes, withheld) = safe_changes(recommendation);
         let services = inputs.scenario().services.iter();
         let services: Vec<Service> = services
             .map(|one| Service { name: one.name.clone(), replicas: one.replicas })
@@ -53,14 +55,16 @@ impl<'a> Translation<'a> {
         let mut places = BTreeMap::new();
         for (scope, call) in calls_of(inputs.stated_scenario()) {
             places.insert(scope, call.scope());
-            calls.entry(call.scope()).or_insert(call);
+            let is_write = call.is_write;
+            calls.entry(call.scope()).or_insert(call).is_write |= is_write;
         }
         for Service { name, .. } in &services {
             places.insert(Scope::Service(name.clone()), real::Scope::Service(name.clone()));
         }
         Translation {
             recommendation,
-            changes: changes.collect(),
+            changes,
+            withheld,
             baseline: of_stack.chain(overrides).collect(),
             services,
             calls: calls.into_values().collect(),
@@ -135,18 +139,60 @@ impl<'a> Translation<'a> {
     }
 }
 
+/// The changes to write, and those that are not safe. Earlier releases took a proxy to know which
+/// calls are idempotent.
+fn safe_changes(recommendation: &Recommendation) -> (Vec<Setting>, Vec<Unsupported>) {
+    let mut stack = recommendation.inputs.stack().clone();
+    let mut safe = Vec::new();
+    let mut withheld = Vec::new();
+    for (scope, key, value) in &recommendation.changes {
+        let setting = setting(real_scope(scope), key, *value);
+        let changed = with_setting(&stack, scope, key, *value);
+        if recommendation.is_outdated
+            && let Some(writes) = endangered_writes(recommendation, &changed)
+        {
+            let reason = format!(
+                "it would repeat the writes to {writes}; search again, to retry the reads only"
+            );
+            withheld.push(Unsupported { setting, reason });
+        } else {
+            stack = changed;
+            // The kinds of one operation have the same change.
+            if !safe.contains(&setting) {
+                safe.push(setting);
+            }
+        }
+    }
+    (safe, withheld)
+}
+
+/// The writes that a stack repeats more than the baseline, in words, unless the user allows that.
+pub(super) fn endangered_writes(
+    recommendation: &Recommendation,
+    stack: &Configuration,
+) -> Option<String> {
+    let inputs = &recommendation.inputs;
+    let writes =
+        repeated_writes(inputs.stated_scenario(), &Scope::ALL_CALLS, inputs.stack(), stack);
+    (!writes.is_empty() && !recommendation.allows_duplicates)
+        .then(|| Vec::from_iter(writes).join(", "))
+}
+
 /// The calls of loads and services, each with its scope in a stack file.
 fn calls_of(scenario: &Scenario) -> Vec<(Scope, Call)> {
+    let writes = scenario.writes();
     let call = |from: &str, callee: ServiceId, operation: usize, policy: &CallPolicy| {
+        let is_write = !policy.idempotent || writes.contains(&(callee, operation));
         let callee = &scenario.services[callee.index()];
         let kind = Some(&callee.operations[operation].name).filter(|name| !name.is_empty());
         let call = Call {
             from: from.to_owned(),
             is_load: false,
             to: callee.name.clone(),
-            operation: kind.map(|kind| operation_of(kind)),
+            operation: kind.map(|kind| operation_of(kind).to_owned()),
             timeout: Some(policy.timeout),
-            ..Call::default()
+            wire: callee.wire(operation),
+            is_write,
         };
         let (from, to) = (Some(call.from.clone()), Some(call.to.clone()));
         (Scope::Calls { from, to, operation: kind.cloned() }, call)
@@ -155,7 +201,8 @@ fn calls_of(scenario: &Scenario) -> Vec<(Scope, Call)> {
     for load in &scenario.loads {
         for part in &load.mix {
             let policy = load.policy_of(part.operation);
-            let (scope, call) = call(&load.name, load.service, part.operation, policy);
+            let (scope, mut call) = call(&load.name, load.service, part.operation, policy);
+            call.wire.is_direct = load.gateways == Some(0);
             calls.push((scope, Call { is_load: true, ..call }));
         }
     }
@@ -166,21 +213,13 @@ fn calls_of(scenario: &Scenario) -> Vec<(Scope, Call)> {
     calls
 }
 
-/// The operation of a kind of request: `op#2` is one of `op`.
-fn operation_of(kind: &str) -> String {
-    match kind.rsplit_once('#') {
-        Some((operation, number)) if number.parse::<u32>().is_ok() => operation.to_owned(),
-        _ => kind.to_owned(),
-    }
-}
-
 fn real_scope(scope: &Scope) -> real::Scope {
     match scope {
         Scope::Service(name) => real::Scope::Service(name.clone()),
         Scope::Calls { from, to, operation } => real::Scope::Calls {
             from: from.clone(),
             to: to.clone(),
-            operation: operation.as_deref().map(operation_of),
+            operation: operation.as_deref().map(|kind| operation_of(kind).to_owned()),
         },
     }
 }

@@ -245,6 +245,7 @@ impl Driver {
         body: Blob,
     ) {
         let (now, call) = (self.now(), self.setup.service(agent).operations[0].calls[call].clone());
+        let abandoned = self.setup.service(agent).server.when_abandoned();
         let process = self.process(agent);
         let Some(job) = process.jobs.busy.get_mut(&number) else {
             return process.socket.send(&ToAgent::Result { token, body: None });
@@ -260,7 +261,7 @@ impl Driver {
             trace: downstream_trace(job.work.attempt.trace, job.work.attempt.ordinal, job.calls),
             content: child_trace(job.work.attempt.content, job.calls),
             priority: job.priority,
-            deadline: call.policy.deadline_from(now, job.deadline),
+            deadline: call.policy.deadline_within(now, job.deadline, abandoned),
             policy: call.policy,
             poison: false,
             body,

@@ -46,8 +46,8 @@ pub struct Load {
     pub retries: Option<u32>,
     /// Backoff before each retry, for every stack. Default: the stack's own backoff.
     pub backoff: Option<Backoff>,
-    /// Whether it is safe to send the same request twice. If not, it is never hedged, and it is
-    /// retried only after a refusal.
+    /// Whether it is safe to send the same request twice. If not, it is a write: HMS's own stack
+    /// and the application repeat it only after a refusal, but a proxy does not know.
     #[serde(default = "defaults::yes", skip_serializing_if = "defaults::is_yes")]
     pub idempotent: bool,
     /// A request fails for the client if it has not succeeded after this time. Default: the sum of
@@ -61,6 +61,11 @@ pub struct Load {
     /// Share of requests that kill the process that works on them.
     #[serde(default)]
     pub poison: Share,
+    /// Pods of the gateway through which the requests enter, each with its own limits, budgets and
+    /// ejections. 0: users pass no proxy, so no setting of calls applies to them. Default: 1.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(range(max = limits::GATEWAYS_MAX))]
+    pub gateways: Option<u32>,
 }
 
 /// When requests arrive.

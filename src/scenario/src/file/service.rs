@@ -1,10 +1,11 @@
 //! `[[service]]`.
 
+use hms_machine::protocol::method_and_path;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::defaults;
-use super::{RandomValue, Reference};
+use super::{Abandoned, Health, Protocol, RandomValue, Reference};
 use crate::limits;
 use crate::quantity::{Flush, Share, Size, Time};
 
@@ -105,6 +106,22 @@ pub struct Service {
     /// Otherwise they count as `stale_writes`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub fencing: bool,
+    /// What the service speaks, which decides the retries and limits that a proxy can apply.
+    /// Default: `http1`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub protocol: Option<Protocol>,
+    /// Status of its errors: 500 or 503, and in gRPC `unknown`, `internal` or `unavailable`.
+    /// Default: 500 or `unknown`, as after an uncaught exception.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub error_status: Option<Reference>,
+    /// What it does with a request whose caller has given up. Default: `cancel` in gRPC, `deadline`
+    /// under a stack with HMS's own `shedding`, and otherwise `continue`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub abandoned: Option<Abandoned>,
+    /// How it responds to probes and health checks. Default: `thread` under a stack with HMS's own
+    /// probes, and otherwise `workers`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub health: Option<Health>,
 }
 
 /// The horizontal autoscaler of Kubernetes, with a target for CPU use. It acts under every stack.
@@ -158,9 +175,27 @@ pub struct Operation {
     /// Default: that of the service.
     pub fan_out: Option<FanOut>,
     /// Whether it is safe to send the same request twice. If not, that holds for every call and
-    /// load that sends such requests.
-    #[serde(default = "defaults::yes")]
-    pub idempotent: bool,
+    /// load that sends such requests. Default: false for POST and PATCH, otherwise true.
+    pub idempotent: Option<bool>,
+    /// HTTP method, by which a route can match it. Default: that in a name such as `GET /cart`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub method: Option<String>,
+    /// Path, by which a route can match it: `/cart/{id}`, or in gRPC `/shop.Cart/Get`. Default:
+    /// that in its name.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub path: Option<String>,
+}
+
+impl Operation {
+    /// Whether its method makes it a write unless `idempotent` is stated (RFC 9110, 9.2.2).
+    pub fn is_write_by_method(&self) -> bool {
+        let method = self.method.as_deref().or(method_and_path(&self.name).0);
+        matches!(method, Some("POST" | "PATCH"))
+    }
+
+    pub(crate) fn is_idempotent(&self) -> bool {
+        self.idempotent.unwrap_or(!self.is_write_by_method())
+    }
 }
 
 /// Periods in which a replica is slow. Each replica has its own, and they are the same for every
@@ -219,11 +254,12 @@ pub struct Call {
     pub retries: Option<u32>,
     /// Backoff before each retry, for every stack. Default: the stack's own backoff.
     pub backoff: Option<Backoff>,
-    /// Whether it is safe to send the same request twice. If not, it is never hedged, and it is
-    /// retried only after a refusal.
+    /// Whether it is safe to send the same request twice. If not, it is a write: HMS's own stack
+    /// and the application repeat it only after a refusal, but a proxy does not know.
     #[serde(default = "defaults::yes", skip_serializing_if = "defaults::is_yes")]
     pub idempotent: bool,
-    /// Time for all attempts together. Default: as long as the caller's own request may take.
+    /// Time for all attempts together. Default: none, unless the caller passes its own deadline
+    /// on (see `abandoned`).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub deadline: Option<Time>,
 }

@@ -27,6 +27,8 @@ pub struct Load {
     pub priority: Priority,
     /// Share of requests that kill the process that works on them; default none.
     pub poison: Ratio,
+    /// Pods of its gateway, which share the ingress node; 0: no proxy. `None`: one is assumed.
+    pub gateways: Option<u32>,
 }
 
 impl Load {

@@ -10,10 +10,12 @@ mod load;
 mod network;
 mod policy;
 mod push;
+mod server;
 mod service;
 mod slo;
+mod writes;
 
-pub use crate::file::{Flaw, SwarmKind};
+pub use crate::file::{Abandoned, Flaw, Health, SwarmKind};
 pub use cluster::{Clock, Cluster, Disk, Host, HostChange, Rack, Zone};
 pub use fault::{
     DiskFailure, Fault, FaultKind, LinkFault, PartitionShape, Start, Strength, Swarm, Target,
@@ -21,8 +23,9 @@ pub use fault::{
 };
 pub use load::{Arrivals, Load, MixPart, Phase, RateStep};
 pub use network::{LatencyMatrix, Loss, Network, Path, Reorder};
-pub use policy::{Backoff, CallPolicy};
+pub use policy::{Backoff, CallPolicy, Proxy};
 pub use push::{ChangeFault, Push};
+pub use server::{Deployment, Server, Sidecar};
 pub use service::{
     Autoscaler, Bursts, Call, CallMode, Journal, Memory, Operation, Placement, Service, Sync,
 };

@@ -2,6 +2,8 @@
 
 use hms_machine::{CallSite, CallSource, Duration, Instant, Ratio};
 
+use crate::file::Abandoned;
+
 /// Timeouts and retries of a call or of a load's clients. `None` stands for a key that the scenario
 /// does not state.
 #[derive(Clone, Debug, PartialEq)]
@@ -21,6 +23,25 @@ pub struct CallPolicy {
     pub deadline: Option<Duration>,
     /// Whether the call may be sent again after it may have arrived.
     pub idempotent: bool,
+    /// What the stack of a real system does not know about the call. No file states it.
+    pub proxy: Proxy,
+}
+
+/// What the application knows about a call, and a proxy or library that carries it does not.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Proxy {
+    /// It repeats the call whether or not that is safe.
+    pub repeats_writes: bool,
+    /// The timeout is the application's, so the proxy only sees its caller leave.
+    pub lacks_timeout: bool,
+    /// The same for the deadline.
+    pub lacks_deadline: bool,
+}
+
+impl Proxy {
+    /// The stack knows all that the application does.
+    pub const NONE: Proxy =
+        Proxy { repeats_writes: false, lacks_timeout: false, lacks_deadline: false };
 }
 
 impl CallPolicy {
@@ -33,7 +54,13 @@ impl CallPolicy {
             backoff: None,
             deadline: None,
             idempotent: true,
+            proxy: Proxy::NONE,
         }
+    }
+
+    /// Whether the call can be sent again after it may have arrived.
+    pub fn may_repeat(&self) -> bool {
+        self.idempotent || self.proxy.repeats_writes
     }
 
     /// The stated deadline, or else the sum of the timeouts and backoffs of all stated attempts. A
@@ -54,7 +81,21 @@ impl CallPolicy {
             .map_or(request_deadline, |deadline| now.saturating_add(deadline).min(request_deadline))
     }
 
-    /// When a service gives up a call that it makes at `now` and for which no request waits.
+    /// [`CallPolicy::deadline_from`] if the service passes deadlines on.
+    pub fn deadline_within(
+        &self,
+        now: Instant,
+        request_deadline: Instant,
+        abandoned: Abandoned,
+    ) -> Instant {
+        match abandoned {
+            Abandoned::Continue => self.deadline_without_request(now),
+            Abandoned::Deadline | Abandoned::Cancel => self.deadline_from(now, request_deadline),
+        }
+    }
+
+    /// When a service gives up a call that it makes at `now` and which no request's deadline
+    /// limits.
     pub fn deadline_without_request(&self, now: Instant) -> Instant {
         // A call has to end some time. This is room for the most attempts that a stack makes by
         // itself, and for its backoffs.
@@ -68,7 +109,7 @@ impl CallPolicy {
     pub fn site(&self, caller: CallSource, operation: u32) -> CallSite {
         let mut site = CallSite::new(caller, operation);
         site.attempts_max = self.retries.map(|retries| retries.saturating_add(1));
-        site.idempotent = self.idempotent;
+        site.idempotent = self.may_repeat();
         site.states_backoff = self.backoff.is_some();
         site
     }

@@ -1,8 +1,10 @@
 //! Services, their replicas, their state and the calls between them.
 
+use hms_machine::protocol::Wire;
 use hms_machine::{Bytes, Distribution, Duration, NodeId, Ratio, ServiceId};
 
 use super::policy::CallPolicy;
+use super::server::Server;
 
 /// A service and what each replica of it is like.
 #[derive(Clone, Debug, PartialEq)]
@@ -52,6 +54,8 @@ pub struct Service {
     pub lease: Option<Duration>,
     /// Whether it rejects calls with an older fencing token than one that it has seen.
     pub fencing: bool,
+    /// How its program behaves.
+    pub server: Server,
 }
 
 /// The horizontal autoscaler of Kubernetes, with a target for CPU use.
@@ -85,6 +89,18 @@ impl Service {
         self.operations.iter().flat_map(|operation| &operation.calls)
     }
 
+    /// What a proxy can see of a call to one of its operations.
+    pub fn wire(&self, operation: usize) -> Wire {
+        let Operation { method, path, .. } = &self.operations[operation];
+        Wire {
+            protocol: self.server.protocol,
+            method: method.clone(),
+            path: path.clone(),
+            error_status: self.server.error_status,
+            is_direct: false,
+        }
+    }
+
     /// Whether the scenario names its operations.
     pub fn names_operations(&self) -> bool {
         self.operations.iter().any(|operation| !operation.name.is_empty())
@@ -105,6 +121,10 @@ pub struct Operation {
     /// Whether it is safe to send a request twice. The policies of calls include this; that of a
     /// load with a mix cannot.
     pub idempotent: bool,
+    /// Its HTTP method, if known.
+    pub method: Option<String>,
+    /// Its path, if known.
+    pub path: Option<String>,
     /// Calls to other services, in the order in which they are made after work and wait.
     pub calls: Vec<Call>,
 }

@@ -58,6 +58,7 @@ impl Resolver<'_> {
             deadline,
             priority,
             poison,
+            gateways,
         } = load;
         let mut policy = self.policy(
             PolicyKeys { timeout, connect_timeout, retries, backoff, idempotent, deadline },
@@ -82,6 +83,7 @@ impl Resolver<'_> {
             policy,
             priority: Priority(priority),
             poison: poison.0,
+            gateways,
         }
     }
 

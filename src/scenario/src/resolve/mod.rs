@@ -17,6 +17,7 @@ mod operation;
 mod partition;
 mod policy;
 mod push;
+mod server;
 mod service;
 mod slo;
 mod swarm;

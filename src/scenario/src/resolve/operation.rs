@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use hms_machine::ServiceId;
+use hms_machine::protocol::method_and_path;
 
 use super::{Resolver, some_of};
 use crate::file::{self, FanOut, RandomValue};
@@ -23,6 +24,7 @@ pub(super) struct Defaults {
 pub(super) struct Stated {
     names: Vec<String>,
     idempotent: Vec<bool>,
+    states_idempotence: Vec<bool>,
 }
 
 impl Stated {
@@ -30,7 +32,8 @@ impl Stated {
         let operations = || service.operation.iter();
         Stated {
             names: operations().map(|operation| operation.name.clone()).collect(),
-            idempotent: operations().map(|operation| operation.idempotent).collect(),
+            states_idempotence: operations().map(|one| one.idempotent.is_some()).collect(),
+            idempotent: operations().map(file::Operation::is_idempotent).collect(),
         }
     }
 }
@@ -52,6 +55,8 @@ impl Resolver<'_> {
             wait: wait.map(|wait| self.distribution(wait, &place.key("wait"))),
             errors: errors.0,
             idempotent: true,
+            method: None,
+            path: None,
             calls: Vec::new(),
         };
         if operations.is_empty() {
@@ -87,7 +92,19 @@ impl Resolver<'_> {
         default_fan_out: FanOut,
         place: &Place,
     ) -> model::Operation {
-        let file::Operation { name, work, wait, errors, call, fan_out, idempotent } = operation;
+        let idempotent = operation.is_idempotent();
+        let file::Operation {
+            name,
+            work,
+            wait,
+            errors,
+            call,
+            fan_out,
+            idempotent: _,
+            method,
+            path,
+        } = operation;
+        let (named_method, named_path) = method_and_path(&name);
         if name.is_empty() {
             self.blame(
                 &place.key("name"),
@@ -95,6 +112,8 @@ impl Resolver<'_> {
             );
         }
         model::Operation {
+            method: method.or(named_method.map(str::to_owned)),
+            path: path.or(named_path.map(str::to_owned)),
             name,
             work: work.map_or_else(
                 || defaults.work.clone(),
@@ -189,6 +208,10 @@ impl Resolver<'_> {
         }
         let place = caller.key("idempotent");
         if policy.idempotent && self.report.is_stated(&place) {
+            // What the caller states counts for more than the operation's method.
+            if !self.operations[service.index()].states_idempotence[operation] {
+                return;
+            }
             let problem = Problem::new("", "the operation that is called is not idempotent");
             self.blame(&place, problem.help("remove `idempotent` here or at the operation"));
         }

@@ -36,6 +36,7 @@ impl Resolver<'_> {
             backoff: backoff.map(|backoff| self.backoff(backoff, &place.key("backoff"))),
             deadline: deadline.map(|time| time.0),
             idempotent,
+            proxy: model::Proxy::NONE,
         }
     }
 

@@ -110,6 +110,7 @@ impl Resolver<'_> {
         place: &Place,
     ) -> model::Service {
         let autoscaler = self.autoscaler(&service, &place.key("autoscaler"));
+        let server = self.server(&service, place);
         let file::Service {
             name,
             replicas,
@@ -136,6 +137,10 @@ impl Resolver<'_> {
             autoscaler: _,
             lease,
             fencing,
+            protocol: _,
+            error_status: _,
+            abandoned: _,
+            health: _,
         } = service;
         if name.is_empty() {
             self.blame(
@@ -218,6 +223,7 @@ impl Resolver<'_> {
             autoscaler,
             lease: lease.map(|lease| self.lease(lease, external, &place.key("lease"))),
             fencing,
+            server,
         }
     }
 

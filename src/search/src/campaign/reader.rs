@@ -26,6 +26,9 @@ const NAMED_ONLY: &[&str] = &[
     "guard.doubt_monitor",
     "placement.move_back",
     "retry.overload_as_error",
+    "retry.unavailable",
+    "retry.non_idempotent",
+    "balancing.locality_failover",
 ];
 /// How far numbers may move if a campaign does not say.
 const REACH: f64 = 10.0;

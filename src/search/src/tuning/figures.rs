@@ -54,6 +54,9 @@ pub struct Figures {
     pub slos_met: f64,
     /// By how much the SLOs are missed (`slo_excess`); 0 without SLOs.
     pub slo_excess: f64,
+    /// Requests for which a write was executed twice / requests; `None` without writes.
+    #[serde(default)]
+    pub duplicate_writes: Option<f64>,
 }
 
 impl Figures {
@@ -77,6 +80,7 @@ impl Figures {
             replica_seconds: value("replica_seconds").unwrap_or(0.0),
             slos_met: value("slos_kept").unwrap_or(1.0),
             slo_excess: value("slo_excess").unwrap_or(0.0),
+            duplicate_writes: value("duplicate_writes"),
         }
     }
 
@@ -96,6 +100,10 @@ impl Figures {
             replica_seconds: mean(|one| one.replica_seconds),
             slos_met: mean(|one| one.slos_met),
             slo_excess: mean(|one| one.slo_excess),
+            duplicate_writes: trials
+                .iter()
+                .any(|one| one.duplicate_writes.is_some())
+                .then(|| mean(|one| one.duplicate_writes.unwrap_or(0.0))),
         }
     }
 }
@@ -152,11 +160,14 @@ pub enum Constraint {
     Attempts,
     /// Replica-seconds: at most half as many again.
     Replicas,
+    /// Writes executed twice: no more, but for a hundredth by which the same count varies as a
+    /// share of the requests that have ended.
+    DuplicateWrites,
 }
 
 impl Constraint {
     /// All of them.
-    pub const ALL: [Constraint; 8] = [
+    pub const ALL: [Constraint; 9] = [
         Constraint::ErrorRate,
         Constraint::FullResponses,
         Constraint::AsyncCalls,
@@ -165,6 +176,7 @@ impl Constraint {
         Constraint::TailLatency,
         Constraint::Attempts,
         Constraint::Replicas,
+        Constraint::DuplicateWrites,
     ];
 
     /// Its value among the figures.
@@ -178,6 +190,7 @@ impl Constraint {
             Constraint::TailLatency => figures.latency_p99,
             Constraint::Attempts => figures.attempts_per_request,
             Constraint::Replicas => figures.replica_seconds,
+            Constraint::DuplicateWrites => figures.duplicate_writes.unwrap_or(0.0),
         }
     }
 
@@ -195,6 +208,7 @@ impl Constraint {
             Constraint::TailLatency => (1.2, 0.005),
             Constraint::Attempts => (1.2, 0.0),
             Constraint::Replicas => (1.5, 0.0),
+            Constraint::DuplicateWrites => (1.01, 0.0),
         };
         let limit = self.of(baseline) * factor + margin;
         let value = self.of(candidate);

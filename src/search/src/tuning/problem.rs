@@ -21,7 +21,7 @@ use crate::stress::faults::{Budget, FaultSpace};
 use crate::study::BASE_STACK;
 
 /// The version of the search. Another one does not take over the folder, and so keeps its result.
-const METHOD: u32 = 2;
+pub(super) const METHOD: u32 = 3;
 /// The default number of search trials for each gene, and the least and most in all.
 const TRIALS_PER_GENE: u64 = 8;
 const TRIALS_RANGE: (u64, u64) = (600, 2_400);
@@ -122,10 +122,12 @@ impl TuningProblem {
         search_trials: Option<u64>,
     ) -> Result<TuningProblem, TuningError> {
         let scenario = inputs.scenario();
-        let space = Space::new(inputs.stated_scenario(), inputs.stack());
+        let space = Space::new(inputs.stated_scenario(), inputs.stack(), false);
         if space.genes.is_empty() || scenario.loads.is_empty() {
             let cause = if scenario.loads.is_empty() {
                 "the scenario has no [[load]], so no call is made"
+            } else if !inputs.stack().systems.is_empty() {
+                "none of its settings can act on these calls: see `protocol` and `gateways`"
             } else {
                 "it names no `system`, and its retries, breakers, outlier detection and \
                  supervisor are off"
@@ -163,6 +165,12 @@ impl TuningProblem {
             conditions,
             faults: FaultSpace::new(inputs, Budget::within(scenario)),
         })
+    }
+
+    /// Lets the search recommend changes that execute more writes twice. It changes the genes, so it
+    /// comes before [`TuningProblem::start_from`].
+    pub fn allow_duplicate_writes(&mut self) {
+        self.space = Space::new(self.inputs().stated_scenario(), self.inputs().stack(), true);
     }
 
     /// Has the search try the changes of an earlier one first. Returns those that it cannot make,
@@ -245,6 +253,9 @@ impl TuningProblem {
         if !self.stress {
             text += "stress = false\n";
         }
+        if self.space.allows_duplicates {
+            text += "allow_duplicate_writes = true\n";
+        }
         if !self.start.is_empty() {
             let changes: Vec<_> = self.start.iter().map(|(gene, value)| [gene, value]).collect();
             text += &format!("start = {changes:?}\n");
@@ -263,6 +274,32 @@ impl TuningProblem {
              does not have. For {system} on Kubernetes, start from a stack file with extends = \
              [\"kubernetes\", \"{system}\"]."
         ))
+    }
+
+    /// What the search has assumed or left out, where the scenario could say better.
+    pub(super) fn assumptions(&self) -> Vec<String> {
+        let scenario = self.inputs().scenario();
+        let has_proxy = self
+            .inputs()
+            .stack()
+            .systems
+            .iter()
+            .any(|system| !matches!(system.as_str(), "kubernetes" | "grpc" | "resilience4j"));
+        let mut notes = Vec::new();
+        if has_proxy && scenario.loads.iter().any(|load| load.gateways.is_none()) {
+            notes.push(
+                "Users are assumed to enter through one gateway pod. State `gateways` of the \
+                load if there are more, or 0 if they pass no proxy.",
+            );
+        }
+        if scenario.has_writes() && !self.space.allows_duplicates {
+            notes.push(
+                "Writes get no further retries. Give an operation `idempotent = true` if it is \
+                safe to repeat, and reads a `method` or `path` so that a route can match them; or \
+                use --allow-duplicate-writes.",
+            );
+        }
+        notes.into_iter().map(str::to_owned).collect()
     }
 
     /// What to add to a scenario in which no request fails with the baseline, whose figures these

@@ -98,6 +98,9 @@ pub(super) fn rate(
                 (Ok(baseline), Ok(candidate)) => {
                     let violation = Constraint::ALL
                         .iter()
+                        .filter(|limit| {
+                            **limit != Constraint::DuplicateWrites || !trials.allows_duplicates()
+                        })
                         .map(|limit| limit.violation(&baseline, &candidate))
                         .sum::<f64>();
                     rated.violation += violation;

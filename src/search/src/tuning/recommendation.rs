@@ -22,7 +22,7 @@ use thiserror::Error;
 
 use super::conditions::Condition;
 use super::figures::{Figures, Objective};
-use super::problem::{TuningError, TuningProblem};
+use super::problem::{METHOD, TuningError, TuningProblem};
 use super::rating::Sample;
 use super::report::RESULT_FILE;
 use super::result::TuningResult;
@@ -46,6 +46,11 @@ pub(super) struct Stored {
     /// The files that the scenario refers to, by name.
     files: Vec<(String, String)>,
     baseline: String,
+    /// The [`METHOD`] of the search; 0 if it is from before this was stored.
+    #[serde(default)]
+    method: u32,
+    #[serde(default)]
+    allows_duplicates: bool,
 }
 
 /// What the held-out seeds say about some changes, in sentences.
@@ -70,6 +75,10 @@ pub struct Recommendation {
     pub changes: Vec<(Scope, &'static str, Value)>,
     /// The verdict of the search.
     pub verdict: Verdict,
+    /// Whether that verdict comes from another model, and has to be measured again.
+    pub is_outdated: bool,
+    /// Whether the user has allowed changes that execute more writes twice.
+    pub allows_duplicates: bool,
     objective: Objective,
     folder: PathBuf,
 }
@@ -138,6 +147,8 @@ impl Stored {
             scenario: inputs.scenario_text().to_owned(),
             files: files.collect(),
             baseline: inputs.stack_text().to_owned(),
+            method: METHOD,
+            allows_duplicates: problem.space.allows_duplicates,
         }
     }
 
@@ -181,7 +192,8 @@ impl Recommendation {
         if !folder.join(RESULT_FILE).is_file() {
             return Err(NoRecommendation::Unfinished(folder.to_owned()));
         }
-        let (Stored { verdict, changes, objective, .. }, inputs) = Stored::read(folder)?;
+        let (Stored { verdict, changes, objective, method, allows_duplicates, .. }, inputs) =
+            Stored::read(folder)?;
         if !verdict.finding.is_confirmed() {
             let (folder, conclusion) = (folder.to_owned(), verdict.conclusion);
             return Err(NoRecommendation::NotConfirmed { folder, conclusion });
@@ -192,7 +204,15 @@ impl Recommendation {
             .map_err(|_| unreadable("its changes are not valid overrides".to_owned()))?;
         let settings = stack.overrides.settings();
         let changes = settings.map(|(scope, name, value)| (scope.clone(), name, value)).collect();
-        Ok(Recommendation { inputs, changes, verdict, objective, folder: folder.to_owned() })
+        Ok(Recommendation {
+            inputs,
+            changes,
+            verdict,
+            is_outdated: method != METHOD,
+            allows_duplicates,
+            objective,
+            folder: folder.to_owned(),
+        })
     }
 
     /// Compares another stack with the baseline, on the held-out seeds and in the conditions of the
@@ -237,8 +257,14 @@ impl Recommendation {
         }
         let figures =
             |side, (condition, _): (Condition, &[Seed])| known[&(side, condition)].clone();
-        let confirmation = verdict::compare(&figures, self.objective, sample, self.inputs.seed())
-            .map_err(TuningError::TrialFailed)?;
+        let confirmation = verdict::compare(
+            &figures,
+            self.objective,
+            sample,
+            self.inputs.seed(),
+            self.allows_duplicates,
+        )
+        .map_err(TuningError::TrialFailed)?;
         Ok(Verdict::of(&confirmation, self.objective))
     }
 }

@@ -15,7 +15,7 @@ use super::conditions::Condition;
 use super::figures::{Constraint, Figures, Objective};
 use super::search::{SearchEnd, Step};
 use super::space::Gene;
-use super::verdict::{Comparison, Confirmation, Finding};
+use super::verdict::{Comparison, Confirmation, Finding, repeats_writes};
 use crate::units::{percent, time_text};
 
 /// One change to the baseline.
@@ -43,6 +43,8 @@ pub struct TuningResult {
     pub misses_slos: bool,
     /// What a user must know about the baseline.
     pub baseline_note: Option<String>,
+    /// What the search has assumed or left out.
+    pub assumptions: Vec<String>,
     /// Whether the scenario has a closed load.
     pub has_closed_load: bool,
     /// The folder of the results.
@@ -73,6 +75,17 @@ pub type Row = [String; 3];
 impl Gene {
     /// Where the gene applies, such as `checkout → orders-db`.
     pub fn place(&self) -> String {
+        let callees = self.only_callees();
+        if self.reads_only {
+            format!("{}, reads only", self.place_of_scope())
+        } else if callees.is_empty() {
+            self.place_of_scope()
+        } else {
+            format!("calls to {}", callees.join(", "))
+        }
+    }
+
+    fn place_of_scope(&self) -> String {
         match &self.scope {
             Scope::Service(service) => service.clone(),
             Scope::Calls { from: Some(from), to: Some(to), operation: Some(operation) } => {
@@ -120,7 +133,12 @@ impl Change {
 
     /// What to write in the configuration of the user's own system, if the baseline stands for one.
     pub fn native(&self) -> Option<String> {
-        self.gene.setting.native.map(|native| native(self.value))
+        let line = self.gene.setting.native?(self.value);
+        Some(if self.gene.reads_only {
+            format!("{line}, for requests that only read")
+        } else {
+            line
+        })
     }
 
     /// Its share of the gain as text. A change without one keeps the winner within a constraint.
@@ -144,7 +162,7 @@ impl Change {
         json!({
             "scope": scope, "setting": self.gene.setting.name, "baseline": self.gene.baseline.map(plain), "value": plain(self.value),
             "share": self.share, "text": self.sentence(), "native": self.native(),
-            "place": self.gene.place(), "label": self.gene.setting.label,
+            "place": self.gene.place(), "label": self.gene.setting.label, "reads_only": self.gene.reads_only,
             "before": self.gene.text(self.gene.baseline), "after": self.gene.text(Some(self.value)),
         })
     }
@@ -200,7 +218,7 @@ impl Confirmation {
             optimized.error_rate,
             self.error_rate_improvement,
         );
-        match objective {
+        let mut headlines = match objective {
             Objective::ErrorRate => vec![errors],
             Objective::SloExcess => {
                 vec![
@@ -213,7 +231,11 @@ impl Confirmation {
                     errors,
                 ]
             }
+        };
+        if let Some((before, after)) = baseline.duplicate_writes.zip(optimized.duplicate_writes) {
+            headlines.push(sentence("Writes executed twice", before, after, None));
         }
+        headlines
     }
 
     /// What the held-out seeds say, and what to do. The search has `tried` candidates.
@@ -234,6 +256,9 @@ impl Confirmation {
                     "Inconclusive: the difference is not significant on {seeds} held-out seeds. \
                      Keep your settings."
                 )
+            }
+            Finding::Worse if repeats_writes(&self.comparisons) => {
+                "Worse: the changes execute more writes twice. Keep your settings.".to_owned()
             }
             Finding::Worse => {
                 format!(
@@ -295,16 +320,7 @@ impl TuningResult {
         let of_settings: BTreeSet<&str> =
             self.changes.iter().filter_map(|change| change.gene.setting.note).collect();
         let mut notes: Vec<String> = of_settings.into_iter().map(str::to_owned).collect();
-        let retrying = self.changes.iter().filter(|change| change.gene.retries_more(change.value));
-        let calls: BTreeSet<&str> =
-            retrying.flat_map(|change| &change.gene.not_idempotent).map(String::as_str).collect();
-        if !calls.is_empty() {
-            let calls = calls.into_iter().collect::<Vec<_>>().join(", ");
-            notes.push(format!(
-                "Leave these calls out of the new retries, as the simulation does. They are not \
-                 idempotent: {calls}."
-            ));
-        }
+        notes.extend(self.assumptions.iter().cloned());
         notes.extend(self.baseline_note.clone());
         if self.has_closed_load {
             notes.push(
@@ -322,6 +338,11 @@ impl TuningResult {
             [label.to_owned(), text(baseline), text(optimized)]
         };
         let mut rows = vec![row("error rate", &|figures| percent(figures.error_rate))];
+        if baseline.duplicate_writes.is_some() {
+            rows.push(row("writes executed twice, share of requests", &|figures| {
+                percent(Constraint::DuplicateWrites.of(figures))
+            }));
+        }
         if self.has_slos {
             rows.push(row("SLOs met, share of all runs and SLOs", &|figures| {
                 percent(figures.slos_met)
@@ -395,6 +416,7 @@ fn describe(constraint: Constraint) -> (&'static str, fn(f64) -> String) {
         Constraint::TailLatency => ("p99 latency", time_text),
         Constraint::Attempts => ("attempts per request", two_decimals),
         Constraint::Replicas => ("replica-seconds", whole),
+        Constraint::DuplicateWrites => ("writes executed twice", percent),
     }
 }
 

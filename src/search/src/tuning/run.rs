@@ -317,6 +317,7 @@ impl Run<'_> {
             has_slos: !scenario.slos.is_empty(),
             misses_slos: baseline.slo_excess > 0.0,
             baseline_note: problem.baseline_note(),
+            assumptions: problem.assumptions(),
             has_closed_load,
             folder: folder.to_owned(),
             objective: scoring.objective,

@@ -7,7 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use hms_machine::Duration;
+use hms_machine::protocol::{is_envoy, operation_of};
+use hms_machine::{Duration, ServiceId};
 use hms_scenario::model::{CallPolicy, Scenario};
 use hms_stack::{Configuration, Value};
 use hms_trial::settings::{self, Scope};
@@ -31,21 +32,20 @@ pub struct Gene {
     pub values: Vec<Value>,
     /// Positions of the services that it concerns: those that are called, or the one of the scope.
     pub(super) services: BTreeSet<usize>,
-    /// Those of its calls that are not idempotent, each as the callee and its operation.
-    pub(super) not_idempotent: BTreeSet<String>,
+    /// Whether it leaves out the writes in its scope.
+    pub reads_only: bool,
+    /// The scopes of its overrides: [`Gene::scope`], or the parts of it that the gene changes.
+    parts: Vec<Scope>,
     /// Positions of its calls among all calls of the scenario; empty for a setting of a service.
     calls: BTreeSet<usize>,
 }
 
 impl Gene {
-    /// Whether this value makes the gene's calls be retried more than in the baseline.
-    pub(super) fn retries_more(&self, value: Value) -> bool {
-        match (self.setting.name, self.baseline, value) {
-            ("retry.attempts", Some(Value::Integer(before)), Value::Integer(after)) => {
-                after > before
-            }
-            (name, _, value) => name.starts_with("retry.") && value == Value::Switch(true),
-        }
+    /// The services to which it narrows a scope of all calls, because it cannot act on the others.
+    pub(super) fn only_callees(&self) -> Vec<&str> {
+        let is_narrowed = self.scope == Scope::ALL_CALLS && !self.reads_only;
+        let keys = self.parts.iter().filter(|_| is_narrowed).flat_map(Scope::keys);
+        keys.map(|(_, callee)| callee).collect()
     }
 
     /// The overrides of a stack file that give the gene this value.
@@ -53,7 +53,15 @@ impl Gene {
         &self,
         value: Value,
     ) -> impl Iterator<Item = (Scope, &'static str, Value)> {
-        self.setting.assignments(value).map(|(name, value)| (self.scope.clone(), name, value))
+        let is_new = self.baseline.is_none();
+        let switches = if is_new { self.setting.starts_without } else { &[] };
+        self.parts.iter().flat_map(move |scope| {
+            let off = switches.iter().map(|name| (*name, Value::Switch(false)));
+            self.setting
+                .assignments(value)
+                .chain(off)
+                .map(|(name, value)| (scope.clone(), name, value))
+        })
     }
 }
 
@@ -64,6 +72,8 @@ pub(super) struct Space {
     pub(super) scenario: Arc<Scenario>,
     baseline: Configuration,
     calls: Vec<Call>,
+    /// Whether a candidate may execute more writes twice than the baseline.
+    pub(super) allows_duplicates: bool,
 }
 
 /// A call of the scenario: of a load or a service, to one operation.
@@ -72,20 +82,24 @@ struct Call {
     from: String,
     to: usize,
     operation: usize,
-    idempotent: bool,
-    /// Whether it may be retried although that repeats a call further down that is not idempotent.
-    repeats_a_write: bool,
+    /// Whether it is not idempotent, or leads to a call that is not.
+    is_write: bool,
 }
 
 impl Space {
     /// The settings that the baseline's system has, on every call and service of the scenario.
-    pub(super) fn new(scenario: &Arc<Scenario>, baseline: &Configuration) -> Space {
+    pub(super) fn new(
+        scenario: &Arc<Scenario>,
+        baseline: &Configuration,
+        allows_duplicates: bool,
+    ) -> Space {
         let calls = calls_of(scenario);
         let mut space = Space {
             genes: Vec::new(),
             scenario: scenario.clone(),
             baseline: baseline.clone(),
             calls: calls.clone(),
+            allows_duplicates,
         };
         for setting in catalog::settings_of(baseline) {
             match setting.level {
@@ -105,17 +119,29 @@ impl Space {
                 continue;
             }
             let scope = Scope::Service(service.name.clone());
+            let is_off = |switch: &str| {
+                settings::effective(&self.scenario, &self.baseline, &scope, switch)
+                    == Some(Value::Switch(false))
+            };
+            // No export adds a probe, since it does not know what to ask.
+            if ["probes.liveness", "probes.readiness"]
+                .into_iter()
+                .any(|probe| setting.name.starts_with(probe) && is_off(probe))
+            {
+                continue;
+            }
             let baseline = self.value_in(&self.baseline, &scope, setting);
             let values = self.values(setting, baseline);
             if !values.is_empty() {
                 let (services, calls) = (BTreeSet::from([position]), BTreeSet::new());
                 self.genes.push(Gene {
+                    parts: vec![scope.clone()],
                     scope,
                     setting,
                     baseline,
                     values,
                     services,
-                    not_idempotent: BTreeSet::new(),
+                    reads_only: false,
                     calls,
                 });
             }
@@ -127,48 +153,125 @@ impl Space {
     fn add_call_genes(&mut self, setting: &'static Setting, calls: &[Call]) {
         let present: Vec<Option<Value>> =
             calls.iter().map(|call| self.value_on(&self.baseline, call, setting)).collect();
+        let system = catalog::system_of(&self.baseline, setting);
+        let can_act = |call: &Call| {
+            let scope = self.scope_of(call);
+            let wire = self.scenario.services[call.to].wire(call.operation);
+            // Another of the baseline's systems might apply it, but the export is for this one.
+            settings::can_act(&self.scenario, &self.baseline, &scope, setting.name)
+                && system.is_none_or(|system| wire.obstacle(system, setting.name).is_none())
+        };
+        let acting: BTreeSet<usize> =
+            (0..calls.len()).filter(|call| can_act(&calls[*call])).collect();
+        let is_read = |call: &usize| self.is_routable_read(&calls[*call], setting, system);
+        let reads: BTreeSet<usize> = acting.iter().copied().filter(is_read).collect();
         let mut covered: BTreeSet<BTreeSet<usize>> = BTreeSet::new();
-        for (scope, members) in self.scopes(setting.level, calls, &present) {
-            let Some(baseline) = common_value(&members, &present) else { continue };
-            let values = self.values(setting, baseline);
-            let Some(&other) = values.first() else { continue };
-            // A narrower override of the user's wins over a change in this scope, which would then
-            // not do what it says.
-            let assign = |stack: Configuration, (name, value)| {
-                settings::with_setting(&stack, &scope, name, value)
-            };
-            let changed = setting.assignments(other).fold(self.baseline.clone(), assign);
-            let acts = members
-                .iter()
-                .all(|call| self.value_on(&changed, &calls[*call], setting) == Some(other));
-            if acts && covered.insert(members.clone()) {
-                let services = members.iter().map(|call| calls[*call].to).collect();
-                let unsafe_calls =
-                    members.iter().map(|call| &calls[*call]).filter(|call| !call.idempotent);
-                let not_idempotent = unsafe_calls.map(|call| self.callee_of(call)).collect();
-                let repeats_a_write = members.iter().any(|call| calls[*call].repeats_a_write);
+        for (scope, all) in self.scopes(setting.level, calls, &present) {
+            if system.is_some_and(|system| !self.can_select(system, &scope, &all)) {
+                continue;
+            }
+            let members = &all & &acting;
+            let has_writes = members.iter().any(|call| calls[*call].is_write);
+            let of_reads = (has_writes && setting.decides_retries()).then(|| (&all & &reads, true));
+            for (members, reads_only) in [(members, false)].into_iter().chain(of_reads) {
+                let Some(baseline) = common_value(&members, &present) else { continue };
                 let mut gene = Gene {
-                    scope,
+                    parts: self.parts_of(&scope, &all, &members, reads_only),
+                    scope: scope.clone(),
                     setting,
                     baseline,
-                    values,
-                    services,
-                    not_idempotent,
+                    values: Vec::new(),
+                    services: members.iter().map(|call| calls[*call].to).collect(),
+                    reads_only,
                     calls: members,
                 };
-                if repeats_a_write {
-                    gene.values = gene
-                        .values
-                        .iter()
-                        .copied()
-                        .filter(|value| !gene.retries_more(*value))
-                        .collect();
-                }
-                if !gene.values.is_empty() {
+                gene.values = self.values_on_calls(&gene);
+                if !gene.values.is_empty() && covered.insert(gene.calls.clone()) {
                     self.genes.push(gene);
                 }
             }
         }
+    }
+
+    /// The values that act on all calls of a gene, and are safe for its writes.
+    fn values_on_calls(&self, gene: &Gene) -> Vec<Value> {
+        let with = |value| {
+            gene.overrides(value).fold(self.baseline.clone(), |stack, (scope, name, value)| {
+                settings::with_setting(&stack, &scope, name, value)
+            })
+        };
+        let mut values = self.values(gene.setting, gene.baseline);
+        let Some(&other) = values.first() else { return values };
+        let calls = || gene.calls.iter().map(|call| &self.calls[*call]);
+        // A narrower override of the user's wins over a change in this scope, which would then
+        // not do what it says.
+        let changed = with(other);
+        if !calls().all(|call| self.value_on(&changed, call, gene.setting) == Some(other)) {
+            return Vec::new();
+        }
+        if gene.setting.decides_retries() && calls().any(|call| call.is_write) {
+            values.retain(|value| self.is_safe(&with(*value), &gene.scope));
+        }
+        values
+    }
+
+    /// Whether a call only reads, and can get a setting without any write of its callee.
+    fn is_routable_read(&self, call: &Call, setting: &Setting, system: Option<&str>) -> bool {
+        let mut writes = self.calls.iter().filter(|other| other.to == call.to && other.is_write);
+        writes.all(|write| {
+            system.is_none_or(|system| setting.is_per_route_in(system))
+                && self.can_tell_apart(system, call, write)
+        })
+    }
+
+    /// Whether a system can tell two calls to one service apart.
+    fn can_tell_apart(&self, system: Option<&str>, one: &Call, other: &Call) -> bool {
+        let callee = &self.scenario.services[one.to];
+        let knows_names = matches!(system, None | Some("grpc"));
+        self.operation_of(one) != self.operation_of(other)
+            && (knows_names
+                || callee.wire(one.operation).is_distinct_from(&callee.wire(other.operation)))
+    }
+
+    fn operation_of(&self, call: &Call) -> &str {
+        operation_of(&self.scenario.services[call.to].operations[call.operation].name)
+    }
+
+    /// Whether the files of a system can name the calls of a scope, and no others.
+    fn can_select(&self, system: &str, scope: &Scope, members: &BTreeSet<usize>) -> bool {
+        let Scope::Calls { from, operation, .. } = scope else { return true };
+        let Some(own) = members.first().map(|call| &self.calls[*call]) else { return false };
+        self.calls.iter().filter(|other| other.to == own.to).all(|other| {
+            let needs_caller = from.is_some() && other.from != own.from;
+            let needs_route =
+                operation.is_some() && self.operation_of(other) != self.operation_of(own);
+            let lacks_route = is_envoy(system) && !self.can_tell_apart(Some(system), own, other);
+            !((needs_caller && system == "envoy") || (needs_route && lacks_route))
+        })
+    }
+
+    /// The scopes that name the `members` among `all` calls of a scope.
+    fn parts_of(
+        &self,
+        scope: &Scope,
+        all: &BTreeSet<usize>,
+        members: &BTreeSet<usize>,
+        reads_only: bool,
+    ) -> Vec<Scope> {
+        let from = match scope {
+            Scope::Calls { from, .. } if members != all => from,
+            Scope::Calls { .. } | Scope::Service(_) => return vec![scope.clone()],
+        };
+        let writes = all.iter().map(|call| &self.calls[*call]).filter(|call| call.is_write);
+        let with_writes: BTreeSet<usize> = writes.map(|call| call.to).collect();
+        let part = |call: &usize| {
+            let Call { to, operation, .. } = self.calls[*call];
+            let callee = &self.scenario.services[to];
+            let operation = (reads_only && with_writes.contains(&to))
+                .then(|| callee.operations[operation].name.clone());
+            Scope::Calls { from: from.clone(), to: Some(callee.name.clone()), operation }
+        };
+        members.iter().map(part).collect::<BTreeSet<Scope>>().into_iter().collect()
     }
 
     /// The scopes in which a setting can be changed, each with the positions of its calls.
@@ -230,14 +333,6 @@ impl Space {
         Scope::Calls { from: Some(call.from.clone()), to: Some(callee.name.clone()), operation }
     }
 
-    fn callee_of(&self, call: &Call) -> String {
-        let callee = &self.scenario.services[call.to];
-        match callee.operations.len() {
-            1 => callee.name.clone(),
-            _ => format!("{} ({})", callee.name, callee.operations[call.operation].name),
-        }
-    }
-
     fn value_on(&self, stack: &Configuration, call: &Call, setting: &Setting) -> Option<Value> {
         self.value_in(stack, &self.scope_of(call), setting)
     }
@@ -295,7 +390,7 @@ impl Space {
 
     /// Whether a candidate gives a setting this value on the calls of a gene.
     pub(super) fn holds(&self, changes: &Changes, gene: usize, name: &str, value: Value) -> bool {
-        settings::effective(&self.scenario, &self.apply(changes), &self.genes[gene].scope, name)
+        settings::effective(&self.scenario, &self.apply(changes), &self.genes[gene].parts[0], name)
             == Some(value)
     }
 
@@ -341,9 +436,16 @@ impl Space {
             .collect()
     }
 
-    /// Whether a stack file with these changes would be accepted.
+    /// Whether a stack file with these changes would be accepted, and is safe for writes. Two changes
+    /// can repeat a write together although neither does alone.
     pub(super) fn is_valid(&self, changes: &Changes) -> bool {
-        settings::check(&self.scenario, &self.apply(changes)).is_ok()
+        let stack = self.apply(changes);
+        settings::check(&self.scenario, &stack).is_ok() && self.is_safe(&stack, &Scope::ALL_CALLS)
+    }
+
+    fn is_safe(&self, stack: &Configuration, scope: &Scope) -> bool {
+        self.allows_duplicates
+            || settings::repeated_writes(&self.scenario, scope, &self.baseline, stack).is_empty()
     }
 }
 
@@ -364,12 +466,11 @@ fn common_value(members: &BTreeSet<usize>, present: &[Option<Value>]) -> Option<
 }
 
 fn calls_of(scenario: &Scenario) -> Vec<Call> {
-    let (mut calls, writes) = (BTreeSet::new(), operations_that_write(scenario));
+    let (mut calls, writes) = (BTreeSet::new(), scenario.writes());
     let mut add = |from: &str, to: usize, operation: usize, policy: &CallPolicy| {
-        let idempotent =
-            policy.idempotent && scenario.services[to].operations[operation].idempotent;
-        let repeats_a_write = idempotent && writes.contains(&(to, operation));
-        calls.insert(Call { from: from.to_owned(), to, operation, idempotent, repeats_a_write });
+        let is_write =
+            !policy.idempotent || writes.contains(&(ServiceId::from_index(to), operation));
+        calls.insert(Call { from: from.to_owned(), to, operation, is_write });
     };
     for load in &scenario.loads {
         load.mix
@@ -382,31 +483,4 @@ fn calls_of(scenario: &Scenario) -> Vec<Call> {
         });
     }
     calls.into_iter().collect()
-}
-
-/// The operations, by service and position, that make a call that is not idempotent, themselves or
-/// through other services.
-fn operations_that_write(scenario: &Scenario) -> BTreeSet<(usize, usize)> {
-    let mut callers: BTreeMap<(usize, usize), Vec<(usize, usize)>> = BTreeMap::new();
-    let mut open = Vec::new();
-    for (position, service) in scenario.services.iter().enumerate() {
-        for (index, operation) in service.operations.iter().enumerate() {
-            for call in &operation.calls {
-                callers
-                    .entry((call.service.index(), call.operation))
-                    .or_default()
-                    .push((position, index));
-                if !call.policy.idempotent {
-                    open.push((position, index));
-                }
-            }
-        }
-    }
-    let mut found = BTreeSet::new();
-    while let Some(operation) = open.pop() {
-        if found.insert(operation) {
-            open.extend(callers.get(&operation).into_iter().flatten());
-        }
-    }
-    found
 }

@@ -154,6 +154,10 @@ fn candidate_columns(
         column("wasted_work", &|figures| figures.wasted_work),
         column("replica_seconds", &|figures| figures.replica_seconds),
     ]);
+    if problem.inputs().scenario().has_writes() {
+        columns
+            .push(column("duplicate_writes", &|figures| figures.duplicate_writes.unwrap_or(0.0)));
+    }
     let overrides: Vec<String> = rows
         .iter()
         .map(|(changes, _)| render_overrides(&problem.space.overrides(changes)))

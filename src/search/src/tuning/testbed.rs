@@ -89,7 +89,7 @@ impl Testbed<'_> {
         let problem = self.problem;
         let position = |change: &Change| {
             let is_it = |gene: &super::Gene| {
-                gene.scope == change.gene.scope && gene.setting.name == change.gene.setting.name
+                gene.place() == change.gene.place() && gene.setting.name == change.gene.setting.name
             };
             let value = change.gene.values.iter().position(|value| *value == change.value)?;
             Some((problem.genes().iter().position(is_it)?, value))

@@ -59,6 +59,10 @@ impl<'a> Trials<'a> {
         Trials { problem, evaluator, cases: BTreeMap::new(), known: BTreeMap::new(), count: 0 }
     }
 
+    pub(super) fn allows_duplicates(&self) -> bool {
+        self.problem.space.allows_duplicates
+    }
+
     /// Trials so far.
     pub(super) fn count(&self) -> u64 {
         self.count

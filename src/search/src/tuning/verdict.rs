@@ -30,7 +30,7 @@ pub enum Finding {
     ConfirmedWithWarnings,
     /// The difference is not significant.
     Inconclusive,
-    /// It is significantly worse.
+    /// It is significantly worse, or executes more writes twice.
     Worse,
     /// The search found no change that is worth its price.
     NothingFound,
@@ -95,12 +95,14 @@ pub(super) fn confirm(
         Side::Baseline => trials.figures(BASELINE, batch),
         Side::Changed => trials.figures(winner, batch),
     };
-    Ok(compare(&figures, objective, sample, seed).map(|mut confirmation| {
-        if winner.is_empty() {
-            confirmation.finding = Finding::NothingFound;
-        }
-        confirmation
-    }))
+    Ok(compare(&figures, objective, sample, seed, trials.allows_duplicates()).map(
+        |mut confirmation| {
+            if winner.is_empty() {
+                confirmation.finding = Finding::NothingFound;
+            }
+            confirmation
+        },
+    ))
 }
 
 /// The verdict from the figures of each side on the seeds of a batch.
@@ -109,6 +111,7 @@ pub(super) fn compare(
     objective: Objective,
     sample: Sample<'_>,
     seed: Seed,
+    allows_duplicates: bool,
 ) -> Result<Confirmation, String> {
     let rng = &mut Rng::new(seed.derive("evolve/verdict", 0), 0);
     let mean = |side, batch| figures(side, batch).map(|all| Figures::mean(&all));
@@ -141,10 +144,16 @@ pub(super) fn compare(
     };
     let does_harm = comparisons.iter().any(|comparison| !comparison.violated.is_empty());
     let finding = match finding {
+        _ if repeats_writes(&comparisons) && !allows_duplicates => Finding::Worse,
         Finding::Confirmed if does_harm => Finding::ConfirmedWithWarnings,
         finding => finding,
     };
     Ok(Confirmation { finding, improvement, error_rate_improvement, p, comparisons })
+}
+
+/// Whether more writes are executed twice in any condition.
+pub(super) fn repeats_writes(comparisons: &[Comparison]) -> bool {
+    comparisons.iter().any(|one| one.violated.contains(&Constraint::DuplicateWrites))
 }
 
 /// The improvement, its p-value and the conclusion, from the figures of both sides on the same

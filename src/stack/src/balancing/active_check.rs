@@ -3,8 +3,7 @@
 //!
 //! The caller asks each replica whether it is up, one interval after the previous check has ended.
 //! A check that gets no response within the interval has failed. Checks are HTTP requests to a path
-//! of their own: they fail on a process that hangs, but do not see errors of real requests and do
-//! not wait behind them.
+//! of their own: they do not see errors of real requests, but may wait behind them.
 
 use hms_machine::{Duration, Instant};
 

@@ -94,6 +94,9 @@ parameters! {
         zone_share: f64 = real(0.0, 1.0, 0.5),
             "The caller's zone is preferred while at least this share of its replicas can take \
              calls.";
+        locality_failover: bool = switch(true),
+            "Istio only: outlier detection also turns `zone_aware` on \
+             (`localityLbSetting.enabled`).";
         per_caller: bool = switch(false),
             "Each calling replica has its own breakers, ejections, budgets and limits, as with \
              sidecars and libraries; off: the replicas on a node share them.";
@@ -116,12 +119,15 @@ pub struct Candidate {
 }
 
 /// The data of a call that the choice depends on.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Turn {
     /// The replica that the attempt before this one was sent to.
     pub previous: Option<AgentId>,
     /// The replica that the caller chose last for any call, for taking turns.
     pub last: Option<AgentId>,
+    /// Whether two draws can give the same replica, as in Envoy (`least_request_lb.cc`) and HAProxy
+    /// (`get_server_rnd`). The worst of n replicas then still gets 1/n² of the calls.
+    pub independent_draws: bool,
 }
 
 impl BalancingConfiguration {
@@ -131,11 +137,11 @@ impl BalancingConfiguration {
         let avoided = if self.retry_target == RetryTarget::Any { None } else { turn.previous };
         let (narrowed, count) = self.narrow(candidates, avoided);
         if count == candidates.len() {
-            return self.choose(count, |position| candidates[position], turn.last, draw);
+            return self.choose(count, |position| candidates[position], turn, draw);
         }
         let left: SmallVec<[&Candidate; 16]> =
             candidates.iter().filter(|candidate| narrowed.keeps(candidate)).collect();
-        self.choose(count, |position| *left[position], turn.last, draw)
+        self.choose(count, |position| *left[position], turn, draw)
     }
 
     /// Whether the choice depends on [`Candidate::latency`].
@@ -151,12 +157,11 @@ impl BalancingConfiguration {
     }
 
     /// Chooses one of `count` candidates, which are known by position; `None` if there are none.
-    /// `last`: see [`Turn`].
     pub fn choose(
         &self,
         count: usize,
         candidate: impl Fn(usize) -> Candidate,
-        last: Option<AgentId>,
+        turn: Turn,
         draw: &mut Draw,
     ) -> Option<AgentId> {
         if count == 0 {
@@ -169,8 +174,13 @@ impl BalancingConfiguration {
             if count == 1 {
                 return nth(first);
             }
-            let other = draw.below(count - 1);
-            let (first, second) = (nth(first), nth(other + u64::from(other >= first)));
+            let second = if turn.independent_draws {
+                draw.below(count)
+            } else {
+                let other = draw.below(count - 1);
+                other + u64::from(other >= first)
+            };
+            let (first, second) = (nth(first), nth(second));
             if cost(&second) < cost(&first) { second } else { first }
         };
         let chosen = match self.choice {
@@ -181,9 +191,10 @@ impl BalancingConfiguration {
             BalancingChoice::Random => nth(draw.below(count)),
             // The turn passes from replica to replica, not from position to position: positions
             // shift when a replica is left out.
-            BalancingChoice::RoundRobin => {
-                (0..count).map(nth).find(|next| Some(next.agent) > last).unwrap_or_else(|| nth(0))
-            }
+            BalancingChoice::RoundRobin => (0..count)
+                .map(nth)
+                .find(|next| Some(next.agent) > turn.last)
+                .unwrap_or_else(|| nth(0)),
             BalancingChoice::LeastOutstanding => {
                 let left: Vec<_> = (0..count).map(nth).collect();
                 let least = left.iter().map(|candidate| candidate.outstanding).min().unwrap_or(0);
@@ -287,7 +298,7 @@ mod tests {
         }
     }
 
-    const FIRST: Turn = Turn { previous: None, last: None };
+    const FIRST: Turn = Turn { previous: None, last: None, independent_draws: false };
 
     /// How often each of the candidates is picked in a thousand calls that all end before the next.
     fn counts(
@@ -296,7 +307,7 @@ mod tests {
         previous: Option<u32>,
     ) -> Vec<u32> {
         let mut counts = vec![0; candidates.len()];
-        let mut turn = Turn { previous: previous.map(AgentId), last: None };
+        let mut turn = Turn { previous: previous.map(AgentId), ..FIRST };
         for ordinal in 0..1_000 {
             let agent = configuration
                 .pick(candidates, turn, &mut draw(ordinal))
@@ -362,7 +373,7 @@ mod tests {
             let agent = with(BalancingChoice::RoundRobin).pick(&replicas, turn, &mut draw(ordinal));
             let is_dead = agent == Some(AgentId(1));
             succeeded[agent.expect("there are replicas").index()] += u32::from(!is_dead);
-            turn = Turn { previous: agent.filter(|_| is_dead), last: agent };
+            turn = Turn { previous: agent.filter(|_| is_dead), last: agent, ..FIRST };
         }
         assert_eq!(succeeded, [100, 0, 100, 100]);
     }
@@ -481,7 +492,7 @@ mod tests {
         ) {
             let configuration = BalancingConfiguration { zone_aware, ..with(CHOICES[which]) };
             let previous = previous.map(AgentId);
-            let agent = configuration.pick(&candidates, Turn { previous, last: Some(AgentId(ordinal as u32 % 12)) }, &mut draw(ordinal)).expect("there are replicas");
+            let agent = configuration.pick(&candidates, Turn { previous, last: Some(AgentId(ordinal as u32 % 12)), ..FIRST }, &mut draw(ordinal)).expect("there are replicas");
             let picked = candidates[agent.index()];
             let eligible = candidates.iter().filter(|candidate| candidate.eligible).count();
             prop_assert!(picked.eligible || eligible == 0);

@@ -23,8 +23,13 @@ use crate::overrides::Settings;
 
 type Cx<'a> = hms_machine::Context<'a, StackMessage>;
 
-/// Who calls: a load, or a service and its replica.
-type Caller = (CallSource, Option<AgentId>);
+/// Who calls: a load and the pod of its gateway, or a service and its replica.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+struct Caller {
+    source: CallSource,
+    replica: Option<AgentId>,
+    gateway: u32,
+}
 
 /// The calls of a node, in groups that share their state.
 #[derive(Clone, Debug)]
@@ -138,11 +143,13 @@ impl Callers {
     ) -> (&mut Calls, &Configuration) {
         let is_uniform = self.groups.len() == 1
             && !self.base.balancing.per_caller
-            && self.base.overrides.is_empty();
-        if !is_uniform && let Some(site) = cx.call_site() {
+            && !self.base.overrides.is_resolved();
+        if let Some(site) = cx.call_site()
+            && (!is_uniform || site.gateway > 0)
+        {
             return self.select_by_site(
                 (id, callee),
-                (site.caller, site.replica),
+                Caller { source: site.caller, replica: site.replica, gateway: site.gateway },
                 site.operation,
                 directory,
             );
@@ -158,7 +165,7 @@ impl Callers {
         operation: u32,
         directory: &Directory,
     ) -> (&mut Calls, &Configuration) {
-        let key = (caller, self.base.overrides.number_of_call(caller.0, callee, operation));
+        let key = (caller, self.base.overrides.number_of_call(caller.source, callee, operation));
         let Callers { me, booted, base, groups, routes, .. } = self;
         let route = routes.get_or_insert_with(key, || {
             find_route(key, base, groups, || Calls::new(directory, *me, *booted))
@@ -264,7 +271,7 @@ fn find_route(
     let configuration = derive(base, &settings);
     settings.retain(|name, _| !name.starts_with("retry."));
     let of_group = derive(base, &settings);
-    let caller = configuration.balancing.per_caller.then_some(caller);
+    let caller = (configuration.balancing.per_caller || caller.gateway > 0).then_some(caller);
     let known =
         groups.iter().position(|group| group.caller == caller && group.configuration == of_group);
     let group = known.unwrap_or_else(|| {

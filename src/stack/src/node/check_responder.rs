@@ -2,7 +2,7 @@
 //! ([`crate::balancing::ActiveChecks`]).
 //!
 //! A check is refused at once if no process listens. Otherwise the process itself is asked, so one
-//! that hangs gives no response.
+//! that hangs gives no response, and a busy one a late response.
 
 use std::collections::BTreeMap;
 
@@ -14,10 +14,20 @@ use super::message::StackMessage;
 /// Linux before 5.4).
 const BACKLOG: usize = 128;
 
-/// For each local replica that listens, the checks that wait for its response: who sent them, and
-/// when by the sender's clock.
+/// The share by which the node's clock may be slower than the time that a probe reports.
+const DRIFT_MAX: f64 = 0.01;
+
+/// For each local replica that listens, the checks that wait for its response, oldest first.
 #[derive(Clone, Debug, Default)]
-pub(super) struct CheckResponder(BTreeMap<AgentId, Vec<(NodeId, Instant)>>);
+pub(super) struct CheckResponder(BTreeMap<AgentId, Vec<Check>>);
+
+#[derive(Clone, Copy, Debug)]
+struct Check {
+    from: NodeId,
+    /// By the sender's clock.
+    sent: Instant,
+    arrived: Instant,
+}
 
 impl CheckResponder {
     /// A check has arrived.
@@ -31,9 +41,10 @@ impl CheckResponder {
         let Some(waiting) = self.0.get_mut(&agent) else {
             return cx.send(from, StackMessage::Checked { agent, sent, ok: false });
         };
-        if waiting.len() < BACKLOG {
-            waiting.push((from, sent));
+        if waiting.len() == BACKLOG {
+            waiting.remove(0);
         }
+        waiting.push(Check { from, sent, arrived: cx.now });
         cx.probe(agent, Probe::Readiness);
     }
 
@@ -47,14 +58,18 @@ impl CheckResponder {
         let (waiting, ok) = match event {
             AgentEvent::Ready => (self.0.insert(agent, Vec::new()), true),
             AgentEvent::Exited(_) => (self.0.remove(&agent), false),
-            AgentEvent::Probed { probe: Probe::Readiness, ok, .. } => {
-                (self.0.get_mut(&agent).map(std::mem::take), ok)
+            AgentEvent::Probed { probe: Probe::Readiness, ok, elapsed } => {
+                // Checks that came after this probe still wait in the replica's queue.
+                let age = elapsed.mul_f64(1.0 - DRIFT_MAX);
+                let is_answered = |check: &mut Check| cx.now.saturating_since(check.arrived) >= age;
+                let waiting = self.0.get_mut(&agent);
+                (waiting.map(|checks| checks.extract_if(.., is_answered).collect()), ok)
             }
             AgentEvent::Probed { .. }
             | AgentEvent::Checkpointed { .. }
             | AgentEvent::Shipped { .. } => return,
         };
-        for (from, sent) in waiting.into_iter().flatten() {
+        for Check { from, sent, .. } in waiting.into_iter().flatten() {
             cx.send(from, StackMessage::Checked { agent, sent, ok });
         }
     }

@@ -51,12 +51,19 @@ parameters! {
             "Time to the deadline that a further attempt needs at least. Longer: fewer attempts \
              whose response comes too late.";
         errors: bool = switch(true),
-            "Tries again after an error response.";
+            "Tries again after an error response: status 500 and the like.";
+        unavailable: bool = switch(false),
+            "Tries again after status 503 even without `errors`: a full queue under a proxy, or \
+             an error of a service with `error_status = 503`.";
+        non_idempotent: bool = switch(false),
+            "nginx only: also repeats a POST or PATCH that was sent (`proxy_next_upstream \
+             non_idempotent`). Other proxies always do.";
         refusals: bool = switch(true),
             "Tries again after a refusal (no process listens, queue full, load shed).";
         overload_as_error: bool = switch(false),
             "A full queue and shed load count as error responses and not as refusals, for retries \
-             and health checks alike. An HTTP proxy sees them as status 503 (HAProxy, nginx).";
+             and health checks alike. An HTTP proxy sees them as status 503 (HAProxy, nginx; \
+             always under Envoy and Istio).";
         timeouts: bool = switch(true),
             "Tries again after a timeout; the work may have been done, so calls must be safe to \
              repeat.";

@@ -2,7 +2,7 @@
 //!
 //! Each kind of probe has its own period, timeout, initial delay and thresholds, in whole seconds.
 //! A probe fails if the process does not listen yet or does not respond in time. It does not see
-//! errors of real requests, and does not wait behind them.
+//! errors of real requests, but may wait behind them.
 //!
 //! A run shows a cluster that has been up for a long time. So when the cluster is set up, a replica
 //! is not probed before it listens, and it is ready from then on. Initial delays and thresholds
@@ -189,6 +189,8 @@ impl Probes {
             self.begin(Probe::Liveness, now);
             self.begin(Probe::Readiness, now);
         }
+        // Something else than the supervisor may have started it.
+        self.ready |= !self.configuration.readiness;
         self.process = Process::Listening;
     }
 
@@ -198,6 +200,11 @@ impl Probes {
         self.ready = false;
         self.liveness.pending = None;
         self.readiness.pending = None;
+    }
+
+    /// Whether a response that took this long is that of an earlier probe, which has timed out.
+    pub fn is_late(&self, probe: Probe, elapsed: Duration) -> bool {
+        elapsed > self.configuration.rule(probe).timeout
     }
 
     /// The process has responded to a probe. A response after the timeout is ignored.

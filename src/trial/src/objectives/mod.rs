@@ -210,6 +210,8 @@ definitions! {
         end of the run; 0 if there was none.";
     "stale_writes", Count, false, "Calls of a former primary that a service has carried out after \
         one of a later primary (split brain), whole run; null unless a service has a `lease`.";
+    "duplicate_writes", Ratio, false, "Requests of clients for which a write (`idempotent = \
+        false`) was executed more than once / requests; null without writes, and in live runs.";
 }
 
 /// Reads all objectives off a run.

@@ -84,6 +84,7 @@ impl<'a> Reader<'a> {
         let node_seconds = self.node_seconds(Instant::ZERO);
         match name {
             "client_loss" => ratio(ended - succeeded - degraded, ended),
+            "duplicate_writes" => ratio(self.recorder.duplicate_writes? as f64, ended),
             "client_outage" => self.client_outage(),
             "client_outage_p50" => self.client_outages(0.5),
             "client_outage_p95" => self.client_outages(0.95),

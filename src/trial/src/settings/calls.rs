@@ -1,12 +1,15 @@
 //! The calls of a scenario as overrides see them, and what overrides make of their timeouts and
 //! retries.
 
+use hms_machine::protocol::Wire;
 use hms_machine::{CallSource, Duration, Ratio, ServiceId};
-use hms_scenario::model::{Backoff, CallPolicy, Scenario};
+use hms_scenario::model::{Backoff, CallPolicy, Proxy, Scenario, Service};
 use hms_stack::overrides::{
     CONNECT_TIMEOUT, CallNames, DEADLINE, Resolved, SCENARIO_SETTINGS, Settings, TIMEOUT,
 };
 use hms_stack::{Configuration, Value};
+
+use super::systems;
 
 pub(super) const ATTEMPTS: &str = "retry.attempts";
 pub(super) const PAUSE: &str = "retry.pause";
@@ -21,8 +24,11 @@ pub(super) struct StatedCall<'a> {
     pub(super) policy: &'a CallPolicy,
     /// How long the clients wait, if the call is that of a load.
     pub(super) patience: Option<Duration>,
-    callee: ServiceId,
-    operation: usize,
+    /// Whether it comes from users who pass no proxy.
+    is_direct: bool,
+    pub(super) service: &'a Service,
+    pub(super) callee: ServiceId,
+    pub(super) operation: usize,
     position: Position,
 }
 
@@ -45,6 +51,8 @@ pub(super) fn all(scenario: &Scenario) -> Vec<StatedCall<'_>> {
             names: names(caller.name.as_str(), caller.service, called.operation),
             policy: caller.policy_of(called.operation),
             patience: Some(caller.deadline),
+            is_direct: caller.gateways == Some(0),
+            service: &scenario.services[caller.service.index()],
             callee: caller.service,
             operation: called.operation,
             position: Position::Load { load, part },
@@ -56,6 +64,8 @@ pub(super) fn all(scenario: &Scenario) -> Vec<StatedCall<'_>> {
                 names: names(caller.name.as_str(), stated.service, stated.operation),
                 policy: &stated.policy,
                 patience: None,
+                is_direct: false,
+                service: &scenario.services[stated.service.index()],
                 callee: stated.service,
                 operation: stated.operation,
                 position: Position::Service { service, operation, call },
@@ -68,7 +78,7 @@ pub(super) fn all(scenario: &Scenario) -> Vec<StatedCall<'_>> {
 /// Writes what the overrides make of the calls of `stated` into `changed`, a copy of it.
 pub(super) fn apply(stated: &Scenario, stack: &Configuration, changed: &mut Scenario) {
     for call in all(stated) {
-        let policy = call.policy_under(stack, &stack.overrides.of_call(call.names));
+        let policy = call.policy_under(stack, &call.settings(stack));
         match call.position {
             Position::Load { load, part } => changed.loads[load].mix[part].policy = Some(policy),
             Position::Service { service, operation, call } => {
@@ -88,9 +98,18 @@ pub(super) fn apply(stated: &Scenario, stack: &Configuration, changed: &mut Scen
 }
 
 impl StatedCall<'_> {
+    pub(super) fn wire(&self) -> Wire {
+        Wire { is_direct: self.is_direct, ..self.service.wire(self.operation) }
+    }
+
+    /// What applies to this call in place of the stack's parameters.
+    pub(super) fn settings(&self, stack: &Configuration) -> Settings {
+        systems::acting(stack, &self.wire(), &stack.overrides.of_call(self.names))
+    }
+
     /// The value of a setting for this call.
     pub(super) fn effective(&self, stack: &Configuration, name: &str) -> Option<Value> {
-        let settings = stack.overrides.of_call(self.names);
+        let settings = self.settings(stack);
         let policy = self.policy_under(stack, &settings);
         let set = settings.get(name).copied();
         match (name, own_backoff(&policy, &stack.with_settings(&settings))) {
@@ -112,7 +131,8 @@ impl StatedCall<'_> {
 
     /// Enters the parameters that nodes need for this call into their table.
     pub(super) fn add_to(&self, resolved: &mut Resolved, stack: &Configuration) {
-        let mut settings = stack.overrides.of_call(self.names);
+        let mut settings = self.settings(stack);
+        systems::add_consequences(stack, &self.wire(), &mut settings);
         let has_own_backoff = own_backoff(self.policy, &stack.with_settings(&settings)).is_some();
         settings.retain(|name, value| match (*name, *value) {
             // The call's retries are the limit. The stack's own number only must not be in their
@@ -130,7 +150,7 @@ impl StatedCall<'_> {
         resolved.add_to_call(caller, self.callee, self.operation as u32, settings);
     }
 
-    fn policy_under(&self, stack: &Configuration, settings: &Settings) -> CallPolicy {
+    pub(super) fn policy_under(&self, stack: &Configuration, settings: &Settings) -> CallPolicy {
         let mut policy = self.policy.clone();
         policy.timeout = duration(settings, TIMEOUT.name).unwrap_or(policy.timeout);
         policy.connect_timeout =
@@ -154,7 +174,24 @@ impl StatedCall<'_> {
                 policy.backoff = Some(changed);
             }
         }
+        policy.proxy = self.proxy(stack, settings);
         policy
+    }
+
+    fn proxy(&self, stack: &Configuration, settings: &Settings) -> Proxy {
+        let retries = systems::is_on(settings, "retry.enabled", stack.retry.enabled);
+        let has_timer = |name| {
+            let fires = |time| self.patience.is_none_or(|patience| time < patience);
+            duration(settings, name).is_some_and(fires)
+        };
+        // The scenario's timeout is the application's, unless the proxy is said to retry it.
+        let has_timeout = has_timer(TIMEOUT.name)
+            || (retries && systems::is_on(settings, "retry.timeouts", stack.retry.timeouts));
+        Proxy {
+            repeats_writes: retries && systems::of_calls(stack).next().is_some(),
+            lacks_timeout: systems::runs_envoy(stack) && !has_timeout,
+            lacks_deadline: systems::runs_envoy(stack) && !has_timer(DEADLINE.name),
+        }
     }
 
     /// The attempts that the scenario and the stack allow if no override sets their number.

@@ -56,11 +56,12 @@ pub(crate) fn mistakes(scenario: &Scenario, stack: &Configuration) -> Vec<Mistak
         found.extend(
             table.settings.iter().filter_map(|(name, value)| invalid(&table.scope, name, *value)),
         );
-        found.extend(
-            [TIMEOUT.name, DEADLINE.name]
-                .into_iter()
-                .filter_map(|name| beyond_patience(&calls, table, name)),
-        );
+        // A real proxy may well wait longer than its users.
+        if stack.systems.is_empty() {
+            let times = [TIMEOUT.name, DEADLINE.name].into_iter();
+            found.extend(times.filter_map(|name| beyond_patience(&calls, table, name)));
+        }
+        found.extend(against_protocol(&calls, stack, table));
         found.extend(of_external_service(scenario, table));
     }
     // Only valid values can be merged.
@@ -189,6 +190,28 @@ fn one_of(names: &[&str]) -> String {
             format!("one of {} and {} more", distinct[..LISTED_MAX].join(", "), count - LISTED_MAX)
         }
     }
+}
+
+/// A setting that can act on none of the calls that its override names.
+fn against_protocol(
+    calls: &[StatedCall<'_>],
+    stack: &Configuration,
+    table: &Override,
+) -> Option<Mistake> {
+    if table.scope == Scope::ALL_CALLS {
+        return None;
+    }
+    let matching = calls.iter().filter(|call| table.scope.includes(call.names));
+    let wires: Vec<_> = matching.map(StatedCall::wire).collect();
+    // What cannot act is off already.
+    let mut settings = table.settings.iter().filter(|(_, value)| **value != Value::Switch(false));
+    settings.find_map(|(name, _)| {
+        let obstacles = wires.iter().map(|wire| wire.obstacle_under(&stack.systems, name));
+        let obstacle = obstacles.reduce(Option::and)??;
+        let message = format!("`{name}` cannot act on {}: {}", table.scope, obstacle.cause());
+        let problem = Problem::new("", message).help(format!("remove it; {}", obstacle.fix()));
+        Some(Mistake::new(&table.scope, name, problem))
+    })
 }
 
 /// A timeout or deadline that could act only by making users wait longer.

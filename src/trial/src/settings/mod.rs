@@ -6,12 +6,14 @@
 
 mod calls;
 mod check;
+mod systems;
+mod writes;
 
 use std::fmt::Write as _;
 use std::sync::Arc;
 
 use hms_machine::ServiceId;
-use hms_scenario::model::Scenario;
+use hms_scenario::model::{Scenario, Service};
 use hms_stack::overrides::{REPLICAS, Resolved, SCENARIO_SETTINGS, Settings};
 use hms_stack::{Configuration, Tunable, Value, document};
 
@@ -20,6 +22,7 @@ use crate::literal::literal;
 pub use check::check;
 pub(crate) use check::{Mistake, mistakes, out_of_scope};
 pub use hms_stack::overrides::{Override, Overrides, Scope};
+pub use writes::repeated_writes;
 
 /// The declaration of a setting: any parameter of the stack, or `timeout`, `deadline`,
 /// `connect_timeout` or `replicas`.
@@ -69,6 +72,23 @@ pub fn effective(
     }
 }
 
+/// Whether a setting can change anything for the first call of a scope, given its protocol, its
+/// method and the proxy that it passes.
+pub fn can_act(scenario: &Scenario, stack: &Configuration, scope: &Scope, name: &str) -> bool {
+    let call = calls::all(scenario).into_iter().find(|call| scope.includes(call.names));
+    call.is_some_and(|call| {
+        systems::can_act(stack, &call.wire(), &stack.overrides.of_call(call.names), name)
+    })
+}
+
+/// Whether the parameters of the stack apply to all calls as they are.
+fn is_uniform(scenario: &Scenario, stack: &Configuration) -> bool {
+    stack.overrides.is_empty()
+        && stack.systems.is_empty()
+        && !stack.retry.unavailable
+        && scenario.loads.iter().all(|load| load.gateways != Some(0))
+}
+
 /// The `[[override]]` tables of some settings: one for each scope, in the order in which the scopes
 /// first occur.
 pub fn render_overrides(settings: &[(Scope, &'static str, Value)]) -> String {
@@ -100,15 +120,19 @@ pub fn render_tables(tables: &[Override]) -> String {
     tables.iter().map(render).collect::<Vec<_>>().join("\n")
 }
 
-/// The scenario with the timeouts, deadlines, retries and replicas that the stack's overrides set.
+/// The scenario with the timeouts, deadlines, retries and replicas that the stack's overrides set,
+/// and with the defaults of its servers under that stack.
 /// Applying them twice changes nothing more. What [`check`] refuses is left out.
 pub fn effective_scenario(scenario: &Arc<Scenario>, stack: &Configuration) -> Arc<Scenario> {
-    if stack.overrides.is_empty() {
+    let is_deployed =
+        |service: &Service| service.server.deployment == systems::deployment(stack, service);
+    if is_uniform(scenario, stack) && scenario.services.iter().all(is_deployed) {
         return Arc::clone(scenario);
     }
     let mut changed = Scenario::clone(scenario);
     calls::apply(scenario, stack, &mut changed);
     for (index, service) in changed.services.iter_mut().enumerate() {
+        service.server.deployment = systems::deployment(stack, service);
         if let Some(Value::Integer(replicas)) =
             stack.overrides.of_service(&service.name).get(REPLICAS.name)
             && REPLICAS.admits(Value::Integer(*replicas))
@@ -124,7 +148,7 @@ pub fn effective_scenario(scenario: &Arc<Scenario>, stack: &Configuration) -> Ar
 /// resolved overrides.
 #[must_use]
 pub fn resolve(scenario: &Scenario, stack: Configuration) -> Configuration {
-    if stack.overrides.is_empty() {
+    if is_uniform(scenario, &stack) {
         return stack;
     }
     let operations: Vec<usize> =

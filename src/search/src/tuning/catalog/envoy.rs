@@ -5,8 +5,7 @@ use hms_stack::Value;
 
 use super::Level::{Call, Callee};
 use super::{
-    ATTEMPTS, CONNECTIONS, ON, REPLICAS, Setting, TIMEOUT, Values, add_or_remove, percentage,
-    retries, time,
+    ATTEMPTS, CONNECTIONS, ON, Setting, TIMEOUT, Values, add_or_remove, percentage, retries, time,
 };
 
 const OUTLIER: &[&str] = &["outlier.enabled"];
@@ -76,8 +75,16 @@ const NO_OUTLIERS: Setting =
 const RETRIES_BLOCK: &str = "A retries block replaces Istio's default policy, so it needs more \
     than the lines above. `hms export` writes all of it.";
 
-const PER_SIDECAR: &str = "Each sidecar counts this limit for itself, so check it again when the \
-    number of callers changes.";
+const PER_SIDECAR: &str = "Each sidecar and gateway pod counts this limit for itself, also that \
+    of the callee, so check it again when the number of pods changes.";
+
+/// Outlier detection that leaves the spread of calls over the zones as it is.
+const fn in_istio(setting: Setting) -> Setting {
+    Setting { starts_without: &["balancing.locality_failover"], ..setting }.note(
+        "A new outlierDetection also keeps calls in the caller's zone, unless \
+         localityLbSetting.enabled is false. `hms export` writes both.",
+    )
+}
 
 pub(super) const ISTIO: &[Setting] = &[
     TIMEOUT
@@ -105,15 +112,15 @@ pub(super) const ISTIO: &[Setting] = &[
         .native(|on| format!("VirtualService: retries.retryOn: {}", on_resets(on))),
     BUDGET.native(|share| format!("DestinationRule: retryBudget.percent: {}", percentage(share))),
     BALANCING.native(|choice| format!("DestinationRule: loadBalancer.simple: {}", policy(choice))),
-    CONSECUTIVE
+    in_istio(CONSECUTIVE)
         .native(|count| format!("DestinationRule: outlierDetection.consecutive5xxErrors: {count}")),
-    EJECTED.native(|share| {
+    in_istio(EJECTED).native(|share| {
         format!("DestinationRule: outlierDetection.maxEjectionPercent: {}", percentage(share))
     }),
-    EJECTION.native(|ejection| {
+    in_istio(EJECTION).native(|ejection| {
         format!("DestinationRule: outlierDetection.baseEjectionTime: {}", time(ejection))
     }),
-    INTERVAL.native(|interval| {
+    in_istio(INTERVAL).native(|interval| {
         format!("DestinationRule: outlierDetection.interval: {}", time(interval))
     }),
     NO_OUTLIERS.native(|_| "DestinationRule: remove outlierDetection".to_owned()),
@@ -180,7 +187,6 @@ pub(super) const ENVOY: &[Setting] = &[
     Setting::new("bulkhead.caller", "limit of concurrent requests", Callee, CONNECTIONS)
         .switches_on(&["bulkhead.enabled"])
         .native(|count| format!("cluster: circuit_breakers.thresholds.max_requests: {count}")),
-    REPLICAS.weight(0.5),
 ];
 
 /// `5xx` and `gateway-error` include `reset`, so they must go with it.

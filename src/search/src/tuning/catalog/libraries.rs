@@ -42,7 +42,6 @@ pub(super) const RESILIENCE4J: &[Setting] = &[
     MINIMUM_CALLS.native(|count| format!("circuitbreaker: minimumNumberOfCalls: {count}")),
     OPEN.native(|open| format!("circuitbreaker: waitDurationInOpenState: {}", time(open))),
     BULKHEAD.native(|count| format!("bulkhead: maxConcurrentCalls: {count}")),
-    REPLICAS.weight(0.5),
 ];
 
 /// For a baseline that names no system: the main settings of each component, by the switch of the

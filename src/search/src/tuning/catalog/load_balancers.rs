@@ -3,7 +3,7 @@
 use hms_stack::Value;
 
 use super::Level::Callee;
-use super::{ATTEMPTS, ON, REPLICAS, Setting, TIMEOUT, Values, add_or_remove, retries, time};
+use super::{ATTEMPTS, ON, Setting, TIMEOUT, Values, add_or_remove, retries, time};
 
 const CHECKS: &[&str] = &["active_check.enabled"];
 const CONNECTIONS: &[&str] = &["connections.enabled"];
@@ -35,10 +35,7 @@ const PER_REPLICA: Setting = Setting::new(
     super::CONNECTIONS,
 )
 .switches_on(CONNECTIONS)
-.note(
-    "The simulation has one proxy on each calling host, and each counts its own connections. \
-         One shared proxy needs the sum.",
-)
+.note("Each proxy counts this limit for itself, so check it again when their number changes.")
 .weight(2.0);
 
 const REDISPATCH: &[(&str, Value)] = &[("balancing.retry_target", Value::Choice("other"))];
@@ -68,7 +65,7 @@ pub(super) const HAPROXY: &[Setting] = &[
     RETRY_ERRORS
         .note(RETRY_ON)
         .goes_with(REDISPATCH)
-        .native(|on| format!("backend: retry-on: {} 500 502 503 504", add_or_remove(on))),
+        .native(|on| format!("backend: retry-on: {} 500 503", add_or_remove(on))),
     RETRY_TIMEOUTS
         .note(RETRY_ON)
         .goes_with(REDISPATCH)
@@ -87,7 +84,7 @@ pub(super) const HAPROXY: &[Setting] = &[
         Values::Millis(&[250, 500, 1_000, 2_000, 5_000]),
     )
     .switches_on(CHECKS)
-    .native(|interval| format!("server: check inter {} (with option httpchk)", time(interval)))
+    .native(|interval| format!("server: check inter {}", time(interval)))
     .weight(1.5),
     Setting::new(
         "active_check.fall",
@@ -96,7 +93,7 @@ pub(super) const HAPROXY: &[Setting] = &[
         Values::Counts(&[1, 2, 3, 5]),
     )
     .switches_on(CHECKS)
-    .native(|count| format!("server: check fall {count} (with option httpchk)"))
+    .native(|count| format!("server: check fall {count}"))
     .weight(0.4),
     Setting::new(
         "active_check.rise",
@@ -105,7 +102,7 @@ pub(super) const HAPROXY: &[Setting] = &[
         Values::Counts(&[1, 2, 5, 10]),
     )
     .switches_on(CHECKS)
-    .native(|count| format!("server: check rise {count} (with option httpchk)"))
+    .native(|count| format!("server: check rise {count}"))
     .weight(0.3),
     Setting::new(
         "active_check.error_limit",
@@ -120,7 +117,6 @@ pub(super) const HAPROXY: &[Setting] = &[
         .switches_on(CONNECTIONS)
         .native(|timeout| format!("backend: timeout queue {}", time(timeout)))
         .weight(0.7),
-    REPLICAS.native(|count| format!("backend: {count} server lines")).weight(0.5),
 ];
 
 pub(super) const NGINX: &[Setting] = &[
@@ -130,10 +126,7 @@ pub(super) const NGINX: &[Setting] = &[
     // An error that is retried also counts against its server, and by default one is enough to take
     // the server out.
     RETRY_ERRORS.goes_with(&[("passive_check.max_fails", Value::Integer(5))]).native(|on| {
-        format!(
-            "location: proxy_next_upstream: {} http_500 http_502 http_503 http_504",
-            add_or_remove(on)
-        )
+        format!("location: proxy_next_upstream: {} http_500 http_503", add_or_remove(on))
     }),
     RETRY_TIMEOUTS
         .native(|on| format!("location: proxy_next_upstream: {} timeout", add_or_remove(on))),
@@ -165,7 +158,6 @@ pub(super) const NGINX: &[Setting] = &[
     Setting::new("passive_check.enabled", "ejection", Callee, Values::Switch)
         .native(|on| format!("server: max_fails={}", u8::from(on == ON))),
     PER_REPLICA.native(|count| format!("server: max_conns={count}")),
-    REPLICAS.native(|count| format!("upstream: {count} server lines")).weight(0.5),
 ];
 
 /// The system's name of a value of [`BALANCING`], from the names in the same order.

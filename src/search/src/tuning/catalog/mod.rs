@@ -88,6 +88,8 @@ pub struct Setting {
     pub(super) note: Option<&'static str>,
     /// Switches that the system turns on when this setting is given.
     pub(super) switches_on: &'static [&'static str],
+    /// Switches that are turned off when this setting turns its mechanism on.
+    pub(super) starts_without: &'static [&'static str],
     /// Parameters of the stack that the system sets to the same value.
     pub(super) also_sets: &'static [&'static str],
     /// Other settings that it often needs in order to help. A search tries it with them and
@@ -107,6 +109,7 @@ impl Setting {
             native: None,
             note: None,
             switches_on: &[],
+            starts_without: &[],
             also_sets: &[],
             goes_with: &[],
             weight: 1.0,
@@ -137,6 +140,25 @@ impl Setting {
         Setting { weight, ..self }
     }
 
+    /// Whether it decides when and how often a call is sent again.
+    pub(super) fn decides_retries(&self) -> bool {
+        matches!(self.name, "timeout" | "retry.attempts") || self.is_retry_condition()
+    }
+
+    fn is_retry_condition(&self) -> bool {
+        matches!(self.name, "retry.errors" | "retry.timeouts" | "retry.resets")
+    }
+
+    /// Whether a system can give it to some operations of a service only.
+    pub(super) fn is_per_route_in(&self, system: &str) -> bool {
+        match system {
+            // By `http-request disable-l7-retry`.
+            "haproxy" => self.is_retry_condition(),
+            "nginx" | "resilience4j" => false,
+            _ => self.decides_retries(),
+        }
+    }
+
     /// The keys and values of an override that gives the setting this value.
     pub(super) fn assignments(&self, value: Value) -> impl Iterator<Item = (&'static str, Value)> {
         let switches = self.switches_on.iter().map(|name| (*name, ON));
@@ -154,6 +176,7 @@ impl Setting {
 const TIMEOUT: Setting = Setting::new("timeout", "timeout", Level::Call, Values::Timeouts)
     .goes_with(&[("retry.timeouts", ON)])
     .weight(4.0);
+/// Only a manifest can state them: a proxy would need the addresses of new servers.
 const REPLICAS: Setting =
     Setting::new("replicas", "replicas", Level::Service, Values::MoreReplicas);
 

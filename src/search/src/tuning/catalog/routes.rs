@@ -5,7 +5,7 @@ use hms_stack::Value;
 
 use super::Level::{Callee, Operation};
 use super::envoy::seconds;
-use super::{ATTEMPTS, REPLICAS, Setting, TIMEOUT, Values, add_or_remove, retries, time};
+use super::{ATTEMPTS, Setting, TIMEOUT, Values, add_or_remove, retries, time};
 
 /// Both systems begin without retries, so a condition helps only with more attempts.
 const MORE_ATTEMPTS: &[(&str, Value)] = &[("retry.attempts", Value::Integer(3))];
@@ -57,5 +57,4 @@ pub(super) const GRPC: &[Setting] = &[
     Setting::new("balancing.choice", "load balancing", Callee, Values::Choices(&["round_robin"]))
         .native(|_| "loadBalancingConfig: round_robin".to_owned())
         .weight(0.5),
-    REPLICAS.weight(0.5),
 ];

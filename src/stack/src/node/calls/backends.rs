@@ -66,7 +66,8 @@ impl Calls {
         view: ClusterView<'_>,
         now: Instant,
     ) -> RetryConfiguration {
-        let rules = view.configuration.retry;
+        let errors = self.open[&end.call].retries_status;
+        let rules = RetryConfiguration { errors, ..view.configuration.retry };
         if !rules.turnaround {
             return rules;
         }

@@ -147,6 +147,8 @@ struct OpenCall {
     /// The next attempt waits until then for an overload to pass.
     held_until: Option<Instant>,
     in_flight: SmallVec<[(AgentId, Dispatched); 1]>,
+    /// Whether the error of its last attempt has a status that is retried.
+    retries_status: bool,
     /// Otherwise it is never hedged.
     is_idempotent: bool,
     hedged: u32,
@@ -251,6 +253,7 @@ impl Calls {
             held_until: None,
             in_flight: SmallVec::new(),
             is_idempotent: cx.call_site().is_none_or(|site| site.idempotent),
+            retries_status: false,
             hedged: 0,
             hedge_at: None,
             fallback: FallbackProgress::Call,
@@ -317,7 +320,9 @@ impl Calls {
     /// An attempt has ended.
     pub(crate) fn ended(&mut self, end: CallEnd, view: ClusterView<'_>, cx: &mut Cx<'_>) {
         cx.charge(Component::Breaker);
-        let end = if end.origin == Origin::Overload && view.configuration.retry.overload_as_error {
+        let rules = &view.configuration.retry;
+        let retries_status = rules.errors || (rules.unavailable && end.origin == Origin::Overload);
+        let end = if end.origin == Origin::Overload && rules.overload_as_error {
             CallEnd { outcome: CallOutcome::Error, origin: Origin::Callee, ..end }
         } else {
             end
@@ -330,6 +335,7 @@ impl Calls {
         };
         let (agent, dispatched) = open.in_flight.swap_remove(position);
         open.attempts.record(ending);
+        open.retries_status = retries_status;
         if ending != CallOutcome::Ok {
             open.tried.push(agent);
         }
@@ -339,13 +345,7 @@ impl Calls {
         if view.configuration.balancing.retry_target == RetryTarget::Same {
             self.reserve_connection(end.call, dispatched.position);
         }
-        self.check_outcome(
-            end,
-            (end.service, dispatched.position),
-            retried,
-            view.configuration.retry.errors,
-            cx,
-        );
+        self.check_outcome(end, (end.service, dispatched.position), retried, retries_status, cx);
         self.serve_queue(end.service, view, cx);
     }
 
@@ -478,8 +478,12 @@ impl Calls {
         callee.budget.observe(ending, elapsed, cx.now);
         callee.budget.ended(dispatched.budget, ending);
         let agents = &view.directory.services[end.service.index()].agents;
+        // Envoy blames a replica only for its own timeouts (`Router::Filter::onDestroy`).
+        let has_caller_left =
+            ending == CallOutcome::TimedOut && cx.call_site().is_some_and(|site| site.caller_left);
         // The replica may have been removed meanwhile.
         if dispatched.position < agents.len()
+            && !has_caller_left
             && let Some(verdict) =
                 callee.outliers.ended(dispatched.position, dispatched.pass, judged, elapsed, cx.now)
         {

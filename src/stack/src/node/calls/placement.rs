@@ -1,6 +1,7 @@
 //! Finds the replica for an attempt, and gets the attempt admitted by limits, breakers and the
 //! retry budget.
 
+use hms_machine::protocol::is_envoy;
 use hms_machine::{
     AgentId, Call, CallId, CallOutcome, Draw, Duration, Instant, Purpose, Reason, ServiceId,
 };
@@ -262,14 +263,15 @@ impl Calls {
         now: Instant,
         draw: &mut Draw,
     ) -> Option<AgentId> {
-        let last = self.callees[placement.service].last;
+        let draws_twice = |system: &String| system == "haproxy" || is_envoy(system);
+        let turn = Turn {
+            previous: placement.previous,
+            last: self.callees[placement.service].last,
+            independent_draws: view.configuration.systems.iter().any(draws_twice),
+        };
         let balancing = &view.configuration.balancing;
         if !free {
-            return balancing.pick(
-                &self.candidates,
-                Turn { previous: placement.previous, last },
-                draw,
-            );
+            return balancing.pick(&self.candidates, turn, draw);
         }
         let agents = &view.directory.services[placement.service.index()].agents;
         // Zones play no part in a free choice.
@@ -277,7 +279,7 @@ impl Calls {
         balancing.choose(
             agents.len(),
             |position| candidate(&self.seen, agents[position], true, false, fades),
-            last,
+            turn,
             draw,
         )
     }

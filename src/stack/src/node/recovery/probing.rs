@@ -65,6 +65,7 @@ impl Recovery {
         match event {
             AgentEvent::Ready => probes.listens(cx.now),
             AgentEvent::Exited(_) => probes.exited(),
+            AgentEvent::Probed { probe, elapsed, .. } if probes.is_late(probe, elapsed) => {}
             AgentEvent::Probed { probe, ok, .. } => {
                 if let Some(action) = probes.handle_response(probe, ok) {
                     self.act_on_probe(agent, action, situation, cx);

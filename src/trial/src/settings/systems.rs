@@ -1,0 +1,140 @@
+//! What the real systems of a stack do with a call or a service, whatever their settings say.
+//!
+//! These rules follow from `system` and are no parameters, so they also hold for a stack that an
+//! earlier release has stored with all its values.
+
+use hms_machine::protocol::{ErrorStatus, Protocol, Wire, is_envoy};
+use hms_scenario::model::{Abandoned, Deployment, Health, Service, Sidecar};
+use hms_stack::overrides::{CallNames, Settings};
+use hms_stack::{Configuration, Value};
+
+const ON: Value = Value::Switch(true);
+const OFF: Value = Value::Switch(false);
+
+/// The conditions under which a request is retried after it was sent.
+const RESENDS: [&str; 4] = ["retry.errors", "retry.unavailable", "retry.timeouts", "retry.resets"];
+
+/// The switches of what a caller's stack does.
+const MECHANISMS: [&str; 14] = [
+    "retry.enabled",
+    "retry_budget.enabled",
+    "hedge.enabled",
+    "breaker.enabled",
+    "origin.enabled",
+    "fallback.enabled",
+    "outlier.enabled",
+    "throttle.enabled",
+    "rate_limit.enabled",
+    "bulkhead.enabled",
+    "concurrency.enabled",
+    "connections.enabled",
+    "active_check.enabled",
+    "passive_check.enabled",
+];
+
+/// Where no stack balances a call, it goes to any replica, as with kube-proxy.
+const UNBALANCED: [(&str, Value); 2] = [
+    ("balancing.choice", Value::Choice("random")),
+    ("balancing.retry_target", Value::Choice("any")),
+];
+
+pub(super) fn runs_envoy(stack: &Configuration) -> bool {
+    stack.systems.iter().any(|system| is_envoy(system))
+}
+
+fn runs_istio(stack: &Configuration) -> bool {
+    stack.systems.iter().any(|system| system == "istio")
+}
+
+/// The systems that act on calls.
+pub(super) fn of_calls(stack: &Configuration) -> impl Iterator<Item = &str> {
+    stack.systems.iter().map(String::as_str).filter(|system| *system != "kubernetes")
+}
+
+/// The value of a switch for a call with these settings.
+pub(super) fn is_on(settings: &Settings, name: &str, of_stack: bool) -> bool {
+    settings.get(name).map_or(of_stack, |value| *value == ON)
+}
+
+/// Whether a parameter can change anything for a call with these overrides.
+pub(super) fn can_act(stack: &Configuration, wire: &Wire, settings: &Settings, name: &str) -> bool {
+    let is_kept_by_nginx = wire.has_unsafe_method()
+        && RESENDS.contains(&name)
+        && of_calls(stack).eq(["nginx"])
+        && !is_on(settings, "retry.non_idempotent", stack.retry.non_idempotent);
+    !is_kept_by_nginx && wire.obstacle_under(&stack.systems, name).is_none()
+}
+
+/// The overrides of a call without those that cannot act, and with those mechanisms off that cannot.
+pub(super) fn acting(stack: &Configuration, wire: &Wire, stated: &Settings) -> Settings {
+    let acts = |name| can_act(stack, wire, stated, name);
+    let off = MECHANISMS.into_iter().chain(RESENDS).map(|name| (name, OFF)).chain(UNBALANCED);
+    let kept = stated.iter().map(|(name, value)| (*name, *value)).filter(|(name, _)| acts(name));
+    kept.chain(off.filter(|(name, _)| !acts(name))).collect()
+}
+
+/// Adds what the systems make of a call's settings, in the parameters that a node has for it.
+pub(super) fn add_consequences(stack: &Configuration, wire: &Wire, settings: &mut Settings) {
+    let is_grpc = wire.protocol == Some(Protocol::Grpc);
+    // To gRPC, a full queue and a failed connection are both UNAVAILABLE.
+    if runs_envoy(stack) && !is_grpc {
+        settings.entry("retry.overload_as_error").or_insert(ON);
+    }
+    let retries_unavailable = is_on(settings, "retry.unavailable", stack.retry.unavailable)
+        || (is_grpc && is_on(settings, "retry.refusals", stack.retry.refusals));
+    if wire.error_status == Some(ErrorStatus::Unavailable)
+        && retries_unavailable
+        && can_act(stack, wire, settings, "retry.unavailable")
+    {
+        settings.insert("retry.errors", ON);
+    }
+    // `getOutlierDetectionAndLoadBalancerSettings` in Istio's `endpoint_builder.go`.
+    if runs_istio(stack)
+        && is_on(settings, "outlier.enabled", stack.outlier.enabled)
+        && is_on(settings, "balancing.locality_failover", stack.balancing.locality_failover)
+    {
+        settings.insert("balancing.zone_aware", ON);
+    }
+}
+
+/// How a service runs under a stack.
+pub(super) fn deployment(stack: &Configuration, service: &Service) -> Deployment {
+    let own = stack.overrides.of_service(&service.name);
+    // Shedding is the part of HMS's own stack that runs in the server and knows deadlines.
+    let abandoned = if is_on(&own, "shedding.enabled", stack.shedding.enabled) {
+        Abandoned::Deadline
+    } else if service.server.protocol.is_none() && of_calls(stack).eq(["grpc"]) {
+        Abandoned::Cancel
+    } else {
+        Abandoned::Continue
+    };
+    // HMS's own probes come with a thread that responds to them.
+    let has_own_probes =
+        stack.checks.enabled || (stack.supervisor.enabled && stack.supervisor.verify);
+    let is_load_balancer =
+        |system: &String| matches!(system.as_str(), "haproxy" | "nginx" | "envoy");
+    Deployment {
+        abandoned,
+        health: if has_own_probes { Health::Thread } else { Health::Workers },
+        sidecar: sidecar(stack, service),
+        shares_proxy: !stack.systems.is_empty()
+            && stack.systems.iter().all(is_load_balancer)
+            && !stack.balancing.per_caller
+            && !has_own_probes,
+    }
+}
+
+fn sidecar(stack: &Configuration, service: &Service) -> Option<Sidecar> {
+    if !runs_istio(stack) || service.external || service.server.protocol == Some(Protocol::Tcp) {
+        return None;
+    }
+    // A DestinationRule knows neither callers nor operations.
+    let rule = stack.overrides.of_call(CallNames { from: "", to: &service.name, operation: "" });
+    let Configuration { bulkhead, connections, .. } =
+        stack.with_settings(&acting(stack, &service.wire(0), &rule));
+    Some(Sidecar {
+        requests: bulkhead.enabled.then_some(bulkhead.caller),
+        connections: connections.enabled.then_some(connections.per_service),
+        pending: connections.queue,
+    })
+}
