@@ -215,7 +215,8 @@ impl Sorted {
         for request in kind.all().map(|request| &self.visits[request]) {
             for call in request.calls().filter(|call| self.visits[*call].has_failed) {
                 if let Some(tally) = tallies.get_mut(&self.targets[call]) {
-                    tally.optional_lead += if request.has_failed { -1 } else { 1 };
+                    let is_served = !request.has_failed && !request.is_client_error;
+                    tally.optional_lead += if is_served { 1 } else { -1 };
                 }
             }
         }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 const LENGTH_MAX: usize = 60;
 
 /// A part of a path that fewer spans have is taken for the data of one request.
-const SPANS_OF_A_ROUTE_MIN: usize = 5;
+pub(super) const SPANS_OF_A_ROUTE_MIN: usize = 5;
 /// Among fewer spans, real routes are as rare as that.
 const SPANS_TO_COUNT_MIN: usize = 100;
 
@@ -31,6 +31,40 @@ pub(super) fn operation_name(span: &str) -> String {
     };
     let name: String = name.trim_end_matches('.').chars().take(LENGTH_MAX).collect();
     if name.is_empty() { "request".to_owned() } else { name }
+}
+
+/// The path of a URL or a route, without its query and its ids.
+pub(crate) fn path_without_ids(url: &str) -> Option<String> {
+    let url = url.split(['?', '#', ';']).next().unwrap_or(url);
+    let path = without_host(url);
+    if !path.starts_with('/') || path.contains([' ', '=', '\'', '"', '(']) {
+        return None;
+    }
+    Some(grpc_path(path).filter(|path| has_package(path)).unwrap_or_else(|| without_ids(path)))
+}
+
+/// `/package.Service/Method`, if a name or a path has the shape of a method of gRPC.
+pub(crate) fn grpc_path(name: &str) -> Option<String> {
+    let (service, method) = match name.split_once('.') {
+        // The names of OpenCensus, and of gRPC's own tracing.
+        Some(("Recv" | "Sent", rest)) => rest.rsplit_once(['.', '/'])?,
+        // The instrumentation of Node.js puts this before the package.
+        Some(("grpc", rest)) if !rest.starts_with("health.") => rest.split_once('/')?,
+        Some(_) | None => name.trim_start_matches('/').split_once('/')?,
+    };
+    let service = service.trim_start_matches('/');
+    let is_identifier = |word: &str| {
+        word.starts_with(|letter: char| letter.is_ascii_alphabetic())
+            && word.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
+    };
+    let is_method = service.rsplit('.').next()?.starts_with(char::is_uppercase)
+        && service.split('.').chain([method]).all(is_identifier);
+    is_method.then(|| format!("/{service}/{method}"))
+}
+
+/// Whether a [`grpc_path`] begins with a package, unlike `/Home/Index` or `/Ann.Lee/profile`.
+pub(super) fn has_package(path: &str) -> bool {
+    path.trim_start_matches('/').starts_with(char::is_lowercase)
 }
 
 /// How many spans have each part of a path. A name or a token need not look like an id, but it is
@@ -80,10 +114,7 @@ fn rpc_method(name: &str) -> Option<&str> {
 /// A path or a word in which whatever looks like an id, an address or a token is `{id}`. A URL
 /// loses its host, where it may have a password.
 fn without_ids(word: &str) -> String {
-    let path = match word.split_once("://") {
-        Some((_, rest)) => rest.find('/').map_or("/", |start| &rest[start..]),
-        None => word,
-    };
+    let path = without_host(word);
     let is_id = |part: &str| {
         let digits = part.bytes().filter(u8::is_ascii_digit).count();
         digits >= 3 || (digits > 0 && digits == part.len()) || part.contains(['@', '%'])
@@ -96,6 +127,13 @@ fn without_ids(word: &str) -> String {
         }
     }
     parts.join("/")
+}
+
+fn without_host(url: &str) -> &str {
+    match url.split_once("://") {
+        Some((_, rest)) => rest.find('/').map_or("/", |start| &rest[start..]),
+        None => url,
+    }
 }
 
 /// Random letters change their case far more often than a name in camel case does.

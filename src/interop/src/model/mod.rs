@@ -4,6 +4,7 @@
 //! proxies and queues, often for longer than the server span itself.
 
 mod bursts;
+mod evidence;
 mod kinds;
 mod label;
 mod order;
@@ -19,8 +20,11 @@ mod visits;
 use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::Duration;
+use hms_machine::protocol::{ErrorStatus, Protocol, Wire, operation_of};
 
+pub(crate) use self::evidence::Access;
 use self::kinds::Sorted;
+pub(crate) use self::label::{grpc_path, path_without_ids};
 pub(crate) use self::order::callers_first;
 use self::requests::Requests;
 pub(crate) use self::throttling::{QUOTA_PERIOD, Work};
@@ -29,6 +33,7 @@ pub(crate) use self::times::{BIN_WEIGHTS, Bins};
 use self::visits::{Visit, Visits};
 use crate::error::BadInput;
 use crate::note::Note;
+use crate::settings::KnownOperation;
 use crate::source::Place;
 use crate::traces::{Spans, Symbol};
 
@@ -80,6 +85,9 @@ pub struct Service {
     pub replicas: Option<u32>,
     /// Its requests, as their callers saw them.
     pub figures: Figures,
+    pub(crate) protocol: Option<Protocol>,
+    /// The status of most of its errors.
+    pub(crate) error_status: Option<ErrorStatus>,
     /// The median time within its own spans and outside its calls; ns.
     pub(crate) time_inside: f64,
     pub(crate) operations: Vec<Operation>,
@@ -95,6 +103,10 @@ pub(crate) struct Operation {
     /// The name of the traced operation; with `#` and a number if that has several kinds.
     pub(crate) name: String,
     pub(crate) requests: usize,
+    /// The method and the path, if its requests share one.
+    pub(crate) method: Option<&'static str>,
+    pub(crate) path: Option<String>,
+    pub(crate) access: Access,
     /// The time that its calls do not explain, outside bursts.
     pub(crate) own_time: Bins,
     /// The share that fails although its required calls succeed.
@@ -158,6 +170,34 @@ pub struct Load {
 }
 
 impl Model {
+    /// The operations of its servers, each with what all its kinds show to a proxy.
+    pub fn operations(&self) -> Vec<KnownOperation> {
+        let is_same =
+            |one: &Operation, next: &Operation| operation_of(&one.name) == operation_of(&next.name);
+        let mut known = Vec::new();
+        for service in self.services.iter().filter(|service| service.role != Role::Client) {
+            for kinds in service.operations.chunk_by(is_same) {
+                let method = evidence::common(kinds.iter().map(|kind| kind.method)).flatten();
+                let paths: Option<Vec<&str>> =
+                    kinds.iter().map(|kind| kind.path.as_deref()).collect();
+                let wire = Wire {
+                    protocol: service.protocol,
+                    method: method.map(str::to_owned),
+                    path: paths.and_then(|paths| evidence::common_path(paths.into_iter())),
+                    error_status: service.error_status,
+                    is_direct: false,
+                };
+                let name = operation_of(&kinds[0].name).to_owned();
+                known.push(KnownOperation { service: service.name.clone(), name, wire });
+            }
+        }
+        known
+    }
+
+    pub(crate) fn operation(&self, target: Target) -> &Operation {
+        &self.services[target.service].operations[target.operation]
+    }
+
     /// Requests per second in the traces, without a correction for sampling.
     pub fn rate(&self, figures: &Figures) -> Option<f64> {
         Some(figures.requests as f64 / self.window?.as_secs_f64())
@@ -194,7 +234,7 @@ pub fn measure(mut spans: Spans) -> Result<Model, BadInput> {
     for (index, service) in visits.services.iter().enumerate().rev() {
         let requests = &by_service[&service.0];
         sorted.gather(requests, &visits.list, &targets);
-        services.push(service::fit(index, *service, &mut sorted, &spans));
+        services.push(service::fit(index, *service, &mut sorted, &visits.evidence, &spans));
         for (request, target) in requests.iter().zip(&sorted.targets) {
             targets[*request] = *target;
         }

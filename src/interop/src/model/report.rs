@@ -24,7 +24,9 @@ pub(super) fn inputs(spans: &Spans, requests: &Requests, visits: &Visits) -> Vec
         Measured,
         format!("spans: {}; traces: {}", requests.spans.len(), requests.traces),
     )];
+    let client_errors = visits.list.iter().filter(|visit| visit.is_client_error).count();
     let counted = [
+        (Measured, client_errors, "responses such as 404 or NOT_FOUND, which are no failures"),
         (
             Measured,
             counts.retried,

@@ -33,6 +33,8 @@ pub(super) struct Request {
     pub(super) outer: u32,
     /// The span whose name says most: a router's `GET` often has a `GET /cart` inside.
     pub(super) named_by: u32,
+    /// Whether a span of its inside, which is no call, has a statement that writes.
+    pub(super) writes_inside: bool,
     /// Its calls, as positions in the list of requests, in order of their start.
     pub(super) calls: Range<u32>,
 }
@@ -93,9 +95,9 @@ impl Requests {
         &self.list[request.calls.start as usize..request.calls.end as usize]
     }
 
-    /// Whether it failed, as either side saw it.
-    pub(super) fn has_failed(&self, request: &Request) -> bool {
-        self.span(request).outcome().max(self.outer(request).outcome()) != Outcome::Succeeded
+    /// How it ended, by the spans of both sides.
+    pub(super) fn outcome(&self, request: &Request) -> Outcome {
+        self.span(request).outcome().max(self.outer(request).outcome())
     }
 
     pub(super) fn place(&self, caller: &Request, call: &Request) -> Placed {
@@ -140,7 +142,7 @@ impl Requests {
                 let mut inside = std::mem::take(&mut twins[next - first]);
                 self.instrumented_twice += inside.len();
                 inside.push(span);
-                let mut calls = trace.calls(span, inside, &mut reached);
+                let mut calls = trace.calls(&mut self.list[next], inside, &mut reached);
                 calls.sort_by_key(|(call, _)| trace.span(call.outer).start);
                 let start = self.list.len() as u32;
                 self.list[next].calls = start..start + calls.len() as u32;
@@ -158,7 +160,7 @@ impl Requests {
 
 impl Request {
     fn new(origin: Origin, span: u32, outer: u32) -> Request {
-        Request { origin, span, outer, named_by: span, calls: 0..0 }
+        Request { origin, span, outer, named_by: span, writes_inside: false, calls: 0..0 }
     }
 }
 
@@ -210,7 +212,7 @@ impl<'a> Trace<'a> {
     /// Walks the inside of a request, and returns its calls, each with the spans that repeat it.
     fn calls(
         &self,
-        request: u32,
+        request: &mut Request,
         mut inside: Vec<u32>,
         reached: &mut usize,
     ) -> Vec<(Request, Vec<u32>)> {
@@ -218,8 +220,10 @@ impl<'a> Trace<'a> {
         while let Some(position) = inside.pop() {
             *reached += 1;
             let (span, children) = (self.span(position), self.children(position));
-            if children.is_empty() && span.kind.is_outgoing() && position != request {
+            if children.is_empty() && span.kind.is_outgoing() && position != request.span {
                 calls.push((Request::new(Origin::Leaf, position, position), Vec::new()));
+            } else if children.is_empty() {
+                request.writes_inside |= span.has_writing_statement();
             }
             let (calls_before, inside_before) = (calls.len(), inside.len());
             for &(_, child) in children {
@@ -236,7 +240,7 @@ impl<'a> Trace<'a> {
             }
             if let [(only, _)] = &mut calls[calls_before..]
                 && inside.len() == inside_before
-                && position != request
+                && position != request.span
             {
                 only.outer = position;
             }

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::bursts::{self, Observation};
+use super::evidence::{self, Evidence};
 use super::kinds::{Kind, Sorted};
 use super::throttling;
 use super::times::{Bins, Figures, quantile};
@@ -51,11 +52,17 @@ pub(super) fn fit(
     index: usize,
     (name, role): (Symbol, Role),
     sorted: &mut Sorted,
+    evidence: &[Evidence],
     names: &Spans,
 ) -> Service {
     let (mut operations, mut timed) = (Vec::new(), Vec::new());
     for (traced_name, members) in by_operation(sorted, names) {
-        let groups = by_repetition(&members, sorted);
+        // One name may stand for reads and writes. In one kind, all its callers would be writes.
+        let (writes, reads): (Vec<usize>, Vec<usize>) = members
+            .iter()
+            .partition(|request| sorted.visits[**request].access(evidence).is_write());
+        let groups = [reads, writes].into_iter().filter(|group| !group.is_empty());
+        let groups: Vec<_> = groups.flat_map(|group| by_repetition(&group, sorted)).collect();
         let kinds: Vec<Kind> = groups.iter().flat_map(|group| sorted.kinds(group)).collect();
         for (number, kind) in (1..).zip(kinds) {
             for request in kind.all() {
@@ -64,9 +71,16 @@ pub(super) fn fit(
             let calls = sorted.calls(&kind);
             let times = sorted.own_times(&kind, &calls);
             let is_only = kind.len() == members.len();
+            let visits = || kind.all().map(|request| &sorted.visits[request]);
+            let shown: Vec<_> = visits().map(|visit| &evidence[visit.evidence as usize]).collect();
+            let (method, path) = evidence::route(&shown);
             operations.push(Operation {
                 name: if is_only { traced_name.clone() } else { format!("{traced_name}#{number}") },
                 requests: kind.len(),
+                method,
+                // The names that it stands for are not to be shown.
+                path: path.filter(|_| traced_name != "other"),
+                access: visits().map(|visit| visit.access(evidence)).max().unwrap_or_default(),
                 own_time: Bins::default(),
                 errors: sorted.own_errors(&kind, &calls),
                 calls,
@@ -88,9 +102,12 @@ pub(super) fn fit(
     let visits = || sorted.visits[..sorted.requests].iter();
     let mut instances = BTreeSet::new();
     instances.extend(visits().map(|visit| visit.instance).filter(|id| *id > 0));
+    let shown = || visits().map(|visit| &evidence[visit.evidence as usize]);
     Service {
         name: names.name(name).to_owned(),
         role,
+        protocol: evidence::protocol(shown()),
+        error_status: evidence::error_status(shown(), role),
         replicas: (!instances.is_empty()).then_some(instances.len() as u32),
         figures: Figures::new(visits().map(|visit| (visit.duration, visit.has_failed))),
         time_inside: quantile(&mut inside, 0.5),

@@ -8,11 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use super::Role;
+use super::evidence::{self, Access, Evidence};
 use super::label::{PathParts, operation_name};
 use super::order::callers_first;
 use super::requests::{Origin, Request, Requests};
 use crate::settings::names::Names;
-use crate::traces::{Spans, Symbol};
+use crate::traces::{Outcome, Spans, Symbol};
 
 /// Orphans are load if they are at least this share of their service's requests. Fewer are taken
 /// for the remains of traces that the export has cut.
@@ -37,6 +38,12 @@ pub(super) struct Visit {
     /// The part of the duration outside the service's own span; ns.
     pub(super) gap: u64,
     pub(super) has_failed: bool,
+    /// Whether its status blames the request, which is no failure.
+    pub(super) is_client_error: bool,
+    /// A position in [`Visits::evidence`].
+    pub(super) evidence: u32,
+    /// Whether it writes by a statement or a call that is no visit.
+    writes_inside: bool,
     /// Whether it is, or is below, an attempt whose failure a retry made good.
     is_retried: bool,
     pub(super) is_async: bool,
@@ -49,6 +56,7 @@ pub(super) struct Visit {
 pub(super) struct Visits {
     pub(super) list: Vec<Visit>,
     pub(super) entries: usize,
+    pub(super) evidence: Vec<Evidence>,
     /// Every service that is visited; callers first.
     pub(super) services: Vec<(Symbol, Role)>,
     pub(super) counts: Counts,
@@ -74,7 +82,11 @@ impl Visits {
         let entries = find_entries(requests, &mut visits.counts);
         let order = order_services(requests, &targets, &entries);
         let rank = order.iter().enumerate().map(|(rank, service)| (*service, rank)).collect();
-        let builder = Builder { requests, targets, rank };
+        let operations = requests.list.iter().zip(&targets).map(|(request, target)| {
+            target.map_or(requests.span(request).name, |(_, operation)| operation)
+        });
+        let (evidence, evidence_of) = evidence::gather(requests, operations, names);
+        let builder = Builder { requests, targets, rank, evidence, evidence_of };
         let mut sources = Vec::new();
         for entry in entries {
             visits.list.extend(builder.visit(entry, 0, false));
@@ -83,7 +95,8 @@ impl Visits {
         visits.entries = sources.len();
         let mut next = 0;
         while next < sources.len() {
-            let mut calls = builder.calls(sources[next], &visits.list[next], &mut visits.counts);
+            let mut calls =
+                builder.calls(sources[next], &mut visits.list[next], &mut visits.counts);
             visits.counts.retried += forgive_retried(&visits.list[next], &mut calls);
             let start = visits.list.len() as u32;
             visits.list[next].calls = start..start + calls.len() as u32;
@@ -93,6 +106,7 @@ impl Visits {
             }
             next += 1;
         }
+        visits.evidence = builder.evidence;
         let roles = roles(requests, &visits.list, &sources);
         let with_role = |service: Symbol| Some((service, *roles.get(&service)?));
         visits.services = order.into_iter().filter_map(with_role).collect();
@@ -101,6 +115,11 @@ impl Visits {
 }
 
 impl Visit {
+    pub(super) fn access(&self, evidence: &[Evidence]) -> Access {
+        let own = evidence[self.evidence as usize].access;
+        if self.writes_inside { own.max(Access::WritesInside) } else { own }
+    }
+
     pub(super) fn calls(&self) -> Range<usize> {
         self.calls.start as usize..self.calls.end as usize
     }
@@ -146,7 +165,9 @@ fn find_targets(requests: &Requests, names: &mut Spans) -> Vec<Option<Target>> {
             Some((span.service, operation_of(if is_longer { inner } else { span.name }, names)));
         traced.insert(span.service);
         if request.outer != request.span {
-            let known = usual.entry((outer.service, outer.name, outer.peer)).or_insert(*target);
+            let known = usual
+                .entry((outer.service, outer.name, names.exchange(outer).peer))
+                .or_insert(*target);
             if known != target {
                 *known = None;
             }
@@ -159,10 +180,11 @@ fn find_targets(requests: &Requests, names: &mut Spans) -> Vec<Option<Target>> {
         if request.origin != Origin::Leaf {
             continue;
         }
-        *target = usual.get(&(span.service, span.name, span.peer)).copied().flatten();
-        if target.is_none() && span.peer != Symbol::default() {
-            let service = *peers.entry(span.peer).or_insert_with(|| {
-                traced.find(names.name(span.peer)).map_or(span.peer, |name| names.intern(name))
+        let peer = names.exchange(span).peer;
+        *target = usual.get(&(span.service, span.name, peer)).copied().flatten();
+        if target.is_none() && peer != Symbol::default() {
+            let service = *peers.entry(peer).or_insert_with(|| {
+                traced.find(names.name(peer)).map_or(peer, |name| names.intern(name))
             });
             *target = Some((service, operation_of(span.name, names)));
         }
@@ -240,6 +262,9 @@ struct Builder<'a> {
     requests: &'a Requests,
     targets: Vec<Option<Target>>,
     rank: BTreeMap<Symbol, usize>,
+    evidence: Vec<Evidence>,
+    /// For each request, a position in `evidence`.
+    evidence_of: Vec<u32>,
 }
 
 impl Builder<'_> {
@@ -253,6 +278,7 @@ impl Builder<'_> {
         let (service, operation) = self.targets[position as usize]?;
         // A producer's span ends when the message is sent, and says nothing of the work.
         let duration = if is_async { span.duration } else { outer.duration };
+        let outcome = self.requests.outcome(request);
         Some(Visit {
             service,
             operation,
@@ -263,7 +289,10 @@ impl Builder<'_> {
             offset,
             duration,
             gap: duration.saturating_sub(span.duration),
-            has_failed: self.requests.has_failed(request),
+            has_failed: matches!(outcome, Outcome::Error | Outcome::ServerError),
+            is_client_error: outcome == Outcome::ClientError,
+            evidence: self.evidence_of[position as usize],
+            writes_inside: request.writes_inside,
             is_retried: false,
             is_async,
             calls: 0..0,
@@ -271,7 +300,7 @@ impl Builder<'_> {
     }
 
     /// The calls of a visit, with those of its calls that close a cycle in their place.
-    fn calls(&self, source: u32, caller: &Visit, counts: &mut Counts) -> Vec<(u32, Visit)> {
+    fn calls(&self, source: u32, caller: &mut Visit, counts: &mut Counts) -> Vec<(u32, Visit)> {
         let mut calls = Vec::new();
         let mut open = vec![(source, 0, false)];
         while let Some((position, base, is_async)) = open.pop() {
@@ -281,12 +310,18 @@ impl Builder<'_> {
                 counts.skewed += usize::from(placed.is_skewed);
                 let offset = placed.offset.saturating_add(base);
                 match self.visit(position, offset, is_async || placed.is_async) {
-                    None => counts.unnamed_callees += 1,
+                    None => {
+                        counts.unnamed_callees += 1;
+                        // It takes evidence, since many such spans are like `dns.lookup`.
+                        let evidence = &self.evidence[self.evidence_of[position as usize] as usize];
+                        caller.writes_inside |= evidence.access > Access::NoEvidence;
+                    }
                     Some(visit) if self.rank[&visit.service] > self.rank[&caller.service] => {
                         calls.push((position, visit));
                     }
                     Some(visit) => {
                         *counts.cycles.entry((caller.service, visit.service)).or_default() += 1;
+                        caller.writes_inside |= visit.access(&self.evidence).is_write();
                         open.push((position, offset, visit.is_async));
                     }
                 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::text::lognormal;
 use super::{Notes, method};
 use crate::model::{
-    Call, Figures, Load, Mode, Model, Operation, Role, Service, Target, callers_first,
+    Access, Call, Figures, Load, Mode, Model, Operation, Role, Service, Target, callers_first,
 };
 use crate::note::NoteKind;
 use crate::settings::names::{self, Names};
@@ -170,6 +170,9 @@ fn service(name: &str, methods: Option<&BTreeSet<&str>>) -> Service {
     let operation = |name: &str| Operation {
         name: name.to_owned(),
         requests: 0,
+        method: None,
+        path: None,
+        access: Access::NoEvidence,
         own_time: lognormal(OWN_TIME.0, OWN_TIME.1),
         errors: 0.0,
         calls: Vec::new(),
@@ -183,6 +186,8 @@ fn service(name: &str, methods: Option<&BTreeSet<&str>>) -> Service {
     Service {
         name: name.to_owned(),
         role: Role::Server,
+        protocol: None,
+        error_status: None,
         replicas: None,
         figures: Figures::default(),
         time_inside: OWN_TIME.0 / 5.0,

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hms_machine::protocol::{Protocol, operation_of};
+
 use super::{Notes, method};
 use crate::model::{Model, Role, Target};
 use crate::note::{Note, NoteKind};
@@ -102,7 +104,7 @@ impl<'a> Joined<'a> {
     }
 }
 
-fn describe(scope: &Scope) -> String {
+pub(super) fn describe(scope: &Scope) -> String {
     match scope {
         Scope::Stack => "the whole system".to_owned(),
         Scope::Service(name) => format!("the replicas of {name}"),
@@ -254,15 +256,27 @@ impl<'m> Index<'m> {
             to: to.map(|to| self.model.services[to].name.clone()),
             operation: operation.cloned(),
         };
-        let Some(wanted) = operation.map(method) else {
+        let Some(wanted) = operation else {
             return targets.next().map(|_| scope(to, None)).into_iter().collect();
         };
-        let if_wanted = |target: &Target| {
-            let name = &self.model.services[target.service].operations[target.operation].name;
-            let traced = name.split('#').next().unwrap_or(name);
-            let is_wanted = traced.eq_ignore_ascii_case(wanted) || name == wanted;
-            is_wanted.then(|| scope(Some(target.service), Some(name)))
+        let is_named = |target: &&Target| {
+            let name = &self.model.operation(**target).name;
+            name == wanted || operation_of(name) == wanted
         };
-        targets.filter_map(if_wanted).collect()
+        // A service config names a method, which spans may spell in another way.
+        let is_method = |target: &&Target| {
+            let own = self.model.operation(**target);
+            let is_grpc = self.model.services[target.service].protocol == Some(Protocol::Grpc);
+            let in_path = own.path.as_deref().and_then(|path| path.rsplit('/').next());
+            operation_of(&own.name).eq_ignore_ascii_case(method(wanted))
+                || (is_grpc && in_path == Some(method(wanted)))
+        };
+        let mut kinds: Vec<&Target> = targets.clone().filter(is_named).collect();
+        if kinds.is_empty() {
+            kinds.extend(targets.filter(is_method));
+        }
+        let of_kind =
+            |kind: &Target| scope(Some(kind.service), Some(&self.model.operation(*kind).name));
+        kinds.into_iter().map(of_kind).collect()
     }
 }

@@ -10,7 +10,9 @@ mod stack;
 #[cfg(test)]
 mod tests;
 mod text;
+mod wire;
 mod write;
+mod writes;
 
 use hms_machine::Duration;
 use thiserror::Error;
@@ -128,25 +130,26 @@ pub fn import(
         notes.push(note.clone());
     }
     let loads = load_names(model);
-    let joined = Joined::new(model, &loads, settings, &mut notes);
-    let plan = Plan::new(model, &joined, options, &mut notes);
+    let mut joined = Joined::new(model, &loads, settings, &mut notes);
+    wire::drop_ineffective(model, &loads, &settings.systems, &mut joined, &mut notes);
+    let plan = Plan::new(model, &joined, &settings.systems, options, &mut notes);
     let closed =
         options.clients.map(|clients| close_loads(model, &plan.rates, clients)).transpose()?;
     let mut writer = Writer { model, plan: &plan, options, out: text::Toml::default() };
     writer.head();
-    for (index, load) in model.loads.iter().enumerate() {
+    for (index, name) in loads.iter().enumerate() {
         let closed = closed.as_ref().map(|closed| closed[index]);
-        writer.load(&loads[index], load, plan.rates[index], closed);
+        writer.load(name, index, closed);
     }
-    for (service, plan) in model.services.iter().zip(&plan.services) {
-        writer.service(service, plan, &mut notes);
+    for index in 0..model.services.len() {
+        writer.service(index, &mut notes);
     }
     writer.slos(&mut notes);
     if options.has_faults {
         faults::write(model, &plan, &mut writer.out);
         notes.assumed("everyday faults at the busiest services");
     }
-    let stack = stack::write(settings, &joined, plan.patience, &mut notes);
+    let stack = stack::write(settings, &joined, &mut notes);
     notes.0.sort_by_key(|note| (note.kind, note.place.is_some()));
     Ok(Import { scenario: writer.out.0, stack, notes: notes.0 })
 }

@@ -1,12 +1,17 @@
 //! Decides the values that neither traces nor settings state.
 
+use std::collections::BTreeMap;
+
 use hms_machine::Duration;
+use hms_machine::protocol::{Protocol, Wire};
 
 use super::join::Joined;
 use super::text::number;
-use super::{Notes, Options};
-use crate::model::{Model, QUOTA_PERIOD, Role, Service, Throttling};
-use crate::settings::{DeclaredService, Value};
+use super::{Notes, Options, wire, writes};
+use crate::model::{Model, QUOTA_PERIOD, Role, Service, Target, Throttling};
+use crate::note::NoteKind;
+use crate::settings::names::is_ingress;
+use crate::settings::{DeclaredService, System, Value};
 
 /// Requests per second of all loads together, if the traces tell no rate.
 const ASSUMED_RATE: f64 = 20.0;
@@ -41,6 +46,10 @@ pub(super) struct Plan<'a> {
     pub(super) services: Vec<ServicePlan<'a>>,
     /// Requests per second of each load.
     pub(super) rates: Vec<f64>,
+    /// The gateway pods of each load, and where that number comes from.
+    pub(super) gateways: Vec<Option<(u32, &'static str)>>,
+    /// The operations that are writes only because they call one, with that write.
+    pub(super) called_writes: BTreeMap<Target, Target>,
     /// How long users wait, which is also the timeout of a call that has none.
     pub(super) patience: Duration,
     /// In s.
@@ -51,6 +60,8 @@ pub(super) struct Plan<'a> {
 #[derive(Debug)]
 pub(super) struct ServicePlan<'a> {
     pub(super) declared: Option<&'a DeclaredService>,
+    /// Its protocol and the status of its errors.
+    pub(super) wire: Wire,
     /// Whether somebody else runs it.
     pub(super) is_external: bool,
     pub(super) replicas: u32,
@@ -75,9 +86,13 @@ impl<'a> Plan<'a> {
     pub(super) fn new(
         model: &'a Model,
         joined: &Joined<'a>,
+        systems: &[System],
         options: &Options,
         notes: &mut Notes,
     ) -> Plan<'a> {
+        let called_writes = writes::called_writes(model);
+        writes::report(model, &called_writes, notes);
+        let gateways = gateways(model, joined, systems, notes);
         let rates = load_rates(model, assumed_rate(joined), options, notes);
         let service_rates = service_rates(model, &rates);
         let slowest = model.services.iter().map(|service| service.figures.max).max();
@@ -85,10 +100,9 @@ impl<'a> Plan<'a> {
             (PATIENCE_FACTOR * slowest.unwrap_or_default().as_secs_f64() / 10.0).ceil() as u64;
         let patience = Duration::from_secs(PATIENCE_MIN.max(10 * enough));
         if options.patience.is_none() {
-            notes.assumed(format!(
-                "users wait for {patience}, and so does a call without a timeout"
-            ));
+            notes.assumed(format!("users wait for {patience}; if not, state --patience"));
         }
+        let patience = options.patience.unwrap_or(patience);
         let calls: f64 = service_rates.iter().sum();
         let seconds = (CALLS_PER_RUN / calls).clamp(RUN_SECONDS.0, RUN_SECONDS.1) as u64 / 10 * 10;
         let warmup = warmup(joined);
@@ -108,6 +122,7 @@ impl<'a> Plan<'a> {
                 )),
             }
         }
+        report_servers(&services, notes);
         let unknown = model.services.iter().zip(&services);
         let unknown = unknown.filter(|(_, plan)| plan.replicas_source == "assumed");
         let unknown: Vec<&str> = unknown.map(|(service, _)| service.name.as_str()).collect();
@@ -123,17 +138,72 @@ impl<'a> Plan<'a> {
             .flat_map(|service| &service.operations)
             .any(|op| !op.calls.is_empty())
         {
-            notes.assumed(
-                "calls are idempotent, and required unless a request outlived their failure",
-            );
+            notes.assumed(format!(
+                "an application gives up a call after {patience} (`timeout`), and needs it unless \
+                 a traced request outlived its failure (`optional`)"
+            ));
         }
         Plan {
             services,
             rates,
-            patience: options.patience.unwrap_or(patience),
+            gateways,
+            called_writes,
+            patience,
             warmup,
             duration: warmup + seconds,
         }
+    }
+}
+
+fn gateways(
+    model: &Model,
+    joined: &Joined<'_>,
+    systems: &[System],
+    notes: &mut Notes,
+) -> Vec<Option<(u32, &'static str)>> {
+    // Without settings, the baseline is Istio.
+    let is_mesh = systems.is_empty()
+        || systems.iter().any(|system| matches!(system, System::Istio | System::GatewayApi));
+    let mut pods = Vec::new();
+    let mut assumed = Vec::new();
+    let mut clients = Vec::new();
+    for load in &model.loads {
+        let entry = &model.services[load.service];
+        pods.push(match wire::gateways(model, joined, load) {
+            Some(0) => Some((0, "read: these users pass no proxy")),
+            Some(stated) => Some((stated, "read")),
+            // A traced gateway is a service, whose replicas are its pods.
+            None if !is_mesh || is_ingress(&entry.name) => None,
+            None if entry.role == Role::Client => {
+                clients.push(&entry.name);
+                None
+            }
+            None => {
+                assumed.push(&entry.name);
+                Some((1, "assumed: pods of the gateway; 0 if users pass no proxy"))
+            }
+        });
+    }
+    let heading = "one gateway pod (`gateways` of the load; 0 for no proxy) in front of";
+    notes.list(NoteKind::Assumed, heading, &assumed);
+    let heading = "traced clients call through one proxy of the mesh (their `replicas`)";
+    notes.list(NoteKind::Assumed, heading, &clients);
+    pods
+}
+
+/// Says what the defaults of a scenario assume of the applications.
+fn report_servers(services: &[ServicePlan<'_>], notes: &mut Notes) {
+    let is_grpc = |plan: &ServicePlan<'_>| plan.wire.protocol == Some(Protocol::Grpc);
+    let reaction = if services.iter().all(is_grpc) {
+        "services cancel a request"
+    } else if services.iter().any(is_grpc) {
+        "gRPC services cancel a request, and others go on with it,"
+    } else {
+        "services go on with a request"
+    };
+    notes.assumed(format!("{reaction} when its caller has left (`abandoned`)"));
+    if services.iter().any(|plan| !plan.declared.is_some_and(|own| own.checks_only_connect)) {
+        notes.assumed("a health check waits for a worker, like any request (`health`)");
     }
 }
 
@@ -225,6 +295,7 @@ fn plan_service<'a>(
     let in_progress = each * service.figures.mean.as_secs_f64();
     ServicePlan {
         declared,
+        wire: wire::of_service(service, declared),
         is_external: service.role != Role::Server && declared.is_none(),
         replicas,
         replicas_source,

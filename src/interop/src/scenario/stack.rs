@@ -1,7 +1,5 @@
 //! Writes the baseline: the user's settings as a stack file.
 
-use hms_machine::Duration;
-
 use super::Notes;
 use super::join::Joined;
 use super::text::{self, Toml, quoted};
@@ -11,14 +9,7 @@ use crate::settings::{self, Baseline, Scope, SystemSettings, Value};
 /// they leave the measured behaviour as it is, and a search has all usual settings to change.
 const ASSUMED_SYSTEM: &str = "istio";
 
-/// `patience` is how long users wait. A stack may not make them wait longer, so longer timeouts and
-/// deadlines are cut to it. The simulator ends an attempt at that time anyway.
-pub(super) fn write(
-    settings: &SystemSettings,
-    joined: &Joined<'_>,
-    patience: Duration,
-    notes: &mut Notes,
-) -> String {
+pub(super) fn write(settings: &SystemSettings, joined: &Joined<'_>, notes: &mut Notes) -> String {
     let mut out = Toml::default();
     out.comment("Your settings today, as `hms import` read them: the baseline of `hms evolve`.");
     out.comment("A value without a place is a default of its system.");
@@ -41,7 +32,6 @@ pub(super) fn write(
             .get("connections.enabled")
             .is_some_and(|switch| switch.value == Value::Switch(true))
     });
-    let mut longest_cut = None;
     for (scope, settings) in whole.into_iter().chain(overrides) {
         let selectors = match scope {
             Scope::Stack => Vec::new(),
@@ -67,26 +57,11 @@ pub(super) fn write(
             if key.starts_with("connections.") && setting.place.is_none() && !has_pool {
                 continue;
             }
-            let place = setting.place.as_ref().map(ToString::to_string);
-            match (&setting.value, place) {
-                (Value::Duration(time), place)
-                    if matches!(*key, "timeout" | "deadline") && *time > patience =>
-                {
-                    let place = place.unwrap_or_else(|| "default".to_owned());
-                    let comment = format!("{place}: {time}, but no user waits that long");
-                    out.set_with(key, text::duration(patience), &comment);
-                    longest_cut = longest_cut.max(Some(*time));
-                }
-                (stated, Some(place)) => out.set_with(key, value(stated), &place),
-                (stated, None) => out.set(key, value(stated)),
+            match &setting.place {
+                Some(place) => out.set_with(key, value(&setting.value), &place.to_string()),
+                None => out.set(key, value(&setting.value)),
             }
         }
-    }
-    if let Some(longest) = longest_cut {
-        notes.assumed(format!(
-            "timeouts of up to {longest} are cut to the {patience} that users wait; if they wait \
-             longer, state --patience"
-        ));
     }
     out.0
 }

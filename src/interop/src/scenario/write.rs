@@ -1,12 +1,14 @@
 //! Writes the scenario's cluster, loads, services and SLOs.
 
+use hms_machine::protocol::{ErrorStatus, Protocol, method_and_path};
 use hms_machine::{Bytes, Duration};
 
 use super::plan::{CORES_MIN, LATENCY, Plan, ServicePlan, Throttled};
 use super::text::{self, Toml, key, number, quoted};
-use super::{Notes, Options};
+use super::{Notes, Options, writes};
 use crate::model::{
-    BIN_WEIGHTS, Bins, Call, Load, Mode, Model, Operation, QUOTA_PERIOD, Role, Service,
+    Access, BIN_WEIGHTS, Bins, Call, Mode, Model, Operation, QUOTA_PERIOD, Role, Service, Target,
+    grpc_path,
 };
 use crate::settings::Autoscaler;
 
@@ -43,6 +45,66 @@ fn write_autoscaler(
     Ok(())
 }
 
+/// Writes what a proxy sees of a service.
+fn write_server(out: &mut Toml, service: &Service, plan: &ServicePlan<'_>) {
+    if let Some(protocol) = plan.wire.protocol {
+        let source = if service.protocol == Some(protocol) { "from its spans" } else { "read" };
+        out.set_with("protocol", quoted(protocol.name()), source);
+    }
+    if let Some(status) = plan.wire.error_status {
+        let is_grpc = plan.wire.protocol == Some(Protocol::Grpc);
+        let value = match status {
+            ErrorStatus::Unknown => quoted("unknown"),
+            ErrorStatus::Internal if is_grpc => quoted("internal"),
+            ErrorStatus::Unavailable if is_grpc => quoted("unavailable"),
+            ErrorStatus::Internal => 500.to_string(),
+            ErrorStatus::Unavailable => 503.to_string(),
+        };
+        out.set_with("error_status", value, "measured");
+    }
+    if plan.declared.is_some_and(|declared| declared.checks_only_connect) {
+        out.set_with("health", quoted("connect"), "read");
+    }
+}
+
+/// Writes the method and the path, where the protocol has them and the name does not give them.
+fn write_route(out: &mut Toml, operation: &Operation, protocol: Option<Protocol>) {
+    let path = operation.path.as_deref();
+    let (method, path) = match protocol {
+        Some(Protocol::Tcp) => return,
+        Some(Protocol::Grpc) => (None, path.filter(|path| grpc_path(path).is_some())),
+        Some(Protocol::Http1 | Protocol::Http2) | None => (operation.method, path),
+    };
+    let (named_method, named_path) = method_and_path(&operation.name);
+    for (key, value, named) in [("method", method, named_method), ("path", path, named_path)] {
+        if let Some(value) = value.filter(|_| value != named) {
+            out.set(key, quoted(value));
+        }
+    }
+}
+
+/// Writes whether an operation is a write. One that only calls a write is not marked as one, so
+/// that it follows when the user overrules the callee.
+fn write_access(
+    out: &mut Toml,
+    operation: &Operation,
+    called_write: Option<String>,
+    plan: &ServicePlan<'_>,
+) {
+    let access = operation.access;
+    if let Some(write) = called_write {
+        out.comment(&format!("A write only because it calls {write}."));
+        // Without the key, a POST would be a write by itself.
+        let is_post = method_and_path(&operation.name).0 == Some("POST")
+            || (operation.method == Some("POST") && plan.wire.protocol != Some(Protocol::Grpc));
+        if !is_post {
+            return;
+        }
+    }
+    let source = if access == Access::NoEvidence { "assumed: " } else { "" };
+    out.set_with("idempotent", !access.is_write(), &format!("{source}{}", access.reason()));
+}
+
 pub(super) struct Writer<'a> {
     pub(super) model: &'a Model,
     pub(super) plan: &'a Plan<'a>,
@@ -73,11 +135,9 @@ impl Writer<'_> {
                 "There were no traces: services and calls are those that the settings name.",
             );
         }
-        out.comment("A `timeout` as long as users wait stands for none. Yours are in the stack.");
-        out.comment(
-            "Add `idempotent = false` to what must not be sent twice, `optional = true` to calls",
-        );
-        out.comment("that a request can do without.");
+        out.comment("A call's `timeout` is assumed of the application. Yours are in the stack.");
+        out.comment("`idempotent = false` marks a write; change it to `true` if that only reads.");
+        out.comment("Add `optional = true` to calls that a request can do without.");
         out.set("version", 1);
         out.set("name", quoted(&options.name));
         out.set("stack", quoted(&options.stack_file));
@@ -100,7 +160,9 @@ impl Writer<'_> {
     }
 
     /// Writes a load; `clients` and their think time in s make it closed.
-    pub(super) fn load(&mut self, name: &str, load: &Load, rate: f64, closed: Option<(u32, f64)>) {
+    pub(super) fn load(&mut self, name: &str, index: usize, closed: Option<(u32, f64)>) {
+        let load = &self.model.loads[index];
+        let rate = self.plan.rates[index];
         let is_measured = self.is_measured();
         let (out, service) = (&mut self.out, &self.model.services[load.service]);
         out.table("[[load]]", "");
@@ -130,6 +192,12 @@ impl Writer<'_> {
             let mix = format!("{{ {} }}", load.mix.iter().map(part).collect::<Vec<_>>().join(", "));
             out.set_with("mix", mix, if is_measured { "measured" } else { "assumed" });
         }
+        if let Some((pods, source)) = self.plan.gateways[index] {
+            out.set_with("gateways", pods, source);
+        }
+        if !is_measured {
+            out.set_with("idempotent", false, &format!("assumed: {}", Access::NoEvidence.reason()));
+        }
         let source = if self.options.patience.is_some() { "stated" } else { "assumed" };
         out.set("timeout", text::duration(self.plan.patience));
         out.set_with(
@@ -139,7 +207,9 @@ impl Writer<'_> {
         );
     }
 
-    pub(super) fn service(&mut self, service: &Service, plan: &ServicePlan<'_>, notes: &mut Notes) {
+    pub(super) fn service(&mut self, position: usize, notes: &mut Notes) {
+        let service = &self.model.services[position];
+        let plan = &self.plan.services[position];
         let out = &mut self.out;
         let figures = &service.figures;
         let seen = |time: Duration| text::time(time.as_nanos() as f64).replace('"', "");
@@ -163,6 +233,7 @@ impl Writer<'_> {
         }
         out.set_with("replicas", plan.replicas, plan.replicas_source);
         out.set_with("workers", plan.workers, "assumed");
+        write_server(out, service, plan);
         if let Some(Throttled { measured, cores }) = plan.throttled {
             let in_nanos =
                 |(quotas, chance): &(f64, f64)| (quotas * cores * QUOTA_PERIOD, 100.0 * chance);
@@ -202,16 +273,30 @@ impl Writer<'_> {
         }
         for (index, operation) in service.operations.iter().enumerate() {
             let unheld = plan.throttled.map(|throttled| &throttled.measured.own_times[index]);
-            self.operation(operation, unheld.unwrap_or(&operation.own_time), plan);
+            let target = Target { service: position, operation: index };
+            self.operation(target, unheld.unwrap_or(&operation.own_time), plan);
         }
     }
 
-    fn operation(&mut self, operation: &Operation, own_time: &Bins, plan: &ServicePlan<'_>) {
+    fn operation(&mut self, target: Target, own_time: &Bins, plan: &ServicePlan<'_>) {
+        let operation = self.model.operation(target);
         let is_measured = self.is_measured();
         let calls: Vec<String> = operation.calls.iter().map(|call| self.call(call)).collect();
         let out = &mut self.out;
         out.table("[[service.operation]]", "");
         out.set("name", quoted(&operation.name));
+        if self.model.services[target.service].role != Role::Client {
+            write_route(out, operation, plan.wire.protocol);
+        }
+        if is_measured {
+            let called = self.plan.called_writes.get(&target);
+            write_access(
+                out,
+                operation,
+                called.map(|write| writes::label(self.model, *write)),
+                plan,
+            );
+        }
         let simulated = plan.work + 2.0 * LATENCY;
         let wait = Bins(own_time.0.map(|time| (time - simulated).max(0.0)));
         match text::distribution(&wait) {
@@ -250,6 +335,9 @@ impl Writer<'_> {
             Mode::Required => {}
             Mode::Optional => keys.push("optional = true".to_owned()),
             Mode::Async => keys.push("async = true".to_owned()),
+        }
+        if !self.is_measured() {
+            keys.push("idempotent = false".to_owned());
         }
         keys.push(format!("timeout = {}", text::duration(self.plan.patience)));
         format!("{{ {} }}", keys.join(", "))

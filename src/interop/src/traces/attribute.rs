@@ -1,10 +1,16 @@
 //! The few attributes that an import looks at, and a span while it is read.
 //!
 //! The keys are those of OpenTelemetry's and OpenTracing's semantic conventions. Only names of
-//! services are kept as text; every other value becomes a flag or a hash.
+//! services and procedures, and paths without their ids, are kept as text. Every other value
+//! becomes a flag, a code or a hash.
+
+use hms_machine::protocol::Protocol;
 
 use super::Flaw;
-use super::span::{Flags, Kind, Span, Spans, hash};
+use super::effect::Effect;
+use super::exchange::{Exchange, Status, System, http_method};
+use super::span::{Flags, Kind, NAME_LENGTH_MAX, Outcome, Span, Spans, Symbol, hash};
+use crate::model::path_without_ids;
 
 /// What an attribute tells. Of several for one purpose, the one of the highest rank counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,14 +22,31 @@ pub(super) enum Attribute {
     Peer {
         rank: u8,
     },
+    /// The product of a database or a broker.
+    Store,
+    /// OpenTracing's sort of database, such as `sql`, which names no callee.
+    StoreType,
+    Statement,
+    RpcSystem,
+    /// OpenTracing's name of the library.
+    Component,
     RpcService,
+    RpcMethod,
     PeerHost,
     Kind,
-    /// OTLP's status code.
+    /// OTLP's status code; in a table, that of HTTP or gRPC too.
     Status,
     /// The tag of OpenTracing and Zipkin.
     Error,
+    /// A status or the name of an exception.
+    ErrorType,
     HttpStatus,
+    GrpcStatus,
+    /// That of any system of RPC.
+    RpcStatus,
+    HttpVersion,
+    Method,
+    Route,
     Path,
     UserAgent,
 }
@@ -37,14 +60,29 @@ impl Attribute {
             "host.name" | "hostname" => Attribute::Instance { rank: 2 },
             "ip" => Attribute::Instance { rank: 1 },
             "peer.service" => Attribute::Peer { rank: 5 },
-            "db.system" | "db.system.name" | "messaging.system" => Attribute::Peer { rank: 3 },
+            "db.system" | "db.system.name" | "messaging.system" => Attribute::Store,
+            "db.statement" | "db.query.text" | "db.operation" | "db.operation.name"
+            | "sql.query" | "cassandra.query" => Attribute::Statement,
+            "rpc.system" | "rpc.system.name" => Attribute::RpcSystem,
+            "db.type" => Attribute::StoreType,
+            "component" => Attribute::Component,
+            "rpc.method" | "grpc.method" | "grpc.path" => Attribute::RpcMethod,
+            "rpc.grpc.status_code" | "grpc.status_code" | "grpc.status" => Attribute::GrpcStatus,
+            "rpc.response.status_code" => Attribute::RpcStatus,
+            "error.type" => Attribute::ErrorType,
+            "network.protocol.version"
+            | "net.protocol.version"
+            | "http.flavor"
+            | "http.protocol" => Attribute::HttpVersion,
+            "http.method" | "http.request.method" => Attribute::Method,
+            "http.route" | "url.template" => Attribute::Route,
             "rpc.service" => Attribute::RpcService,
             "server.address" | "net.peer.name" => Attribute::PeerHost,
             "span.kind" => Attribute::Kind,
             "otel.status_code" => Attribute::Status,
             "error" => Attribute::Error,
             "http.status_code" | "http.response.status_code" => Attribute::HttpStatus,
-            "http.target" | "http.route" | "http.path" | "http.url" | "url.path" => Attribute::Path,
+            "http.target" | "http.path" | "http.url" | "url.full" | "url.path" => Attribute::Path,
             "user_agent" | "http.user_agent" | "user_agent.original" => Attribute::UserAgent,
             _ => return None,
         })
@@ -59,6 +97,7 @@ pub(super) struct Draft {
     pub(super) start: Option<u64>,
     /// In ns since 1970. It replaces the span's duration.
     pub(super) end: Option<u64>,
+    exchange: Exchange,
     instance_rank: u8,
     peer_rank: u8,
 }
@@ -66,45 +105,105 @@ pub(super) struct Draft {
 impl Draft {
     pub(super) fn set_name(&mut self, name: &str, spans: &mut Spans) {
         self.span.name = spans.intern(name);
-        self.apply(Attribute::Path, name, spans);
+        self.exchange.statement = self.exchange.statement.max(Effect::of_sql_name(name));
+        if is_health_path(name) {
+            self.span.flags.set(Flags::HEALTH_CHECK);
+        }
     }
 
     pub(super) fn apply(&mut self, attribute: Attribute, value: &str, spans: &mut Spans) {
+        // Zipkin's tag `error` counts even without a value.
+        if value.is_empty() && attribute != Attribute::Error {
+            return;
+        }
         let flags = &mut self.span.flags;
         match attribute {
             Attribute::Service => self.span.service = spans.intern(value),
-            Attribute::Instance { rank } if rank > self.instance_rank && !value.is_empty() => {
+            Attribute::Instance { rank } if rank > self.instance_rank => {
                 self.instance_rank = rank;
                 self.span.instance = (hash(value) % 65_521) as u16 + 1;
             }
             Attribute::Peer { rank } => self.set_peer(rank, value, spans),
+            Attribute::Store => {
+                self.set_system(System::of_store(value));
+                self.set_peer(3, value, spans);
+            }
+            Attribute::StoreType => self.set_system(System::of_store(value)),
+            Attribute::Statement => {
+                self.set_system(System::Store);
+                self.exchange.statement = self.exchange.statement.max(Effect::of_statement(value));
+            }
+            Attribute::RpcSystem | Attribute::Component if is_grpc(value) => {
+                self.set_system(System::Grpc)
+            }
+            Attribute::RpcSystem => self.set_system(System::OtherRpc),
+            Attribute::RpcMethod => {
+                self.exchange.rpc_method = spans.intern(value);
+                if let Some((service, _)) = value.trim_start_matches('/').split_once('/') {
+                    self.apply(Attribute::RpcService, service, spans);
+                }
+            }
             Attribute::RpcService => {
+                self.exchange.rpc_service = spans.intern(value);
                 let without_package = value.rsplit('.').next().unwrap_or(value);
                 self.set_peer(2, &without_package.to_lowercase(), spans);
             }
             Attribute::PeerHost => self.set_peer(4, service_of_host(value), spans),
             Attribute::Kind => self.span.kind = Kind::named(value),
             Attribute::Status if is_error_status(value) => flags.set(Flags::ERROR),
-            Attribute::Error if !value.eq_ignore_ascii_case("false") => flags.set(Flags::ERROR),
-            Attribute::HttpStatus if value.len() == 3 && value.starts_with('5') => {
-                flags.set(Flags::SERVER_ERROR);
+            Attribute::Error if !value.eq_ignore_ascii_case("false") => {
+                flags.set(Flags::ERROR);
+                self.set_status(Status::any(value));
             }
-            Attribute::Path if is_health_path(value) => flags.set(Flags::HEALTH_CHECK),
+            Attribute::Status | Attribute::ErrorType => self.set_status(Status::any(value)),
+            Attribute::HttpStatus => self.set_status(Status::http(value)),
+            Attribute::GrpcStatus => {
+                if let Some(status) = Status::grpc(value) {
+                    self.set_system(System::Grpc);
+                    self.set_status(Some(status));
+                }
+            }
+            Attribute::RpcStatus => self.set_status(Status::grpc(value)),
+            Attribute::HttpVersion => self.exchange.version = http_version(value),
+            Attribute::Method => self.exchange.method = http_method(value).or(self.exchange.method),
+            Attribute::Route => {
+                self.exchange.route = self.read_path(value, spans).unwrap_or(self.exchange.route)
+            }
+            Attribute::Path => {
+                self.exchange.path = self.read_path(value, spans).unwrap_or(self.exchange.path)
+            }
             Attribute::UserAgent if is_health_agent(value) => flags.set(Flags::HEALTH_CHECK),
             // The value says nothing new.
             Attribute::Instance { .. }
-            | Attribute::Status
+            | Attribute::Component
             | Attribute::Error
-            | Attribute::HttpStatus
-            | Attribute::Path
             | Attribute::UserAgent => {}
         }
+    }
+
+    fn read_path(&mut self, url: &str, spans: &mut Spans) -> Option<Symbol> {
+        if is_health_path(url) {
+            self.span.flags.set(Flags::HEALTH_CHECK);
+        }
+        // A path that is cut would match no request.
+        let path = path_without_ids(url).filter(|path| path.len() <= NAME_LENGTH_MAX)?;
+        Some(spans.intern(&path))
+    }
+
+    fn set_system(&mut self, system: System) {
+        self.exchange.system = self.exchange.system.max(Some(system));
+    }
+
+    /// Keeps the worst, since an error of gRPC has the HTTP status 200.
+    fn set_status(&mut self, status: Option<Status>) {
+        let both = self.exchange.status.into_iter().chain(status);
+        self.exchange.status = both.max_by_key(|status| (status.outcome(), *status));
     }
 
     fn set_peer(&mut self, rank: u8, name: &str, spans: &mut Spans) {
         if rank > self.peer_rank && !name.is_empty() {
             self.peer_rank = rank;
-            self.span.peer = spans.intern(name);
+            self.exchange.peer = spans.intern(name);
         }
     }
 
@@ -120,7 +219,29 @@ impl Draft {
         if let Some(end) = self.end {
             self.span.duration = end.checked_sub(self.span.start).unwrap_or(u64::MAX);
         }
+        match self.exchange.status.and_then(Status::outcome) {
+            Some(Outcome::ServerError) => self.span.flags.set(Flags::SERVER_ERROR),
+            Some(Outcome::ClientError) => self.span.flags.set(Flags::CLIENT_ERROR),
+            Some(Outcome::Succeeded | Outcome::Error) | None => {}
+        }
+        if self.exchange.statement == Some(Effect::Writes) {
+            self.span.flags.set(Flags::WRITING_STATEMENT);
+        }
+        self.span.exchange = spans.intern_exchange(self.exchange);
         spans.push(self.span)
+    }
+}
+
+fn is_grpc(name: &str) -> bool {
+    name.eq_ignore_ascii_case("grpc") || name == "java-grpc"
+}
+
+fn http_version(text: &str) -> Option<Protocol> {
+    match text.trim_start_matches("HTTP/") {
+        "1.0" | "1.1" => Some(Protocol::Http1),
+        // In HTTP/3 too, requests share a connection.
+        "2" | "2.0" | "3" | "3.0" => Some(Protocol::Http2),
+        _ => None,
     }
 }
 

@@ -4,6 +4,8 @@
 //! with the size of the file. Of the attributes, only those in `attribute.rs` are looked at.
 
 mod attribute;
+mod effect;
+mod exchange;
 mod json;
 mod protobuf;
 mod span;
@@ -14,6 +16,8 @@ mod tests;
 use std::cell::Cell;
 use std::io::{self, BufRead, BufReader, Read};
 
+pub(crate) use self::effect::{Effect, is_reading_name};
+pub(crate) use self::exchange::{Exchange, Status, System, http_method};
 pub(crate) use self::span::{Kind, Outcome, Span, Symbol};
 pub use self::span::{SPANS_MAX, Spans};
 pub use self::table::SpanTable;

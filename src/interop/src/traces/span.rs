@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 
 use super::Flaw;
+use super::exchange::Exchange;
 
 /// Most spans of one import. They take about 3 GB.
 pub const SPANS_MAX: usize = 20_000_000;
 
 /// Longer names are cut to this many characters.
-const NAME_LENGTH_MAX: usize = 120;
+pub(super) const NAME_LENGTH_MAX: usize = 120;
 
 /// Latest start, in ns since 1970: the year 2116. Sums of times cannot overflow below it.
 const START_MAX: u64 = 1 << 62;
@@ -57,15 +58,17 @@ impl Kind {
     }
 }
 
-/// How a span ended.
+/// How a span ended. Of the two sides of a call, the greater counts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Outcome {
     #[default]
     Succeeded,
-    /// Its HTTP status is 5xx, though it is not marked as an error. Envoy writes such spans.
-    ServerError,
-    /// It is marked as an error.
+    /// It is marked as an error, and no status says whose.
     Error,
+    /// Its status blames the request, as 404 does. OpenTelemetry marks such client spans as errors.
+    ClientError,
+    /// Its status blames the server, with or without a mark.
+    ServerError,
 }
 
 /// One span.
@@ -81,8 +84,8 @@ pub(crate) struct Span {
     pub(crate) duration: u64,
     pub(crate) service: Symbol,
     pub(crate) name: Symbol,
-    /// The service that a client span says it calls.
-    pub(crate) peer: Symbol,
+    /// For [`Spans::exchange`].
+    pub(crate) exchange: u32,
     /// A hash of the name of its pod or host; 0 if it has none.
     pub(crate) instance: u16,
     pub(crate) kind: Kind,
@@ -98,6 +101,8 @@ impl Flags {
     pub(super) const ERROR: u8 = 2;
     pub(super) const HEALTH_CHECK: u8 = 4;
     pub(super) const FOLLOWS_FROM: u8 = 8;
+    pub(super) const CLIENT_ERROR: u8 = 16;
+    pub(super) const WRITING_STATEMENT: u8 = 32;
 
     pub(super) fn set(&mut self, flag: u8) {
         self.0 |= flag;
@@ -114,13 +119,23 @@ impl Span {
     }
 
     pub(crate) fn outcome(&self) -> Outcome {
-        if self.flags.has(Flags::ERROR) {
-            Outcome::Error
-        } else if self.flags.has(Flags::SERVER_ERROR) {
+        if self.flags.has(Flags::SERVER_ERROR) {
             Outcome::ServerError
+        } else if self.flags.has(Flags::CLIENT_ERROR) {
+            Outcome::ClientError
+        } else if self.is_marked_as_error() {
+            Outcome::Error
         } else {
             Outcome::Succeeded
         }
+    }
+
+    pub(crate) fn is_marked_as_error(&self) -> bool {
+        self.flags.has(Flags::ERROR)
+    }
+
+    pub(crate) fn has_writing_statement(&self) -> bool {
+        self.flags.has(Flags::WRITING_STATEMENT)
     }
 
     /// Whether its name, path or user agent is that of a health check or a scrape of metrics.
@@ -147,6 +162,8 @@ pub struct Spans {
     /// The name of symbol 1 comes first.
     names: Vec<Box<str>>,
     symbols: BTreeMap<Box<str>, Symbol>,
+    exchanges: Vec<Exchange>,
+    exchange_positions: BTreeMap<Exchange, u32>,
 }
 
 impl Spans {
@@ -177,6 +194,17 @@ impl Spans {
         *self.symbols.entry(name.into()).or_insert_with(|| {
             self.names.push(name.into());
             Symbol(self.names.len() as u32)
+        })
+    }
+
+    pub(crate) fn exchange(&self, span: &Span) -> &Exchange {
+        &self.exchanges[span.exchange as usize]
+    }
+
+    pub(super) fn intern_exchange(&mut self, exchange: Exchange) -> u32 {
+        *self.exchange_positions.entry(exchange).or_insert_with(|| {
+            self.exchanges.push(exchange);
+            self.exchanges.len() as u32 - 1
         })
     }
 

@@ -17,13 +17,35 @@ const PARENT: &[&str] = &["parentspanid", "parentid", "parentspan", "parent"];
 const SERVICE: &[&str] = &["servicename", "service", "resourceservicename", "processservicename"];
 const POD: &[&str] = &["podname", "k8spodname", "pod", "serviceinstanceid", "instance", "hostname"];
 const NAME: &[&str] = &["operationname", "spanname", "operation", "name"];
-const KIND: &[&str] = &["spankind", "kind"];
-const STATUS: &[&str] = &["statuscode", "otelstatuscode", "status"];
-const HTTP_STATUS: &[&str] = &["httpstatuscode", "httpresponsestatuscode"];
 const ERROR: &[&str] = &["error", "haserror", "iserror"];
 const START: &[&str] = &["starttimeunix", "starttime", "start", "timestamp"];
 const END: &[&str] = &["endtimeunix", "endtime", "end"];
 const DURATION: &[&str] = &["duration"];
+
+/// The columns that hold an attribute. Of each line, the first that a table has is read.
+const ATTRIBUTES: [(Attribute, &[&str]); 18] = [
+    (Attribute::Kind, &["spankind", "kind"]),
+    (Attribute::Status, &["statuscode", "otelstatuscode", "status"]),
+    (Attribute::HttpStatus, &["httpstatuscode", "httpstatus"]),
+    (Attribute::HttpStatus, &["httpresponsestatuscode"]),
+    (Attribute::GrpcStatus, &["rpcgrpcstatuscode", "grpcstatuscode", "grpcstatus"]),
+    (Attribute::RpcStatus, &["rpcresponsestatuscode"]),
+    (Attribute::HttpVersion, &["networkprotocolversion", "httpflavor", "httpprotocol"]),
+    (Attribute::Method, &["httpmethod", "method"]),
+    (Attribute::Method, &["httprequestmethod"]),
+    (Attribute::Route, &["httproute", "route"]),
+    (Attribute::Path, &["urlfull", "httpurl", "url"]),
+    (Attribute::Path, &["urlpath", "httptarget", "httppath", "path"]),
+    (Attribute::RpcSystem, &["rpcsystem", "rpcsystemname"]),
+    (Attribute::RpcService, &["rpcservice"]),
+    (Attribute::RpcMethod, &["rpcmethod"]),
+    (Attribute::Store, &["dbsystem", "dbsystemname"]),
+    (Attribute::Statement, &["dbstatement", "dbquerytext"]),
+    (Attribute::Statement, &["dboperation", "dboperationname"]),
+];
+
+/// How exporters write an empty cell.
+const NULLS: [&str; 6] = ["null", "none", "nan", "nil", "-", "\\N"];
 
 /// Nanoseconds in each unit, and how the name of a column may end; the finest first.
 const UNITS: [(u64, &[&str]); 4] = [
@@ -43,9 +65,7 @@ pub struct SpanTable {
     service: Option<usize>,
     pod: Option<usize>,
     name: Option<usize>,
-    kind: Option<usize>,
-    status: Option<usize>,
-    http_status: Option<usize>,
+    attributes: Vec<(Attribute, usize)>,
     error: Option<usize>,
     start: TimeColumn,
     length: Length,
@@ -123,9 +143,10 @@ impl SpanTable {
             service,
             pod,
             name: header.find(NAME),
-            kind: header.find(KIND),
-            status: header.find(STATUS),
-            http_status: header.find(HTTP_STATUS),
+            attributes: ATTRIBUTES
+                .iter()
+                .filter_map(|(attribute, names)| Some((*attribute, header.find(names)?)))
+                .collect(),
             error: header.find(ERROR),
             start: header.find_time(START).ok_or_else(|| missing("the start"))?,
             length,
@@ -135,18 +156,11 @@ impl SpanTable {
     /// The positions of the columns that [`SpanTable::push`] asks for. Others need not be loaded.
     pub fn columns(&self) -> Vec<usize> {
         let (Length::End(length) | Length::Duration(length)) = self.length;
-        let optional = [
-            self.service,
-            self.pod,
-            self.name,
-            self.kind,
-            self.status,
-            self.http_status,
-            self.error,
-        ];
+        let optional = [self.service, self.pod, self.name, self.error];
         let mut columns =
             vec![self.trace, self.id, self.parent, self.start.position, length.position];
         columns.extend(optional.into_iter().flatten());
+        columns.extend(self.attributes.iter().map(|(_, column)| column));
         columns.sort_unstable();
         columns
     }
@@ -172,8 +186,7 @@ impl SpanTable {
         draft.span.trace = parse_id(cell(self.trace).trim());
         draft.span.id = parse_span_id(cell(self.id).trim());
         let parent = cell(self.parent).trim();
-        let words = ["root", "null", "none", "nan", "nil", "-1", "-", "\\N"];
-        if !words.iter().any(|word| parent.eq_ignore_ascii_case(word)) {
+        if !NULLS.iter().chain(&["root", "-1"]).any(|word| parent.eq_ignore_ascii_case(word)) {
             draft.span.parent = parse_span_id(parent);
         }
         let service = match optional(self.service) {
@@ -183,10 +196,12 @@ impl SpanTable {
         draft.set_name(optional(self.name), spans);
         draft.apply(Attribute::Service, service, spans);
         draft.apply(Attribute::Instance { rank: 1 }, optional(self.pod), spans);
-        draft.apply(Attribute::Kind, optional(self.kind), spans);
-        draft.apply(Attribute::Status, optional(self.status), spans);
-        draft.apply(Attribute::HttpStatus, optional(self.status), spans);
-        draft.apply(Attribute::HttpStatus, optional(self.http_status), spans);
+        for (attribute, column) in &self.attributes {
+            let value = cell(*column).trim();
+            if !NULLS.iter().any(|word| value.eq_ignore_ascii_case(word)) {
+                draft.apply(*attribute, value, spans);
+            }
+        }
         if ["true", "1"].iter().any(|word| optional(self.error).eq_ignore_ascii_case(word)) {
             draft.apply(Attribute::Error, "true", spans);
         }

@@ -151,8 +151,9 @@ pub fn import(paths: &[PathBuf], options: &Options, stop: Stop<'_>) -> Result<Ou
         return Err(Error::Occupied(path.clone()));
     }
     let mut notes = notes_on_files(&found);
-    let settings = settings::read(&found.settings)?;
     let measured = if found.traces.is_empty() { None } else { Some(model::measure(found.spans)?) };
+    let operations = measured.as_ref().map(model::Model::operations).unwrap_or_default();
+    let settings = settings::read_for(&found.settings, operations)?;
     let texts = scenario::import(measured.as_ref(), &settings, &wanted)?;
     let inputs =
         Inputs::from_edited(&texts.scenario, &texts.stack, Path::new(""), Seed(1), Detail::Changes)

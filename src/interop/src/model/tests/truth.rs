@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use crate::model::requests::{Origin, Requests};
 use crate::model::{Figures, Model, measure, name_services};
-use crate::traces::{self, Outcome, Spans};
+use crate::traces::{self, Spans};
 
 /// Checks every file of a folder, and returns the model of each with its truth.
 fn check_folder(name: &str) -> Vec<(Model, Value)> {
@@ -77,10 +77,7 @@ fn counts(requests: &Requests, names: &Spans) -> BTreeMap<String, u64> {
         add(name, 1);
         add("roots", usize::from(request.origin == Origin::Root));
         add("orphans", usize::from(request.origin == Origin::Orphan));
-        add(
-            &format!("{name} errors"),
-            usize::from(requests.span(request).outcome() == Outcome::Error),
-        );
+        add(&format!("{name} errors"), usize::from(requests.span(request).is_marked_as_error()));
         for call in requests.calls(request) {
             match call.origin {
                 Origin::Leaf => add(&format!("{name} leaves"), 1),

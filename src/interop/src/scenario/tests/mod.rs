@@ -1,3 +1,5 @@
+mod requests;
+
 use toml::{Table, Value as Toml};
 
 use super::*;
@@ -121,11 +123,11 @@ fn settings_take_the_names_of_the_traces_or_are_reported_as_ignored() {
 }
 
 #[test]
-fn a_timeout_is_cut_to_the_time_that_users_wait() {
+fn a_timeout_may_be_longer_than_users_wait() {
     let settings = settings(System::Haproxy, Vec::new(), vec![timeout(None, "web", None)]);
     let options = Options { patience: Some(Duration::from_secs(1)), ..Options::new("my") };
     let (_, stack, _) = imported(None, &settings, &options);
-    assert_eq!(column(&stack["override"], "timeout"), ["1s"]);
+    assert_eq!(column(&stack["override"], "timeout"), ["1.25s"]);
 }
 
 #[test]

@@ -1,0 +1,156 @@
+//! Whether a statement of a database, or a procedure by its name, only reads.
+//!
+//! A write that is taken for a read may be executed twice, while the opposite mistake only costs a
+//! retry. So a verb with both meanings, such as `resolve` or `convert`, is no evidence.
+
+/// What a request does to data. Of several, the greatest counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Effect {
+    Reads,
+    Writes,
+}
+
+const SQL_READS: &str = "select with show describe explain";
+/// Those of Redis, memcached and MongoDB.
+const COMMAND_READS: &str = "get gets mget get_multi getrange getbit strlen exists ttl pttl type \
+    keys scan hget hmget hgetall hkeys hvals hlen hexists hscan lrange lindex llen smembers \
+    sismember smismember scard sscan sinter sunion sdiff zrange zrevrange zrangebyscore \
+    zrevrangebyscore zscore zrank zrevrank zcard zcount zscan xrange xlen pfcount geosearch \
+    find findone getmore aggregate count countdocuments distinct search msearch";
+/// They change no data themselves: the statements of a transaction have spans of their own.
+const SESSION_COMMANDS: &str = "begin commit rollback connect ping auth hello";
+const COMMAND_WRITES: &str = "insert update delete merge upsert replace create alter drop truncate \
+    call exec execute set setex setnx mset getset getdel del incr incrby decr decrby hset hmset \
+    hdel hincrby lpush rpush lpop rpop sadd srem zadd zrem xadd publish eval evalsha insertone \
+    insertmany updateone updatemany deleteone deletemany findandmodify bulkwrite";
+/// With one of these, a query locks or changes data.
+const WRITING_CLAUSES: &str = "insert update delete merge into share updlock nextval setval \
+    pg_advisory_lock pg_advisory_xact_lock $out $merge";
+
+const READING_VERBS: &str = "get list search read find fetch query lookup describe count check \
+    exists is has show select scan retrieve browse watch";
+/// After a reading verb, these announce a second action or something that is used up.
+const SECOND_ACTIONS: &str = "or and then create update delete remove insert upsert write modify \
+    increment lock lease next";
+
+fn is_among(word: &str, list: &str) -> bool {
+    list.split(' ').any(|known| known.eq_ignore_ascii_case(word))
+}
+
+/// The words of a statement, without its string literals.
+fn tokens(statement: &str) -> impl Iterator<Item = &str> {
+    let is_separator = |letter: char| !letter.is_alphanumeric() && !"_$".contains(letter);
+    let code = statement.split('\'').step_by(2);
+    code.flat_map(move |part| part.split(is_separator)).filter(|word| !word.is_empty())
+}
+
+fn without_leading_comments(mut statement: &str) -> &str {
+    loop {
+        statement = statement.trim_start();
+        let end = match statement.get(..2) {
+            Some("/*") => "*/",
+            Some("--") => "\n",
+            _ => return statement,
+        };
+        statement = statement.split_once(end).map_or("", |(_, rest)| rest);
+    }
+}
+
+impl Effect {
+    /// That of SQL, or of commands of Redis or MongoDB; `None` if the verb is not known.
+    pub(crate) fn of_statement(statement: &str) -> Option<Effect> {
+        let statement = without_leading_comments(statement);
+        let verb = tokens(statement).next()?;
+        let is_harmless = |verb: &str| {
+            [SQL_READS, COMMAND_READS, SESSION_COMMANDS].iter().any(|list| is_among(verb, list))
+        };
+        if !is_harmless(verb) {
+            return is_among(verb, COMMAND_WRITES).then_some(Effect::Writes);
+        }
+        let is_sql = is_among(verb, SQL_READS);
+        let is_query = is_sql || statement.starts_with('{') || is_among(verb, "aggregate begin");
+        // A pipeline of Redis has a command on each line.
+        let commands = statement.split(|letter| letter == ';' || (letter == '\n' && !is_query));
+        let calls_a_function = is_sql
+            && statement.contains('(')
+            && !tokens(statement).any(|word| word.eq_ignore_ascii_case("from"));
+        let writes = calls_a_function
+            || (is_query && tokens(statement).any(|word| is_among(word, WRITING_CLAUSES)))
+            || !commands.filter_map(|command| tokens(command).next()).all(is_harmless);
+        Some(if writes { Effect::Writes } else { Effect::Reads })
+    }
+
+    /// That of a span whose name is SQL, as in `INSERT shop.orders`.
+    pub(super) fn of_sql_name(name: &str) -> Option<Effect> {
+        let (verb, rest) = name.split_once(' ').unwrap_or((name, ""));
+        // DELETE is a method of HTTP too.
+        let is_sql = matches!(verb, "SELECT" | "WITH" | "INSERT" | "UPDATE" | "MERGE")
+            || (verb == "DELETE" && !rest.is_empty() && !rest.contains('/'));
+        if is_sql { Effect::of_statement(name) } else { None }
+    }
+}
+
+/// Whether a name such as `GetCart`, `Cart.list_items` or `BatchGetUsers` says that it only reads.
+pub(crate) fn is_reading_name(name: &str) -> bool {
+    let first = name.split(' ').next().unwrap_or(name);
+    let start = first.rfind(['/', '.', ':']).map_or(0, |separator| separator + 1);
+    let mut spaced = String::new();
+    let mut follows_lowercase = false;
+    for letter in name[start..].chars() {
+        if letter.is_uppercase() && follows_lowercase {
+            spaced.push(' ');
+        }
+        follows_lowercase = letter.is_lowercase();
+        spaced.push(if letter.is_alphabetic() { letter.to_ascii_lowercase() } else { ' ' });
+    }
+    let words = spaced.split_whitespace().skip_while(|word| is_among(word, "batch bulk multi"));
+    match words.collect::<Vec<_>>()[..] {
+        // Drivers and browsers give the first two names to every request.
+        ["query" | "fetch"] | ["check", "in" | "out", ..] | [] => false,
+        // Outside SQL, it is as often a user's choice: `SelectSeat`.
+        ["select", ref rest @ ..] if !rest.contains(&"from") => false,
+        [verb, ref rest @ ..] => {
+            is_among(verb, READING_VERBS) && !rest.iter().any(|word| is_among(word, SECOND_ACTIONS))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_statement_reads_only_if_no_part_of_it_locks_or_writes() {
+        for reading in [
+            "/* app */ select last_update\nfrom t where state = 'delete';",
+            "WITH a AS (SELECT 1) SELECT * FROM a",
+            "HGETALL update:7",
+            r#"{"find": "users"}"#,
+        ] {
+            assert_eq!(Effect::of_statement(reading), Some(Effect::Reads), "{reading}");
+        }
+        for writing in [
+            "SELECT * FROM t FOR UPDATE",
+            "SELECT charge(7)",
+            "WITH a AS (DELETE FROM t RETURNING *) SELECT * FROM a",
+            "SELECT 1; DROP TABLE t",
+            "GET a\nLTRIM b 0 1",
+            "findAndModify",
+            r#"{"aggregate": "a", "pipeline": [{"$out": "b"}]}"#,
+        ] {
+            assert_eq!(Effect::of_statement(writing), Some(Effect::Writes), "{writing}");
+        }
+    }
+
+    #[test]
+    fn a_name_reads_only_by_a_whole_verb_without_a_second_action() {
+        for reading in ["GetOrder", "a.Cart/list_items", "BatchGetUsers", "Stock.Check"] {
+            assert!(is_reading_name(reading), "{reading}");
+        }
+        for other in
+            ["GetOrCreate", "Checkout", "CheckOut", "Issue", "Search/Add", "pg.query", "SelectSeat"]
+        {
+            assert!(!is_reading_name(other), "{other}");
+        }
+    }
+}
