@@ -3,9 +3,12 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use hms_machine::Duration;
+use hms_machine::protocol::{Wire, method_and_path};
+use hms_machine::{Draw, Duration};
 
-use super::{Call, Export, Request, Scope, Setting, System, SystemSettings, Value, value_in};
+use super::{
+    Call, Export, KnownOperation, Request, Scope, Setting, System, SystemSettings, Value, value_in,
+};
 use crate::note::NoteKind;
 use crate::source::Source;
 
@@ -26,6 +29,15 @@ pub(super) fn source(name: &str, text: &str) -> Source {
 
 pub(super) fn import(files: &[Source]) -> SystemSettings {
     super::read(files).unwrap_or_else(|error| panic!("{error}"))
+}
+
+/// Imports files together with the operations of these calls.
+pub(super) fn import_for(files: &[Source], calls: &[Call]) -> SystemSettings {
+    let known = calls.iter().filter_map(|call| {
+        let name = call.operation.clone()?;
+        Some(KnownOperation { service: call.to.clone(), name, wire: call.wire.clone() })
+    });
+    super::read_for(files, known.collect()).unwrap_or_else(|error| panic!("{error}"))
 }
 
 /// A file of a real system, if the folder `HMS_SYSTEMS` or `../shared/systems` has it.
@@ -77,6 +89,57 @@ pub(super) fn call(from: &str, to: &str) -> Call {
     Call { from: from.to_owned(), to: to.to_owned(), ..Call::default() }
 }
 
+/// A call of an operation of `api`, such as `GET /cart`. All but a GET are writes.
+pub(super) fn request(operation: &str) -> Call {
+    let (method, path) = method_and_path(operation);
+    Call {
+        operation: Some(operation.to_owned()),
+        wire: Wire {
+            method: method.map(str::to_owned),
+            path: path.map(str::to_owned),
+            ..Wire::default()
+        },
+        is_write: method != Some("GET"),
+        ..call("users", "api")
+    }
+}
+
+/// For each call, whether the settings switch a key on.
+pub(super) fn switches(settings: &[Setting], calls: &[Call], key: &str) -> Vec<bool> {
+    calls.iter().map(|call| value_in(settings, &call.scope(), key) == Some(&ON)).collect()
+}
+
+pub(super) fn has_remark(export: &Export, text: &str) -> bool {
+    export.remarks.iter().any(|remark| remark.contains(text))
+}
+
+/// About half of the items, in any order.
+pub(super) fn some_of<T: Clone>(draw: &mut Draw, items: &[T]) -> Vec<T> {
+    let mut chosen = Vec::from_iter(items.iter().filter(|_| draw.below(2) == 0).cloned());
+    draw.shuffle(&mut chosen);
+    chosen
+}
+
+/// A new timeout of `api`, and some other changes that a search makes for proxies.
+pub(super) fn some_changes(draw: &mut Draw) -> Vec<Setting> {
+    let count = Value::Integer(1 + draw.below(5) as u32);
+    let method = draw.pick(&["round_robin", "least_outstanding", "power_of_two"]).unwrap();
+    let all = [
+        vec![("connect_timeout", millis(1 + draw.below(900)))],
+        vec![("retry.attempts", count.clone())],
+        vec![("retry.timeouts", Value::Switch(draw.below(2) == 0))],
+        vec![("retry.errors", Value::Switch(draw.below(2) == 0))],
+        vec![("balancing.choice", choice(method))],
+        vec![("balancing.retry_target", choice("other"))],
+        vec![("active_check.enabled", ON), ("active_check.interval", millis(250))],
+        vec![("passive_check.max_fails", count.clone())],
+        vec![("connections.enabled", ON), ("connections.per_replica", count)],
+    ];
+    let mut values = some_of(draw, &all).concat();
+    values.push(("timeout", millis(1 + draw.below(900))));
+    changes(&Scope::calls_to("api"), &values)
+}
+
 pub(super) fn changes(scope: &Scope, values: &[(&str, Value)]) -> Vec<Setting> {
     let setting = |(key, value): &(&str, Value)| Setting {
         scope: scope.clone(),
@@ -94,7 +157,7 @@ pub(super) fn export(
     calls: &[Call],
     changes: &[Setting],
 ) -> Export {
-    let baseline = import(files).settings;
+    let baseline = import_for(files, calls).settings;
     let request = Request { changes, baseline: &baseline, calls, files, ..Request::default() };
     super::export(system, &request).unwrap_or_else(|error| panic!("{error}"))
 }
@@ -125,10 +188,16 @@ pub(super) fn round_trip(
     assert_eq!(export.unsupported, [], "{values:?}");
     assert_values(&export.applied, &scope, values);
     let edited = patched(files, &export);
-    let (before, after) = (import(files).settings, import(&edited).settings);
+    let before = import_for(files, calls).settings;
+    let after = import_for(&edited, calls).settings;
     assert_values(&after, &scope, values);
     for call in calls.iter().filter(|_| !files.is_empty()) {
+        // `retry.errors` includes `retry.unavailable`.
+        let retries_errors = value_in(&after, &call.scope(), "retry.errors") == Some(&ON);
         for Setting { key, .. } in &after {
+            if retries_errors && key == "retry.unavailable" {
+                continue;
+            }
             let reported = value_in(before.iter().chain(&export.applied), &call.scope(), key);
             let really = value_in(&after, &call.scope(), key);
             assert!(really.is_none() || really == reported, "{key} of {call:?} after {values:?}");

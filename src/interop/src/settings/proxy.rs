@@ -1,10 +1,61 @@
-//! The steps of an export to a proxy that configures all calls to a service together.
+//! What proxies share that configure all calls to a service together: their lists of conditions
+//! for a retry, and the steps of an export.
+
+use std::collections::BTreeSet;
 
 use super::directives::Edits;
+use super::recorder::note;
 use super::targets::{self, Readings, Target};
-use super::{Export, Request, SystemSettings};
+use super::{Export, KnownOperation, Request, System, SystemSettings};
 use crate::error::BadInput;
-use crate::source::Source;
+use crate::note::NoteKind;
+use crate::source::{Place, Source};
+
+/// The conditions that repeat a request which a server has received.
+pub(super) const RESENDS: [&str; 4] =
+    ["retry.resets", "retry.timeouts", "retry.errors", "retry.unavailable"];
+
+pub(super) fn is_resend(key: &str) -> bool {
+    RESENDS.contains(&key)
+}
+
+/// Adds a word to a list of conditions, or removes it. The others keep their order.
+pub(super) fn switch_word<'a>(words: &mut Vec<&'a str>, word: &'a str, on: bool) {
+    if !on {
+        words.retain(|other| *other != word);
+    } else if !words.contains(&word) {
+        words.push(word);
+    }
+}
+
+/// Says where the model differs from a list of retried statuses. Other words are skipped.
+pub(super) fn note_statuses<'a>(
+    found: &mut SystemSettings,
+    service: &str,
+    words: impl IntoIterator<Item = &'a str>,
+    place: Place,
+) {
+    let mut statuses: BTreeSet<u16> = words.into_iter().flat_map(str::parse).collect();
+    let text = match (statuses.remove(&500), statuses.remove(&503)) {
+        (true, false) => {
+            Some(format!("status 503 of `{service}` is retried too, although only 500 is listed"))
+        }
+        (false, true) => Some(format!(
+            "errors of `{service}` are retried only if its `error_status` is 503, since 500 is \
+             not listed"
+        )),
+        _ => None,
+    };
+    if let Some(text) = text {
+        note(found, NoteKind::Assumed, place.clone(), text);
+    }
+    if !statuses.is_empty() {
+        let list = Vec::from_iter(statuses.iter().map(u16::to_string)).join(", ");
+        let text =
+            format!("retries of status {list}: in the model, `{service}` fails with 500 or 503");
+        note(found, NoteKind::Ignored, place, text);
+    }
+}
 
 /// Makes the edits of the files that write the changes of the targets.
 type Edit =
@@ -12,6 +63,9 @@ type Edit =
 
 /// What differs between such proxies.
 pub(super) struct Proxy {
+    pub(super) system: System,
+    /// Whether [`RESENDS`] can differ between the operations of a service.
+    pub(super) exempts_operations: bool,
     /// Its name in messages.
     pub(super) name: &'static str,
     /// Its word for the servers of one service.
@@ -29,25 +83,42 @@ impl Proxy {
         let mut export = Export::default();
         let mut sources: Vec<&Source> =
             request.files.iter().filter(|file| (self.recognize)(file)).collect();
-        let mut before = self.read_settings(&sources)?;
-        let mut targets =
-            targets::assign_to_backends(request, &before, self.backend_word, &mut export);
+        let mut before = self.read_settings(request, &sources)?;
+        let mut targets = targets::assign_to_backends(request, &before, self, &mut export);
         let fragment;
         if request.files.is_empty() {
             fragment = (self.empty_fragment)(&targets);
             sources = vec![&fragment];
-            before = self.read_settings(&sources)?;
+            before = self.read_settings(request, &sources)?;
         }
         let edited = (self.edit)(request, &sources, &mut targets, &mut export)?.apply(&sources);
-        let after = self.read_settings(&Vec::from_iter(&edited))?;
+        let after = self.read_settings(request, &Vec::from_iter(&edited))?;
         let readings = Readings { before: &before, after: &after };
         targets::report(request, &targets, &readings, self.name, &mut export);
         export.files = targets::changed_files(request, &sources, edited);
         Ok(export)
     }
 
-    fn read_settings(&self, sources: &[&Source]) -> Result<SystemSettings, BadInput> {
+    fn read_settings(
+        &self,
+        request: &Request<'_>,
+        sources: &[&Source],
+    ) -> Result<SystemSettings, BadInput> {
         let mut found = SystemSettings::default();
+        let plain_names = targets::plain_names(request);
+        let mut seen = BTreeSet::new();
+        for call in request.calls {
+            let service = if request.files.is_empty() { &plain_names[&*call.to] } else { &call.to };
+            if let Some(name) = call.operation.as_deref()
+                && seen.insert((service, name))
+            {
+                found.operations.push(KnownOperation {
+                    service: service.clone(),
+                    name: name.to_owned(),
+                    wire: call.wire.clone(),
+                });
+            }
+        }
         (self.read)(sources, &mut found)?;
         Ok(found)
     }

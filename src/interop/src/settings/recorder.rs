@@ -1,8 +1,12 @@
 //! Records the settings of one scope, within the ranges that a stack file allows.
 
-use hms_machine::Duration;
+use std::collections::BTreeMap;
 
-use super::{Scope, Setting, SystemSettings, Value};
+use hms_machine::Duration;
+use hms_machine::protocol::{Protocol, Wire};
+
+use super::names::Names;
+use super::{DeclaredService, KnownOperation, Scope, Setting, System, SystemSettings, Value};
 use crate::note::{Note, NoteKind};
 use crate::source::Place;
 
@@ -15,6 +19,59 @@ pub(super) const HOUR: Duration = Duration::from_secs(3_600);
 /// Adds a note.
 pub(super) fn note(found: &mut SystemSettings, kind: NoteKind, place: Place, text: String) {
     found.notes.push(Note { kind, text, place: Some(place) });
+}
+
+/// The known operations, to be found by the names that files give their services.
+pub(super) struct Operations {
+    names: Names,
+    pub(super) by_service: BTreeMap<String, Vec<KnownOperation>>,
+}
+
+impl Operations {
+    pub(super) fn new(found: &SystemSettings) -> Operations {
+        let mut by_service: BTreeMap<String, Vec<KnownOperation>> = BTreeMap::new();
+        for operation in &found.operations {
+            by_service.entry(operation.service.clone()).or_default().push(operation.clone());
+        }
+        Operations { names: Names::new(by_service.keys().map(String::as_str)), by_service }
+    }
+
+    pub(super) fn named(&self, name: &str) -> &[KnownOperation] {
+        self.names.find(name).map_or(&[], |service| &self.by_service[service])
+    }
+
+    pub(super) fn of(&self, service: &DeclaredService) -> &[KnownOperation] {
+        let names = [&service.name].into_iter().chain(&service.aliases);
+        names.map(|name| self.named(name)).find(|known| !known.is_empty()).unwrap_or_default()
+    }
+}
+
+/// What a service speaks, as its operations show.
+pub(super) fn protocol_of(operations: &[KnownOperation]) -> Option<Protocol> {
+    operations.iter().find_map(|operation| operation.wire.protocol)
+}
+
+/// Removes the settings from the position `first` on that cannot act on a callee of this protocol,
+/// since a stack file must not have them.
+pub(super) fn drop_inert(
+    found: &mut SystemSettings,
+    first: usize,
+    system: System,
+    protocol: Option<Protocol>,
+) {
+    let wire = Wire { protocol, ..Wire::default() };
+    for setting in found.settings.split_off(first) {
+        let Some(obstacle) = wire.obstacle(system.name(), &setting.key) else {
+            found.settings.push(setting);
+            continue;
+        };
+        if let Some(place) = setting.place
+            && setting.value != Value::Switch(false)
+        {
+            let text = format!("`{}`, since {}", setting.key, obstacle.cause());
+            note(found, NoteKind::Ignored, place, text);
+        }
+    }
 }
 
 /// Adds settings for one scope. A `place` of `None` marks a default of the system.

@@ -6,9 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::Duration;
+use hms_machine::protocol::{Protocol, Wire};
 
 use super::names::Names;
-use super::{Call, Export, Request, Scope, Setting, SystemSettings, Value, value_in};
+use super::proxy::{Proxy, RESENDS, is_resend};
+use super::{Call, Export, Request, Scope, Setting, System, SystemSettings, Value, value_in};
 use crate::patch::FileChange;
 use crate::source::Source;
 
@@ -26,15 +28,57 @@ pub(super) struct Part<Id> {
 #[derive(Debug)]
 pub(super) struct Target<Id> {
     pub(super) part: Part<Id>,
+    /// The calls that it configures.
+    pub(super) calls: Vec<Call>,
     /// The values to write, by key.
     pub(super) wanted: BTreeMap<String, Value>,
     /// The keys that were written.
     written: BTreeSet<String>,
-    /// Whether values that change with the wanted ones are true of the user's system.
-    pub(super) has_side_effects: bool,
+    /// Whether to report a key whose value changes with the wanted ones.
+    pub(super) has_side_effect: fn(&str) -> bool,
 }
 
 impl<Id> Target<Id> {
+    fn new(part: Part<Id>, calls: &[&Call]) -> Self {
+        Target {
+            part,
+            calls: calls.iter().copied().cloned().collect(),
+            wanted: BTreeMap::new(),
+            written: BTreeSet::new(),
+            has_side_effect: |_| true,
+        }
+    }
+
+    pub(super) fn is_operation(&self) -> bool {
+        matches!(self.part.in_files, Scope::Calls { operation: Some(_), .. })
+    }
+
+    pub(super) fn speaks(&self, protocol: Protocol) -> bool {
+        self.calls.iter().any(|call| call.wire.protocol == Some(protocol))
+    }
+
+    /// The baseline's switch, if the export is a fragment, whose lists replace the user's.
+    pub(super) fn switch_of_fragment(&self, request: &Request<'_>, key: &str) -> Option<bool> {
+        let before = request.before(&self.part.in_scenario, key)?;
+        request.files.is_empty().then_some(*before == Value::Switch(true))
+    }
+
+    /// Which conditions of a retry to list or to remove; `None` leaves one as the file has it.
+    pub(super) fn take_conditions<const N: usize>(
+        &mut self,
+        request: &Request<'_>,
+        keys: [&str; N],
+    ) -> [Option<bool>; N] {
+        let kept = request.after(&self.part.in_scenario, "retry.unavailable");
+        let mut take = |key| self.take_switch(key).or(self.switch_of_fragment(request, key));
+        let errors = take("retry.errors");
+        keys.map(|key| match (key, errors) {
+            // `retry.errors` includes status 503.
+            ("retry.unavailable", Some(on)) => Some(on || kept == Some(&Value::Switch(true))),
+            _ => take(key),
+        })
+    }
+
     pub(super) fn wants(&self, prefix: &str) -> bool {
         self.wanted.keys().any(|key| key.starts_with(prefix))
     }
@@ -87,6 +131,14 @@ impl<Id> Target<Id> {
     }
 }
 
+/// Fails with cause and fix if a key in the files of `system` cannot act on a call.
+pub(super) fn check_acts(wire: &Wire, system: System, key: &str) -> Result<(), String> {
+    match wire.obstacle(system.name(), key) {
+        Some(obstacle) => Err(format!("{}: {}", obstacle.cause(), obstacle.fix())),
+        None => Ok(()),
+    }
+}
+
 /// The parts that the changes concern. `locate` gives the part that sets a key for a call, or says
 /// why there is none. Changes that no part can take are rejected.
 pub(super) fn assign<Id: Clone + Ord>(
@@ -94,7 +146,7 @@ pub(super) fn assign<Id: Clone + Ord>(
     export: &mut Export,
     locate: impl Fn(&Call, &str) -> Result<Part<Id>, String>,
 ) -> Vec<Target<Id>> {
-    let mut wanted: BTreeMap<Part<Id>, BTreeMap<String, Value>> = BTreeMap::new();
+    let mut targets: BTreeMap<Part<Id>, Target<Id>> = BTreeMap::new();
     for change in request.changes {
         let key = change.key.as_str();
         if let Scope::Service(_) = change.scope {
@@ -103,7 +155,7 @@ pub(super) fn assign<Id: Clone + Ord>(
             export.reject(change, reason);
             continue;
         }
-        let mut parts: BTreeMap<Part<Id>, Vec<Scope>> = BTreeMap::new();
+        let mut parts: BTreeMap<Part<Id>, Vec<&Call>> = BTreeMap::new();
         let mut has_effect = false;
         let decides = |call: &Scope| {
             change.scope.covers(call) && request.after(call, key) == Some(&change.value)
@@ -112,7 +164,7 @@ pub(super) fn assign<Id: Clone + Ord>(
             let is_decided = decides(&call.scope());
             has_effect |= is_decided;
             match locate(call, key) {
-                Ok(part) => parts.entry(part).or_default().push(call.scope()),
+                Ok(part) => parts.entry(part).or_default().push(call),
                 Err(reason) if is_decided => {
                     export.reject(&Setting { scope: call.scope(), ..change.clone() }, reason);
                 }
@@ -122,29 +174,34 @@ pub(super) fn assign<Id: Clone + Ord>(
         if !has_effect {
             export.reject(change, "no call of the scenario gets this value");
         }
-        for (part, calls) in parts.into_iter().filter(|(_, calls)| calls.iter().any(decides)) {
-            if calls.iter().all(|call| request.after(call, key) == Some(&change.value)) {
-                wanted.entry(part).or_default().insert(key.to_owned(), change.value.clone());
+        for (part, calls) in parts {
+            let scopes = Vec::from_iter(calls.iter().map(|call| call.scope()));
+            if scopes.iter().any(decides)
+                && scopes.iter().all(|call| request.after(call, key) == Some(&change.value))
+            {
+                let target =
+                    targets.entry(part.clone()).or_insert_with(|| Target::new(part, &calls));
+                target.wanted.insert(key.to_owned(), change.value.clone());
                 continue;
             }
-            for scope in calls.into_iter().filter(decides) {
+            for scope in scopes.into_iter().filter(decides) {
                 let reason = "the configuration has one value for this call and others, which \
                               need another one: give the call a configuration of its own";
                 export.reject(&Setting { scope, ..change.clone() }, reason);
             }
         }
     }
-    let target =
-        |(part, wanted)| Target { part, wanted, written: BTreeSet::new(), has_side_effects: true };
-    wanted.into_iter().map(target).collect()
+    targets.into_values().collect()
 }
 
 /// As [`assign`], for a proxy that configures all calls to a service together. The id of a part is
 /// its name in the files. Without files, it is a name that the proxy accepts.
+///
+/// Where operations differ in [`RESENDS`], each has a target for these, after that of its backend.
 pub(super) fn assign_to_backends(
     request: &Request<'_>,
     found: &SystemSettings,
-    backend_word: &str,
+    proxy: &Proxy,
     export: &mut Export,
 ) -> Vec<Target<String>> {
     let services = Names::new(request.calls.iter().map(|call| call.to.as_str()));
@@ -158,7 +215,14 @@ pub(super) fn assign_to_backends(
     if request.files.is_empty() {
         backends.extend(plain_names(request).into_iter().map(|(to, name)| (to, vec![name])));
     }
-    assign(request, export, |call, _| {
+    let backend_word = proxy.backend_word;
+    let protocols = BTreeMap::from_iter(found.services.iter().map(|it| (&it.name, it.protocol)));
+    let split = if proxy.exempts_operations {
+        split_services(request, found, &backends)
+    } else {
+        BTreeSet::new()
+    };
+    let locate = |call: &Call, key: &str| {
         let names = backends.get(call.to.as_str()).map_or(&[][..], Vec::as_slice);
         let name = match names {
             [] => return Err(format!("no {backend_word} of the files is named like the service")),
@@ -168,9 +232,64 @@ pub(super) fn assign_to_backends(
                 .find(|name| **name == call.to)
                 .ok_or_else(|| format!("more than one {backend_word} is named like the service"))?,
         };
-        let (in_files, in_scenario) = (Scope::calls_to(name), Scope::calls_to(&call.to));
-        Ok(Part { id: name.clone(), in_files, in_scenario })
-    })
+        let protocol = call.wire.protocol.or(protocols.get(name).copied().flatten());
+        check_acts(&Wire { protocol, ..call.wire.clone() }, proxy.system, key)?;
+        let is_split = is_resend(key) && split.contains(call.to.as_str());
+        let operation = if is_split { &call.operation } else { &None };
+        let scope = |to: &str| Scope::Calls {
+            from: None,
+            to: Some(to.to_owned()),
+            operation: operation.clone(),
+        };
+        Ok(Part { id: name.clone(), in_files: scope(name), in_scenario: scope(&call.to) })
+    };
+    let mut targets = assign(request, export, locate);
+    // Operations without a change share the backend's conditions, so they may have side effects.
+    let changed = BTreeSet::from_iter(targets.iter().map(|target| target.part.id.clone()));
+    let mut unchanged: BTreeMap<Part<String>, Vec<&Call>> = BTreeMap::new();
+    for call in request.calls.iter().filter(|call| split.contains(call.to.as_str())) {
+        if let Some(part) = RESENDS.iter().find_map(|key| locate(call, key).ok())
+            && changed.contains(&part.id)
+        {
+            unchanged.entry(part).or_default().push(call);
+        }
+    }
+    for target in &targets {
+        unchanged.remove(&target.part);
+    }
+    targets.extend(unchanged.into_iter().map(|(part, calls)| Target::new(part, &calls)));
+    targets.sort_by(|one, other| one.part.cmp(&other.part));
+    for target in targets.iter_mut().filter(|it| split.contains(it.calls[0].to.as_str())) {
+        target.has_side_effect =
+            if target.is_operation() { is_resend } else { |key| !is_resend(key) };
+    }
+    targets
+}
+
+/// The services of which the request or the files give an operation [`RESENDS`] of its own.
+fn split_services<'a>(
+    request: &Request<'a>,
+    found: &SystemSettings,
+    backends: &BTreeMap<&str, Vec<String>>,
+) -> BTreeSet<&'a str> {
+    let mut named = BTreeSet::new();
+    for setting in request.baseline.iter().chain(request.changes).chain(&found.settings) {
+        if let Scope::Calls { to, operation: Some(_), .. } = &setting.scope
+            && is_resend(&setting.key)
+        {
+            named.insert(to.as_deref());
+        }
+    }
+    let mut services = BTreeSet::from_iter(request.calls.iter().map(|call| call.to.as_str()));
+    services.retain(|service| {
+        let in_files = backends.get(service).into_iter().flatten().map(|name| Some(name.as_str()));
+        in_files.chain([None, Some(*service)]).any(|name| named.contains(&name))
+    });
+    // No rule can be shown to spare a call whose operation is not known.
+    for call in request.calls.iter().filter(|call| call.operation.is_none()) {
+        services.remove(call.to.as_str());
+    }
+    services
 }
 
 /// For each called service, a name of its own that needs no quotes.
@@ -223,8 +342,11 @@ pub(super) fn report<Id>(
                 }
             }
         }
-        for key in keys.iter().filter(|_| target.has_side_effects) {
+        let retries_errors = after("retry.errors") == Some(&Value::Switch(true));
+        for key in keys.iter().filter(|key| (target.has_side_effect)(key)) {
+            let is_implied = *key == "retry.unavailable" && retries_errors;
             if let Some(value) = after(key)
+                && !is_implied
                 && value_in(&readings.before.settings, in_files, key) != Some(value)
                 && request.before(in_scenario, key) != Some(value)
             {

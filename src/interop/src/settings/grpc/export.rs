@@ -3,13 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::Duration;
+use hms_machine::protocol::{ErrorStatus, Wire};
 
 use super::{ATTEMPTS_MAX, CONDITIONS, Name, SPREAD, entries, read, recognize, status_codes};
 use crate::document::{Data, Document, Id, Node};
 use crate::error::BadInput;
 use crate::settings::names::Names;
 use crate::settings::targets::{self, Part, Readings, Target};
-use crate::settings::{Call, Export, Request, Scope, SystemSettings, Value};
+use crate::settings::{
+    Call, Export, KnownOperation, Request, Scope, System, SystemSettings, Value,
+};
 use crate::source::Source;
 
 /// The position of a file, and a name that it has or gets; no name stands for the whole channel.
@@ -20,8 +23,6 @@ pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadIn
     let empty = Source { name: "service_config.json".to_owned(), text: "{}\n".to_owned() };
     let mut sources = Vec::from_iter(request.files.iter().filter(|file| recognize(file)));
     sources.extend(request.files.is_empty().then_some(&empty));
-    let mut before = SystemSettings::default();
-    read(&sources, &mut before)?;
     let originals: Vec<Document> =
         sources.iter().map(|source| Document::parse(source)).collect::<Result<_, _>>()?;
     let mut configs = Vec::new();
@@ -32,6 +33,10 @@ pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadIn
     let services = Names::new(request.calls.iter().map(|call| call.to.as_str()));
     let locate = |call: &Call, key: &str| locate(request, &configs, &services, call, key);
     let mut targets = targets::assign(request, &mut export, locate);
+    let operations = Vec::from_iter(targets.iter().filter_map(callee));
+    let mut before = SystemSettings { operations, ..SystemSettings::default() };
+    let mut after = before.clone();
+    read(&sources, &mut before)?;
     let mut edited = Vec::new();
     for (file, original) in originals.iter().enumerate() {
         let is_fragment = request.files.is_empty();
@@ -43,7 +48,6 @@ pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadIn
         editor.write(own.collect(), &configs[file])?;
         edited.push(Source { name: original.name().to_owned(), text: editor.document.text()? });
     }
-    let mut after = SystemSettings::default();
     read(&Vec::from_iter(&edited), &mut after)?;
     let readings = Readings { before: &before, after: &after };
     targets::report(request, &targets, &readings, "gRPC", &mut export);
@@ -51,7 +55,22 @@ pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadIn
     if after.notes.iter().any(|note| note.text.contains("`maxAttempts` is missing")) {
         export.remark("gRPC rejects this config until every retry policy has `maxAttempts`.");
     }
+    let hedges =
+        |call: &Call| request.after(&call.scope(), "hedge.enabled") == Some(&Value::Switch(true));
+    if request.calls.iter().any(hedges) {
+        export.remark(
+            "The simulation follows `hedgingPolicy`. Clients of Go and of the C core (C++, \
+             Python, Ruby, PHP) do not, and make one attempt.",
+        );
+    }
     Ok(export)
+}
+
+/// The callee of a target by its name in the files, so that the reader knows its errors' status.
+fn callee(target: &Target<Site>) -> Option<KnownOperation> {
+    let name = target.part.id.1.as_ref()?;
+    let wire = Wire { path: None, ..target.calls.first()?.wire.clone() };
+    Some(KnownOperation { service: name.short().to_owned(), name: name.method.clone(), wire })
 }
 
 fn locate(
@@ -61,6 +80,7 @@ fn locate(
     call: &Call,
     key: &str,
 ) -> Result<Part<Site>, String> {
+    targets::check_acts(&call.wire, System::Grpc, key)?;
     // The deadline is also the timeout of an attempt, so writing it sets both.
     let after = |key| request.after(&call.scope(), key);
     let is_deadline = key == "deadline" || (key == "timeout" && after(key) == after("deadline"));
@@ -70,22 +90,25 @@ fn locate(
     // A scenario may name an operation `shop.v1.Cart/GetCart`. `other` is no method: an import
     // gives that name to all that have no settings of their own.
     let operation = call.operation.as_deref().filter(|name| *name != "other").unwrap_or("");
-    let (traced_service, method) = operation.rsplit_once('/').unwrap_or(("", operation));
-    let traced_service = traced_service.trim_start_matches('/');
-    let is_callee = |name: &&Name| services.find(name.short()) == Some(&call.to);
-    let named = configs.iter().enumerate().rev().find_map(|(file, config)| {
-        config.keys().find(is_callee).map(|name| (file, name.service.clone()))
-    });
+    let traced = Name::of_path(call.wire.path.as_deref().unwrap_or(operation));
+    let find = |is_callee: &dyn Fn(&&Name) -> bool| {
+        configs.iter().enumerate().rev().find_map(|(file, config)| {
+            config.keys().find(is_callee).map(|name| (file, name.service.as_str()))
+        })
+    };
     let is_general =
         |config: &BTreeMap<Name, _>| config.is_empty() || config.contains_key(&Name::default());
-    let (file, service) = named
+    let (file, named) = find(&|name| !name.service.is_empty() && name.service == traced.service)
+        .or_else(|| find(&|name| services.find(name.short()) == Some(&call.to)))
         .or_else(|| {
-            let service = if traced_service.is_empty() { &call.to } else { traced_service };
-            let service = service.replace(char::is_control, "").replace("{{", "");
-            Some((configs.iter().rposition(is_general)?, service))
+            let service = if traced.service.is_empty() { &call.to } else { &traced.service };
+            Some((configs.iter().rposition(is_general)?, service.as_str()))
         })
         .ok_or("no service config of the files names the service")?;
-    let mut name = Name { service, method: method.replace(char::is_control, "").replace("{{", "") };
+    // A client looks its entry up by the path, however similar another name is.
+    let service = if traced.service.contains('.') { &traced.service } else { named };
+    let plain = |text: &str| text.replace(char::is_control, "").replace("{{", "");
+    let mut name = Name { service: plain(service), method: plain(&traced.method) };
     let is_singled_out = request.changes.iter().any(|change| {
         matches!(change.scope, Scope::Calls { operation: Some(_), .. })
             && change.scope.covers(&call.scope())
@@ -121,7 +144,7 @@ impl Editor<'_> {
                 channels.push(target);
                 continue;
             };
-            let service = Name { method: String::new(), ..name.clone() };
+            let service = name.without_method();
             let entry =
                 [name, &service, &Name::default()].iter().find_map(|it| config.get(it)).copied();
             let same = groups.iter_mut().find(|(other, members)| {
@@ -260,6 +283,27 @@ impl Editor<'_> {
                     codes.extend(names.iter().filter(|_| on).map(|name| (*name).to_owned()));
                 }
             }
+        }
+        let errors = target.wanted.get("retry.errors").or(request.before(&scope, "retry.errors"));
+        let retries_errors = target.wants("retry.") && errors == Some(&Value::Switch(true));
+        let status = target.calls.iter().find_map(|call| call.wire.error_status);
+        if status == Some(ErrorStatus::Unavailable)
+            && retries_errors
+            && !codes.iter().any(|code| code == "UNAVAILABLE")
+        {
+            codes.push("UNAVAILABLE".to_owned());
+        }
+        if retries_errors {
+            self.export.remark(
+                "gRPC retries an error only if the server has sent nothing before it. A Python \
+                 handler must `abort` or raise, and not `set_code` and return a message.",
+            );
+        }
+        if !target.is_operation() && codes.iter().any(|code| !old_codes.contains(code)) {
+            self.export.remark(
+                "An entry without `method` also retries methods that the scenario lacks. Give \
+                 those that must not be repeated an entry without `retryPolicy`.",
+            );
         }
         if codes.is_empty() {
             self.document.remove(entry, &["retryPolicy"]);

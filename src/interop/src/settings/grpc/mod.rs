@@ -1,19 +1,21 @@
 //! Reads and edits a gRPC service config.
 //!
-//! `shop.v1.Cart` is the service `Cart`, and a method is an operation. The file does not say who
-//! uses it, so it applies to all callers. Sources: `service_config.proto` and gRFC A6.
+//! `shop.v1.Cart` is the service whose known operations have such paths, or else the service
+//! `Cart`. A method is an operation. The file does not say who uses it, so it applies to all
+//! callers. Sources: `service_config.proto` and gRFC A6.
 
 mod export;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::Duration;
+use hms_machine::protocol::{ErrorStatus, Protocol};
 
 pub(super) use self::export::export;
-use super::recorder::{FOR_EVER, Recorder, note};
-use super::{DeclaredService, Scope, System, SystemSettings};
+use super::recorder::{FOR_EVER, Operations, Recorder, drop_inert, note, protocol_of};
+use super::{DeclaredService, KnownOperation, Scope, System, SystemSettings};
 use crate::document::{Document, Node, mentions_key};
 use crate::error::BadInput;
 use crate::note::NoteKind;
@@ -24,7 +26,7 @@ const ATTEMPTS_MAX: u32 = 5;
 /// A backoff varies by this share in both directions.
 const SPREAD: f64 = 0.2;
 
-/// The parameters of a stack file, and the status codes that switch each on.
+/// The parameters of a stack file, and the status codes that an export lists for each.
 const CONDITIONS: [(&str, &[&str]); 3] = [
     ("retry.refusals", &["UNAVAILABLE"]),
     ("retry.resets", &["UNAVAILABLE"]),
@@ -41,9 +43,11 @@ pub(super) fn recognize(source: &Source) -> bool {
 }
 
 pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<(), BadInput> {
+    let operations = Operations::new(found);
+    let callees = Callees::new(&operations);
     for source in sources {
         for root in Document::parse(source)?.roots() {
-            read_config(root, found)?;
+            read_config(root, &callees, found)?;
         }
     }
     found.systems.push(System::Grpc);
@@ -75,6 +79,16 @@ impl Name {
         Ok(name)
     }
 
+    /// The name in a path such as `/shop.v1.Cart/Get`, or in a method alone.
+    fn of_path(path: &str) -> Name {
+        let (service, method) = path.rsplit_once('/').unwrap_or(("", path));
+        Name { service: service.trim_start_matches('/').to_owned(), method: method.to_owned() }
+    }
+
+    fn without_method(&self) -> Name {
+        Name { service: self.service.clone(), method: String::new() }
+    }
+
     /// The service without its package.
     fn short(&self) -> &str {
         self.service.rsplit('.').next().unwrap_or("")
@@ -83,6 +97,65 @@ impl Name {
     fn scope(&self) -> Scope {
         let part = |text: &str| (!text.is_empty()).then(|| text.to_owned());
         Scope::Calls { from: None, to: part(self.short()), operation: part(&self.method) }
+    }
+}
+
+/// The known operations that the names of a config stand for.
+struct Callees<'a> {
+    operations: &'a Operations,
+    /// For a name with or without its method, the operations of each service.
+    by_name: BTreeMap<Name, BTreeMap<&'a str, Vec<(Name, &'a KnownOperation)>>>,
+}
+
+impl<'a> Callees<'a> {
+    fn new(operations: &'a Operations) -> Self {
+        let mut callees = Callees { operations, by_name: BTreeMap::new() };
+        for known in operations.by_service.values().flatten() {
+            let name = Name::of_path(known.wire.path.as_deref().unwrap_or(""));
+            if name.service.is_empty() {
+                continue;
+            }
+            for key in [name.without_method(), name.clone()] {
+                let services = callees.by_name.entry(key).or_default();
+                services.entry(&known.service).or_default().push((name.clone(), known));
+            }
+        }
+        callees
+    }
+
+    /// The calls that get the entry of `name`, in a config with these names.
+    fn scopes(&self, name: &Name, names: &BTreeSet<&Name>) -> Vec<Scope> {
+        let scope = |to: &str, operation: &str| Scope::Calls {
+            from: None,
+            to: Some(to.to_owned()),
+            operation: Some(operation.to_owned()),
+        };
+        let Some(servers) = self.by_name.get(&name.without_method()) else {
+            return vec![name.scope()];
+        };
+        let Some(services) = self.by_name.get(name) else {
+            return servers.keys().map(|service| scope(service, &name.method)).collect();
+        };
+        let mut scopes = Vec::new();
+        for (service, known) in services {
+            // One process can serve several services of gRPC.
+            if name.method.is_empty() && known.len() == self.operations.by_service[*service].len() {
+                scopes.push(Scope::calls_to(service));
+            } else {
+                let own = known.iter().filter(|(full, _)| full == name || !names.contains(full));
+                scopes.extend(own.map(|(_, known)| scope(service, &known.name)));
+            }
+        }
+        scopes
+    }
+}
+
+/// The code of a service's errors. An uncaught exception gives `UNKNOWN`.
+fn error_code(operations: &[KnownOperation]) -> &'static str {
+    match operations.iter().find_map(|operation| operation.wire.error_status) {
+        Some(ErrorStatus::Internal) => "INTERNAL",
+        Some(ErrorStatus::Unavailable) => "UNAVAILABLE",
+        Some(ErrorStatus::Unknown) | None => "UNKNOWN",
     }
 }
 
@@ -102,45 +175,65 @@ fn entries(root: Node<'_>) -> Result<Vec<(Name, Node<'_>)>, BadInput> {
     Ok(entries)
 }
 
-fn read_config(root: Node<'_>, found: &mut SystemSettings) -> Result<(), BadInput> {
+fn read_config(
+    root: Node<'_>,
+    callees: &Callees<'_>,
+    found: &mut SystemSettings,
+) -> Result<(), BadInput> {
     let entries = entries(root)?;
     let with_deadline = BTreeSet::from_iter(
         entries.iter().filter(|(_, entry)| entry.get("timeout").is_some()).map(|(name, _)| name),
     );
-    let mut noted = BTreeSet::new();
+    let names = BTreeSet::from_iter(entries.iter().map(|(name, _)| name));
+    let first_note = found.notes.len();
+    let mut services = BTreeSet::new();
+    if let Some((_, entry)) = entries.iter().find(|(name, _)| name.service.is_empty()) {
+        record_known_errors(*entry, callees.operations, found)?;
+    }
     for (name, entry) in &entries {
-        let notes = found.notes.len();
-        let mut recorder = Recorder { found, scope: name.scope() };
-        let service = Name { method: String::new(), ..name.clone() };
         // An entry takes nothing from a more general one.
         let hides_deadline =
-            [&service, &Name::default()].iter().any(|it| with_deadline.contains(it));
+            [&name.without_method(), &Name::default()].iter().any(|it| with_deadline.contains(it));
         let deadline = entry.get("timeout").map(duration).transpose()?;
-        if let Some(deadline) = deadline.or(hides_deadline.then_some(FOR_EVER)) {
-            let place = entry.get("timeout").map(Node::place);
-            recorder.time("deadline", deadline, place.clone());
-            // An attempt has no timeout of its own.
-            recorder.time("timeout", deadline.min(FOR_EVER), place);
+        for scope in callees.scopes(name, &names) {
+            let mut known: &[KnownOperation] = &[];
+            if let Scope::Calls { to: Some(service), .. } = &scope {
+                known = callees.operations.named(service);
+                services.insert(service.clone());
+            }
+            let first_setting = found.settings.len();
+            let mut recorder = Recorder { found, scope };
+            if let Some(deadline) = deadline.or(hides_deadline.then_some(FOR_EVER)) {
+                let place = entry.get("timeout").map(Node::place);
+                recorder.time("deadline", deadline, place.clone());
+                // An attempt has no timeout of its own.
+                recorder.time("timeout", deadline.min(FOR_EVER), place);
+            }
+            record_retries(*entry, error_code(known), &mut recorder)?;
+            record_hedging(*entry, &mut recorder)?;
+            drop_inert(found, first_setting, System::Grpc, protocol_of(known));
         }
-        record_retries(*entry, &mut recorder)?;
-        record_hedging(*entry, &mut recorder)?;
         if let Some(wait) = entry.get("waitForReady") {
             note(found, NoteKind::Ignored, wait.place(), "gRPC's `waitForReady`".to_owned());
         }
-        if !noted.insert(entry.id()) {
-            found.notes.truncate(notes);
-        }
     }
-    let services = BTreeSet::from_iter(entries.iter().map(|(name, _)| name.short()));
-    for service in services.iter().filter(|service| !service.is_empty()) {
-        let name = (*service).to_owned();
+    // An entry with several names has given its notes for each.
+    let mut noted = BTreeSet::new();
+    let notes = found.notes.split_off(first_note);
+    found.notes.extend(notes.into_iter().filter(|note| noted.insert(note.clone())));
+    services.retain(|name| {
+        protocol_of(callees.operations.named(name)).is_none_or(|it| it == Protocol::Grpc)
+    });
+    for name in services.iter().cloned() {
         note(found, NoteKind::Read, root.place(), format!("the gRPC service config of `{name}`"));
-        found.services.push(DeclaredService { name, ..DeclaredService::default() });
+        let protocol = Some(Protocol::Grpc);
+        found.services.push(DeclaredService { name, protocol, ..DeclaredService::default() });
     }
     let (choice, node) = balancing(root, found)?;
-    let scopes = match services.first() {
-        None | Some(&"") => vec![Scope::ALL_CALLS],
-        Some(_) => services.into_iter().map(Scope::calls_to).collect(),
+    let scopes = if names.is_empty() || names.contains(&Name::default()) {
+        vec![Scope::ALL_CALLS]
+    } else {
+        services.iter().map(|name| Scope::calls_to(name)).collect()
     };
     for scope in scopes {
         Recorder { found, scope }.choice("balancing.choice", choice, node.map(Node::place));
@@ -177,7 +270,29 @@ fn balancing<'a>(
     Ok(("random", node))
 }
 
-fn record_retries(entry: Node<'_>, recorder: &mut Recorder<'_>) -> Result<(), BadInput> {
+/// Says for which services the entry of all methods retries errors otherwise than `UNKNOWN`.
+fn record_known_errors(
+    entry: Node<'_>,
+    operations: &Operations,
+    found: &mut SystemSettings,
+) -> Result<(), BadInput> {
+    let Some(policy) = entry.get("retryPolicy") else { return Ok(()) };
+    let codes = BTreeSet::from_iter(status_codes(policy)?);
+    for (service, known) in &operations.by_service {
+        let is_on = codes.contains(error_code(known));
+        if is_on != codes.contains("UNKNOWN") && protocol_of(known) == Some(Protocol::Grpc) {
+            let mut recorder = Recorder { found, scope: Scope::calls_to(service) };
+            recorder.switch("retry.errors", is_on, Some(policy.place()));
+        }
+    }
+    Ok(())
+}
+
+fn record_retries(
+    entry: Node<'_>,
+    error_code: &str,
+    recorder: &mut Recorder<'_>,
+) -> Result<(), BadInput> {
     let Some(policy) = entry.get("retryPolicy") else {
         recorder.count("retry.attempts", 1, None);
         return Ok(());
@@ -195,10 +310,14 @@ fn record_retries(entry: Node<'_>, recorder: &mut Recorder<'_>) -> Result<(), Ba
     let factor = required("backoffMultiplier")?;
     recorder.real("retry.factor", factor.number()?, Some(factor.place()));
     let place = required("retryableStatusCodes")?.place();
-    let codes = status_codes(policy)?;
-    for (key, names) in CONDITIONS {
-        let is_on = codes.iter().any(|code| names.contains(&code.as_str()));
-        recorder.switch(key, is_on, Some(place.clone()));
+    let codes = BTreeSet::from_iter(status_codes(policy)?);
+    for key in ["retry.refusals", "retry.resets", "retry.unavailable"] {
+        recorder.switch(key, codes.contains("UNAVAILABLE"), Some(place.clone()));
+    }
+    recorder.switch("retry.errors", codes.contains(error_code), Some(place.clone()));
+    if !codes.contains(error_code) && codes.iter().any(|code| code != "UNAVAILABLE") {
+        let text = format!("errors have the status {error_code}, which this policy does not retry");
+        note(recorder.found, NoteKind::Assumed, place, text);
     }
     // The deadline ends all attempts.
     recorder.switch("retry.timeouts", false, None);
@@ -234,6 +353,9 @@ fn record_hedging(entry: Node<'_>, recorder: &mut Recorder<'_>) -> Result<(), Ba
     recorder.time("hedge.fixed", time, delay.map(Node::place));
     recorder.count("hedge.hedges", hedges, policy.get("maxAttempts").map(Node::place));
     recorder.real("hedge.share", 1.0, None);
+    let text = "the clients follow `hedgingPolicy`: those of Go and of the C core (C++, Python, \
+                Ruby, PHP) do not, and make one attempt. For them, set `hedge.enabled = false`";
+    note(recorder.found, NoteKind::Assumed, policy.place(), text.to_owned());
     if let Some(codes) = policy.get("nonFatalStatusCodes") {
         let text = "gRPC's `nonFatalStatusCodes`".to_owned();
         note(recorder.found, NoteKind::Ignored, codes.place(), text);

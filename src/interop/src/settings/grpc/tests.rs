@@ -1,3 +1,5 @@
+use hms_machine::protocol::{ErrorStatus, Protocol};
+
 use crate::note::NoteKind::{Assumed, Ignored};
 use crate::settings::Value::{Integer, Real};
 use crate::settings::harness::*;
@@ -133,4 +135,69 @@ fn an_entry_whose_methods_all_change_is_edited_in_place() {
     let export = export(System::Grpc, &config(), &calls, &all);
     assert_eq!(export.files[0].after, CONFIG.replace(": 9", ": 2"));
     assert!(export.unsupported.iter().map(|it| &it.setting.key).eq(["timeout"; 2]));
+}
+
+/// A call of a process whose name is not that of its services.
+fn rpc(path: &str) -> Call {
+    let mut call = method("store", &path.to_lowercase().replace('/', " "));
+    call.wire.protocol = Some(Protocol::Grpc);
+    call.wire.path = Some(path.to_owned());
+    call
+}
+
+#[test]
+fn a_method_is_read_and_written_by_its_path() {
+    let values = [("retry.attempts", Integer(3)), ("retry.errors", ON)];
+    for path in ["/shop.Cart/Get", "/shop.v2.Stock/Count"] {
+        let calls = [path, "/shop.Cart/List", "/shop.v2.Stock/Take", "/shop.Ads/Get"].map(rpc);
+        let found = import_for(&round_trip(System::Grpc, &config(), &calls, &values), &calls);
+        assert_eq!(switches(&found.settings, &calls, "retry.errors"), [true, false, false, false]);
+        assert_eq!(switches(&found.settings, &calls, "hedge.enabled"), [false, false, false, true]);
+        let services = found.services.iter().map(|it| (it.name.as_str(), it.protocol));
+        assert_eq!(Vec::from_iter(services), [("store", Some(Protocol::Grpc))]);
+    }
+}
+
+#[test]
+fn errors_are_retried_only_if_their_status_is_listed() {
+    let general =
+        CONFIG.replace("[{}]", "[]").replace(r#""service": "shop.Cart", "method": "Get""#, "");
+    for (status, own) in [
+        (None, "UNKNOWN"),
+        (Some(ErrorStatus::Internal), "INTERNAL"),
+        (Some(ErrorStatus::Unavailable), "UNAVAILABLE"),
+    ] {
+        let mut calls = [rpc("/shop.Cart/Get")];
+        calls[0].wire.error_status = status;
+        for text in [CONFIG, &general] {
+            for code in ["UNKNOWN", "INTERNAL", "UNAVAILABLE"] {
+                let files = [source("config.json", &text.replace("UNAVAILABLE", code))];
+                let found = import_for(&files, &calls);
+                assert_eq!(switches(&found.settings, &calls, "retry.errors"), [code == own]);
+                round_trip(System::Grpc, &files, &calls, &[("retry.errors", ON)]);
+            }
+        }
+    }
+}
+
+#[test]
+fn what_depends_on_the_implementation_is_named_where_it_applies() {
+    assert!(has_note(&import(&config()), Assumed, "`hedgingPolicy`"));
+    for (service, hedges) in [("Ads", true), ("Cart", false)] {
+        let calls = [method(service, "Get")];
+        let wanted = changes(&calls[0].scope(), &[("retry.errors", ON)]);
+        let export = export(System::Grpc, &config(), &calls, &wanted);
+        assert_eq!(has_remark(&export, "`hedgingPolicy`"), hedges);
+        assert_eq!(has_remark(&export, "`set_code`"), !hedges);
+    }
+}
+
+#[test]
+fn a_callee_of_another_protocol_gets_no_entry() {
+    let mut calls = [method("Cart", "Get")];
+    calls[0].wire.protocol = Some(Protocol::Http1);
+    assert!(has_note(&import_for(&config(), &calls), Ignored, "does not speak gRPC"));
+    let wanted = changes(&calls[0].scope(), &[("deadline", millis(100))]);
+    let export = export(System::Grpc, &config(), &calls, &wanted);
+    assert!(export.files.is_empty() && export.unsupported[0].reason.contains("not speak gRPC"));
 }

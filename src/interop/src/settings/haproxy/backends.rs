@@ -3,36 +3,41 @@
 //! Source: the configuration manual of HAProxy 2.6, sections 4 and 5.2.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 use hms_machine::Duration;
+use hms_machine::protocol::Wire;
 
+use super::exemptions::{Exemptions, any};
 use super::syntax::{Line, Section, parse_time};
 use crate::error::BadInput;
 use crate::note::NoteKind;
 use crate::settings::recorder::note;
 use crate::settings::{REPLICAS_MAX, SystemSettings};
 
-/// The parameters of a stack file, and the words of `retry-on` that switch each on.
-pub(super) const CONDITIONS: [(&str, &[&str]); 4] = [
-    ("retry.refusals", &["conn-failure"]),
-    ("retry.resets", &["empty-response"]),
-    ("retry.timeouts", &["response-timeout"]),
-    ("retry.errors", &["500", "502", "503", "504"]),
+/// The parameters of a stack file, and the word of `retry-on` that switches each on.
+pub(super) const CONDITIONS: [(&str, &str); 5] = [
+    ("retry.refusals", "conn-failure"),
+    ("retry.resets", "empty-response"),
+    ("retry.timeouts", "response-timeout"),
+    ("retry.errors", "500"),
+    ("retry.unavailable", "503"),
 ];
+/// What `all-retryable-errors` stands for.
+const ALL_RETRYABLE: &str =
+    "conn-failure empty-response junk-response response-timeout 0rtt-rejected 500 502 503 504";
 
 /// Directives that change how calls fare, and that the model lacks.
 const UNMODELLED: &[&str] = &[
     "cookie",
     "dispatch",
     "fullconn",
-    "http-request disable-l7-retry",
     "http-request set-timeout",
     "maxconn",
     "option abortonclose",
     "option prefer-last-server",
     "rate-limit",
     "stick",
-    "timeout check",
     "timeout tunnel",
     "use-server",
 ];
@@ -63,6 +68,7 @@ pub(super) struct ServerOptions<'a> {
     pub(super) on_error: Stated<'a, &'a str>,
     pub(super) error_limit: Stated<'a, u32>,
     pub(super) maxconn: Stated<'a, u32>,
+    pub(super) speaks_http2: bool,
     pub(super) has_check_port: bool,
     pub(super) tracks: bool,
     pub(super) is_backup: bool,
@@ -87,17 +93,36 @@ pub(super) struct Options<'a> {
     pub(super) timeout_server: Stated<'a, Duration>,
     pub(super) timeout_connect: Stated<'a, Duration>,
     pub(super) timeout_queue: Stated<'a, Duration>,
+    pub(super) timeout_check: Stated<'a, Duration>,
     pub(super) retries: Stated<'a, u32>,
-    /// In the order of [`CONDITIONS`].
-    pub(super) retry_on: Stated<'a, [bool; 4]>,
+    pub(super) retry_on: Option<&'a Line<'a>>,
     pub(super) redispatch: Stated<'a, bool>,
     pub(super) balance: Stated<'a, &'a str>,
+    /// Whether a cookie or a stick table keeps clients at their server.
+    pub(super) is_sticky: bool,
     has_consistent_hash: bool,
     pub(super) default_server: ServerOptions<'a>,
     default_backend: Option<&'a str>,
 }
 
-impl Options<'_> {
+impl<'a> Options<'a> {
+    /// The single conditions of `retry-on` that apply.
+    pub(super) fn conditions(&self) -> Vec<&'a str> {
+        let (Some(line), true) = (self.retry_on, self.is_http) else { return vec!["conn-failure"] };
+        let mut words = Vec::new();
+        for word in &line.words[1..] {
+            match word.text.as_str() {
+                "none" => {}
+                "all-retryable-errors" => words.extend(ALL_RETRYABLE.split(' ')),
+                name if name.chars().all(|sign| sign.is_alphanumeric() || sign == '-') => {
+                    words.push(name);
+                }
+                _ => {}
+            }
+        }
+        words
+    }
+
     /// Whether `balance` sends all requests with one key to one server.
     pub(super) fn hashes(&self) -> bool {
         let name = self.balance.and_then(|(name, _)| name.split('(').next());
@@ -117,11 +142,40 @@ pub(super) struct Backend<'a> {
     pub(super) options: Options<'a>,
     pub(super) servers: Vec<Server<'a>>,
     pub(super) is_entry: bool,
+    pub(super) exemptions: Rc<Exemptions<'a>>,
+    /// The exemptions of each frontend that leads to it.
+    frontends: Vec<Rc<Exemptions<'a>>>,
 }
 
 impl Backend<'_> {
     pub(super) fn name(&self) -> &str {
         self.section.header.word(1)
+    }
+
+    /// Whether `disable-l7-retry` applies to these requests; `None` if that depends on more.
+    pub(super) fn exempts(&self, wire: &Wire) -> Option<bool> {
+        let path = if self.exemptions.rewrites_paths { None } else { wire.path.clone() };
+        let received = Wire { path, ..wire.clone() };
+        let in_frontends = self.frontends.iter().map(|frontend| frontend.exempts(&received));
+        let agreed = in_frontends.reduce(|one, other| if one == other { one } else { None });
+        any(agreed.into_iter().chain([self.exemptions.exempts(wire)]))
+    }
+
+    pub(super) fn first_exemption(&self) -> Option<&Line<'_>> {
+        let mut sections = [&self.exemptions].into_iter().chain(&self.frontends);
+        sections.find_map(|section| section.rules.first().copied())
+    }
+
+    /// Whether the first active server, which stands for all, has health checks.
+    pub(super) fn is_checked(&self) -> bool {
+        let mut servers = self.servers.iter().map(|server| &server.options);
+        let first = servers.find(|server| !server.is_backup && !server.is_disabled);
+        first.unwrap_or(&self.options.default_server).check.is_some_and(|(on, _)| on)
+    }
+
+    /// Whether its checks only connect. In `mode tcp`, that also holds for those of an export.
+    pub(super) fn checks_only_connect(&self) -> bool {
+        !self.options.checks_protocol && (self.is_checked() || !self.options.is_http)
     }
 }
 
@@ -132,7 +186,7 @@ pub(super) fn resolve<'a>(
 ) -> Result<Vec<Backend<'a>>, BadInput> {
     let mut latest_defaults = Options::default();
     let mut named_defaults = BTreeMap::new();
-    let mut routed = BTreeSet::new();
+    let mut frontends: BTreeMap<&str, Vec<Rc<Exemptions>>> = BTreeMap::new();
     let mut backends = Vec::new();
     for section in sections {
         let header = &section.header;
@@ -151,7 +205,16 @@ pub(super) fn resolve<'a>(
             _ => latest_defaults,
         };
         let is_entry = kind == "listen";
-        let mut backend = Backend { section, options, servers: Vec::new(), is_entry };
+        let exemptions = Rc::new(Exemptions::of(section));
+        let mut backend = Backend {
+            section,
+            options,
+            servers: Vec::new(),
+            is_entry,
+            exemptions,
+            frontends: Vec::new(),
+        };
+        let mut routed = BTreeSet::new();
         for line in &section.lines {
             read_line(line, &mut backend, found)?;
             if line.word(0) == "use_backend" {
@@ -159,11 +222,20 @@ pub(super) fn resolve<'a>(
             }
         }
         if kind == "defaults" {
+            for rule in &backend.exemptions.rules {
+                let text = "`http-request disable-l7-retry` in `defaults`".to_owned();
+                note(found, NoteKind::Ignored, rule.place(), text);
+            }
             latest_defaults = backend.options;
             named_defaults.insert(header.word(1), backend.options);
             continue;
         }
-        routed.extend(backend.options.default_backend);
+        if kind != "backend" {
+            routed.extend(backend.options.default_backend);
+        }
+        for name in routed {
+            frontends.entry(name).or_default().push(Rc::clone(&backend.exemptions));
+        }
         let is_legal = |sign: char| sign.is_ascii_alphanumeric() || "-_.:".contains(sign);
         if backend.name().is_empty() || !backend.name().chars().all(is_legal) {
             let fix = "write a name of letters, digits and `-_.:`, and fill in any variables";
@@ -175,7 +247,8 @@ pub(super) fn resolve<'a>(
     }
     let mut names = BTreeSet::new();
     for backend in &mut backends {
-        backend.is_entry |= routed.contains(backend.name());
+        backend.frontends = frontends.remove(backend.section.header.word(1)).unwrap_or_default();
+        backend.is_entry |= !backend.frontends.is_empty();
         if !names.insert(backend.section.header.word(1)) {
             let fix = "give the files of one HAProxy, and each only once";
             return Err(backend.section.header.bad("an earlier backend has this name", fix));
@@ -195,13 +268,20 @@ fn read_line<'a>(
         ("timeout", "server") => options.timeout_server = time(line, 1)?,
         ("timeout", "connect") => options.timeout_connect = time(line, 1)?,
         ("timeout", "queue") => options.timeout_queue = time(line, 1)?,
+        ("timeout", "check") => options.timeout_check = time(line, 1)?,
         ("retries", _) => options.retries = count(line, 0)?,
-        ("retry-on", _) => options.retry_on = Some((retry_conditions(line)?, line)),
+        ("retry-on", _) => {
+            check_conditions(line)?;
+            options.retry_on = Some(line);
+        }
         // Without cookies or hashing, every interval but 0 sends each retry to another server.
         ("option", "redispatch") => options.redispatch = Some((line.word(2) != "0", line)),
         ("no", "option") if line.word(2) == "redispatch" => {
             options.redispatch = Some((false, line));
         }
+        // Until it expects a response, such a check only connects.
+        ("option", "tcp-check") => {}
+        ("tcp-check", "expect") => options.checks_protocol = true,
         ("option", name) if name.ends_with("chk") || name.ends_with("-check") => {
             options.checks_protocol = true;
         }
@@ -217,6 +297,7 @@ fn read_line<'a>(
             return Ok(());
         }
         (first, second) => {
+            options.is_sticky |= matches!(first, "cookie" | "stick");
             let is_meant =
                 |name: &&&str| **name == first || name.split_once(' ') == Some((first, second));
             if let Some(name) = UNMODELLED.iter().find(is_meant) {
@@ -232,12 +313,11 @@ fn read_line<'a>(
     Ok(())
 }
 
-fn retry_conditions(line: &Line<'_>) -> Result<[bool; 4], BadInput> {
-    let has = |name: &str| line.words.iter().any(|word| word.text == name);
+fn check_conditions(line: &Line<'_>) -> Result<(), BadInput> {
     for index in 0..line.words.len().max(2) - 1 {
         value(line, index, "a list of conditions", |text| (!text.contains('$')).then_some(()))?;
     }
-    Ok(CONDITIONS.map(|(_, words)| has("all-retryable-errors") || words.iter().copied().any(has)))
+    Ok(())
 }
 
 /// The index of the first option in a line `server`, `server-template` or `default-server`.
@@ -300,6 +380,7 @@ fn read_server_options<'a>(
             "on-error" => options.on_error = keyword(line, index)?,
             "error-limit" => options.error_limit = count(line, index)?,
             "maxconn" => options.maxconn = count(line, index)?,
+            "proto" | "alpn" => options.speaks_http2 = line.word(index + 1) == "h2",
             "port" => options.has_check_port = true,
             "track" => options.tracks = true,
             name if UNMODELLED_OF_SERVERS.contains(&name) => {

@@ -1,14 +1,18 @@
 //! Writes changes into the backends that they concern. A `defaults` section is never edited, since
 //! other backends may use it.
 
-use super::backends::{self, Backend, CONDITIONS, option_indexes};
+use hms_machine::Duration;
+use hms_machine::protocol::Protocol;
+
+use super::backends::{self, Backend, option_indexes};
+use super::retries::{self, Plan};
 use super::syntax::Line;
-use super::{limited, or, parse_all, read, recognize};
+use super::{DEFAULT_INTER, limited, or, parse_all, read, recognize};
 use crate::error::BadInput;
 use crate::settings::directives::{Edits, indentation, time_text};
 use crate::settings::proxy::Proxy;
 use crate::settings::targets::Target;
-use crate::settings::{Export, Request, SystemSettings, Value};
+use crate::settings::{Export, Request, System, SystemSettings, Value};
 use crate::source::Source;
 
 const BALANCING: [(&str, &str); 4] = [
@@ -21,8 +25,16 @@ const REDISPATCH: [(&str, &str); 2] =
     [("other", "option redispatch 1"), ("same", "no option redispatch")];
 
 pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadInput> {
-    let proxy =
-        Proxy { name: "HAProxy", backend_word: "backend", recognize, read, empty_fragment, edit };
+    let proxy = Proxy {
+        system: System::Haproxy,
+        exempts_operations: true,
+        name: "HAProxy",
+        backend_word: "backend",
+        recognize,
+        read,
+        empty_fragment,
+        edit,
+    };
     proxy.export(request)
 }
 
@@ -35,11 +47,15 @@ fn edit(
     let sections = parse_all(sources)?;
     let backends = backends::resolve(&sections, &mut SystemSettings::default())?;
     let mut edits = Edits::default();
-    for target in targets {
-        if let Some(backend) = backends.iter().find(|backend| backend.name() == target.part.id) {
+    for targets in targets.chunk_by_mut(|one, other| one.part.id == other.part.id) {
+        if let Some(backend) = backends.iter().find(|it| it.name() == targets[0].part.id) {
+            let plan = retries::plan(request, backend, targets, export);
+            let target = &mut targets[0];
             let mut editor = Editor { request, backend, target, edits: &mut edits, export };
             editor.write_calls();
-            editor.write_conditions();
+            if let Some(plan) = plan {
+                editor.write_conditions(&plan);
+            }
             editor.write_checks();
             editor.write_limits();
         }
@@ -49,8 +65,10 @@ fn edit(
 
 fn empty_fragment(targets: &[Target<String>]) -> Source {
     let mut text = String::from("# Put these lines into your backends, above their servers.\n");
-    for target in targets {
-        text += &format!("\nbackend {}\n    mode http\n    default-server\n", target.part.id);
+    for targets in targets.chunk_by(|one, other| one.part.id == other.part.id) {
+        let name = &targets[0].part.id;
+        let mode = if targets[0].speaks(Protocol::Tcp) { "tcp" } else { "http" };
+        text += &format!("\nbackend {name}\n    mode {mode}\n    default-server\n");
     }
     Source { name: "haproxy.cfg".to_owned(), text }
 }
@@ -75,6 +93,13 @@ impl Editor<'_> {
             let reason = "`balance` hashes here, so `option redispatch` chooses the same server \
                           again unless the backend has `hash-type consistent`";
             self.target.reject("balancing.retry_target", reason, self.export);
+        }
+        if options.is_sticky && self.target.wants("balancing.") {
+            self.export.remark(
+                "The simulation lacks the persistence of `cookie` and `stick`. With it, `balance` \
+                 acts only on new clients, and `option redispatch` can move a client to another \
+                 server.",
+            );
         }
         if let Some(name) = self.target.take_choice("balancing.choice", &BALANCING) {
             self.set_value(options.balance.map(|stated| stated.1), "balance", name);
@@ -102,52 +127,23 @@ impl Editor<'_> {
     }
 
     /// A line `retry-on` replaces an inherited one, so it repeats the conditions that stay.
-    fn write_conditions(&mut self) {
-        if !CONDITIONS.iter().any(|(key, _)| self.target.wants(key)) {
-            return;
+    fn write_conditions(&mut self, plan: &Plan) {
+        let Backend { options, section, .. } = self.backend;
+        if self.request.files.is_empty() || plan.conditions != options.conditions().join(" ") {
+            self.set_value(options.retry_on, "retry-on", &plan.conditions);
         }
-        if !self.backend.options.is_http {
-            for (key, _) in CONDITIONS {
-                self.target.reject(key, "`retry-on` needs `mode http`", self.export);
-            }
-            return;
+        // An earlier `http-request allow` would skip the rule, and HAProxy warns of rules that
+        // stand in another order than they run in.
+        let runs_later = |line: &Line| {
+            matches!(line.word(0), "http-request" | "redirect" | "use_backend" | "use-server")
+        };
+        let servers = self.first_server();
+        let earlier = section.lines.iter().rposition(|line| line.word(0) == "tcp-request");
+        let position = earlier.map_or(servers, |last| servers.max(last + 1));
+        let position = section.lines[..position].iter().position(runs_later).unwrap_or(position);
+        for line in &plan.rule {
+            self.add_line_at(position, line);
         }
-        let stated = self.backend.options.retry_on.map(|stated| stated.1);
-        let mut words: Vec<&str> = Vec::new();
-        for word in stated.iter().flat_map(|line| &line.words[1..]) {
-            match word.text.as_str() {
-                "none" => {}
-                "all-retryable-errors" => {
-                    words.extend(CONDITIONS.iter().flat_map(|(_, names)| *names));
-                    words.extend(["junk-response", "0rtt-rejected"]);
-                }
-                name if name.chars().all(|sign| sign.is_alphanumeric() || sign == '-') => {
-                    words.push(name);
-                }
-                _ => {}
-            }
-        }
-        for (key, names) in CONDITIONS {
-            let unstated = if self.request.files.is_empty() {
-                self.request.before(&self.target.part.in_scenario, key).cloned()
-            } else {
-                None
-            };
-            let unstated = unstated.map_or(key == "retry.refusals", |it| it == Value::Switch(true));
-            let wanted = self.target.take_switch(key);
-            if let Some(on) = wanted.or(stated.is_none().then_some(unstated)) {
-                words.retain(|word| !names.contains(word));
-                words.extend(if on { names } else { &[] });
-            }
-            if wanted == Some(true) && key != "retry.refusals" {
-                self.export.remark(
-                    "`retry-on` repeats requests that a server may have carried out. Exempt those \
-                     that must not be repeated: `http-request disable-l7-retry if METH_POST`.",
-                );
-            }
-        }
-        let list = if words.is_empty() { "none".to_owned() } else { words.join(" ") };
-        self.set_value(stated, "retry-on", &list);
     }
 
     fn write_checks(&mut self) {
@@ -174,8 +170,12 @@ impl Editor<'_> {
         if let Some(on) = wanted.or(self.request.files.is_empty().then_some(true)) {
             self.switch_checks(on);
         }
-        if let Some(interval) = self.target.take_time("active_check.interval") {
+        let interval = self.target.take_time("active_check.interval");
+        if let Some(interval) = interval {
             self.set_server_option("inter", &time_text(interval));
+        }
+        if wanted != Some(false) {
+            self.write_check_timeout(interval);
         }
         match self.target.take_switch("active_check.observe") {
             Some(true) => {
@@ -197,6 +197,31 @@ impl Editor<'_> {
         }
     }
 
+    /// A simulated check waits for its interval, as a real one does without `timeout check`.
+    fn write_check_timeout(&mut self, interval: Option<Duration>) {
+        let backend = self.backend;
+        if backend.checks_only_connect() {
+            return self.export.remark(format!(
+                "The checks of `{}` only connect, so they do not notice a frozen process. A \
+                 scenario states that with `health = \"connect\"`.",
+                backend.name()
+            ));
+        }
+        let stated = backend.servers.first().and_then(|server| server.options.inter);
+        let simulated = interval.unwrap_or(or(stated, DEFAULT_INTER));
+        match limited(backend.options.timeout_check) {
+            Some((timeout, _)) if timeout == simulated => {}
+            Some((_, line)) if interval.is_some() || !backend.is_checked() => {
+                self.set_value(Some(line), "timeout check", &time_text(simulated));
+                self.export.remark("`timeout check` becomes equal to `inter`, as simulated.");
+            }
+            None if !self.request.files.is_empty() => {}
+            Some(_) | None => self.export.remark(
+                "A simulated check fails after `inter`. Another `timeout check` acts differently.",
+            ),
+        }
+    }
+
     fn switch_checks(&mut self, on: bool) {
         let backend = self.backend;
         let (word, opposite) = if on { ("check", "no-check") } else { ("no-check", "check") };
@@ -210,19 +235,14 @@ impl Editor<'_> {
                 None => self.edits.insert(line.source, line.span().end, format!(" {word}")),
             }
         }
-        if !on || backend.options.checks_protocol {
-            return;
-        }
-        if backend.options.is_http {
+        // Checks that the user has stay of their kind.
+        let was_checked = (self.target.switch_of_fragment(self.request, "active_check.enabled"))
+            .unwrap_or(backend.is_checked());
+        if on && !was_checked && !backend.options.checks_protocol && backend.options.is_http {
             // With HAProxy's default, a 404 for this path would mark every server as down.
             self.add_line("option httpchk GET /");
             self.add_line("http-check expect status 200-499");
             self.export.remark("Health checks ask for `/`. Name your own path if you have one.");
-        } else {
-            self.export.remark(
-                "Checks that only connect do not notice a frozen process, as the simulated ones \
-                 do. Add a check of your protocol, such as `option tcp-check`.",
-            );
         }
     }
 
@@ -233,8 +253,8 @@ impl Editor<'_> {
         } else if let Some(limit) = self.target.take_count("connections.per_replica") {
             self.set_server_option("maxconn", &limit.to_string());
             self.export.remark(
-                "The simulation has one HAProxy for each calling host and each load. One that \
-                 they share needs the sum of their `maxconn`.",
+                "Each HAProxy counts `maxconn` by itself. If you run more of them than the scenario \
+                 has, divide it among them.",
             );
         }
         // `timeout queue` follows `timeout connect` unless it is stated.
@@ -270,12 +290,22 @@ impl<'a> Editor<'a> {
         }
     }
 
-    /// Adds a line above the servers, and outside any `.if`.
-    fn add_line(&mut self, text: &str) {
-        let section = self.backend.section;
+    /// The position of the first line about servers, or the end of the section.
+    fn first_server(&self) -> usize {
         let is_server = |line: &Line| line.word(0).split('-').any(|part| part == "server");
-        let above = section.lines.iter().take_while(|line| !is_server(line));
-        let last = above.filter(|line| !line.is_conditional).last().unwrap_or(&section.header);
+        self.backend.section.lines.iter().take_while(|line| !is_server(line)).count()
+    }
+
+    /// Adds a line above the servers.
+    fn add_line(&mut self, text: &str) {
+        self.add_line_at(self.first_server(), text);
+    }
+
+    /// Adds a line above the one at `position`, and outside any `.if`.
+    fn add_line_at(&mut self, position: usize, text: &str) {
+        let section = self.backend.section;
+        let above = &section.lines[..position];
+        let last = above.iter().rfind(|line| !line.is_conditional).unwrap_or(&section.header);
         let first = section.lines.first().unwrap_or(&section.header);
         let line = format!("{}{text}", indentation(first.source, first.span().start));
         self.edits.add_line_below(last.source, last.span().end, &line);

@@ -3,22 +3,29 @@
 //! The defaults are those of HAProxy 2.6, as in the built-in stack `haproxy`.
 
 mod backends;
+mod exemptions;
 mod export;
+mod retries;
 mod syntax;
 #[cfg(test)]
 mod tests;
 
 use hms_machine::Duration;
+use hms_machine::protocol::{Protocol, Wire, is_envoy};
 
 use self::backends::{Backend, CONDITIONS, Options, Server, ServerOptions, Stated};
 pub(super) use self::export::export;
 use self::syntax::Section;
 use super::directives::{code_lines, common_host};
-use super::recorder::{FOR_EVER, HOUR, Recorder, note};
-use super::{DeclaredService, Scope, System, SystemSettings};
+use super::proxy::{RESENDS, is_resend, note_statuses};
+use super::recorder::{FOR_EVER, HOUR, Operations, Recorder, drop_inert, note, protocol_of};
+use super::{DeclaredService, KnownOperation, Scope, System, SystemSettings};
 use crate::error::BadInput;
 use crate::note::NoteKind;
 use crate::source::{Place, Source};
+
+/// The time between two health checks, unless `inter` states it.
+const DEFAULT_INTER: Duration = Duration::from_secs(2);
 
 /// Whether the file begins with a section, after any tags of a template.
 pub(super) fn recognize(source: &Source) -> bool {
@@ -34,8 +41,9 @@ pub(super) fn recognize(source: &Source) -> bool {
 
 pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<(), BadInput> {
     let sections = parse_all(sources)?;
+    let operations = Operations::new(found);
     for backend in backends::resolve(&sections, found)? {
-        read_backend(&backend, found);
+        read_backend(&backend, &operations, found);
     }
     found.systems.push(System::Haproxy);
     Ok(())
@@ -62,7 +70,7 @@ fn limited(timeout: Stated<'_, Duration>) -> Stated<'_, Duration> {
     timeout.filter(|(time, _)| !time.is_zero())
 }
 
-fn read_backend(backend: &Backend<'_>, found: &mut SystemSettings) {
+fn read_backend(backend: &Backend<'_>, operations: &Operations, found: &mut SystemSettings) {
     let name = backend.name();
     let header = backend.section.header.place();
     let (active, spare): (Vec<&Server>, Vec<&Server>) = (backend.servers.iter())
@@ -79,19 +87,90 @@ fn read_backend(backend: &Backend<'_>, found: &mut SystemSettings) {
         None => return note(found, NoteKind::Ignored, header, format!("`{name}` has no server")),
     };
     let replicas = active.iter().fold(0_u32, |sum, server| sum.saturating_add(server.count));
-    found.services.push(DeclaredService {
+    let service = DeclaredService {
         name: name.to_owned(),
         aliases: Vec::from_iter(common_host(active.iter().map(|server| server.address))),
         replicas: (replicas > 0).then_some(replicas),
         is_entry: backend.is_entry,
+        checks_only_connect: backend.checks_only_connect(),
         ..DeclaredService::default()
-    });
+    };
+    let known = operations.of(&service);
+    let protocol = protocol(backend, &servers, known, found);
+    found.services.push(DeclaredService { protocol, ..service });
+    let first_setting = found.settings.len();
     let text = format!("HAProxy's backend `{name}` with {replicas} servers");
     note(found, NoteKind::Read, header, text);
     note_differences(backend, &active, found);
     let mut recorder = Recorder { found, scope: Scope::calls_to(name) };
     record_calls(&backend.options, &mut recorder);
     record_servers(&backend.options, &servers, &mut recorder);
+    record_conditions(backend, known, &mut recorder);
+    drop_inert(found, first_setting, System::Haproxy, protocol_of(known).or(protocol));
+}
+
+/// What the servers speak, unless their operations show it better.
+fn protocol(
+    backend: &Backend<'_>,
+    server: &ServerOptions<'_>,
+    known: &[KnownOperation],
+    found: &SystemSettings,
+) -> Option<Protocol> {
+    if protocol_of(known).is_some() {
+        return None;
+    }
+    if backend.options.is_http {
+        return server.speaks_http2.then_some(Protocol::Http2);
+    }
+    // `mode tcp` also passes HTTP on, in which another proxy would see requests.
+    let may_be_http = known.iter().any(|it| it.wire.method.is_some() || it.wire.path.is_some())
+        || found.systems.iter().any(|system| is_envoy(system.name()));
+    (!may_be_http).then_some(Protocol::Tcp)
+}
+
+/// Records `retry-on` for the backend, and takes it back for each operation that a rule exempts.
+fn record_conditions(backend: &Backend<'_>, known: &[KnownOperation], recorder: &mut Recorder<'_>) {
+    let name = backend.name();
+    let words = backend.options.conditions();
+    let stated = backend.options.retry_on.filter(|_| backend.options.is_http).map(|it| it.place());
+    let in_general = backend.exempts(&Wire::default());
+    let mut resends = false;
+    for (key, word) in CONDITIONS {
+        let is_on = words.contains(&word) && !(is_resend(key) && in_general == Some(true));
+        recorder.switch(key, is_on, stated.clone());
+        resends |= is_on && is_resend(key);
+    }
+    let rule = backend.first_exemption().map(|line| line.place());
+    let mut is_undecided = known.is_empty() && in_general.is_none();
+    let mut resends_bodies = known.is_empty();
+    for operation in known {
+        let is_exempt = backend.exempts(&operation.wire);
+        is_undecided |= is_exempt.is_none();
+        if is_exempt == Some(true) {
+            let operation = Some(operation.name.clone());
+            let scope = Scope::Calls { from: None, to: Some(name.to_owned()), operation };
+            let mut recorder = Recorder { found: recorder.found, scope };
+            RESENDS.iter().for_each(|key| recorder.switch(key, false, rule.clone()));
+        } else {
+            resends_bodies |= retries::may_have_body(&operation.wire);
+        }
+    }
+    if is_undecided && let Some(place) = rule {
+        let text = format!(
+            "`http-request disable-l7-retry`, for the requests to `{name}` of which no traced \
+             method or path shows that it applies"
+        );
+        note(recorder.found, NoteKind::Ignored, place, text);
+    }
+    let Some(place) = stated else { return };
+    note_statuses(recorder.found, name, words, place.clone());
+    if resends && resends_bodies {
+        let text = format!(
+            "requests to `{name}` fit one buffer (`tune.bufsize`, by default 16 kB): HAProxy does \
+             not repeat larger ones"
+        );
+        note(recorder.found, NoteKind::Assumed, place, text);
+    }
 }
 
 /// Says where the model of a backend differs from its configuration.
@@ -116,12 +195,16 @@ fn note_differences(backend: &Backend<'_>, servers: &[&Server<'_>], found: &mut 
         let text = format!("every slot of the `server-template` of `{name}` has a replica");
         add(NoteKind::Assumed, server.line.place(), text);
     }
-    if or(first.options.check, false) && !backend.options.checks_protocol {
-        let text = format!(
-            "the checks of `{name}` notice a frozen process, although without `option httpchk` \
-             they only connect"
-        );
-        add(NoteKind::Assumed, first.line.place(), text);
+    if backend.is_checked() && backend.checks_only_connect() {
+        let text =
+            format!("the checks of `{name}` only connect, so they do not notice a frozen process");
+        add(NoteKind::Read, first.line.place(), text);
+    } else if backend.is_checked()
+        && let Some((timeout, line)) = limited(backend.options.timeout_check)
+        && timeout != or(first.options.inter, DEFAULT_INTER)
+    {
+        let text = format!("`timeout check`: in the model, a check of `{name}` waits for `inter`");
+        add(NoteKind::Ignored, line.place(), text);
     }
     if or(first.options.observe, "none") != "none" && !ejects(&first.options) {
         let text = "`observe`, unless it is `layer7` with `on-error mark-down`".to_owned();
@@ -146,10 +229,6 @@ fn record_calls(options: &Options<'_>, recorder: &mut Recorder<'_>) {
     }
     let attempts = or(options.retries, 3).saturating_add(1);
     recorder.count("retry.attempts", attempts, place(options.retries));
-    let retry_on = options.retry_on.filter(|_| options.is_http);
-    for ((key, _), on) in CONDITIONS.iter().zip(or(retry_on, [true, false, false, false])) {
-        recorder.switch(key, on, place(retry_on));
-    }
     let redispatch = options.redispatch.filter(|(is_on, _)| *is_on);
     if let Some(place) = place(redispatch).filter(|_| !options.can_redispatch()) {
         let text = "`option redispatch`, since a hash without `hash-type consistent` chooses the \
@@ -178,7 +257,7 @@ fn record_servers(options: &Options<'_>, server: &ServerOptions<'_>, recorder: &
     let checks = or(server.check, false);
     recorder.switch("active_check.enabled", checks, place(server.check));
     if checks {
-        let interval = or(server.inter, Duration::from_secs(2));
+        let interval = or(server.inter, DEFAULT_INTER);
         recorder.time("active_check.interval", interval, place(server.inter));
         recorder.count("active_check.fall", or(server.fall, 3), place(server.fall));
         recorder.count("active_check.rise", or(server.rise, 2), place(server.rise));

@@ -1,7 +1,10 @@
-use crate::note::NoteKind::{Assumed, Ignored};
+use hms_machine::protocol::Protocol;
+use hms_machine::{Purpose, Seed, Streams};
+
+use crate::note::NoteKind::{Assumed, Ignored, Read};
 use crate::settings::Value::Integer;
 use crate::settings::harness::*;
-use crate::settings::{Scope, System, Value};
+use crate::settings::{Call, Scope, System, Value};
 use crate::source::Source;
 
 const FILE: &str = r#"# A shop.
@@ -74,7 +77,7 @@ fn a_backend_inherits_from_named_defaults_and_default_server() {
     ];
     assert_values(&found.settings, &Scope::calls_to("api"), &expected);
     assert!(has_note(&found, Ignored, "`weight`") && has_note(&found, Ignored, "backup"));
-    assert!(has_note(&found, Assumed, "only connect"));
+    assert!(has_note(&found, Read, "only connect"));
 }
 
 #[test]
@@ -83,7 +86,6 @@ fn a_new_defaults_section_resets_everything() {
         ("timeout", millis(86_400_000)),
         ("retry.attempts", Integer(4)),
         ("retry.refusals", ON),
-        ("retry.timeouts", OFF),
         ("balancing.retry_target", choice("same")),
         ("active_check.enabled", OFF),
     ];
@@ -228,4 +230,209 @@ fn a_hash_stays_and_only_a_consistent_one_redispatches() {
         assert!(export.unsupported[1].reason.contains("the same server"));
     }
     round_trip(System::Haproxy, &backend("balance source\n hash-type consistent"), &calls, &other);
+}
+
+fn api(lines: &str) -> [Source; 1] {
+    [source(
+        "haproxy.cfg",
+        &format!("backend api\n mode http\n {lines}\n server a 127.0.0.1:9001\n"),
+    )]
+}
+
+#[test]
+fn only_listed_statuses_are_retried_and_a_patch_keeps_them() {
+    let scope = Scope::calls_to("api");
+    let calls = [call("users", "api")];
+    let files = api("retry-on 503 408");
+    let found = import(&files);
+    assert_values(&found.settings, &scope, &[("retry.errors", OFF), ("retry.unavailable", ON)]);
+    assert!(has_note(&found, Ignored, "status 408") && has_note(&found, Assumed, "one buffer"));
+    assert!(!has_note(&import_for(&files, &[request("GET /")]), Assumed, "one buffer"));
+    assert!(has_note(&import(&api("retry-on 500")), Assumed, "only 500"));
+    let edited = round_trip(System::Haproxy, &files, &calls, &[("retry.errors", ON)]);
+    assert_eq!(edited, api("retry-on 503 408 500"));
+    assert_eq!(round_trip(System::Haproxy, &edited, &calls, &[("retry.errors", OFF)]), files);
+}
+
+#[test]
+fn a_rule_exempts_the_operations_that_it_matches() {
+    let calls = ["GET /a/{id}", "HEAD /b", "POST /a/{id}/pay", "PUT /b"].map(request);
+    for (condition, retried) in [
+        ("", [false; 4]),
+        ("if METH_POST", [true, true, false, true]),
+        ("if !METH_GET", [true, true, false, false]),
+        ("unless { method GET PUT }", [true, false, false, true]),
+        ("if writes ! { path -i /B }", [true, true, false, true]),
+        ("if { path -m beg /a/ } or METH_HEAD", [false, false, false, true]),
+        ("if { path_reg ^/a/[^/]+$ }", [false, true, true, true]),
+        ("if METH_PUT || { hdr(once) -m found }", [true, true, true, false]),
+    ] {
+        let acls = "acl writes method POST\n acl writes method PUT";
+        let rule = format!("{acls}\n http-request disable-l7-retry {condition}");
+        let frontend = format!("frontend www\n {rule}\n default_backend api\n");
+        let apart = [source("www.cfg", &frontend), api("retry-on 500")[0].clone()];
+        for files in [&api(&format!("retry-on 500\n {rule}"))[..], &apart] {
+            let found = import_for(files, &calls);
+            assert_eq!(switches(&found.settings, &calls, "retry.errors"), retried, "{condition}");
+            assert_eq!(has_note(&found, Ignored, "disable-l7-retry"), condition.contains("hdr"));
+        }
+    }
+}
+
+#[test]
+fn a_retry_of_one_operation_spares_the_others() {
+    for (read, other, text) in [
+        ("GET /cart", "POST /cart", "unless METH_GET\n"),
+        ("GET /cart", "GET /stock", "acl retried_get path /cart\n"),
+        ("POST /v1.0/{id}/find", "POST /v1.0/{id}/pay", r"path_reg '^/v1\.0/[^/]+/find$'"),
+        ("/find", "/pay", "unless retried_path\n"),
+    ] {
+        let calls = [Call { is_write: false, ..request(read) }, request(other)];
+        for files in [&api("http-request allow if LOCALHOST")[..], &[]] {
+            let edited = round_trip(System::Haproxy, files, &calls, &[("retry.errors", ON)]);
+            let found = import_for(&edited, &calls);
+            assert_eq!(switches(&found.settings, &calls, "retry.errors"), [true, false]);
+            assert!(edited[0].text.split("allow").next().unwrap().contains(text), "{edited:?}");
+            assert_valid(&edited);
+        }
+    }
+}
+
+#[test]
+fn the_first_retries_of_a_backend_spare_writes_that_are_not_traced() {
+    for (lines, has_rule) in [("retries 2", true), ("retry-on 503", false)] {
+        let wanted = changes(&Scope::calls_to("api"), &[("retry.errors", ON)]);
+        let export = export(System::Haproxy, &api(lines), &[request("GET /")], &wanted);
+        assert_eq!(export.applied, wanted);
+        assert_eq!(export.files[0].after.contains("disable-l7-retry unless METH_GET"), has_rule);
+    }
+}
+
+#[test]
+fn operations_share_their_conditions_and_a_write_gains_none() {
+    let calls = ["GET /a", "GET /b", "POST /a"].map(request);
+    let files = api("retry-on conn-failure empty-response");
+    let wanted = changes(&calls[0].scope(), &[("retry.errors", ON)]);
+    let export = export(System::Haproxy, &files, &calls, &wanted);
+    let reported = [import(&files).settings, export.applied.clone()].concat();
+    for settings in [reported, import_for(&patched(&files, &export), &calls).settings] {
+        for key in ["retry.errors", "retry.resets"] {
+            assert_eq!(switches(&settings, &calls, key), [true, true, false], "{key}");
+        }
+    }
+}
+
+#[test]
+fn a_retry_that_cannot_act_on_its_operation_alone_is_not_written() {
+    for (lines, read, reason) in [
+        ("", "POST /{id}", "no rule can tell"),
+        ("", "POST /a'\nretries", "no rule can tell"),
+        ("http-request set-path /pay", "POST /find", "no rule can tell"),
+        ("http-request disable-l7-retry if METH_POST", "POST /find", "exempts"),
+    ] {
+        let calls = [Call { is_write: false, ..request(read) }, request("POST /pay")];
+        let wanted = changes(&calls[0].scope(), &[("retry.errors", ON)]);
+        let export = export(System::Haproxy, &api(lines), &calls, &wanted);
+        assert!(export.files.is_empty() && export.applied.is_empty(), "{export:?}");
+        assert!(export.unsupported[0].reason.contains(reason), "{export:?}");
+    }
+}
+
+#[test]
+fn patched_checks_keep_their_kind_and_wait_as_long_as_simulated() {
+    let values = [("active_check.enabled", ON), ("active_check.interval", millis(300))];
+    for (option, only_connects) in
+        [("", true), ("option tcp-check", true), ("option httpchk", false)]
+    {
+        let files = api(&format!("{option}\n timeout check 9s\n default-server check"));
+        assert_eq!(has_note(&import(&files), Ignored, "`timeout check`"), !only_connects);
+        let edited = round_trip(System::Haproxy, &files, &[call("users", "api")], &values);
+        assert_eq!(import(&edited).services[0].checks_only_connect, only_connects);
+        assert_eq!(edited[0].text.contains("timeout check 300ms"), !only_connects);
+    }
+}
+
+#[test]
+fn the_protocol_is_read_and_decides_what_can_act() {
+    let protocol = |lines, calls: &[Call]| import_for(&api(lines), calls).services[0].protocol;
+    assert_eq!(protocol("default-server proto h2", &[]), Some(Protocol::Http2));
+    assert_eq!(protocol("mode tcp", &[]), Some(Protocol::Tcp));
+    assert_eq!(protocol("mode tcp", &[request("GET /")]), None);
+    let mut calls = [request("/shop.Api/Get")];
+    calls[0].wire.protocol = Some(Protocol::Grpc);
+    let found = import_for(&api("retry-on 500 503"), &calls);
+    assert!(found.settings.iter().all(|setting| setting.key != "retry.errors"));
+    assert!(has_note(&found, Ignored, "gRPC status"));
+    let wanted = changes(&Scope::ALL_CALLS, &[("retry.errors", ON)]);
+    let export = export(System::Haproxy, &api(""), &calls, &wanted);
+    assert!(export.files.is_empty() && export.unsupported[0].reason.contains("gRPC status"));
+}
+
+#[test]
+fn any_patch_leaves_tls_affinity_routing_and_other_sections_alone() {
+    let lines = [
+        "cookie SERVER insert indirect",
+        "balance hdr(user)",
+        "hash-type consistent",
+        "http-request set-header retries 3 # timeout server",
+        "http-request disable-l7-retry if METH_PUT",
+        "use-server a if { path_beg /admin }",
+        "default-server ssl verify required ca-file ca.pem",
+        "retry-on 503",
+        "timeout server 4s",
+    ];
+    let options = ["ssl", "sni str(api)", "cookie inter", "send-proxy", "inter 3s", "maxconn 9"];
+    let calls = ["GET /a", "POST /a"].map(request);
+    let tuned = [
+        "timeout ",
+        "retr",
+        "option redispatch",
+        "option httpchk",
+        "http-check ",
+        "balance r",
+        "balance leastconn",
+        "http-request disable-l7-retry unless",
+    ];
+    let unrelated = |text: &str| {
+        let mut kept = Vec::new();
+        for line in
+            text.lines().filter(|it| !tuned.iter().any(|start| it.trim().starts_with(start)))
+        {
+            let mut words = line.split(' ');
+            while let Some(word) = words.next() {
+                match word {
+                    "cookie" => kept.extend([word, words.next().unwrap()]),
+                    "inter" | "maxconn" => drop(words.next()),
+                    "check" => {}
+                    _ => kept.push(word),
+                }
+            }
+            kept.push("\n");
+        }
+        kept.join(" ")
+    };
+    let others = FILE.replace("backend api from", "backend old from") + "backend api from base\n";
+    for seed in 0..100 {
+        let draw = &mut Streams::new(Seed(seed)).draw(Purpose::named("test/haproxy-patch"), 0, 0);
+        let mut own = format!(" mode http\n {}\n", some_of(draw, &lines).join("\n "));
+        for name in ["a", "b"] {
+            own += &format!(" server {name} 127.0.0.1:1 {}\n", some_of(draw, &options).join(" "));
+        }
+        let mut wanted = some_changes(draw);
+        wanted.extend(changes(&calls[0].scope(), &some_of(draw, &[("retry.resets", ON)])));
+        let files = [source("haproxy.cfg", &format!("{others}{own}"))];
+        let export = export(System::Haproxy, &files, &calls, &wanted);
+        let after = export.files[0].after.strip_prefix(&others).expect("other sections stay");
+        assert_eq!(unrelated(after), unrelated(&own), "seed {seed}");
+        assert!(after.matches("balance ").count() <= 1, "seed {seed}");
+        let reported = [import_for(&files, &calls).settings, export.applied.clone()].concat();
+        let read = import_for(&patched(&files, &export), &calls).settings;
+        for key in ["retry.errors", "retry.timeouts", "retry.resets"] {
+            assert_eq!(
+                switches(&reported, &calls, key),
+                switches(&read, &calls, key),
+                "seed {seed}"
+            );
+        }
+    }
 }

@@ -1,15 +1,17 @@
 //! Writes changes into the upstreams and locations that they concern. What a location inherits is
 //! never edited, since other locations may use it.
 
+use hms_machine::protocol::Protocol;
+
 use super::routes::{self, MODELLED, Route};
-use super::services::{self, CONDITIONS, Service, has_word};
+use super::services::{self, CONDITIONS, Policy, Service, has_word};
 use super::syntax::Directive;
 use super::{parse_all, read, recognize};
 use crate::error::BadInput;
 use crate::settings::directives::{Edits, indentation, time_text};
-use crate::settings::proxy::Proxy;
+use crate::settings::proxy::{Proxy, RESENDS, switch_word};
 use crate::settings::targets::Target;
-use crate::settings::{Export, Request, SystemSettings, Value};
+use crate::settings::{Export, Request, System, SystemSettings, Value};
 use crate::source::Source;
 
 /// Round robin has no directive.
@@ -21,8 +23,16 @@ const METHODS: [(&str, &str); 4] = [
 ];
 
 pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadInput> {
-    let proxy =
-        Proxy { name: "nginx", backend_word: "upstream", recognize, read, empty_fragment, edit };
+    let proxy = Proxy {
+        system: System::Nginx,
+        exempts_operations: false,
+        name: "nginx",
+        backend_word: "upstream",
+        recognize,
+        read,
+        empty_fragment,
+        edit,
+    };
     proxy.export(request)
 }
 
@@ -35,12 +45,16 @@ fn edit(
     let files = parse_all(sources)?;
     let routes = routes::resolve(&files, &mut SystemSettings::default())?;
     let services = services::group(&routes, &mut SystemSettings::default())?;
+    let has_one_worker = routes::has_one_worker(&files);
     let mut edits = Edits::default();
     for target in targets {
         if let Some(service) = services.get(&target.part.id) {
             let mut editor = Editor { request, service, target, edits: &mut edits, export };
             editor.write_locations();
             editor.write_upstream();
+            if !has_one_worker {
+                editor.write_zone();
+            }
         }
     }
     Ok(edits)
@@ -49,11 +63,13 @@ fn edit(
 fn empty_fragment(targets: &[Target<String>]) -> Source {
     let mut text = String::from("# Put these settings into your upstreams and locations.\n");
     let mut locations = String::new();
-    for name in targets.iter().map(|target| &target.part.id) {
+    for target in targets {
+        let name = &target.part.id;
+        let pass = if target.speaks(Protocol::Grpc) { "grpc_pass grpc" } else { "proxy_pass http" };
         text += &format!("\nupstream {name} {{\n");
         text += "    server 127.0.0.1:8080; # Stands for each of your servers.\n}\n";
         locations += &format!("    location /{name}/ {{\n");
-        locations += &format!("        proxy_pass http://{name};\n    }}\n");
+        locations += &format!("        {pass}://{name};\n    }}\n");
     }
     Source { name: "nginx.conf".to_owned(), text: format!("{text}\nserver {{\n{locations}}}\n") }
 }
@@ -76,12 +92,14 @@ impl Editor<'_> {
             }
             return;
         };
-        let switches = CONDITIONS.map(|(key, _)| self.target.take_switch(key));
+        self.check_methods(policy);
+        let changes_list = CONDITIONS.iter().any(|(key, _)| self.target.wants(key));
+        let switches = self.target.take_conditions(self.request, CONDITIONS.map(|(key, _)| key));
         let read_timeout = self.target.take_time("timeout").map(time_text);
         let connect_timeout = self.target.take_time("connect_timeout").map(time_text);
         let tries = self.target.take_count("retry.attempts").map(|count| count.to_string());
         for (route, own_policy) in &self.service.routes {
-            let list = switches.iter().any(Option::is_some).then(|| self.list(route, switches));
+            let list = changes_list.then(|| self.list(route, own_policy, switches));
             let values = [&read_timeout, &connect_timeout, &list, &tries];
             if own_policy == policy && route.upgrades == first.upgrades {
                 for (index, value) in values.into_iter().enumerate() {
@@ -103,35 +121,54 @@ impl Editor<'_> {
         }
     }
 
+    /// Whether the user has `non_idempotent`. No export adds it, since it repeats writes.
+    fn repeats_every_method(&self, policy: &Policy) -> bool {
+        let of_baseline = self.target.switch_of_fragment(self.request, "retry.non_idempotent");
+        of_baseline.unwrap_or(policy.non_idempotent)
+    }
+
+    /// Rejects conditions that act on no call, and says which methods more retries repeat.
+    fn check_methods(&mut self, policy: &Policy) {
+        let repeats_all = self.repeats_every_method(policy);
+        let only_posts = self.service.is_grpc()
+            || self.target.calls.iter().all(|call| call.wire.has_unsafe_method());
+        if only_posts && !repeats_all {
+            let reason = "every call is a POST, a PATCH or gRPC, which nginx does not repeat once \
+                          it is sent: add `non_idempotent` only if all may be executed twice";
+            RESENDS.iter().for_each(|key| self.target.reject(key, reason, self.export));
+        }
+        let wanted = &self.target.wanted;
+        let tries_more = policy.tries > 0
+            && matches!(wanted.get("retry.attempts"), Some(Value::Integer(it)) if *it > policy.tries);
+        if tries_more || RESENDS.iter().any(|key| wanted.get(*key) == Some(&Value::Switch(true))) {
+            self.export.remark(if repeats_all {
+                "With your `non_idempotent`, nginx repeats requests of every method that a server \
+                 may have carried out."
+            } else {
+                "nginx repeats requests that a server may have carried out, also PUT and DELETE. \
+                 It repeats no POST, PATCH or gRPC call that was sent."
+            });
+        }
+    }
+
     /// The arguments of `proxy_next_upstream`, with the conditions that stay.
-    fn list(&self, route: &Route<'_>, wanted: [Option<bool>; 4]) -> String {
-        let stated = route.settings[2];
-        let mut words = match stated {
-            Some(list) if has_word(list, "off") => Vec::new(),
-            Some(list) => list.words[1..].iter().map(|word| word.text.as_str()).collect(),
-            None => vec!["error", "timeout"],
-        };
+    fn list(
+        &self,
+        route: &Route<'_>,
+        policy: &Policy,
+        switches: [Option<bool>; CONDITIONS.len()],
+    ) -> String {
+        let mut words = services::conditions(route);
         words.retain(|word| word.chars().all(|sign| sign.is_alphanumeric() || sign == '_'));
-        // A fragment replaces the user's list, so it begins with the baseline's conditions.
-        let of_baseline = CONDITIONS.map(|(key, _)| {
-            let before = self.request.before(&self.target.part.in_scenario, key);
-            before.filter(|_| self.request.files.is_empty()).map(|on| *on == Value::Switch(true))
-        });
-        for switches in [of_baseline, wanted] {
-            // `error` stands for refusals and resets, and stays if one of them needs it.
-            let mut conditions = Vec::from_iter(CONDITIONS.iter().zip(switches));
-            conditions.sort_by_key(|(_, on)| *on);
-            for ((_, names), on) in conditions {
-                match on {
-                    Some(true) => {
-                        let missing = names.iter().filter(|name| !words.contains(name));
-                        words.extend(Vec::from_iter(missing));
-                    }
-                    Some(false) => words.retain(|word| !names.contains(word)),
-                    None => {}
-                }
+        // `error` stands for refusals and resets, and stays if one of them needs it.
+        let mut conditions = Vec::from_iter(CONDITIONS.iter().zip(switches));
+        conditions.sort_by_key(|(_, on)| *on);
+        for ((_, word), on) in conditions {
+            if let Some(on) = on {
+                switch_word(&mut words, word, on);
             }
         }
+        switch_word(&mut words, "non_idempotent", self.repeats_every_method(policy));
         if words.is_empty() { "off".to_owned() } else { words.join(" ") }
     }
 
@@ -195,15 +232,37 @@ impl Editor<'_> {
             // At the top, since it must come before `keepalive`.
             (Some(new), None) => self.add_after(upstream.block, &format!("{new};")),
         }
-        let counts_in_workers =
-            self.target.wants("passive_check.") || self.target.wants("connections.");
         self.write_servers();
-        if counts_in_workers && service.directives("zone").next().is_none() {
-            self.export.remark(
-                "Each worker process of nginx counts failures and connections by itself. With \
-                 more than one, add `zone NAME 64k;` to the upstream.",
-            );
+    }
+
+    /// Lets the worker processes count failures and connections together, as simulated.
+    fn write_zone(&mut self) {
+        let Some(upstream) = self.service.upstream else { return };
+        let needs_counts = self.target.wanted.iter().any(|(key, value)| match value {
+            Value::Choice(name) => name == "least_outstanding" || name == "power_of_two",
+            Value::Switch(false) => false,
+            Value::Switch(true) | Value::Integer(_) | Value::Real(_) | Value::Duration(_) => {
+                key.starts_with("passive_check.") || key.starts_with("connections.")
+            }
+        });
+        if !needs_counts || self.service.directives("zone").next().is_some() {
+            return;
         }
+        let is_limited = (self.target.switch_of_fragment(self.request, "connections.enabled"))
+            .unwrap_or(self.service.limits_connections());
+        if is_limited && !self.target.wants("connections.per_replica") {
+            return self.export.remark(format!(
+                "With several worker processes, `{}` acts as simulated only with a `zone`. None \
+                 is added, since your `max_conns` would then limit all workers together.",
+                self.target.part.id
+            ));
+        }
+        // Upstreams can share a zone. It needs at least eight pages, which can have 64 kB each.
+        self.add_after(upstream.block, "zone hms_upstreams 4m;");
+        self.export.remark(
+            "`zone` lets the worker processes of nginx count failures and connections together, \
+             as simulated.",
+        );
     }
 
     fn write_servers(&mut self) {
@@ -230,8 +289,8 @@ impl Editor<'_> {
         } else if let Some(limit) = self.target.take_count("connections.per_replica") {
             self.set_parameter("max_conns", &limit.to_string());
             self.export.remark(
-                "The simulation has one nginx for each calling host and each load. One that they \
-                 share needs the sum of their `max_conns`.",
+                "Each nginx counts `max_conns` by itself. If you run more of them than the scenario \
+                 has, divide it among them.",
             );
         }
     }

@@ -11,13 +11,15 @@ mod syntax;
 mod tests;
 
 use hms_machine::Duration;
+use hms_machine::protocol::Protocol;
 
 pub(super) use self::export::export;
 use self::routes::{File, MODELLED, MODULES};
 use self::services::{CONDITIONS, Service, has_word};
 use self::syntax::Directive;
 use super::directives::{code_lines, common_host};
-use super::recorder::{Recorder, note};
+use super::proxy::note_statuses;
+use super::recorder::{Operations, Recorder, drop_inert, note, protocol_of};
 use super::{DeclaredService, Scope, System, SystemSettings};
 use crate::error::BadInput;
 use crate::note::NoteKind;
@@ -52,8 +54,13 @@ pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<()
     let files = parse_all(sources)?;
     let first_note = found.notes.len();
     let routes = routes::resolve(&files, found)?;
+    let operations = Operations::new(found);
+    let has_one_worker = routes::has_one_worker(&files);
     for (name, service) in services::group(&routes, found)? {
-        read_service(&name, &service, found)?;
+        read_service(&name, &service, &operations, found)?;
+        if !has_one_worker {
+            note_missing_zone(&name, &service, found);
+        }
     }
     // A file that is included in several places has given its notes each time.
     let mut notes = found.notes.split_off(first_note);
@@ -71,6 +78,7 @@ fn parse_all<'a>(sources: &[&'a Source]) -> Result<Vec<File<'a>>, BadInput> {
 fn read_service(
     name: &str,
     service: &Service<'_>,
+    operations: &Operations,
     found: &mut SystemSettings,
 ) -> Result<(), BadInput> {
     let (spare, active): (Vec<&Directive>, Vec<&Directive>) = (service.directives("server"))
@@ -79,13 +87,17 @@ fn read_service(
         let text = format!("a server of `{name}` that is a backup or down");
         note(found, NoteKind::Ignored, server.place(), text);
     }
-    found.services.push(DeclaredService {
+    let declared = DeclaredService {
         name: name.to_owned(),
         aliases: Vec::from_iter(common_host(active.iter().map(|server| server.word(1)))),
         replicas: u32::try_from(active.len()).ok().filter(|count| *count > 0),
         is_entry: !service.routes.is_empty(),
+        protocol: service.is_grpc().then_some(Protocol::Grpc),
         ..DeclaredService::default()
-    });
+    };
+    let protocol = declared.protocol.or(protocol_of(operations.of(&declared)));
+    found.services.push(declared);
+    let first_setting = found.settings.len();
     let mut recorder = Recorder { found, scope: Scope::calls_to(name) };
     record_calls(name, service, &mut recorder);
     if let Some(upstream) = service.upstream {
@@ -93,15 +105,22 @@ fn read_service(
         note(recorder.found, NoteKind::Read, upstream.block.place(), text);
         record_method(service, &mut recorder);
         record_servers(name, &active, &mut recorder)?;
-        if active.len() > 1 && service.directives("zone").next().is_none() {
-            let text = format!(
-                "nginx has one worker process: without a `zone`, each counts the failures and \
-                 connections of `{name}` by itself"
-            );
-            note(recorder.found, NoteKind::Assumed, upstream.block.place(), text);
-        }
     }
+    drop_inert(found, first_setting, System::Nginx, protocol);
     Ok(())
+}
+
+fn note_missing_zone(name: &str, service: &Service<'_>, found: &mut SystemSettings) {
+    if let Some(upstream) = service.upstream
+        && service.directives("zone").next().is_none()
+        && (service.directives("server").count() > 1 || service.limits_connections())
+    {
+        let text = format!(
+            "nginx has one worker process: without a `zone`, each counts the failures and \
+             connections of `{name}` by itself"
+        );
+        note(found, NoteKind::Assumed, upstream.block.place(), text);
+    }
 }
 
 fn record_calls(name: &str, service: &Service<'_>, recorder: &mut Recorder<'_>) {
@@ -119,6 +138,13 @@ fn record_calls(name: &str, service: &Service<'_>, recorder: &mut Recorder<'_>) 
     recorder.count("retry.attempts", if policy.tries == 0 { 9 } else { policy.tries }, tries);
     for ((key, _), on) in CONDITIONS.iter().zip(policy.conditions) {
         recorder.switch(key, on, list.clone());
+    }
+    if policy.non_idempotent {
+        recorder.switch("retry.non_idempotent", true, list.clone());
+    }
+    if let Some(place) = list {
+        let words = services::conditions(route).into_iter();
+        note_statuses(recorder.found, name, words.filter_map(|it| it.strip_prefix("http_")), place);
     }
 }
 

@@ -68,6 +68,15 @@ pub(super) struct Routes<'a> {
 /// A file and its directives.
 pub(super) type File<'a> = (&'a str, Vec<Directive<'a>>);
 
+/// Whether the files show that nginx has one worker process, which is its default.
+pub(super) fn has_one_worker(files: &[File<'_>]) -> bool {
+    let find = |name| files.iter().flat_map(|(_, top)| top).find(|it| it.word(0) == name);
+    match find("worker_processes") {
+        Some(workers) => workers.word(1) == "1",
+        None => find("events").is_some() && find("include").is_none(),
+    }
+}
+
 /// Reads the files together. `found` gets notes.
 pub(super) fn resolve<'a>(
     files: &'a [File<'a>],

@@ -14,12 +14,13 @@ use crate::settings::SystemSettings;
 use crate::settings::directives::host_name;
 use crate::settings::recorder::note;
 
-/// The parameters of a stack file, and the words of `proxy_next_upstream` that switch each on.
-pub(super) const CONDITIONS: [(&str, &[&str]); 4] = [
-    ("retry.refusals", &["error"]),
-    ("retry.resets", &["error"]),
-    ("retry.timeouts", &["timeout"]),
-    ("retry.errors", &["http_500", "http_502", "http_503", "http_504"]),
+/// The parameters of a stack file, and the word of `proxy_next_upstream` that switches each on.
+pub(super) const CONDITIONS: [(&str, &str); 5] = [
+    ("retry.refusals", "error"),
+    ("retry.resets", "error"),
+    ("retry.timeouts", "timeout"),
+    ("retry.errors", "http_500"),
+    ("retry.unavailable", "http_503"),
 ];
 /// The directives of an upstream that say how it chooses a server.
 const METHODS: [&str; 5] = ["least_conn", "random", "ip_hash", "hash", "least_time"];
@@ -32,7 +33,9 @@ pub(super) struct Policy {
     pub(super) read_timeout: Duration,
     pub(super) connect_timeout: Duration,
     /// In the order of [`CONDITIONS`].
-    pub(super) conditions: [bool; 4],
+    pub(super) conditions: [bool; CONDITIONS.len()],
+    /// Whether it also repeats a POST, PATCH or LOCK that was sent.
+    pub(super) non_idempotent: bool,
     /// 0 sets no limit.
     pub(super) tries: u32,
 }
@@ -57,6 +60,17 @@ impl<'a> Service<'a> {
     pub(super) fn directives(&self, name: &str) -> impl Iterator<Item = &'a Directive<'a>> {
         let all = self.upstream.into_iter().flat_map(|upstream| &upstream.directives);
         all.copied().filter(move |directive| directive.word(0) == name)
+    }
+
+    /// Whether all its locations have `grpc_pass`.
+    pub(super) fn is_grpc(&self) -> bool {
+        !self.routes.is_empty() && self.routes.iter().all(|(route, _)| route.module == "grpc")
+    }
+
+    /// Whether a server has `max_conns`.
+    pub(super) fn limits_connections(&self) -> bool {
+        let mut words = self.directives("server").flat_map(|server| &server.words);
+        words.any(|word| word.text.strip_prefix("max_conns=").is_some_and(|limit| limit != "0"))
     }
 
     /// The directive that says how a server is chosen.
@@ -122,13 +136,20 @@ pub(super) fn group<'a>(
     Ok(services)
 }
 
+/// The words of `proxy_next_upstream` that apply to a location.
+pub(super) fn conditions<'a>(route: &Route<'a>) -> Vec<&'a str> {
+    let [_, _, next_upstream, _] = route.settings;
+    match next_upstream {
+        Some(list) if has_word(list, "off") => Vec::new(),
+        Some(list) => list.words[1..].iter().map(|word| word.text.as_str()).collect(),
+        None => vec!["error", "timeout"],
+    }
+}
+
 fn policy(route: &Route<'_>) -> Result<Policy, BadInput> {
     let [read_timeout, connect_timeout, next_upstream, tries] = route.settings;
     let minute = Duration::from_secs(60);
-    let conditions = next_upstream.map_or([true, true, true, false], |list| {
-        let is_off = has_word(list, "off");
-        CONDITIONS.map(|(_, words)| !is_off && words.iter().any(|word| has_word(list, word)))
-    });
+    let words = conditions(route);
     if let Some(list) = next_upstream {
         for index in 1..list.words.len().max(2) {
             let is_word = |text: &str| (!text.is_empty() && !text.contains('$')).then_some(());
@@ -138,7 +159,8 @@ fn policy(route: &Route<'_>) -> Result<Policy, BadInput> {
     Ok(Policy {
         read_timeout: argument(read_timeout, TIME, parse_time)?.unwrap_or(minute),
         connect_timeout: argument(connect_timeout, TIME, parse_time)?.unwrap_or(minute),
-        conditions,
+        conditions: CONDITIONS.map(|(_, word)| words.contains(&word)),
+        non_idempotent: words.contains(&"non_idempotent"),
         tries: argument(tries, COUNT, |text| text.parse().ok())?.unwrap_or(0),
     })
 }

@@ -1,3 +1,6 @@
+use hms_machine::protocol::Protocol;
+use hms_machine::{Purpose, Seed, Streams};
+
 use crate::note::NoteKind::Ignored;
 use crate::settings::Value::Integer;
 use crate::settings::harness::*;
@@ -60,7 +63,8 @@ fn a_location_inherits_from_server_and_http_also_across_files() {
         ("connect_timeout", millis(2_000)),
         ("retry.attempts", Integer(9)),
         ("retry.timeouts", OFF),
-        ("retry.errors", ON),
+        ("retry.errors", OFF),
+        ("retry.unavailable", ON),
         ("balancing.choice", choice("least_outstanding")),
         ("passive_check.max_fails", Integer(3)),
         ("passive_check.fail_timeout", millis(30_000)),
@@ -190,5 +194,91 @@ fn session_affinity_stays() {
             assert!(export.files.is_empty() && export.applied.is_empty(), "{hash}");
             assert!(export.unsupported[0].reason.contains("session affinity"));
         }
+    }
+}
+
+#[test]
+fn a_retry_is_written_only_if_nginx_repeats_one_of_the_methods() {
+    let wanted = changes(&Scope::calls_to("api"), &[("retry.errors", ON)]);
+    let posts = ["POST /a", "PATCH /a"].map(request);
+    for files in [&site()[..], &[]] {
+        let export = export(System::Nginx, files, &posts, &wanted);
+        assert!(export.files.is_empty() && export.applied.is_empty());
+        assert!(export.unsupported[0].reason.contains("POST"));
+    }
+    let mixed = export(System::Nginx, &site(), &["POST /a", "GET /a"].map(request), &wanted);
+    assert_eq!(mixed.files[0].after, SITE.replace("http_503", "http_503 http_500"));
+    assert!(has_remark(&mixed, "PUT and DELETE"));
+    let files = [source("nginx.conf", &SITE.replace("http_503", "non_idempotent"))];
+    assert_eq!(switches(&import(&files).settings, &posts, "retry.non_idempotent"), [true; 2]);
+    let allowed = export(System::Nginx, &files, &posts, &wanted);
+    assert!(allowed.files[0].after.contains("error non_idempotent http_500 http_503;"));
+}
+
+#[test]
+fn grpc_pass_retries_neither_statuses_nor_calls_that_were_sent() {
+    let text = "location / { grpc_pass grpc://api:50051; grpc_next_upstream http_500; }";
+    let files = [source("nginx.conf", text)];
+    let found = import(&files);
+    assert_eq!(found.services[0].protocol, Some(Protocol::Grpc));
+    assert!(has_note(&found, Ignored, "gRPC status"));
+    let wanted = changes(&Scope::calls_to("api"), &[("retry.errors", ON), ("retry.timeouts", ON)]);
+    let export = export(System::Nginx, &files, &[call("users", "api")], &wanted);
+    assert!(export.files.is_empty() && export.unsupported[0].reason.contains("gRPC status"));
+    assert!(export.unsupported[1].reason.contains("POST"));
+}
+
+#[test]
+fn several_workers_get_a_zone_unless_it_tightens_a_limit() {
+    let values = [("passive_check.max_fails", Integer(5))];
+    let wanted = ["api", "plain"].map(|to| changes(&Scope::calls_to(to), &values)).concat();
+    let calls = [call("users", "api"), call("users", "plain")];
+    for (workers, parameter, zones) in [("1", "", 0), ("auto", "", 2), ("4", "max_conns=9", 1)] {
+        let files = [
+            source("nginx.conf", &SITE.replace("weight=2", parameter)),
+            source("main.conf", &format!("worker_processes {workers};\n{MAIN}")),
+        ];
+        let export = export(System::Nginx, &files, &calls, &wanted);
+        assert_eq!(export.files[0].after.matches("zone ").count(), zones);
+        assert_eq!(has_remark(&export, "None is added"), zones == 1);
+        assert_valid(&patched(&files, &export));
+    }
+}
+
+#[test]
+fn any_patch_leaves_tls_affinity_routing_and_other_blocks_alone() {
+    let of_upstream =
+        ["hash $cookie_id consistent;", "keepalive 4;", "server b:1 weight=3 max_fails=2;"];
+    let of_location = [
+        "proxy_ssl_verify on;",
+        "proxy_ssl_name api.internal; # proxy_pass;\n",
+        "rewrite ^/v1/(.*) /$1 break;",
+        "if ($http_beta) { return 302 /beta; }",
+        "proxy_next_upstream error http_429;",
+        "proxy_read_timeout 4s;",
+    ];
+    let tuned = ["proxy_read_", "proxy_connect_", "proxy_next_", "least_conn", "random", "zone"];
+    let unrelated = |text: &str| {
+        let directives = text.split_inclusive([';', '{', '}']).map(str::trim);
+        let kept = directives.filter(|it| !tuned.iter().any(|start| it.starts_with(start)));
+        let words = kept.flat_map(|it| it.split([' ', ';'])).filter(|it| !it.starts_with("max_"));
+        Vec::from_iter(words.map(str::to_owned))
+    };
+    let others = SITE.replace("api", "old");
+    for seed in 0..100 {
+        let draw = &mut Streams::new(Seed(seed)).draw(Purpose::named("test/nginx-patch"), 0, 0);
+        let gap = *draw.pick(&[" ", "\n  ", "\r\n\t"]).unwrap();
+        let upstream = some_of(draw, &of_upstream).join(gap);
+        let location = some_of(draw, &of_location).join(gap);
+        let own = format!(
+            "upstream api {{{gap}server a:1;{gap}{upstream} }}\n\
+             server {{ listen 443 ssl; location / {{ proxy_pass https://api;{gap}{location} }} }}\n"
+        );
+        let files = [source("nginx.conf", &format!("{others}{own}"))];
+        let export = export(System::Nginx, &files, &[request("GET /")], &some_changes(draw));
+        let after = export.files[0].after.strip_prefix(&others).expect("other blocks stay");
+        assert_eq!(unrelated(after), unrelated(&own), "seed {seed}");
+        assert!(!(after.contains("hash") && after.contains("least_conn")), "seed {seed}");
+        assert_eq!(after.contains("http_429"), own.contains("http_429"), "seed {seed}");
     }
 }

@@ -12,7 +12,9 @@ use crate::patch::FileChange;
 use crate::settings::directives::time_text;
 use crate::settings::names::Names;
 use crate::settings::targets::{self, Part, Readings, Target};
-use crate::settings::{Call, Export, Request, Scope, SystemSettings, Value};
+use crate::settings::{
+    Call, Export, Request, Scope, Setting, System, SystemSettings, Value, value_in,
+};
 use crate::source::Source;
 
 /// For the keys of a stack file that begin so: the module, and its annotation.
@@ -75,6 +77,14 @@ pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadIn
     read(&Vec::from_iter(&edited), &mut after)?;
     let readings = Readings { before: &before, after: &after };
     targets::report(request, &targets, &readings, "resilience4j", &mut export);
+    let settings = [request.baseline, &export.applied].concat();
+    let mut calls = targets.iter().flat_map(|target| &target.calls);
+    if calls.any(|call| retries_rejections(&settings, &call.scope())) {
+        export.remark(
+            "resilience4j also retries calls that a bulkhead, breaker or rate limiter has \
+             rejected, unless `ignoreExceptions` lists them. The simulation does not.",
+        );
+    }
     export.files = targets::changed_files(request, &sources, edited);
     if request.files.is_empty() && export.files.len() > 1 {
         let documents = Vec::from_iter(export.files.iter().map(|file| file.after.as_str()));
@@ -82,6 +92,14 @@ pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadIn
         export.remark("Each document is for the application that it names.");
     }
     Ok(export)
+}
+
+/// Whether calls have a retry around something that can reject them.
+fn retries_rejections(settings: &[Setting], scope: &Scope) -> bool {
+    let is_on = |key| value_in(settings, scope, key) == Some(&Value::Switch(true));
+    is_on("retry.enabled")
+        && value_in(settings, scope, "retry.attempts") != Some(&Value::Integer(1))
+        && ["bulkhead.enabled", "breaker.enabled", "rate_limit.enabled"].into_iter().any(is_on)
 }
 
 /// The services that get a fragment: all callers, unless the user has given files.
@@ -117,6 +135,7 @@ impl Locator<'_> {
         let Some((_, kind, _)) = MODULES.iter().find(|(start, ..)| key.starts_with(start)) else {
             return Err("resilience4j has no such setting".to_owned());
         };
+        targets::check_acts(&call.wire, System::Resilience4j, key)?;
         let means = |name: &Option<String>, service: &str| {
             name.as_ref().is_some_and(|name| self.names.find(name) == Some(service))
         };
@@ -163,7 +182,7 @@ fn remark_on_new(request: &Request<'_>, target: &mut Target<Site>, export: &mut 
     // The fragment joins an instance that exists, whose other values stay.
     let enabled = request.before(&target.part.in_scenario, &format!("{start}enabled"));
     if request.files.is_empty() && enabled == Some(&Value::Switch(true)) {
-        target.has_side_effects = false;
+        target.has_side_effect = |_| false;
     }
 }
 

@@ -80,7 +80,9 @@ fn is_of_profile(source: &Source, sources: &[&Source]) -> bool {
 fn read_application(file: &Properties<'_>, found: &mut SystemSettings) -> Result<(), BadInput> {
     let application = application_name(file);
     let mut callees = BTreeSet::new();
-    for instance in instances::resolve(file)? {
+    let instances = instances::resolve(file)?;
+    note_retried_rejections(&instances, found)?;
+    for instance in instances {
         let (from, to) = (application.clone(), instance.callee.clone());
         let mut recorder = Recorder { found, scope: Scope::Calls { from, to, operation: None } };
         let name = instance.key[3].escape_debug();
@@ -133,6 +135,31 @@ fn read_application(file: &Properties<'_>, found: &mut SystemSettings) -> Result
     let calls = Vec::from_iter(callees.iter().cloned());
     found.services.extend(application.map(|name| DeclaredService { calls, ..service(name) }));
     found.services.extend(callees.into_iter().map(service));
+    Ok(())
+}
+
+/// Retry is the outermost aspect and takes every exception (`RetryConfigurationProperties`,
+/// `RetryConfig`), which the model lacks.
+fn note_retried_rejections(
+    instances: &[Instance<'_>],
+    found: &mut SystemSettings,
+) -> Result<(), BadInput> {
+    let rejects =
+        |it: &&Instance| matches!(&*it.kind, "bulkhead" | "circuitbreaker" | "ratelimiter");
+    let guarded = BTreeSet::from_iter(instances.iter().filter(rejects).map(|it| &it.callee));
+    for retry in instances.iter().filter(|instance| instance.kind == "retry") {
+        let overlaps = guarded.contains(&retry.callee)
+            || guarded.contains(&None)
+            || (retry.callee.is_none() && !guarded.is_empty());
+        if overlaps && retry.count("maxAttempts", 3)?.0 > 1 {
+            let text = format!(
+                "that the retry `{}` also repeats calls which a bulkhead, breaker or rate limiter \
+                 has rejected: in the model they fail at once, so it may show too many errors",
+                retry.key[3].escape_debug()
+            );
+            note(found, NoteKind::Ignored, retry.place.clone(), text);
+        }
+    }
     Ok(())
 }
 

@@ -158,3 +158,16 @@ fn an_instance_that_guards_all_calls_cannot_change_for_one() {
     let export = export(System::Resilience4j, &files, &calls, &all);
     assert_eq!((export.files.len(), export.applied.len(), export.unsupported.len()), (0, 0, 2));
 }
+
+#[test]
+fn a_retry_around_a_guard_that_rejects_is_named() {
+    let files = [source("application.yml", YAML)];
+    for (callee, is_guarded) in [("stock", true), ("ads", false)] {
+        let text = format!("`{callee}` also repeats");
+        assert_eq!(has_note(&import(&files), Ignored, &text), is_guarded);
+        let calls = [call("shop", callee)];
+        let wanted = changes(&calls[0].scope(), &[("retry.attempts", Integer(2))]);
+        let export = export(System::Resilience4j, &files, &calls, &wanted);
+        assert_eq!(has_remark(&export, "has rejected"), is_guarded);
+    }
+}

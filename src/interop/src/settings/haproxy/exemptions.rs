@@ -1,0 +1,222 @@
+//! Which operations `http-request disable-l7-retry` exempts from `retry-on`.
+//!
+//! Only method and path of an operation are known, so a condition may be undecided: `None`.
+//! Source: the configuration manual of HAProxy 2.6, sections 7.1, 7.2 and 7.4.
+
+use std::collections::BTreeMap;
+
+use hms_machine::protocol::{Protocol, Wire};
+
+use super::syntax::{Line, Section};
+
+/// The regular expression for any segment of a path.
+const ANY_SEGMENT: &str = "[^/]+";
+
+/// The rules of one section, and the ACLs that they can name.
+#[derive(Debug, Default)]
+pub(super) struct Exemptions<'a> {
+    pub(super) rules: Vec<&'a Line<'a>>,
+    pub(super) acls: BTreeMap<&'a str, Vec<&'a Line<'a>>>,
+    /// Whether a server may see another path than these rules do.
+    pub(super) rewrites_paths: bool,
+}
+
+impl<'a> Exemptions<'a> {
+    pub(super) fn of(section: &'a Section<'a>) -> Self {
+        let mut found = Exemptions::default();
+        for line in &section.lines {
+            match (line.word(0), line.word(1)) {
+                ("acl", name) => found.acls.entry(name).or_default().push(line),
+                ("http-request", "disable-l7-retry") => found.rules.push(line),
+                ("http-request", action) => {
+                    found.rewrites_paths |= matches!(
+                        action.split_once('-'),
+                        Some(("set" | "replace", "path" | "pathq" | "uri"))
+                    );
+                }
+                _ => {}
+            }
+        }
+        found
+    }
+
+    /// Whether a rule applies to these requests.
+    pub(super) fn exempts(&self, wire: &Wire) -> Option<bool> {
+        let path = wire.path.as_deref().filter(|_| !self.rewrites_paths);
+        let mut matcher =
+            Matcher { exemptions: self, method: method_of(wire), path, named: BTreeMap::new() };
+        any(self.rules.iter().map(|rule| match rule.word(2) {
+            _ if rule.is_conditional => None,
+            "" => Some(true),
+            "if" => matcher.condition(&words_from(rule, 3)),
+            "unless" => matcher.condition(&words_from(rule, 3)).map(|holds| !holds),
+            _ => None,
+        }))
+    }
+}
+
+/// The method that HAProxy sees.
+pub(super) fn method_of(wire: &Wire) -> Option<&str> {
+    if wire.protocol == Some(Protocol::Grpc) { Some("POST") } else { wire.method.as_deref() }
+}
+
+/// Whether one of them holds.
+pub(super) fn any(values: impl IntoIterator<Item = Option<bool>>) -> Option<bool> {
+    let mut result = Some(false);
+    for value in values {
+        match value {
+            Some(true) => return value,
+            Some(false) => {}
+            None => result = None,
+        }
+    }
+    result
+}
+
+fn all(values: impl IntoIterator<Item = Option<bool>>) -> Option<bool> {
+    any(values.into_iter().map(|value| value.map(|holds| !holds))).map(|fails| !fails)
+}
+
+fn words_from<'a>(line: &'a Line<'a>, first: usize) -> Vec<&'a str> {
+    line.words.iter().skip(first).map(|word| word.text.as_str()).collect()
+}
+
+struct Matcher<'a> {
+    exemptions: &'a Exemptions<'a>,
+    method: Option<&'a str>,
+    path: Option<&'a str>,
+    /// The named ACLs that were evaluated, since each may be long and be used often.
+    named: BTreeMap<&'a str, Option<bool>>,
+}
+
+impl<'a> Matcher<'a> {
+    fn condition(&mut self, words: &[&'a str]) -> Option<bool> {
+        let alternatives = words.split(|word| *word == "||" || word.eq_ignore_ascii_case("or"));
+        any(alternatives.map(|terms| self.conjunction(terms)))
+    }
+
+    fn conjunction(&mut self, words: &[&'a str]) -> Option<bool> {
+        let mut words = words.iter().copied();
+        let mut terms = Vec::new();
+        let mut negations = 0;
+        while let Some(word) = words.next() {
+            let name = word.trim_start_matches('!');
+            negations += word.len() - name.len();
+            let value = match name {
+                "" => continue,
+                "{" => self.criterion(&Vec::from_iter(words.by_ref().take_while(|it| *it != "}"))),
+                _ => self.acl(name),
+            };
+            terms.push(value.map(|holds| holds == negations.is_multiple_of(2)));
+            negations = 0;
+        }
+        all(terms)
+    }
+
+    fn acl(&mut self, name: &'a str) -> Option<bool> {
+        if let Some(value) = self.named.get(name) {
+            return *value;
+        }
+        let value = match (self.exemptions.acls.get(name), name) {
+            (Some(lines), _) => any(lines.iter().map(|line| {
+                if line.is_conditional { None } else { self.criterion(&words_from(line, 2)) }
+            })),
+            (None, "TRUE" | "FALSE") => Some(name == "TRUE"),
+            (None, "METH_GET") => self.criterion(&["method", "GET", "HEAD"]),
+            (None, _) => self.criterion(&["method", name.strip_prefix("METH_")?]),
+        };
+        self.named.insert(name, value);
+        value
+    }
+
+    fn criterion(&self, words: &[&str]) -> Option<bool> {
+        let (fetch, mut patterns) = words.split_first()?;
+        let (fetch, mut comparison) = fetch.split_once('_').unwrap_or((fetch, "str"));
+        let mut ignores_case = false;
+        loop {
+            patterns = match patterns {
+                ["-i", rest @ ..] => {
+                    ignores_case = true;
+                    rest
+                }
+                ["-m", name, rest @ ..] => {
+                    comparison = name;
+                    rest
+                }
+                [flag, ..] if flag.starts_with('-') => return None,
+                _ => break,
+            };
+        }
+        let fold = |text: &str| if ignores_case { text.to_lowercase() } else { text.to_owned() };
+        let sample = match fetch {
+            "method" => fold(self.method?),
+            "path" => fold(self.path?),
+            _ => return None,
+        };
+        any(patterns.iter().map(|pattern| compare(&sample, comparison, &fold(pattern))))
+    }
+}
+
+/// Whether a segment of an operation's path stands for many.
+fn is_parameter(segment: &str) -> bool {
+    segment.starts_with(':') || segment.contains(['{', '<', '*'])
+}
+
+/// Whether a sign stands for itself in a word, and in a regular expression.
+fn is_plain(sign: char) -> bool {
+    sign.is_ascii_alphanumeric() || "/-_~:@,=".contains(sign)
+}
+
+fn compare(sample: &str, comparison: &str, pattern: &str) -> Option<bool> {
+    // In `pattern`, a line break then stands for any segment, since no word can have one.
+    let (pattern, is_prefix) = match comparison {
+        "str" | "beg" if !pattern.contains('$') => (pattern.to_owned(), comparison == "beg"),
+        "reg" => {
+            let rest = pattern.strip_prefix('^')?;
+            let body = rest.strip_suffix('$').unwrap_or(rest).replace(ANY_SEGMENT, "\n");
+            let is_understood =
+                |it: &str| it == "\n" || it.replace("\\.", "").chars().all(is_plain);
+            if !body.split('/').all(is_understood) {
+                return None;
+            }
+            (body.replace("\\.", "."), !rest.ends_with('$'))
+        }
+        _ => return None,
+    };
+    let wanted = Vec::from_iter(pattern.split('/'));
+    let segments = Vec::from_iter(sample.split('/'));
+    let fits = segments.len() == wanted.len() || (is_prefix && segments.len() > wanted.len());
+    let fits = if sample.contains('*') && !(fits && is_prefix) { None } else { Some(fits) };
+    let matches = segments.iter().zip(&wanted).enumerate().map(|(index, (segment, part))| {
+        let is_open = is_prefix && index + 1 == wanted.len();
+        match *part {
+            "\n" => Some(!segment.is_empty()),
+            "" if is_open => Some(true),
+            _ if is_parameter(segment) => None,
+            _ if is_open => Some(segment.starts_with(part)),
+            _ => Some(segment == part),
+        }
+    });
+    all(matches.chain([fits]))
+}
+
+/// The criterion of an ACL for just this path; `None` if it has wildcards or unusual signs.
+pub(super) fn path_criterion(path: &str) -> Option<String> {
+    let mut parts = Vec::new();
+    for segment in path.strip_prefix('/')?.split('/') {
+        let is_whole = segment.starts_with(':')
+            || (segment.starts_with(['{', '<']) && segment.ends_with(['}', '>']));
+        if is_whole && !segment.contains('*') {
+            parts.push(ANY_SEGMENT.to_owned());
+        } else if segment.chars().all(|sign| is_plain(sign) || sign == '.') {
+            parts.push(segment.replace('.', "\\."));
+        } else {
+            return None;
+        }
+    }
+    if path.split('/').any(is_parameter) {
+        Some(format!("path_reg '^/{}$'", parts.join("/")))
+    } else {
+        Some(format!("path {path}"))
+    }
+}
