@@ -100,11 +100,14 @@ impl Name {
     }
 }
 
+/// An operation, and the name in its path.
+type Method<'a> = (Name, &'a KnownOperation);
+
 /// The known operations that the names of a config stand for.
 struct Callees<'a> {
     operations: &'a Operations,
     /// For a name with or without its method, the operations of each service.
-    by_name: BTreeMap<Name, BTreeMap<&'a str, Vec<(Name, &'a KnownOperation)>>>,
+    by_name: BTreeMap<Name, BTreeMap<&'a str, Vec<Method<'a>>>>,
 }
 
 impl<'a> Callees<'a> {

@@ -253,8 +253,8 @@ impl Editor<'_> {
         } else if let Some(limit) = self.target.take_count("connections.per_replica") {
             self.set_server_option("maxconn", &limit.to_string());
             self.export.remark(
-                "Each HAProxy counts `maxconn` by itself. If you run more of them than the scenario \
-                 has, divide it among them.",
+                "Each HAProxy counts `maxconn` by itself. If you run more of them than the \
+                 scenario has, divide it among them.",
             );
         }
         // `timeout queue` follows `timeout connect` unless it is stated.

@@ -166,8 +166,8 @@ fn record_conditions(backend: &Backend<'_>, known: &[KnownOperation], recorder: 
     note_statuses(recorder.found, name, words, place.clone());
     if resends && resends_bodies {
         let text = format!(
-            "requests to `{name}` fit one buffer (`tune.bufsize`, by default 16 kB): HAProxy does \
-             not repeat larger ones"
+            "requests to `{name}` fit one buffer (`tune.bufsize`, by default 16 kB) and arrive in \
+             one piece: HAProxy does not repeat larger ones, or those whose body comes late"
         );
         note(recorder.found, NoteKind::Assumed, place, text);
     }

@@ -6,13 +6,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hms_machine::protocol::{METHODS, Wire};
+use hms_machine::protocol::{METHODS, Protocol, Wire};
 
 use super::backends::{Backend, CONDITIONS};
 use super::exemptions::{method_of, path_criterion};
 use crate::settings::proxy::{RESENDS, is_resend, switch_word};
 use crate::settings::targets::Target;
 use crate::settings::{Call, Export, Request, Value};
+
+/// HAProxy keeps a request for a retry only if it is whole when it is first sent. The time is
+/// generous, since a client that takes longer gets a 408.
+const WAIT_FOR_BODY: &str = "http-request wait-for-body time 60s";
 
 /// What to write into a backend.
 pub(super) struct Plan {
@@ -151,7 +155,8 @@ fn remark_on_resends(backend: &Backend<'_>, calls: &[Call], rule: &[String], exp
     if calls.iter().any(|call| may_have_body(&call.wire)) {
         export.remark(
             "HAProxy repeats only requests that fit one buffer (`tune.bufsize`, by default \
-             16 kB). The simulation repeats larger ones too.",
+             16 kB), and whose body it has before it connects, as with `http-request \
+             wait-for-body`. The simulation repeats the others too.",
         );
     }
 }
@@ -191,15 +196,25 @@ fn limiting_rule(backend: &Backend<'_>, retried: &[Call], spared: &[Call]) -> Op
     }
     // A line has at most 64 words, so each path gets its own.
     let mut lines = Vec::new();
+    let mut with_body = Vec::new();
     for (method, criteria) in paths {
         let mut name = format!("retried_{}", method.unwrap_or("path").to_lowercase());
         while backend.exemptions.acls.contains_key(name.as_str()) {
             name.push('_');
         }
         lines.extend(criteria.iter().map(|criterion| format!("acl {name} {criterion}")));
-        terms.insert(method.map_or(name.clone(), |it| format!("{{ method {it} }} {name}")));
+        let term = method.map_or(name.clone(), |it| format!("{{ method {it} }} {name}"));
+        // The body of a gRPC call may be a stream that does not end.
+        let waits = |wire: &Wire| may_have_body(wire) && wire.protocol != Some(Protocol::Grpc);
+        if retried.iter().any(|call| method_of(&call.wire) == method && waits(&call.wire)) {
+            with_body.push(term.clone());
+        }
+        terms.insert(term);
     }
     let condition = Vec::from_iter(terms).join(" || ");
     lines.push(format!("http-request disable-l7-retry unless {condition}"));
+    if !with_body.is_empty() {
+        lines.push(format!("{WAIT_FOR_BODY} if {}", with_body.join(" || ")));
+    }
     Some(lines)
 }

@@ -293,6 +293,7 @@ fn a_retry_of_one_operation_spares_the_others() {
             let found = import_for(&edited, &calls);
             assert_eq!(switches(&found.settings, &calls, "retry.errors"), [true, false]);
             assert!(edited[0].text.split("allow").next().unwrap().contains(text), "{edited:?}");
+            assert_eq!(edited[0].text.contains("wait-for-body"), !read.starts_with("GET"));
             assert_valid(&edited);
         }
     }

@@ -138,8 +138,10 @@ impl Editor<'_> {
             RESENDS.iter().for_each(|key| self.target.reject(key, reason, self.export));
         }
         let wanted = &self.target.wanted;
-        let tries_more = policy.tries > 0
-            && matches!(wanted.get("retry.attempts"), Some(Value::Integer(it)) if *it > policy.tries);
+        let tries_more = match wanted.get("retry.attempts") {
+            Some(Value::Integer(tries)) => policy.tries > 0 && *tries > policy.tries,
+            _ => false,
+        };
         if tries_more || RESENDS.iter().any(|key| wanted.get(*key) == Some(&Value::Switch(true))) {
             self.export.remark(if repeats_all {
                 "With your `non_idempotent`, nginx repeats requests of every method that a server \
@@ -289,8 +291,8 @@ impl Editor<'_> {
         } else if let Some(limit) = self.target.take_count("connections.per_replica") {
             self.set_parameter("max_conns", &limit.to_string());
             self.export.remark(
-                "Each nginx counts `max_conns` by itself. If you run more of them than the scenario \
-                 has, divide it among them.",
+                "Each nginx counts `max_conns` by itself. If you run more of them than the \
+                 scenario has, divide it among them.",
             );
         }
     }
