@@ -100,10 +100,7 @@ impl Side {
     /// Whether any of its runs has a value of this objective.
     pub(crate) fn has_measured(&self, objective: &hms_trial::Definition) -> bool {
         let place = hms_trial::DEFINITIONS.iter().position(|known| known.name == objective.name);
-        self.cells
-            .values()
-            .flatten()
-            .any(|run| place.is_some_and(|place| run.values[place].is_some()))
+        self.cells.values().flatten().any(|run| place.is_some_and(|place| run[place].is_some()))
     }
 
     /// The results of the available runs of one stack; none without a run. If two runs have the

@@ -4,7 +4,9 @@
 
 mod haproxy_table;
 mod kubernetes;
+mod mesh_table;
 mod proxies;
+mod servers;
 mod start;
 
 use std::path::{Path, PathBuf};
