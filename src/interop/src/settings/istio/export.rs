@@ -1,9 +1,11 @@
 //! Decides which routes and DestinationRules get the changes, and adds those that are missing.
 
-use super::{GROUP, Mesh, routes, traffic};
-use crate::document::{Data, Node};
+use std::collections::BTreeMap;
+
+use super::{Destination, GROUP, Mesh, routes, traffic};
+use crate::document::Data;
 use crate::error::BadInput;
-use crate::settings::kubernetes::{Editor, Labels};
+use crate::settings::kubernetes::{Editor, Labels, Manifests};
 use crate::settings::names::Names;
 use crate::settings::routing::{
     BALANCING, Edge, Extent, KEEPS_BALANCING, Plan, Policy, Rule, Rules,
@@ -13,28 +15,50 @@ use crate::settings::{Export, Request, System};
 pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadInput> {
     let editor = Editor::open(request, System::Istio)?;
     let before = Mesh::read(&editor.manifests, &mut Vec::new())?;
-    let hosts =
-        Names::new(before.rules.callees().chain(before.destinations.keys().map(String::as_str)));
+    let hosts = Names::new(before.rules.callees().chain(before.destinations.services()));
     let plan = Plan::new(request, |service| editor.name_in_files(service, &hosts));
+    let old_traffic = read_traffic(&before, &plan, &editor.manifests)?;
     let is_fragment = request.files.is_empty();
-    let mut writer =
-        Writer { editor, plan, before: &before, is_fragment, export: Export::default() };
+    let mut writer = Writer {
+        editor,
+        plan,
+        before: &before,
+        traffic: &old_traffic,
+        is_fragment,
+        export: Export::default(),
+    };
     for (callee, edges) in writer.plan.by_callee() {
         writer.write_routes(&callee, &edges)?;
         writer.write_traffic_policy(&callee, &edges)?;
     }
     let Writer { editor, plan, mut export, .. } = writer;
     let after = Mesh::read(&editor.manifests, &mut Vec::new())?;
+    let new_traffic = read_traffic(&after, &plan, &editor.manifests)?;
     let read = |edge: &Edge| {
-        let keeps_balancing = before.keeps_balancing(&edge.callee);
-        [&before, &after].map(|mesh| {
-            let policy = mesh.policy(edge.caller.as_deref(), &edge.callee);
-            policy.only(|key| key != BALANCING || !keeps_balancing)
+        [(&before, &old_traffic), (&after, &new_traffic)].map(|(mesh, traffic)| {
+            mesh.rules.policy(edge.caller.as_deref(), &edge.callee).with(&traffic[&edge.ends()])
         })
     };
     plan.report("Istio", read, &mut export);
     add_remarks(&mut export);
     editor.finish(request, export)
+}
+
+/// The traffic policy of each pair of caller and callee.
+type Traffic = BTreeMap<(Option<String>, String), Policy>;
+
+fn read_traffic(mesh: &Mesh, plan: &Plan<'_>, manifests: &Manifests) -> Result<Traffic, BadInput> {
+    let mut all = Traffic::new();
+    for edge in plan.by_callee().values().flatten() {
+        let rule = mesh.destination(edge, manifests);
+        let mut policy = mesh.traffic(rule, &edge.callee, manifests, &mut Vec::new())?;
+        let layers = rule.map(|rule| rule.nodes(&manifests.documents)).unwrap_or_default();
+        if traffic::has_unmodelled_balancing(&layers) {
+            policy.unset(BALANCING);
+        }
+        all.insert(edge.ends(), policy);
+    }
+    Ok(all)
 }
 
 fn add_remarks(export: &mut Export) {
@@ -68,6 +92,7 @@ struct Writer<'a> {
     editor: Editor,
     plan: Plan<'a>,
     before: &'a Mesh,
+    traffic: &'a Traffic,
     is_fragment: bool,
     export: Export,
 }
@@ -77,7 +102,11 @@ impl Writer<'_> {
     fn lacks(&self, edges: &[Edge], keys: fn(&str) -> bool) -> bool {
         edges.iter().any(|edge| {
             let changes = self.plan.values(edge, Extent::Changes).only(keys);
-            let current = self.before.policy(edge.caller.as_deref(), &edge.callee);
+            let current = self
+                .before
+                .rules
+                .policy(edge.caller.as_deref(), &edge.callee)
+                .with(&self.traffic[&edge.ends()]);
             !changes.is_empty() && (self.is_fragment || !changes.holds_in(&current))
         })
     }
@@ -251,37 +280,72 @@ impl Writer<'_> {
         rules
     }
 
+    /// Edits the rules of a service that its callers get, and adds one for the other callers.
     fn write_traffic_policy(&mut self, callee: &str, edges: &[Edge]) -> Result<(), BadInput> {
-        let keeps_balancing = self.before.keeps_balancing(callee);
+        let mesh = self.before;
+        let mut groups = BTreeMap::new();
+        for edge in edges {
+            let manifests = &self.editor.manifests;
+            let own = mesh.destination(edge, manifests).filter(|rule| !rule.is_wildcard);
+            let from = mesh.namespace(edge, manifests);
+            let refusal = match own {
+                Some(rule) => rule.is_ambiguous.then_some(
+                    "several DestinationRules of this host compete, and Istio uses the oldest; \
+                     merge them",
+                ),
+                None if !mesh.destinations.would_see_new_rule(from, callee) => Some(
+                    "the caller's namespace gets other DestinationRules than the service's; add \
+                     one for this host there",
+                ),
+                None => mesh.destinations.risk_of_adding(callee),
+            };
+            if let Some(reason) = refusal {
+                self.plan.refuse(std::slice::from_ref(edge), traffic::is_written, reason);
+            } else {
+                let group = groups.entry(own.map(|rule| rule.layers[0]));
+                group.or_insert((own, Vec::new())).1.push(edge.clone());
+            }
+        }
+        groups.into_values().try_for_each(|(own, edges)| self.write_destination(own, &edges))
+    }
+
+    fn write_destination(
+        &mut self,
+        own: Option<&Destination>,
+        edges: &[Edge],
+    ) -> Result<(), BadInput> {
+        let callee = &edges[0].callee;
+        let destinations = &self.before.destinations;
+        let manifests = &self.editor.manifests;
+        let rule = own.or_else(|| destinations.at_home(callee));
+        let modelled = self.before.traffic(rule, callee, manifests, &mut Vec::new())?;
+        let nodes = rule.map(|rule| rule.nodes(&manifests.documents)).unwrap_or_default();
+        let keeps_balancing = traffic::has_unmodelled_balancing(&nodes);
         if keeps_balancing {
             self.plan.refuse(edges, |key| key == BALANCING, KEEPS_BALANCING);
         }
         let is_written =
             |key: &str| traffic::is_written(key) && (key != BALANCING || !keeps_balancing);
-        let changes = self.plan.shared_values(edges, Extent::Changes, is_written);
-        if let Some(own) = self.before.destinations.get(callee) {
-            return traffic::write(
-                &mut self.editor.manifests.documents[own.file],
-                own.spec,
-                &own.policy,
-                &changes,
-                &mut self.export,
-            );
-        }
-        if changes.is_empty() || !self.lacks(edges, traffic::is_written) {
+        let mut values = self.plan.shared_values(edges, Extent::Changes, is_written);
+        let layers = if let Some(own) = own {
+            own.layers.clone()
+        } else if values.is_empty() || !self.lacks(edges, traffic::is_written) {
             return Ok(());
-        }
-        let mut spec = vec![("host", self.editor.host(callee, &mut self.export).into())];
-        // A rule of its own hides all of the wildcard's from a service, TLS included.
-        let inherited = self.before.wildcard.as_ref().and_then(|wildcard| {
-            self.editor.manifests.documents[wildcard.file].node(wildcard.spec).get("trafficPolicy")
-        });
-        spec.extend(inherited.map(Node::data).map(|policy| ("trafficPolicy", policy)));
-        let kind = [&self.api_version(), "DestinationRule"];
-        let (file, spec) = self.editor.add(kind, callee, Data::map(spec));
-        let values = self.plan.shared_values(edges, Extent::Everything, is_written);
-        let document = &mut self.editor.manifests.documents[file];
-        let modelled = traffic::read(document.node(spec), None, &mut Vec::new())?;
-        traffic::write(document, spec, &modelled, &values, &mut self.export)
+        } else {
+            let mut spec = vec![("host", self.editor.host(callee, &mut self.export).into())];
+            spec.extend(destinations.inherited(callee, &manifests.documents));
+            let kind = [&self.api_version(), "DestinationRule"];
+            let (file, spec) = self.editor.add(kind, callee, Data::map(spec));
+            // Where the files have rules, the baseline may hold what only other callers get.
+            if destinations.general(callee).is_none() {
+                values =
+                    self.plan.shared_values(edges, Extent::Everything, is_written).with(&values);
+            }
+            let spec = self.editor.manifests.documents[file].node(spec);
+            let layers = [spec].into_iter().chain(spec.list_at(&["subsets"])?);
+            layers.map(|layer| (file, layer.id())).collect()
+        };
+        let documents = &mut self.editor.manifests.documents;
+        traffic::write(documents, &layers, &modelled, &values, &mut self.export)
     }
 }

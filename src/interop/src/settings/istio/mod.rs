@@ -3,19 +3,21 @@
 //! The settings apply on top of the stack `istio`. Sources: its API reference, and
 //! `pilot/pkg/networking/core`.
 
+mod destinations;
 mod export;
 mod routes;
 #[cfg(test)]
 mod tests;
 mod traffic;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use self::destinations::{Destination, Destinations, ROOT};
 pub(super) use self::export::export;
 use super::kubernetes::{Manifests, Object};
-use super::routing::{Policy, Rules, counted, note};
+use super::routing::{Edge, Policy, Rules, counted, note};
 use super::{Scope, System, SystemSettings};
-use crate::document::{Id, Node};
+use crate::document::Node;
 use crate::error::BadInput;
 use crate::note::{Note, NoteKind};
 use crate::source::Source;
@@ -27,21 +29,10 @@ pub(super) fn defaults() -> Policy {
     routes::defaults().with(&traffic::defaults())
 }
 
-/// A DestinationRule.
-struct Destination {
-    file: usize,
-    spec: Id,
-    policy: Policy,
-    /// Whether it chooses replicas in a way that the model lacks.
-    keeps_balancing: bool,
-}
-
 /// The Istio objects in manifests.
 struct Mesh {
     rules: Rules,
-    destinations: BTreeMap<String, Destination>,
-    /// The DestinationRule of all services that have none of their own.
-    wildcard: Option<Destination>,
+    destinations: Destinations,
     /// The services that are hosts of a VirtualService in the mesh.
     virtual_hosts: BTreeSet<String>,
     /// The version of the API that the objects use.
@@ -54,15 +45,12 @@ impl Mesh {
         let own = objects.iter().find(|object| object.group() == GROUP);
         let mut mesh = Mesh {
             rules: routes::read_rules(&objects, &manifests.directory, notes)?,
-            destinations: BTreeMap::new(),
-            wildcard: None,
+            destinations: Destinations::read(manifests, notes)?,
             virtual_hosts: BTreeSet::new(),
             api_version: own.map(|object| object.api_version.to_owned()),
         };
         for object in &objects {
-            if object.is(GROUP, "DestinationRule") {
-                mesh.add_destination(object, manifests, notes)?;
-            } else if object.is(GROUP, "VirtualService")
+            if object.is(GROUP, "VirtualService")
                 && routes::bindings(&object.node.list_at(&["spec", "gateways"])?).1
             {
                 for host in object.node.list_at(&["spec", "hosts"])? {
@@ -74,48 +62,6 @@ impl Mesh {
         Ok(mesh)
     }
 
-    fn add_destination(
-        &mut self,
-        object: &Object<'_>,
-        manifests: &Manifests,
-        notes: &mut Vec<Note>,
-    ) -> Result<(), BadInput> {
-        let Some((spec, host)) = object.node.get("spec").zip(object.node.find(&["spec", "host"])?)
-        else {
-            return Err(object.node.error("this DestinationRule has no host", "state `spec.host`"));
-        };
-        let host = host.text()?;
-        let service = manifests.directory.service_at(host, object.namespace);
-        let is_wildcard = host.starts_with('*');
-        let is_local = host == "*" || host.ends_with(".local") || host.ends_with(".svc");
-        let is_taken = if is_wildcard {
-            self.wildcard.is_some()
-        } else {
-            self.destinations.contains_key(&service)
-        };
-        let unused = if spec.get("workloadSelector").is_some() {
-            Some("a DestinationRule for some callers only")
-        } else if is_wildcard && !is_local {
-            Some("a DestinationRule for hosts outside the cluster")
-        } else {
-            is_taken.then_some("a second DestinationRule for the same host")
-        };
-        if let Some(text) = unused {
-            notes.push(note(NoteKind::Ignored, text, object.node));
-            return Ok(());
-        }
-        let policy = traffic::read(spec, self.main_subset(&service, manifests), notes)?;
-        let keeps_balancing = traffic::has_unmodelled_balancing(spec)?;
-        let destination =
-            Destination { file: object.file, spec: spec.id(), policy, keeps_balancing };
-        if is_wildcard {
-            self.wildcard = Some(destination);
-        } else {
-            self.destinations.insert(service, destination);
-        }
-        Ok(())
-    }
-
     /// The subset to which the main route to a service sends most requests.
     fn main_subset<'a>(&self, service: &str, manifests: &'a Manifests) -> Option<&'a str> {
         let rule = self.rules.main(None, service)?;
@@ -125,19 +71,61 @@ impl Mesh {
         heaviest.at(&["destination", "subset"])?.as_str()
     }
 
-    fn destination(&self, callee: &str) -> Option<&Destination> {
-        self.destinations.get(callee).or(self.wildcard.as_ref())
+    /// The namespace of the proxy that makes a call.
+    fn namespace<'a>(&'a self, edge: &Edge, manifests: &'a Manifests) -> &'a str {
+        let home = self.destinations.namespace(&edge.callee);
+        match &edge.caller {
+            Some(caller) => manifests.directory.namespaces.get(caller).map_or(home, String::as_str),
+            None if self.rules.has_gateway(&edge.callee) => ROOT,
+            None => home,
+        }
     }
 
-    fn keeps_balancing(&self, callee: &str) -> bool {
-        self.destination(callee).is_some_and(|rule| rule.keeps_balancing)
+    fn destination(&self, edge: &Edge, manifests: &Manifests) -> Option<&Destination> {
+        self.destinations.find(self.namespace(edge, manifests), &edge.callee)
     }
 
-    /// All parameters of a call.
-    fn policy(&self, caller: Option<&str>, callee: &str) -> Policy {
-        let destination = self.destination(callee);
-        let traffic = destination.map_or_else(traffic::defaults, |rule| rule.policy.clone());
-        self.rules.policy(caller, callee).with(&traffic)
+    /// What a rule means for the calls to a service.
+    fn traffic(
+        &self,
+        rule: Option<&Destination>,
+        service: &str,
+        manifests: &Manifests,
+        notes: &mut Vec<Note>,
+    ) -> Result<Policy, BadInput> {
+        let layers = rule.map(|rule| rule.nodes(&manifests.documents)).unwrap_or_default();
+        traffic::read(&layers, self.main_subset(service, manifests), notes)
+    }
+
+    /// Adds the settings of DestinationRules to an import.
+    fn report_traffic(
+        &self,
+        manifests: &Manifests,
+        found: &mut SystemSettings,
+    ) -> Result<(), BadInput> {
+        let identity = |rule: &Destination| rule.layers[0];
+        let mut notes = Vec::new();
+        // Services that only traces have get the rule of a service without name and namespace.
+        let wildcard = self.destinations.general("");
+        let inherited = self.traffic(wildcard, "", manifests, &mut notes)?;
+        found.settings.extend(inherited.settings(&Scope::ALL_CALLS, &traffic::defaults()));
+        let mut used = BTreeSet::from_iter(wildcard.map(identity));
+        let declared = found.services.iter().map(|service| &*service.name);
+        let named = self.destinations.services().chain(self.rules.callees());
+        for service in BTreeSet::from_iter(declared.chain(named)) {
+            let rule = self.destinations.general(service);
+            let policy = self.traffic(rule, service, manifests, &mut notes)?;
+            if rule.map(identity) != wildcard.map(identity) || !policy.same_values(&inherited) {
+                found.settings.extend(policy.settings(&Scope::calls_to(service), &inherited));
+            }
+            used.extend(rule.map(identity));
+        }
+        for (file, spec) in self.destinations.all().map(identity).filter(|it| !used.contains(it)) {
+            let text = "a DestinationRule for other hosts, or for callers in another namespace";
+            notes.push(note(NoteKind::Ignored, text, manifests.documents[file].node(spec)));
+        }
+        found.notes.extend(BTreeSet::from_iter(notes));
+        Ok(())
     }
 }
 
@@ -153,18 +141,11 @@ pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<()
     found.systems.push(System::Istio);
     mesh.rules.report(&routes::defaults(), found);
     mesh.rules.mark_entries(found);
-    let mut inherited = traffic::defaults();
-    if let Some(wildcard) = &mesh.wildcard {
-        found.settings.extend(wildcard.policy.settings(&Scope::ALL_CALLS, &inherited));
-        inherited = wildcard.policy.clone();
-    }
-    for (service, destination) in &mesh.destinations {
-        found.settings.extend(destination.policy.settings(&Scope::calls_to(service), &inherited));
-    }
+    mesh.report_traffic(&manifests, found)?;
     let text = format!(
         "Istio: routes to {} and {}; the rest has Istio's defaults",
         counted(mesh.rules.callees().count(), "service"),
-        counted(mesh.destinations.len(), "DestinationRule")
+        counted(mesh.destinations.all().count(), "DestinationRule")
     );
     found.notes.push(Note { kind: NoteKind::Read, text, place: None });
     Ok(())

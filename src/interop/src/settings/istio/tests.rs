@@ -283,3 +283,49 @@ fn real_meshes_come_back_from_a_patch() {
         assert_eq!(patch_real(System::Istio, &files, calls).rejected(), [""; 0], "{folder}");
     }
 }
+
+fn rule(metadata: &str, spec: &str) -> String {
+    format!(
+        "---\napiVersion: {GROUP}/v1\nkind: DestinationRule\nmetadata: {{{metadata}}}\n\
+         spec: {{{spec}}}\n"
+    )
+}
+
+fn random_ads() -> Vec<Setting> {
+    changes(&Scope::calls_to("ads"), &[("balancing.choice", choice("random"))])
+}
+
+#[test]
+fn a_wildcard_applies_only_to_the_hosts_and_namespaces_that_it_reaches() {
+    for (namespace, host, applies) in [
+        ("shop", "*.old.svc.cluster.local", false),
+        ("old", "*.local", false),
+        ("istio-system", "*.example.com", false),
+        ("istio-system", "*.shop.svc.cluster.local", true),
+        ("shop", "*", true),
+    ] {
+        let policy = "trafficPolicy: {tls: {mode: DISABLE}, outlierDetection: {}}";
+        let text =
+            rule(&format!("name: a, namespace: {namespace}"), &format!("host: '{host}', {policy}"));
+        let files = [shop(), file("rule.yaml", &text)];
+        let found = settings::read(&files).unwrap();
+        assert_eq!(stated(&found, &between("web", "ads"), "outlier.enabled") == Some(ON), applies);
+        let added = patch(System::Istio, &files, &random_ads()).changed_lines();
+        assert!(added.contains("RANDOM") && added.contains("DISABLE") == applies, "{added}");
+    }
+}
+
+#[test]
+fn of_several_rules_for_a_host_the_oldest_traffic_policy_is_edited() {
+    let policy = |name: &str| rule(name, "host: ads, trafficPolicy: {tls: {mode: SIMPLE}}");
+    let patched = |first: &str, second: &str| {
+        patch(System::Istio, &[shop(), file("a", first), file("b", second)], &random_ads())
+    };
+    let older = policy("name: b, creationTimestamp: '2024-01-01T00:00:00Z'");
+    let newer = policy("name: a, creationTimestamp: '2025-01-01T00:00:00Z'");
+    for first in [rule("name: a", "host: ads, subsets: [{name: all}]"), newer] {
+        let changed = patched(&first, &older).export.files;
+        assert_eq!(Vec::from_iter(changed.iter().map(|file| &file.name)), ["b"]);
+    }
+    assert!(patched(&policy("name: a"), &policy("name: b")).rejected()[0].contains("merge them"));
+}

@@ -122,15 +122,15 @@ pub(super) fn defaults() -> Policy {
     ]))
 }
 
-/// What a DestinationRule means for calls that go to one of its subsets, or to none.
+/// What a `spec` and its subsets mean for calls that go to one of these, or to none.
 pub(super) fn read(
-    spec: Node<'_>,
+    rule: &[Node<'_>],
     subset: Option<&str>,
     notes: &mut Vec<Note>,
 ) -> Result<Policy, BadInput> {
     let mut policy = defaults();
-    let mut layers = vec![spec];
-    for other in spec.list_at(&["subsets"])? {
+    let mut layers = Vec::from_iter(rule.first());
+    for other in rule.iter().skip(1) {
         if subset.is_some() && other.find(&["name"])?.and_then(Node::as_str) == subset {
             layers.push(other);
         } else if let Some(unused) = other.get("trafficPolicy") {
@@ -176,51 +176,57 @@ fn read_policy(traffic: Node<'_>, notes: &mut Vec<Note>) -> Result<Policy, BadIn
     Ok(policy)
 }
 
+/// The traffic policies of a rule, of its subsets, and of their ports.
+fn policies<'a>(rule: &[Node<'a>]) -> impl Iterator<Item = Node<'a>> {
+    rule.iter().filter_map(|layer| layer.get("trafficPolicy")).flat_map(|traffic| {
+        traffic.get("portLevelSettings").into_iter().flat_map(Node::items).chain([traffic])
+    })
+}
+
 /// Whether a DestinationRule, or one of its subsets or ports, hashes or passes calls through.
-pub(super) fn has_unmodelled_balancing(spec: Node<'_>) -> Result<bool, BadInput> {
-    for layer in [spec].into_iter().chain(spec.list_at(&["subsets"])?) {
-        let Some(traffic) = layer.find(&["trafficPolicy"])? else { continue };
-        for policy in [traffic].into_iter().chain(traffic.list_at(&["portLevelSettings"])?) {
-            if policy.at(&["loadBalancer", "consistentHash"]).is_some()
-                || FIELDS[0].has_unmodelled_choice(policy)
-            {
-                return Ok(true);
-            }
-        }
-    }
-    Ok(false)
+pub(super) fn has_unmodelled_balancing(rule: &[Node<'_>]) -> bool {
+    policies(rule).any(|policy| {
+        policy.at(&["loadBalancer", "consistentHash"]).is_some()
+            || FIELDS[0].has_unmodelled_choice(policy)
+    })
 }
 
 /// Writes changes into a DestinationRule, and into subsets and ports that would hide them.
 /// A part with other values than the `modelled` ones stays.
 pub(super) fn write(
-    document: &mut Document,
-    spec: Id,
+    documents: &mut [Document],
+    layers: &[(usize, Id)],
     modelled: &Policy,
     changes: &Policy,
     export: &mut Export,
 ) -> Result<(), BadInput> {
+    let (home, spec) = layers[0];
+    let document = &mut documents[home];
     let had_policy = document.node(spec).get("trafficPolicy").is_some();
-    let added = (!had_policy).then(|| document.set(spec, &["trafficPolicy"], Data::map([])));
-    let node = document.node(spec);
+    if !had_policy {
+        document.set(spec, &["trafficPolicy"], Data::map([]));
+    }
     let mut targets = Vec::new();
-    for layer in [node].into_iter().chain(node.list_at(&["subsets"])?) {
+    for &(file, id) in layers {
+        let layer = documents[file].node(id);
+        let is_general = (file, id) == layers[0];
         let Some(traffic) = layer.find(&["trafficPolicy"])? else { continue };
         let is_stated = |key: &str| part_of(key).is_some_and(|part| traffic.get(part).is_some());
-        targets.push((traffic.id(), changes.only(|key| layer.id() == spec || is_stated(key))));
+        targets.push((file, traffic.id(), changes.only(|key| is_general || is_stated(key))));
         for port in traffic.list_at(&["portLevelSettings"])? {
-            targets.push((port.id(), changes.only(|key| part_of(key) != Some(BUDGET))));
+            targets.push((file, port.id(), changes.only(|key| part_of(key) != Some(BUDGET))));
         }
     }
-    for (traffic, changes) in targets {
+    for (index, (file, traffic, changes)) in targets.into_iter().enumerate() {
+        let document = &mut documents[file];
         let current = read_policy(document.node(traffic), &mut Vec::new())?;
         // A subset that loses a part inherits the rule's, so that must be switched off too.
-        let is_general = document.node(spec).get("trafficPolicy").map(Node::id) == Some(traffic);
+        let is_general = index == 0;
         let is_edited = |key: &str| {
             (is_general && changes.get(key) == Some(&Value::Switch(false)))
                 || current.only(|other| part_of(other) == part_of(key)).holds_in(modelled)
         };
-        if Some(traffic) != added && !changes.iter().all(|(key, _)| is_edited(key)) {
+        if (had_policy || !is_general) && !changes.iter().all(|(key, _)| is_edited(key)) {
             export.remark(format!(
                 "The traffic policy at {} keeps the settings in which it differs from the \
                  simulated one.",
@@ -233,6 +239,7 @@ pub(super) fn write(
             DIALECT.write_section(document, traffic, section, &current, &target);
         }
     }
+    let document = &mut documents[home];
     let traffic = document.node(spec).get("trafficPolicy");
     if !had_policy && traffic.is_some_and(|traffic| traffic.entries().next().is_none()) {
         document.remove(spec, &["trafficPolicy"]);

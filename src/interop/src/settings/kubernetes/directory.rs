@@ -67,6 +67,8 @@ pub(in crate::settings) struct Directory {
     /// The services with pods that have a label.
     by_label: BTreeMap<(String, String), BTreeSet<String>>,
     names: Names,
+    /// The namespace of each service, if any object states it.
+    pub(in crate::settings) namespaces: BTreeMap<String, String>,
 }
 
 impl Directory {
@@ -107,6 +109,7 @@ impl Directory {
             let hosts = &mut directory.apps.entry(name.clone()).or_default().hosts;
             hosts.insert(if host.name == name { 0 } else { hosts.len() }, host);
         }
+        directory.namespaces = namespaces.into_map();
         directory.add_aliases();
         Ok(directory)
     }

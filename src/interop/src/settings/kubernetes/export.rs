@@ -87,7 +87,7 @@ impl Editor {
     ) -> (usize, Id) {
         let host = self.manifests.directory.host(service);
         let mut name = host.map_or_else(|| dns_label(service), |host| host.name.clone());
-        let namespace = host.and_then(|host| host.namespace.clone());
+        let namespace = self.manifests.directory.namespaces.get(service).cloned();
         // Applying an object with a name that is taken would replace the user's.
         while !self.taken.insert((kind.to_owned(), name.clone())) {
             name.push_str("-hms");

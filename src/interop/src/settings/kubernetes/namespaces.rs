@@ -45,11 +45,16 @@ impl<'a> Namespaces<'a> {
         Ok(namespaces)
     }
 
+    /// The namespace of each service that states one.
+    pub(super) fn into_map(self) -> BTreeMap<String, String> {
+        self.by_name.into_iter().map(|(name, (own, _))| (name, own.to_owned())).collect()
+    }
+
     /// Adds a host, unless it is a wildcard or outside the cluster.
     fn add_host(&mut self, host: Option<Node<'a>>, own: Option<&'a str>) -> Result<(), BadInput> {
         let Some((text, at)) = host.and_then(Node::as_str).zip(host) else { return Ok(()) };
         match Vec::from_iter(text.split('.'))[..] {
-            ["*", ..] => Ok(()),
+            [first, ..] if first.starts_with('*') => Ok(()),
             [name] => self.add(name, own, at),
             [name, namespace, "svc", ..] | [_, name, namespace, "svc", ..] => {
                 self.add(name, Some(namespace), at)

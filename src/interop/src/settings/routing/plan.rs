@@ -21,6 +21,11 @@ pub(in crate::settings) struct Edge {
 }
 
 impl Edge {
+    /// Its caller and its callee in the files.
+    pub(in crate::settings) fn ends(&self) -> (Option<String>, String) {
+        (self.caller.clone(), self.callee.clone())
+    }
+
     fn scope(&self) -> Scope {
         Scope::Calls { from: Some(self.from.clone()), to: Some(self.to.clone()), operation: None }
     }
