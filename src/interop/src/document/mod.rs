@@ -154,6 +154,12 @@ impl Document {
         item
     }
 
+    /// Inserts an item into a list before another, and returns it.
+    pub fn insert_before(&mut self, list: Id, next: Id, item: Data) -> Id {
+        let index = self.node(list).items().position(|item| item.id() == next);
+        self.insert(list, index.unwrap_or(0), item)
+    }
+
     /// Adds a document at the end of the file, and returns its top value.
     pub fn push(&mut self, root: Data) -> Id {
         let root = self.add(root);

@@ -124,6 +124,13 @@ pub fn read_for(
             (format.read)(&own, &mut found)?;
         }
     }
+    // What the manifests expose may be behind a proxy that they do not show.
+    let is_proxy = |it: &System| matches!(it, System::Envoy | System::Haproxy | System::Nginx);
+    if found.systems.contains(&System::Kubernetes) && found.systems.iter().any(is_proxy) {
+        for service in &mut found.services {
+            service.gateways = service.gateways.filter(|pods| *pods > 0);
+        }
+    }
     Ok(found)
 }
 

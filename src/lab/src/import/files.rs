@@ -88,14 +88,14 @@ impl Found {
             if path.is_dir() {
                 let inside = visible_entries(&path).map_err(|error| unreadable(&name, &error))?;
                 pending.extend(inside.into_iter().rev());
-            } else if path.is_file() || path == root {
+            } else if path == root || (path.is_file() && !is_backup(&name)) {
                 let before = self.recognized();
                 self.read_file(&name, &path)?;
                 if self.recognized() > before {
                     self.used.insert(canonical(&path));
                 }
             } else {
-                // A socket, a pipe or a broken link in a folder.
+                // A backup, a socket, a pipe or a broken link in a folder.
                 self.skipped.push(name);
             }
         }
@@ -140,7 +140,7 @@ impl Found {
         let mut archive = zip::ZipArchive::new(file).map_err(failed)?;
         let is_visible = |entry: &&str| {
             let is_hidden = |part: &str| part.starts_with('.') || part == "__MACOSX";
-            !entry.ends_with('/') && !entry.split('/').any(is_hidden)
+            !entry.ends_with('/') && !is_backup(entry) && !entry.split('/').any(is_hidden)
         };
         let entries: BTreeSet<String> =
             archive.file_names().filter(is_visible).map(str::to_owned).collect();
@@ -182,6 +182,12 @@ impl Found {
         }
         Ok(())
     }
+}
+
+/// Whether a file is a copy that an editor, `patch` or a package manager has left.
+fn is_backup(name: &str) -> bool {
+    let endings = "~ # .orig .rej .bak .backup .old .save .dpkg-old .dpkg-dist .rpmsave .rpmnew";
+    endings.split(' ').any(|ending| name.ends_with(ending))
 }
 
 fn canonical(path: &Path) -> PathBuf {

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
+use hms_machine::protocol::Protocol;
+
 use super::list;
 use super::routes::ANY_CASE;
 use crate::document::{Data, Document, Id, Node};
@@ -236,6 +238,23 @@ pub(super) fn write(
     Ok(())
 }
 
+/// What a cluster's options or its health checks say that its endpoints speak.
+fn read_protocol(cluster: Node<'_>) -> Result<Option<Protocol>, BadInput> {
+    for check in list(cluster, &["health_checks"])? {
+        if lookup(check, &["grpc_health_check"])?.is_some() {
+            return Ok(Some(Protocol::Grpc));
+        }
+    }
+    let explicit = [
+        "typed_extension_protocol_options",
+        "envoy.extensions.upstreams.http.v3.HttpProtocolOptions",
+        "explicit_http_config",
+    ];
+    let options = lookup(cluster, &explicit)?.unwrap_or(cluster);
+    let http1 = lookup(options, &["http_protocol_options"])?.and(Some(Protocol::Http1));
+    Ok(lookup(options, &["http2_protocol_options"])?.and(Some(Protocol::Http2)).or(http1))
+}
+
 /// The service behind a cluster. One host name may stand for any number of replicas.
 pub(super) fn read_service(
     name: &str,
@@ -264,7 +283,21 @@ pub(super) fn read_service(
             && host.chars().all(|letter| letter.is_ascii_alphanumeric() || "-._".contains(letter))
     };
     let alias = host_names.first().copied().filter(|_| host_names.len() == 1).filter(is_name);
+    let checks = list(cluster, &["health_checks"])?;
+    let mut connecting = Vec::new();
+    for check in &checks {
+        // One that waits for a response notices a hang.
+        connecting.extend(
+            lookup(*check, &["tcp_health_check"])?.filter(|it| it.get("receive").is_none()),
+        );
+    }
+    if let Some(check) = connecting.first().filter(|_| connecting.len() < checks.len()) {
+        let text = "this `tcp_health_check` sends a request, as the cluster's other check does";
+        notes.push(note(NoteKind::Assumed, text, *check));
+    }
     Ok(DeclaredService {
+        protocol: read_protocol(cluster)?,
+        checks_only_connect: !checks.is_empty() && connecting.len() == checks.len(),
         name: name.to_owned(),
         aliases: alias.map(str::to_owned).into_iter().collect(),
         replicas: u32::try_from(addresses.len()).ok().filter(|_| is_countable),

@@ -4,18 +4,24 @@
 //! Sources: the comments of its v3 API, and the documentation of the router filter.
 
 mod clusters;
+mod matches;
 mod routes;
 #[cfg(test)]
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hms_machine::protocol::Protocol;
+
 use super::names::Names;
 use super::routing::{
-    BALANCING, Dialect, Edge, Extent, KEEPS_BALANCING, Plan, Policy, Rule, Rules, counted, lookup,
-    note,
+    BALANCING, Branch, Dialect, Edge, Extent, KEEPS_BALANCING, Known, Plan, Policy, Rule, Rules,
+    branches, counted, is_of_routes, lookup, note, operations_of,
 };
-use super::{DeclaredService, Export, Request, Scope, System, SystemSettings, Value, kubernetes};
+use super::{
+    DeclaredService, Export, KnownOperation, Request, Scope, System, SystemSettings, Value,
+    kubernetes,
+};
 use crate::document::{Data, Document, Id, Node, mentions_key};
 use crate::error::BadInput;
 use crate::note::{Note, NoteKind};
@@ -58,18 +64,60 @@ struct Proxy {
     clusters: BTreeMap<String, Cluster>,
     /// The clusters that get connections as they are, without routes.
     tcp_clusters: BTreeSet<String>,
+    /// The clusters of routes that take only gRPC.
+    grpc_clusters: BTreeSet<String>,
 }
 
 impl Proxy {
-    fn read(documents: &[Document], notes: &mut Vec<Note>) -> Result<Proxy, BadInput> {
-        let rules = Rules::new(routes::defaults());
-        let mut proxy = Proxy { rules, clusters: BTreeMap::new(), tcp_clusters: BTreeSet::new() };
+    fn read(
+        documents: &[Document],
+        operations: &[KnownOperation],
+        notes: &mut Vec<Note>,
+    ) -> Result<Proxy, BadInput> {
+        // What a route retries depends on the protocol of its cluster, which may stand after it.
+        let first = Proxy::read_with(documents, Known::default(), &mut Vec::new())?;
+        let names = first.names();
+        let mut known = Known::new(operations, |name| names.iter().find_map(|all| all.find(name)));
+        for name in first.services() {
+            let stated = first.clusters.get(name).and_then(|cluster| cluster.service.protocol);
+            let protocol = if first.tcp_clusters.contains(name) && first.rules.to(name).is_empty() {
+                Some(Protocol::Tcp)
+            } else if first.grpc_clusters.contains(name) {
+                Some(Protocol::Grpc)
+            } else {
+                stated
+            };
+            known.protocols.extend(protocol.map(|protocol| (name.to_owned(), protocol)));
+        }
+        Proxy::read_with(documents, known, notes)
+    }
+
+    fn read_with(
+        documents: &[Document],
+        known: Known,
+        notes: &mut Vec<Note>,
+    ) -> Result<Proxy, BadInput> {
+        let mut proxy = Proxy {
+            rules: Rules::new(routes::defaults(), known),
+            clusters: BTreeMap::new(),
+            tcp_clusters: BTreeSet::new(),
+            grpc_clusters: BTreeSet::new(),
+        };
         for (file, document) in documents.iter().enumerate() {
             for root in document.roots() {
                 proxy.visit(file, root, notes)?;
             }
         }
         Ok(proxy)
+    }
+
+    /// The clusters by their names, and by the hosts of their endpoints.
+    fn names(&self) -> [Names; 2] {
+        let mut hosts = Names::default();
+        for (name, cluster) in &self.clusters {
+            cluster.service.aliases.iter().for_each(|alias| hosts.add(alias, name));
+        }
+        [Names::new(self.services()), hosts]
     }
 
     /// Routes stand at many depths, depending on the filter and the kind of file.
@@ -133,7 +181,10 @@ impl Proxy {
                 weighted.iter().filter_map(|each| each.get("name")).chain(action.get("cluster"));
             let callees =
                 names.map(|name| name.text().map(str::to_owned)).collect::<Result<_, _>>()?;
-            let mut conditions = route.get("match").into_iter().flat_map(Node::entries);
+            let protocol = self.rules.protocol(&callees);
+            if route.at(&["match", "grpc"]).is_some() {
+                self.grpc_clusters.extend(callees.iter().cloned());
+            }
             let rule = Rule {
                 file,
                 id: action.id(),
@@ -142,10 +193,9 @@ impl Proxy {
                 at_gateway: false,
                 in_mesh: true,
                 callers: None,
-                is_catch_all: conditions.all(|(key, value)| {
-                    key == "prefix" && matches!(value.as_str(), Some("" | "/"))
-                }),
-                policy: routes::read(action, host, notes)?,
+                conditions: vec![matches::read(route, action)?],
+                protocol,
+                policy: routes::read(action, host, protocol, notes)?,
             };
             self.rules.add(callees, &rule);
         }
@@ -163,8 +213,9 @@ impl Proxy {
     }
 
     /// The parameters of calls to a service, as far as the files have its route and its cluster.
-    fn policy(&self, service: &str) -> Policy {
-        let route = self.rules.main(None, service).map(|rule| rule.policy.clone());
+    fn policy(&self, call: &Edge) -> Policy {
+        let service = &call.callee;
+        let route = self.rules.main(None, service).map(|_| self.rules.policy_of(call).clone());
         let stated = |cluster: &Cluster| {
             cluster.policy.only(|key| key != BALANCING || !cluster.keeps_balancing)
         };
@@ -176,7 +227,7 @@ impl Proxy {
 pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<(), BadInput> {
     let documents: Vec<Document> =
         sources.iter().copied().map(Document::parse).collect::<Result<_, _>>()?;
-    let proxy = Proxy::read(&documents, &mut found.notes)?;
+    let proxy = Proxy::read(&documents, &found.operations, &mut found.notes)?;
     let services = proxy.services();
     for (name, cluster) in
         proxy.clusters.iter().filter(|(name, _)| !services.contains(name.as_str()))
@@ -199,6 +250,7 @@ pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<()
         found.settings.extend(for_stack.settings(&Scope::Stack, &Policy::default()));
     }
     found.systems.push(System::Envoy);
+    let first = found.settings.len();
     proxy.rules.report(&for_stack, found);
     let mut declared = Names::default();
     for service in &found.services {
@@ -219,17 +271,21 @@ pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<()
         let cluster = proxy.clusters.get(*name);
         let policy = cluster.map_or_else(clusters::defaults, |cluster| cluster.policy.clone());
         found.settings.extend(policy.settings(&Scope::calls_to(name), &for_stack));
-        let service = cluster.map_or(bare, |cluster| cluster.service.clone());
+        let mut service = cluster.map_or(bare, |cluster| cluster.service.clone());
+        service.protocol = proxy.rules.known.protocols.get(*name).copied();
         let known =
             service.aliases.iter().chain([&service.name]).find_map(|name| declared.find(name));
         match known.map(|known| &mut found.services[positions[known]]) {
-            Some(known) if known.name != *name && !known.aliases.contains(&service.name) => {
-                known.aliases.push(service.name)
+            Some(known) => {
+                known.protocol = known.protocol.max(service.protocol);
+                if known.name != *name && !known.aliases.contains(&service.name) {
+                    known.aliases.push(service.name);
+                }
             }
-            Some(_) => {}
             None => found.services.push(service),
         }
     }
+    proxy.rules.known.drop_obstructed(System::Envoy, first, found);
     let text = format!(
         "Envoy: routes and clusters of {}; the rest has Envoy's defaults",
         counted(services.len(), "service")
@@ -251,7 +307,12 @@ pub(super) fn export(request: &Request<'_>) -> Result<Export, BadInput> {
     let mut export = Export::default();
     let mut extent = Extent::Changes;
     if request.files.is_empty() {
-        documents.push(skeleton(&Plan::new(request, str::to_owned)));
+        documents.push(skeleton(&Plan::new(
+            request,
+            System::Envoy,
+            &Known::default(),
+            str::to_owned,
+        )));
         dialects.push(routes::ANY_CASE);
         extent = Extent::Everything;
         export.remark(
@@ -259,16 +320,14 @@ pub(super) fn export(request: &Request<'_>) -> Result<Export, BadInput> {
              listener and no endpoints.",
         );
     }
-    let before = Proxy::read(&documents, &mut Vec::new())?;
-    let (clusters, mut hosts) = (Names::new(before.services()), Names::default());
-    for (name, cluster) in &before.clusters {
-        cluster.service.aliases.iter().for_each(|alias| hosts.add(alias, name));
-    }
-    let mut plan = Plan::new(request, |name| {
-        clusters.find(name).or(hosts.find(name)).unwrap_or(name).to_owned()
+    let operations = operations_of(request.calls);
+    let before = Proxy::read(&documents, &operations, &mut Vec::new())?;
+    let names = before.names();
+    let mut plan = Plan::new(request, System::Envoy, &before.rules.known, |name| {
+        names.iter().find_map(|all| all.find(name)).unwrap_or(name).to_owned()
     });
     for (callee, edges) in plan.by_callee() {
-        let mut values = plan.shared_values(&edges, extent, routes::is_written);
+        let mut values = plan.shared_values(&edges, extent, is_of_routes);
         if extent == Extent::Everything {
             plan.add_stated_timeout(&edges, &mut values);
         }
@@ -281,11 +340,12 @@ pub(super) fn export(request: &Request<'_>) -> Result<Export, BadInput> {
                 &mut documents[rule.file],
                 dialects[rule.file],
                 [rule.id, rule.list],
+                rule.protocol,
                 &values,
             )?;
         }
         if before.rules.to(&callee).is_empty() {
-            plan.refuse(&edges, routes::is_written, "the files have no route to this service");
+            plan.refuse(&edges, is_of_routes, "the files have no route to this service");
         }
         match before.clusters.get(&callee) {
             Some(Cluster { file, id, keeps_balancing, .. }) => {
@@ -298,8 +358,13 @@ pub(super) fn export(request: &Request<'_>) -> Result<Export, BadInput> {
             None => plan.refuse(&edges, |_| true, "the files have no cluster of this service"),
         }
     }
-    let after = Proxy::read(&documents, &mut Vec::new())?;
-    let read = |edge: &Edge| [&before, &after].map(|proxy| proxy.policy(&edge.callee));
+    let general = Proxy::read(&documents, &operations, &mut Vec::new())?;
+    for branch in branches(&mut plan, &general.rules, false, &mut export) {
+        let file = branch.rule.file;
+        write_branch(&mut documents[file], dialects[file], &branch, &mut plan)?;
+    }
+    let after = Proxy::read(&documents, &operations, &mut Vec::new())?;
+    let read = |edge: &Edge| [&before, &after].map(|proxy| proxy.policy(edge));
     plan.report("Envoy", read, &mut export);
     for change in request.changes.iter().filter(|change| matches!(change.scope, Scope::Service(_)))
     {
@@ -312,9 +377,36 @@ pub(super) fn export(request: &Request<'_>) -> Result<Export, BadInput> {
     Ok(export)
 }
 
+/// A route has one match, so each condition of a branch becomes a route.
+fn write_branch(
+    document: &mut Document,
+    dialect: Dialect,
+    branch: &Branch<'_>,
+    plan: &mut Plan<'_>,
+) -> Result<(), BadInput> {
+    let rule = branch.rule;
+    for narrowed in &branch.conditions {
+        let action = if branch.is_whole() {
+            Ok(rule.id)
+        } else if matches::is_too_long(narrowed) {
+            Err("the path is too long for a regular expression of Envoy; add its route by hand")
+        } else {
+            matches::copy(document, dialect, rule, narrowed)?
+                .ok_or("`routes` is no list; make it one")
+        };
+        match action {
+            Ok(id) => {
+                routes::write(document, dialect, [id, rule.list], rule.protocol, &branch.values)?
+            }
+            Err(reason) => plan.refuse(&branch.calls, is_of_routes, reason),
+        }
+    }
+    Ok(())
+}
+
 /// A file of xDS resources with a route and a cluster for each service whose calls change.
 fn skeleton(plan: &Plan<'_>) -> Document {
-    let is_written = |key: &str| routes::is_written(key) || clusters::is_written(key);
+    let is_written = |key: &str| is_of_routes(key) || clusters::is_written(key);
     let (mut hosts, mut resources) = (Vec::new(), Vec::new());
     for (name, _) in
         plan.by_callee().into_iter().filter(|(_, edges)| plan.changes(edges, is_written))

@@ -1,12 +1,15 @@
 //! Timeouts and retries of Envoy's routes.
 
+use hms_machine::protocol::Protocol;
+
 use super::list;
 use crate::document::{Data, Document, Id, Node};
 use crate::error::BadInput;
 use crate::note::Note;
 use crate::settings::Value;
 use crate::settings::routing::{
-    Dialect, Field, Policy, Unit, choice, lookup, millis, note_unread, plain_retries, retry_on,
+    Dialect, Field, Policy, Unit, choice, is_of_routes, lookup, millis, note_unread, plain_retries,
+    retry_on,
 };
 
 /// For reading, which takes both spellings.
@@ -20,15 +23,10 @@ const RETRY_TIMES: [Field; 3] = [
 ];
 const BY_CODE: &str = "retriable-status-codes";
 
-/// Whether an export writes a parameter into a route.
-pub(super) fn is_written(key: &str) -> bool {
-    matches!(key, "timeout" | "deadline" | "retry.attempts" | "retry.pause")
-        || retry_on::KEYS.contains(&key)
-}
-
 /// A route that states nothing. It does not retry; the conditions are those of a first policy.
 pub(super) fn defaults() -> Policy {
-    let conditions = retry_on::KEYS.into_iter().zip([true, false, false, false].map(Value::Switch));
+    let conditions =
+        retry_on::KEYS.into_iter().zip([true, false, false, false, false].map(Value::Switch));
     plain_retries().with(&Policy::of(conditions.chain([
         ("deadline", millis(15_000)),
         ("timeout", millis(15_000)),
@@ -62,6 +60,7 @@ fn conditions(retries: Node<'_>) -> Result<Vec<String>, BadInput> {
 pub(super) fn read(
     action: Node<'_>,
     host: Node<'_>,
+    protocol: Option<Protocol>,
     notes: &mut Vec<Note>,
 ) -> Result<Policy, BadInput> {
     let mut policy = defaults();
@@ -81,7 +80,7 @@ pub(super) fn read(
                 stated.unwrap_or(retries),
                 notes,
             );
-            retry_on::read(&conditions, retries, &mut policy, notes);
+            retry_on::read(&conditions, protocol, retries, &mut policy, notes);
         }
         for predicate in list(retries, &["retry_host_predicate"])? {
             let name = predicate.get("name").and_then(Node::as_str);
@@ -118,10 +117,12 @@ pub(super) fn write(
     document: &mut Document,
     dialect: Dialect,
     [action, host]: [Id; 2],
+    protocol: Option<Protocol>,
     changes: &Policy,
 ) -> Result<(), BadInput> {
-    let read =
-        |document: &Document| read(document.node(action), document.node(host), &mut Vec::new());
+    let read = |document: &Document| {
+        read(document.node(action), document.node(host), protocol, &mut Vec::new())
+    };
     let before = read(document)?;
     dialect.write(document, action, &DEADLINE, &before, &before.with(changes));
     let current = read(document)?;
@@ -130,7 +131,7 @@ pub(super) fn write(
     if let Some((timeout, deadline)) = target.time("timeout").zip(current.time("deadline")) {
         target.set("timeout", Value::Duration(timeout.min(deadline)));
     }
-    if target.only(|key| is_written(key) && key != "deadline").holds_in(&current) {
+    if target.only(|key| is_of_routes(key) && key != "deadline").holds_in(&current) {
         return Ok(());
     }
     let inherited = retry_policy(document.node(action), document.node(host))?;
@@ -138,7 +139,7 @@ pub(super) fn write(
     let retries = dialect.set(document, action, &["retry_policy"], inherited);
     let is_condition = |key: &str| key == "retry.attempts" || retry_on::KEYS.contains(&key);
     if !target.only(is_condition).holds_in(&current) {
-        write_conditions(document, dialect, retries, &target)?;
+        write_conditions(document, dialect, retries, protocol, &target)?;
         let is_stated = lookup(document.node(retries), &["num_retries"])?.is_some();
         if !is_stated || read(document)?.retries() != target.retries() {
             dialect.set(document, retries, &["num_retries"], target.retries());
@@ -157,10 +158,11 @@ fn write_conditions(
     document: &mut Document,
     dialect: Dialect,
     retries: Id,
+    protocol: Option<Protocol>,
     target: &Policy,
 ) -> Result<(), BadInput> {
     let old = conditions(document.node(retries))?;
-    let new = retry_on::rewrite(&old, target);
+    let new = retry_on::rewrite(&old, target, protocol);
     if new == old {
         return Ok(());
     }

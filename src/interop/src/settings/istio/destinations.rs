@@ -10,7 +10,7 @@ use super::{GROUP, traffic};
 use crate::document::{Data, Document, Id, Node};
 use crate::error::BadInput;
 use crate::note::{Note, NoteKind};
-use crate::settings::kubernetes::{Manifests, Object};
+use crate::settings::kubernetes::{Manifests, Object, matching_hosts};
 use crate::settings::names;
 use crate::settings::routing::note;
 
@@ -227,16 +227,4 @@ impl Destinations {
         }
         spec
     }
-}
-
-/// A service and all wildcards that match it, the most specific first.
-pub(in crate::settings) fn matching_hosts(service: &str, namespace: &str) -> Vec<String> {
-    const LONGEST_HOST: usize = 255;
-    let mut host = service.to_owned();
-    if !service.contains('.') {
-        host = format!("{service}.{namespace}.svc.cluster.local");
-    }
-    let starts = host.len().saturating_sub(LONGEST_HOST)..=host.len();
-    let wildcards = starts.filter_map(|start| Some(format!("*{}", host.get(start..)?)));
-    [service.to_owned()].into_iter().chain(wildcards).collect()
 }

@@ -2,21 +2,29 @@
 
 use std::collections::BTreeMap;
 
-use super::{Destination, GROUP, Mesh, routes, traffic};
+use super::{Destination, GROUP, Mesh, differences, routes, traffic};
 use crate::document::Data;
 use crate::error::BadInput;
 use crate::settings::kubernetes::{Editor, Labels, Manifests};
 use crate::settings::names::Names;
 use crate::settings::routing::{
-    BALANCING, Edge, Extent, KEEPS_BALANCING, Plan, Policy, Rule, Rules,
+    BALANCING, Branch, Condition, Edge, Extent, KEEPS_BALANCING, Known, NO_GATEWAY_ROUTE, Plan,
+    Policy, Rule, Rules, USERS_IN_MESH, branches, is_of_routes, operations_of,
 };
-use crate::settings::{Export, Request, System};
+use crate::settings::{Export, Request, System, Value};
 
 pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadInput> {
     let editor = Editor::open(request, System::Istio)?;
-    let before = Mesh::read(&editor.manifests, &mut Vec::new())?;
+    let known = editor.manifests.known(&operations_of(request.calls));
+    let mut before = Mesh::read(&editor.manifests, known, &mut Vec::new())?;
     let hosts = Names::new(before.rules.callees().chain(before.destinations.services()));
-    let plan = Plan::new(request, |service| editor.name_in_files(service, &hosts));
+    let plan = Plan::new(request, System::Istio, &before.rules.known, |service| {
+        editor.name_in_files(service, &hosts)
+    });
+    editor.manifests.keep_users_outside(plan.by_callee().into_keys(), &mut before.rules);
+    let read_again = |editor: &Editor| {
+        Mesh::read(&editor.manifests, before.rules.known.clone(), &mut Vec::new())
+    };
     let old_traffic = read_traffic(&before, &plan, &editor.manifests)?;
     let is_fragment = request.files.is_empty();
     let mut writer = Writer {
@@ -31,16 +39,30 @@ pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadIn
         writer.write_routes(&callee, &edges)?;
         writer.write_traffic_policy(&callee, &edges)?;
     }
+    let general = read_again(&writer.editor)?;
+    let joined = routes::joined_lists(&writer.editor.manifests.objects()?)?;
+    for branch in branches(&mut writer.plan, &general.rules, true, &mut writer.export) {
+        let rule = branch.rule;
+        if rule.at_gateway && rule.is_catch_all() && joined.contains(&(rule.file, rule.list)) {
+            let reason = "a route for the operation could take requests from another \
+                VirtualService of the gateway's host; merge them";
+            writer.plan.refuse(&branch.calls, is_of_routes, reason);
+        } else {
+            writer.write_branch(&branch)?;
+        }
+    }
     let Writer { editor, plan, mut export, .. } = writer;
-    let after = Mesh::read(&editor.manifests, &mut Vec::new())?;
+    let after = read_again(&editor)?;
     let new_traffic = read_traffic(&after, &plan, &editor.manifests)?;
     let read = |edge: &Edge| {
-        [(&before, &old_traffic), (&after, &new_traffic)].map(|(mesh, traffic)| {
-            mesh.rules.policy(edge.caller.as_deref(), &edge.callee).with(&traffic[&edge.ends()])
-        })
+        [(&before, &old_traffic), (&after, &new_traffic)]
+            .map(|(mesh, traffic)| mesh.rules.policy_of(edge).with(&traffic[&edge.ends()]))
     };
     plan.report("Istio", read, &mut export);
     add_remarks(&mut export);
+    for note in differences(&editor.manifests.objects()?) {
+        export.remark(format!("Note that {}.", note.text));
+    }
     editor.finish(request, export)
 }
 
@@ -69,13 +91,10 @@ fn add_remarks(export: &mut Export) {
             "An application's own timeout must leave room for the sidecar's attempts.",
         ),
         (
-            has(&["retry.errors", "retry.timeouts"]),
-            "Istio retries requests of every method, so these calls must be safe to repeat.",
-        ),
-        (
             has(&["connections.per_service", "connections.queue", "bulkhead.caller"]),
-            "Each sidecar counts its limits for itself, so check them again when the number of \
-             callers changes.",
+            "Each sidecar counts its limits for itself, and so does each gateway pod. The callee's \
+             sidecar applies them to all its callers together, also to those outside the mesh. \
+             Check them again when the number of pods changes.",
         ),
         (
             has(&["retry.pause", "retry_budget.share"]),
@@ -100,13 +119,9 @@ struct Writer<'a> {
 impl Writer<'_> {
     /// Whether the files lack a change of these keys. A fragment stands for files that do.
     fn lacks(&self, edges: &[Edge], keys: fn(&str) -> bool) -> bool {
-        edges.iter().any(|edge| {
+        edges.iter().flat_map(|edge| self.plan.calls(edge)).any(|edge| {
             let changes = self.plan.values(edge, Extent::Changes).only(keys);
-            let current = self
-                .before
-                .rules
-                .policy(edge.caller.as_deref(), &edge.callee)
-                .with(&self.traffic[&edge.ends()]);
+            let current = self.before.rules.policy_of(edge).with(&self.traffic[&edge.ends()]);
             !changes.is_empty() && (self.is_fragment || !changes.holds_in(&current))
         })
     }
@@ -117,7 +132,7 @@ impl Writer<'_> {
 
     /// A sidecar retries no timeout but its own, so it gets the one that the scenario states.
     fn for_route(&self, edges: &[Edge], values: &Policy) -> Policy {
-        let mut values = values.only(routes::is_written);
+        let mut values = values.only(is_of_routes);
         if values.is_on("retry.timeouts") {
             self.plan.add_stated_timeout(edges, &mut values);
         }
@@ -125,17 +140,22 @@ impl Writer<'_> {
     }
 
     fn write_route(&mut self, rule: &Rule, values: &Policy) -> Result<(), BadInput> {
-        routes::write(&mut self.editor.manifests.documents[rule.file], rule.id, values)
+        routes::write(
+            &mut self.editor.manifests.documents[rule.file],
+            rule.id,
+            rule.protocol,
+            values,
+        )
     }
 
     fn write_routes(&mut self, callee: &str, edges: &[Edge]) -> Result<(), BadInput> {
-        if !self.plan.changes(edges, routes::is_written) {
+        if !self.plan.changes(edges, is_of_routes) {
             return Ok(());
         }
         let existing = &self.before.rules;
         let (mut clients, mut in_mesh): (Vec<Edge>, Vec<Edge>) =
             edges.iter().cloned().partition(|edge| edge.caller.is_none());
-        let of_clients = self.plan.shared_values(&clients, Extent::Changes, routes::is_written);
+        let of_clients = self.plan.shared_values(&clients, Extent::Changes, is_of_routes);
         let of_clients = self.for_route(&clients, &of_clients);
         let (modelled, others) = existing.split_modelled(callee);
         for rule in others {
@@ -146,35 +166,43 @@ impl Writer<'_> {
         }
         // Clients cannot be selected, so the routes that they share with services follow them.
         let at_gateway = existing.met_by(None, callee);
-        if !at_gateway.is_empty() && at_gateway.iter().all(|rule| !rule.in_mesh) {
-            clients.clear();
+        if existing.known.outside.contains(callee) || existing.has_gateway(callee) {
+            if at_gateway.is_empty() {
+                self.add_gateway_route(callee, &clients)?;
+            }
+            if at_gateway.iter().all(|rule| !rule.in_mesh) {
+                clients.clear();
+            }
+        } else if self.plan.changes(&clients, is_of_routes) {
+            self.export.remark(USERS_IN_MESH);
         }
         in_mesh.extend(clients.clone());
         if self.editor.manifests.directory.host(callee).is_some_and(|host| host.is_opaque) {
             let reason = "the ports of the Service are not declared as HTTP or gRPC, so Istio \
                  applies no route; name them `http` or `grpc` if they are";
-            self.plan.refuse(&in_mesh, routes::is_written, reason);
+            self.plan.refuse(&in_mesh, is_of_routes, reason);
             return Ok(());
         }
         let mut rules = existing;
         let mut extent = Extent::Changes;
         let added;
         if !existing.to(callee).iter().any(|rule| rule.in_mesh) {
-            if self.before.virtual_hosts.contains(callee) {
-                let reason = "the VirtualService of this host has no HTTP route to it";
-                self.plan.refuse(&in_mesh, routes::is_written, reason);
+            if self.editor.manifests.has_mesh_route(callee) {
+                let reason = "a new VirtualService would displace the object that routes this \
+                    host today; change that one by hand";
+                self.plan.refuse(&in_mesh, is_of_routes, reason);
                 return Ok(());
             }
-            if !self.lacks(&in_mesh, routes::is_written) {
+            if !self.lacks(&in_mesh, is_of_routes) {
                 return Ok(());
             }
-            added = self.add_virtual_service(callee);
+            added = self.add_virtual_service(callee, None);
             (rules, extent) = (&added, Extent::Everything);
         }
         let general = if clients.is_empty() {
             self.for_route(edges, &self.plan.general_values(&edges[0], extent))
         } else {
-            let shared = self.plan.shared_values(&clients, extent, routes::is_written);
+            let shared = self.plan.shared_values(&clients, extent, is_of_routes);
             self.for_route(&clients, &shared)
         };
         // The copies for single callers start from the routes as they were.
@@ -189,7 +217,7 @@ impl Writer<'_> {
                         callers.iter().any(|name| Some(name) == edge.caller.as_ref())
                     };
                     let named: Vec<Edge> = edges.iter().filter(is_named).cloned().collect();
-                    let shared = self.plan.shared_values(&named, extent, routes::is_written);
+                    let shared = self.plan.shared_values(&named, extent, is_of_routes);
                     self.for_route(&named, &shared)
                 }
             };
@@ -212,25 +240,7 @@ impl Writer<'_> {
         let Some(caller) = edge.caller.as_deref().filter(|_| !own.same_values(general)) else {
             return Ok(());
         };
-        let directory = &self.editor.manifests.directory;
-        let labels = match directory.labels(caller) {
-            Some(labels) => labels,
-            None if directory.has_pods(caller) => {
-                self.plan.refuse(
-                    edges,
-                    routes::is_written,
-                    "no label selects only the caller's pods",
-                );
-                return Ok(());
-            }
-            None => {
-                self.export.remark(
-                    "Where the files have no workload of a caller, check that its pods have the \
-                     label in sourceLabels.",
-                );
-                Labels::from([("app".to_owned(), caller.to_owned())])
-            }
-        };
+        let Some(labels) = self.labels(caller, edges) else { return Ok(()) };
         let modelled = rules.policy(Some(caller), &edge.callee);
         let mut own_conditions = Vec::new();
         for rule in rules.met_by(Some(caller), &edge.callee) {
@@ -243,23 +253,77 @@ impl Writer<'_> {
             {
                 if rule.policy.same_values(modelled) {
                     let copy = routes::copy_for(document, rule, caller, &labels);
-                    routes::write(document, copy, &own)?;
+                    routes::write(document, copy, rule.protocol, &own)?;
                 } else if !own.is_empty() {
                     rule.remark_unchanged(&mut self.export);
                 }
             }
-            if rule.is_catch_all {
+            if rule.is_catch_all() {
                 break;
             }
         }
         Ok(())
     }
 
+    /// The labels that select a caller. Without any, the changes of its edges are refused.
+    fn labels(&mut self, caller: &str, edges: &[Edge]) -> Option<Labels> {
+        let directory = &self.editor.manifests.directory;
+        if !directory.has_pods(caller) {
+            self.export.remark(
+                "Where the files have no workload of a caller, check that its pods have the label \
+                 in sourceLabels.",
+            );
+            return Some(Labels::from([("app".to_owned(), caller.to_owned())]));
+        }
+        let labels = directory.labels(caller);
+        if labels.is_none() {
+            self.plan.refuse(edges, is_of_routes, "no label selects only the caller's pods");
+        }
+        labels
+    }
+
+    fn write_branch(&mut self, branch: &Branch<'_>) -> Result<(), BadInput> {
+        let rule = branch.rule;
+        let values = self.for_route(&branch.calls, &branch.values);
+        if branch.is_whole() {
+            return self.write_route(rule, &values);
+        }
+        let labels = match &branch.caller {
+            Some(caller) => self.labels(caller, &branch.calls),
+            None => Some(Labels::new()),
+        };
+        let Some(labels) = labels else { return Ok(()) };
+        let document = &mut self.editor.manifests.documents[rule.file];
+        if !labels.is_empty() && routes::selects_pods(document.node(rule.id)) {
+            let reason = "its route selects several callers; give this one a route of its own";
+            self.plan.refuse(&branch.calls, is_of_routes, reason);
+            return Ok(());
+        }
+        let copy = routes::copy_branch(document, branch, &labels);
+        routes::write(document, copy, rule.protocol, &values)
+    }
+
+    /// Gives a fragment the route of a gateway. A patch cannot know its hosts and paths.
+    fn add_gateway_route(&mut self, callee: &str, clients: &[Edge]) -> Result<(), BadInput> {
+        if !self.is_fragment || !self.plan.changes(clients, is_of_routes) {
+            self.plan.refuse(clients, is_of_routes, NO_GATEWAY_ROUTE);
+            return Ok(());
+        }
+        self.export.remark(
+            "The routes under `gateways: [your-gateway]` belong in the VirtualService of your \
+             gateway. Users who pass no gateway of Istio do not get them.",
+        );
+        let added = self.add_virtual_service(callee, Some("your-gateway"));
+        let values = self.plan.shared_values(clients, Extent::Everything, is_of_routes);
+        self.write_route(&added.to(callee)[0], &self.for_route(clients, &values))
+    }
+
     /// Adds a VirtualService that routes as Istio does without one, and returns its route.
-    fn add_virtual_service(&mut self, callee: &str) -> Rules {
+    fn add_virtual_service(&mut self, callee: &str, gateway: Option<&str>) -> Rules {
         let host = self.editor.host(callee, &mut self.export);
         let destination = Data::map([("destination", Data::map([("host", host.as_str().into())]))]);
-        let spec = Data::map([("hosts", Data::list([host]))]);
+        let gateways = gateway.map(|name| ("gateways", Data::list([name])));
+        let spec = Data::map([("hosts", Data::list([host]))].into_iter().chain(gateways));
         let (file, spec) = self.editor.add([&self.api_version(), "VirtualService"], callee, spec);
         let document = &mut self.editor.manifests.documents[file];
         let list = document.set(spec, &["http"], Data::Null);
@@ -269,13 +333,14 @@ impl Writer<'_> {
             id,
             list,
             place: document.node(id).place(),
-            at_gateway: false,
-            in_mesh: true,
+            at_gateway: gateway.is_some(),
+            in_mesh: gateway.is_none(),
             callers: None,
-            is_catch_all: true,
+            conditions: vec![Condition::default()],
+            protocol: self.before.rules.known.protocol(callee),
             policy: routes::defaults(),
         };
-        let mut rules = Rules::new(routes::defaults());
+        let mut rules = Rules::new(routes::defaults(), Known::default());
         rules.add([callee.to_owned()].into(), &rule);
         rules
     }
@@ -324,9 +389,25 @@ impl Writer<'_> {
         if keeps_balancing {
             self.plan.refuse(edges, |key| key == BALANCING, KEEPS_BALANCING);
         }
-        let is_written =
-            |key: &str| traffic::is_written(key) && (key != BALANCING || !keeps_balancing);
+        let keeps_locality = self.before.has_locality
+            || traffic::has_locality(&nodes)
+            || manifests.directory.host(callee).is_some_and(|host| host.has_locality);
+        if keeps_locality {
+            let reason = "the files have locality settings or outlier detection of their own, \
+                which this would override";
+            self.plan.refuse(edges, |key| key == traffic::LOCALITY, reason);
+        }
+        let is_written = |key: &str| match key {
+            BALANCING => !keeps_balancing,
+            traffic::LOCALITY => !keeps_locality,
+            _ => traffic::is_written(key),
+        };
         let mut values = self.plan.shared_values(edges, Extent::Changes, is_written);
+        // Outlier detection switches locality failover on, which would end the even spread.
+        let ejected = self.plan.values(&edges[0], Extent::Baseline).is_on("outlier.enabled");
+        if values.is_on("outlier.enabled") && !ejected && !keeps_locality {
+            values = Policy::of([(traffic::LOCALITY, Value::Switch(false))]).with(&values);
+        }
         let layers = if let Some(own) = own {
             own.layers.clone()
         } else if values.is_empty() || !self.lacks(edges, traffic::is_written) {

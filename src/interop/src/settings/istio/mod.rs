@@ -5,6 +5,9 @@
 
 mod destinations;
 mod export;
+mod installation;
+#[cfg(test)]
+mod properties;
 mod routes;
 #[cfg(test)]
 mod tests;
@@ -14,8 +17,10 @@ use std::collections::BTreeSet;
 
 use self::destinations::{Destination, Destinations, ROOT};
 pub(super) use self::export::export;
-use super::kubernetes::{Manifests, Object};
-use super::routing::{Edge, Policy, Rules, counted, note};
+pub(super) use self::installation::{differences, is_used};
+pub(super) use self::routes::{DEFAULT_RETRY_ON, defaults as route_defaults};
+use super::kubernetes::Manifests;
+use super::routing::{Edge, Known, Policy, Rules, counted, note};
 use super::{Scope, System, SystemSettings};
 use crate::document::Node;
 use crate::error::BadInput;
@@ -25,6 +30,7 @@ use crate::source::Source;
 const GROUP: &str = "networking.istio.io";
 
 /// What the stack `istio` has for a call that no object configures.
+#[cfg(test)]
 pub(super) fn defaults() -> Policy {
     routes::defaults().with(&traffic::defaults())
 }
@@ -33,33 +39,22 @@ pub(super) fn defaults() -> Policy {
 struct Mesh {
     rules: Rules,
     destinations: Destinations,
-    /// The services that are hosts of a VirtualService in the mesh.
-    virtual_hosts: BTreeSet<String>,
+    /// Whether the configuration of the mesh has locality settings.
+    has_locality: bool,
     /// The version of the API that the objects use.
     api_version: Option<String>,
 }
 
 impl Mesh {
-    fn read(manifests: &Manifests, notes: &mut Vec<Note>) -> Result<Mesh, BadInput> {
+    fn read(manifests: &Manifests, known: Known, notes: &mut Vec<Note>) -> Result<Mesh, BadInput> {
         let objects = manifests.objects()?;
         let own = objects.iter().find(|object| object.group() == GROUP);
-        let mut mesh = Mesh {
-            rules: routes::read_rules(&objects, &manifests.directory, notes)?,
+        Ok(Mesh {
+            rules: routes::read_rules(&objects, &manifests.directory, known, notes)?,
             destinations: Destinations::read(manifests, notes)?,
-            virtual_hosts: BTreeSet::new(),
+            has_locality: installation::configuring(&objects, "localityLbSetting").is_some(),
             api_version: own.map(|object| object.api_version.to_owned()),
-        };
-        for object in &objects {
-            if object.is(GROUP, "VirtualService")
-                && routes::bindings(&object.node.list_at(&["spec", "gateways"])?).1
-            {
-                for host in object.node.list_at(&["spec", "hosts"])? {
-                    let service = manifests.directory.service_at(host.text()?, object.namespace);
-                    mesh.virtual_hosts.insert(service);
-                }
-            }
-        }
-        Ok(mesh)
+        })
     }
 
     /// The subset to which the main route to a service sends most requests.
@@ -76,7 +71,7 @@ impl Mesh {
         let home = self.destinations.namespace(&edge.callee);
         match &edge.caller {
             Some(caller) => manifests.directory.namespaces.get(caller).map_or(home, String::as_str),
-            None if self.rules.has_gateway(&edge.callee) => ROOT,
+            None if manifests.entries.has_gateway(&edge.callee) => ROOT,
             None => home,
         }
     }
@@ -134,14 +129,26 @@ pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<()
         return Ok(());
     }
     let manifests = Manifests::parse(sources)?;
-    let mesh = Mesh::read(&manifests, &mut found.notes)?;
-    if mesh.api_version.is_none() && !manifests.objects()?.iter().any(asks_for_sidecars) {
+    let objects = manifests.objects()?;
+    found.notes.extend(differences(&objects));
+    if !is_used(&objects) {
         return Ok(());
     }
+    let mesh = Mesh::read(&manifests, manifests.known(&found.operations), &mut found.notes)?;
+    let known = &mesh.rules.known;
+    let first = found.settings.len();
     found.systems.push(System::Istio);
     mesh.rules.report(&routes::defaults(), found);
-    mesh.rules.mark_entries(found);
+    for service in known.services().filter(|service| mesh.rules.to(service).is_empty()) {
+        let policy = mesh.rules.policy(None, service);
+        found.settings.extend(policy.settings(&Scope::calls_to(service), &routes::defaults()));
+    }
     mesh.report_traffic(&manifests, found)?;
+    known.drop_obstructed(System::Istio, first, found);
+    // To a sidecar, the application's own TLS is plain TCP.
+    for service in &mut found.services {
+        service.protocol = known.protocols.get(&service.name).copied();
+    }
     let text = format!(
         "Istio: routes to {} and {}; the rest has Istio's defaults",
         counted(mesh.rules.callees().count(), "service"),
@@ -149,13 +156,4 @@ pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<()
     );
     found.notes.push(Note { kind: NoteKind::Read, text, place: None });
     Ok(())
-}
-
-/// Whether a namespace or a workload asks for the injection of sidecars.
-fn asks_for_sidecars(object: &Object<'_>) -> bool {
-    let has = |path: &[&str], value| object.node.at(path).and_then(Node::as_str) == Some(value);
-    let of_pods = |kind| ["spec", "template", "metadata", kind, "sidecar.istio.io/inject"];
-    has(&["metadata", "labels", "istio-injection"], "enabled")
-        || has(&of_pods("labels"), "true")
-        || has(&of_pods("annotations"), "true")
 }

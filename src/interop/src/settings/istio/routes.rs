@@ -1,6 +1,8 @@
 //! Timeouts and retries in the HTTP routes of VirtualServices.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+
+use hms_machine::protocol::Protocol;
 
 use super::GROUP;
 use crate::document::{Data, Document, Id, Node};
@@ -9,7 +11,8 @@ use crate::note::{Note, NoteKind};
 use crate::settings::Value;
 use crate::settings::kubernetes::{Directory, Labels, Object, read_labels};
 use crate::settings::routing::{
-    Dialect, Field, Policy, Rule, Rules, Unit, choice, millis, note, note_unread, retry_on,
+    Branch, Condition, Dialect, Field, Known, Methods, Paths, Policy, Rule, Rules, Unit, choice,
+    is_of_routes, millis, note, note_unread, retry_on,
 };
 
 const DIALECT: Dialect = Dialect::Kubernetes;
@@ -18,17 +21,13 @@ const RETRY_TIMES: [Field; 2] = [
     Field::new("timeout", &["retries", "perTryTimeout"], Unit::Time),
     Field::new("retry.pause", &["retries", "backoff"], Unit::Time),
 ];
-const DEFAULT_RETRY_ON: &str = "connect-failure,refused-stream,unavailable,cancelled";
-
-/// Whether an export writes a parameter into a route.
-pub(super) fn is_written(key: &str) -> bool {
-    matches!(key, "timeout" | "deadline" | "retry.attempts" | "retry.pause")
-        || retry_on::KEYS.contains(&key)
-}
+pub(in crate::settings) const DEFAULT_RETRY_ON: &str =
+    "connect-failure,refused-stream,unavailable,cancelled";
 
 /// A route that states nothing.
-pub(super) fn defaults() -> Policy {
-    let conditions = retry_on::KEYS.into_iter().zip([true, false, false, false].map(Value::Switch));
+pub(in crate::settings) fn defaults() -> Policy {
+    let conditions =
+        retry_on::KEYS.into_iter().zip([true, false, false, false, false].map(Value::Switch));
     Policy::of(conditions.chain([
         ("retry.enabled", Value::Switch(true)),
         ("retry.attempts", Value::Integer(3)),
@@ -41,9 +40,10 @@ pub(super) fn defaults() -> Policy {
 pub(super) fn read_rules(
     objects: &[Object<'_>],
     directory: &Directory,
+    known: Known,
     notes: &mut Vec<Note>,
 ) -> Result<Rules, BadInput> {
-    let mut rules = Rules::new(defaults());
+    let mut rules = Rules::new(defaults(), known);
     for object in objects.iter().filter(|object| object.is(GROUP, "VirtualService")) {
         let gateways = object.node.list_at(&["spec", "gateways"])?;
         // One without hosts is a delegate, which is nearly always one of a gateway.
@@ -64,20 +64,24 @@ pub(super) fn read_rules(
                 bound = (bound.0 || at_gateway, bound.1 || in_mesh);
             }
             let callers = callers(&matches, directory)?;
-            let takes_all = |condition: &Node<'_>| {
-                takes_all_requests(*condition)
-                    && (callers.is_some() || condition.get("sourceLabels").is_none())
-            };
+            let rewrite = route.get("rewrite").into_iter().flat_map(Node::entries);
+            let is_rewritten = rewrite.into_iter().any(|(key, _)| key != "authority");
+            let all = Condition { is_rewritten, ..Condition::default() };
+            let condition = |node: &Node<'_>| read_match(*node, all.clone(), callers.is_some());
+            let mut conditions = Vec::from_iter(matches.iter().map(condition));
+            conditions.extend(matches.is_empty().then_some(all));
+            let protocol = rules.protocol(&callees);
             let rule = Rule {
                 file: object.file,
                 id: route.id(),
                 list: list.id(),
                 place: route.place(),
-                at_gateway: is_delegate || bound.0,
+                at_gateway: is_delegate || (bound.0 && !(bound.1 && callers.is_some())),
                 in_mesh: !is_delegate && bound.1,
-                is_catch_all: matches.is_empty() || matches.iter().any(takes_all),
+                conditions,
+                protocol,
                 callers,
-                policy: read(route, notes)?,
+                policy: read(route, protocol, notes)?,
             };
             rules.add(callees, &rule);
         }
@@ -85,17 +89,45 @@ pub(super) fn read_rules(
     Ok(rules)
 }
 
+/// The lists of routes that a gateway joins with others for the same host. It tries their catch-all
+/// routes last (`SortVHostRoutes`), so a narrower copy of one would overtake the other lists.
+pub(super) fn joined_lists(objects: &[Object<'_>]) -> Result<BTreeSet<(usize, Id)>, BadInput> {
+    let mut by_host: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+    for object in objects.iter().filter(|object| object.is(GROUP, "VirtualService")) {
+        let Some(list) = object.node.at(&["spec", "http"]) else { continue };
+        if bindings(&object.node.list_at(&["spec", "gateways"])?).0 {
+            for host in object.node.list_at(&["spec", "hosts"])? {
+                by_host.entry(host.text()?).or_default().insert((object.file, list.id()));
+            }
+        }
+    }
+    Ok(by_host.into_values().filter(|lists| lists.len() > 1).flatten().collect())
+}
+
 /// Whether a list of gateways has a real one, and whether it has the mesh.
-pub(super) fn bindings(gateways: &[Node<'_>]) -> (bool, bool) {
+fn bindings(gateways: &[Node<'_>]) -> (bool, bool) {
     let is_mesh = |gateway: &Node<'_>| gateway.as_str() == Some("mesh");
     (!gateways.iter().all(is_mesh), gateways.is_empty() || gateways.iter().any(is_mesh))
 }
 
-fn takes_all_requests(condition: Node<'_>) -> bool {
-    condition.entries().all(|(key, value)| match key {
-        "uri" => value.get("prefix").and_then(Node::as_str) == Some("/"),
-        _ => matches!(key, "name" | "sourceLabels" | "gateways" | "ignoreUriCase" | "statPrefix"),
-    })
+/// Adds what a match asks for to a condition. `has_callers`: its labels select whole services.
+fn read_match(node: Node<'_>, mut condition: Condition, has_callers: bool) -> Condition {
+    for (key, value) in node.entries() {
+        let text = |kind| value.get(kind).and_then(Node::as_str);
+        match key {
+            "method" => condition.methods = Methods::parse(text("exact").or(text("regex"))),
+            "uri" => {
+                condition.paths = (text("exact").map(Paths::exact))
+                    .or(text("prefix").map(Paths::prefix))
+                    .or(text("regex").map(Paths::regex))
+                    .unwrap_or(Paths::Unknown);
+            }
+            "sourceLabels" if has_callers => {}
+            "name" | "gateways" | "ignoreUriCase" | "statPrefix" => {}
+            _ => condition.has_more = true,
+        }
+    }
+    condition
 }
 
 /// The services that the conditions of a route select, if each selects whole services.
@@ -121,8 +153,13 @@ fn conditions(route: Node<'_>) -> Result<Vec<String>, BadInput> {
     Ok(retry_on::split(stated.filter(|text| !text.is_empty()).unwrap_or(DEFAULT_RETRY_ON)))
 }
 
-fn read(route: Node<'_>, notes: &mut Vec<Note>) -> Result<Policy, BadInput> {
+fn read(
+    route: Node<'_>,
+    protocol: Option<Protocol>,
+    notes: &mut Vec<Note>,
+) -> Result<Policy, BadInput> {
     let mut policy = defaults();
+    policy.set(retry_on::UNAVAILABLE, Value::Switch(protocol == Some(Protocol::Grpc)));
     DIALECT.read(route, &DEADLINE, &mut policy, notes)?;
     for key in ["fault", "mirror", "mirrors"] {
         let text = format!("`{key}` of a route is not modelled");
@@ -145,7 +182,7 @@ fn read(route: Node<'_>, notes: &mut Vec<Note>) -> Result<Policy, BadInput> {
     DIALECT.read(route, &RETRY_TIMES, &mut policy, notes)?;
     policy.derive_time("retry.pause_max", "retry.pause", 10);
     if let Some(at) = retries.get("retryOn") {
-        retry_on::read(&conditions(route)?, at, &mut policy, notes);
+        retry_on::read(&conditions(route)?, protocol, at, &mut policy, notes);
     }
     if let Some(ignores) = retries.get("retryIgnorePreviousHosts")
         && !ignores.switch()?
@@ -157,8 +194,13 @@ fn read(route: Node<'_>, notes: &mut Vec<Note>) -> Result<Policy, BadInput> {
     Ok(policy)
 }
 
-pub(super) fn write(document: &mut Document, route: Id, changes: &Policy) -> Result<(), BadInput> {
-    let current = read(document.node(route), &mut Vec::new())?;
+pub(super) fn write(
+    document: &mut Document,
+    route: Id,
+    protocol: Option<Protocol>,
+    changes: &Policy,
+) -> Result<(), BadInput> {
+    let current = read(document.node(route), protocol, &mut Vec::new())?;
     let mut target = current.with(changes);
     if target.retries() == 0 {
         // Istio rejects any other key in such a policy, so the route's timeout stands for both.
@@ -170,15 +212,20 @@ pub(super) fn write(document: &mut Document, route: Id, changes: &Policy) -> Res
         if current.retries() > 0 {
             document.set(route, &["retries"], Data::map([("attempts", 0.into())]));
         }
-    } else if !target.only(|key| is_written(key) && key != "deadline").holds_in(&current) {
+    } else if !target.only(|key| is_of_routes(key) && key != "deadline").holds_in(&current) {
         if target.retries() != current.retries() || document.node(route).get("retries").is_none() {
             document.set(route, &["retries", "attempts"], target.retries());
         }
-        let stated = read(document.node(route), &mut Vec::new())?;
+        let stated = read(document.node(route), protocol, &mut Vec::new())?;
         DIALECT.write(document, route, &RETRY_TIMES, &stated, &target);
         let old = conditions(document.node(route))?;
-        let new = retry_on::rewrite(&old, &target);
+        let mut new = retry_on::rewrite(&old, &target, protocol);
         if new != old {
+            // The default's conditions for gRPC stay wherever the callee may speak it.
+            let is_default = document.node(route).at(&["retries", "retryOn"]).is_none();
+            if is_default && protocol == Some(Protocol::Http1) {
+                new.retain(|name| name != "unavailable" && name != "cancelled");
+            }
             document.set(route, &["retries", "retryOn"], new.join(","));
         }
     }
@@ -224,6 +271,21 @@ pub(super) fn copy_for(document: &mut Document, rule: &Rule, caller: &str, label
     let rest = route.entries().filter(|(key, _)| !matches!(*key, "name" | "match"));
     entries.extend(rest.map(|(key, value)| (key, value.data())));
     let copy = Data::map(entries);
-    let index = document.node(rule.list).items().position(|item| item.id() == rule.id);
-    document.insert(rule.list, index.unwrap_or(0), copy)
+    document.insert_before(rule.list, rule.id, copy)
+}
+
+/// Adds the route of a branch, for the pods with these labels.
+pub(super) fn copy_branch(document: &mut Document, branch: &Branch<'_>, labels: &Labels) -> Id {
+    branch.copy(document, "match", |document, condition, narrowed| {
+        if let Some(method) = &narrowed.method {
+            document.set(condition, &["method"], Data::map([("exact", method.as_str().into())]));
+        }
+        if let Some(path) = &narrowed.path {
+            let (kind, text) = path.literal().map_or(("regex", path.regex()), |it| ("exact", it));
+            document.set(condition, &["uri"], Data::map([(kind, text.into())]));
+        }
+        for (key, value) in labels {
+            document.set(condition, &["sourceLabels", key], value.as_str());
+        }
+    })
 }

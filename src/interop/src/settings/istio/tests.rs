@@ -182,11 +182,14 @@ fn missing_objects_go_into_a_new_file_with_the_timeout_that_is_to_be_retried() {
     retries:
       attempts: 2
       perTryTimeout: 1s
-      retryOn: connect-failure,refused-stream,unavailable,cancelled,reset
+      retryOn: connect-failure,refused-stream,reset
 ---
 {}spec:
   host: ads
   trafficPolicy:
+    loadBalancer:
+      localityLbSetting:
+        enabled: false
     outlierDetection:
       consecutive5xxErrors: 5
 ",
@@ -253,11 +256,11 @@ fn what_istio_cannot_say_is_named() {
 
 #[test]
 fn a_service_without_http_gets_no_route_and_no_change_claims_it() {
-    let tcp = shop().text.replace("ads}, ports: [{name: grpc", "ads}, ports: [{name: tcp-redis");
+    let tcp = shop().text.replace("ads}, ports: [{name: http", "ads}, ports: [{name: tcp-redis");
     let mut wanted = changes(&Scope::ALL_CALLS, &[("deadline", millis(500))]);
     wanted.extend(changes(&Scope::calls_to("ads"), &[("deadline", millis(100))]));
     let trip = patch(System::Istio, &[file("a.yaml", &tcp), file("b.yaml", MESH)], &wanted);
-    assert!(trip.rejected().len() == 1 && trip.rejected()[0].contains("not declared as HTTP"));
+    assert!(trip.rejected().len() == 1 && trip.rejected()[0].contains("plain TCP"));
 }
 
 #[test]
@@ -328,4 +331,14 @@ fn of_several_rules_for_a_host_the_oldest_traffic_policy_is_edited() {
         assert_eq!(Vec::from_iter(changed.iter().map(|file| &file.name)), ["b"]);
     }
     assert!(patched(&policy("name: a"), &policy("name: b")).rejected()[0].contains("merge them"));
+}
+
+#[test]
+fn new_outlier_detection_keeps_the_locality_settings_of_the_user() {
+    let spec = "host: ads, trafficPolicy: {loadBalancer: {localityLbSetting: {enabled: true}}}";
+    let values = [("outlier.enabled", ON), (traffic::LOCALITY, OFF)];
+    let files = [shop(), file("rule.yaml", &rule("name: ads", spec))];
+    let trip = patch(System::Istio, &files, &changes(&Scope::calls_to("ads"), &values));
+    assert_eq!(trip.export.applied, changes(&Scope::calls_to("ads"), &values[..1]));
+    assert!(trip.rejected()[0].contains("locality settings"));
 }

@@ -21,9 +21,14 @@ const POLICIES: Unit = Unit::Choice(&[
     ("UNSPECIFIED", "power_of_two"),
 ]);
 
-const FIELDS: [Field; 2] = [
+/// Whether calls stay in the caller's zone while outlier detection is on.
+pub(super) const LOCALITY: &str = "balancing.locality_failover";
+const LOCALITY_BLOCK: [&str; 2] = ["loadBalancer", "localityLbSetting"];
+
+const FIELDS: [Field; 3] = [
     Field::new("balancing.choice", &["loadBalancer", "simple"], POLICIES),
     Field::new("connect_timeout", &["connectionPool", "tcp", "connectTimeout"], Unit::Time),
+    Field::new(LOCALITY, &["loadBalancer", "localityLbSetting", "enabled"], Unit::Switch),
 ];
 
 const SECTIONS: [Section; 4] = [
@@ -109,6 +114,7 @@ pub(super) fn defaults() -> Policy {
     let off = SECTIONS.iter().map(|section| (section.switch, Value::Switch(false)));
     Policy::of(off.chain([
         ("balancing.choice", choice("power_of_two")),
+        (LOCALITY, Value::Switch(true)),
         ("balancing.panic", Value::Real(0.0)),
         ("outlier.consecutive", Value::Integer(5)),
         ("outlier.interval", millis(10_000)),
@@ -159,7 +165,8 @@ fn read_policy(traffic: Node<'_>, notes: &mut Vec<Note>) -> Result<Policy, BadIn
         DIALECT.read_section(traffic, section, &mut policy, notes)?;
     }
     let fields = || SECTIONS.iter().flat_map(|section| section.fields).chain(&FIELDS);
-    let blocks: [&[&str]; 5] = [
+    let blocks: [&[&str]; 6] = [
+        &LOCALITY_BLOCK,
         &["loadBalancer"],
         &["outlierDetection"],
         &["connectionPool", "tcp"],
@@ -189,6 +196,11 @@ pub(super) fn has_unmodelled_balancing(rule: &[Node<'_>]) -> bool {
         policy.at(&["loadBalancer", "consistentHash"]).is_some()
             || FIELDS[0].has_unmodelled_choice(policy)
     })
+}
+
+/// Whether a rule states locality settings, or has failover today through its outlier detection.
+pub(super) fn has_locality(rule: &[Node<'_>]) -> bool {
+    policies(rule).any(|it| it.at(&LOCALITY_BLOCK).or(it.get("outlierDetection")).is_some())
 }
 
 /// Writes changes into a DestinationRule, and into subsets and ports that would hide them.
@@ -223,7 +235,8 @@ pub(super) fn write(
         // A subset that loses a part inherits the rule's, so that must be switched off too.
         let is_general = index == 0;
         let is_edited = |key: &str| {
-            (is_general && changes.get(key) == Some(&Value::Switch(false)))
+            key == LOCALITY
+                || (is_general && changes.get(key) == Some(&Value::Switch(false)))
                 || current.only(|other| part_of(other) == part_of(key)).holds_in(modelled)
         };
         if (had_policy || !is_general) && !changes.iter().all(|(key, _)| is_edited(key)) {

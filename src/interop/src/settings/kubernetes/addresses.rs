@@ -4,8 +4,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hms_machine::protocol::Protocol;
+
 use super::directory::{Directory, Workload};
 use super::objects::{Object, may_share_namespace};
+use super::protocols;
 use crate::document::Node;
 
 /// Words of a variable's name that make a bare name in its value an address.
@@ -32,13 +35,13 @@ impl<'a> ConfigMaps<'a> {
         namesakes.iter().find(|map| may_share_namespace(map.namespace, namespace))?.node.get("data")
     }
 
-    /// The services that the main container of a workload names.
+    /// The services that the main container of a workload names, with the protocol in each address.
     pub(super) fn callees(
         &self,
         workload: &Workload,
         container: Node<'a>,
         directory: &Directory,
-    ) -> BTreeSet<String> {
+    ) -> BTreeSet<(String, Option<Protocol>)> {
         let namespace = workload.namespace.as_deref();
         let mut variables = Vec::new();
         for source in container.get("envFrom").into_iter().flat_map(Node::items) {
@@ -55,12 +58,15 @@ impl<'a> ConfigMaps<'a> {
         }
         let hosts =
             variables.iter().flat_map(|(name, value)| hosts(name, value.as_str().unwrap_or("")));
-        hosts.filter_map(|host| directory.resolve(host, namespace)).map(str::to_owned).collect()
+        let callee = |(scheme, host)| {
+            Some((directory.resolve(host, namespace)?.to_owned(), protocols::of_scheme(scheme)))
+        };
+        hosts.filter_map(callee).collect()
     }
 }
 
-/// The host names in the value of a variable.
-fn hosts<'a>(name: &str, value: &'a str) -> Vec<&'a str> {
+/// The schemes and host names in the value of a variable.
+fn hosts<'a>(name: &str, value: &'a str) -> Vec<(&'a str, &'a str)> {
     let name = name.to_ascii_uppercase();
     if OTHER_WORDS.iter().any(|word| name.contains(word)) {
         return Vec::new();
@@ -72,7 +78,9 @@ fn hosts<'a>(name: &str, value: &'a str) -> Vec<&'a str> {
         let address = authority.rsplit('@').next()?;
         let (host, port) = address.split_once(':').unwrap_or((address, ""));
         let has_port = port.parse::<u16>().is_ok() || port.starts_with("$(");
-        (is_address || after_scheme.is_some() || has_port || host.contains(".svc")).then_some(host)
+        let scheme = word.split_once("://").map_or("", |(scheme, _)| scheme);
+        (is_address || after_scheme.is_some() || has_port || host.contains(".svc"))
+            .then_some((scheme, host))
     };
     value.split([',', ';', ' ', '\n']).filter_map(host_of).collect()
 }
@@ -83,10 +91,13 @@ mod tests {
 
     #[test]
     fn hosts_are_found_in_addresses_and_not_in_other_values() {
-        assert_eq!(hosts("DB", "jdbc:postgresql://cart:secret@db:5432/cart"), ["db"]);
-        assert_eq!(hosts("CART", "dns:///cart:7070"), ["cart"]);
-        assert_eq!(hosts("PEERS", "a:1,b.shop.svc"), ["a", "b.shop.svc"]);
-        assert_eq!(hosts("redis_host", "cache"), ["cache"]);
+        assert_eq!(
+            hosts("DB", "jdbc:postgresql://cart:secret@db:5432/cart"),
+            [("jdbc:postgresql", "db")]
+        );
+        assert_eq!(hosts("CART", "dns:///cart:7070"), [("dns", "cart")]);
+        assert_eq!(hosts("PEERS", "a:1,b.shop.svc"), [("", "a"), ("", "b.shop.svc")]);
+        assert_eq!(hosts("redis_host", "cache"), [("", "cache")]);
         assert!(hosts("DATABASE_NAME", "cart").is_empty());
         assert!(hosts("OTEL_EXPORTER_OTLP_ENDPOINT", "http://collector:4317").is_empty());
     }

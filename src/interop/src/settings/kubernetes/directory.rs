@@ -5,8 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hms_machine::protocol::Protocol;
+
 use super::namespaces::Namespaces;
 use super::objects::{Object, may_share_namespace};
+use super::protocols;
 use crate::document::{Id, Node};
 use crate::error::BadInput;
 use crate::settings::names::{self, Names};
@@ -17,9 +20,6 @@ pub(in crate::settings) type Labels = BTreeMap<String, String>;
 const NAME_LABELS: [&str; 4] =
     ["app", "app.kubernetes.io/name", "app.kubernetes.io/component", "name"];
 
-/// The protocols that Istio passes on as bytes, by a port's `appProtocol` or the start of its name.
-const OPAQUE_PROTOCOLS: [&str; 7] = ["tcp", "tls", "https", "mongo", "mysql", "redis", "udp"];
-
 /// A Deployment or StatefulSet.
 #[derive(Clone, Debug)]
 pub(super) struct Workload {
@@ -28,7 +28,7 @@ pub(super) struct Workload {
     pub(super) name: String,
     pub(super) namespace: Option<String>,
     /// The labels of its pods.
-    labels: Labels,
+    pub(super) labels: Labels,
     selector: Labels,
     /// The container that serves requests.
     pub(super) container: Id,
@@ -45,6 +45,12 @@ pub(in crate::settings) struct Host {
     pub(in crate::settings) http_port: Option<u32>,
     /// Whether all its ports are declared as something else than HTTP.
     pub(in crate::settings) is_opaque: bool,
+    /// What each of its ports speaks.
+    pub(super) protocols: BTreeSet<Option<Protocol>>,
+    /// Whether it asks for calls to stay near their callers.
+    pub(in crate::settings) has_locality: bool,
+    /// The index of its document.
+    pub(super) file: usize,
     pub(super) is_exposed: bool,
     selector: Labels,
 }
@@ -220,7 +226,7 @@ pub(in crate::settings) fn read_labels(node: Node<'_>, path: &[&str]) -> Result<
     entries.map(|(key, value)| Ok((key.to_owned(), value.text()?.to_owned()))).collect()
 }
 
-fn selects(selector: &Labels, labels: &Labels) -> bool {
+pub(super) fn selects(selector: &Labels, labels: &Labels) -> bool {
     selector.iter().all(|(key, value)| labels.get(key) == Some(value))
 }
 
@@ -292,19 +298,17 @@ fn main_container<'a>(object: &Object<'a>) -> Result<Option<Node<'a>>, BadInput>
 }
 
 fn read_host(object: &Object<'_>) -> Result<Host, BadInput> {
-    let ports = object.node.list_at(&["spec", "ports"])?;
-    let may_be_http = |port: &&Node<'_>| {
-        let declared = port.get("appProtocol").or(port.get("name")).and_then(Node::as_str);
-        let protocol = declared.and_then(|name| name.split('-').next()).unwrap_or("");
-        !OPAQUE_PROTOCOLS.iter().any(|opaque| opaque.eq_ignore_ascii_case(protocol))
-    };
-    let http_port = ports.iter().find(may_be_http);
+    let ports = protocols::main_ports(object.node.list_at(&["spec", "ports"])?);
+    let http_port = ports.iter().find(|port| !protocols::is_opaque(**port));
     let kind = object.node.at(&["spec", "type"]).and_then(Node::as_str);
     Ok(Host {
         name: object.name.to_owned(),
         namespace: object.namespace.map(str::to_owned),
         http_port: http_port.and_then(|port| port.get("port")?.count().ok()),
         is_opaque: http_port.is_none() && !ports.is_empty(),
+        protocols: ports.iter().copied().map(protocols::of_port).collect(),
+        has_locality: object.node.at(&["spec", "trafficDistribution"]).is_some(),
+        file: object.file,
         is_exposed: matches!(kind, Some("LoadBalancer" | "NodePort")),
         selector: read_labels(object.node, &["spec", "selector"])?,
     })

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::directory::Workload;
 use super::workloads::{self, PROBES};
-use super::{Manifests, Object, recognize};
+use super::{Manifests, Object, kustomize, recognize};
 use crate::document::{Data, Document, Id};
 use crate::error::BadInput;
 use crate::settings::names::Names;
@@ -28,12 +28,15 @@ pub(in crate::settings) struct Editor {
     pub(in crate::settings) manifests: Manifests,
     /// The index of the document that takes new objects.
     additions: usize,
+    /// The documents that Kustomize deploys, if it is used.
+    listed: Option<BTreeSet<usize>>,
     /// The kind and name of every object.
     taken: BTreeSet<(String, String)>,
 }
 
 impl Editor {
-    /// New objects go into a file named after the system, beside the first manifest.
+    /// New objects go into a file named after the system, beside the first manifest. Under
+    /// Kustomize they go into a file that it lists.
     pub(in crate::settings) fn open(
         request: &Request<'_>,
         system: System,
@@ -56,7 +59,8 @@ impl Editor {
         }
         let identity = |object: &Object<'_>| (object.kind.to_owned(), object.name.to_owned());
         let taken = manifests.objects()?.iter().map(identity).collect();
-        Ok(Editor { manifests, additions, taken })
+        let listed = kustomize::listed(&manifests.documents);
+        Ok(Editor { manifests, additions, listed, taken })
     }
 
     /// The name under which the manifests, or else routes to `hosts`, know a service of the
@@ -94,13 +98,19 @@ impl Editor {
         }
         let mut metadata = vec![("name", name.into())];
         metadata.extend(namespace.map(|namespace| ("namespace", namespace.into())));
-        let document = &mut self.manifests.documents[self.additions];
+        // Beside its Service, the object gets the same namespace from Kustomize.
+        let listed = self.listed.iter().flat_map(|listed| {
+            host.and_then(|host| listed.get(&host.file)).into_iter().chain(listed)
+        });
+        let is_yaml = |file: &usize| !self.manifests.documents[*file].name().ends_with(".json");
+        let file = listed.copied().find(is_yaml).unwrap_or(self.additions);
+        let document = &mut self.manifests.documents[file];
         let root = document.push(Data::map([
             ("apiVersion", api_version.into()),
             ("kind", kind.into()),
             ("metadata", Data::map(metadata)),
         ]));
-        (self.additions, document.set(root, &["spec"], spec))
+        (file, document.set(root, &["spec"], spec))
     }
 
     /// Writes the changes of replicas and probes, and returns the export with all changed files.
@@ -145,8 +155,13 @@ impl Editor {
                 }
             }
         }
-        for document in self.manifests.documents.iter().chain([&patches]) {
-            export.files.extend(document.change()?);
+        for (file, document) in self.manifests.documents.iter().chain([&patches]).enumerate() {
+            let Some(change) = document.change()? else { continue };
+            if self.listed.as_ref().is_some_and(|listed| !listed.contains(&file)) {
+                let name = change.name.escape_debug();
+                export.remark(format!("No kustomization lists {name}; add it to `resources`."));
+            }
+            export.files.push(change);
         }
         Ok(export)
     }

@@ -4,9 +4,12 @@
 
 mod addresses;
 mod directory;
+mod entries;
 mod export;
+mod kustomize;
 mod namespaces;
 mod objects;
+mod protocols;
 #[cfg(test)]
 mod tests;
 mod workloads;
@@ -14,22 +17,26 @@ mod workloads;
 use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::Duration;
+use hms_machine::protocol::Protocol;
 
 use self::addresses::ConfigMaps;
 use self::directory::App;
 pub(super) use self::directory::{Directory, Labels, read_labels};
+use self::entries::{Entries, Entry};
 pub(super) use self::export::{Editor, export};
+pub(super) use self::namespaces::matching_hosts;
 pub(super) use self::objects::Object;
 pub(super) use self::workloads::default_probes;
-use super::routing::{Policy, counted, note};
-use super::{DeclaredService, Scope, System, SystemSettings, Value};
+use super::routing::{Known, Policy, Rules, counted, note};
+use super::{DeclaredService, KnownOperation, Scope, System, SystemSettings, Value};
 use crate::document::{Document, Node, mentions_key};
 use crate::error::BadInput;
 use crate::note::{Note, NoteKind};
 use crate::source::Source;
 
 /// The kinds that some reader here uses.
-const KNOWN_KINDS: [&str; 10] = [
+const KNOWN_KINDS: [&str; 11] = [
+    "Gateway",
     "Deployment",
     "StatefulSet",
     "Service",
@@ -49,14 +56,63 @@ const DEFAULT_GRACE_SECONDS: u32 = 30;
 pub(super) struct Manifests {
     pub(super) documents: Vec<Document>,
     pub(super) directory: Directory,
+    pub(super) entries: Entries,
+    protocols: BTreeMap<String, Protocol>,
 }
 
 impl Manifests {
     pub(super) fn parse(sources: &[&Source]) -> Result<Manifests, BadInput> {
         let documents: Vec<Document> =
             sources.iter().copied().map(Document::parse).collect::<Result<_, _>>()?;
-        let directory = Directory::new(&objects::objects(&documents, &mut Vec::new())?)?;
-        Ok(Manifests { documents, directory })
+        let objects = objects::objects(&documents, &mut Vec::new())?;
+        let directory = Directory::new(&objects)?;
+        let entries = Entries::read(&objects, &directory, &documents)?;
+        let mut protocols = protocols::read(&objects, &directory, &documents);
+        // A gateway speaks HTTP to the backend of an HTTP route, whatever its port is called.
+        protocols.retain(|service, protocol| {
+            *protocol != Protocol::Tcp || !entries.has_gateway(service)
+        });
+        Ok(Manifests { documents, directory, entries, protocols })
+    }
+
+    /// What the proxies of a mesh see of the calls to each service.
+    pub(super) fn known(&self, operations: &[KnownOperation]) -> Known {
+        let mut known = Known::new(operations, |service| self.directory.find(service));
+        known.protocols.clone_from(&self.protocols);
+        for (service, entry) in &self.entries.by_service {
+            match entry {
+                Entry::Direct => known.direct.insert(service.clone()),
+                Entry::Gateway(_) => known.outside.insert(service.clone()),
+                Entry::Sidecar => continue,
+            };
+        }
+        for service in self.directory.apps.keys().filter(|it| !known.outside.contains(*it)) {
+            if self.directory.host(service).is_some_and(|host| host.is_opaque) {
+                known.protocols.insert(service.clone(), Protocol::Tcp);
+            }
+        }
+        known
+    }
+
+    /// Records that new routes of the mesh would not reach the users of these services. Only where
+    /// an import gave users such a route do they count as part of the mesh.
+    pub(super) fn keep_users_outside(
+        &self,
+        services: impl Iterator<Item = String>,
+        rules: &mut Rules,
+    ) {
+        for service in services {
+            let has_sidecar = self.entries.by_service.get(&service) == Some(&Entry::Sidecar);
+            if rules.to(&service).is_empty() && !has_sidecar {
+                rules.known.outside.insert(service);
+            }
+        }
+    }
+
+    /// Whether an object routes the calls to a service in the mesh, which a new one would displace.
+    pub(super) fn has_mesh_route(&self, service: &str) -> bool {
+        let namespace = self.directory.namespaces.get(service).map_or("default", String::as_str);
+        matching_hosts(service, namespace).iter().any(|it| self.entries.mesh_hosts.contains(it))
     }
 
     /// The objects, with the edits so far.
@@ -67,7 +123,8 @@ impl Manifests {
 
 /// Whether a file has objects of the Kubernetes API, of any kind.
 pub(super) fn recognize(source: &Source) -> bool {
-    mentions_key(&source.text, "apiVersion") && mentions_key(&source.text, "kind")
+    (mentions_key(&source.text, "apiVersion") && mentions_key(&source.text, "kind"))
+        || kustomize::is_kustomization(&source.name)
 }
 
 pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<(), BadInput> {
@@ -75,10 +132,8 @@ pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<()
     let objects = objects::objects(&manifests.documents, &mut found.notes)?;
     let config_maps = ConfigMaps::new(&objects);
     workloads::check_replicas(&manifests)?;
-    let entries = ingress_backends(&objects, &manifests.directory);
     for (name, app) in &manifests.directory.apps {
-        if let Some(mut service) = read_service(name, app, &manifests, &config_maps, found)? {
-            service.is_entry |= entries.contains(name);
+        if let Some(service) = read_service(name, app, &manifests, &config_maps, found)? {
             found.services.push(service);
         }
     }
@@ -121,8 +176,10 @@ fn read_service<'a>(
             replicas => running.push((workload, container, replicas)),
         }
     }
-    let Some((_, container, _)) = running.first().copied() else { return Ok(None) };
-    let resources = workloads::read_resources(container)?;
+    let Some((first, container, _)) = running.first().copied() else { return Ok(None) };
+    let mut resources = workloads::read_resources(container)?;
+    resources.cpu_request = workloads::scaled_request(first, documents, notes)?;
+    let checks_only_connect = workloads::probes_only_connect(container, notes);
     let probes = workloads::read_probes(container, notes)?;
     found.settings.extend(probes.settings(&Scope::Service(name.to_owned()), &default_probes()));
     if running.len() > 1 {
@@ -134,7 +191,8 @@ fn read_service<'a>(
     let (mut replicas, mut least, mut most) = (0_u32, 0_u32, 0_u32);
     let mut autoscaler = None;
     for (workload, container, count) in running {
-        calls.extend(config_maps.callees(workload, container, &manifests.directory));
+        let callees = config_maps.callees(workload, container, &manifests.directory);
+        calls.extend(callees.into_iter().map(|(callee, _)| callee));
         let own = match workload.autoscaler {
             Some((file, id)) => {
                 workloads::read_autoscaler(documents[file].node(id), resources.cpu_request, notes)?
@@ -147,10 +205,20 @@ fn read_service<'a>(
         autoscaler = autoscaler.or(own);
     }
     calls.retain(|callee| callee != name && manifests.directory.has_pods(callee));
+    if app.hosts.first().is_some_and(|host| host.protocols.iter().flatten().count() > 1) {
+        let name = name.escape_debug();
+        let text = format!("the ports of {name} differ in protocol; check its `protocol`");
+        notes.push(note(NoteKind::Assumed, text, container));
+    }
+    let entry = manifests.entries.by_service.get(name);
     Ok(Some(DeclaredService {
-        gateways: None,
-        protocol: None,
-        checks_only_connect: false,
+        gateways: match entry {
+            Some(Entry::Direct) => Some(0),
+            Some(Entry::Gateway(pods)) => *pods,
+            Some(Entry::Sidecar) | None => None,
+        },
+        protocol: manifests.protocols.get(name).copied(),
+        checks_only_connect,
         name: name.to_owned(),
         aliases: app.aliases.iter().cloned().collect(),
         replicas: Some(replicas),
@@ -159,7 +227,7 @@ fn read_service<'a>(
         memory_limit: resources.memory_limit,
         autoscaler: autoscaler.map(|first| super::Autoscaler { min: least, max: most, ..first }),
         calls: calls.into_iter().collect(),
-        is_entry: app.hosts.iter().any(|host| host.is_exposed),
+        is_entry: entry.is_some(),
     }))
 }
 
@@ -189,23 +257,6 @@ fn read_grace_period(
         found.settings.extend(policy.settings(&Scope::Stack, &Policy::default()));
     }
     Ok(())
-}
-
-/// The services that an Ingress routes to.
-fn ingress_backends(objects: &[Object<'_>], directory: &Directory) -> BTreeSet<String> {
-    let mut services = BTreeSet::new();
-    for ingress in objects.iter().filter(|object| object.kind == "Ingress") {
-        let rules = ingress.node.at(&["spec", "rules"]).into_iter().flat_map(Node::items);
-        let paths = rules.filter_map(|rule| rule.at(&["http", "paths"])).flat_map(Node::items);
-        let default = ingress.node.at(&["spec", "defaultBackend"]);
-        for backend in paths.filter_map(|path| path.get("backend")).chain(default) {
-            let name = backend.at(&["service", "name"]).or(backend.get("serviceName"));
-            let service =
-                name.and_then(|name| directory.resolve(name.as_str()?, ingress.namespace));
-            services.extend(service.map(str::to_owned));
-        }
-    }
-    services
 }
 
 /// Notes objects of other kinds, and autoscalers without a workload.

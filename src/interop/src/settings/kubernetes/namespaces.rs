@@ -87,3 +87,15 @@ impl<'a> Namespaces<'a> {
         ))
     }
 }
+
+/// A service and all wildcards that match it, the most specific first.
+pub(in crate::settings) fn matching_hosts(service: &str, namespace: &str) -> Vec<String> {
+    const LONGEST_HOST: usize = 255;
+    let mut host = service.to_owned();
+    if !service.contains('.') {
+        host = format!("{service}.{namespace}.svc.cluster.local");
+    }
+    let starts = host.len().saturating_sub(LONGEST_HOST)..=host.len();
+    let wildcards = starts.filter_map(|start| Some(format!("*{}", host.get(start..)?)));
+    [service.to_owned()].into_iter().chain(wildcards).collect()
+}

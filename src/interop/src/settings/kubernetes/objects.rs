@@ -29,6 +29,23 @@ impl Object<'_> {
         self.kind == kind && self.group() == group
     }
 
+    /// A label of its pods, or else its own.
+    pub(in crate::settings) fn label(&self, key: &str) -> Option<&str> {
+        let of_pods = self.node.at(&["spec", "template", "metadata", "labels", key]);
+        of_pods.or(self.node.at(&["metadata", "labels", key]))?.as_str()
+    }
+
+    /// Whether a namespace or a workload asks for the injection of Istio's sidecars.
+    pub(in crate::settings) fn asks_for_sidecars(&self) -> bool {
+        const INJECT: &str = "sidecar.istio.io/inject";
+        let annotation = self.node.at(&["spec", "template", "metadata", "annotations", INJECT]);
+        let of_pods = self.label(INJECT).or(annotation.and_then(Node::as_str));
+        match of_pods.or(self.label("istio-injection")) {
+            Some(stated) => matches!(stated, "true" | "enabled"),
+            None => self.label("istio.io/rev").is_some(),
+        }
+    }
+
     pub(super) fn is_workload(&self) -> bool {
         matches!(self.kind, "Deployment" | "StatefulSet")
             && matches!(self.group(), "apps" | "extensions")

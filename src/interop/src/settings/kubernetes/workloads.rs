@@ -88,6 +88,59 @@ pub(super) fn read_probes(container: Node<'_>, notes: &mut Vec<Note>) -> Result<
     Ok(policy)
 }
 
+/// Whether the probes of a container only open a connection.
+pub(super) fn probes_only_connect(container: Node<'_>, notes: &mut Vec<Note>) -> bool {
+    let probes = PROBES.iter().filter_map(|probe| container.get(probe.block?));
+    let (connecting, others): (Vec<_>, Vec<_>) =
+        probes.partition(|probe| probe.get("tcpSocket").is_some());
+    let Some(probe) = connecting.first() else { return false };
+    if !others.is_empty() {
+        let text = "this `tcpSocket` probe sends a request, as the container's other probe does; \
+            in reality it notices neither a hang nor overload";
+        notes.push(note(NoteKind::Assumed, text, *probe));
+    }
+    others.is_empty()
+}
+
+/// The cores of which an autoscaler's target is a share: the requests of all containers of a pod
+/// (`calculatePodRequests`), unless the metric names one.
+pub(super) fn scaled_request(
+    workload: &Workload,
+    documents: &[Document],
+    notes: &mut Vec<Note>,
+) -> Result<Option<f64>, BadInput> {
+    let document = &documents[workload.file];
+    let own = read_resources(document.node(workload.container))?.cpu_request;
+    let Some((file, id)) = workload.autoscaler else { return Ok(own) };
+    let autoscaler = documents[file].node(id);
+    let list = |key| document.node(workload.id).list_at(&["spec", "template", "spec", key]);
+    let stays = |it: &Node<'_>| it.get("restartPolicy").and_then(Node::as_str) == Some("Always");
+    let mut containers = list("containers")?;
+    containers.extend(list("initContainers")?.into_iter().filter(stays));
+    let is_of_container = |metric: &Node<'_>| {
+        metric.at(&["containerResource", "name"]).and_then(Node::as_str) == Some("cpu")
+    };
+    if containers.len() == 1
+        || autoscaler.list_at(&["spec", "metrics"])?.iter().any(is_of_container)
+    {
+        return Ok(own);
+    }
+    let mut total = 0.0;
+    for container in containers {
+        let request = read_resources(container)?.cpu_request;
+        if request.is_none() {
+            let text = "the autoscaler works although this container requests no CPU; Kubernetes \
+                computes no utilization then";
+            notes.push(note(NoteKind::Assumed, text, container));
+        }
+        total += request.unwrap_or(0.0);
+    }
+    let text =
+        "the autoscaler counts the CPU requests of all containers, and only the main one uses any";
+    notes.push(note(NoteKind::Assumed, text, autoscaler));
+    Ok(own.and(Some((total * 1e3).round() / 1e3)))
+}
+
 fn count_at(node: Node<'_>, path: &[&str]) -> Result<Option<u32>, BadInput> {
     node.find(path)?.map(Node::count).transpose()
 }

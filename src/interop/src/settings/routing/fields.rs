@@ -22,6 +22,7 @@ pub(in crate::settings) enum Dialect {
 /// What the value of a field is.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::settings) enum Unit {
+    Switch,
     Count,
     /// A count whose 0 means that it is not stated.
     CountOrUnset,
@@ -134,6 +135,7 @@ impl Dialect {
             let Some(node) = lookup(node, field.path)? else { continue };
             let value = match field.unit {
                 Unit::CountOrUnset | Unit::WholePercentOrUnset if node.count()? == 0 => continue,
+                Unit::Switch => Value::Switch(node.switch()?),
                 Unit::CountOrNever if node.count()? == 0 => Value::Integer(u32::MAX),
                 Unit::Count | Unit::CountOrUnset | Unit::CountOrNever => {
                     Value::Integer(node.count()?)
@@ -266,6 +268,7 @@ impl Dialect {
             (Unit::Count | Unit::CountOrUnset | Unit::CountOrNever, Value::Integer(count)) => {
                 (*count).into()
             }
+            (Unit::Switch, Value::Switch(is_on)) => (*is_on).into(),
             (Unit::Time, Value::Duration(time)) => self.time(*time).into(),
             (Unit::Percent, Value::Real(share)) => ((share * 1e6).round() / 1e4).into(),
             (Unit::WholePercent | Unit::WholePercentOrUnset, Value::Real(share)) => {

@@ -3,18 +3,26 @@
 //! An export edits the documents, reads them again as an import would, and compares. So what it
 //! reports as applied is what the files say, side effects included.
 
+mod conditions;
 mod fields;
+mod known;
+mod operations;
 mod plan;
 pub(super) mod retry_on;
 mod rules;
 #[cfg(test)]
 pub(super) mod testing;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
 
 use hms_machine::Duration;
 
+pub(super) use self::conditions::{Condition, Fit, Methods, Paths};
 pub(super) use self::fields::{Dialect, Field, Section, Unit, lookup, note_unread};
+pub(super) use self::known::{Known, operations_of};
+pub(super) use self::operations::{Branch, Narrowed, branches};
 pub(super) use self::plan::{Edge, Extent, Plan};
 pub(super) use self::rules::{Rule, Rules};
 use super::{Scope, Setting, Value};
@@ -30,6 +38,20 @@ pub(super) const BALANCING: &str = "balancing.choice";
 /// Why an export does not replace a policy that the model lacks.
 pub(super) const KEEPS_BALANCING: &str = "the files choose replicas in a way that is not \
     simulated, such as a hash for session affinity, which this would remove";
+
+/// Why an export adds no route for the users of a service.
+pub(super) const NO_GATEWAY_ROUTE: &str = "the files have no route of a gateway to this service, \
+    and users have no sidecar; add the file with that route to --patch";
+
+/// What an export says when it edits a route of the mesh for users.
+pub(super) const USERS_IN_MESH: &str = "The files show no gateway for the users, so they are \
+    taken to call from pods in the mesh. If they pass a gateway, add its routes to --patch.";
+
+/// Whether an export writes a parameter into a route.
+pub(super) fn is_of_routes(key: &str) -> bool {
+    matches!(key, "timeout" | "deadline" | "retry.attempts" | "retry.pause")
+        || retry_on::KEYS.contains(&key)
+}
 
 /// Parameters of a stack with their values, and the lines that state them.
 #[derive(Clone, Debug, Default)]

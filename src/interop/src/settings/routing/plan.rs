@@ -3,21 +3,30 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::Duration;
+use hms_machine::protocol::{Obstacle, Wire};
 
-use super::{NO_TIMEOUT, Policy};
-use crate::settings::{Export, Request, Scope, Setting, Value, names};
+use super::conditions::Template;
+use super::{Known, NO_TIMEOUT, Policy, is_of_routes, retry_on};
+use crate::settings::{Export, Request, Scope, Setting, System, Value, names};
 
-/// The calls of one caller to one service.
+/// The parameters that repeat a request after it was sent.
+const RESENDS: [&str; 3] = ["retry.errors", "retry.resets", "retry.timeouts"];
+
+/// The calls of one caller to one service, or to one of its operations.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::settings) struct Edge {
     /// The names in the scenario.
     from: String,
     to: String,
+    operation: Option<String>,
     /// The names in the files; a load or a gateway has none.
     pub(in crate::settings) caller: Option<String>,
     pub(in crate::settings) callee: String,
     /// The longest timeout that the scenario states.
     timeout: Option<Duration>,
+    /// What the scenario and the files say that a proxy sees.
+    pub(in crate::settings) wire: Wire,
+    is_write: bool,
 }
 
 impl Edge {
@@ -27,7 +36,20 @@ impl Edge {
     }
 
     fn scope(&self) -> Scope {
+        Scope::Calls {
+            from: Some(self.from.clone()),
+            to: Some(self.to.clone()),
+            operation: self.operation.clone(),
+        }
+    }
+
+    /// The scope of all calls of its caller to its callee.
+    fn pair(&self) -> Scope {
         Scope::Calls { from: Some(self.from.clone()), to: Some(self.to.clone()), operation: None }
+    }
+
+    pub(super) fn has_safe_method(&self) -> bool {
+        matches!(self.wire.method.as_deref(), Some("GET" | "HEAD" | "OPTIONS"))
     }
 }
 
@@ -38,6 +60,8 @@ pub(in crate::settings) enum Extent {
     Changes,
     /// The baseline's values too, into a new object.
     Everything,
+    /// Only the baseline's values.
+    Baseline,
 }
 
 /// The settings of a request, ready to be looked up by call.
@@ -45,11 +69,17 @@ pub(in crate::settings) struct Plan<'a> {
     /// The baseline, then the changes.
     settings: Vec<&'a Setting>,
     first_change: usize,
-    /// The last setting of each scope and key.
-    index: BTreeMap<&'a Scope, BTreeMap<&'a str, usize>>,
+    /// The positions of the settings of each scope.
+    index: BTreeMap<&'a Scope, Vec<usize>>,
+    system: System,
+    is_fragment: bool,
     edges: Vec<Edge>,
+    /// The calls to single operations, by the scope of their edge.
+    calls: BTreeMap<Scope, Vec<Edge>>,
+    /// For each callee, the keys whose changes go only into the routes of single operations.
+    reads_only: BTreeMap<String, BTreeSet<&'static str>>,
     /// Why changes of an edge were not written, by key.
-    refusals: BTreeMap<Edge, BTreeMap<String, String>>,
+    refusals: BTreeMap<Scope, BTreeMap<String, String>>,
 }
 
 /// What became of a change on the edges where it counts.
@@ -65,64 +95,152 @@ impl<'a> Plan<'a> {
     /// `name_in_files` translates the name of a service of the scenario.
     pub(in crate::settings) fn new(
         request: &Request<'a>,
+        system: System,
+        known: &Known,
         name_in_files: impl Fn(&str) -> String,
     ) -> Plan<'a> {
         let settings: Vec<&Setting> = request.baseline.iter().chain(request.changes).collect();
-        let mut index: BTreeMap<&Scope, BTreeMap<&str, usize>> = BTreeMap::new();
+        let mut index: BTreeMap<&Scope, Vec<usize>> = BTreeMap::new();
         for (position, setting) in settings.iter().enumerate() {
-            index.entry(&setting.scope).or_default().insert(&setting.key, position);
+            index.entry(&setting.scope).or_default().push(position);
         }
         let mut edges: BTreeMap<(&str, &str), Edge> = BTreeMap::new();
+        let mut calls: BTreeMap<Scope, Vec<Edge>> = BTreeMap::new();
         for call in request.calls {
             let is_inside = !call.is_load && !names::is_ingress(&call.from);
-            let edge = edges.entry((&call.to, &call.from)).or_insert_with(|| Edge {
+            let callee = name_in_files(&call.to);
+            let wire = Wire {
+                protocol: call.wire.protocol.max(known.protocol(&callee)),
+                is_direct: call.wire.is_direct || (!is_inside && known.direct.contains(&callee)),
+                ..call.wire.clone()
+            };
+            let own = Edge {
                 from: call.from.clone(),
                 to: call.to.clone(),
+                operation: call.operation.clone(),
                 caller: is_inside.then(|| name_in_files(&call.from)),
-                callee: name_in_files(&call.to),
-                timeout: None,
+                callee,
+                timeout: call.timeout,
+                wire: wire.clone(),
+                is_write: call.is_write,
+            };
+            let edge = edges.entry((&call.to, &call.from)).or_insert_with(|| Edge {
+                operation: None,
+                wire: Wire { method: None, path: None, ..wire },
+                ..own.clone()
             });
             edge.timeout = edge.timeout.max(call.timeout);
+            calls.entry(own.pair()).or_default().push(own);
         }
-        let (first_change, edges) = (request.baseline.len(), edges.into_values().collect());
-        Plan { settings, first_change, index, edges, refusals: BTreeMap::new() }
+        let mut plan = Plan {
+            settings,
+            first_change: request.baseline.len(),
+            index,
+            system,
+            is_fragment: request.files.is_empty(),
+            edges: edges.into_values().collect(),
+            calls,
+            reads_only: BTreeMap::new(),
+            refusals: BTreeMap::new(),
+        };
+        for (callee, edges) in plan.by_callee() {
+            plan.reads_only.insert(callee, plan.keys_for_reads(&edges));
+        }
+        plan
     }
 
-    /// The edges to each service, by its name in the files.
+    /// The changed keys by which a call is repeated more often after it was sent.
+    fn added_resends(&self, call: &Edge) -> Vec<&'static str> {
+        let before = self.values(call, Extent::Baseline);
+        let after = before.with(&self.values(call, Extent::Changes));
+        let mut keys = Vec::from_iter(RESENDS.into_iter().filter(|key| after.is_on(key)));
+        let resends = !keys.is_empty();
+        keys.retain(|key| !before.is_on(key));
+        if resends && after.retries() > before.retries() {
+            keys.push("retry.attempts");
+        }
+        keys
+    }
+
+    /// A service may have writes that were never traced. So retries that were simulated only for
+    /// reads stay out of the general route, if other routes can match all those reads.
+    fn keys_for_reads(&self, edges: &[Edge]) -> BTreeSet<&'static str> {
+        let calls = || edges.iter().flat_map(|edge| self.calls(edge));
+        let mut keys = BTreeSet::from_iter(calls().flat_map(|call| self.added_resends(call)));
+        keys.retain(|key| {
+            let is_changed = |call: &&Edge| self.values(call, Extent::Changes).get(key).is_some();
+            calls().filter(is_changed).all(|call| {
+                !call.is_write && (call.has_safe_method() || Template::of(&call.wire).is_some())
+            })
+        });
+        keys
+    }
+
+    fn is_for_reads(&self, edge: &Edge, key: &str) -> bool {
+        self.reads_only.get(&edge.callee).is_some_and(|keys| keys.contains(key))
+    }
+
+    /// The edges to each service that pass a proxy, by its name in the files.
     pub(in crate::settings) fn by_callee(&self) -> BTreeMap<String, Vec<Edge>> {
         let mut groups: BTreeMap<String, Vec<Edge>> = BTreeMap::new();
-        for edge in &self.edges {
+        for edge in self.edges.iter().filter(|edge| !edge.wire.is_direct) {
             groups.entry(edge.callee.clone()).or_default().push(edge.clone());
         }
         groups
     }
 
-    /// The settings that apply to calls, with the one that counts last.
-    fn candidates(&self, from: Option<&str>, to: &str) -> Vec<usize> {
+    /// The calls of an edge to each operation.
+    pub(in crate::settings) fn calls(&self, edge: &Edge) -> &[Edge] {
+        &self.calls[&edge.pair()]
+    }
+
+    fn obstacle(&self, edge: &Edge, key: &str) -> Option<Obstacle> {
+        edge.wire.obstacle(self.system.name(), key)
+    }
+
+    /// The settings that apply to the calls of an edge, with the one that counts last.
+    fn candidates(&self, edge: &Edge) -> Vec<usize> {
         let mut scopes = BTreeSet::from([Scope::Stack]);
-        for (from, to) in [(None, None), (from, None), (None, Some(to)), (from, Some(to))] {
-            let (from, to) = (from.map(str::to_owned), to.map(str::to_owned));
-            scopes.insert(Scope::Calls { from, to, operation: None });
+        for from in [None, Some(&edge.from)] {
+            for to in [None, Some(&edge.to)] {
+                for operation in [None, edge.operation.clone()] {
+                    scopes.insert(Scope::Calls { from: from.cloned(), to: to.cloned(), operation });
+                }
+            }
         }
         let by_scope = scopes.iter().filter_map(|scope| self.index.get(scope));
-        let mut positions: Vec<usize> = by_scope.flat_map(BTreeMap::values).copied().collect();
+        let mut positions: Vec<usize> = by_scope.flatten().copied().collect();
         positions.sort_by_key(|position| (self.settings[*position].scope.precedence(), *position));
         positions
     }
 
-    fn winners(&self, from: Option<&str>, to: &str) -> BTreeMap<&'a str, usize> {
+    fn winners(&self, edge: &Edge) -> BTreeMap<&'a str, usize> {
         let mut winners = BTreeMap::new();
-        for position in self.candidates(from, to) {
+        for position in self.candidates(edge) {
             winners.insert(&*self.settings[position].key, position);
         }
         winners
     }
 
-    fn lookup(&self, from: Option<&str>, to: &str, extent: Extent) -> Policy {
-        let least = if extent == Extent::Changes { self.first_change } else { 0 };
-        let winners = self.winners(from, to).into_iter().filter(|(_, position)| *position >= least);
-        let mut values =
-            Policy::of(winners.map(|(key, position)| (key, self.settings[position].value.clone())));
+    fn is_of_operation(&self, position: usize) -> bool {
+        matches!(self.settings[position].scope, Scope::Calls { operation: Some(_), .. })
+    }
+
+    /// The values of one edge that can act on it.
+    pub(in crate::settings) fn values(&self, edge: &Edge, extent: Extent) -> Policy {
+        let is_general = edge.wire.method.is_none() && edge.wire.path.is_none();
+        let mut values = Policy::default();
+        for position in self.candidates(edge) {
+            let Setting { key, value, .. } = self.settings[position];
+            let is_change = position >= self.first_change;
+            let skips_change =
+                extent == Extent::Baseline || (is_general && self.is_for_reads(edge, key));
+            if !is_change && extent == Extent::Changes {
+                values.unset(key);
+            } else if !(is_change && skips_change) && self.obstacle(edge, key).is_none() {
+                values.set(key, value.clone());
+            }
+        }
         if extent == Extent::Everything {
             // The retry parameters of a stack that does not retry say nothing about its system.
             if values.get("retry.enabled") == Some(&Value::Switch(false)) {
@@ -140,14 +258,28 @@ impl<'a> Plan<'a> {
         values
     }
 
-    /// The values of one edge.
-    pub(in crate::settings) fn values(&self, edge: &Edge, extent: Extent) -> Policy {
-        self.lookup(Some(&edge.from), &edge.to, extent)
+    /// The values of a route that an operation does not get from the general route.
+    pub(super) fn operation_values(&self, call: &Edge, has_own_route: bool) -> Policy {
+        let winners = self.winners(call);
+        let changes = self.candidates(call).into_iter().filter(|at| *at >= self.first_change);
+        let changed = BTreeSet::from_iter(changes.map(|at| &*self.settings[at].key));
+        let all = self.values(call, Extent::Everything).with(&self.values(call, Extent::Changes));
+        all.only(|key| {
+            let Some(&winner) = winners.get(key) else { return false };
+            let is_wanted = if winner >= self.first_change {
+                self.is_of_operation(winner) || has_own_route || self.is_for_reads(call, key)
+            } else {
+                // The operation keeps its own value where the general route changes.
+                let is_displaced = self.is_fragment || changed.contains(key);
+                self.is_of_operation(winner) && is_displaced && !has_own_route
+            };
+            is_wanted && is_of_routes(key)
+        })
     }
 
     /// The values for callers of an edge's callee that no setting names.
     pub(in crate::settings) fn general_values(&self, edge: &Edge, extent: Extent) -> Policy {
-        self.lookup(None, &edge.to, extent)
+        self.values(&Edge { from: String::new(), ..edge.clone() }, extent)
     }
 
     /// The values on which edges agree that have to share them. The others are refused.
@@ -174,8 +306,7 @@ impl<'a> Plan<'a> {
 
     /// Adds the scenario's timeout to values, unless a setting replaces it.
     pub(in crate::settings) fn add_stated_timeout(&self, edges: &[Edge], values: &mut Policy) {
-        let is_replaced =
-            |edge: &Edge| self.winners(Some(&edge.from), &edge.to).contains_key("timeout");
+        let is_replaced = |edge: &Edge| self.winners(edge).contains_key("timeout");
         let stated = edges.iter().filter(|edge| !is_replaced(edge)).filter_map(|edge| edge.timeout);
         if let Some(timeout) = stated.max()
             && values.get("timeout").is_none()
@@ -186,7 +317,15 @@ impl<'a> Plan<'a> {
 
     /// Whether any of the edges has a change of these keys.
     pub(in crate::settings) fn changes(&self, edges: &[Edge], keep: impl Fn(&str) -> bool) -> bool {
-        edges.iter().any(|edge| !self.values(edge, Extent::Changes).only(&keep).is_empty())
+        let mut calls = edges.iter().flat_map(|edge| self.calls(edge));
+        calls.any(|call| !self.values(call, Extent::Changes).only(&keep).is_empty())
+    }
+
+    /// Whether an operation of the edges needs a route of its own for a change.
+    pub(in crate::settings) fn changes_operations(&self, edges: &[Edge]) -> bool {
+        let mut calls = edges.iter().flat_map(|edge| self.calls(edge));
+        self.changes(edges, is_of_routes)
+            && calls.any(|call| !self.operation_values(call, false).is_empty())
     }
 
     /// Records why changes of some keys are not written. The first reason stays.
@@ -197,14 +336,17 @@ impl<'a> Plan<'a> {
         reason: &str,
     ) {
         for edge in edges {
-            for (key, _) in self.values(edge, Extent::Changes).only(&keys).iter() {
-                let reasons = self.refusals.entry(edge.clone()).or_default();
+            let is_part = |call: &&Edge| edge.operation.is_none() || *call == edge;
+            let calls = self.calls(edge).iter().filter(is_part);
+            let changes = Vec::from_iter(calls.map(|call| self.values(call, Extent::Changes)));
+            for (key, _) in changes.iter().flat_map(Policy::iter).filter(|(key, _)| keys(key)) {
+                let reasons = self.refusals.entry(edge.scope()).or_default();
                 reasons.entry(key.to_owned()).or_insert_with(|| reason.to_owned());
             }
         }
     }
 
-    /// Reports what became of all changes but those of a service's replicas. `read` gives an edge's
+    /// Reports what became of all changes but those of a service's replicas. `read` gives a call's
     /// policy before and after the edits.
     pub(in crate::settings) fn report(
         &self,
@@ -215,32 +357,75 @@ impl<'a> Plan<'a> {
         let mut fates: BTreeMap<usize, Fate> = BTreeMap::new();
         let mut outcomes = Vec::new();
         for edge in &self.edges {
-            let [before, after] = read(edge);
-            let outcome = self.compare(edge, [&before, &after], system, &mut fates);
-            outcomes.push((edge, outcome));
+            let outcome = |call: &Edge| {
+                let policies = if call.wire.is_direct { Default::default() } else { read(call) };
+                let [before, after] =
+                    policies.map(|policy| policy.only(|key| self.obstacle(call, key).is_none()));
+                self.compare(call, [&before, &after], system, &mut fates)
+            };
+            outcomes.push((edge, Vec::from_iter(self.calls(edge).iter().map(outcome))));
         }
         for (position, change) in self.settings.iter().enumerate().skip(self.first_change) {
-            let is_replaced = self.index[&change.scope][&*change.key] != position;
+            let is_replaced = self.index[&change.scope]
+                .iter()
+                .any(|later| *later > position && self.settings[*later].key == change.key);
             match (&change.scope, fates.get(&position)) {
                 (Scope::Service(_), _) => {}
                 _ if is_replaced => {}
-                (Scope::Calls { operation: Some(_), .. }, _) => export.reject(
-                    change,
-                    "the scenario does not know the paths of an operation; add a route for \
-                         it by hand",
-                ),
                 (_, None) => export.reject(change, "the scenario has no such call"),
                 (_, Some(fate)) => fate.report(change, export),
             }
         }
-        for (edge, outcome) in outcomes {
-            let winners = self.winners(Some(&edge.from), &edge.to);
+        for (edge, outcomes) in outcomes {
+            self.report_edge(edge, &outcomes, &fates, export);
+        }
+    }
+
+    /// Adds what the calls of an edge got and no whole change states, and names retried writes.
+    fn report_edge(
+        &self,
+        edge: &Edge,
+        outcomes: &[Policy],
+        fates: &BTreeMap<usize, Fate>,
+        export: &mut Export,
+    ) {
+        let calls = self.calls(edge);
+        let winners = Vec::from_iter(calls.iter().map(|call| self.winners(call)));
+        let common = outcomes[0].only(|key| {
+            outcomes.iter().all(|other| other.get(key) == outcomes[0].get(key))
+                && !winners
+                    .iter()
+                    .filter_map(|all| all.get(key))
+                    .any(|at| self.is_of_operation(*at))
+        });
+        for (index, (call, outcome)) in calls.iter().zip(outcomes).enumerate() {
             for (key, value) in outcome.iter() {
-                let winner = winners.get(key).and_then(|position| fates.get(position));
-                if winner.is_none_or(|fate| fate.is_partial) {
-                    let (scope, key, value) = (edge.scope(), key.to_owned(), value.clone());
-                    export.applied.push(Setting { scope, key, value, place: None });
+                let is_common = common.get(key).is_some();
+                let winner = winners[index].get(key).and_then(|position| fates.get(position));
+                if winner.is_none_or(|fate| fate.is_partial) && (index == 0 || !is_common) {
+                    export.applied.push(Setting {
+                        scope: if is_common { call.pair() } else { call.scope() },
+                        key: key.to_owned(),
+                        value: value.clone(),
+                        place: None,
+                    });
                 }
+            }
+            if !self.added_resends(call).iter().any(|key| outcome.get(key).is_some()) {
+                continue;
+            }
+            let service = call.to.escape_debug();
+            if call.is_write {
+                let name = call.operation.as_deref().unwrap_or("a call").escape_debug();
+                export.remark(format!(
+                    "The route to {service} also retries {name}, a write, which may then be \
+                     executed twice."
+                ));
+            } else if !call.has_safe_method() && Template::of(&call.wire).is_none() {
+                export.remark(
+                    "Where the scenario states no method or path, a route retries requests of \
+                     every method, so these calls must be safe to repeat.",
+                );
             }
         }
     }
@@ -253,11 +438,14 @@ impl<'a> Plan<'a> {
         system: &str,
         fates: &mut BTreeMap<usize, Fate>,
     ) -> Policy {
-        let winners = self.winners(Some(&edge.from), &edge.to);
+        let winners = self.winners(edge);
         let wanted = |key: &str| winners.get(key).map(|position| &self.settings[*position].value);
         // Side effects; what only repeats the baseline in a new object is none.
         let mut outcome =
             after.only(|key| ![before.get(key), wanted(key)].contains(&after.get(key)));
+        if after.is_on("retry.errors") {
+            outcome.unset(retry_on::UNAVAILABLE);
+        }
         for (key, position) in winners.iter().filter(|winner| *winner.1 >= self.first_change) {
             let change = &self.settings[*position].value;
             let fate = fates.entry(*position).or_default();
@@ -266,14 +454,22 @@ impl<'a> Plan<'a> {
             match after.get(key).filter(|written| is_rounded(change, written)) {
                 Some(written) => outcome.set(key, written.clone()),
                 None => {
-                    let refusal = self.refusals.get(edge).and_then(|reasons| reasons.get(*key));
-                    let reason = refusal.cloned().unwrap_or_else(|| reason(system, key, after));
-                    fate.rejections.push((edge.scope(), reason));
+                    let refusal = |scope| self.refusals.get(&scope)?.get(*key).cloned();
+                    let obstacle = self.obstacle(edge, key);
+                    let obstacle = obstacle.map(|it| format!("{}; {}", it.cause(), it.fix()));
+                    let rejection = match obstacle.or(refusal(edge.pair())) {
+                        Some(reason) if !self.is_of_operation(*position) => (edge.pair(), reason),
+                        stated => {
+                            let stated = stated.or(refusal(edge.scope()));
+                            (edge.scope(), stated.unwrap_or_else(|| reason(system, key, after)))
+                        }
+                    };
+                    fate.rejections.push(rejection);
                 }
             }
         }
         // A change that another one hides must not show where that one is left out.
-        for position in self.candidates(Some(&edge.from), &edge.to) {
+        for position in self.candidates(edge) {
             let key = &*self.settings[position].key;
             if position >= self.first_change {
                 let is_left_out = winners[key] >= self.first_change && outcome.get(key).is_none();
@@ -300,7 +496,7 @@ impl Fate {
 }
 
 /// Whether a value is the wanted one, to a millisecond or a percent.
-fn is_rounded(wanted: &Value, written: &Value) -> bool {
+pub(super) fn is_rounded(wanted: &Value, written: &Value) -> bool {
     match (wanted, written) {
         (Value::Duration(wanted), Value::Duration(written)) => {
             wanted.as_nanos().abs_diff(written.as_nanos()) < Duration::from_millis(1).as_nanos()

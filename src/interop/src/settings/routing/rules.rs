@@ -1,14 +1,17 @@
 //! Which rule's settings a call gets.
 //!
-//! A scenario knows callers and callees, but no paths or headers. A call therefore gets the rule
-//! that takes all remaining requests of its caller, or else the first.
+//! An operation gets the rule that its method and path fit. Any other call gets the rule that takes
+//! all remaining requests of its caller, or else the first.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Policy;
+use hms_machine::protocol::{Protocol, Wire};
+
+use super::{Condition, Edge, Fit, Known, NO_TIMEOUT, Paths, Policy, retry_on};
 use crate::document::Id;
 use crate::note::{Note, NoteKind};
-use crate::settings::{Export, Scope, SystemSettings};
+use crate::settings::{Export, Scope, SystemSettings, Value};
 use crate::source::Place;
 
 /// A caller in the mesh that no rule selects.
@@ -29,19 +32,34 @@ pub(in crate::settings) struct Rule {
     pub(in crate::settings) in_mesh: bool,
     /// The only services whose calls it takes, if it names any.
     pub(in crate::settings) callers: Option<Vec<String>>,
-    /// Whether it takes all requests of its callers.
-    pub(in crate::settings) is_catch_all: bool,
+    /// The requests that it takes; never empty.
+    pub(in crate::settings) conditions: Vec<Condition>,
+    /// What its callees speak.
+    pub(in crate::settings) protocol: Option<Protocol>,
     pub(in crate::settings) policy: Policy,
 }
 
 impl Rule {
+    pub(super) fn fit(&self, wire: &Wire) -> Fit {
+        self.conditions.iter().map(|condition| condition.fit(wire)).min().unwrap_or(Fit::Never)
+    }
+
+    /// Whether it takes all requests of its callers.
+    pub(in crate::settings) fn is_catch_all(&self) -> bool {
+        self.fit(&Wire::default()) == Fit::All
+    }
+
     /// Tells the user that an export does not edit this rule.
     pub(in crate::settings) fn remark_unchanged(&self, export: &mut Export) {
-        export.remark(format!(
+        export.remark(self.unchanged_remark());
+    }
+
+    pub(super) fn unchanged_remark(&self) -> String {
+        format!(
             "The route at {} stays as it is: it has timeouts or retries of its own, which were \
              not simulated.",
             self.place
-        ));
+        )
     }
 }
 
@@ -51,11 +69,25 @@ pub(in crate::settings) struct Rules {
     by_callee: BTreeMap<String, Vec<Rule>>,
     /// What a call without a rule gets.
     defaults: Policy,
+    grpc_defaults: Policy,
+    pub(in crate::settings) known: Known,
 }
 
 impl Rules {
-    pub(in crate::settings) fn new(defaults: Policy) -> Rules {
-        Rules { by_callee: BTreeMap::new(), defaults }
+    pub(in crate::settings) fn new(defaults: Policy, known: Known) -> Rules {
+        // Only Istio retries by default, and its conditions include `unavailable`.
+        let mut grpc_defaults = defaults.clone();
+        grpc_defaults.set(retry_on::UNAVAILABLE, Value::Switch(defaults.retries() > 0));
+        Rules { by_callee: BTreeMap::new(), defaults, grpc_defaults, known }
+    }
+
+    pub(in crate::settings) fn defaults(&self, protocol: Option<Protocol>) -> &Policy {
+        if protocol == Some(Protocol::Grpc) { &self.grpc_defaults } else { &self.defaults }
+    }
+
+    /// What the callees of a rule speak.
+    pub(in crate::settings) fn protocol(&self, callees: &BTreeSet<String>) -> Option<Protocol> {
+        callees.iter().find_map(|callee| self.known.protocol(callee))
     }
 
     pub(in crate::settings) fn add(&mut self, callees: BTreeSet<String>, rule: &Rule) {
@@ -77,9 +109,10 @@ impl Rules {
     }
 
     /// The rules that the calls of a service can meet, or with `None` the requests of clients.
-    /// Clients that no gateway lets in are taken to be in the mesh.
+    /// Clients whose way the files do not show are taken to be in the mesh.
     pub(in crate::settings) fn met_by(&self, caller: Option<&str>, callee: &str) -> Vec<&Rule> {
-        let at_gateway = caller.is_none() && self.has_gateway(callee);
+        let at_gateway =
+            caller.is_none() && (self.has_gateway(callee) || self.known.outside.contains(callee));
         let is_met = |rule: &&Rule| match &rule.callers {
             _ if at_gateway => rule.at_gateway,
             Some(callers) => rule.in_mesh && callers.iter().any(|name| Some(&**name) == caller),
@@ -90,12 +123,37 @@ impl Rules {
 
     /// The rule that stands for a call.
     pub(in crate::settings) fn main(&self, caller: Option<&str>, callee: &str) -> Option<&Rule> {
-        let rules = self.met_by(caller, callee);
-        rules.iter().find(|rule| rule.is_catch_all).or(rules.first()).copied()
+        self.taken_by(caller, callee, &Wire::default())
+    }
+
+    /// The rule that takes an operation. If none does for certain, it is the likeliest.
+    pub(super) fn taken_by(
+        &self,
+        caller: Option<&str>,
+        callee: &str,
+        wire: &Wire,
+    ) -> Option<&Rule> {
+        let rank = |condition: &Condition| {
+            let fit = condition.fit(wire);
+            let precedence = (fit == Fit::All).then_some(Reverse(condition.precedence));
+            let is_one_path = fit != Fit::All && matches!(condition.paths, Paths::Whole(_));
+            (fit, precedence, condition.method_fit(wire), is_one_path)
+        };
+        let rules = self.met_by(caller, callee).into_iter();
+        rules.min_by_key(|rule| rule.conditions.iter().map(rank).min())
+    }
+
+    fn policy_for(&self, caller: Option<&str>, callee: &str, wire: &Wire) -> &Policy {
+        let rule = self.taken_by(caller, callee, wire);
+        rule.map_or_else(|| self.defaults(self.known.protocol(callee)), |rule| &rule.policy)
+    }
+
+    pub(in crate::settings) fn policy_of(&self, call: &Edge) -> &Policy {
+        self.policy_for(call.caller.as_deref(), &call.callee, &call.wire)
     }
 
     pub(in crate::settings) fn policy(&self, caller: Option<&str>, callee: &str) -> &Policy {
-        self.main(caller, callee).map_or(&self.defaults, |rule| &rule.policy)
+        self.policy_for(caller, callee, &Wire::default())
     }
 
     /// The rules to a service that the model stands for, and the others, which no export may edit.
@@ -126,7 +184,7 @@ impl Rules {
             let callers: BTreeSet<Option<&str>> =
                 named.map(|name| Some(&**name)).chain([None]).collect();
             let mut used = vec![general];
-            for caller in callers {
+            for &caller in &callers {
                 let own = self.policy(caller, callee);
                 let caller = caller.unwrap_or(Scope::CLIENTS);
                 if own.same_values(general) {
@@ -142,6 +200,7 @@ impl Rules {
                     found.notes.push(Note { kind: NoteKind::Assumed, text, place: None });
                 }
             }
+            used.extend(self.report_operations(callee, &callers, found));
             let is_unused = |rule: &&Rule| !used.iter().any(|used| used.same_values(&rule.policy));
             if let Some(rule) = rules.iter().find(is_unused) {
                 let callee = callee.escape_debug();
@@ -157,10 +216,41 @@ impl Rules {
         }
     }
 
-    /// Marks the services that a gateway routes to.
-    pub(in crate::settings) fn mark_entries(&self, found: &mut SystemSettings) {
-        for service in &mut found.services {
-            service.is_entry |= self.has_gateway(&service.name);
+    /// Adds the settings of operations that take routes of their own, and returns their policies.
+    fn report_operations(
+        &self,
+        callee: &str,
+        callers: &BTreeSet<Option<&str>>,
+        found: &mut SystemSettings,
+    ) -> Vec<&Policy> {
+        let mut used = Vec::new();
+        for operation in self.known.operations(callee).iter().filter(|it| !it.name.is_empty()) {
+            // What is set for the operation of all callers comes later than a caller's settings.
+            let mut of_all = Policy::default();
+            for caller in [Some(UNNAMED_SERVICE)].into_iter().chain(callers.iter().copied()) {
+                let mut own = self.policy_for(caller, callee, &operation.wire).clone();
+                let inherited = self.policy(caller, callee).with(&of_all);
+                used.push(self.policy_for(caller, callee, &operation.wire));
+                // An override cannot take a timeout away, so an attempt gets all the route's time.
+                if own.get("timeout").is_none() && inherited.get("timeout").is_some() {
+                    own.set("timeout", Value::Duration(own.time("deadline").unwrap_or(NO_TIMEOUT)));
+                }
+                let from = caller.unwrap_or(Scope::CLIENTS);
+                let scope = Scope::Calls {
+                    from: (from != UNNAMED_SERVICE).then(|| from.to_owned()),
+                    to: Some(callee.to_owned()),
+                    operation: Some(operation.name.clone()),
+                };
+                let settings = own.settings(&scope, &inherited);
+                if settings.iter().all(|it| inherited.get(&it.key) == Some(&it.value)) {
+                    continue;
+                }
+                if from == UNNAMED_SERVICE {
+                    of_all = Policy::of(settings.iter().map(|it| (&*it.key, it.value.clone())));
+                }
+                found.settings.extend(settings);
+            }
         }
+        used
     }
 }

@@ -4,8 +4,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use hms_machine::Duration;
+use hms_machine::protocol::{ErrorStatus, Wire, method_and_path};
 
-use super::{Policy, choice, millis};
+use super::{Policy, choice, millis, operations_of};
 use crate::patch::unified_diff;
 use crate::settings::{
     self, Call, Export, Request, Scope, Setting, System, SystemSettings, Value, istio, kubernetes,
@@ -44,7 +45,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata: {{name: {name}, namespace: shop}}
-spec: {{selector: {{run: {name}}}, ports: [{{name: grpc, port: 7070}}]}}
+spec: {{selector: {{run: {name}}}, ports: [{{name: http, port: 7070}}]}}
 "
         )
     };
@@ -63,6 +64,36 @@ fn calls() -> Vec<Call> {
         timeout: Some(Duration::from_secs(1)),
     };
     [("users", "web"), ("web", "cart"), ("web", "ads"), ("ads", "cart")].map(call).into()
+}
+
+/// Calls to operations of `cart`. Those that end in `pay` are writes.
+pub(in crate::settings) fn cart_calls(from: &str, names: &[&str]) -> Vec<Call> {
+    let call = |name: &&str| {
+        let (method, path) = method_and_path(name);
+        Call {
+            from: from.to_owned(),
+            is_load: from == "users",
+            to: "cart".to_owned(),
+            operation: Some((*name).to_owned()),
+            timeout: Some(Duration::from_secs(1)),
+            wire: Wire {
+                method: method.map(str::to_owned),
+                path: path.map(str::to_owned),
+                ..Wire::default()
+            },
+            is_write: name.ends_with("pay"),
+        }
+    };
+    names.iter().map(call).collect()
+}
+
+/// The scope of an operation of `cart`.
+pub(in crate::settings) fn to_operation(from: Option<&str>, name: &str) -> Scope {
+    Scope::Calls {
+        from: from.map(str::to_owned),
+        to: Some("cart".to_owned()),
+        operation: Some(name.to_owned()),
+    }
 }
 
 pub(in crate::settings) fn between(from: &str, to: &str) -> Scope {
@@ -100,13 +131,17 @@ pub(in crate::settings) fn has_note(found: &SystemSettings, text: &str) -> bool 
 }
 
 /// The settings of files on top of the built-in stack of a system.
-fn import(system: System, files: &[Source]) -> Vec<Setting> {
+pub(in crate::settings) fn import(
+    system: System,
+    files: &[Source],
+    calls: &[Call],
+) -> Vec<Setting> {
     let mut preset = kubernetes::default_probes();
     if system == System::Istio {
         preset = preset.with(&istio::defaults());
     }
     let mut settings = preset.settings(&Scope::Stack, &Policy::default());
-    let found = settings::read(files).unwrap();
+    let found = settings::read_for(files, operations_of(calls)).unwrap();
     settings.extend(for_users(&found.settings));
     for service in found.services {
         let replicas = service.replicas.map(|count| ("replicas", Value::Integer(count)));
@@ -138,7 +173,7 @@ impl Trip {
     }
 }
 
-fn export(
+pub(in crate::settings) fn export(
     system: System,
     baseline: &[Setting],
     files: &[Source],
@@ -162,16 +197,23 @@ pub(in crate::settings) fn patch(system: System, files: &[Source], changes: &[Se
     patch_calls(system, files, changes, &calls())
 }
 
-fn patch_calls(system: System, files: &[Source], changes: &[Setting], calls: &[Call]) -> Trip {
-    let baseline = import(system, files);
+pub(in crate::settings) fn patch_calls(
+    system: System,
+    files: &[Source],
+    changes: &[Setting],
+    calls: &[Call],
+) -> Trip {
+    let baseline = import(system, files, calls);
     let trip = export(system, &baseline, files, changes, calls);
     let promised = [&baseline[..], &trip.export.applied].concat();
-    let again = import(system, &trip.files);
+    let again = import(system, &trip.files, calls);
     let mut keys: Vec<&str> = promised.iter().chain(&again).map(|setting| &*setting.key).collect();
     keys.sort_unstable();
     keys.dedup();
     for scope in calls.iter().flat_map(|call| [call.scope(), Scope::Service(call.to.clone())]) {
-        for key in &keys {
+        // Retries of errors include those of status 503.
+        let retries_errors = value_in(&again, &scope, "retry.errors") == Some(&ON);
+        for key in keys.iter().filter(|key| **key != "retry.unavailable" || !retries_errors) {
             let (found, promised) =
                 (value_in(&again, &scope, key), value_in(&promised, &scope, key));
             assert_eq!(
@@ -187,7 +229,7 @@ fn patch_calls(system: System, files: &[Source], changes: &[Setting], calls: &[C
 
 /// Exports a fragment for the system that the files describe.
 pub(in crate::settings) fn fragment(system: System, files: &[Source], changes: &[Setting]) -> Trip {
-    export(system, &import(system, files), &[], changes, &calls())
+    export(system, &import(system, files, &[]), &[], changes, &calls())
 }
 
 /// Checks that changes are written as they are, as a patch and as a fragment.
@@ -197,7 +239,7 @@ pub(in crate::settings) fn assert_exact(system: System, files: &[Source], change
         assert!(trip.rejected().is_empty(), "{changes:?}: {:?}", trip.rejected());
         assert_eq!(trip.export.applied[..changes.len()], *changes);
     }
-    let (baseline, found) = (import(system, files), import(system, &fragment.files));
+    let (baseline, found) = (import(system, files, &[]), import(system, &fragment.files, &[]));
     for change in changes {
         for scope in calls().iter().map(Call::scope).filter(|scope| change.scope.covers(scope)) {
             let value = value_in(baseline.iter().chain(changes), &scope, &change.key);
@@ -296,7 +338,8 @@ pub(in crate::settings) fn patch_real(
             (from.is_none(), from.unwrap_or("users").to_owned(), (*to).to_owned());
         all.extend(changes(&Scope::calls_to(&to), &values));
         all.extend(changes(&between(&from, &to), &[("timeout", millis(400))]));
-        scenario.push(Call { from, is_load, to, ..Call::default() });
+        let wire = Wire { error_status: Some(ErrorStatus::Internal), ..Wire::default() };
+        scenario.push(Call { from, is_load, to, wire, ..Call::default() });
     }
     patch_calls(system, files, &all, &scenario)
 }

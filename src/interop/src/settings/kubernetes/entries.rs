@@ -1,0 +1,202 @@
+//! How users reach services: through a gateway of some pods, or without a proxy of the mesh.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::directory::{Directory, Labels, read_labels, selects};
+use super::objects::Object;
+use super::workloads;
+use crate::document::{Document, Node};
+use crate::error::BadInput;
+
+const ISTIO: &str = "networking.istio.io";
+const GATEWAY_API: &str = "gateway.networking.k8s.io";
+/// The Deployment that `istioctl install` creates.
+const DEFAULT_GATEWAY: &str = "istio-ingressgateway";
+
+/// The way of users to a service. Of several, the greatest counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::settings) enum Entry {
+    /// A LoadBalancer, a NodePort, or an Ingress outside the mesh.
+    Direct,
+    /// An Ingress whose controller calls the Service through a sidecar.
+    Sidecar,
+    /// A gateway, with the pods that it starts with if the files tell.
+    Gateway(Option<u32>),
+}
+
+/// What routes and Services say about the ways to services.
+#[derive(Debug, Default)]
+pub(in crate::settings) struct Entries {
+    pub(in crate::settings) by_service: BTreeMap<String, Entry>,
+    /// The services and wildcards whose calls in the mesh a VirtualService or an HTTPRoute routes.
+    pub(super) mesh_hosts: BTreeSet<String>,
+}
+
+fn list<'a>(node: Node<'a>, path: &[&str]) -> Vec<Node<'a>> {
+    node.at(path).into_iter().flat_map(Node::items).collect()
+}
+
+fn text<'a>(node: Node<'a>, path: &[&str]) -> Option<&'a str> {
+    node.at(path)?.as_str()
+}
+
+impl Entries {
+    pub(super) fn read(
+        objects: &[Object<'_>],
+        directory: &Directory,
+        documents: &[Document],
+    ) -> Result<Entries, BadInput> {
+        let gateways = Gateways::read(objects, directory, documents)?;
+        let mut entries = Entries::default();
+        for (name, app) in &directory.apps {
+            if app.hosts.iter().any(|host| host.is_exposed) {
+                entries.add(name, Entry::Direct);
+            }
+        }
+        for object in objects {
+            if object.kind == "Ingress" {
+                entries.add_ingress(object, directory, &gateways);
+            } else if object.is(ISTIO, "VirtualService") {
+                entries.add_virtual_service(object, directory, &gateways);
+            } else if object.is(GATEWAY_API, "HTTPRoute") || object.is(GATEWAY_API, "GRPCRoute") {
+                entries.add_route(object, directory, &gateways);
+            }
+        }
+        Ok(entries)
+    }
+
+    pub(in crate::settings) fn has_gateway(&self, service: &str) -> bool {
+        matches!(self.by_service.get(service), Some(Entry::Gateway(_)))
+    }
+
+    fn add(&mut self, service: &str, entry: Entry) {
+        let known = self.by_service.entry(service.to_owned()).or_insert(entry);
+        *known = entry.max(*known);
+    }
+
+    fn add_ingress(&mut self, ingress: &Object<'_>, directory: &Directory, gateways: &Gateways) {
+        let node = ingress.node;
+        let annotation = |key| text(node, &["metadata", "annotations", key]);
+        let class = text(node, &["spec", "ingressClassName"]);
+        let entry = if class.or(annotation("kubernetes.io/ingress.class")) == Some("istio") {
+            Entry::Gateway(gateways.default)
+        } else if annotation("nginx.ingress.kubernetes.io/service-upstream") == Some("true")
+            && gateways.has_meshed_controller
+        {
+            Entry::Sidecar
+        } else {
+            Entry::Direct
+        };
+        let rules = list(node, &["spec", "rules"]);
+        let paths = rules.into_iter().flat_map(|rule| list(rule, &["http", "paths"]));
+        let default = node.at(&["spec", "defaultBackend"]);
+        for backend in paths.filter_map(|path| path.get("backend")).chain(default) {
+            let name = text(backend, &["service", "name"]).or(text(backend, &["serviceName"]));
+            if let Some(service) = name.and_then(|it| directory.resolve(it, ingress.namespace)) {
+                self.add(service, entry);
+            }
+        }
+    }
+
+    fn add_virtual_service(&mut self, own: &Object<'_>, directory: &Directory, all: &Gateways) {
+        let texts = |key| list(own.node, &["spec", key]).into_iter().filter_map(Node::as_str);
+        if texts("gateways").count() == 0 || texts("gateways").any(|name| name == "mesh") {
+            self.mesh_hosts.extend(texts("hosts").map(|host| {
+                if host.starts_with('*') {
+                    host.to_owned()
+                } else {
+                    directory.service_at(host, own.namespace)
+                }
+            }));
+        }
+        let pods = match texts("gateways").find(|name| *name != "mesh") {
+            Some(name) => {
+                let name = name.rsplit('/').next().unwrap_or(name);
+                all.pods.get(name).copied().unwrap_or(all.default)
+            }
+            // A delegate.
+            None if texts("hosts").count() == 0 => all.default,
+            None => return,
+        };
+        let routes = list(own.node, &["spec", "http"]);
+        let targets = routes.into_iter().flat_map(|route| list(route, &["route"]));
+        for host in targets.filter_map(|target| text(target, &["destination", "host"])) {
+            self.add(&directory.service_at(host, own.namespace), Entry::Gateway(pods));
+        }
+    }
+
+    fn add_route(&mut self, route: &Object<'_>, directory: &Directory, gateways: &Gateways) {
+        let service = |reference: Node<'_>| {
+            let namespace = text(reference, &["namespace"]).or(route.namespace);
+            Some(directory.service_at(text(reference, &["name"])?, namespace))
+        };
+        let (services, others): (Vec<_>, Vec<_>) = list(route.node, &["spec", "parentRefs"])
+            .into_iter()
+            .partition(|parent| text(*parent, &["kind"]) == Some("Service"));
+        self.mesh_hosts.extend(services.iter().copied().filter_map(service));
+        if others.is_empty() && !services.is_empty() {
+            return;
+        }
+        let pods =
+            others.iter().find_map(|parent| *gateways.pods.get(text(*parent, &["name"])?)?);
+        for rule in list(route.node, &["spec", "rules"]) {
+            for backend in list(rule, &["backendRefs"]).into_iter().filter_map(service) {
+                self.add(&backend, Entry::Gateway(pods));
+            }
+        }
+    }
+}
+
+/// The pods of gateways.
+struct Gateways {
+    /// By the name of a Gateway.
+    pods: BTreeMap<String, Option<u32>>,
+    /// Those of Istio's own ingress gateway.
+    default: Option<u32>,
+    /// Whether the controller of Ingresses has sidecars.
+    has_meshed_controller: bool,
+}
+
+impl Gateways {
+    fn read(
+        objects: &[Object<'_>],
+        directory: &Directory,
+        documents: &[Document],
+    ) -> Result<Gateways, BadInput> {
+        // A gateway's Deployment is often generated, so that the files have only its autoscaler.
+        let mut by_name = BTreeMap::new();
+        for scaler in objects.iter().filter(|object| object.kind == "HorizontalPodAutoscaler") {
+            let least = workloads::replica_range(scaler.node).ok().map(|(least, _)| least);
+            by_name.extend(text(scaler.node, &["spec", "scaleTargetRef", "name"]).zip(least));
+        }
+        let mut pods = BTreeMap::new();
+        let mut by_label: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for workload in directory.apps.values().flat_map(|app| &app.workloads) {
+            let replicas = workloads::read_replicas(workload, documents)?.max(1);
+            by_name.insert(&workload.name, replicas);
+            for label in &workload.labels {
+                by_label.entry(label).or_default().push((&workload.labels, replicas));
+                if label.0.ends_with("gateway-name") {
+                    pods.insert(label.1.clone(), Some(replicas));
+                }
+            }
+        }
+        let default_labels = Labels::from([("istio".to_owned(), "ingressgateway".to_owned())]);
+        let count = |selector: &Labels| {
+            let candidates = selector.iter().next().and_then(|label| by_label.get(&label));
+            let selected = candidates.into_iter().flatten().filter(|it| selects(selector, it.0));
+            let named = by_name.get(DEFAULT_GATEWAY).filter(|_| *selector == default_labels);
+            selected.map(|(_, replicas)| *replicas).reduce(u32::saturating_add).or(named.copied())
+        };
+        for gateway in objects.iter().filter(|object| object.kind == "Gateway") {
+            let own = match text(gateway.node, &["spec", "gatewayClassName"]) {
+                Some(class) => by_name.get(&*format!("{}-{class}", gateway.name)).copied(),
+                None => count(&read_labels(gateway.node, &["spec", "selector"])?),
+            };
+            pods.entry(gateway.name.to_owned()).or_insert(own);
+        }
+        let has_meshed_controller =
+            objects.iter().any(|it| it.name.contains("ingress-nginx") && it.asks_for_sidecars());
+        Ok(Gateways { pods, default: count(&default_labels), has_meshed_controller })
+    }
+}

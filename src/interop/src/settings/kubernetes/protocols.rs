@@ -1,0 +1,110 @@
+//! What a service speaks, as its ports, its image or its address show.
+//!
+//! Source: "Protocol Selection" in Istio's documentation, and the programs' default ports.
+
+use std::collections::BTreeMap;
+
+use hms_machine::protocol::Protocol;
+
+use super::{ConfigMaps, Directory, Object};
+use crate::document::{Document, Node};
+
+/// Names of ports, images and schemes of programs that speak no HTTP.
+const STORES: [&str; 20] = [
+    "amqp",
+    "amqps",
+    "cassandra",
+    "kafka",
+    "mariadb",
+    "memcache",
+    "memcached",
+    "mongo",
+    "mongodb",
+    "mssql",
+    "mysql",
+    "nats",
+    "pgbouncer",
+    "postgres",
+    "postgresql",
+    "rabbitmq",
+    "redis",
+    "rediss",
+    "sqlserver",
+    "valkey",
+];
+/// SQL Server, Oracle, MySQL, NATS, PostgreSQL, AMQP, Redis, Cassandra, Kafka, memcached, MongoDB.
+const STORE_PORTS: [u32; 11] = [1433, 1521, 3306, 4222, 5432, 5672, 6379, 9042, 9092, 11211, 27017];
+/// Words in the names of ports that get no calls of other services.
+const SIDE_PORTS: [&str; 8] =
+    ["admin", "debug", "exporter", "health", "management", "metrics", "monitoring", "prometheus"];
+
+/// The protocol of each service: by its ports, else by its image, else by an address of it.
+pub(super) fn read(
+    objects: &[Object<'_>],
+    directory: &Directory,
+    documents: &[Document],
+) -> BTreeMap<String, Protocol> {
+    let config_maps = ConfigMaps::new(objects);
+    let mut by_address = BTreeMap::new();
+    for workload in directory.apps.values().flat_map(|app| &app.workloads) {
+        let container = documents[workload.file].node(workload.container);
+        let callees = config_maps.callees(workload, container, directory).into_iter();
+        by_address.extend(callees.filter_map(|(callee, protocol)| Some((callee, protocol?))));
+    }
+    let mut all = BTreeMap::new();
+    for (name, app) in &directory.apps {
+        let ports = app.hosts.first().map(|host| &host.protocols).filter(|all| all.len() == 1);
+        let container = app.workloads.first().map(|it| documents[it.file].node(it.container));
+        let protocol = ports.and_then(|all| *all.first()?).or(container.and_then(of_image));
+        all.extend(protocol.or(by_address.get(name).copied()).map(|it| (name.clone(), it)));
+    }
+    all
+}
+
+/// The protocol in a port's `appProtocol`, or else at the start of its name.
+fn declared(port: Node<'_>) -> String {
+    let text = port.get("appProtocol").or(port.get("name")).and_then(Node::as_str);
+    let text = text.unwrap_or("").to_ascii_lowercase().replace("grpc-web", "http2");
+    text.trim_start_matches("kubernetes.io/").split('-').next().unwrap_or("").to_owned()
+}
+
+pub(super) fn of_port(port: Node<'_>) -> Option<Protocol> {
+    let is_of_store = |key: &str| {
+        port.get(key).is_some_and(|number| number.count().is_ok_and(|n| STORE_PORTS.contains(&n)))
+    };
+    match &*declared(port) {
+        "http" => Some(Protocol::Http1),
+        "http2" | "h2c" => Some(Protocol::Http2),
+        "grpc" => Some(Protocol::Grpc),
+        "tcp" | "udp" => Some(Protocol::Tcp),
+        name => (STORES.contains(&name) || is_of_store("port") || is_of_store("targetPort"))
+            .then_some(Protocol::Tcp),
+    }
+}
+
+/// Whether a sidecar passes the port's traffic on as bytes.
+pub(super) fn is_opaque(port: Node<'_>) -> bool {
+    of_port(port) == Some(Protocol::Tcp) || matches!(&*declared(port), "tls" | "https")
+}
+
+/// The ports that get calls.
+pub(super) fn main_ports(ports: Vec<Node<'_>>) -> Vec<Node<'_>> {
+    let is_main = |port: &Node<'_>| {
+        let name = port.get("name").and_then(Node::as_str).unwrap_or("");
+        !SIDE_PORTS.iter().any(|word| name.contains(word))
+    };
+    if ports.iter().any(is_main) { ports.into_iter().filter(is_main).collect() } else { ports }
+}
+
+fn of_image(container: Node<'_>) -> Option<Protocol> {
+    let name = container.get("image")?.as_str()?.rsplit('/').next()?.split([':', '@']).next()?;
+    STORES.contains(&name).then_some(Protocol::Tcp)
+}
+
+/// By a scheme such as `jdbc:mysql`. `http` says nothing, since gRPC clients use it too.
+pub(super) fn of_scheme(scheme: &str) -> Option<Protocol> {
+    scheme.split([':', '+']).find_map(|word| match word {
+        "grpc" | "dns" => Some(Protocol::Grpc),
+        word => STORES.contains(&word).then_some(Protocol::Tcp),
+    })
+}
