@@ -185,7 +185,8 @@ impl Destinations {
             )
         } else if matching_hosts(service, home).iter().any(|host| self.selective.contains(host))
             || self.by_host.get(service).is_some_and(|rules| rules.iter().any(is_at_home))
-            || self.at_home(service).is_some_and(|rule| rule.is_ambiguous || !rule.is_wildcard)
+            || self.at_home(service).is_some_and(|rule| !rule.is_wildcard)
+            || self.matching(service).iter().any(|rule| rule.is_ambiguous)
         {
             Some(
                 "a new DestinationRule could hide those that only some callers get; give the \

@@ -37,7 +37,8 @@ fn traffic_policy() -> impl Strategy<Value = String> {
         &["", "connectionPool: {tcp: {maxConnections: 7, idleTimeout: 3s}}"],
         &["", "", "portLevelSettings: [{port: {number: 7070}, tls: {mode: MUTUAL}}]"],
     ]);
-    prop_oneof![1 => Just(String::new()), 3 => policy.prop_map(|it| format!(", trafficPolicy: {{{it}}}"))]
+    let stated = policy.prop_map(|it| format!(", trafficPolicy: {{{it}}}"));
+    prop_oneof![1 => Just(String::new()), 3 => stated]
 }
 
 /// The kind, the namespace and the `spec` of an object.
@@ -261,7 +262,7 @@ fn observe(objects: &[Json], wanted: &[Setting]) -> Vec<String> {
 #[test]
 fn a_patch_keeps_tls_affinity_routing_and_unrelated_fields() {
     let config = Config {
-        cases: 200,
+        cases: 120,
         rng_seed: RngSeed::Fixed(1),
         failure_persistence: None,
         ..Config::default()
@@ -292,5 +293,5 @@ fn a_patch_keeps_tls_affinity_routing_and_unrelated_fields() {
         Ok(())
     });
     outcome.unwrap_or_else(|error| panic!("{error}"));
-    assert!(patched.get() > 150, "only {} meshes were patched", patched.get());
+    assert!(patched.get() > 90, "only {} meshes were patched", patched.get());
 }

@@ -90,7 +90,7 @@ pub(super) fn read_rules(
 }
 
 /// The lists of routes that a gateway joins with others for the same host. It tries their catch-all
-/// routes last (`SortVHostRoutes`), so a narrower copy of one would overtake the other lists.
+/// routes last (`CombineVHostRoutes`), so a narrower copy would overtake the other lists.
 pub(super) fn joined_lists(objects: &[Object<'_>]) -> Result<BTreeSet<(usize, Id)>, BadInput> {
     let mut by_host: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
     for object in objects.iter().filter(|object| object.is(GROUP, "VirtualService")) {

@@ -1,6 +1,6 @@
 //! Gives single operations settings of their own, once the general routes are written.
 //!
-//! **Contract.** A new route is a copy of one that the operation takes today. It stands right before
+//! **Contract.** A new route is a copy of one that the operation takes today. It stands before
 //! it, and matches a part of its requests. So every request is routed and rewritten as before.
 
 use std::collections::{BTreeMap, BTreeSet};

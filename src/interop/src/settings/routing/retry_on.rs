@@ -76,7 +76,7 @@ pub(in crate::settings) fn read(
     let others = Vec::from_iter(others.map(|name| name.escape_debug().to_string())).join(", ");
     if !others.is_empty() && !errors {
         let cause = if is_grpc {
-            "an error of gRPC has HTTP status 200, and only `internal` and `unavailable` are modelled"
+            "an error of gRPC has HTTP status 200, and only `internal` and `unavailable` count"
         } else {
             "the callee is taken to speak HTTP, and to fail with status 500 or 503"
         };
