@@ -3,19 +3,26 @@
 //! The settings apply on top of the stack `istio`. Sources: its API reference, and
 //! `pilot/pkg/networking/core`.
 
+mod destinations;
 mod export;
+mod installation;
+#[cfg(test)]
+mod properties;
 mod routes;
 #[cfg(test)]
 mod tests;
 mod traffic;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use self::destinations::{Destination, Destinations, ROOT};
 pub(super) use self::export::export;
-use super::kubernetes::{Manifests, Object};
-use super::routing::{Policy, Rules, counted, note};
+pub(super) use self::installation::{differences, is_used};
+pub(super) use self::routes::{DEFAULT_RETRY_ON, defaults as route_defaults};
+use super::kubernetes::Manifests;
+use super::routing::{Edge, Known, Policy, Rules, counted, note};
 use super::{Scope, System, SystemSettings};
-use crate::document::{Id, Node};
+use crate::document::Node;
 use crate::error::BadInput;
 use crate::note::{Note, NoteKind};
 use crate::source::Source;
@@ -23,97 +30,31 @@ use crate::source::Source;
 const GROUP: &str = "networking.istio.io";
 
 /// What the stack `istio` has for a call that no object configures.
+#[cfg(test)]
 pub(super) fn defaults() -> Policy {
     routes::defaults().with(&traffic::defaults())
-}
-
-/// A DestinationRule.
-struct Destination {
-    file: usize,
-    spec: Id,
-    policy: Policy,
-    /// Whether it chooses replicas in a way that the model lacks.
-    keeps_balancing: bool,
 }
 
 /// The Istio objects in manifests.
 struct Mesh {
     rules: Rules,
-    destinations: BTreeMap<String, Destination>,
-    /// The DestinationRule of all services that have none of their own.
-    wildcard: Option<Destination>,
-    /// The services that are hosts of a VirtualService in the mesh.
-    virtual_hosts: BTreeSet<String>,
+    destinations: Destinations,
+    /// Whether the configuration of the mesh has locality settings.
+    has_locality: bool,
     /// The version of the API that the objects use.
     api_version: Option<String>,
 }
 
 impl Mesh {
-    fn read(manifests: &Manifests, notes: &mut Vec<Note>) -> Result<Mesh, BadInput> {
+    fn read(manifests: &Manifests, known: Known, notes: &mut Vec<Note>) -> Result<Mesh, BadInput> {
         let objects = manifests.objects()?;
         let own = objects.iter().find(|object| object.group() == GROUP);
-        let mut mesh = Mesh {
-            rules: routes::read_rules(&objects, &manifests.directory, notes)?,
-            destinations: BTreeMap::new(),
-            wildcard: None,
-            virtual_hosts: BTreeSet::new(),
+        Ok(Mesh {
+            rules: routes::read_rules(&objects, &manifests.directory, known, notes)?,
+            destinations: Destinations::read(manifests, notes)?,
+            has_locality: installation::configuring(&objects, "localityLbSetting").is_some(),
             api_version: own.map(|object| object.api_version.to_owned()),
-        };
-        for object in &objects {
-            if object.is(GROUP, "DestinationRule") {
-                mesh.add_destination(object, manifests, notes)?;
-            } else if object.is(GROUP, "VirtualService")
-                && routes::bindings(&object.node.list_at(&["spec", "gateways"])?).1
-            {
-                for host in object.node.list_at(&["spec", "hosts"])? {
-                    let service = manifests.directory.service_at(host.text()?, object.namespace);
-                    mesh.virtual_hosts.insert(service);
-                }
-            }
-        }
-        Ok(mesh)
-    }
-
-    fn add_destination(
-        &mut self,
-        object: &Object<'_>,
-        manifests: &Manifests,
-        notes: &mut Vec<Note>,
-    ) -> Result<(), BadInput> {
-        let Some((spec, host)) = object.node.get("spec").zip(object.node.find(&["spec", "host"])?)
-        else {
-            return Err(object.node.error("this DestinationRule has no host", "state `spec.host`"));
-        };
-        let host = host.text()?;
-        let service = manifests.directory.service_at(host, object.namespace);
-        let is_wildcard = host.starts_with('*');
-        let is_local = host == "*" || host.ends_with(".local") || host.ends_with(".svc");
-        let is_taken = if is_wildcard {
-            self.wildcard.is_some()
-        } else {
-            self.destinations.contains_key(&service)
-        };
-        let unused = if spec.get("workloadSelector").is_some() {
-            Some("a DestinationRule for some callers only")
-        } else if is_wildcard && !is_local {
-            Some("a DestinationRule for hosts outside the cluster")
-        } else {
-            is_taken.then_some("a second DestinationRule for the same host")
-        };
-        if let Some(text) = unused {
-            notes.push(note(NoteKind::Ignored, text, object.node));
-            return Ok(());
-        }
-        let policy = traffic::read(spec, self.main_subset(&service, manifests), notes)?;
-        let keeps_balancing = traffic::has_unmodelled_balancing(spec)?;
-        let destination =
-            Destination { file: object.file, spec: spec.id(), policy, keeps_balancing };
-        if is_wildcard {
-            self.wildcard = Some(destination);
-        } else {
-            self.destinations.insert(service, destination);
-        }
-        Ok(())
+        })
     }
 
     /// The subset to which the main route to a service sends most requests.
@@ -125,19 +66,61 @@ impl Mesh {
         heaviest.at(&["destination", "subset"])?.as_str()
     }
 
-    fn destination(&self, callee: &str) -> Option<&Destination> {
-        self.destinations.get(callee).or(self.wildcard.as_ref())
+    /// The namespace of the proxy that makes a call.
+    fn namespace<'a>(&'a self, edge: &Edge, manifests: &'a Manifests) -> &'a str {
+        let home = self.destinations.namespace(&edge.callee);
+        match &edge.caller {
+            Some(caller) => manifests.directory.namespaces.get(caller).map_or(home, String::as_str),
+            None if manifests.entries.has_gateway(&edge.callee) => ROOT,
+            None => home,
+        }
     }
 
-    fn keeps_balancing(&self, callee: &str) -> bool {
-        self.destination(callee).is_some_and(|rule| rule.keeps_balancing)
+    fn destination(&self, edge: &Edge, manifests: &Manifests) -> Option<&Destination> {
+        self.destinations.find(self.namespace(edge, manifests), &edge.callee)
     }
 
-    /// All parameters of a call.
-    fn policy(&self, caller: Option<&str>, callee: &str) -> Policy {
-        let destination = self.destination(callee);
-        let traffic = destination.map_or_else(traffic::defaults, |rule| rule.policy.clone());
-        self.rules.policy(caller, callee).with(&traffic)
+    /// What a rule means for the calls to a service.
+    fn traffic(
+        &self,
+        rule: Option<&Destination>,
+        service: &str,
+        manifests: &Manifests,
+        notes: &mut Vec<Note>,
+    ) -> Result<Policy, BadInput> {
+        let layers = rule.map(|rule| rule.nodes(&manifests.documents)).unwrap_or_default();
+        traffic::read(&layers, self.main_subset(service, manifests), notes)
+    }
+
+    /// Adds the settings of DestinationRules to an import.
+    fn report_traffic(
+        &self,
+        manifests: &Manifests,
+        found: &mut SystemSettings,
+    ) -> Result<(), BadInput> {
+        let identity = |rule: &Destination| rule.layers[0];
+        let mut notes = Vec::new();
+        // Services that only traces have get the rule of a service without name and namespace.
+        let wildcard = self.destinations.general("");
+        let inherited = self.traffic(wildcard, "", manifests, &mut notes)?;
+        found.settings.extend(inherited.settings(&Scope::ALL_CALLS, &traffic::defaults()));
+        let mut used = BTreeSet::from_iter(wildcard.map(identity));
+        let declared = found.services.iter().map(|service| &*service.name);
+        let named = self.destinations.services().chain(self.rules.callees());
+        for service in BTreeSet::from_iter(declared.chain(named)) {
+            let rule = self.destinations.general(service);
+            let policy = self.traffic(rule, service, manifests, &mut notes)?;
+            if rule.map(identity) != wildcard.map(identity) || !policy.same_values(&inherited) {
+                found.settings.extend(policy.settings(&Scope::calls_to(service), &inherited));
+            }
+            used.extend(rule.map(identity));
+        }
+        for (file, spec) in self.destinations.all().map(identity).filter(|it| !used.contains(it)) {
+            let text = "a DestinationRule for other hosts, or for callers in another namespace";
+            notes.push(note(NoteKind::Ignored, text, manifests.documents[file].node(spec)));
+        }
+        found.notes.extend(BTreeSet::from_iter(notes));
+        Ok(())
     }
 }
 
@@ -146,35 +129,31 @@ pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<()
         return Ok(());
     }
     let manifests = Manifests::parse(sources)?;
-    let mesh = Mesh::read(&manifests, &mut found.notes)?;
-    if mesh.api_version.is_none() && !manifests.objects()?.iter().any(asks_for_sidecars) {
+    let objects = manifests.objects()?;
+    found.notes.extend(differences(&objects));
+    if !is_used(&objects) {
         return Ok(());
     }
+    let mesh = Mesh::read(&manifests, manifests.known(&found.operations), &mut found.notes)?;
+    let known = &mesh.rules.known;
+    let first = found.settings.len();
     found.systems.push(System::Istio);
     mesh.rules.report(&routes::defaults(), found);
-    mesh.rules.mark_entries(found);
-    let mut inherited = traffic::defaults();
-    if let Some(wildcard) = &mesh.wildcard {
-        found.settings.extend(wildcard.policy.settings(&Scope::ALL_CALLS, &inherited));
-        inherited = wildcard.policy.clone();
+    for service in known.services().filter(|service| mesh.rules.to(service).is_empty()) {
+        let policy = mesh.rules.policy(None, service);
+        found.settings.extend(policy.settings(&Scope::calls_to(service), &routes::defaults()));
     }
-    for (service, destination) in &mesh.destinations {
-        found.settings.extend(destination.policy.settings(&Scope::calls_to(service), &inherited));
+    mesh.report_traffic(&manifests, found)?;
+    known.drop_obstructed(System::Istio, first, found);
+    // To a sidecar, the application's own TLS is plain TCP.
+    for service in &mut found.services {
+        service.protocol = known.protocols.get(&service.name).copied();
     }
     let text = format!(
         "Istio: routes to {} and {}; the rest has Istio's defaults",
         counted(mesh.rules.callees().count(), "service"),
-        counted(mesh.destinations.len(), "DestinationRule")
+        counted(mesh.destinations.all().count(), "DestinationRule")
     );
     found.notes.push(Note { kind: NoteKind::Read, text, place: None });
     Ok(())
-}
-
-/// Whether a namespace or a workload asks for the injection of sidecars.
-fn asks_for_sidecars(object: &Object<'_>) -> bool {
-    let has = |path: &[&str], value| object.node.at(path).and_then(Node::as_str) == Some(value);
-    let of_pods = |kind| ["spec", "template", "metadata", kind, "sidecar.istio.io/inject"];
-    has(&["metadata", "labels", "istio-injection"], "enabled")
-        || has(&of_pods("labels"), "true")
-        || has(&of_pods("annotations"), "true")
 }

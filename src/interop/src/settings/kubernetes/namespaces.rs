@@ -45,11 +45,16 @@ impl<'a> Namespaces<'a> {
         Ok(namespaces)
     }
 
+    /// The namespace of each service that states one.
+    pub(super) fn into_map(self) -> BTreeMap<String, String> {
+        self.by_name.into_iter().map(|(name, (own, _))| (name, own.to_owned())).collect()
+    }
+
     /// Adds a host, unless it is a wildcard or outside the cluster.
     fn add_host(&mut self, host: Option<Node<'a>>, own: Option<&'a str>) -> Result<(), BadInput> {
         let Some((text, at)) = host.and_then(Node::as_str).zip(host) else { return Ok(()) };
         match Vec::from_iter(text.split('.'))[..] {
-            ["*", ..] => Ok(()),
+            [first, ..] if first.starts_with('*') => Ok(()),
             [name] => self.add(name, own, at),
             [name, namespace, "svc", ..] | [_, name, namespace, "svc", ..] => {
                 self.add(name, Some(namespace), at)
@@ -81,4 +86,16 @@ impl<'a> Namespaces<'a> {
              NAMESPACE` prints",
         ))
     }
+}
+
+/// A service and all wildcards that match it, the most specific first.
+pub(in crate::settings) fn matching_hosts(service: &str, namespace: &str) -> Vec<String> {
+    const LONGEST_HOST: usize = 255;
+    let mut host = service.to_owned();
+    if !service.contains('.') {
+        host = format!("{service}.{namespace}.svc.cluster.local");
+    }
+    let starts = host.len().saturating_sub(LONGEST_HOST)..=host.len();
+    let wildcards = starts.filter_map(|start| Some(format!("*{}", host.get(start..)?)));
+    [service.to_owned()].into_iter().chain(wildcards).collect()
 }
