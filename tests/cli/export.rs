@@ -61,7 +61,8 @@ fn git(folder: &Path, arguments: &[&str]) {
 /// Imports files, adds a fault, and searches into the folder `evolved`.
 fn evolve(bench: &Bench, files: &str, fault: &str) -> Ended {
     hms(bench, &format!("import {files} --out my.toml --no-faults")).ok();
-    let scenario = read(bench, "my.toml");
+    // These tests are about files, so everything may be retried.
+    let scenario = read(bench, "my.toml").replace("idempotent = false", "idempotent = true");
     let without_slos = scenario.split("[[slo]]").next().unwrap();
     bench.write("my.toml", &format!("{without_slos}{fault}"));
     let short = "--set run.duration=10s --set run.warmup=3s --trials 100";
@@ -82,6 +83,8 @@ fn a_patch_applies_below_the_top_of_a_repository_and_imports_as_the_recommendati
     let bench = Bench::new();
     fs::create_dir_all(bench.path("site/proxy")).unwrap();
     bench.write("site/proxy/haproxy.cfg", HAPROXY);
+    // A backup is neither read nor patched.
+    bench.write("site/proxy/haproxy.cfg.orig", HAPROXY);
     let searched = evolve(&bench, "site", ERRORS);
     assert!(searched.stderr.ends_with("hms export evolved --to haproxy\n"), "{}", searched.stderr);
 

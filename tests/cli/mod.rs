@@ -30,6 +30,7 @@ mod stress;
 mod surface;
 mod swarm;
 mod tuning;
+mod writes;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};

@@ -4,6 +4,7 @@
 //! |---|---|---|
 //! | `run`, `sweep`, `search` | 4d428a0 | `hms run`, `sweep` and `evolve` of a scenario of three nodes and twelve seconds, each file compressed |
 //! | `results-02af012d.tar.gz` | 02af012d | the same three |
+//! | `searches-76e678f1.tar.gz` | 76e678f1 | two searches of a scenario under Istio, which recommend retries |
 //! | `bundle` | 02af012d | a complete plan |
 //! | `experiments-COMMIT.tar.gz` | both | the scenarios, stacks and campaigns of `experiments` that need no download; of 4d428a0 also the reports |
 
@@ -291,4 +292,13 @@ fn a_search_of_the_first_release_has_the_verdict_that_its_report_begins_with() {
             "{verdict:?}"
         );
     }
+}
+
+#[test]
+fn the_export_of_a_stored_search_measures_its_verdict_again_and_repeats_no_write() {
+    let bench = extracted("searches-76e678f1");
+    let reads = bench.hms(&["export", "reads", "--to", "istio", "--json"]).json();
+    assert_eq!((&reads["remeasured"], &reads["verdict"]), (&true.into(), &"confirmed".into()));
+    let with_a_write = bench.hms(&["export", "with-a-write", "--to", "istio"]);
+    with_a_write.fails(2, &["would repeat the writes to bank (transfer)"]);
 }

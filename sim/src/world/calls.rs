@@ -185,7 +185,12 @@ impl<M: Machine> World<M> {
         if let Caller::Job(_) | Caller::Async { .. } = caller {
             self.recorder.request_log.begin(Flow::Service(service), started);
         }
-        if poison || self.is_doomed_by_outage(service, trace, policy.retries, deadline) {
+        // A response after the end of its request saves nothing.
+        let useful_until = match caller {
+            Caller::Job(job) => deadline.min(self.jobs[job].deadline),
+            Caller::Client { .. } | Caller::Async { .. } | Caller::Startup { .. } => deadline,
+        };
+        if poison || self.is_doomed_by_outage(service, trace, policy.retries, useful_until) {
             self.note_doomed(caller, service, started);
         }
         let (source, replica) = match caller {

@@ -291,6 +291,7 @@ impl<M: Machine> World<M> {
             None => hms_machine::Origin::of_refusal(reason),
         };
         let reply = Reply { blame, origin, ..self.reply_to(request, CallOutcome::Refused) };
+        self.leave_sidecar(request.agent, (request.call, request.attempt), kernel);
         self.reply(node, from, reply, kernel);
     }
 
@@ -346,6 +347,7 @@ impl<M: Machine> World<M> {
             held,
             blame,
         };
+        self.leave_sidecar(self.place(job.instance).agent, (call, job.attempt), kernel);
         self.reply(node, caller, reply, kernel);
     }
 

@@ -1,7 +1,8 @@
 //! The limits of the proxy in front of a replica. Istio gives it the `connectionPool` of the
 //! service too (`buildInboundCluster`), where it counts all callers together.
 //!
-//! An attempt has its place until its caller stops waiting. The replica may work on it for longer.
+//! An attempt has its place until the replica responds or its caller stops waiting. The replica may
+//! work on it for longer.
 
 use std::collections::VecDeque;
 
@@ -30,7 +31,7 @@ impl<M: Machine> World<M> {
         let Delayed { node, from, request, .. } = attempt;
         let has_limit = |sidecar: &Sidecar| sidecar.requests.or(sidecar.connections).is_some();
         let sidecar = self.sidecar_of(request.agent).filter(has_limit);
-        // Nothing would end the stay of an attempt whose caller has left already.
+        // An attempt whose caller has left already holds no place.
         let Some(sidecar) = sidecar.filter(|_| self.is_under_way(request.call, request.attempt))
         else {
             return self.admit(node, from, request, kernel);
@@ -49,7 +50,7 @@ impl<M: Machine> World<M> {
         }
     }
 
-    /// The caller no longer waits for an attempt, so the next one can have its connection.
+    /// An attempt is over, so the next one can have its connection.
     #[inline]
     pub(super) fn leave_sidecar(
         &mut self,

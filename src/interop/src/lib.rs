@@ -6,6 +6,7 @@
 
 pub mod document;
 pub mod error;
+mod label;
 pub mod model;
 pub mod note;
 pub mod patch;

@@ -16,7 +16,8 @@ ERRORS = '[[fault]]\nkind = "errors"\nat = "3s"\nshare = 0.1\ntarget = { service
 def test_an_export_gives_the_diff_and_the_verdict_of_the_command() -> None:
     Path("haproxy.cfg").write_text(HAPROXY)
     command("import haproxy.cfg --out my.toml --no-faults")
-    Path("my.toml").write_text(Path("my.toml").read_text().split("[[slo]]")[0] + ERRORS)
+    reads = Path("my.toml").read_text().replace("idempotent = false", "idempotent = true")
+    Path("my.toml").write_text(reads.split("[[slo]]")[0] + ERRORS)
     command("evolve my.toml --out evolved --set run.duration=10s --set run.warmup=3s --trials 100")
     exported = hms.export("evolved", to="haproxy", patch="haproxy.cfg", out=Path("changes.diff"))
     assert dataclasses.asdict(exported) == json.loads(command("export evolved --to haproxy --patch haproxy.cfg --json"))

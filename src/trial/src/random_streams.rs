@@ -106,7 +106,7 @@ mod tests {
     use crate::{Trial, canary};
 
     /// Streams of which every stack gets the same draws.
-    const SAME_FOR_EVERY_STACK: [&str; 27] = [
+    const SAME_FOR_EVERY_STACK: [&str; 28] = [
         // When faults occur, their targets and their severity.
         "fault/gap",
         "fault/duration",
@@ -133,6 +133,7 @@ mod tests {
         "load/stagger",
         "load/poison",
         "load/mix",
+        "load/gateway",
         // When replicas are slow.
         "service/bursts",
         // The initial error of clocks.

@@ -149,7 +149,7 @@ fn summary(answer: &TuningResult) -> String {
     }
     let _ = writeln!(text, "{}", answer.conclusion());
     if answer.changes.is_empty() {
-        return text;
+        return text + &output::notes(&answer.notes());
     }
     let heading = match (answer.is_confirmed(), answer.changes.len()) {
         (true, 1) => "Make this change (share of the gain):".to_owned(),
@@ -223,7 +223,7 @@ fn dry_run(plan: &TuningProblem, as_json: bool) -> Result<(), Failure> {
     let mut genes: Vec<&Gene> = plan.genes().iter().collect();
     genes.sort_by_key(|gene| gene.place());
     let mut text = format!("{}\n", size(plan));
-    for of_place in genes.chunk_by(|one, other| one.scope == other.scope) {
+    for of_place in genes.chunk_by(|one, other| one.place() == other.place()) {
         let _ = writeln!(text, "{}", paint(Style::Strong, &of_place[0].place()));
         for gene in of_place {
             let range = match values(gene).as_slice() {

@@ -7,7 +7,7 @@ use hms_inputs::input_files::check_overrides;
 use hms_inputs::parameters::parameters;
 use hms_inputs::{InputError, Inputs, Texts};
 use hms_machine::Instant;
-use hms_scenario::model::Scenario;
+use hms_scenario::model::{Deployment, Proxy, Scenario};
 use hms_sim::faults::{Schedule, ScheduledFault, Victims};
 use hms_sim::kernel::RunError;
 use hms_sim::world::Event;
@@ -147,6 +147,9 @@ impl Session {
             reschedule(&mut simulation, &future, at)?;
         }
         if let Some(stack) = fork.stack.clone() {
+            let running = Arc::make_mut(&mut simulation.model.scenario);
+            running.services.clone_from(&inputs.scenario().services);
+            running.loads.clone_from(&inputs.scenario().loads);
             simulation.model.reconfigure(
                 Arc::new(hms_trial::effective_stack(inputs.scenario(), stack)),
                 Node::reconfigure,
@@ -171,8 +174,25 @@ fn changed(inputs: &Inputs, fork: &Fork) -> Result<Inputs, ForkError> {
         changed = changed.with_stack(stack.clone());
     }
     // Overrides of timeouts and replicas change services and loads, too.
-    same_scenario(inputs.scenario(), changed.scenario())?;
+    same_scenario(&undeployed(inputs.scenario()), &undeployed(changed.scenario()))?;
     Ok(changed)
+}
+
+/// A scenario without what a stack puts around its services and calls, which can change at any time.
+fn undeployed(scenario: &Scenario) -> Scenario {
+    let mut plain = scenario.clone();
+    for service in &mut plain.services {
+        service.server.deployment = Deployment::default();
+        let calls = service.operations.iter_mut().flat_map(|operation| &mut operation.calls);
+        calls.for_each(|call| call.policy.proxy = Proxy::NONE);
+    }
+    for load in &mut plain.loads {
+        load.policy.proxy = Proxy::NONE;
+        for part in &mut load.mix {
+            part.policy.get_or_insert_with(|| load.policy.clone()).proxy = Proxy::NONE;
+        }
+    }
+    plain
 }
 
 fn same_scenario(one: &Scenario, other: &Scenario) -> Result<(), ForkError> {

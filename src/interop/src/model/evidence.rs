@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use hms_machine::protocol::{ErrorStatus, Protocol, method_and_path};
 
 use super::Role;
-use super::label::{SPANS_OF_A_ROUTE_MIN, grpc_path, has_package};
 use super::requests::{Origin, Request, Requests};
+use crate::label::{SPANS_OF_A_ROUTE_MIN, grpc_path, has_package};
 use crate::traces::{
     Effect, Exchange, Kind, Outcome, Spans, Status, Symbol, System, http_method, is_reading_name,
 };

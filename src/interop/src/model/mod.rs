@@ -6,7 +6,6 @@
 mod bursts;
 mod evidence;
 mod kinds;
-mod label;
 mod order;
 mod report;
 mod requests;
@@ -24,7 +23,6 @@ use hms_machine::protocol::{ErrorStatus, Protocol, Wire, operation_of};
 
 pub(crate) use self::evidence::Access;
 use self::kinds::Sorted;
-pub(crate) use self::label::{grpc_path, path_without_ids};
 pub(crate) use self::order::callers_first;
 use self::requests::Requests;
 pub(crate) use self::throttling::{QUOTA_PERIOD, Work};

@@ -9,9 +9,9 @@ use std::ops::Range;
 
 use super::Role;
 use super::evidence::{self, Access, Evidence};
-use super::label::{PathParts, operation_name};
 use super::order::callers_first;
 use super::requests::{Origin, Request, Requests};
+use crate::label::{PathParts, operation_name};
 use crate::settings::names::Names;
 use crate::traces::{Outcome, Spans, Symbol};
 

@@ -6,9 +6,9 @@ use hms_machine::{Bytes, Duration};
 use super::plan::{CORES_MIN, LATENCY, Plan, ServicePlan, Throttled};
 use super::text::{self, Toml, key, number, quoted};
 use super::{Notes, Options, writes};
+use crate::label::grpc_path;
 use crate::model::{
     Access, BIN_WEIGHTS, Bins, Call, Mode, Model, Operation, QUOTA_PERIOD, Role, Service, Target,
-    grpc_path,
 };
 use crate::settings::Autoscaler;
 

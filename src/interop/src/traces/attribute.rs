@@ -10,7 +10,7 @@ use super::Flaw;
 use super::effect::Effect;
 use super::exchange::{Exchange, Status, System, http_method};
 use super::span::{Flags, Kind, NAME_LENGTH_MAX, Outcome, Span, Spans, Symbol, hash};
-use crate::model::path_without_ids;
+use crate::label::path_without_ids;
 
 /// What an attribute tells. Of several for one purpose, the one of the highest rank counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -125,8 +125,8 @@ fn nothing_to_write(system: System, omitted: &[Omission]) -> String {
     let lines: Vec<String> =
         omitted.iter().map(|one| format!("  {}: {}", one.setting, one.reason)).collect();
     format!(
-        "none of the changes can be written for {}:\n{}\n  fix: name the system and the files \
-         that the scenario was imported from, or leave out --patch to get a fragment",
+        "none of the changes can be written for {}:\n{}\n  fix: if these are the system and the \
+         files of the scenario, follow the reasons above, or import and search again",
         system.name(),
         lines.join("\n")
     )
@@ -142,7 +142,7 @@ fn worse(headlines: &[String], omitted: &[Omission]) -> String {
     lines.extend(
         omitted.iter().map(|one| format!("  not written: {}: {}", one.setting, one.reason)),
     );
-    lines.push("  fix: keep your settings, or make the missing changes by hand too".to_owned());
+    lines.push("  fix: keep your settings, or import and search again".to_owned());
     lines.join("\n")
 }
 

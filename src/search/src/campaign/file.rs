@@ -51,8 +51,8 @@ pub(crate) struct File {
     pub(crate) stack: Option<Spanned<String>>,
     /// What is searched: `all`, components such as `health`, or parameters such as
     /// `retry.attempts`. `metrics`, `rollout`, `optimizer`, `guard.doubt_monitor`,
-    /// `placement.move_back`, `balancing.locality_failover`, and of `retry` `overload_as_error`,
-    /// `unavailable` and `non_idempotent` have to be named.
+    /// `placement.move_back`, `balancing.locality_failover`, `active_check.timeout`, and of
+    /// `retry` `overload_as_error`, `unavailable` and `non_idempotent` have to be named.
     #[schemars(with = "Vec<String>")]
     pub(crate) genes: Spanned<Vec<Spanned<String>>>,
     /// How far a number may move from its value in the baseline, as a factor; by default 10.

@@ -26,6 +26,7 @@ const NAMED_ONLY: &[&str] = &[
     "guard.doubt_monitor",
     "placement.move_back",
     "retry.overload_as_error",
+    "active_check.timeout",
     "retry.unavailable",
     "retry.non_idempotent",
     "balancing.locality_failover",

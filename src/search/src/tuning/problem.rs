@@ -6,6 +6,8 @@ use std::path::Path;
 use hms_inputs::input_files::StackSource;
 use hms_inputs::{InputError, Inputs};
 use hms_machine::Seed;
+use hms_machine::protocol::Obstacle;
+use hms_scenario::model::Service;
 use thiserror::Error;
 
 use super::attack::{CASES_MAX, SUSPECTS};
@@ -297,6 +299,17 @@ impl TuningProblem {
                 "Writes get no further retries. Give an operation `idempotent = true` if it is \
                 safe to repeat, and reads a `method` or `path` so that a route can match them; or \
                 use --allow-duplicate-writes.",
+            );
+        }
+        let hides_status = |service: &Service| {
+            service.wire(0).obstacle_under(&self.inputs().stack().systems, "retry.errors")
+                == Some(Obstacle::GrpcStatus)
+        };
+        if scenario.services.iter().any(hides_status) {
+            notes.push(
+                "The proxy cannot retry the errors of gRPC services, which are taken to have the \
+                status UNKNOWN. If a service behind Envoy or Istio returns another, state its \
+                `error_status`.",
             );
         }
         notes.into_iter().map(str::to_owned).collect()

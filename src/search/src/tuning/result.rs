@@ -18,6 +18,9 @@ use super::space::Gene;
 use super::verdict::{Comparison, Confirmation, Finding, repeats_writes};
 use crate::units::{percent, time_text};
 
+/// The most services that the place of a change names. Its stack file has them all.
+const CALLEES_NAMED: usize = 4;
+
 /// One change to the baseline.
 #[derive(Clone, Debug)]
 pub struct Change {
@@ -76,13 +79,12 @@ impl Gene {
     /// Where the gene applies, such as `checkout → orders-db`.
     pub fn place(&self) -> String {
         let callees = self.only_callees();
-        if self.reads_only {
-            format!("{}, reads only", self.place_of_scope())
-        } else if callees.is_empty() {
-            self.place_of_scope()
-        } else {
-            format!("calls to {}", callees.join(", "))
-        }
+        let place = match callees.len() {
+            0 => self.place_of_scope(),
+            1..=CALLEES_NAMED => format!("calls to {}", Vec::from_iter(callees).join(", ")),
+            count => format!("calls to {count} services"),
+        };
+        if self.reads_only { format!("{place} (reads only)") } else { place }
     }
 
     fn place_of_scope(&self) -> String {

@@ -41,11 +41,11 @@ pub struct Gene {
 }
 
 impl Gene {
-    /// The services to which it narrows a scope of all calls, because it cannot act on the others.
-    pub(super) fn only_callees(&self) -> Vec<&str> {
-        let is_narrowed = self.scope == Scope::ALL_CALLS && !self.reads_only;
+    /// The services to which it narrows a scope of all calls.
+    pub(super) fn only_callees(&self) -> BTreeSet<&str> {
+        let is_narrowed = self.scope == Scope::ALL_CALLS;
         let keys = self.parts.iter().filter(|_| is_narrowed).flat_map(Scope::keys);
-        keys.map(|(_, callee)| callee).collect()
+        keys.filter(|(key, _)| *key == "to").map(|(_, callee)| callee).collect()
     }
 
     /// The overrides of a stack file that give the gene this value.
@@ -157,6 +157,12 @@ impl Space {
         let can_act = |call: &Call| {
             let scope = self.scope_of(call);
             let wire = self.scenario.services[call.to].wire(call.operation);
+            // Users do not run the application's library.
+            if system == Some("resilience4j")
+                && self.scenario.loads.iter().any(|load| load.name == call.from)
+            {
+                return false;
+            }
             // Another of the baseline's systems might apply it, but the export is for this one.
             settings::can_act(&self.scenario, &self.baseline, &scope, setting.name)
                 && system.is_none_or(|system| wire.obstacle(system, setting.name).is_none())

@@ -185,6 +185,13 @@ impl<'a> Variation<'a> {
         if !setting.goes_with.is_empty() && rng.chance(0.8) {
             self.complete(changes, gene, setting.goes_with);
         }
+        // A condition for a retry does nothing where a call has one attempt.
+        let attempts = hms_stack::Value::Integer;
+        if setting.is_retry_condition()
+            && self.space.holds(changes, gene, "retry.attempts", attempts(1))
+        {
+            self.complete(changes, gene, &[("retry.attempts", attempts(3))]);
+        }
     }
 
     /// Adds the changes by which other settings get these values on the calls of `gene`.

@@ -2,7 +2,7 @@
 //! `observe layer7 on-error mark-down`).
 //!
 //! The caller asks each replica whether it is up, one interval after the previous check has ended.
-//! A check that gets no response within the interval has failed. Checks are HTTP requests to a path
+//! A check that gets no response in time has failed. Checks are HTTP requests to a path
 //! of their own: they do not see errors of real requests, but may wait behind them.
 
 use hms_machine::{Duration, Instant};
@@ -16,8 +16,11 @@ parameters! {
             "Each caller checks the replicas that it calls, and sends no calls to those that are \
              down (HAProxy: `check` with `option httpchk`).";
         interval: Duration = duration(ms(10), mins(10), secs(2)),
-            "Time between two checks of a replica, and the timeout of a check (`inter`). Shorter: \
+            "Time between two checks of a replica (`inter`). Shorter: \
              faster detection, more checks.";
+        timeout: Duration = duration(ms(0), mins(10), ms(0)),
+            "Time after which a check without a response has failed (Envoy: `timeout`). 0: the \
+             interval, as in HAProxy.";
         fall: u32 = integer(1, 100, 3),
             "Failed checks in a row that mark a replica as down (`fall`).";
         rise: u32 = integer(1, 100, 2),
@@ -119,7 +122,9 @@ impl ActiveChecks {
                     .for_each(|action| act(position, action));
             } else {
                 replica.sent = Some(now);
-                replica.due = now.saturating_add(self.configuration.interval);
+                let ActiveCheckConfiguration { timeout, interval, .. } = self.configuration;
+                replica.due =
+                    now.saturating_add(if timeout.is_zero() { interval } else { timeout });
                 act(position, CheckAction::Send);
             }
         }

@@ -188,7 +188,9 @@ impl StatedCall<'_> {
         let has_timeout = has_timer(TIMEOUT.name)
             || (retries && systems::is_on(settings, "retry.timeouts", stack.retry.timeouts));
         Proxy {
-            repeats_writes: retries && systems::of_calls(stack).next().is_some(),
+            // Attempts that a setting adds are the system's, even if it had no retries before.
+            repeats_writes: (retries || settings.contains_key(ATTEMPTS))
+                && systems::of_calls(stack).next().is_some(),
             lacks_timeout: systems::runs_envoy(stack) && !has_timeout,
             lacks_deadline: systems::runs_envoy(stack) && !has_timer(DEADLINE.name),
         }

@@ -77,7 +77,7 @@ fn istio_can_eject_all_replicas_and_then_fails_calls_until_the_ejection_is_over(
 }
 
 #[test]
-fn a_crashed_replica_gets_calls_until_the_endpoints_change_and_istio_retries_them() {
+fn a_crashed_replica_gets_calls_until_the_endpoints_change_and_istio_can_retry_them() {
     let scenario = three_replicas(60, CRASH);
     let with = |name: &str, changes: &str| run(&scenario, stack(name, changes), 1);
     // A third of 20 requests a second, for the time of the delay.
@@ -88,7 +88,9 @@ fn a_crashed_replica_gets_calls_until_the_endpoints_change_and_istio_retries_the
         failed(&with("kubernetes", "endpoints.delay = \"1ms\"")) <= 1,
         "only the request at the instant of the crash"
     );
-    let istio = with("istio", "");
+    // Its sidecar responds with 503, which is not retried by default.
+    assert!(failed(&with("istio", "")) > 0);
+    let istio = with("istio", "retry.unavailable = true");
     assert!(failed(&istio) == 0 && attempts(&istio) > 1.0);
 }
 

@@ -89,6 +89,8 @@ fn hasty_checks_take_busy_replicas_out_unless_they_need_not_queue() {
     assert_eq!(errors(&busy(""), "haproxy", ""), 0.0);
     assert!(errors(&busy(""), "haproxy", hasty) > 0.1);
     assert_eq!(errors(&busy(", health = 'thread'"), "haproxy", hasty), 0.0);
+    let patient = hasty.replace("fall", "timeout = '20s', fall");
+    assert_eq!(errors(&busy(""), "haproxy", &patient), 0.0);
     let limited = format!("{hasty}connections = {{ enabled = true, per_replica = 3 }}");
     assert_eq!(errors(&busy(""), "haproxy", &limited), 0.0);
 }

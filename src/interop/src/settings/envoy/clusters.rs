@@ -77,7 +77,8 @@ const MAX_RETRIES: [Field; 1] =
 /// A `max_retries` from which it counts as no limit.
 const UNLIMITED_RETRIES: u32 = 1_000;
 
-const HEALTH_CHECK: [Field; 3] = [
+const HEALTH_CHECK: [Field; 4] = [
+    Field::new("active_check.timeout", &["timeout"], Unit::Time),
     Field::new("active_check.interval", &["interval"], Unit::Time),
     Field::new("active_check.fall", &["unhealthy_threshold"], Unit::Count),
     Field::new("active_check.rise", &["healthy_threshold"], Unit::Count),

@@ -110,7 +110,10 @@ fn locate(
     let plain = |text: &str| text.replace(char::is_control, "").replace("{{", "");
     let mut name = Name { service: plain(service), method: plain(&traced.method) };
     let is_singled_out = request.changes.iter().any(|change| {
-        matches!(change.scope, Scope::Calls { operation: Some(_), .. })
+        // The service may have writes that were never traced.
+        let retries_a_read =
+            change.key.starts_with("retry.") && call.wire.path.is_some() && !call.is_write;
+        (retries_a_read || matches!(change.scope, Scope::Calls { operation: Some(_), .. }))
             && change.scope.covers(&call.scope())
     });
     let is_of_channel = key == "balancing.choice";
@@ -218,6 +221,10 @@ impl Editor<'_> {
         };
         if let Some(deadline) = target.take_time("deadline").or(deadline) {
             self.document.set(entry, &["timeout"], seconds(deadline));
+            self.export.remark(
+                "Python's grpcio can end a `timeout` of a service config up to 2 s early \
+                 (grpc/grpc#34547). Set short deadlines in the code.",
+            );
         }
         if self.document.node(entry).get("hedgingPolicy").is_some() {
             target.reject("retry.", "gRPC cannot retry a call that it hedges", self.export);

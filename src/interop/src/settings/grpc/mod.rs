@@ -45,6 +45,9 @@ pub(super) fn recognize(source: &Source) -> bool {
 pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<(), BadInput> {
     let operations = Operations::new(found);
     let callees = Callees::new(&operations);
+    if found.systems.iter().all(|system| *system == System::Kubernetes) {
+        record_defaults(&mut Recorder { found, scope: Scope::Stack });
+    }
     for source in sources {
         for root in Document::parse(source)?.roots() {
             read_config(root, &callees, found)?;
@@ -52,6 +55,23 @@ pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<()
     }
     found.systems.push(System::Grpc);
     Ok(())
+}
+
+/// A client makes one attempt. Further ones follow these rules, which an export writes with them.
+fn record_defaults(recorder: &mut Recorder<'_>) {
+    // It calls only replicas to which it has a connection, so a dead one gets no calls.
+    if recorder.found.systems.is_empty() {
+        recorder.switch("endpoints.enabled", true, None);
+        recorder.time("endpoints.delay", Duration::from_millis(1), None);
+    }
+    recorder.plain_retries();
+    recorder.count("retry.attempts", 1, None);
+    recorder.backoff(Duration::from_millis(100), SPREAD, None);
+    recorder.time("retry.pause_max", Duration::from_secs(1).mul_f64(1.0 + SPREAD), None);
+    recorder.switch("retry.unavailable", true, None);
+    for key in ["retry.errors", "retry.timeouts", "retry.denials"] {
+        recorder.switch(key, false, None);
+    }
 }
 
 /// The methods that an entry applies to. An empty part stands for all.

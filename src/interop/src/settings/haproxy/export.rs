@@ -202,8 +202,7 @@ impl Editor<'_> {
         let backend = self.backend;
         if backend.checks_only_connect() {
             return self.export.remark(format!(
-                "The checks of `{}` only connect, so they do not notice a frozen process. A \
-                 scenario states that with `health = \"connect\"`.",
+                "The checks of `{}` only connect, so they do not notice a frozen process.",
                 backend.name()
             ));
         }

@@ -419,8 +419,14 @@ impl Writer<'_> {
             let (file, spec) = self.editor.add(kind, callee, Data::map(spec));
             // Where the files have rules, the baseline may hold what only other callers get.
             if destinations.general(callee).is_none() {
-                values =
-                    self.plan.shared_values(edges, Extent::Everything, is_written).with(&values);
+                // A patch adds no mechanism that neither the files nor the changes have.
+                let is_changed = |key: &str| {
+                    values
+                        .iter()
+                        .any(|(changed, _)| changed.split('.').next() == key.split('.').next())
+                };
+                let baseline = self.plan.shared_values(edges, Extent::Everything, is_written);
+                values = baseline.only(|key| self.is_fragment || is_changed(key)).with(&values);
             }
             let spec = self.editor.manifests.documents[file].node(spec);
             let layers = [spec].into_iter().chain(spec.list_at(&["subsets"])?);

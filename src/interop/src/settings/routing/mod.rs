@@ -210,7 +210,7 @@ fn within_range(key: &str, value: &Value) -> Value {
                 "retry.pause" => (1, 60),
                 "retry.pause_max" => (1, 3_600),
                 "supervisor.shutdown" => (1_000, 3_600),
-                "active_check.interval" => (10_000, 600),
+                "active_check.interval" | "active_check.timeout" => (10_000, 600),
                 "outlier.interval" => (100_000, 600),
                 "outlier.ejection" => (100_000, 3_600),
                 "outlier.ejection_max" => (100_000, 86_400),

@@ -208,6 +208,6 @@ fn policy(choice: Value) -> &'static str {
 }
 
 /// A time as protobuf's JSON form has it: in seconds.
-pub(super) fn seconds(time: Value) -> String {
+fn seconds(time: Value) -> String {
     format!("{}s", number(time).unwrap_or(0.0))
 }

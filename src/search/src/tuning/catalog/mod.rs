@@ -145,7 +145,7 @@ impl Setting {
         matches!(self.name, "timeout" | "retry.attempts") || self.is_retry_condition()
     }
 
-    fn is_retry_condition(&self) -> bool {
+    pub(super) fn is_retry_condition(&self) -> bool {
         matches!(self.name, "retry.errors" | "retry.timeouts" | "retry.resets")
     }
 

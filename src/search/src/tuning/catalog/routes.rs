@@ -4,7 +4,6 @@
 use hms_stack::Value;
 
 use super::Level::{Callee, Operation};
-use super::envoy::seconds;
 use super::{ATTEMPTS, Setting, TIMEOUT, Values, add_or_remove, retries, time};
 
 /// Both systems begin without retries, so a condition helps only with more attempts.
@@ -35,12 +34,9 @@ pub(super) const GATEWAY_API: &[Setting] = &[
         .weight(2.0),
 ];
 
+/// Without `timeout`: grpcio 1.86 ends it up to 2 s early (grpc/grpc#34547), so that one of 1 s fails
+/// every call.
 pub(super) const GRPC: &[Setting] = &[
-    // An attempt has no timeout of its own.
-    Setting::new("deadline", "deadline", Operation, Values::Timeouts)
-        .also_sets(&["timeout"])
-        .native(|deadline| format!("methodConfig: timeout: {}", seconds(deadline)))
-        .weight(2.0),
     Setting::new("retry.attempts", "attempts", Operation, ATTEMPTS)
         .native(|attempts| match retries(attempts) {
             0 => "methodConfig: remove retryPolicy".to_owned(),

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 const LENGTH_MAX: usize = 60;
 
 /// A part of a path that fewer spans have is taken for the data of one request.
-pub(super) const SPANS_OF_A_ROUTE_MIN: usize = 5;
+pub(crate) const SPANS_OF_A_ROUTE_MIN: usize = 5;
 /// Among fewer spans, real routes are as rare as that.
 const SPANS_TO_COUNT_MIN: usize = 100;
 
@@ -18,7 +18,7 @@ const HTTP_METHODS: [&str; 7] = ["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD"
 
 /// The operation that a span's name stands for: `shop.Cart/Get` is `Get`, `GET /users/42?key=1` is
 /// `GET /users/{id}`, and a statement of SQL is its first word.
-pub(super) fn operation_name(span: &str) -> String {
+pub(crate) fn operation_name(span: &str) -> String {
     let span = span.split(['?', '#', ';', '=', '\'', '"', '(']).next().unwrap_or(span);
     let mut words = span.split_whitespace();
     let first = words.next().unwrap_or("");
@@ -63,21 +63,21 @@ pub(crate) fn grpc_path(name: &str) -> Option<String> {
 }
 
 /// Whether a [`grpc_path`] begins with a package, unlike `/Home/Index` or `/Ann.Lee/profile`.
-pub(super) fn has_package(path: &str) -> bool {
+pub(crate) fn has_package(path: &str) -> bool {
     path.trim_start_matches('/').starts_with(char::is_lowercase)
 }
 
 /// How many spans have each part of a path. A name or a token need not look like an id, but it is
 /// rare.
 #[derive(Default)]
-pub(super) struct PathParts {
+pub(crate) struct PathParts {
     spans: usize,
     counts: BTreeMap<String, usize>,
 }
 
 impl PathParts {
     /// Counts `spans` spans of this operation.
-    pub(super) fn count(&mut self, operation: &str, spans: usize) {
+    pub(crate) fn count(&mut self, operation: &str, spans: usize) {
         self.spans += spans;
         for part in operation.split('/').skip(1) {
             *self.counts.entry(part.to_owned()).or_default() += spans;
@@ -85,7 +85,7 @@ impl PathParts {
     }
 
     /// The operation with `{id}` for the rare parts of its path.
-    pub(super) fn without_rare(&self, operation: &str) -> String {
+    pub(crate) fn without_rare(&self, operation: &str) -> String {
         if self.spans < SPANS_TO_COUNT_MIN {
             return operation.to_owned();
         }
