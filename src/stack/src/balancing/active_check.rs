@@ -181,6 +181,7 @@ mod tests {
     use super::*;
 
     const ON: ActiveCheckConfiguration = ActiveCheckConfiguration {
+        timeout: Duration::ZERO,
         enabled: true,
         interval: secs(1),
         fall: 2,
