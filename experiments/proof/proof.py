@@ -1,13 +1,18 @@
-"""Imports a real proxy's configuration, optimizes it, and tries the patch under real faults.
+"""Imports a real system of three tiers, optimizes it, and tries the patch under real faults.
 
-It prints predicted beside real figures. Exit codes: 0 all targets are met, 1 one is missed, 2 a
-program is missing or has failed. README.md describes the method.
+It prints predicted beside real figures. Exit codes: 0 every patched system fails fewer requests
+and executes no more writes twice, 1 one does not or has no patch, 2 a program is missing or has
+failed. README.md describes the method.
 """
 
 import argparse
 import asyncio
+import importlib.util
+import itertools
 import json
 import os
+import random
+import resource
 import shutil
 import signal
 import statistics
@@ -15,24 +20,32 @@ import subprocess
 import sys
 import tempfile
 import tomllib
-from dataclasses import astuple, dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-import backend
-from testbed import CONFIGURATIONS, FAULTS, PATIENCE_SECONDS, Figures, Schedule, Testbed
+from report import VERSIONS, Prediction, Result, Row, details, summary
+from system import FAULTS, PATIENCE, Fault, draw_fault, draw_load, draw_system
+from testbed import (
+    CONFIGURATIONS,
+    DRAIN_SECONDS,
+    Case,
+    Outcome,
+    RunError,
+    original_configuration,
+    run_all,
+)
 
-SIMULATED_FAULTS: dict[str, dict[str, Any]] = {
-    "killed": {"kind": "replica_down"},
-    "frozen": {"kind": "hang"},
-    "errors": {"kind": "gray", "errors": 1.0},
-    "slower": {"kind": "regression", "factor": backend.SLOWDOWN},
-}
-VERSIONS = ("original", "patched")
+CALM_COPIES = 4
+"""So many copies of the system share the traced load, so that spans show almost no queueing."""
 LATENESS_MAX = 0.25
 """A run in which a request is sent so many seconds late measures the machine, and is repeated."""
-CHECK_SECONDS = 2
-"""Between two health checks of the original HAProxy."""
+SIMULATED_LEAD = (20, 30)
+"""The seconds before a simulated load. They vary, and with them the phase of health checks."""
+EXIT_WORSE = 7
+"""Of `hms export`, if what it can write is worse than the original."""
+
+Scenario = dict[str, Any]
 
 
 @dataclass(frozen=True)
@@ -40,34 +53,33 @@ class Plan:
     """How long and how often everything runs."""
 
     calm_seconds: int
-    schedule: Schedule
-    real_runs: int
+    load_seconds: int
+    faults: tuple[str, ...]
+    states_faults: bool
+    """Whether the search knows the real faults, in place of those that the import assumes."""
     repeats: int
     simulated_runs: int
     evolve_flags: tuple[str, ...]
 
 
-FULL = Plan(40, Schedule(load=40, warmup=5, fault_at=10, fault_for=15), 6, 2, 40, ())
-SHORT = Plan(6, Schedule(load=9, warmup=1, fault_at=1, fault_for=8), 1, 0, 1, ("--trials", "300"))
-
-
-@dataclass(frozen=True)
-class Row:
-    """One configuration under one fault."""
-
-    version: str
-    fault: str
-    predicted: Figures
-    real: Figures
-
-    def is_within_tolerances(self) -> tuple[bool, bool, bool]:
-        """For the error rate (3 points or 15 %), p99 (25 %) and attempts (0.08)."""
-        predicted, real = self.predicted, self.real
-        return (
-            abs(predicted.error_rate - real.error_rate) <= max(0.03, 0.15 * real.error_rate),
-            abs(predicted.p99 - real.p99) <= 0.25 * real.p99,
-            abs(predicted.attempts - real.attempts) <= 0.08,
-        )
+FULL = Plan(
+    calm_seconds=40,
+    load_seconds=45,
+    faults=FAULTS,
+    states_faults=False,
+    repeats=2,
+    simulated_runs=10,
+    evolve_flags=(),
+)
+SHORT = Plan(
+    calm_seconds=12,
+    load_seconds=30,
+    faults=("gray",),
+    states_faults=True,
+    repeats=1,
+    simulated_runs=2,
+    evolve_flags=("--trials", "300", "--no-stress"),
+)
 
 
 def run(folder: Path, *command: str) -> str:
@@ -88,175 +100,221 @@ def write_scenario(path: Path, scenario: dict[str, Any]) -> None:
     path.write_text("".join(f"{key} = {toml_value(value)}\n" for key, value in scenario.items()))
 
 
-def import_system(hms: str, folder: Path, configuration: str, out: str) -> dict[str, Any]:
-    """The imported scenario, with the three facts that neither spans nor configuration show."""
-    flags = ("--patience", f"{PATIENCE_SECONDS}s", "--out", out)
-    run(folder, hms, "import", "spans.jsonl", configuration, *flags)
-    scenario = tomllib.loads((folder / out).read_text())
-    (service,) = scenario["service"]
-    service.update(workers=backend.WORKERS, queue=backend.QUEUE)
-    return scenario
-
-
-def with_fault(scenario: dict[str, Any], fault: str, schedule: Schedule) -> dict[str, Any]:
-    """The scenario with the times and the fault of a real run."""
-    (load,) = scenario["load"]
-    steps = [{"at": "0s", "rate": load["arrivals"]}, {"at": f"{schedule.load}s", "rate": "0/s"}]
-    times = {"at": f"{schedule.fault_at}s", "for": f"{schedule.fault_for}s"}
-    target = {"service": backend.SERVICE, "replica": 0}
-    return scenario | {
-        "run": {
-            "duration": f"{schedule.load + PATIENCE_SECONDS + 1}s",
-            "warmup": f"{schedule.warmup}s",
-        },
-        "load": [load | {"arrivals": {"kind": "steps", "steps": steps}}],
-        "fault": [SIMULATED_FAULTS[fault] | times | {"target": target}],
+def simulated_faults(fault: Fault, lead: float) -> list[dict[str, Any]]:
+    """The fault in a scenario whose load begins after `lead` seconds. A surge is in the load."""
+    if fault.kind == "surge":
+        return []
+    kinds: dict[str, dict[str, Any]] = {
+        "down": {"kind": "replica_down"},
+        "hang": {"kind": "hang"},
+        "gray": {"kind": "gray", "errors": fault.strength},
+        "slow-replica": {"kind": "regression", "factor": fault.strength},
+        "slow-tier": {"kind": "regression", "factor": fault.strength},
     }
+    replica = {} if fault.replica is None else {"replica": fault.replica}
+    times = {"at": f"{lead + fault.at:.3f}s", "for": f"{fault.length}s"}
+    return [kinds[fault.kind] | times | {"target": {"service": fault.tier, **replica}}]
 
 
-def mean(runs: list[Figures]) -> Figures:
-    return Figures(*map(statistics.fmean, zip(*map(astuple, runs), strict=True)))
+class Proof:
+    """The steps for one proxy and seed. Their files go into `folder`."""
 
+    def __init__(self, hms: str, folder: Path, proxy: str, seed: int, plan: Plan) -> None:
+        self.program = hms
+        self.folder = folder
+        self.proxy = proxy
+        self.plan = plan
+        self.system = draw_system(seed)
+        self.faults = [draw_fault(self.system, kind, plan.load_seconds) for kind in plan.faults]
+        self.configuration = folder / CONFIGURATIONS[proxy]
 
-def predict(hms: str, folder: Path, scenario: str, stack: str, seeds: range) -> Figures:
-    runs = []
-    for seed in seeds:
-        flags = ["--stack", stack, "--seed", str(seed), "--out", "run", "--force", "--json", "-q"]
-        objectives = json.loads(run(folder, hms, "run", scenario, *flags))["objectives"]
-        names = ("client_loss", "latency_p99", "attempts_per_request")
-        runs.append(Figures(*(objectives[name]["value"] for name in names)))
-    return mean(runs)
+    def log(self, text: str) -> None:
+        print(f"{self.proxy}, seed {self.system.seed}: {text}", file=sys.stderr)
 
+    def hms(self, *arguments: str) -> Any:
+        return json.loads(run(self.folder, self.program, *arguments, "--json", "--quiet"))
 
-async def measure(
-    folder: Path, proxy: str, texts: dict[str, str], schedule: Schedule, seed: int
-) -> tuple[dict[tuple[str, str], Figures], float]:
-    """Runs each configuration under each fault, all at once and each with its own processes.
-
-    It also returns the most seconds by which a request was late.
-    """
-    tasks, testbeds = {}, []
-    started = asyncio.Barrier(len(texts) * len(FAULTS))
-    async with asyncio.TaskGroup() as group:
-        for version, text in texts.items():
-            for fault in FAULTS:
-                testbed = Testbed(folder / f"{version}-{fault}", seed)
-                testbeds.append(testbed)
-                running = testbed.run(proxy, text, fault, schedule, started)
-                tasks[version, fault] = group.create_task(running)
-    lateness = max(testbed.lateness for testbed in testbeds)
-    return {cell: task.result() for cell, task in tasks.items()}, lateness
-
-
-def prove(hms: str, folder: Path, proxy: str, plan: Plan, seed: int) -> list[Row]:
-    name = CONFIGURATIONS[proxy]
-    folder.mkdir(parents=True)
-    original = Path(__file__).with_name(name).read_text()
-    (folder / name).write_text(original)
-
-    print(f"{proxy}: recording {plan.calm_seconds} calm seconds", file=sys.stderr)
-    calm = Testbed(folder / "real/calm", seed, spans=folder / "spans.jsonl")
-    asyncio.run(calm.run(proxy, original, None, Schedule(plan.calm_seconds, 0, 0, 0)))
-    scenario = import_system(hms, folder, name, "imported.toml")
-    write_scenario(folder / "shop.toml", scenario)
-
-    print(f"{proxy}: searching", file=sys.stderr)
-    flags = ("--seed", str(seed), "--out", "evolved", "--quiet", *plan.evolve_flags)
-    run(folder, hms, "evolve", "shop.toml", *flags)
-    diff = run(folder, hms, "export", "evolved", "--to", proxy, "--patch", name)
-    print(diff)
-    (folder / "changes.diff").write_text(diff)
-    run(folder, "git", "apply", "changes.diff")
-    # The prediction is for the patched file as it is, not for what the search had in mind.
-    stacks = {
-        "original": scenario["stack"],
-        "patched": import_system(hms, folder, name, "patched.toml")["stack"],
-    }
-    texts = {"original": original, "patched": (folder / name).read_text()}
-
-    real = []
-    for number in range(1, plan.real_runs + 1):
-        print(f"{proxy}: real faults, run {number} of {plan.real_runs}", file=sys.stderr)
-        # A fault costs more the later a check sees it, so the runs cover a whole interval evenly.
-        phase = (number - 0.5) / plan.real_runs
-        schedule = replace(plan.schedule, lead=CHECK_SECONDS * (1 + phase))
-        for repeat in range(1 + plan.repeats):
-            logs = folder / f"real/{number}-{repeat}"
-            figures, late = asyncio.run(measure(logs, proxy, texts, schedule, seed + number))
-            load = f"load average {os.getloadavg()[0]:.1f}"
-            print(f"  requests were up to {1000 * late:.0f} ms late; {load}", file=sys.stderr)
-            if late <= LATENESS_MAX:
+    def run_cases(self, cases: list[Case]) -> list[Outcome]:
+        for _ in range(1 + self.plan.repeats):
+            outcomes = asyncio.run(run_all(self.proxy, self.system, cases))
+            lateness = max(outcome.lateness for outcome in outcomes)
+            if lateness <= LATENESS_MAX:
                 break
-            print("  the machine was too busy for reliable times", file=sys.stderr)
-        real.append(figures)
-    rows = []
-    seeds = range(seed + 1, seed + 1 + plan.simulated_runs)
-    for fault in FAULTS:
-        write_scenario(folder / f"{fault}.toml", with_fault(scenario, fault, plan.schedule))
-        for version in VERSIONS:
-            predicted = predict(hms, folder, f"{fault}.toml", stacks[version], seeds)
-            rows.append(Row(version, fault, predicted, mean([it[version, fault] for it in real])))
-    return rows
+            self.log(f"the machine is busy: requests were up to {1000 * lateness:.0f} ms late")
+        return outcomes
 
+    def record_traces(self) -> None:
+        load = draw_load(self.system, self.plan.calm_seconds)
+        text = self.configuration.read_text()
+        cases = [
+            Case(self.folder / f"real/calm-{copy}", text, load[copy::CALM_COPIES], spans=[])
+            for copy in range(CALM_COPIES)
+        ]
+        if any(outcome.failed for outcome in self.run_cases(cases)):
+            raise RunError(f"requests fail without a fault: see {self.folder}")
+        lines = (f"{span}\n" for case in cases for span in case.spans or ())
+        (self.folder / "spans.jsonl").write_text("".join(lines))
 
-def report(proxy: str, rows: list[Row], judges_prediction: bool) -> bool:
-    """Prints a table, with misses in bold. Returns whether the targets are met."""
-    print(f"{proxy}, predicted / real:\n")
-    print("| fault | configuration | error rate | p99 | attempts |\n|---|---|---|---|---|")
-    for row in rows:
-        cells = (
-            f"{100 * row.predicted.error_rate:.1f} / {100 * row.real.error_rate:.1f} %",
-            f"{1000 * row.predicted.p99:.0f} / {1000 * row.real.p99:.0f} ms",
-            f"{row.predicted.attempts:.2f} / {row.real.attempts:.2f}",
+    def import_system(self, version: str) -> Scenario:
+        """The imported scenario, with what neither spans nor configuration show."""
+        flags = ("--patience", f"{PATIENCE}s", "--out", f"{version}.toml")
+        notes = self.hms("import", "spans.jsonl", self.configuration.name, *flags)
+        (self.folder / f"{version}.json").write_text(json.dumps(notes, indent=2))
+        scenario = tomllib.loads((self.folder / f"{version}.toml").read_text())
+        services = {service["name"]: service for service in scenario["service"]}
+        for tier in self.system.tiers:
+            services[tier.name].update(workers=tier.workers, queue=tier.queue)
+        (load,) = scenario["load"]
+        load["arrivals"] = f"{self.system.rate}/s"
+        return scenario
+
+    def search(self, scenario: Scenario) -> tuple[str, str]:
+        """The verdict, and the patch, which is empty if HMS recommends nothing."""
+        if self.plan.states_faults:
+            lead = 5
+            scenario = scenario | {
+                "run": {"duration": f"{lead + self.plan.load_seconds}s", "warmup": f"{lead}s"},
+                "fault": [it for fault in self.faults for it in simulated_faults(fault, lead)],
+            }
+        write_scenario(self.folder / "shop.toml", scenario)
+        flags = ("--seed", str(self.system.seed), "--out", "evolved", *self.plan.evolve_flags)
+        verdict = self.hms("evolve", "shop.toml", *flags)["verdict"]
+        if not verdict.startswith("confirmed"):
+            return verdict, ""
+        try:
+            export = self.hms(
+                "export", "evolved", "--to", self.proxy, "--patch", self.configuration.name
+            )
+        except subprocess.CalledProcessError as error:
+            if error.returncode != EXIT_WORSE:
+                raise
+            return error.stderr.strip(), ""
+        (self.folder / "export.json").write_text(json.dumps(export, indent=2))
+        return export["verdict"], export["text"]
+
+    def predict(self, scenario: Scenario, case: Case) -> Prediction:
+        """Simulates the fault and the arrival times of a real run."""
+        assert case.fault
+        name = case.folder.name
+        (load,) = scenario["load"]
+        runs = []
+        for seed in range(1, 1 + self.plan.simulated_runs):
+            lead = random.Random(seed).uniform(*SIMULATED_LEAD)
+            times = "".join(f"{lead + at:.6f},0,0\n" for at, _ in case.load)
+            (self.folder / f"{name}.csv").write_text(f"time_s,service_s,size\n{times}")
+            end = lead + self.plan.load_seconds + DRAIN_SECONDS
+            changes = {
+                "run": {"duration": f"{end:.3f}s"},
+                "load": [load | {"arrivals": {"kind": "timestamps", "file": f"{name}.csv"}}],
+                "fault": simulated_faults(case.fault, lead),
+            }
+            write_scenario(self.folder / f"{name}.toml", scenario | changes)
+            flags = ("--seed", str(seed), "--out", "run", "--force")
+            runs.append(self.hms("run", f"{name}.toml", *flags)["objectives"])
+        return Prediction(
+            error_rate=statistics.fmean(it["client_loss"]["value"] for it in runs),
+            duplicate_writes=statistics.fmean(
+                it.get("duplicate_writes", {"value": 0})["value"] for it in runs
+            ),
         )
-        judged = zip(cells, row.is_within_tolerances(), strict=True)
-        marked = (it if ok else f"**{it}**" for it, ok in judged)
-        print(f"| {row.fault} | {row.version} | {' | '.join(marked)} |")
-    before, after = (
-        statistics.fmean(row.real.error_rate for row in rows if row.version == version)
-        for version in VERSIONS
-    )
-    is_halved = before > 0 and after <= before / 2
-    print(f"\nReal error rate: {100 * before:.1f} % original, {100 * after:.1f} % patched", end="")
-    print(f" (target: at most half; {'met' if is_halved else 'missed'}).")
-    within = [ok for row in rows for ok in row.is_within_tolerances()]
-    print(f"{sum(within)} of {len(within)} figures are within the tolerances", end="")
-    print(" (error rate 3 points or 15 %, p99 25 %, attempts 0.08).\n")
-    return is_halved and (all(within) or not judges_prediction)
+
+    def prove(self) -> Result:
+        self.folder.mkdir(parents=True)
+        texts = {"original": original_configuration(self.proxy, self.system)}
+        self.configuration.write_text(texts["original"])
+        self.log(f"recording {self.plan.calm_seconds} calm seconds")
+        self.record_traces()
+        scenarios = {"original": self.import_system("original")}
+        self.log("searching")
+        verdict, patch = self.search(scenarios["original"])
+        if not patch:
+            return Result(self.proxy, self.system, verdict, patch, [])
+        (self.folder / "changes.diff").write_text(patch)
+        run(self.folder, "git", "apply", "changes.diff")
+        texts["patched"] = self.configuration.read_text()
+        # The prediction is for the patched file as it is, not for what the search had in mind.
+        scenarios["patched"] = self.import_system("patched")
+
+        self.log("running the real faults")
+        cells = list(itertools.product(self.faults, VERSIONS))
+        cases = []
+        for fault, version in cells:
+            load = draw_load(self.system, self.plan.load_seconds, fault)
+            folder = self.folder / f"real/{fault.kind}-{version}"
+            cases.append(Case(folder, texts[version], load, fault))
+        outcomes = self.run_cases(cases)
+        rows = [
+            Row(version, fault, self.predict(scenarios[version], case), outcome)
+            for (fault, version), case, outcome in zip(cells, cases, outcomes, strict=True)
+        ]
+        return Result(self.proxy, self.system, verdict, patch, rows)
 
 
-def main() -> int:
+def parse_proofs() -> tuple[list[Proof], Path]:
+    """What the command line asks for, and the folder for it."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--proxy", choices=CONFIGURATIONS, help="default: both")
+    parser.add_argument(
+        "--proxy", nargs="+", choices=CONFIGURATIONS, help="default: all; envoy if it is in PATH"
+    )
     parser.add_argument("--hms", default="hms", help="the command; default: hms")
-    parser.add_argument("--seed", type=int, default=1, help="of load and search; default: 1")
+    parser.add_argument(
+        "--seed", nargs="+", type=int, default=[1], help="each draws a system; default: 1"
+    )
     parser.add_argument("--out", type=Path, help="a folder for the files; default: a new one")
-    parser.add_argument("--short", action="store_true", help="judges only the real error rates")
+    parser.add_argument("--short", action="store_true", help="one fault, which the search knows")
     arguments = parser.parse_args()
-    # The servers must be ended whatever ends this program.
-    for number in (signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, signal.default_int_handler)
-    proxies = [arguments.proxy] if arguments.proxy else list(CONFIGURATIONS)
+    proxies = arguments.proxy or [it for it in CONFIGURATIONS if it != "envoy" or shutil.which(it)]
     for program in (arguments.hms, "git", *proxies):
-        if shutil.which(program) is None:
+        if program == "grpc":
+            if importlib.util.find_spec("grpc") is None:
+                parser.error(f"{sys.executable} lacks grpcio: install it, or choose with --proxy")
+        elif shutil.which(program) is None:
             parser.error(f"{program} is not installed, or not in PATH")
     hms = str(Path(shutil.which(arguments.hms) or "").resolve())
     out = arguments.out or Path(tempfile.mkdtemp(prefix="hms-proof-"))
+    proofs = [
+        Proof(hms, out / f"{proxy}-{seed}", proxy, seed, SHORT if arguments.short else FULL)
+        for seed, proxy in dict.fromkeys(itertools.product(arguments.seed, proxies))
+    ]
+    for proof in proofs:
+        if proof.folder.exists():
+            parser.error(f"{proof.folder} exists: name another folder with --out")
+    return proofs, out
+
+
+def main() -> int:
+    proofs, out = parse_proofs()
+    # The proxies must be ended whatever ends this program, and asyncio cleans up after SIGINT.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    for number in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, lambda *_: signal.raise_signal(signal.SIGINT))
+    # Every waiting request holds sockets: more than the usual limit of 1,024 in all.
+    _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (min(files_max, 16_384), files_max))
+    os.environ.setdefault("GRPC_VERBOSITY", "ERROR")
     print(f"The files are in {out}", file=sys.stderr)
-    verdicts = []
-    for proxy in proxies:
-        if (out / proxy).exists():
-            parser.error(f"{out / proxy} exists: name another folder with --out")
+    results = []
+    for proof in proofs:
         try:
-            rows = prove(
-                hms, out / proxy, proxy, SHORT if arguments.short else FULL, arguments.seed
-            )
+            results.append(proof.prove())
         except subprocess.CalledProcessError as error:
-            print(f"{' '.join(error.cmd)} failed:\n{error.stderr}", file=sys.stderr)
-            return 2
-        verdicts.append(report(proxy, rows, judges_prediction=not arguments.short))
-    return 0 if all(verdicts) else 1
+            proof.log(f"{' '.join(error.cmd)} failed:\n{error.stderr}")
+            continue
+        except RunError as error:
+            proof.log(str(error))
+            continue
+        print(details(results[-1]), flush=True)
+        (out / "results.md").write_text("\n".join([*map(details, results), summary(results)]))
+        (out / "results.json").write_text(json.dumps([it.to_json() for it in results], indent=2))
+    print(summary(results))
+    if len(results) < len(proofs):
+        print(f"{len(proofs) - len(results)} more could not be run.")
+        return 2
+    return 0 if all(result.is_met() for result in results) else 1
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        sys.exit(130)

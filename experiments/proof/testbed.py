@@ -1,27 +1,37 @@
-"""A real proxy in front of four backends on loopback, with seeded load and one real fault."""
+"""Runs the shop on loopback, behind a real proxy or with gRPC, under a load and one fault.
+
+Replicas and users of all runs share one event loop. Each run has its own ports and proxy.
+"""
 
 import asyncio
 import contextlib
-import math
-import random
 import re
-import signal
 import socket
 import subprocess
-import sys
+import time
 from dataclasses import dataclass
 from pathlib import Path
 
-RATE = 25
-"""Requests per second, at random times."""
-PATIENCE_SECONDS = 3
-"""A request has failed if it has no response after this time."""
-FAULTS = ("killed", "frozen", "errors", "slower")
-CONFIGURATIONS = {"haproxy": "haproxy.cfg", "nginx": "nginx.conf"}
+from backend import Records, Replica, Transport
+from over_http import Http
+from system import PATIENCE, TIERS, Fault, Request, System
 
-# The ports in the configurations, which each run replaces with free ones.
-PROXY_PORT = 8080
-BACKEND_PORTS = (9001, 9002, 9003, 9004)
+CONFIGURATIONS = {
+    "haproxy": "haproxy.cfg",
+    "nginx": "nginx.conf",
+    "grpc": "grpc.json",
+    "envoy": "envoy.yaml",
+}
+COMMANDS = {
+    "haproxy": "haproxy -db -f haproxy.cfg",
+    "nginx": "nginx -e stderr -p . -c main.conf",
+    "envoy": "envoy -c envoy.yaml --disable-hot-restart --concurrency 1 --log-level warn",
+}
+ADDRESS = re.compile(r"(127\.0\.0\.1(?::|, port_value: ))(\d+)")
+START_SECONDS = 60
+"""The most that a proxy may take to start, on a busy machine."""
+DRAIN_SECONDS = 15
+"""For so long after the load at most, abandoned requests go on, and their writes are counted."""
 
 # What /etc/nginx/nginx.conf is to a site: it keeps nginx within the folder of the run.
 NGINX_MAIN = """\
@@ -30,8 +40,8 @@ master_process off;
 pid nginx.pid;
 events { worker_connections 2000; }
 http {
-    log_format attempts '"$request" $upstream_addr';
-    access_log proxy.log attempts;
+    log_format attempts '$msec "$request" $status $upstream_addr $upstream_status';
+    access_log access.log attempts;
     client_body_temp_path temp;
     proxy_temp_path temp;
     fastcgi_temp_path temp;
@@ -42,176 +52,197 @@ http {
 """
 
 
-@dataclass(frozen=True)
-class Schedule:
-    """Times of a run in seconds. Requests of the warm-up are not counted."""
-
-    load: int
-    warmup: int
-    fault_at: int
-    fault_for: int
-    lead: float = 0.0
-    """From the start of the proxy, and so of its health checks, to that of the load."""
+class RunError(Exception):
+    """A run has measured nothing."""
 
 
 @dataclass(frozen=True)
-class Figures:
-    """The error rate, the p99 of successful requests in seconds, and attempts per request."""
+class Outcome:
+    """Counts of users' requests, and the most seconds by which one was sent late."""
 
-    error_rate: float
-    p99: float
-    attempts: float
+    requests: int
+    failed: int
+    written_twice: int
+    """Those whose write any tier has executed more than once."""
+    charged_twice: int
+    """Those whose write the ledger has executed more than once."""
+    lateness: float
+
+
+def stated_port(tier: str, replica: int | None = None) -> int:
+    """A port in the configurations: that of a replica, or the proxy's for the tier."""
+    return 9100 + 100 * TIERS.index(tier) + (0 if replica is None else replica + 1)
+
+
+def stated_ports(system: System) -> list[int]:
+    return [
+        stated_port(tier.name, replica)
+        for tier in system.tiers
+        for replica in (None, *range(tier.replicas))
+    ]
+
+
+def original_configuration(proxy: str, system: System) -> str:
+    """The file in this folder, without the lines of replicas that the system lacks."""
+    lines = Path(__file__).with_name(CONFIGURATIONS[proxy]).read_text().splitlines(keepends=True)
+    ports = stated_ports(system)
+    return "".join(
+        line for line in lines if all(int(port) in ports for _, port in ADDRESS.findall(line))
+    )
+
+
+@dataclass(frozen=True)
+class Case:
+    """One run. The proxy's files go into `folder`, and its spans replace those in `spans`."""
+
+    folder: Path
+    configuration: str
+    load: list[tuple[float, Request]]
+    fault: Fault | None = None
+    spans: list[str] | None = None
 
 
 class Testbed:
-    """The processes of one run. Its files go into `folder`."""
+    """The servers of one run, which `cleanup` ends."""
 
-    def __init__(self, folder: Path, seed: int, spans: Path | None = None) -> None:
-        folder.mkdir(parents=True)
-        self.folder = folder.resolve()
-        self.seed = seed
-        self.spans = spans
-        self.lateness = 0.0
-        """The most seconds by which a request was sent late, because the machine was busy."""
-        self.cleanup = contextlib.ExitStack()
-        self.ports = {port: self.reserve_port() for port in (PROXY_PORT, *BACKEND_PORTS)}
+    def __init__(
+        self, proxy: str, system: System, case: Case, cleanup: contextlib.AsyncExitStack
+    ) -> None:
+        self.proxy = proxy
+        self.system = system
+        self.case = case
+        self.cleanup = cleanup
+        if case.spans:
+            case.spans.clear()
+        self.records = Records(case.spans)
+        self.ports = {port: self.reserve_port() for port in stated_ports(system)}
+        self.users = self.transport()
+        self.servers = {
+            Replica(tier, number, self.transport(), self.records): contextlib.AsyncExitStack()
+            for tier in system.tiers
+            for number in range(tier.replicas)
+        }
+        self.process: subprocess.Popen[bytes] | None = None
 
     def reserve_port(self) -> int:
-        """A port that no other program gets, not even while its backend is dead."""
+        """A port that no other program gets, not even while its replica is down."""
         holder = self.cleanup.enter_context(socket.socket())
         holder.bind(("127.0.0.1", 0))
         holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
         return int(holder.getsockname()[1])
 
-    def start(self, command: list[str], log: str) -> subprocess.Popen[bytes]:
-        with (self.folder / log).open("ab") as output:
-            # Linux shares a busy CPU among sessions, and the load needs a share of its own.
-            process = subprocess.Popen(
-                command, cwd=self.folder, stdout=output, stderr=output, start_new_session=True
-            )
-        self.cleanup.callback(process.wait)
-        self.cleanup.callback(process.kill)
-        return process
+    def port(self, tier: str, replica: int | None = None) -> int:
+        return self.ports[stated_port(tier, replica)]
 
-    def start_backend(self, port: int) -> subprocess.Popen[bytes]:
-        program = str(Path(__file__).resolve().with_name("backend.py"))
-        arguments = [str(self.ports[port]), f"shop-{port}", str(self.seed)]
-        if self.spans:
-            arguments.append(str(self.spans.resolve()))
-        return self.start([sys.executable, "-S", program, *arguments], "backends.log")
+    def transport(self) -> Transport:
+        if self.proxy != "grpc":
+            return Http({tier: self.port(tier) for tier in TIERS})
+        # The proxies run without grpcio.
+        from over_grpc import Grpc
 
-    def start_proxy(self, proxy: str, configuration: str) -> None:
-        def free_address(found: re.Match[str]) -> str:
-            return f"127.0.0.1:{self.ports[int(found[1])]}"
+        ports = {
+            tier.name: [self.port(tier.name, number) for number in range(tier.replicas)]
+            for tier in self.system.tiers
+        }
+        transport = Grpc(ports, self.case.configuration)
+        self.cleanup.push_async_callback(transport.close)
+        return transport
 
-        name = CONFIGURATIONS[proxy]
-        (self.folder / name).write_text(re.sub(r"127\.0\.0\.1:(\d+)", free_address, configuration))
-        if proxy == "haproxy":
-            self.start(["haproxy", "-db", "-f", name], "proxy.log")
-        else:
-            (self.folder / "main.conf").write_text(NGINX_MAIN)
-            command = ["nginx", "-e", "stderr", "-p", str(self.folder), "-c", "main.conf"]
-            self.start(command, "errors.log")
+    async def start_replica(self, replica: Replica) -> None:
+        server = replica.transport.serve(replica, self.port(replica.tier.name, replica.number))
+        await self.servers[replica].enter_async_context(server)
 
-    async def wait_until_listening(self, port: int) -> None:
-        for _ in range(600):
-            with contextlib.suppress(ConnectionRefusedError):
-                _, writer = await asyncio.open_connection("127.0.0.1", self.ports[port])
-                writer.close()
-                return
+    async def start_proxy(self) -> None:
+        folder = self.case.folder
+        folder.mkdir(parents=True, exist_ok=True)
+        text = ADDRESS.sub(lambda it: f"{it[1]}{self.ports[int(it[2])]}", self.case.configuration)
+        (folder / CONFIGURATIONS[self.proxy]).write_text(text)
+        if self.proxy == "nginx":
+            (folder / "main.conf").write_text(NGINX_MAIN)
+        with (folder / "proxy.log").open("wb") as log:
+            command = COMMANDS[self.proxy].split()
+            self.process = subprocess.Popen(command, cwd=folder, stdout=log, stderr=log)
+        self.cleanup.callback(self.process.wait)
+        self.cleanup.callback(self.process.kill)
+        end = time.monotonic() + START_SECONDS
+        for tier in TIERS:
+            # Without a trace it is a health check, which leaves no record.
+            while not await self.users.call(tier, Request("", is_write=False), PATIENCE):
+                self.check_proxy()
+                if time.monotonic() > end:
+                    raise RunError(f"{self.proxy} does not reach `{tier}`: see {folder}")
+                await asyncio.sleep(0.1)
+
+    def check_proxy(self) -> None:
+        if self.process and self.process.poll() is not None:
+            log = self.case.folder / "proxy.log"
+            raise RunError(f"{self.proxy} has ended. {log}:\n{log.read_text()[-2000:]}")
+
+    async def inject(self, fault: Fault) -> None:
+        targets = [
+            replica
+            for replica in self.servers
+            if replica.tier.name == fault.tier and fault.replica in (None, replica.number)
+        ]
+        for delay, is_on in ((fault.at, True), (fault.length, False)):
+            await asyncio.sleep(delay)
+            for replica in targets:
+                match fault.kind:
+                    case "down" if is_on:
+                        await self.servers[replica].aclose()
+                    case "down":
+                        await self.start_replica(replica)
+                    case "hang" if is_on:
+                        replica.running.clear()
+                    case "hang":
+                        replica.running.set()
+                    case "gray":
+                        replica.errors = fault.strength if is_on else 0
+                    case "slow-replica" | "slow-tier":
+                        replica.slowdown = fault.strength if is_on else 1
+                    case kind:
+                        assert kind == "surge", "only a surge is part of the load"
+
+    async def run(self, started: asyncio.Barrier) -> Outcome:
+        """Starts everything, waits for the other runs, and sends the load."""
+        for replica, server in self.servers.items():
+            self.cleanup.push_async_exit(server)
+            await self.start_replica(replica)
+        if self.proxy in COMMANDS:
+            await self.start_proxy()
+        await started.wait()
+        start = time.monotonic()
+        lateness = 0.0
+        sent = []
+        async with asyncio.TaskGroup() as tasks:
+            if self.case.fault:
+                tasks.create_task(self.inject(self.case.fault))
+            for at, request in self.case.load:
+                await asyncio.sleep(start + at - time.monotonic())
+                lateness = max(lateness, time.monotonic() - start - at)
+                sent.append(tasks.create_task(self.users.call(TIERS[0], request, PATIENCE)))
+        end = start + self.case.load[-1][0] + DRAIN_SECONDS
+        while time.monotonic() < end and any(replica.admitted for replica in self.servers):
             await asyncio.sleep(0.1)
-        raise RuntimeError(f"a server did not start: see the logs in {self.folder}")
-
-    async def inject(self, fault: str, target: subprocess.Popen[bytes], schedule: Schedule) -> None:
-        """Applies the fault to the first backend, and ends it."""
-        begin, end = {
-            "killed": (signal.SIGKILL, None),
-            "frozen": (signal.SIGSTOP, signal.SIGCONT),
-            "errors": (signal.SIGUSR1, signal.SIGUSR1),
-            "slower": (signal.SIGUSR2, signal.SIGUSR2),
-        }[fault]
-        await asyncio.sleep(schedule.fault_at)
-        target.send_signal(begin)
-        await asyncio.sleep(schedule.fault_for)
-        if end is None:
-            self.start_backend(BACKEND_PORTS[0])
-        else:
-            target.send_signal(end)
-
-    async def request(self, number: int, at: float) -> float | None:
-        """Sends a request after `at` seconds. Returns its latency, or None if it failed."""
-        clock = asyncio.get_running_loop().time
-        due = clock() + at
-        await asyncio.sleep(at)
-        start = clock()
-        self.lateness = max(self.lateness, start - due)
-        with contextlib.suppress(OSError):
-            async with asyncio.timeout(PATIENCE_SECONDS):
-                reader, writer = await asyncio.open_connection("127.0.0.1", self.ports[PROXY_PORT])
-                with contextlib.closing(writer):
-                    writer.write(b"GET /items/%d HTTP/1.1\r\nHost: shop\r\n\r\n" % number)
-                    if (await reader.readline()).startswith(b"HTTP/1.1 200"):
-                        return clock() - start
-        return None
-
-    def count_attempts(self, proxy: str, first: int) -> int:
-        """The attempts that the proxy has logged for the requests from number `first` on."""
-        attempts = 0
-        for line in (self.folder / "proxy.log").read_text().splitlines():
-            request = re.search(r'"GET /items/(\d+) ', line)
-            if request is None or int(request[1]) < first:
-                continue
-            if proxy == "nginx":
-                attempts += line.count("127.0.0.1:")
-            elif "<NOSRV>" not in line:
-                # The line ends with five counts, of which the last is the retries, and two queues.
-                retries = re.findall(r'/\+?(\d+) \d+/\d+ "', line)
-                attempts += 1 + int(retries[0])
-        return attempts
-
-    async def run(
-        self,
-        proxy: str,
-        configuration: str,
-        fault: str | None,
-        schedule: Schedule,
-        started: asyncio.Barrier | None = None,
-    ) -> Figures:
-        """Starts everything, waits for other runs at `started`, sends the load, and ends all."""
-        arrivals = arrival_times(self.seed, schedule.load)
-        first = sum(at < schedule.warmup for at in arrivals)
-        with self.cleanup:
-            backends = [self.start_backend(port) for port in BACKEND_PORTS]
-            for port in BACKEND_PORTS:
-                await self.wait_until_listening(port)
-            if started:
-                await started.wait()
-            self.start_proxy(proxy, configuration)
-            await asyncio.gather(
-                self.wait_until_listening(PROXY_PORT), asyncio.sleep(schedule.lead)
-            )
-            async with asyncio.TaskGroup() as tasks:
-                if fault:
-                    tasks.create_task(self.inject(fault, backends[0], schedule))
-                sent = [tasks.create_task(self.request(*each)) for each in enumerate(arrivals)]
-            # The proxy logs a request after its client has the response.
-            await asyncio.sleep(0.5)
-        outcomes = [task.result() for task in sent[first:]]
-        latencies = sorted(latency for latency in outcomes if latency is not None)
-        return Figures(
-            error_rate=1 - len(latencies) / len(outcomes),
-            p99=latencies[math.ceil(0.99 * len(latencies)) - 1] if latencies else math.nan,
-            attempts=self.count_attempts(proxy, first) / len(outcomes),
+        self.check_proxy()
+        repeated = [key for key, count in self.records.writes.items() if count > 1]
+        return Outcome(
+            requests=len(sent),
+            failed=sum(not task.result() for task in sent),
+            written_twice=len({trace for _, trace in repeated}),
+            charged_twice=sum(tier == TIERS[-1] for tier, _ in repeated),
+            lateness=lateness,
         )
 
 
-def arrival_times(seed: int, seconds: int) -> list[float]:
-    """A Poisson process: the same for every configuration and fault."""
-    draws = random.Random(f"arrivals {seed}")
-    times: list[float] = []
-    now = draws.expovariate(RATE)
-    while now < seconds:
-        times.append(now)
-        now += draws.expovariate(RATE)
-    return times
+async def run_all(proxy: str, system: System, cases: list[Case]) -> list[Outcome]:
+    """Runs the cases at the same time, so that a busy machine slows all of them alike."""
+    started = asyncio.Barrier(len(cases))
+    try:
+        async with contextlib.AsyncExitStack() as cleanup, asyncio.TaskGroup() as group:
+            testbeds = [Testbed(proxy, system, case, cleanup) for case in cases]
+            runs = [group.create_task(testbed.run(started)) for testbed in testbeds]
+    except ExceptionGroup as errors:
+        raise errors.exceptions[0] from None
+    return [run.result() for run in runs]

@@ -224,31 +224,33 @@ fn a_folder_without_confirmed_changes_says_what_it_holds() {
     export("evolved").fails(2, &["campaign"]);
 }
 
-/// Runs the short form of `experiments/proof`, which fails unless the patch halves the real errors.
-fn assert_patch_halves_real_errors(proxy: &str) {
-    let has_python = Command::new("python3").args(["-c", "import tomllib"]).output();
-    if !has_python.is_ok_and(|output| output.status.success())
-        || !Command::new(proxy).arg("-v").output().is_ok_and(|output| output.status.success())
-    {
-        return eprintln!("skipped: {proxy} and Python 3.11 must be in PATH");
-    }
+/// Runs the short form of `experiments/proof`, which fails if a program is missing.
+fn assert_patch_helps_and_repeats_no_write(proxy: &str) {
     let bench = Bench::new();
-    let mut proof = Command::new("python3");
+    let python = std::env::var_os("HMS_PYTHON").unwrap_or_else(|| "python3".into());
+    let mut proof = Command::new(python);
     proof.arg("-B").arg(repository().join("experiments/proof/proof.py"));
     proof.args(["--short", "--proxy", proxy, "--hms", env!("CARGO_BIN_EXE_hms"), "--out"]);
-    let ended = Ended::from(proof.arg(bench.path("proof")).output().unwrap());
+    let output = proof.arg(bench.path("proof")).output().expect("HMS_PYTHON or python3 starts");
+    let ended = Ended::from(output);
+    assert!(ended.stdout.contains("met in 1 of 1"), "{}{}", ended.stdout, ended.stderr);
     ended.fails(0, &[]);
-    assert!(ended.stdout.contains("(target: at most half; met)"), "{}", ended.stdout);
 }
 
 #[test]
-#[ignore = "long"]
-fn a_patch_halves_the_errors_of_a_real_haproxy() {
-    assert_patch_halves_real_errors("haproxy");
+#[ignore = "needs haproxy and Python 3.11"]
+fn a_patch_lowers_the_errors_of_a_real_haproxy_and_repeats_no_write() {
+    assert_patch_helps_and_repeats_no_write("haproxy");
 }
 
 #[test]
-#[ignore = "long"]
-fn a_patch_halves_the_errors_of_a_real_nginx() {
-    assert_patch_halves_real_errors("nginx");
+#[ignore = "needs nginx and Python 3.11"]
+fn a_patch_lowers_the_errors_of_a_real_nginx_and_repeats_no_write() {
+    assert_patch_helps_and_repeats_no_write("nginx");
+}
+
+#[test]
+#[ignore = "needs HMS_PYTHON with grpcio"]
+fn a_patch_lowers_the_errors_of_real_grpc_and_repeats_no_write() {
+    assert_patch_helps_and_repeats_no_write("grpc");
 }

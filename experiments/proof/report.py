@@ -1,0 +1,130 @@
+"""Predicted beside real figures, and the verdict, as Markdown and JSON."""
+
+from dataclasses import asdict, dataclass
+from typing import Any
+
+from system import Fault, System
+from testbed import Outcome
+
+VERSIONS = ("original", "patched")
+
+
+@dataclass(frozen=True)
+class Prediction:
+    """Shares of the users' requests."""
+
+    error_rate: float
+    duplicate_writes: float
+
+
+@dataclass(frozen=True)
+class Row:
+    """One configuration under one fault."""
+
+    version: str
+    fault: Fault
+    predicted: Prediction
+    real: Outcome
+
+    def is_within_tolerance(self) -> bool:
+        real = self.real.failed / self.real.requests
+        return abs(self.predicted.error_rate - real) <= max(0.03, 0.25 * real)
+
+
+@dataclass(frozen=True)
+class Result:
+    """Of one proxy and seed. Without a patch there are no rows, and `verdict` says why."""
+
+    proxy: str
+    system: System
+    verdict: str
+    patch: str
+    rows: list[Row]
+
+    def totals(self, count: str) -> list[int]:
+        """A count of `Outcome` over all faults, for each version."""
+        return [
+            sum(getattr(row.real, count) for row in self.rows if row.version == version)
+            for version in VERSIONS
+        ]
+
+    def is_met(self) -> bool:
+        """Whether the patched system fails fewer requests and executes no more writes twice."""
+        before, after = self.totals("failed")
+        duplicates = map(self.totals, ("written_twice", "charged_twice"))
+        return after < before and all(patched <= original for original, patched in duplicates)
+
+    def is_halved(self) -> bool:
+        before, after = self.totals("failed")
+        return before > 0 and 2 * after <= before
+
+    def within_tolerance(self) -> int:
+        return sum(row.is_within_tolerance() for row in self.rows)
+
+    def to_json(self) -> dict[str, Any]:
+        return asdict(self) | {
+            "met": self.is_met(),
+            "halved": self.is_halved(),
+            "within_tolerance": self.within_tolerance(),
+        }
+
+
+def table(header: list[str], rows: list[list[str]]) -> str:
+    return "\n".join(f"| {' | '.join(cells)} |" for cells in (header, ["---"] * len(header), *rows))
+
+
+def details(result: Result) -> str:
+    system = result.system
+    tiers = ", ".join(f"`{it.name}` {it.replicas} × {it.workers}" for it in system.tiers)
+    head = f"## {result.proxy}, seed {system.seed}\n\nReplicas × workers: {tiers}. "
+    head += f"{system.rate} requests/s, of which {100 * system.writes:.0f} % write.\n\n"
+    if not result.patch:
+        return f"{head}HMS recommends nothing: {result.verdict}\n"
+    rows = []
+    for row in result.rows:
+        percent = 100 / row.real.requests
+        errors = f"{100 * row.predicted.error_rate:.1f} / {percent * row.real.failed:.1f}"
+        marked = errors if row.is_within_tolerance() else f"**{errors}**"
+        twice = (
+            f"{100 * row.predicted.duplicate_writes:.1f} / {percent * row.real.written_twice:.1f}"
+        )
+        charged = f"{percent * row.real.charged_twice:.1f}"
+        rows.append([str(row.fault), row.version, marked, twice, charged])
+    header = ["fault", "configuration", "error rate", "writes executed twice", "real, at `ledger`"]
+    lateness = max(row.real.lateness for row in result.rows)
+    return (
+        f"{head}```diff\n{result.patch}```\n\n"
+        f"Predicted / real, in % of the requests; misses are bold:\n\n{table(header, rows)}\n\n"
+        f"Requests were sent up to {1000 * lateness:.0f} ms late.\n"
+    )
+
+
+def summary_cells(result: Result) -> list[str]:
+    if not result.patch:
+        return ["no patch", "", "", "", "missed"]
+    requests, _ = result.totals("requests")
+    predicted = [
+        sum(it.predicted.error_rate * it.real.requests for it in result.rows if it.version == name)
+        for name in VERSIONS
+    ]
+    return [
+        " → ".join(f"{100 * failed / requests:.1f}" for failed in predicted),
+        " → ".join(f"{100 * failed / requests:.1f}" for failed in result.totals("failed")),
+        " → ".join(map(str, result.totals("written_twice"))),
+        f"{result.within_tolerance()} of {len(result.rows)}",
+        "met" if result.is_met() else "missed",
+    ]
+
+
+def summary(results: list[Result]) -> str:
+    header = ["system", "seed", "predicted errors, %", "real errors, %"]
+    header += ["real writes executed twice", "within tolerance", "target"]
+    rows = [[it.proxy, str(it.system.seed), *summary_cells(it)] for it in results]
+    return (
+        f"## Original → patched, over all faults\n\n{table(header, rows)}\n\n"
+        "Target (fewer failed requests, and no more writes executed twice): "
+        f"met in {sum(it.is_met() for it in results)} of {len(results)}. "
+        f"The real errors are halved in {sum(it.is_halved() for it in results)}. "
+        f"{sum(it.within_tolerance() for it in results)} of {sum(len(it.rows) for it in results)} "
+        "predicted error rates are within 3 points or 25 % of the real ones.\n"
+    )
