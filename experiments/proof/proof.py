@@ -29,6 +29,7 @@ from system import FAULTS, PATIENCE, Fault, draw_fault, draw_load, draw_system
 from testbed import (
     CONFIGURATIONS,
     DRAIN_SECONDS,
+    LATENESS_MAX,
     Case,
     Outcome,
     RunError,
@@ -38,8 +39,8 @@ from testbed import (
 
 CALM_COPIES = 4
 """So many copies of the system share the traced load, so that spans show almost no queueing."""
-LATENESS_MAX = 0.25
-"""A run in which a request is sent so many seconds late measures the machine, and is repeated."""
+RUNS_AT_ONCE = 6
+"""They take about a quarter of a core. An even number keeps original and patched together."""
 SIMULATED_LEAD = (20, 30)
 """The seconds before a simulated load. They vary, and with them the phase of health checks."""
 EXIT_WORSE = 7
@@ -68,7 +69,7 @@ FULL = Plan(
     faults=FAULTS,
     states_faults=False,
     repeats=2,
-    simulated_runs=10,
+    simulated_runs=8,
     evolve_flags=(),
 )
 SHORT = Plan(
@@ -140,7 +141,7 @@ class Proof:
             lateness = max(outcome.lateness for outcome in outcomes)
             if lateness <= LATENESS_MAX:
                 break
-            self.log(f"the machine is busy: requests were up to {1000 * lateness:.0f} ms late")
+            self.log(f"the machine is busy: requests were {1000 * lateness:.0f} ms late")
         return outcomes
 
     def record_traces(self) -> None:
@@ -242,7 +243,9 @@ class Proof:
             load = draw_load(self.system, self.plan.load_seconds, fault)
             folder = self.folder / f"real/{fault.kind}-{version}"
             cases.append(Case(folder, texts[version], load, fault))
-        outcomes = self.run_cases(cases)
+        outcomes = []
+        for first in range(0, len(cases), RUNS_AT_ONCE):
+            outcomes += self.run_cases(cases[first : first + RUNS_AT_ONCE])
         rows = [
             Row(version, fault, self.predict(scenarios[version], case), outcome)
             for (fault, version), case, outcome in zip(cells, cases, outcomes, strict=True)

@@ -4,7 +4,7 @@ from dataclasses import asdict, dataclass
 from typing import Any
 
 from system import Fault, System
-from testbed import Outcome
+from testbed import LATENESS_MAX, Outcome
 
 VERSIONS = ("original", "patched")
 
@@ -91,11 +91,9 @@ def details(result: Result) -> str:
         charged = f"{percent * row.real.charged_twice:.1f}"
         rows.append([str(row.fault), row.version, marked, twice, charged])
     header = ["fault", "configuration", "error rate", "writes executed twice", "real, at `ledger`"]
-    lateness = max(row.real.lateness for row in result.rows)
     return (
         f"{head}```diff\n{result.patch}```\n\n"
-        f"Predicted / real, in % of the requests; misses are bold:\n\n{table(header, rows)}\n\n"
-        f"Requests were sent up to {1000 * lateness:.0f} ms late.\n"
+        f"Predicted / real, in % of the requests; misses are bold:\n\n{table(header, rows)}\n"
     )
 
 
@@ -127,4 +125,8 @@ def summary(results: list[Result]) -> str:
         f"The real errors are halved in {sum(it.is_halved() for it in results)}. "
         f"{sum(it.within_tolerance() for it in results)} of {sum(len(it.rows) for it in results)} "
         "predicted error rates are within 3 points or 25 % of the real ones.\n"
+    ) + "".join(
+        f"\n**The machine was too busy to measure {it.proxy}, seed {it.system.seed}, reliably.**\n"
+        for it in results
+        if any(row.real.lateness > LATENESS_MAX for row in it.rows)
     )

@@ -74,7 +74,7 @@ class Request:
 
 def draw_system(seed: int) -> System:
     draws = random.Random(f"system {seed}")
-    rate = draws.randint(14, 20)
+    rate = draws.randint(10, 15)
     writes = draws.randint(10, 40) / 100
     tiers: list[Tier] = []
     call = 0.0

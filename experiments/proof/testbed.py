@@ -5,6 +5,7 @@ Replicas and users of all runs share one event loop. Each run has its own ports 
 
 import asyncio
 import contextlib
+import gc
 import re
 import socket
 import subprocess
@@ -30,6 +31,8 @@ COMMANDS = {
 ADDRESS = re.compile(r"(127\.0\.0\.1(?::|, port_value: ))(\d+)")
 START_SECONDS = 60
 """The most that a proxy may take to start, on a busy machine."""
+LATENESS_MAX = 0.005
+"""A run whose requests are on average so many seconds late measures the machine, not the shop."""
 DRAIN_SECONDS = 15
 """For so long after the load at most, abandoned requests go on, and their writes are counted."""
 
@@ -58,7 +61,7 @@ class RunError(Exception):
 
 @dataclass(frozen=True)
 class Outcome:
-    """Counts of users' requests, and the most seconds by which one was sent late."""
+    """Counts of users' requests, and the mean of the seconds by which they were sent late."""
 
     requests: int
     failed: int
@@ -220,7 +223,7 @@ class Testbed:
                 tasks.create_task(self.inject(self.case.fault))
             for at, request in self.case.load:
                 await asyncio.sleep(start + at - time.monotonic())
-                lateness = max(lateness, time.monotonic() - start - at)
+                lateness += time.monotonic() - start - at
                 sent.append(tasks.create_task(self.users.call(TIERS[0], request, PATIENCE)))
         end = start + self.case.load[-1][0] + DRAIN_SECONDS
         while time.monotonic() < end and any(replica.admitted for replica in self.servers):
@@ -232,17 +235,22 @@ class Testbed:
             failed=sum(not task.result() for task in sent),
             written_twice=len({trace for _, trace in repeated}),
             charged_twice=sum(tier == TIERS[-1] for tier, _ in repeated),
-            lateness=lateness,
+            lateness=lateness / len(sent),
         )
 
 
 async def run_all(proxy: str, system: System, cases: list[Case]) -> list[Outcome]:
     """Runs the cases at the same time, so that a busy machine slows all of them alike."""
     started = asyncio.Barrier(len(cases))
+    # A collection would stop all replicas at once, for 100 ms or more.
+    gc.disable()
     try:
         async with contextlib.AsyncExitStack() as cleanup, asyncio.TaskGroup() as group:
             testbeds = [Testbed(proxy, system, case, cleanup) for case in cases]
             runs = [group.create_task(testbed.run(started)) for testbed in testbeds]
     except ExceptionGroup as errors:
         raise errors.exceptions[0] from None
+    finally:
+        gc.enable()
+        gc.collect()
     return [run.result() for run in runs]
