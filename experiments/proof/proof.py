@@ -20,7 +20,7 @@ import subprocess
 import sys
 import tempfile
 import tomllib
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -37,8 +37,8 @@ from testbed import (
     run_all,
 )
 
-CALM_COPIES = 4
-"""So many copies of the system share the traced load, so that spans show almost no queueing."""
+CALM_LOAD = 0.25
+"""The share of the rate at which a system is traced, so that spans show almost no queueing."""
 RUNS_AT_ONCE = 6
 """They take about a quarter of a core. An even number keeps original and patched together."""
 SIMULATED_LEAD = (20, 30)
@@ -54,6 +54,8 @@ class Plan:
     """How long and how often everything runs."""
 
     calm_seconds: int
+    calm_copies: int
+    """So many copies of the system are traced at once, for more requests in that time."""
     load_seconds: int
     faults: tuple[str, ...]
     states_faults: bool
@@ -65,6 +67,7 @@ class Plan:
 
 FULL = Plan(
     calm_seconds=40,
+    calm_copies=12,
     load_seconds=45,
     faults=FAULTS,
     states_faults=False,
@@ -74,10 +77,11 @@ FULL = Plan(
 )
 SHORT = Plan(
     calm_seconds=12,
+    calm_copies=6,
     load_seconds=30,
     faults=("gray",),
     states_faults=True,
-    repeats=1,
+    repeats=0,
     simulated_runs=2,
     evolve_flags=("--trials", "300", "--no-stress"),
 )
@@ -141,15 +145,17 @@ class Proof:
             lateness = max(outcome.lateness for outcome in outcomes)
             if lateness <= LATENESS_MAX:
                 break
-            self.log(f"the machine is busy: requests were {1000 * lateness:.0f} ms late")
+            self.log(f"the machine is busy: requests were {1000 * lateness:.1f} ms late")
         return outcomes
 
     def record_traces(self) -> None:
-        load = draw_load(self.system, self.plan.calm_seconds)
+        copies = self.plan.calm_copies
+        together = replace(self.system, rate=self.system.rate * CALM_LOAD * copies)
+        load = draw_load(together, self.plan.calm_seconds)
         text = self.configuration.read_text()
         cases = [
-            Case(self.folder / f"real/calm-{copy}", text, load[copy::CALM_COPIES], spans=[])
-            for copy in range(CALM_COPIES)
+            Case(self.folder / f"real/calm-{copy}", text, load[copy::copies], spans=[])
+            for copy in range(copies)
         ]
         if any(outcome.failed for outcome in self.run_cases(cases)):
             raise RunError(f"requests fail without a fault: see {self.folder}")
@@ -214,9 +220,7 @@ class Proof:
             runs.append(self.hms("run", f"{name}.toml", *flags)["objectives"])
         return Prediction(
             error_rate=statistics.fmean(it["client_loss"]["value"] for it in runs),
-            duplicate_writes=statistics.fmean(
-                it.get("duplicate_writes", {"value": 0})["value"] for it in runs
-            ),
+            duplicate_writes=statistics.fmean(it["duplicate_writes"]["value"] for it in runs),
         )
 
     def prove(self) -> Result:

@@ -31,7 +31,7 @@ COMMANDS = {
 ADDRESS = re.compile(r"(127\.0\.0\.1(?::|, port_value: ))(\d+)")
 START_SECONDS = 60
 """The most that a proxy may take to start, on a busy machine."""
-LATENESS_MAX = 0.005
+LATENESS_MAX = 0.0025
 """A run whose requests are on average so many seconds late measures the machine, not the shop."""
 DRAIN_SECONDS = 15
 """For so long after the load at most, abandoned requests go on, and their writes are counted."""
