@@ -57,6 +57,8 @@ class Plan:
     calm_copies: int
     """So many copies of the system are traced at once, for more requests in that time."""
     load_seconds: int
+    load_factor: float
+    """For the drawn rate. At a half, neither a retry nor a busy machine overloads a tier."""
     faults: tuple[str, ...]
     states_faults: bool
     """Whether the search knows the real faults, in place of those that the import assumes."""
@@ -69,6 +71,7 @@ FULL = Plan(
     calm_seconds=40,
     calm_copies=12,
     load_seconds=45,
+    load_factor=1,
     faults=FAULTS,
     states_faults=False,
     repeats=2,
@@ -77,8 +80,9 @@ FULL = Plan(
 )
 SHORT = Plan(
     calm_seconds=12,
-    calm_copies=6,
+    calm_copies=10,
     load_seconds=30,
+    load_factor=0.5,
     faults=("gray",),
     states_faults=True,
     repeats=0,
@@ -129,7 +133,8 @@ class Proof:
         self.folder = folder
         self.proxy = proxy
         self.plan = plan
-        self.system = draw_system(seed)
+        drawn = draw_system(seed)
+        self.system = replace(drawn, rate=drawn.rate * plan.load_factor)
         self.faults = [draw_fault(self.system, kind, plan.load_seconds) for kind in plan.faults]
         self.configuration = folder / CONFIGURATIONS[proxy]
 
