@@ -171,7 +171,12 @@ fn shop_stacks(system: &str) -> [Configuration; 2] {
         let patch = "outlier = { enabled = true, ejected_share = 0.5 }\n\
             retry_budget = { enabled = true, share = 0.5 }";
         let web = format!("{errors}\nretry.attempts = 4\nretry.resets = true");
-        [with("istio", &all, ["", ""]), with("istio", &format!("{all}{patch}"), [&web, errors])]
+        // Unlike Istio, Envoy allows three retries at a time (`max_retries`).
+        let original = format!("{all}retry_budget = {{ enabled = true, share = 0.0 }}");
+        [
+            with("istio", &original, ["", ""]),
+            with("istio", &format!("{all}{patch}"), [&web, errors]),
+        ]
     } else {
         let all = format!("{alone}retry.attempts = 1");
         let [web, orders] = [5, 4].map(|attempts| format!("{errors}\nretry.attempts = {attempts}"));
