@@ -114,3 +114,24 @@ fn a_live_run_refuses_the_keys_that_it_cannot_follow() {
     let keys = ["load[0].gateways", "service[0].abandoned", "service[0].health"];
     bench.hms(&["live", "my.toml"]).fails(2, &keys);
 }
+
+#[test]
+fn an_import_keeps_the_search_from_what_its_files_cannot_take() {
+    let offered = |lines: &str| {
+        let bench = Bench::new();
+        let mut spans = "trace_id,span_id,parent_id,service,name,start_ms,duration_ms\n".to_owned();
+        for trace in 1..=120_u64 {
+            let name = if trace % 3 == 0 { "POST /pay" } else { "GET /balance" };
+            spans += &format!("{trace},1,,bank,{name},{},9\n", 1_700_000_000_000 + 100 * trace);
+        }
+        bench.write("spans.csv", &spans);
+        let servers = "  server a 127.0.0.1:1\n  server b 127.0.0.1:2\n";
+        bench.write("haproxy.cfg", &format!("listen bank\n  bind :80\n  {lines}\n{servers}"));
+        bench.hms(&["import", "spans.csv", "haproxy.cfg", "--out", "my.toml"]).ok();
+        let genes = bench.hms(&["evolve", "my.toml", "--dry-run", "--json"]).json().to_string();
+        ["balancing.choice", "retry.errors"].map(|setting| genes.contains(setting))
+    };
+    assert_eq!(offered("mode http\n  balance random"), [true, true]);
+    assert_eq!(offered("mode http\n  balance source"), [false, true]);
+    assert_eq!(offered("mode tcp"), [true, false]);
+}

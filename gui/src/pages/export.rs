@@ -54,7 +54,7 @@ fn sentence(view: &View) -> String {
             };
             let verdict = &patch.verdict;
             let result = if verdict.finding.is_confirmed() {
-                verdict.headlines.last()
+                verdict.headlines.iter().find(|headline| headline.starts_with("Error rate"))
             } else {
                 Some(&verdict.conclusion)
             };

@@ -100,6 +100,7 @@ fn host(name: String, rack: usize) -> Host {
 pub(crate) fn service(name: &str, replicas: u32) -> Service {
     Service {
         server: Default::default(),
+        fixed: Vec::new(),
         name: name.to_owned(),
         replicas,
         resized_from: None,

@@ -21,6 +21,7 @@ pub mod model_check;
 pub mod run;
 pub mod stress;
 pub mod sweep;
+mod translation;
 
 #[cfg(test)]
 #[allow(dead_code, reason = "shared by the tests of several crates")]

@@ -339,7 +339,10 @@ impl Ranking<'_> {
     }
 
     fn table(&self) -> String {
-        let shown = asked(self.objective);
+        let mut shown = asked(self.objective);
+        if self.inputs.scenario().has_writes() {
+            shown.extend(objective("duplicate_writes").filter(|it| it.name != self.objective.name));
+        }
         let mut table = Table::new();
         let mut head = vec![String::new(), "preset".to_owned()];
         head.extend(shown.iter().map(|objective| headed(objective)));

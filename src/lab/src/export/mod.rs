@@ -5,7 +5,6 @@
 //! written, after rounding and with their side effects.
 
 mod paths;
-mod translation;
 
 use std::path::{Path, PathBuf};
 
@@ -19,10 +18,10 @@ use hms_search::tuning::{Finding, NoRecommendation, Recommendation, TuningError}
 use hms_study::trials::Step;
 use serde_json::{Value, json};
 
-use self::translation::{Translation, describe, endangered_writes};
 use crate::Stop;
 use crate::folders::FolderKind;
 use crate::import::files::{Found, bad};
+use crate::translation::{Translation, describe, endangered_writes, safe_changes};
 
 pub use hms_interop::settings::System;
 pub use hms_search::tuning::Verdict;
@@ -182,15 +181,17 @@ pub fn export(
 ) -> Result<Outcome, Error> {
     let recommendation = read_recommendation(folder)?;
     let found = read_files(options)?;
-    let translation = Translation::new(&recommendation);
-    let mut written = settings::export(options.system, &translation.request(&found.settings))?;
+    let translation = Translation::new(&recommendation.inputs);
+    let (changes, withheld) = safe_changes(&recommendation);
+    let mut written =
+        settings::export(options.system, &translation.request(&changes, &found.settings))?;
     written.files.retain(|file| file.before.as_ref() != Some(&file.after));
     let omission = |one: &settings::Unsupported| Omission {
         setting: describe(&one.setting),
         reason: one.reason.clone(),
     };
     let omitted: Vec<Omission> =
-        translation.withheld.iter().chain(&written.unsupported).map(omission).collect();
+        withheld.iter().chain(&written.unsupported).map(omission).collect();
     if written.files.is_empty() {
         return Err(Error::NothingToWrite { system: options.system, omitted });
     }
@@ -203,7 +204,7 @@ pub fn export(
         let names = written.files.iter().map(|file| file.name.clone()).collect();
         (unified_diff(&written.files), root, names)
     };
-    let effect = translation.effect(&written.applied).map_err(Error::Verdict)?;
+    let effect = translation.effect(&recommendation, &written.applied).map_err(Error::Verdict)?;
     if let Some(writes) = endangered_writes(&recommendation, &effect.stack) {
         let headline = format!("As they can be written, they would repeat the writes to {writes}.");
         return Err(Error::Worse { headlines: vec![headline], omitted });

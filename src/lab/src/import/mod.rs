@@ -3,6 +3,7 @@
 //! Both are checked, and simulated beside the traces, before they are written.
 
 pub(crate) mod files;
+mod fixed;
 mod parquet;
 
 use std::collections::BTreeMap;
@@ -154,10 +155,18 @@ pub fn import(paths: &[PathBuf], options: &Options, stop: Stop<'_>) -> Result<Ou
     let measured = if found.traces.is_empty() { None } else { Some(model::measure(found.spans)?) };
     let operations = measured.as_ref().map(model::Model::operations).unwrap_or_default();
     let settings = settings::read_for(&found.settings, operations)?;
-    let texts = scenario::import(measured.as_ref(), &settings, &wanted)?;
-    let inputs =
+    let mut texts = scenario::import(measured.as_ref(), &settings, &wanted)?;
+    let parse = |texts: &Import| {
         Inputs::from_edited(&texts.scenario, &texts.stack, Path::new(""), Seed(1), Detail::Changes)
-            .map_err(|error| Error::Model(Box::new(error)))?;
+            .map_err(|error| Error::Model(Box::new(error)))
+    };
+    let mut inputs = parse(&texts)?;
+    // The search changes calls in the files of the last system.
+    let system =
+        settings.systems.iter().max().filter(|system| **system != settings::System::Kubernetes);
+    if system.is_some_and(|system| fixed::mark(&mut texts, &inputs, *system, &found.settings)) {
+        inputs = parse(&texts)?;
+    }
     let check = measured.map(|model| match cost::check([&inputs], 1, 1)? {
         Some(_) => Err(model_check::Error::Expensive),
         None => model_check::compare(&inputs, &model, options.sampling, stop),

@@ -27,7 +27,7 @@ pub use load::{Arrivals, ArrivalsTable, Load, Phase, RateStep};
 pub use network::{Loss, LossTable, Matrix, MatrixTable, Network, Path, Reorder, TimeUnit};
 pub use push::{Flaw, PushValues};
 pub use references::Reference;
-pub use server::{Abandoned, Health, Protocol};
+pub use server::{Abandoned, Fixed, Health, Protocol};
 pub use service::{Autoscaler, Backoff, Bursts, Call, FanOut, Journal, Memory, Operation, Service};
 pub use slo::Slo;
 pub use swarm::{Swarm, SwarmKind, SwarmKinds};

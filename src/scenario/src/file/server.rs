@@ -43,3 +43,14 @@ pub enum Health {
     /// A check only opens a connection, so it passes while the process hangs.
     Connect,
 }
+
+/// Settings of the calls to a service that a search leaves alone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(rename = "fixed", inline)]
+pub enum Fixed {
+    /// How a replica is chosen.
+    Balancing,
+    /// What is retried, and all changes for reads only.
+    Retries,
+}

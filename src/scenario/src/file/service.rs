@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::defaults;
-use super::{Abandoned, Health, Protocol, RandomValue, Reference};
+use super::{Abandoned, Fixed, Health, Protocol, RandomValue, Reference};
 use crate::limits;
 use crate::quantity::{Flush, Share, Size, Time};
 
@@ -122,6 +122,10 @@ pub struct Service {
     /// probes, and otherwise `workers`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub health: Option<Health>,
+    /// Settings of the calls to it that `hms evolve` leaves alone: `balancing`, and `retries` for
+    /// what is retried. An import lists those that it could not write into your files.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub fixed: Vec<Fixed>,
 }
 
 /// The horizontal autoscaler of Kubernetes, with a target for CPU use. It acts under every stack.

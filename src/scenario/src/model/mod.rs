@@ -15,7 +15,7 @@ mod service;
 mod slo;
 mod writes;
 
-pub use crate::file::{Abandoned, Flaw, Health, SwarmKind};
+pub use crate::file::{Abandoned, Fixed, Flaw, Health, SwarmKind};
 pub use cluster::{Clock, Cluster, Disk, Host, HostChange, Rack, Zone};
 pub use fault::{
     DiskFailure, Fault, FaultKind, LinkFault, PartitionShape, Start, Strength, Swarm, Target,

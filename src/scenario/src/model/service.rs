@@ -56,6 +56,8 @@ pub struct Service {
     pub fencing: bool,
     /// How its program behaves.
     pub server: Server,
+    /// Settings of the calls to it that a search leaves alone.
+    pub fixed: Vec<crate::file::Fixed>,
 }
 
 /// The horizontal autoscaler of Kubernetes, with a target for CPU use.

@@ -141,6 +141,7 @@ impl Resolver<'_> {
             error_status: _,
             abandoned: _,
             health: _,
+            fixed,
         } = service;
         if name.is_empty() {
             self.blame(
@@ -224,6 +225,7 @@ impl Resolver<'_> {
             lease: lease.map(|lease| self.lease(lease, external, &place.key("lease"))),
             fencing,
             server,
+            fixed,
         }
     }
 

@@ -113,7 +113,7 @@ fn an_unknown_key_is_reported_with_the_nearest() {
     18 | replcias = 2
        | ^^^^^^^^
        = at: service[2].replcias
-       = expected: one of `abandoned`, `autoscaler`, `bursts`, `cache`, `call`, `cpu_limit`, `default_answer`, `error_status`, `errors`, `external`, `fan_out`, `fencing`, `health`, `journal`, `lease`, `memory`, `name`, `needs`, `nodes`, `operation`, `protocol`, `queue`, `replicas`, `reply`, `request`, `startup`, `wait`, `work`, `workers`
+       = expected: one of `abandoned`, `autoscaler`, `bursts`, `cache`, `call`, `cpu_limit`, `default_answer`, `error_status`, `errors`, `external`, `fan_out`, `fencing`, `fixed`, `health`, `journal`, `lease`, `memory`, `name`, `needs`, `nodes`, `operation`, `protocol`, `queue`, `replicas`, `reply`, `request`, `startup`, `wait`, `work`, `workers`
        = help: did you mean `replicas`?
 
     test.toml: 1 error

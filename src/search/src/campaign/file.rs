@@ -84,8 +84,8 @@ pub(crate) struct File {
     pub(crate) constraints: Vec<Spanned<String>>,
     /// Every search has constraints of its own: no more `state_lost`, `started_twice` and
     /// `cascades` than the baseline on the same seeds, no more than one request in a thousand more
-    /// that are `degraded`, and no more `client_loss` where that is not an objective. This key
-    /// lists those to remove.
+    /// that are `degraded`, no more `duplicate_writes`, and no more `client_loss` where that is
+    /// not an objective. This key lists those to remove.
     #[serde(default)]
     #[schemars(with = "Vec<String>")]
     pub(crate) unconstrained: Vec<Spanned<String>>,

@@ -28,7 +28,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 use toml::Spanned;
 
-use super::evaluation::goals::Goals;
+use super::evaluation::goals::{DUPLICATES, Goals};
 use super::evaluation::{Combination, NamedScenario};
 use super::genes::Genes;
 use file::{AlgorithmName, File};
@@ -145,7 +145,7 @@ pub fn load(path: &Path) -> Result<SearchCampaign, CampaignError> {
         .map_or_else(Configuration::default, |files| files.configuration().clone());
     let relative = file.relative.as_ref().is_some_and(|relative| *relative.get_ref());
     let mut reader = Reader { text: &text, relative, problems: Vec::new() };
-    let goals = reader.goals(&file);
+    let mut goals = reader.goals(&file);
     let names = reader.genes(&file);
     let ranges = reader.ranges(&file, &names);
     let settings = reader.settings(&file);
@@ -182,6 +182,10 @@ pub fn load(path: &Path) -> Result<SearchCampaign, CampaignError> {
             files.check(stated).map_err(InputError::from)?;
         }
         presets::check(&presets, stated)?;
+    }
+    if !all.clone().any(|scenario| scenario.inputs.scenario().has_writes()) {
+        let duplicates = hms_study::objectives::place(DUPLICATES);
+        goals.constraints.retain(|one| !one.standing || Some(one.objective) != duplicates);
     }
     let horizon = all
         .map(|scenario| scenario.inputs.scenario().run.duration.as_secs_f64())

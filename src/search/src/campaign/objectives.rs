@@ -12,7 +12,7 @@ use toml::Spanned;
 use super::file::File;
 use super::reader::Reader;
 use super::risk_measures;
-use crate::evaluation::goals::{CLIENTS, Constraint, Goals, STANDING, Target};
+use crate::evaluation::goals::{CLIENTS, Constraint, DUPLICATES, Goals, STANDING, Target};
 
 /// Name of the weighted sum among objectives.
 const COST: &str = "cost";
@@ -116,7 +116,8 @@ impl Reader<'_> {
         targets: &[Target],
         written: &[Constraint],
     ) -> Vec<Constraint> {
-        let bounds: Vec<(&str, f64)> = STANDING.into_iter().chain([(CLIENTS, 0.0)]).collect();
+        let bounds: Vec<(&str, f64)> =
+            STANDING.into_iter().chain([(CLIENTS, 0.0), (DUPLICATES, 0.0)]).collect();
         let all: Vec<&str> = bounds.iter().map(|(name, _)| *name).collect();
         for (position, name) in file.unconstrained.iter().enumerate() {
             if !all.contains(&name.get_ref().as_str()) {

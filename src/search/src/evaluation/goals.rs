@@ -96,6 +96,9 @@ pub(crate) const CLIENTS: &str = "client_loss";
 pub(crate) const STANDING: [(&str, f64); 4] =
     [("state_lost", 0.0), ("started_twice", 0.0), ("cascades", 0.0), ("degraded", 0.001)];
 
+/// The objective on which a search has such a constraint too, if its scenarios have writes.
+pub(crate) const DUPLICATES: &str = "duplicate_writes";
+
 impl Target {
     /// A single objective.
     pub fn single(objective: usize) -> Target {

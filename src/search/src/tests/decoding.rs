@@ -179,3 +179,15 @@ fn nudged(value: Value) -> Value {
         Value::Choice(name) => Value::Choice(name),
     }
 }
+
+#[test]
+fn a_campaign_keeps_duplicate_writes_down_where_there_are_writes() {
+    let is_constrained = |head: &str| {
+        let bench = super::Bench::new(&format!("{head}\n{}", super::CAMPAIGN));
+        let campaign = crate::campaign::load(&bench.folder.path().join("campaign.toml")).unwrap();
+        campaign.goals.constraints.iter().any(|one| one.text == "duplicate_writes <= base")
+    };
+    let writes = "set = { 'load[0].idempotent' = false }";
+    assert!(is_constrained(writes) && !is_constrained(""));
+    assert!(!is_constrained(&format!("{writes}\nunconstrained = ['duplicate_writes']")));
+}

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use hms_machine::protocol::{is_envoy, operation_of};
 use hms_machine::{Duration, ServiceId};
-use hms_scenario::model::{CallPolicy, Scenario};
+use hms_scenario::model::{CallPolicy, Fixed, Scenario};
 use hms_stack::{Configuration, Value};
 use hms_trial::settings::{self, Scope};
 
@@ -157,6 +157,13 @@ impl Space {
         let can_act = |call: &Call| {
             let scope = self.scope_of(call);
             let wire = self.scenario.services[call.to].wire(call.operation);
+            let is_fixed = |fixed: &Fixed| match fixed {
+                Fixed::Balancing => setting.name == "balancing.choice",
+                Fixed::Retries => setting.is_retry_condition(),
+            };
+            if self.scenario.services[call.to].fixed.iter().any(is_fixed) {
+                return false;
+            }
             // Users do not run the application's library.
             if system == Some("resilience4j")
                 && self.scenario.loads.iter().any(|load| load.name == call.from)
@@ -226,6 +233,7 @@ impl Space {
         let mut writes = self.calls.iter().filter(|other| other.to == call.to && other.is_write);
         writes.all(|write| {
             system.is_none_or(|system| setting.is_per_route_in(system))
+                && !self.scenario.services[call.to].fixed.contains(&Fixed::Retries)
                 && self.can_tell_apart(system, call, write)
         })
     }

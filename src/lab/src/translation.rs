@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hms_inputs::Inputs;
 use hms_inputs::parameters::parameters;
 use hms_interop::settings::{self as real, Call, Request, Service, Setting, Unsupported};
 use hms_interop::source::Source;
@@ -16,12 +17,8 @@ use hms_search::tuning::Recommendation;
 use hms_stack::{Configuration, Value};
 use hms_trial::settings::{Scope, effective, repeated_writes, tunable, with_setting};
 
-/// A recommendation for the exporters.
-pub(super) struct Translation<'a> {
-    recommendation: &'a Recommendation,
-    changes: Vec<Setting>,
-    /// The changes of an earlier release that would repeat a write.
-    pub(super) withheld: Vec<Unsupported>,
+/// A scenario and its baseline for the exporters.
+pub(crate) struct Translation {
     baseline: Vec<Setting>,
     services: Vec<Service>,
     calls: Vec<Call>,
@@ -30,23 +27,21 @@ pub(super) struct Translation<'a> {
 }
 
 /// What an export does to the baseline.
-pub(super) struct Effect {
-    pub(super) stack: Configuration,
+pub(crate) struct Effect {
+    pub(crate) stack: Configuration,
     /// Whether every call and service has the settings that the search has confirmed.
-    pub(super) is_as_recommended: bool,
+    pub(crate) is_as_recommended: bool,
     /// The written settings that differ from those, in words.
-    pub(super) adjusted: Vec<String>,
+    pub(crate) adjusted: Vec<String>,
 }
 
-impl<'a> Translation<'a> {
-    pub(super) fn new(recommendation: &'a Recommendation) -> Translation<'a> {
-        let inputs = &recommendation.inputs;
+impl Translation {
+    pub(crate) fn new(inputs: &Inputs) -> Translation {
         let of_stack = parameters(inputs.stack()).into_iter();
         let of_stack =
             of_stack.map(|(known, value)| setting(real::Scope::Stack, known.name, value));
         let overrides = inputs.stack().overrides.settings();
         let overrides = overrides.map(|(scope, key, value)| setting(real_scope(scope), key, value));
-        let (changes, withheld) = safe_changes(recommendation);
         let services = inputs.scenario().services.iter();
         let services: Vec<Service> = services
             .map(|one| Service { name: one.name.clone(), replicas: one.replicas })
@@ -62,9 +57,6 @@ impl<'a> Translation<'a> {
             places.insert(Scope::Service(name.clone()), real::Scope::Service(name.clone()));
         }
         Translation {
-            recommendation,
-            changes,
-            withheld,
             baseline: of_stack.chain(overrides).collect(),
             services,
             calls: calls.into_values().collect(),
@@ -72,14 +64,22 @@ impl<'a> Translation<'a> {
         }
     }
 
-    pub(super) fn request<'r>(&'r self, files: &'r [Source]) -> Request<'r> {
-        let Translation { changes, baseline, services, calls, .. } = self;
+    pub(crate) fn request<'r>(
+        &'r self,
+        changes: &'r [Setting],
+        files: &'r [Source],
+    ) -> Request<'r> {
+        let Translation { baseline, services, calls, .. } = self;
         Request { changes, baseline, services, calls, files }
     }
 
     /// The baseline with the settings that were written. The error names one that no stack can have.
-    pub(super) fn effect(&self, applied: &[Setting]) -> Result<Effect, String> {
-        let Recommendation { inputs, changes, .. } = self.recommendation;
+    pub(crate) fn effect(
+        &self,
+        recommendation: &Recommendation,
+        applied: &[Setting],
+    ) -> Result<Effect, String> {
+        let Recommendation { inputs, changes, .. } = recommendation;
         let mut recommended = inputs.stack().clone();
         let mut keys = BTreeSet::new();
         for (scope, key, value) in changes {
@@ -141,7 +141,7 @@ impl<'a> Translation<'a> {
 
 /// The changes to write, and those that are not safe. Earlier releases took a proxy to know which
 /// calls are idempotent.
-fn safe_changes(recommendation: &Recommendation) -> (Vec<Setting>, Vec<Unsupported>) {
+pub(crate) fn safe_changes(recommendation: &Recommendation) -> (Vec<Setting>, Vec<Unsupported>) {
     let mut stack = recommendation.inputs.stack().clone();
     let mut safe = Vec::new();
     let mut withheld = Vec::new();
@@ -167,7 +167,7 @@ fn safe_changes(recommendation: &Recommendation) -> (Vec<Setting>, Vec<Unsupport
 }
 
 /// The writes that a stack repeats more than the baseline, in words, unless the user allows that.
-pub(super) fn endangered_writes(
+pub(crate) fn endangered_writes(
     recommendation: &Recommendation,
     stack: &Configuration,
 ) -> Option<String> {
@@ -251,7 +251,7 @@ fn stack_setting(setting: &Setting) -> Option<(&'static str, Value)> {
 }
 
 /// A setting in words: `checkout → cart: timeout = 250ms`.
-pub(super) fn describe(setting: &Setting) -> String {
+pub(crate) fn describe(setting: &Setting) -> String {
     let place = match &setting.scope {
         real::Scope::Stack => "the whole system".to_owned(),
         real::Scope::Service(name) => name.clone(),

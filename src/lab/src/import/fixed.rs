@@ -1,0 +1,121 @@
+//! Finds what no export could write into the imported files, such as another way of balancing where
+//! they have session affinity. The scenario says so with `fixed`, since the search sees no files.
+//!
+//! It tries one export of each kind of change, so the exporters alone decide what they can write.
+
+use std::collections::BTreeMap;
+
+use hms_inputs::Inputs;
+use hms_interop::note::{Note, NoteKind};
+use hms_interop::scenario::Import;
+use hms_interop::settings::{self, Call, Request, Scope, Setting, System, Value};
+use hms_interop::source::Source;
+
+use crate::translation::Translation;
+
+/// Sample changes for the calls to one service.
+type Sample = fn(System, &Request<'_>, &[&Call]) -> Vec<Setting>;
+
+/// Each value of `fixed`, the setting that stands for it, and the changes to try.
+const KINDS: [(&str, &str, Sample); 2] = [
+    ("balancing", "balancing.choice", other_balancing),
+    ("retries", "retry.errors", retries_of_reads),
+];
+
+/// Adds `fixed` to the services that need it, and a note with the reason. Returns whether any does.
+pub(super) fn mark(texts: &mut Import, inputs: &Inputs, system: System, files: &[Source]) -> bool {
+    let translation = Translation::new(inputs);
+    let unchanged = translation.request(&[], files);
+    let mut fixed: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (kind, key, sample) in KINDS {
+        for (service, reason) in rejected(system, unchanged, key, sample) {
+            let heading = format!("the search leaves the {kind} of {service} alone (`fixed`)");
+            texts.notes.extend(Note::listing(NoteKind::Read, &heading, [reason]));
+            fixed.entry(service).or_default().push(kind);
+        }
+    }
+    let services = inputs.scenario().services.iter().enumerate();
+    let keys = Vec::from_iter(services.filter_map(|(index, service)| {
+        let kinds = fixed.get(service.name.as_str())?;
+        Some((format!("service[{index}].fixed"), format!("{kinds:?}")))
+    }));
+    if keys.is_empty() {
+        return false;
+    }
+    texts.scenario = hms_scenario::apply_overrides(&texts.scenario, &keys)
+        .expect("the scenario is valid, and has these services");
+    true
+}
+
+/// The services for none of whose calls a change of `key` is written, each with a reason.
+fn rejected<'a>(
+    system: System,
+    unchanged: Request<'a>,
+    key: &str,
+    sample: Sample,
+) -> Vec<(&'a str, String)> {
+    let mut by_callee: BTreeMap<&str, Vec<&Call>> = BTreeMap::new();
+    for call in unchanged.calls {
+        if call.wire.obstacle(system.name(), key).is_none() {
+            by_callee.entry(&call.to).or_default().push(call);
+        }
+    }
+    let changes = by_callee.values().flat_map(|calls| sample(system, &unchanged, calls));
+    let changes = Vec::from_iter(changes);
+    // Files that cannot be patched at all still get a fragment.
+    let Ok(export) = settings::export(system, &Request { changes: &changes, ..unchanged }) else {
+        return Vec::new();
+    };
+    let mut take_callee = |setting: &Setting| match &setting.scope {
+        Scope::Calls { to: Some(to), .. } if setting.key == key => {
+            by_callee.remove_entry(to.as_str()).map(|(name, _)| name)
+        }
+        Scope::Calls { .. } | Scope::Service(_) | Scope::Stack => None,
+    };
+    for written in &export.applied {
+        take_callee(written);
+    }
+    let rejections = export.unsupported.into_iter();
+    rejections.filter_map(|one| Some((take_callee(&one.setting)?, one.reason))).collect()
+}
+
+fn change(scope: Scope, key: &str, value: Value) -> Setting {
+    Setting { scope, key: key.to_owned(), value, place: None }
+}
+
+fn other_balancing(system: System, request: &Request<'_>, calls: &[&Call]) -> Vec<Setting> {
+    let choices: &[&str] = match system {
+        System::Istio | System::Envoy | System::Haproxy | System::Nginx => {
+            &["round_robin", "power_of_two"]
+        }
+        System::Grpc => &["round_robin"],
+        System::Kubernetes | System::GatewayApi | System::Resilience4j => &[],
+    };
+    let present = request.before(&calls[0].scope(), "balancing.choice");
+    let mut choices = choices.iter().map(|name| Value::Choice((*name).to_owned()));
+    let other = choices.find(|choice| Some(choice) != present);
+    Vec::from_iter(
+        other.map(|choice| change(Scope::calls_to(&calls[0].to), "balancing.choice", choice)),
+    )
+}
+
+fn retries_of_reads(system: System, request: &Request<'_>, calls: &[&Call]) -> Vec<Setting> {
+    // These have no routes for reads, and the search knows what they repeat.
+    if matches!(system, System::Nginx | System::Resilience4j) {
+        return Vec::new();
+    }
+    let (writes, reads): (Vec<&Call>, Vec<&Call>) = calls.iter().partition(|call| call.is_write);
+    let mut changes = Vec::new();
+    for read in reads {
+        if !writes.iter().all(|write| read.wire.is_distinct_from(&write.wire)) {
+            continue;
+        }
+        let operation = read.operation.clone().filter(|_| !writes.is_empty());
+        let scope = Scope::Calls { from: None, to: Some(read.to.clone()), operation };
+        if request.before(&read.scope(), "retry.attempts") == Some(&Value::Integer(1)) {
+            changes.push(change(Scope::calls_to(&read.to), "retry.attempts", Value::Integer(2)));
+        }
+        changes.push(change(scope, "retry.errors", Value::Switch(true)));
+    }
+    changes
+}
