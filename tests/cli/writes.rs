@@ -123,12 +123,14 @@ fn an_import_keeps_the_search_from_what_its_files_cannot_take() {
         for trace in 1..=120_u64 {
             let name = if trace % 3 == 0 { "POST /pay" } else { "GET /balance" };
             spans += &format!("{trace},1,,bank,{name},{},9\n", 1_700_000_000_000 + 100 * trace);
+            spans += &format!("{trace},2,1,audit,GET /log,{},3\n", 1_700_000_000_002 + 100 * trace);
         }
         bench.write("spans.csv", &spans);
         let servers = "  server a 127.0.0.1:1\n  server b 127.0.0.1:2\n";
         bench.write("haproxy.cfg", &format!("listen bank\n  bind :80\n  {lines}\n{servers}"));
         bench.hms(&["import", "spans.csv", "haproxy.cfg", "--out", "my.toml"]).ok();
         let genes = bench.hms(&["evolve", "my.toml", "--dry-run", "--json"]).json().to_string();
+        assert!(!genes.contains("audit") && !genes.contains("all calls"), "no backend: {genes}");
         ["balancing.choice", "retry.errors"].map(|setting| genes.contains(setting))
     };
     assert_eq!(offered("mode http\n  balance random"), [true, true]);

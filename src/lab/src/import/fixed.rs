@@ -10,6 +10,7 @@ use hms_interop::note::{Note, NoteKind};
 use hms_interop::scenario::Import;
 use hms_interop::settings::{self, Call, Request, Scope, Setting, System, Value};
 use hms_interop::source::Source;
+use hms_machine::Duration;
 
 use crate::translation::Translation;
 
@@ -17,7 +18,8 @@ use crate::translation::Translation;
 type Sample = fn(System, &Request<'_>, &[&Call]) -> Vec<Setting>;
 
 /// Each value of `fixed`, the setting that stands for it, and the changes to try.
-const KINDS: [(&str, &str, Sample); 2] = [
+const KINDS: [(&str, &str, Sample); 3] = [
+    ("all", "connect_timeout", of_any_backend),
     ("balancing", "balancing.choice", other_balancing),
     ("retries", "retry.errors", retries_of_reads),
 ];
@@ -28,8 +30,18 @@ pub(super) fn mark(texts: &mut Import, inputs: &Inputs, system: System, files: &
     let unchanged = translation.request(&[], files);
     let mut fixed: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for (kind, key, sample) in KINDS {
+        // Another system may carry the calls that this one does not.
+        if kind == "all"
+            && inputs.stack().systems.iter().filter(|name| *name != "kubernetes").count() > 1
+        {
+            continue;
+        }
         for (service, reason) in rejected(system, unchanged, key, sample) {
-            let heading = format!("the search leaves the {kind} of {service} alone (`fixed`)");
+            if fixed.get(service).is_some_and(|kinds| kinds.contains(&"all")) {
+                continue;
+            }
+            let what = if kind == "all" { "settings" } else { kind };
+            let heading = format!("the search keeps the {what} of calls to {service} (`fixed`)");
             texts.notes.extend(Note::listing(NoteKind::Read, &heading, [reason]));
             fixed.entry(service).or_default().push(kind);
         }
@@ -81,6 +93,14 @@ fn rejected<'a>(
 
 fn change(scope: Scope, key: &str, value: Value) -> Setting {
     Setting { scope, key: key.to_owned(), value, place: None }
+}
+
+/// A proxy can take this change wherever it has the service at all.
+fn of_any_backend(system: System, _: &Request<'_>, calls: &[&Call]) -> Vec<Setting> {
+    let lists_backends = matches!(system, System::Haproxy | System::Nginx | System::Envoy);
+    let time = Value::Duration(Duration::from_millis(123));
+    let scope = Scope::calls_to(&calls[0].to);
+    Vec::from_iter(lists_backends.then(|| change(scope, "connect_timeout", time)))
 }
 
 fn other_balancing(system: System, request: &Request<'_>, calls: &[&Call]) -> Vec<Setting> {

@@ -49,6 +49,8 @@ pub enum Health {
 #[serde(rename_all = "snake_case")]
 #[schemars(rename = "fixed", inline)]
 pub enum Fixed {
+    /// All of them.
+    All,
     /// How a replica is chosen.
     Balancing,
     /// What is retried, and all changes for reads only.

@@ -122,8 +122,8 @@ pub struct Service {
     /// probes, and otherwise `workers`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub health: Option<Health>,
-    /// Settings of the calls to it that `hms evolve` leaves alone: `balancing`, and `retries` for
-    /// what is retried. An import lists those that it could not write into your files.
+    /// Settings of the calls to it that `hms evolve` leaves alone: `all`, `balancing`, or `retries`
+    /// for what is retried. An import lists those that it could not write into your files.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub fixed: Vec<Fixed>,
 }

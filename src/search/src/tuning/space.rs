@@ -158,6 +158,7 @@ impl Space {
             let scope = self.scope_of(call);
             let wire = self.scenario.services[call.to].wire(call.operation);
             let is_fixed = |fixed: &Fixed| match fixed {
+                Fixed::All => true,
                 Fixed::Balancing => setting.name == "balancing.choice",
                 Fixed::Retries => setting.is_retry_condition(),
             };
