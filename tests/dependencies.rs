@@ -11,6 +11,7 @@ use serde_json::Value;
 
 /// Every crate of ours, and the crates of ours that it may use outside its tests.
 const ALLOWED: &[(&str, &[&str])] = &[
+    ("hms-tests", &[]),
     ("hms-machine", &[]),
     ("hms-metrics", &["hms-machine"]),
     ("hms-dataset", &["hms-machine", "hms-metrics"]),

@@ -12,7 +12,7 @@ mkdir -p "corpus/$parser" "artifacts/$parser"
 length=4096
 without_comments() { for file; do grep -v -e '^#' -e '^$' "$file" > "corpus/$parser/${file##*/}"; done; }
 case "$parser" in
-  scenario) without_comments ../../experiments/scenarios/{,*/}*.toml ../../src/scenario/tests/*.toml ;;
+  scenario) without_comments ../../experiments/scenarios/{,*/}*.toml ../../tests/libraries/scenario/*.toml ;;
   stack) without_comments ../../experiments/stacks/{,*/}*.toml; length=8192 ;;
   campaign) without_comments ../../experiments/campaigns/*.toml; sed -i -E 's|"[./a-z]*scenarios/[^"]*"|"world.toml"|g' corpus/campaign/*.toml ;;
   original) without_comments ../../datasets/parameters/*.toml ;;

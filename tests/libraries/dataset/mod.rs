@@ -1,0 +1,7 @@
+//! Tests of `hms-dataset`.
+
+mod any_text;
+mod committed;
+mod exports;
+mod shared_data;
+mod synth;

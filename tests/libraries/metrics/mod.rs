@@ -1,0 +1,4 @@
+//! Tests of `hms-metrics`.
+
+mod documentation;
+mod promtool;

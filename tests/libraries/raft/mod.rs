@@ -1,0 +1,6 @@
+//! Tests of `hms-raft`.
+
+mod crashed_leader;
+mod elections;
+mod network;
+mod partial_cuts;

@@ -1,0 +1,4 @@
+//! Tests of `hms-stack`.
+
+mod datasets;
+mod node;

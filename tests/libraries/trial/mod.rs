@@ -1,0 +1,9 @@
+//! Tests of `hms-trial`.
+
+mod committed;
+mod detection;
+mod papers;
+mod real_systems;
+mod scenarios;
+mod stack_files;
+mod systems;
