@@ -36,7 +36,7 @@ pub mod testing;
 #[cfg(test)]
 mod tests;
 
-pub use random::Rng;
+pub use random::{Rng, weighted_position};
 // Released paths.
 #[doc(hidden)]
 pub use testing::{bench, problems};

@@ -137,12 +137,30 @@ impl Rng {
         (libm::log(self.open_uniform()) / libm::log1p(-probability)) as usize
     }
 
+    /// A position, with a probability proportional to its weight. At least one weight is above 0.
+    pub fn weighted(&mut self, weights: &[f64]) -> usize {
+        weighted_position(weights, self.uniform())
+    }
+
     /// Puts `items` into an order in which every permutation is equally likely (Fisher and Yates).
     pub fn shuffle<T>(&mut self, items: &mut [T]) {
         for last in (1..items.len()).rev() {
             items.swap(last, self.below(last + 1));
         }
     }
+}
+
+/// The position at which the sum of the weights exceeds this share of their total.
+pub fn weighted_position(weights: &[f64], share: f64) -> usize {
+    let mut left = share * weights.iter().sum::<f64>();
+    for (position, weight) in weights.iter().enumerate() {
+        left -= weight;
+        if left < 0.0 {
+            return position;
+        }
+    }
+    // Rounding has left a rest.
+    weights.iter().rposition(|weight| *weight > 0.0).unwrap_or(0)
 }
 
 #[cfg(test)]

@@ -18,6 +18,7 @@ mod differential;
 mod displacement;
 mod dynamic;
 mod evolution;
+pub mod guided;
 mod islands;
 #[cfg(test)]
 mod lineage;
@@ -37,6 +38,7 @@ pub use decomposition::{Decomposition, Scalarization};
 pub use differential::SuccessHistory;
 pub use dynamic::{ChangeDetector, Dynamic, Response};
 pub use evolution::{Evolution, Pacing, Settings};
+pub use guided::{Guide, Guided};
 pub use islands::{Archipelago, Migration, Topology};
 pub use portfolio::Portfolio;
 pub use real::RealAlgorithm;

@@ -8,6 +8,7 @@
 
 mod boolean;
 mod categorical;
+mod changes;
 mod integer;
 mod list;
 mod permutation;
@@ -18,6 +19,7 @@ pub mod tree;
 
 pub use boolean::Booleans;
 pub use categorical::Categories;
+pub use changes::{ChangeList, ChangeLists};
 pub use integer::Integers;
 pub use list::Lists;
 pub use permutation::Permutations;

@@ -88,7 +88,7 @@ pub fn draw_chart(chart: &Chart, format: Format, tone: Tone) -> Vec<u8> {
     }
 }
 
-fn color(place: usize) -> Color {
+pub(super) fn color(place: usize) -> Color {
     let [red, green, blue] = CURVE_COLORS[place % CURVE_COLORS.len()];
     Color(red, green, blue, 1.0)
 }

@@ -6,6 +6,7 @@
 //! can be told apart with every kind of colour vision.
 
 mod axes;
+mod bars;
 mod canvas;
 mod chart;
 mod elections;
@@ -20,6 +21,7 @@ mod timeline;
 #[cfg(test)]
 mod tests;
 
+pub use bars::{Bars, draw_bars};
 pub use canvas::encode as encode_png;
 pub use chart::{CURVE_COLORS, Chart, ChartCurve, draw_chart};
 pub use elections::{ElectionCurve, ElectionPoint, draw_elections};

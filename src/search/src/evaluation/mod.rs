@@ -419,7 +419,7 @@ impl<'a> Evaluator<'a> {
 
 /// Lower limit for the unit in which losses count as multiples. With a smaller unit, negligible
 /// losses would look large.
-fn noticeable(unit: Unit) -> f64 {
+pub(crate) fn noticeable(unit: Unit) -> f64 {
     match unit {
         // One request in a thousand.
         Unit::Ratio => 1e-3,

@@ -5,7 +5,7 @@ use hms_machine::{Duration, Instant, Reason};
 use hms_scenario::model::Scenario;
 use hms_sim::world::Stage;
 use hms_study::trials::{self, Measured, Step};
-use hms_trial::{DEFINITIONS, Outcome};
+use hms_trial::{DEFINITIONS, Outcome, Restoration};
 
 /// The last part of a run, in which [`Reading::late_goodput`] is measured.
 pub(crate) const LATE_WINDOW: Duration = Duration::from_secs(15);
@@ -50,21 +50,22 @@ impl Symptom {
 }
 
 /// The values of one trial, as the cache stores them: the objectives, the late goodput, the values
-/// of the services, and those of the SLOs.
+/// of the services, those of the SLOs, and those of the faults.
 #[derive(Clone, Debug)]
 pub(crate) struct Reading {
     values: Vec<Option<f64>>,
     services: usize,
+    slos: usize,
 }
 
 impl Reading {
     pub(super) fn new(values: Vec<Option<f64>>, scenario: &Scenario) -> Reading {
-        Reading { values, services: scenario.services.len() }
+        Reading { values, services: scenario.services.len(), slos: scenario.slos.len() }
     }
 
     /// Its key in the cache, which differs from that of the objectives alone.
     pub(super) fn id(inputs: &Inputs) -> String {
-        blake3::hash(format!("reading 1 of {}", inputs.run_id()).as_bytes()).to_hex()[..32].into()
+        blake3::hash(format!("reading 2 of {}", inputs.run_id()).as_bytes()).to_hex()[..32].into()
     }
 
     /// Runs a trial; `None` if `watch` stopped it.
@@ -77,7 +78,9 @@ impl Reading {
             let late_goodput = late_goodput(inputs.scenario(), outcome);
             let services = of_services(inputs.scenario(), outcome).into_iter().flatten();
             let slos = outcome.slos.iter().copied();
-            objectives.chain([Some(late_goodput)]).chain(services.map(Some)).chain(slos).collect()
+            let faults = outcome.restorations(&inputs.scenario().run).flat_map(|one| one.to_values());
+            let values = objectives.chain([Some(late_goodput)]).chain(services.map(Some));
+            values.chain(slos).chain(faults).collect()
         })
     }
 
@@ -114,6 +117,16 @@ impl Reading {
 
     /// The values of the scenario's SLOs.
     pub(crate) fn slos(&self) -> &[Option<f64>] {
+        &self.after_services()[..self.slos]
+    }
+
+    /// How each fault was overcome.
+    pub(crate) fn restorations(&self) -> impl Iterator<Item = Restoration> {
+        let faults = self.after_services()[self.slos..].chunks(Restoration::VALUES);
+        faults.filter_map(Restoration::from_values)
+    }
+
+    fn after_services(&self) -> &[Option<f64>] {
         &self.values[DEFINITIONS.len() + 1 + self.services * PER_SERVICE..]
     }
 

@@ -7,7 +7,8 @@ use hms_machine::Seed;
 use hms_study::paired_comparison::LEVEL;
 use serde::{Deserialize, Serialize};
 
-use super::figures::{Figures, harm, harm_margin};
+use super::criteria::{harm, harm_margin};
+use super::figures::Figures;
 use super::problem::TuningProblem;
 use super::rating::FAULT_SEEDS;
 use super::space::Changes;

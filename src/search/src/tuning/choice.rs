@@ -1,7 +1,7 @@
 //! Chooses the winner on validation seeds, removes the changes that it does not need, and measures
 //! what each remaining one gives.
 
-use super::figures::Scoring;
+use super::scoring::Scoring;
 use super::rating::{Rated, Sample, rank, rate};
 use super::space::{Changes, Space, without_each};
 use super::trials::Trials;
@@ -12,31 +12,19 @@ pub(super) const VALIDATION_SEEDS: (usize, usize) = (12, 3);
 /// The best candidates of the search that compete.
 pub(super) const FINALISTS: usize = 3;
 
-/// The winner of a search.
-pub(super) struct Choice {
-    /// Everything that was rated in all conditions on the validation seeds, the winner first.
-    pub(super) finalists: Vec<Rated>,
-    /// For each change of the winner, its share of the gain: what is lost without it, scaled so
-    /// that the shares add up to 1.
-    pub(super) shares: Vec<f64>,
-}
-
 /// Chooses among the population. The winner is the baseline only if the search has found nothing
-/// else.
+/// else. Returns all that was rated in all conditions, the winner first.
 pub(super) fn choose(
     trials: &mut Trials<'_>,
     space: &Space,
     scoring: &Scoring,
     population: &[Rated],
     sample: Sample<'_>,
-) -> Result<Choice, Stopped> {
+) -> Result<Vec<Rated>, Stopped> {
     let promising = population.iter().filter(|one| one.score > 0.0).take(FINALISTS);
     let candidates: Vec<Changes> = promising.map(|one| one.changes.clone()).collect();
     if candidates.is_empty() {
-        return Ok(Choice {
-            finalists: rate(trials, scoring, &[Changes::new()], sample)?,
-            shares: Vec::new(),
-        });
+        return rate(trials, scoring, &[Changes::new()], sample);
     }
     let mut finalists = rank(trials, scoring, &candidates, sample)?;
     loop {
@@ -49,7 +37,7 @@ pub(super) fn choose(
         )?;
         match simplify(trials, space, scoring, &winner, &reduced, sample)? {
             Some(simpler) => finalists.insert(0, simpler),
-            None => return Ok(Choice { finalists, shares: shares(&winner, &reduced) }),
+            None => return Ok(finalists),
         }
     }
 }
@@ -79,11 +67,20 @@ fn simplify(
     Ok(None)
 }
 
-fn shares(winner: &Rated, reduced: &[Rated]) -> Vec<f64> {
+/// For each change of the winner, its share of the gain: what is lost without it, scaled so that
+/// the shares add up to 1.
+pub(super) fn shares(
+    trials: &mut Trials<'_>,
+    scoring: &Scoring,
+    winner: &Rated,
+    sample: Sample<'_>,
+) -> Result<Vec<f64>, Stopped> {
+    let sample = Sample { others: &[], ..sample };
+    let reduced = rate(trials, scoring, &without_each(&winner.changes), sample)?;
     // No change counts for more than the whole gain. Without it, its partner may do much harm,
     // which says nothing about the gain.
     let losses: Vec<f64> =
         reduced.iter().map(|one| (winner.gain - one.gain).min(winner.gain).max(0.0)).collect();
     let total: f64 = losses.iter().sum();
-    losses.iter().map(|loss| if total > 0.0 { loss / total } else { 0.0 }).collect()
+    Ok(losses.iter().map(|loss| if total > 0.0 { loss / total } else { 0.0 }).collect())
 }

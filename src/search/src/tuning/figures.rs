@@ -1,37 +1,11 @@
-//! What a trial measures, and how a candidate is rated against the baseline on the same seeds.
-//!
-//! **Contract.** A candidate cannot improve its score by serving clients worse. The latency counts
-//! a failed request with its client's deadline, a fallback response does not count as a full one,
-//! and every attempt and replica has a price.
+//! What a search measures in a trial.
 
-use hms_trial::DEFINITIONS;
+use hms_machine::statistics::mean;
+use hms_study::objectives::place;
 use serde::{Deserialize, Serialize};
 
-use crate::evaluation::reading::FALLBACK_PRICE;
-use crate::stress::faults::Faults;
-
-/// The share of the remaining loss that each change must remove to be worth making. The step from
-/// 1 % of errors to 0.5 % counts, even if the baseline has 25 %.
-const CHANGE_PRICE: f64 = 0.05;
-/// The share of the baseline's loss that it must remove in addition.
-const CHANGE_PRICE_MIN: f64 = 0.002;
-/// 10 % more attempts must remove 5 % of the baseline's loss.
-const ATTEMPT_PRICE: f64 = 0.5;
-/// 10 % more replica-seconds must remove 20 % of the baseline's loss: replicas cost money, and
-/// settings do not.
-const REPLICA_PRICE: f64 = 2.0;
-/// See [`Scoring::add_weaknesses`].
-const WEAKNESS_FREQUENCY: f64 = 0.25;
-const WEAKNESS_PRICE_MAX: f64 = 0.05;
-/// Weight of the error rate beside missed SLOs. It guides the search where all candidates miss or
-/// meet them alike.
-const ERROR_RATE_WEIGHT: f64 = 0.2;
-/// The least loss that differences are measured in, so that a single failed request does not look
-/// like much.
-const LOSS_MIN: f64 = 1e-4;
-
 /// The figures of a trial, or their means over several.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Figures {
     /// Failed requests of clients / requests (`client_loss`).
     pub error_rate: f64,
@@ -57,18 +31,40 @@ pub struct Figures {
     /// Requests for which a write was executed twice / requests; `None` without writes.
     #[serde(default)]
     pub duplicate_writes: Option<f64>,
+    /// Median latency in seconds, with failed requests at their deadline.
+    #[serde(default)]
+    pub latency_all_p50: f64,
+    /// Only of HMS's own stack.
+    #[serde(default)]
+    pub healing: Option<Healing>,
+    /// The loss in each objective of the search; `None` if there was nothing to measure.
+    #[serde(skip)]
+    pub(super) losses: Vec<Option<f64>>,
+}
+
+/// How fast a stack heals, and what that costs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Healing {
+    /// Mean seconds from a fault until users are served as before (`restore_mean`).
+    pub time_to_restore: Option<f64>,
+    /// Mean seconds until a fault is detected (`detection_mean`).
+    pub time_to_detect: Option<f64>,
+    /// Alarms without a cause, per node and hour.
+    pub false_alarms: f64,
+    /// Recovery actions in a run (`restarts`). Under the same faults, further ones are needless.
+    pub recoveries: f64,
+    /// The stack's share of the hosts' CPU time (`overhead_cpu`).
+    pub overhead: f64,
+    /// Acknowledged entries that were lost in a run.
+    pub state_lost: f64,
+    /// How often in a run a replica had two ready processes.
+    pub started_twice: f64,
 }
 
 impl Figures {
-    /// Reads them from the objectives of a trial, which are in the order of [`DEFINITIONS`].
+    /// Reads them from the objectives of a trial, without any losses.
     pub(super) fn of(objectives: &[Option<f64>]) -> Figures {
-        let value = |name: &str| {
-            let place = DEFINITIONS
-                .iter()
-                .position(|definition| definition.name == name)
-                .expect("the objective is defined");
-            objectives[place]
-        };
+        let value = |name: &str| objectives[place(name).expect("the objective is defined")];
         Figures {
             error_rate: value("client_loss").unwrap_or(0.0),
             fallback_rate: value("degraded").unwrap_or(0.0),
@@ -81,11 +77,24 @@ impl Figures {
             slos_met: value("slos_kept").unwrap_or(1.0),
             slo_excess: value("slo_excess").unwrap_or(0.0),
             duplicate_writes: value("duplicate_writes"),
+            latency_all_p50: value("latency_all_p50").unwrap_or(0.0),
+            healing: Some(Healing {
+                time_to_restore: value("restore_mean"),
+                time_to_detect: value("detection_mean"),
+                false_alarms: value("false_alarms").unwrap_or(0.0),
+                recoveries: value("restarts").unwrap_or(0.0),
+                overhead: value("overhead_cpu").unwrap_or(0.0),
+                state_lost: value("state_lost").unwrap_or(0.0),
+                started_twice: value("started_twice").unwrap_or(0.0),
+            }),
+            losses: Vec::new(),
         }
     }
 
     /// The mean of each figure over one or more trials.
     pub(super) fn mean(trials: &[Figures]) -> Figures {
+        let objectives = 0..trials.first().map_or(0, |first| first.losses.len());
+        let losses = objectives.map(|at| mean(trials.iter().map(|one| one.losses[at]))).collect();
         let mean = |figure: fn(&Figures) -> f64| {
             trials.iter().map(figure).sum::<f64>() / trials.len() as f64
         };
@@ -104,242 +113,36 @@ impl Figures {
                 .iter()
                 .any(|one| one.duplicate_writes.is_some())
                 .then(|| mean(|one| one.duplicate_writes.unwrap_or(0.0))),
-        }
-    }
-}
-
-/// What the search minimizes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Objective {
-    /// The error rate of clients.
-    ErrorRate,
-    /// By how much the scenario's SLOs are missed.
-    SloExcess,
-}
-
-impl Objective {
-    /// Its value among the figures.
-    pub fn of(self, figures: &Figures) -> f64 {
-        match self {
-            Objective::ErrorRate => figures.error_rate,
-            Objective::SloExcess => figures.slo_excess,
+            latency_all_p50: mean(|one| one.latency_all_p50),
+            healing: Healing::mean(trials),
+            losses,
         }
     }
 
-    /// Its name in result tables.
-    pub fn column(self) -> &'static str {
-        match self {
-            Objective::ErrorRate => "client_loss",
-            Objective::SloExcess => "slo_excess",
-        }
+    /// The loss in the objective at this position.
+    pub(super) fn loss(&self, objective: usize) -> f64 {
+        self.losses.get(objective).copied().flatten().unwrap_or(0.0)
+    }
+
+    pub(super) fn all_losses(&self) -> Vec<f64> {
+        (0..self.losses.len()).map(|objective| self.loss(objective)).collect()
     }
 }
 
-/// A figure that a candidate may not make much worse than it is in the baseline.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Constraint {
-    /// The error rate: at most a tenth higher, plus one request in 10,000.
-    ErrorRate,
-    /// Requests without a full response, that is errors and fallback responses: at most a tenth
-    /// more, plus one request in 1,000.
-    FullResponses,
-    /// Failed asynchronous calls, which no client notices: at most a tenth more, plus one call in
-    /// 200 for those still under way.
-    AsyncCalls,
-    /// SLOs that are missed, as a share of all runs and SLOs: at most 10 points more.
-    MissedSlos,
-    /// The median latency: at most twice as high, plus 10 ms. It binds where errors hold the p99 at
-    /// the deadline.
-    MedianLatency,
-    /// The p99 latency: at most a fifth higher, plus 5 ms.
-    TailLatency,
-    /// The load on dependencies: at most a fifth more attempts, which is Envoy's default retry
-    /// budget.
-    Attempts,
-    /// Replica-seconds: at most half as many again.
-    Replicas,
-    /// Writes executed twice: no more, but for a hundredth by which the same count varies as a
-    /// share of the requests that have ended.
-    DuplicateWrites,
-}
-
-impl Constraint {
-    /// All of them.
-    pub const ALL: [Constraint; 9] = [
-        Constraint::ErrorRate,
-        Constraint::FullResponses,
-        Constraint::AsyncCalls,
-        Constraint::MissedSlos,
-        Constraint::MedianLatency,
-        Constraint::TailLatency,
-        Constraint::Attempts,
-        Constraint::Replicas,
-        Constraint::DuplicateWrites,
-    ];
-
-    /// Its value among the figures.
-    pub fn of(self, figures: &Figures) -> f64 {
-        match self {
-            Constraint::ErrorRate => figures.error_rate,
-            Constraint::FullResponses => figures.error_rate + figures.fallback_rate,
-            Constraint::AsyncCalls => figures.async_error_rate,
-            Constraint::MissedSlos => 1.0 - figures.slos_met,
-            Constraint::MedianLatency => figures.latency_p50,
-            Constraint::TailLatency => figures.latency_p99,
-            Constraint::Attempts => figures.attempts_per_request,
-            Constraint::Replicas => figures.replica_seconds,
-            Constraint::DuplicateWrites => figures.duplicate_writes.unwrap_or(0.0),
-        }
-    }
-
-    /// By how much a candidate exceeds the limit, as a share of its own value: 0 if it does not,
-    /// and below 1.
-    pub(super) fn violation(self, baseline: &Figures, candidate: &Figures) -> f64 {
-        let (factor, margin) = match self {
-            Constraint::ErrorRate => (1.1, 1e-4),
-            Constraint::FullResponses => (1.1, 1e-3),
-            Constraint::AsyncCalls => (1.1, 0.005),
-            Constraint::MissedSlos => (1.0, 0.1),
-            // A baseline under which no request succeeds has no median.
-            Constraint::MedianLatency if baseline.latency_p50 == 0.0 => return 0.0,
-            Constraint::MedianLatency => (2.0, 0.01),
-            Constraint::TailLatency => (1.2, 0.005),
-            Constraint::Attempts => (1.2, 0.0),
-            Constraint::Replicas => (1.5, 0.0),
-            Constraint::DuplicateWrites => (1.01, 0.0),
+impl Healing {
+    fn mean(trials: &[Figures]) -> Option<Healing> {
+        let mean = |figure: fn(Healing) -> Option<f64>| {
+            mean(trials.iter().map(|one| one.healing.and_then(figure)))
         };
-        let limit = self.of(baseline) * factor + margin;
-        let value = self.of(candidate);
-        if value > limit { 1.0 - limit / value } else { 0.0 }
+        Some(Healing {
+            time_to_restore: mean(|one| one.time_to_restore),
+            time_to_detect: mean(|one| one.time_to_detect),
+            false_alarms: mean(|one| Some(one.false_alarms))?,
+            recoveries: mean(|one| Some(one.recoveries))?,
+            overhead: mean(|one| Some(one.overhead))?,
+            state_lost: mean(|one| Some(one.state_lost))?,
+            started_twice: mean(|one| Some(one.started_twice))?,
+        })
     }
 }
 
-/// By how much a candidate's error rate exceeds the baseline's and its [`harm_margin`].
-pub(super) fn harm(baseline: &Figures, candidate: &Figures) -> f64 {
-    (candidate.error_rate - baseline.error_rate - harm_margin(baseline.error_rate)).max(0.0)
-}
-
-/// The rise of an error rate that counts as none: a tenth, plus one request in 1,000.
-pub(super) fn harm_margin(error_rate: f64) -> f64 {
-    0.1 * error_rate + 1e-3
-}
-
-/// Rates candidates. The unit is the baseline's loss on all search seeds, so a few seeds with
-/// little loss do not weigh more.
-#[derive(Clone, Debug)]
-pub(super) struct Scoring {
-    pub(super) objective: Objective,
-    pub(super) unit: Figures,
-    /// Faults under which a leader was worse than the baseline, each with the price of a
-    /// [`harm`] of 1.
-    pub(super) weaknesses: Vec<(Faults, f64)>,
-}
-
-impl Scoring {
-    pub(super) fn new(objective: Objective, baseline: Figures) -> Scoring {
-        Scoring { objective, unit: baseline, weaknesses: Vec::new() }
-    }
-
-    /// Adds faults under which a leader with this gain does this [`harm`]. Each counts as if it
-    /// occurred in [`WEAKNESS_FREQUENCY`] of the runs, unless that takes more than
-    /// [`WEAKNESS_PRICE_MAX`] of the gain: nearly every change has some weakness.
-    pub(super) fn add_weaknesses(&mut self, weaknesses: Vec<(Faults, f64)>, gain: f64) {
-        let total: f64 = weaknesses.iter().map(|(_, harm)| harm).sum();
-        let price = (WEAKNESS_FREQUENCY / self.unit.error_rate.max(LOSS_MIN))
-            .min(WEAKNESS_PRICE_MAX * gain.max(0.0) / total);
-        self.weaknesses.extend(weaknesses.into_iter().map(|(faults, _)| (faults, price)));
-    }
-
-    /// The share of the baseline's loss that a candidate removes; negative if it adds to it.
-    pub(super) fn gain(&self, baseline: &Figures, candidate: &Figures) -> f64 {
-        let errors =
-            |figures: &Figures| figures.error_rate + FALLBACK_PRICE * figures.fallback_rate;
-        let fewer_errors =
-            (errors(baseline) - errors(candidate)) / errors(&self.unit).max(LOSS_MIN);
-        match self.objective {
-            Objective::ErrorRate => fewer_errors,
-            Objective::SloExcess => {
-                let less_excess = (baseline.slo_excess - candidate.slo_excess)
-                    / self.unit.slo_excess.max(LOSS_MIN);
-                (1.0 - ERROR_RATE_WEIGHT) * less_excess + ERROR_RATE_WEIGHT * fewer_errors
-            }
-        }
-    }
-
-    /// A candidate's loss, as a share of the baseline's on all search seeds.
-    pub(super) fn loss(&self, candidate: &Figures) -> f64 {
-        self.gain(candidate, &Figures::default())
-    }
-
-    /// The gain less the price of changes, attempts and replicas. The baseline scores 0, and higher
-    /// is better.
-    pub(super) fn score(&self, baseline: &Figures, candidate: &Figures, changes: usize) -> f64 {
-        // Using less earns nothing: failing early sends fewer attempts too.
-        let growth = |before: f64, after: f64| {
-            if after > before && before > 0.0 { after / before - 1.0 } else { 0.0 }
-        };
-        let remaining = self.loss(candidate);
-        let price = (CHANGE_PRICE * remaining + CHANGE_PRICE_MIN) * changes as f64
-            + ATTEMPT_PRICE * growth(baseline.attempts_per_request, candidate.attempts_per_request)
-            + REPLICA_PRICE * growth(baseline.replica_seconds, candidate.replica_seconds);
-        self.gain(baseline, candidate) - price
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn baseline() -> Figures {
-        Figures {
-            error_rate: 0.1,
-            latency_p99: 1.0,
-            attempts_per_request: 1.0,
-            replica_seconds: 100.0,
-            ..Figures::default()
-        }
-    }
-
-    #[test]
-    fn changes_attempts_replicas_and_fallback_responses_each_lower_the_score() {
-        let scoring = Scoring::new(Objective::ErrorRate, baseline());
-        let better = Figures { error_rate: 0.05, ..baseline() };
-        let score = |candidate: Figures, changes| scoring.score(&baseline(), &candidate, changes);
-        assert_eq!((score(baseline(), 0), score(better, 0)), (0.0, 0.5));
-        for costlier in [
-            score(better, 1),
-            score(Figures { attempts_per_request: 1.1, ..better }, 0),
-            score(Figures { replica_seconds: 110.0, ..better }, 0),
-            score(Figures { fallback_rate: 0.05, ..better }, 0),
-        ] {
-            assert!(costlier < 0.5 && costlier > 0.0, "{costlier}");
-        }
-        assert_eq!(score(Figures { attempts_per_request: 0.5, ..better }, 0), 0.5);
-    }
-
-    #[test]
-    fn fewer_errors_do_not_excuse_dropped_asynchronous_calls_missed_slos_or_slow_responses() {
-        let before = Figures { slos_met: 1.0, latency_p50: 0.1, ..baseline() };
-        let better = Figures { error_rate: 0.0, ..before };
-        let violated = |candidate: Figures| -> Vec<Constraint> {
-            Constraint::ALL
-                .into_iter()
-                .filter(|limit| limit.violation(&before, &candidate) > 0.0)
-                .collect()
-        };
-        assert_eq!(violated(better), []);
-        assert_eq!(violated(Figures { async_error_rate: 0.8, ..better }), [Constraint::AsyncCalls]);
-        assert_eq!(violated(Figures { slos_met: 0.5, ..better }), [Constraint::MissedSlos]);
-        assert_eq!(violated(Figures { latency_p50: 0.9, ..better }), [Constraint::MedianLatency]);
-    }
-
-    #[test]
-    fn replacing_full_responses_by_fallback_responses_violates_a_constraint() {
-        let saved = Figures { error_rate: 0.0, fallback_rate: 0.1, ..baseline() };
-        let cheated = Figures { error_rate: 0.0, fallback_rate: 0.5, ..baseline() };
-        assert_eq!(Constraint::FullResponses.violation(&baseline(), &saved), 0.0);
-        assert!(Constraint::FullResponses.violation(&baseline(), &cheated) > 0.5);
-    }
-}

@@ -5,7 +5,8 @@ use std::cmp::Ordering;
 use hms_machine::Seed;
 
 use super::conditions::Condition;
-use super::figures::{Constraint, Scoring, harm};
+use super::criteria::harm;
+use super::scoring::Scoring;
 use super::space::Changes;
 use super::trials::{BASELINE, Batch, Case, Trials};
 use crate::evaluation::Stopped;
@@ -96,13 +97,7 @@ pub(super) fn rate(
         for batch in &batches {
             match (trials.mean(BASELINE, *batch), trials.mean(changes, *batch)) {
                 (Ok(baseline), Ok(candidate)) => {
-                    let violation = Constraint::ALL
-                        .iter()
-                        .filter(|limit| {
-                            **limit != Constraint::DuplicateWrites || !trials.allows_duplicates()
-                        })
-                        .map(|limit| limit.violation(&baseline, &candidate))
-                        .sum::<f64>();
+let violation = scoring.criteria.violation(&baseline, &candidate);
                     rated.violation += violation;
                     if batch.0 == Condition::Scenario {
                         rated.gain = scoring.gain(&baseline, &candidate);

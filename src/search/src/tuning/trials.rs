@@ -12,6 +12,9 @@ use hms_machine::Seed;
 
 use super::conditions::Condition;
 use super::figures::Figures;
+use super::criteria::Criteria;
+use super::objective::Objective;
+use super::recovery;
 use super::problem::TuningProblem;
 use super::space::Changes;
 use crate::evaluation::reading::Reading;
@@ -44,23 +47,54 @@ impl From<&Faults> for Case {
     }
 }
 
+/// What a trial has given, or why it failed.
+type TrialResult = Result<(Reading, Figures), String>;
+
+fn with_figures(criteria: &Criteria, reading: Result<Reading, String>) -> TrialResult {
+    let reading = reading?;
+    criteria.figures(&reading).map(|figures| (reading, figures))
+}
+
 /// The trials of a search.
 pub(super) struct Trials<'a> {
     problem: &'a TuningProblem,
     evaluator: &'a Evaluator<'a>,
     /// The baseline's inputs in each case, or why the scenario cannot have its faults.
     cases: BTreeMap<Case, Result<Inputs, String>>,
-    known: BTreeMap<(Changes, Case), BTreeMap<Seed, Result<Reading, String>>>,
+    known: BTreeMap<(Changes, Case), BTreeMap<Seed, TrialResult>>,
+    criteria: Criteria,
     count: u64,
 }
 
 impl<'a> Trials<'a> {
     pub(super) fn new(problem: &'a TuningProblem, evaluator: &'a Evaluator<'a>) -> Self {
-        Trials { problem, evaluator, cases: BTreeMap::new(), known: BTreeMap::new(), count: 0 }
+        Trials { problem, evaluator, cases: BTreeMap::new(), known: BTreeMap::new(), criteria: problem.criteria.clone(), count: 0 }
     }
 
-    pub(super) fn allows_duplicates(&self) -> bool {
-        self.problem.space.allows_duplicates
+    /// Sets the objectives, which may depend on the first trials of the baseline.
+    pub(super) fn set_objectives(&mut self, objectives: Vec<Objective>) {
+        self.criteria.objectives = objectives;
+        for result in self.known.values_mut().flat_map(BTreeMap::values_mut) {
+            *result = with_figures(&self.criteria, result.clone().map(|(reading, _)| reading));
+        }
+    }
+
+    pub(super) fn criteria(&self) -> &Criteria {
+        &self.criteria
+    }
+
+    /// Those of the seeds on which a candidate has run the scenario.
+    pub(super) fn seeds_run(&self, changes: &Changes, seeds: &[Seed]) -> Vec<Seed> {
+        let known = self.known.get(&(changes.clone(), Condition::Scenario.into()));
+        let has_run = |seed: &Seed| known.is_some_and(|known| known.contains_key(seed));
+        seeds.iter().copied().filter(has_run).collect()
+    }
+
+    /// The times of a candidate's faults on seeds of the scenario that it has run.
+    pub(super) fn faults(&self, changes: &Changes, seeds: &[Seed]) -> recovery::Faults {
+        let known = &self.known[&(changes.clone(), Condition::Scenario.into())];
+        let results = seeds.iter().flat_map(|seed| &known[seed]);
+        recovery::Faults::of(results.flat_map(|(reading, _)| reading.restorations()))
     }
 
     /// Trials so far.
@@ -111,7 +145,7 @@ impl<'a> Trials<'a> {
     }
 
     fn store(&mut self, key: &(Changes, Case), seed: Seed, reading: Result<Reading, String>) {
-        self.known.entry(key.clone()).or_default().insert(seed, reading);
+        self.known.entry(key.clone()).or_default().insert(seed, with_figures(&self.criteria, reading));
     }
 
     /// Makes the baseline's inputs for those of the cases that are new.
@@ -138,7 +172,7 @@ impl<'a> Trials<'a> {
         let own = own.iter().map(|reading| reading.error_rate()).reduce(f64::max);
         let baseline = self.known.get(&(BASELINE.clone(), case.clone()));
         let baseline =
-            baseline.and_then(|known| Some(known.get(&seed)?.as_ref().ok()?.error_rate()));
+            baseline.and_then(|known| Some(known.get(&seed)?.as_ref().ok()?.1.error_rate));
         (own.unwrap_or(1.0) + 0.01) * (baseline.unwrap_or(1.0) + 0.01)
     }
 
@@ -150,7 +184,7 @@ impl<'a> Trials<'a> {
         (case, seeds): (impl Into<Case>, &[Seed]),
     ) -> Result<Vec<Figures>, String> {
         let known = &self.known[&(changes.clone(), case.into())];
-        let figures = |reading: &Reading| Figures::of(reading.objectives());
+        let figures = |(_, figures): &(Reading, Figures)| figures.clone();
         seeds.iter().map(|seed| known[seed].as_ref().map(figures).map_err(Clone::clone)).collect()
     }
 
@@ -166,15 +200,14 @@ impl<'a> Trials<'a> {
     /// The readings of a candidate in a case, on all seeds on which it ran and did not fail.
     pub(super) fn readings(&self, changes: &Changes, case: impl Into<Case>) -> Vec<&Reading> {
         let known = self.known.get(&(changes.clone(), case.into()));
-        known.into_iter().flat_map(|by_seed| by_seed.values().flatten()).collect()
+        known.into_iter().flat_map(|by_seed| by_seed.values().flatten()).map(|one| &one.0).collect()
     }
 
     /// The number of seeds on which a candidate has run the scenario, and its mean figures on those
     /// that did not fail.
     pub(super) fn overall(&self, changes: &Changes) -> (u64, Option<Figures>) {
-        let seeds = self.known[&(changes.clone(), Condition::Scenario.into())].len();
-        let readings = self.readings(changes, Condition::Scenario);
-        let figures: Vec<_> = readings.iter().map(|one| Figures::of(one.objectives())).collect();
-        (seeds as u64, (!figures.is_empty()).then(|| Figures::mean(&figures)))
+        let known = &self.known[&(changes.clone(), Condition::Scenario.into())];
+        let figures: Vec<_> = known.values().flatten().map(|one| one.1.clone()).collect();
+        (known.len() as u64, (!figures.is_empty()).then(|| Figures::mean(&figures)))
     }
 }

@@ -1,11 +1,12 @@
-//! Makes new candidates from old ones: mutation and crossover of lists of changes.
+//! Guides the mutations of lists of changes.
 //!
 //! New changes go mostly to the genes that can cure the failures of the best candidate, and have
 //! not failed to help before. Timeouts stay above the usual response times.
 
 use std::collections::BTreeMap;
 
-use hms_evolve::Rng;
+use hms_evolve::algorithms::Guide;
+use hms_evolve::{Rng, weighted_position};
 use hms_inputs::parameters::number;
 
 use super::blame::Blame;
@@ -26,52 +27,7 @@ const OVERLAP: f64 = 3.0;
 /// A change without any effect counts as this many that did not help.
 const IDLE_MISS: f64 = 4.0;
 
-/// How a candidate was made.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Operator {
-    /// One more change.
-    Add,
-    /// Another value for a change.
-    Adjust,
-    /// A change moves to a wider, narrower or other scope.
-    Move,
-    /// One change less.
-    Remove,
-    /// The changes of two parents.
-    Crossover,
-    /// A part of a result: of an earlier search, or of a leader with a weakness.
-    Reuse,
-}
-
-impl Operator {
-    /// The operators and how often each is drawn.
-    const WEIGHTS: [(Operator, f64); 5] = [
-        (Operator::Add, 0.45),
-        (Operator::Adjust, 0.2),
-        (Operator::Move, 0.1),
-        (Operator::Remove, 0.05),
-        (Operator::Crossover, 0.2),
-    ];
-
-    pub(super) fn draw(rng: &mut Rng) -> Operator {
-        let position = draw_weighted(&Operator::WEIGHTS.map(|(_, weight)| weight), rng);
-        Operator::WEIGHTS[position].0
-    }
-
-    /// Its name in `history.parquet`.
-    pub(super) fn name(self) -> &'static str {
-        match self {
-            Operator::Add => "add",
-            Operator::Adjust => "adjust",
-            Operator::Move => "move",
-            Operator::Remove => "remove",
-            Operator::Crossover => "crossover",
-            Operator::Reuse => "reuse",
-        }
-    }
-}
-
-/// The operators on a search space.
+/// What is known of the genes of a search space.
 pub(super) struct Variation<'a> {
     space: &'a Space,
     /// For each gene, how likely it cures the failures of the best candidate.
@@ -96,9 +52,8 @@ impl<'a> Variation<'a> {
         }
     }
 
-    /// Directs new changes to the failures in these trials of a new best candidate.
-    pub(super) fn blame(&mut self, readings: &[&Reading]) {
-        let blame = Blame::new(&self.space.scenario, readings);
+    /// Directs new changes to the failures of a new best candidate.
+    pub(super) fn blame(&mut self, blame: &Blame) {
         let relevance = |gene: &Gene| {
             // A change of all calls is tried in place of one for each service.
             let breadth = (gene.services.len() as f64).sqrt().sqrt();
@@ -119,79 +74,10 @@ impl<'a> Variation<'a> {
         *idle = if has_acted { 0.5 * *idle } else { *idle + 1.0 };
     }
 
-    /// A child of `parent`; `mate` is the second parent of a crossover. The child may equal its
-    /// parent.
-    pub(super) fn apply(
-        &self,
-        operator: Operator,
-        parent: &Changes,
-        mate: &Changes,
-        rng: &mut Rng,
-    ) -> Changes {
-        let mut child = parent.clone();
-        let chosen =
-            parent.iter().nth(rng.below(parent.len().max(1))).map(|(gene, value)| (*gene, *value));
-        match (operator, chosen) {
-            (Operator::Reuse, _) => {}
-            (Operator::Crossover, _) => child.extend(mate),
-            (Operator::Add, _) | (Operator::Adjust | Operator::Move | Operator::Remove, None) => {
-                self.add(&mut child, rng)
-            }
-            (Operator::Adjust, Some((gene, value))) => {
-                let last = self.space.genes[gene].values.len() - 1;
-                let step = 1 + rng.below(3);
-                child.insert(
-                    gene,
-                    if rng.chance(0.5) {
-                        value.saturating_sub(step)
-                    } else {
-                        (value + step).min(last)
-                    },
-                );
-            }
-            (Operator::Move, Some((gene, value))) => self.move_change(&mut child, gene, value, rng),
-            (Operator::Remove, Some((gene, _))) => _ = child.remove(&gene),
-        }
-        // The parent's changes make room, since the new ones are what the child is to try.
-        while child.len() > CHANGES_MAX {
-            let inherited: Vec<usize> =
-                child.keys().copied().filter(|gene| parent.contains_key(gene)).collect();
-            let victims =
-                if inherited.is_empty() { child.keys().copied().collect() } else { inherited };
-            child.remove(&victims[rng.below(victims.len())]);
-        }
-        child
-    }
-
-    /// For each change, the parent with a value halfway to the baseline's, or to the highest if the
-    /// baseline sets none.
-    pub(super) fn other_values(&self, parent: &Changes) -> Vec<Changes> {
-        let milder = |(position, value): (&usize, &usize)| {
-            let gene = &self.space.genes[*position];
-            let baseline = gene.baseline.map_or(gene.values.len() - 1, |own| nearest(gene, own));
-            let mut child = parent.clone();
-            child.insert(*position, (value + baseline).div_ceil(2));
-            child
-        };
-        parent.iter().map(milder).collect()
-    }
-
-    fn add(&self, changes: &mut Changes, rng: &mut Rng) {
-        let weights: Vec<f64> =
-            (0..self.space.genes.len()).map(|gene| self.weight(changes, gene)).collect();
-        let gene = draw_weighted(&weights, rng);
-        changes.insert(gene, draw_weighted(&self.value_weights[gene], rng));
-        let setting = self.space.genes[gene].setting;
-        if !setting.goes_with.is_empty() && rng.chance(0.8) {
-            self.complete(changes, gene, setting.goes_with);
-        }
-        // A condition for a retry does nothing where a call has one attempt.
-        let attempts = hms_stack::Value::Integer;
-        if setting.is_retry_condition()
-            && self.space.holds(changes, gene, "retry.attempts", attempts(1))
-        {
-            self.complete(changes, gene, &[("retry.attempts", attempts(3))]);
-        }
+    /// The change at these shares of the weights of all genes, and of that gene's values.
+    pub(super) fn change_at(&self, gene: f64, value: f64) -> (usize, usize) {
+        let gene = weighted_position(&self.weights(&Changes::new()), gene);
+        (gene, weighted_position(&self.value_weights[gene], value))
     }
 
     /// Adds the changes by which other settings get these values on the calls of `gene`.
@@ -214,24 +100,8 @@ impl<'a> Variation<'a> {
         }
     }
 
-    fn move_change(&self, changes: &mut Changes, from: usize, value: usize, rng: &mut Rng) {
-        let genes = &self.space.genes;
-        let weight = |to: usize| {
-            let is_other_scope = to != from && genes[to].setting.name == genes[from].setting.name;
-            let overlap =
-                if genes[to].services.is_disjoint(&genes[from].services) { 1.0 } else { OVERLAP };
-            if is_other_scope { overlap * self.relevance[to] } else { 0.0 }
-        };
-        let weights: Vec<f64> = (0..genes.len()).map(weight).collect();
-        if weights.iter().all(|weight| *weight == 0.0) {
-            return;
-        }
-        let to = draw_weighted(&weights, rng);
-        // Half of the moves copy the change: what helps one call often helps the next.
-        if rng.chance(0.5) {
-            changes.remove(&from);
-        }
-        changes.insert(to, nearest(&genes[to], genes[from].values[value]));
+    fn weights(&self, changes: &Changes) -> Vec<f64> {
+        (0..self.space.genes.len()).map(|gene| self.weight(changes, gene)).collect()
     }
 
     fn weight(&self, changes: &Changes, position: usize) -> f64 {
@@ -244,6 +114,65 @@ impl<'a> Variation<'a> {
         gene.setting.weight * scope * self.relevance[position] / doubt
     }
 }
+
+impl Guide for Variation<'_> {
+    fn add(&self, changes: &mut Changes, rng: &mut Rng) {
+        let gene = rng.weighted(&self.weights(changes));
+        changes.insert(gene, rng.weighted(&self.value_weights[gene]));
+        let setting = self.space.genes[gene].setting;
+        if !setting.goes_with.is_empty() && rng.chance(0.8) {
+            self.complete(changes, gene, setting.goes_with);
+        }
+        // A condition for a retry does nothing where a call has one attempt.
+        let attempts = hms_stack::Value::Integer;
+        if setting.is_retry_condition()
+            && self.space.holds(changes, gene, "retry.attempts", attempts(1))
+        {
+            self.complete(changes, gene, &[("retry.attempts", attempts(3))]);
+        }
+    }
+
+    fn relocate(&self, changes: &mut Changes, from: usize, rng: &mut Rng) {
+        let (genes, value) = (&self.space.genes, changes[&from]);
+        let weight = |to: usize| {
+            let is_other_scope = to != from && genes[to].setting.name == genes[from].setting.name;
+            let overlap =
+                if genes[to].services.is_disjoint(&genes[from].services) { 1.0 } else { OVERLAP };
+            if is_other_scope { overlap * self.relevance[to] } else { 0.0 }
+        };
+        let weights: Vec<f64> = (0..genes.len()).map(weight).collect();
+        if weights.iter().all(|weight| *weight == 0.0) {
+            return;
+        }
+        let to = rng.weighted(&weights);
+        // Half of the moves copy the change: what helps one call often helps the next.
+        if rng.chance(0.5) {
+            changes.remove(&from);
+        }
+        changes.insert(to, nearest(&genes[to], genes[from].values[value]));
+    }
+
+    fn admits(&self, changes: &Changes) -> bool {
+        self.space.is_valid(changes)
+    }
+
+    fn repeats(&self, child: &Changes, parent: &Changes) -> bool {
+        child.len() >= parent.len() && self.space.are_equivalent(child, parent)
+    }
+}
+
+    /// For each change, the parent with a value halfway to the baseline's, or to the highest if the
+    /// baseline sets none.
+    pub(super) fn other_values(space: &Space, parent: &Changes) -> Vec<Changes> {
+        let milder = |(position, value): (&usize, &usize)| {
+            let gene = &space.genes[*position];
+            let baseline = gene.baseline.map_or(gene.values.len() - 1, |own| nearest(gene, own));
+            let mut child = parent.clone();
+            child.insert(*position, (value + baseline).div_ceil(2));
+            child
+        };
+        parent.iter().map(milder).collect()
+    }
 
 /// How often each value of a gene is drawn. A timeout below the tail of the response times fails
 /// healthy calls, and one far above it hardly acts.
@@ -276,15 +205,3 @@ fn nearest(gene: &Gene, value: hms_stack::Value) -> usize {
         .unwrap_or(0)
 }
 
-/// A position, with a probability proportional to its weight. At least one weight is above 0.
-pub(super) fn draw_weighted(weights: &[f64], rng: &mut Rng) -> usize {
-    let mut left = rng.uniform() * weights.iter().sum::<f64>();
-    for (position, weight) in weights.iter().enumerate() {
-        left -= weight;
-        if left < 0.0 {
-            return position;
-        }
-    }
-    // Rounding has left a rest.
-    weights.iter().rposition(|weight| *weight > 0.0).unwrap_or(0)
-}

@@ -4,12 +4,15 @@
 use hms_evolve::Rng;
 use hms_evolve::proof::bootstrap::{Bootstrap, Interval};
 use hms_evolve::proof::paired::sign_flip;
+use hms_evolve::proof::holm;
 use hms_machine::Seed;
 use hms_study::paired_comparison::LEVEL;
 use serde::{Deserialize, Serialize};
 
 use super::conditions::Condition;
-use super::figures::{Constraint, Figures, Objective};
+use super::criteria::{Constraint, Criteria};
+use super::figures::Figures;
+use super::objective::Objective;
 use super::rating::Sample;
 use super::space::Changes;
 use super::trials::{BASELINE, Batch, Trials};
@@ -19,6 +22,8 @@ use crate::evaluation::Stopped;
 pub(super) const HELD_OUT_SEEDS: (usize, usize) = (40, 8);
 /// Random sign flips behind a p-value.
 pub(super) const FLIPS: usize = 9_999;
+/// A smaller share is not worth a change, however sure it is.
+pub(super) const GAIN_MIN: f64 = 0.02;
 
 /// What the held-out seeds say about the winner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,10 +31,12 @@ pub(super) const FLIPS: usize = 9_999;
 pub enum Finding {
     /// It is significantly better than the baseline.
     Confirmed,
-    /// It is significantly better, but violates a constraint in some condition.
+    /// It is significantly better, but violates a constraint or is worse in another objective.
     ConfirmedWithWarnings,
     /// The difference is not significant.
     Inconclusive,
+    /// It is significantly better, but by too little to matter.
+    TooSmall,
     /// It is significantly worse, or executes more writes twice.
     Worse,
     /// The search found no change that is worth its price.
@@ -65,19 +72,34 @@ pub struct Comparison {
     pub violated: Vec<Constraint>,
 }
 
+/// Baseline and winner in one objective.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Outcome {
+    /// The objective.
+    pub objective: Objective,
+    /// The baseline's mean on the held-out seeds.
+    pub baseline: f64,
+    /// The winner's.
+    pub optimized: f64,
+    /// The share by which the loss is lower than the baseline's, with its 95 % interval (paired BCa
+    /// bootstrap). `None` if too few seeds have any loss in the baseline.
+    pub improvement: Option<Interval>,
+    /// The probability of such a difference if there were none (sign-flip test, two-sided), with
+    /// Holm's correction for the number of objectives.
+    pub p: f64,
+    /// The conclusion for this objective alone.
+    pub finding: Finding,
+}
+
 /// The winner against the baseline.
 #[derive(Clone, Debug, Serialize)]
 pub struct Confirmation {
     /// The conclusion.
     pub finding: Finding,
-    /// The share by which the objective is lower than the baseline's, with its 95 % interval
-    /// (paired BCa bootstrap). `None` if too few seeds have any loss in the baseline.
-    pub improvement: Option<Interval>,
-    /// The same of the error rate, whatever the objective is.
+    /// Each objective.
+    pub outcomes: Vec<Outcome>,
+    /// The [`Outcome::improvement`] of the error rate, whatever the objectives are.
     pub error_rate_improvement: Option<Interval>,
-    /// The probability of such a difference in the objective if there were none (sign-flip test,
-    /// two-sided).
-    pub p: f64,
     /// The scenario first, then the other conditions.
     pub comparisons: Vec<Comparison>,
 }
@@ -85,7 +107,6 @@ pub struct Confirmation {
 /// Runs the held-out seeds. The inner error says which trial failed, and why.
 pub(super) fn confirm(
     trials: &mut Trials<'_>,
-    objective: Objective,
     winner: &Changes,
     sample: Sample<'_>,
     seed: Seed,
@@ -95,7 +116,7 @@ pub(super) fn confirm(
         Side::Baseline => trials.figures(BASELINE, batch),
         Side::Changed => trials.figures(winner, batch),
     };
-    Ok(compare(&figures, objective, sample, seed, trials.allows_duplicates()).map(
+    Ok(compare(&figures, trials.criteria(), sample, seed).map(
         |mut confirmation| {
             if winner.is_empty() {
                 confirmation.finding = Finding::NothingFound;
@@ -108,10 +129,9 @@ pub(super) fn confirm(
 /// The verdict from the figures of each side on the seeds of a batch.
 pub(super) fn compare(
     figures: &impl Fn(Side, Batch<'_>) -> Result<Vec<Figures>, String>,
-    objective: Objective,
+    criteria: &Criteria,
     sample: Sample<'_>,
     seed: Seed,
-    allows_duplicates: bool,
 ) -> Result<Confirmation, String> {
     let rng = &mut Rng::new(seed.derive("evolve/verdict", 0), 0);
     let mean = |side, batch| figures(side, batch).map(|all| Figures::mean(&all));
@@ -125,7 +145,7 @@ pub(super) fn compare(
         let optimized = mean(Side::Changed, batch).map_err(failed("the best candidate"))?;
         let violated = Constraint::ALL
             .into_iter()
-            .filter(|limit| limit.violation(&baseline, &optimized) > 0.0)
+            .filter(|limit| !criteria.trades(*limit) && limit.violation(&baseline, &optimized) > 0.0)
             .collect();
         comparisons.push(Comparison {
             condition,
@@ -137,18 +157,20 @@ pub(super) fn compare(
     }
     let batch = (Condition::Scenario, sample.scenario);
     let (before, after) = (figures(Side::Baseline, batch)?, figures(Side::Changed, batch)?);
-    let (improvement, p, finding) = test_difference(objective, &before, &after, rng);
-    let error_rate_improvement = match objective {
-        Objective::ErrorRate => improvement,
-        Objective::SloExcess => test_difference(Objective::ErrorRate, &before, &after, rng).0,
+    let outcomes = test_objectives(&criteria.objectives, &before, &after, rng);
+    let error_rate_improvement =
+        match outcomes.iter().find(|one| one.objective == Objective::error_rate()) {
+            Some(outcome) => outcome.improvement,
+            None => test_difference(|one| Some(one.error_rate), &before, &after, rng).0,
+        };
+    let has = |finding: &Finding| outcomes.iter().any(|one| one.finding == *finding);
+    let does_harm = has(&Finding::Worse) || comparisons.iter().any(|one| !one.violated.is_empty());
+    let finding = match [Finding::Confirmed, Finding::Worse, Finding::TooSmall].into_iter().find(has) {
+        _ if repeats_writes(&comparisons) && !criteria.allows_duplicates => Finding::Worse,
+        Some(Finding::Confirmed) if does_harm => Finding::ConfirmedWithWarnings,
+        finding => finding.unwrap_or(Finding::Inconclusive),
     };
-    let does_harm = comparisons.iter().any(|comparison| !comparison.violated.is_empty());
-    let finding = match finding {
-        _ if repeats_writes(&comparisons) && !allows_duplicates => Finding::Worse,
-        Finding::Confirmed if does_harm => Finding::ConfirmedWithWarnings,
-        finding => finding,
-    };
-    Ok(Confirmation { finding, improvement, error_rate_improvement, p, comparisons })
+    Ok(Confirmation { finding, outcomes, error_rate_improvement, comparisons })
 }
 
 /// Whether more writes are executed twice in any condition.
@@ -156,31 +178,50 @@ pub(super) fn repeats_writes(comparisons: &[Comparison]) -> bool {
     comparisons.iter().any(|one| one.violated.contains(&Constraint::DuplicateWrites))
 }
 
-/// The improvement, its p-value and the conclusion, from the figures of both sides on the same
-/// seeds.
-fn test_difference(
-    objective: Objective,
+/// Compares the figures of both sides on the same seeds in each objective.
+fn test_objectives(
+    objectives: &[Objective],
     before: &[Figures],
     after: &[Figures],
     rng: &mut Rng,
-) -> (Option<Interval>, f64, Finding) {
-    let values =
-        |figures: &[Figures]| figures.iter().map(|one| objective.of(one)).collect::<Vec<f64>>();
-    let (before, after) = (values(before), values(after));
-    let gains: Vec<f64> = before.iter().zip(&after).map(|(before, after)| before - after).collect();
-    let improvement = Bootstrap::default().improvement(&before, &after, rng);
-    let p = sign_flip(&gains, FLIPS, rng);
-    // The test and the interval must agree, or the headline would contradict its own figures.
-    let spans_zero =
-        improvement.is_some_and(|interval| interval.low <= 0.0 && interval.high >= 0.0);
-    let finding = if p > LEVEL || spans_zero {
-        Finding::Inconclusive
-    } else if gains.iter().sum::<f64>() > 0.0 {
-        Finding::Confirmed
-    } else {
-        Finding::Worse
+) -> Vec<Outcome> {
+    let test = |at: usize| test_difference(|one| one.losses[at], before, after, rng);
+    let (improvements, p_values): (Vec<_>, Vec<_>) = (0..objectives.len()).map(test).unzip();
+    let (before, after) = (Figures::mean(before), Figures::mean(after));
+    let outcome = |(at, p): (usize, f64)| {
+        let (objective, improvement) = (objectives[at].clone(), improvements[at]);
+        let (before, after) = (before.loss(at), after.loss(at));
+        // The test and the interval must agree, or the headline would contradict its own figures.
+        let spans_zero = improvement.is_some_and(|one| one.low <= 0.0 && one.high >= 0.0);
+        let finding = if p > LEVEL || spans_zero {
+            Finding::Inconclusive
+        } else if after >= before {
+            Finding::Worse
+        } else if before - after < GAIN_MIN * before.abs().max(objective.least_unit()) {
+            Finding::TooSmall
+        } else {
+            Finding::Confirmed
+        };
+        let (baseline, optimized) = (objective.value(before), objective.value(after));
+        Outcome { objective, baseline, optimized, improvement, p, finding }
     };
-    (improvement, p, finding)
+    holm(&p_values).into_iter().enumerate().map(outcome).collect()
+}
+
+/// The improvement of a loss and its p-value, on the seeds on which both sides have one.
+fn test_difference(
+    loss: impl Fn(&Figures) -> Option<f64>,
+    before: &[Figures],
+    after: &[Figures],
+    rng: &mut Rng,
+) -> (Option<Interval>, f64) {
+    let pairs = before.iter().zip(after).filter_map(|(one, other)| loss(one).zip(loss(other)));
+    let (before, after): (Vec<f64>, Vec<f64>) = pairs.unzip();
+    if before.is_empty() {
+        return (None, 1.0);
+    }
+    let gains: Vec<f64> = before.iter().zip(&after).map(|(before, after)| before - after).collect();
+    (Bootstrap::default().improvement(&before, &after, rng), sign_flip(&gains, FLIPS, rng))
 }
 
 #[cfg(test)]
@@ -188,7 +229,7 @@ mod tests {
     use super::*;
 
     fn finding(factor: impl Fn(usize) -> f64) -> Finding {
-        let with = |error_rate| Figures { error_rate, ..Figures::default() };
+        let with = |error_rate| Figures { error_rate, losses: vec![Some(error_rate)], ..Figures::default() };
         let before: Vec<Figures> =
             (0..40).map(|seed| with(0.1 + 0.001 * f64::from(seed))).collect();
         let after: Vec<Figures> = before
@@ -196,12 +237,14 @@ mod tests {
             .enumerate()
             .map(|(seed, one)| with(one.error_rate * factor(seed)))
             .collect();
-        test_difference(Objective::ErrorRate, &before, &after, &mut Rng::new(Seed(1), 0)).2
+        let rng = &mut Rng::new(Seed(1), 0);
+test_objectives(&[Objective::error_rate()], &before, &after, rng)[0].finding
     }
 
     #[test]
     fn a_steady_gain_is_confirmed_a_steady_loss_is_worse_and_noise_is_inconclusive() {
         assert_eq!(finding(|_| 0.9), Finding::Confirmed);
+        assert_eq!(finding(|_| 4.509 / 4.512), Finding::TooSmall);
         assert_eq!(finding(|_| 1.1), Finding::Worse);
         assert_eq!(finding(|seed| if seed % 2 == 0 { 0.5 } else { 1.45 }), Finding::Inconclusive);
         assert_eq!(finding(|_| 1.0), Finding::Inconclusive);

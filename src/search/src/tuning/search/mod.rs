@@ -1,24 +1,34 @@
-//! The evolutionary search over lists of changes: a (μ + λ) strategy whose offspring `race`.
+//! The generations of a search: an algorithm of `hms_evolve` proposes lists of changes, which `race`.
 //!
 //! The population holds the leader, those that led before it, and an infeasible candidate that
 //! would lead. All of them have run the same seeds.
 
+mod dense;
+mod offspring;
 mod race;
+mod trade_offs;
 
 use std::collections::BTreeMap;
 
 use hms_evolve::Rng;
+use hms_evolve::algorithms::Guided;
+use hms_evolve::algorithms::guided::survivors;
+use hms_evolve::genome::ChangeLists;
 use hms_machine::Seed;
 
 use super::conditions::Condition;
-use super::figures::{Figures, Scoring};
+use super::blame::Blame;
+use super::scoring::Scoring;
 use super::problem::TuningProblem;
 use super::rating::{Rated, Sample, rate};
 use super::space::{Changes, Space, without_each};
 use super::trials::{BASELINE, Trials};
-use super::variation::{Operator, Variation, draw_weighted};
+use super::variation::{CHANGES_MAX, Variation, other_values};
 use crate::evaluation::Stopped;
 use crate::stress::faults::Faults;
+use dense::Dense;
+use offspring::Strategy;
+use trade_offs::TradeOff;
 
 /// Seeds that a candidate must run to join the population.
 pub(super) const SEARCH_SEEDS: usize = 10;
@@ -30,22 +40,14 @@ const SEEDS_ADDED: usize = 2;
 const OTHER_SEEDS: usize = 2;
 /// New candidates of a generation.
 const OFFSPRING: usize = 16;
-/// Each parent is chosen this many times as often as the one before it. An infeasible one, which is
-/// last, has a weight of its own.
-const RANK_FACTOR: f64 = 0.15;
-const INFEASIBLE_WEIGHT: f64 = 0.4;
-/// Feasible candidates in the population.
-const POPULATION: usize = 3;
 /// The search has converged after this many trials without a new leader.
 const PATIENCE: u64 = 300;
 /// With less than this share of the baseline's loss, little is left to gain. The search then waits
 /// half as long.
 const NEARLY_PERFECT: f64 = 0.02;
-/// Draws for one child before the neighbourhood of the population counts as exhausted.
-const DRAWS_MAX: usize = 50;
 
 /// Why a search has ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum SearchEnd {
     /// It has used its trials.
@@ -62,31 +64,21 @@ pub(super) struct Tried {
     pub(super) changes: Changes,
     pub(super) generation: usize,
     /// Positions of its parents in the history.
-    pub(super) parents: [Option<usize>; 2],
-    /// `None` for the baseline.
-    pub(super) operator: Option<Operator>,
-}
-
-/// Changes that made a child better than its parent.
-struct Improvement {
-    changes: Changes,
-    /// Position of the child in the history.
-    child: usize,
-    /// By how much its score was higher.
-    gain: f64,
+    pub(super) parents: [Option<u64>; 2],
+    pub(super) operator: String,
 }
 
 /// The state of the search after a generation.
-#[derive(Clone, Copy, Debug)]
-pub struct Step {
+#[derive(Clone, Debug)]
+pub(super) struct Step {
     /// Trials so far.
-    pub trials: u64,
+    pub(super) trials: u64,
     /// Candidates so far.
-    pub candidates: usize,
-    /// The baseline on the first search seeds, which are the same in all steps.
-    pub baseline: Figures,
-    /// The best feasible candidate on the same seeds.
-    pub best: Figures,
+    pub(super) candidates: usize,
+    /// The best value of each objective among the leaders, on the first search seeds.
+    pub(super) best: Vec<f64>,
+    /// The highest loss of a leader there, as a share of the baseline's.
+    loss: f64,
 }
 
 /// A search in progress.
@@ -96,14 +88,16 @@ pub(super) struct Search<'a> {
     /// All search seeds. The population has run the first `active` of them.
     pub(super) seeds: &'a [Seed],
     active: usize,
-    variation: Variation<'a>,
-    rng: Rng,
+    strategy: Strategy<'a>,
+    /// The candidates whose results the algorithm waits for, with their ids there.
+    pending: Vec<(u64, Changes)>,
+    /// The weighted sums of the objectives, and the position of that in `scoring`.
+    trade_offs: Vec<TradeOff>,
+    trade_off: usize,
     /// Candidates that the next generation tries before any others.
     queued: Vec<Changes>,
     /// Rated on the same seeds, the best first. The first is feasible, since the baseline is.
     pub(super) population: Vec<Rated>,
-    /// The second parents of crossovers.
-    improvements: Vec<Improvement>,
     pub(super) history: Vec<Tried>,
     positions: BTreeMap<Changes, usize>,
     pub(super) steps: Vec<Step>,
@@ -127,13 +121,27 @@ impl<'a> Search<'a> {
         )?;
         let space = &problem.space;
         let calm = trials.readings(BASELINE, Condition::NoFaults).pop();
+        let mut variation = Variation::new(space, calm);
+        let readings = trials.readings(BASELINE, Condition::Scenario);
+        variation.blame(&Blame::new(&space.scenario, &readings, &scoring));
+        let rng = Rng::new(problem.seed.derive("evolve/variation", 0), 0);
+        let objectives = scoring.weights.len();
+        let strategy = if let Some(name) = problem.algorithm {
+            Strategy::Dense(Box::new(Dense::new(problem, (name, objectives), variation, rng)))
+        } else {
+            let values = space.genes.iter().map(|gene| gene.values.len()).collect();
+            let lists = ChangeLists::new(values, CHANGES_MAX).expect("the genes have values");
+            Strategy::Guided(Box::new(Guided::new(lists, variation, OFFSPRING, rng)))
+        };
         let mut search = Search {
             space,
             scoring,
             seeds,
             active: SEARCH_SEEDS,
-            variation: Variation::new(space, calm),
-            rng: Rng::new(problem.seed.derive("evolve/variation", 0), 0),
+            strategy,
+ pending: Vec::new(),
+ trade_offs: trade_offs::all(objectives),
+ trade_off: 0,
             queued: with_parts(&problem.start),
             population: vec![Rated {
                 changes: Changes::new(),
@@ -142,14 +150,13 @@ impl<'a> Search<'a> {
                 violation: 0.0,
                 violated_in: None,
             }],
-            improvements: Vec::new(),
             history: Vec::new(),
             positions: BTreeMap::new(),
             steps: Vec::new(),
             last_progress: 0,
             blamed: None,
         };
-        search.remember(Changes::new(), [None, None], None);
+        search.remember(Changes::new(), [None, None], "baseline");
         search.record_step(trials);
         Ok(search)
     }
@@ -162,8 +169,9 @@ impl<'a> Search<'a> {
     /// `is_early`: less than half of the trials are used.
     pub(super) fn has_converged(&self, is_early: bool) -> bool {
         let last = self.steps.last().expect("the baseline is the first step");
-        let is_nearly_perfect = self.scoring.loss(&last.best) < NEARLY_PERFECT;
+        let is_nearly_perfect = last.loss < NEARLY_PERFECT;
         let patience = if is_nearly_perfect { PATIENCE / 2 } else { PATIENCE };
+        let patience = patience * self.scoring.weights.len() as u64;
         // A few generations try only a few of many genes, so an early plateau says little.
         let may_end = is_nearly_perfect || (self.population[0].score > 0.0 && !is_early);
         self.is_exhausted() || (may_end && last.trials >= self.last_progress + patience)
@@ -172,8 +180,13 @@ impl<'a> Search<'a> {
     /// Makes offspring, races them, and updates the population.
     pub(super) fn run_generation(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
         self.update_blame(trials);
-        let offspring = self.make_offspring();
-        if self.race(trials, &offspring)? {
+        let offspring = self.ask(trials);
+        let has_new_leader = self.race(trials, &offspring)?;
+        for (id, changes) in std::mem::take(&mut self.pending) {
+            self.tell(trials, id, &changes);
+        }
+        self.end_turn(has_new_leader);
+        if has_new_leader {
             self.last_progress = trials.count();
         } else {
             self.add_seeds(trials)?;
@@ -211,7 +224,7 @@ impl<'a> Search<'a> {
         // Most often one change does the harm, and another value of it may not.
         if self.population[0].changes == leader.changes {
             self.queued = without_each(&leader.changes);
-            self.queued.extend(self.variation.other_values(&leader.changes));
+            self.queued.extend(other_values(self.space, &leader.changes));
         }
         Ok(())
     }
@@ -220,29 +233,22 @@ impl<'a> Search<'a> {
     fn rate_population(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
         let mut members: Vec<Changes> = self.population.drain(..).map(|one| one.changes).collect();
         // The baseline is always feasible.
-        if !members.contains(BASELINE) {
-            members.push(Changes::new());
+        for changes in self.trade_offs.iter().map(|one| &one.leader).chain([BASELINE]) {
+            if !members.contains(changes) {
+                members.push(changes.clone());
+            }
         }
         let rated = rate(trials, &self.scoring, &members, self.full_sample())?;
         self.select_population(rated);
+        self.strategy.go_on_from(&self.population);
         Ok(())
     }
 
     /// Keeps the best of the population and of the offspring that have survived the race.
-    fn select_population(&mut self, survivors: Vec<Rated>) {
-        let mut population = survivors;
-        population.append(&mut self.population);
-        population.sort_by(Rated::order);
-        // The best infeasible candidate stays as a parent: one more change may repair it.
-        let best_score = population[0].score;
-        let repairable =
-            population.iter().find(|one| !one.is_feasible() && one.score > best_score).cloned();
-        self.population = population
-            .into_iter()
-            .filter(Rated::is_feasible)
-            .take(POPULATION)
-            .chain(repairable)
-            .collect();
+    fn select_population(&mut self, mut members: Vec<Rated>) {
+        members.append(&mut self.population);
+        self.population = survivors(members, |one| (-one.score, one.violation, &one.changes));
+        self.trade_offs[self.trade_off].leader.clone_from(&self.population[0].changes);
     }
 
     /// Directs the variation to the failures of the best candidate.
@@ -253,80 +259,24 @@ impl<'a> Search<'a> {
             for (faults, _) in &self.scoring.weaknesses {
                 readings.extend(trials.readings(best, faults));
             }
-            self.variation.blame(&readings);
+            if let Some(guided) = self.strategy.guided() {
+                guided.guide_mut().blame(&Blame::new(&self.space.scenario, &readings, &self.scoring));
+            }
             self.blamed = Some(best.clone());
         }
     }
 
-    /// Draws valid candidates that were not tried yet; fewer than [`OFFSPRING`] if few are left.
-    fn make_offspring(&mut self) -> Vec<Changes> {
-        let by_rank = std::iter::successors(Some(1.0), |weight| Some(weight * RANK_FACTOR));
-        let by_rank: Vec<f64> = (self.population.iter().zip(by_rank))
-            .map(|(one, weight)| if one.is_feasible() { weight } else { INFEASIBLE_WEIGHT })
-            .collect();
-        let by_gain: Vec<f64> =
-            self.improvements.iter().map(|improvement| improvement.gain).collect();
-        let mut offspring = Vec::new();
-        for changes in std::mem::take(&mut self.queued) {
-            if !self.positions.contains_key(&changes) && self.space.is_valid(&changes) {
-                let parents = [Some(self.positions[&self.population[0].changes]), None];
-                self.remember(changes.clone(), parents, Some(Operator::Reuse));
-                offspring.push(changes);
-            }
-        }
-        for _ in 0..OFFSPRING * DRAWS_MAX {
-            let parent = self.population[draw_weighted(&by_rank, &mut self.rng)].changes.clone();
-            // The baseline has no change that another operator could work on.
-            let operator =
-                if parent.is_empty() { Operator::Add } else { Operator::draw(&mut self.rng) };
-            let mate = if operator == Operator::Crossover && !by_gain.is_empty() {
-                Some(&self.improvements[draw_weighted(&by_gain, &mut self.rng)])
-            } else {
-                None
-            };
-            let mate_changes = mate.map_or(BASELINE, |mate| &mate.changes);
-            let changes = self.variation.apply(operator, &parent, mate_changes, &mut self.rng);
-            let is_repeat =
-                || changes.len() >= parent.len() && self.space.are_equivalent(&changes, &parent);
-            if self.positions.contains_key(&changes)
-                || is_repeat()
-                || !self.space.is_valid(&changes)
-            {
-                continue;
-            }
-            let parents = [Some(self.positions[&parent]), mate.map(|mate| mate.child)];
-            self.remember(changes.clone(), parents, Some(operator));
-            offspring.push(changes);
-            if offspring.len() >= OFFSPRING {
-                break;
-            }
-        }
-        offspring
-    }
-
-    fn remember(
-        &mut self,
-        changes: Changes,
-        parents: [Option<usize>; 2],
-        operator: Option<Operator>,
-    ) {
-        self.positions.insert(changes.clone(), self.history.len());
-        self.history.push(Tried { changes, generation: self.steps.len(), parents, operator });
-    }
-
     fn record_step(&mut self, trials: &Trials<'_>) {
-        let figures = |changes| {
-            trials
-                .mean(changes, (Condition::Scenario, &self.seeds[..SEARCH_SEEDS]))
-                .expect("it has run all search seeds")
-        };
-        let baseline = figures(BASELINE);
-        let best = figures(&self.population[0].changes);
+        let batch = (Condition::Scenario, &self.seeds[..SEARCH_SEEDS]);
+        let leaders: Vec<_> =
+            self.trade_offs.iter().flat_map(|one| trials.mean(&one.leader, batch)).collect();
+        let least = |at| leaders.iter().map(|one| one.loss(at)).fold(f64::INFINITY, f64::min);
+        let objectives = self.scoring.criteria.objectives.iter().enumerate();
         self.steps.push(Step {
             trials: trials.count(),
             candidates: self.history.len(),
-            baseline,
-            best,
+            best: objectives.map(|(at, objective)| objective.value(least(at))).collect(),
+            loss: leaders.iter().map(|one| self.scoring.loss(one)).fold(0.0, f64::max),
         });
     }
 }

@@ -4,13 +4,13 @@
 
 use hms_machine::Seed;
 
-use super::{Improvement, OTHER_SEEDS, SEARCH_SEEDS, Search};
+use super::offspring::Strategy;
+use super::{OTHER_SEEDS, SEARCH_SEEDS, Search};
 use crate::evaluation::Stopped;
 use crate::tuning::conditions::Condition;
 use crate::tuning::rating::{Rated, Sample, rank, rate};
 use crate::tuning::space::Changes;
 use crate::tuning::trials::Trials;
-use crate::tuning::variation::{CHANGES_MAX, Operator, draw_weighted};
 
 /// Children that enter the second round, its seeds, and children that may challenge the leader.
 const SECOND_ROUND: usize = 5;
@@ -37,9 +37,8 @@ impl Search<'_> {
         let others = if only.is_some() { &self.seeds[..OTHER_SEEDS] } else { &[] };
         let second = Sample { scenario: &seeds[..SECOND_SEEDS], others, only };
         let ranked = rank(trials, &self.scoring, &entrants, second)?;
-        let earlier = self.improvements.len();
         self.note_improvements(trials, &ranked, second)?;
-        entrants.extend(COMBINATIONS.iter().filter_map(|ranks| self.combine(earlier, ranks)));
+        entrants.extend(COMBINATIONS.iter().filter_map(|ranks| self.combine(ranks)));
         let ranked = rank(trials, &self.scoring, &entrants, second)?;
 
         for child in self.promote(trials, &ranked, second, CHALLENGERS)? {
@@ -62,31 +61,11 @@ impl Search<'_> {
         let mut weights: Vec<f64> =
             figures.iter().map(|one| self.scoring.loss(one) + 1e-4).collect();
         let draw = |_| {
-            let position = draw_weighted(&weights, &mut self.rng);
+            let position = self.strategy.rng().weighted(&weights);
             weights[position] = 0.0;
             seeds[position]
         };
         seeds.iter().map(draw).collect()
-    }
-
-    /// The child of the improvement at position `best`, with those that are `ranks` places behind
-    /// it; `None` unless that is a new and valid candidate.
-    fn combine(&mut self, best: usize, ranks: &[usize]) -> Option<Changes> {
-        let parent = self.improvements.get(best)?.child;
-        let (mut changes, mut mate) = (self.history[parent].changes.clone(), None);
-        for rank in ranks {
-            let improvement = self.improvements.get(best + rank)?;
-            for (gene, value) in &improvement.changes {
-                changes.entry(*gene).or_insert(*value);
-            }
-            mate = Some(improvement.child);
-        }
-        let is_new = changes.len() <= CHANGES_MAX && !self.positions.contains_key(&changes);
-        if !is_new || !self.space.is_valid(&changes) {
-            return None;
-        }
-        self.remember(changes.clone(), [Some(parent), mate], Some(Operator::Crossover));
-        Some(changes)
     }
 
     /// Runs a child against the leader on more and more seeds, and then in the other conditions
@@ -145,13 +124,14 @@ impl Search<'_> {
         sample: Sample<'_>,
     ) -> Result<(), Stopped> {
         let parents = self.rate_parents(trials, ranked, sample)?;
+        let Some(guided) = self.strategy.guided() else { return Ok(()) };
         let batch = (Condition::Scenario, sample.scenario);
         for (child, parent) in ranked.iter().zip(parents) {
             let has_acted =
                 trials.mean(&child.changes, batch) != trials.mean(&parent.changes, batch);
             if child.score <= parent.score {
                 for gene in new_changes(child, &parent).keys() {
-                    self.variation.missed(*gene, has_acted);
+                    guided.guide_mut().missed(*gene, has_acted);
                 }
             }
         }
@@ -166,18 +146,15 @@ impl Search<'_> {
         sample: Sample<'_>,
     ) -> Result<(), Stopped> {
         let parents = self.rate_parents(trials, ranked, sample)?;
-        let improvement = |(child, parent): (&Rated, &Rated)| Improvement {
-            changes: new_changes(child, parent),
-            child: self.positions[&child.changes],
-            gain: child.score - parent.score,
-        };
-        let mut improvements: Vec<_> = ranked.iter().zip(&parents).map(improvement).collect();
-        improvements.retain(|one| one.gain > 0.0 && !one.changes.is_empty());
-        self.improvements.extend(improvements);
+        let Some(guided) = self.strategy.guided() else { return Ok(()) };
+        for (child, parent) in ranked.iter().zip(&parents) {
+            guided.helped(&child.changes, &parent.changes, child.score - parent.score);
+        }
         Ok(())
     }
 
-    /// The first parent of each child, rated on the same sample as the child.
+    /// The first parent of each child, rated on the same sample as the child. A vector can be
+    /// far from its parents, so the leader stands for them.
     fn rate_parents(
         &self,
         trials: &mut Trials<'_>,
@@ -185,9 +162,10 @@ impl Search<'_> {
         sample: Sample<'_>,
     ) -> Result<Vec<Rated>, Stopped> {
         let parent_of = |child: &Rated| {
-            let parent = self.history[self.positions[&child.changes]].parents[0]
-                .expect("offspring have a parent");
-            self.history[parent].changes.clone()
+            match (&self.strategy, self.history[self.positions[&child.changes]].parents[0]) {
+                (Strategy::Guided(_), Some(parent)) => self.history[parent as usize].changes.clone(),
+                _ => self.population[0].changes.clone(),
+            }
         };
         let parents: Vec<Changes> = children.iter().map(parent_of).collect();
         rate(trials, &self.scoring, &parents, sample)

@@ -1,0 +1,123 @@
+//! What a search improves: any objective of a trial, with its names and its unit for people.
+
+use hms_machine::format::compact;
+use hms_study::objectives::place;
+use hms_trial::Unit;
+use serde::{Deserialize, Serialize};
+
+use crate::evaluation::goals::Target;
+use crate::evaluation::noticeable;
+use crate::units::{percent, time_text};
+
+/// The main objectives: the key in flags and JSON, the column in tables, and the label.
+const MAIN: [(&str, &str, &str); 6] = [
+    ("error_rate", "client_loss", "Error rate"),
+    ("time_to_restore", "restore_mean", "Time to restore service"),
+    ("time_to_detect", "detection_mean", "Time to detect"),
+    ("false_alarms", "false_alarms", "False alarms"),
+    ("latency_all_p99", "latency_all_p99", "Latency p99"),
+    ("replica_seconds", "replica_seconds", "Replica-seconds"),
+];
+const SLO_EXCESS: (&str, &str, &str) =
+    ("slo_excess", "slo_excess", "Mean excess over the SLO limits");
+
+/// What a search improves.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(into = "String", try_from = "String")]
+pub struct Objective(pub(super) Target);
+
+impl Objective {
+    /// The objective with this key or column. A hyphen may stand for an underscore.
+    pub fn named(name: &str) -> Option<Objective> {
+        let name = name.replace('-', "_");
+        let main = MAIN.iter().find(|(key, ..)| *key == name);
+        let column = main.map_or(name.as_str(), |(_, column, _)| column);
+        Some(Objective(Target::single(place(column)?)))
+    }
+
+    /// Those that most searches are for.
+    pub fn main() -> Vec<Objective> {
+        MAIN.iter().filter_map(|(key, ..)| Objective::named(key)).collect()
+    }
+
+    /// The error rate of clients.
+    pub fn error_rate() -> Objective {
+        Objective::named(MAIN[0].0).expect("the objective is defined")
+    }
+
+    /// By how much the scenario's SLOs are missed.
+    pub fn slo_excess() -> Objective {
+        Objective::named(SLO_EXCESS.0).expect("the objective is defined")
+    }
+
+    /// Its name in flags and JSON.
+    pub fn key(&self) -> &str {
+        self.names().map_or(self.column(), |(key, ..)| key)
+    }
+
+    /// Its name in result tables.
+    pub fn column(&self) -> &str {
+        &self.0.name
+    }
+
+    /// Its name at the start of a sentence.
+    pub fn label(&self) -> &str {
+        self.names().map_or(self.column(), |(.., label)| label)
+    }
+
+    /// One of its values, with the unit.
+    pub fn text(&self, value: f64) -> String {
+        match self.unit() {
+            Some(Unit::Ratio) => percent(value),
+            Some(Unit::Seconds) => time_text(value),
+            _ => format!("{} {}", compact(value), self.axis().1).trim_end().to_owned(),
+        }
+    }
+
+    /// The factor and the unit with which a chart shows its values.
+    pub fn axis(&self) -> (f64, &'static str) {
+        match self.unit() {
+            Some(Unit::Ratio) => (100.0, "%"),
+            Some(Unit::PerNodeHour) => (1.0, "per node-hour"),
+            Some(Unit::Count | Unit::ReplicaSeconds) => (1.0, ""),
+            _ => (1.0, self.0.unit()),
+        }
+    }
+
+    /// The value that a loss stands for. They differ for an objective that is maximized.
+    pub(super) fn value(&self, loss: f64) -> f64 {
+        self.0.shown(loss)
+    }
+
+    /// The least loss that differences are measured in, so that a single failed request does not
+    /// look like much.
+    pub(super) fn least_unit(&self) -> f64 {
+        match self.unit() {
+            Some(unit @ (Unit::Ratio | Unit::Seconds)) => 0.1 * noticeable(unit),
+            Some(unit) => noticeable(unit),
+            None => f64::EPSILON,
+        }
+    }
+
+    fn unit(&self) -> Option<Unit> {
+        self.0.definition().map(|definition| definition.unit)
+    }
+
+    fn names(&self) -> Option<(&'static str, &'static str, &'static str)> {
+        MAIN.into_iter().chain([SLO_EXCESS]).find(|(_, column, _)| *column == self.column())
+    }
+}
+
+impl From<Objective> for String {
+    fn from(objective: Objective) -> String {
+        objective.key().to_owned()
+    }
+}
+
+impl TryFrom<String> for Objective {
+    type Error = String;
+
+    fn try_from(name: String) -> Result<Objective, String> {
+        Objective::named(&name).ok_or_else(|| format!("there is no objective `{name}`"))
+    }
+}
