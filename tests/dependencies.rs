@@ -19,11 +19,15 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("hms-rollout", &["hms-machine"]),
     ("hms-stack", &["hms-machine", "hms-metrics", "hms-raft", "hms-rollout"]),
     ("hms-evolve", &["hms-machine"]),
-    ("hms-interop", &["hms-machine"]),
+    ("hms-settings", &["hms-machine", "hms-stack"]),
+    ("hms-interop", &["hms-machine", "hms-settings"]),
     ("hms-sim", &["hms-machine", "hms-scenario"]),
     ("hms-trial", &["hms-machine", "hms-scenario", "hms-stack", "hms-evolve", "hms-sim"]),
     ("hms-live", &["hms-machine", "hms-scenario", "hms-stack", "hms-sim", "hms-trial"]),
-    ("hms-inputs", &["hms-machine", "hms-scenario", "hms-stack", "hms-sim", "hms-trial"]),
+    (
+        "hms-inputs",
+        &["hms-machine", "hms-settings", "hms-scenario", "hms-stack", "hms-sim", "hms-trial"],
+    ),
     (
         "hms-results",
         &["hms-machine", "hms-dataset", "hms-scenario", "hms-sim", "hms-trial", "hms-inputs"],
@@ -46,6 +50,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
         "hms-search",
         &[
             "hms-machine",
+            "hms-settings",
             "hms-scenario",
             "hms-stack",
             "hms-evolve",
@@ -106,6 +111,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
         "hms-gui",
         &[
             "hms-machine",
+            "hms-settings",
             "hms-scenario",
             "hms-stack",
             "hms-evolve",

@@ -7,5 +7,5 @@ mod fingerprint;
 const WITHOUT: [&str; 4] = ["tests", "tests.rs", "analysis", "report"];
 
 fn main() -> Result<(), String> {
-    fingerprint::emit((&["evolve"], &["src"], &WITHOUT), "hms-evolve")
+    fingerprint::emit((&["evolve", "settings"], &["src"], &WITHOUT), "hms-evolve")
 }

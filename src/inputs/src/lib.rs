@@ -12,7 +12,6 @@ pub mod input_files;
 mod inputs;
 pub mod lock;
 pub mod moved;
-pub mod parameters;
 pub mod plausibility;
 pub mod seeds;
 pub mod shell;
@@ -25,4 +24,5 @@ extern crate self as hms_inputs;
 #[allow(dead_code, reason = "shared by the tests of several crates")]
 mod fixture;
 
+pub use hms_settings::parameters;
 pub use inputs::*;

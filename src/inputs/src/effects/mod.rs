@@ -1,21 +1,20 @@
 //! Parameters of the stack that have no effect in a scenario, and why: another parameter switches
 //! them off, or the scenario caps them.
 //!
-//! What depends on a component's switch or on a choice is declared in `dependencies`. Here it is
-//! joined with what other values and the scenario rule out.
-
-pub mod dependencies;
+//! [`hms_settings::effects`] knows what other parameters rule out. Here that is joined with the
+//! overrides and the scenario.
 
 use std::path::Path;
 
 use hms_scenario::model::{CallPolicy, Scenario};
+use hms_settings::effects::{OF_BACKOFF, by_stack};
 use hms_stack::overrides::Override;
 use hms_stack::{Configuration, Tunable, Value};
 
 use crate::input_files::StackSource;
 use crate::parameters::{parameters, value_of};
 
-pub use dependencies::idle;
+pub use hms_settings::effects::dependencies::{self, idle};
 
 /// A parameter without effect.
 #[derive(Clone, Debug, PartialEq)]
@@ -25,51 +24,6 @@ pub struct NoEffect {
     /// Why, and what would give it one.
     pub because: String,
 }
-
-/// Parameters of the backoff before a retry.
-const OF_BACKOFF: [&str; 4] = ["retry.pause", "retry.factor", "retry.pause_max", "retry.jitter"];
-
-/// Parameters that matter only while a number is above a value: the parameters, the number, and
-/// that value.
-const ABOVE: [(&[&str], &str, f64); 7] = [
-    (&OF_BACKOFF, "retry.attempts", 1.0),
-    (&["active_check.error_limit"], "active_check.observe", 0.0),
-    (
-        &["supervisor.probe_every", "supervisor.probe_failures", "supervisor.verify_successes"],
-        "supervisor.verify",
-        0.0,
-    ),
-    (
-        &[
-            "probes.liveness_period_seconds",
-            "probes.liveness_timeout_seconds",
-            "probes.liveness_initial_delay_seconds",
-            "probes.liveness_failure_threshold",
-        ],
-        "probes.liveness",
-        0.0,
-    ),
-    (
-        &[
-            "probes.readiness_period_seconds",
-            "probes.readiness_timeout_seconds",
-            "probes.readiness_initial_delay_seconds",
-            "probes.readiness_failure_threshold",
-            "probes.readiness_success_threshold",
-        ],
-        "probes.readiness",
-        0.0,
-    ),
-    (&["shedding.margin"], "shedding.by_deadline", 0.0),
-    (
-        &["shedding.target", "shedding.target_services", "shedding.interval"],
-        "shedding.by_delay",
-        0.0,
-    ),
-];
-
-/// What a contract decides in place of these parameters.
-const BY_CONTRACT: [&str; 3] = ["health.heartbeat", "health.detector", "health.chen_alpha"];
 
 /// Parameters of retries that need a caller which retries.
 const OF_RETRIES: [&str; 5] =
@@ -143,25 +97,6 @@ fn under_every_table(
 ) -> Option<String> {
     let holds_with = |table: &Override| reason(&stack.with_settings(&table.settings)).is_some();
     reason(stack).filter(|_| stack.overrides.tables().iter().all(holds_with))
-}
-
-fn by_stack(all: &[(Tunable, Value)], name: &str) -> Option<String> {
-    if let Some((on, value)) = idle(all, name) {
-        return Some(format!("`{on}` is {value}"));
-    }
-    let value =
-        |name: &str| all.iter().find(|(tunable, _)| tunable.name == name).map(|(_, value)| *value);
-    if BY_CONTRACT.contains(&name) && value("contract.enabled") == Some(Value::Switch(true)) {
-        return Some("the contract decides it (`contract.enabled` is true)".to_owned());
-    }
-    // Delay and priority share their target: it matters while either is on.
-    if value("shedding.by_priority") == Some(Value::Switch(true)) && name.starts_with("shedding.") {
-        return None;
-    }
-    let (_, on, above) = ABOVE.into_iter().find(|(names, _, _)| names.contains(&name))?;
-    let present = value(on)?;
-    let number = crate::parameters::number(present)?;
-    (number <= above).then(|| format!("`{on}` is {present}"))
 }
 
 /// The retries and the backoff that a scenario states come before those of the stack.

@@ -13,10 +13,13 @@ mod kubernetes;
 pub mod names;
 mod nginx;
 mod proxy;
+mod range;
 mod recorder;
 mod resilience4j;
 mod routing;
 mod targets;
+
+use std::fmt;
 
 use hms_machine::protocol::{Protocol, Wire};
 use hms_machine::{Bytes, Duration};
@@ -306,6 +309,18 @@ pub enum Value {
     Duration(Duration),
     /// One of the names that the parameter allows.
     Choice(String),
+}
+
+impl fmt::Display for Value {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Value::Switch(on) => on.fmt(f),
+            Value::Integer(count) => count.fmt(f),
+            Value::Real(number) => number.fmt(f),
+            Value::Duration(time) => time.fmt(f),
+            Value::Choice(name) => name.fmt(f),
+        }
+    }
 }
 
 /// One parameter of a stack file with its value.

@@ -6,6 +6,7 @@ use hms_machine::Duration;
 use hms_machine::protocol::{Protocol, Wire};
 
 use super::names::Names;
+use super::range::within_range;
 use super::{DeclaredService, KnownOperation, Scope, Setting, System, SystemSettings, Value};
 use crate::note::{Note, NoteKind};
 use crate::source::Place;
@@ -90,42 +91,14 @@ impl Recorder<'_> {
     }
 
     pub(super) fn count(&mut self, key: &str, count: u32, place: Option<Place>) {
-        let most = match key {
-            "hedge.hedges" => 5,
-            // Ten attempts mean that the stack sets no number.
-            "retry.attempts" => 9,
-            "retry.poison_resets" => 10,
-            "active_check.fall" | "active_check.rise" => 100,
-            "active_check.error_limit" | "passive_check.max_fails" => 1_000,
-            "bulkhead.caller" | "breaker.permits" | "breaker.successes" => 10_000,
-            "rate_limit.rate" | "rate_limit.burst" => 1_000_000,
-            _ => 100_000,
-        };
-        let count = self.limit(key, count, (1, most), &place);
         self.push(key, Value::Integer(count), place);
     }
 
     pub(super) fn real(&mut self, key: &str, number: f64, place: Option<Place>) {
-        let range = if key.ends_with("factor") { (1.0, 10.0) } else { (0.0, 1.0) };
-        let number = self.limit(key, number, range, &place);
         self.push(key, Value::Real(number), place);
     }
 
     pub(super) fn time(&mut self, key: &str, time: Duration, place: Option<Place>) {
-        let millis = Duration::from_millis;
-        let range = match key {
-            "retry.pause" => (AT_ONCE, millis(60_000)),
-            "retry.pause_max" => (AT_ONCE, HOUR),
-            "hedge.fixed" => (millis(1), millis(60_000)),
-            "active_check.interval" => (millis(10), millis(600_000)),
-            "passive_check.fail_timeout" => (millis(1_000), HOUR),
-            "connections.queue_timeout" => (millis(1), HOUR),
-            "breaker.window_span" => (millis(10), FOR_EVER),
-            "breaker.ramp" => (Duration::ZERO, HOUR),
-            _ if key.starts_with("breaker.") => (millis(1), FOR_EVER),
-            _ => (AT_ONCE, FOR_EVER),
-        };
-        let time = self.limit(key, time, range, &place);
         self.push(key, Value::Duration(time), place);
     }
 
@@ -145,24 +118,12 @@ impl Recorder<'_> {
         self.real("retry.jitter", 2.0 * spread / (1.0 + spread), None);
     }
 
-    fn limit<T: Copy + PartialOrd + std::fmt::Display>(
-        &mut self,
-        key: &str,
-        value: T,
-        (least, most): (T, T),
-        place: &Option<Place>,
-    ) -> T {
-        let limited = match value {
-            _ if value < least => least,
-            _ if value > most => most,
-            _ => return value,
-        };
-        let text = format!("`{key}` is {limited}, the nearest to {value} that the model allows");
-        self.found.notes.push(Note { kind: NoteKind::Assumed, text, place: place.clone() });
-        limited
-    }
-
-    fn push(&mut self, key: &str, value: Value, place: Option<Place>) {
+    fn push(&mut self, key: &str, stated: Value, place: Option<Place>) {
+        let value = within_range(key, &stated);
+        if value != stated {
+            let text = format!("`{key}` is {value}, the nearest to {stated} that the model allows");
+            self.found.notes.push(Note { kind: NoteKind::Assumed, text, place: place.clone() });
+        }
         let scope = self.scope.clone();
         self.found.settings.push(Setting { scope, key: key.to_owned(), value, place });
     }

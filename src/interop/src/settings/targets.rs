@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::Duration;
 use hms_machine::protocol::{Protocol, Wire};
+use hms_settings::Field;
 
 use super::names::Names;
 use super::proxy::{Proxy, RESENDS, is_resend};
@@ -84,7 +85,7 @@ impl<Id> Target<Id> {
     }
 
     /// The wanted value of a key, which the caller then writes.
-    fn take(&mut self, key: &str) -> Option<&Value> {
+    pub(super) fn take(&mut self, key: &str) -> Option<&Value> {
         let value = self.wanted.get(key)?;
         self.written.insert(key.to_owned());
         Some(value)
@@ -106,15 +107,11 @@ impl<Id> Target<Id> {
         if let Value::Duration(time) = self.take(key)? { Some(*time) } else { None }
     }
 
-    /// The system's text for the wanted choice, if `texts` has one.
-    pub(super) fn take_choice<'a>(
-        &mut self,
-        key: &str,
-        texts: &[(&str, &'a str)],
-    ) -> Option<&'a str> {
-        let Value::Choice(choice) = self.wanted.get(key)? else { return None };
-        let text = texts.iter().find(|(name, _)| name == choice)?.1;
-        self.take(key).map(|_| text)
+    /// The system's text for the wanted choice, if the field has one.
+    pub(super) fn take_choice(&mut self, field: &Field) -> Option<&'static str> {
+        let Value::Choice(choice) = self.wanted.get(field.key)? else { return None };
+        let text = field.word_for(choice)?;
+        self.take(field.key).map(|_| text)
     }
 
     /// Gives up the changes whose keys begin with `prefix`.

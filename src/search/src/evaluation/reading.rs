@@ -3,6 +3,7 @@
 use hms_inputs::Inputs;
 use hms_machine::{Duration, Instant, Reason};
 use hms_scenario::model::Scenario;
+use hms_settings::Symptom;
 use hms_sim::world::Stage;
 use hms_study::trials::{self, Measured, Step};
 use hms_trial::{DEFINITIONS, Outcome};
@@ -13,41 +14,6 @@ pub(crate) const LATE_WINDOW: Duration = Duration::from_secs(15);
 pub(crate) const FALLBACK_PRICE: f64 = 0.1;
 /// Values for each service: failed requests and failed attempts by symptom, and the response time.
 const PER_SERVICE: usize = 2 * Symptom::COUNT + 1;
-
-/// Reasons of failures that the same settings can cure.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Symptom {
-    /// The response was an error.
-    Error,
-    /// No response came, because a replica hangs or cannot be reached.
-    Silence,
-    /// The connection was refused or reset.
-    Refusal,
-    /// The response was late, or a queue was full.
-    Overload,
-    /// A limit or a breaker rejected the call.
-    Limit,
-}
-
-impl Symptom {
-    pub(crate) const COUNT: usize = 5;
-
-    /// `None` for the failure of a dependency, which counts at that dependency.
-    fn of(reason: Reason) -> Option<Symptom> {
-        use Reason::*;
-        match reason {
-            Dependency => None,
-            Error | Outage | Handles | RetryRules => Some(Symptom::Error),
-            Hang | Down | Network => Some(Symptom::Silence),
-            NotReady | Reset => Some(Symptom::Refusal),
-            Late | QueueFull | Deadline | ShedDeadline | ShedDelay | ShedPriority => {
-                Some(Symptom::Overload)
-            }
-            NoReplica | Breaker | Throttle | RateLimit | CallerBulkhead | Concurrency
-            | Quarantine | Bulkhead | Unstated | RetryBudget => Some(Symptom::Limit),
-        }
-    }
-}
 
 /// The values of one trial, as the cache stores them: the objectives, the late goodput, the values
 /// of the services, and those of the SLOs.

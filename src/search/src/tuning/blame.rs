@@ -1,37 +1,15 @@
 //! Says which genes can cure the failures of a candidate, from where and why its calls failed.
 
 use hms_scenario::model::Scenario;
+use hms_settings::Symptom;
 
 use super::space::Gene;
-use crate::evaluation::reading::{Reading, Symptom};
+use crate::evaluation::reading::Reading;
 
 /// The relevance of a gene that no failure points to, where a sure cure of all failures has 3.
 const BLAMELESS: f64 = 0.03;
 /// How much the failures of a service count for the calls to its callers.
 const FROM_DEPENDENCY: f64 = 0.4;
-
-/// How likely a setting cures each [`Symptom`]: error, silence, refusal, overload and limit. The
-/// first entry with which the setting's name begins applies.
-const REMEDIES: &[(&str, [f64; Symptom::COUNT])] = &[
-    ("timeout", [0.0, 1.0, 0.0, 0.6, 0.1]),
-    ("connect_timeout", [0.0, 2.0, 0.3, 0.0, 0.0]),
-    ("deadline", [0.0, 0.5, 0.0, 1.0, 0.0]),
-    ("retry.attempts", [1.5, 0.5, 1.0, 1.0, 0.5]),
-    ("retry.errors", [2.0, 0.0, 0.2, 0.3, 0.3]),
-    ("retry.pause", [1.0, 0.3, 1.5, 1.0, 1.0]),
-    ("retry.", [0.1, 0.7, 1.5, 0.7, 0.0]),
-    ("retry_budget.", [0.3, 0.3, 0.3, 1.0, 3.0]),
-    ("balancing.", [0.7, 1.0, 0.5, 1.5, 0.3]),
-    ("outlier.", [1.0, 1.0, 0.7, 0.5, 1.0]),
-    ("passive_check.", [1.0, 1.0, 0.7, 0.5, 2.0]),
-    ("active_check.", [0.7, 1.5, 1.0, 0.3, 1.0]),
-    ("probes.", [0.0, 1.0, 0.5, 0.1, 0.3]),
-    ("connections.", [0.0, 0.1, 0.0, 1.5, 2.0]),
-    ("bulkhead.", [0.0, 0.1, 0.0, 1.5, 2.0]),
-    ("breaker.", [0.3, 0.3, 0.3, 0.7, 3.0]),
-    ("hedge.", [0.0, 2.0, 0.0, 0.7, 0.0]),
-    ("replicas", [0.1, 0.2, 0.2, 1.0, 0.3]),
-];
 
 /// For each service and symptom, its part in the failures of a candidate.
 pub(super) struct Blame(Vec<[f64; Symptom::COUNT]>);
@@ -71,16 +49,12 @@ impl Blame {
 
     /// How likely a change of this gene helps; above 0.
     pub(super) fn relevance(&self, gene: &Gene) -> f64 {
-        let remedy = remedy(gene.setting.name).unwrap_or([0.5; Symptom::COUNT]);
+        let remedy = gene.setting.cures;
         let cured = |service: &usize| {
             self.0[*service].iter().zip(remedy).map(|(share, cure)| share * cure).sum::<f64>()
         };
         gene.services.iter().map(cured).sum::<f64>() + BLAMELESS
     }
-}
-
-fn remedy(setting: &str) -> Option<[f64; Symptom::COUNT]> {
-    REMEDIES.iter().find(|(name, _)| setting.starts_with(name)).map(|(_, remedy)| *remedy)
 }
 
 fn add(sum: &mut [f64; Symptom::COUNT], values: [f64; Symptom::COUNT], weight: f64) {

@@ -6,8 +6,7 @@
 //!
 //! | module | job |
 //! |---|---|
-//! | `catalog` | the settings that each real system has, their legal values and their own names |
-//! | `space` | these settings on the calls and services of a scenario: the genes |
+//! | `space` | the settings of [`hms_settings`] on the calls and services of a scenario: the genes |
 //! | `conditions` | the scenario without faults, with a few errors, and at higher load |
 //! | `figures`, `trials`, `rating` | what is measured, the prices and constraints, and the ranking of candidates |
 //! | `blame`, `variation`, `search` | the evolutionary search, on search seeds |
@@ -26,7 +25,6 @@
 
 mod attack;
 mod blame;
-mod catalog;
 mod choice;
 mod conditions;
 mod figures;
@@ -47,9 +45,9 @@ mod verdict;
 
 pub use crate::units::{percent, time_text};
 pub use attack::{StressCase, StressTest};
-pub use catalog::Setting;
 pub use conditions::Condition;
 pub use figures::{Constraint, Figures, Objective};
+pub use hms_settings::Setting;
 pub use problem::{TuningError, TuningProblem};
 pub use recommendation::{NoRecommendation, Recommendation, Verdict};
 pub use report::{CANDIDATE, RESULT_FILE, WORST_FAULTS};

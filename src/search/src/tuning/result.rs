@@ -135,7 +135,7 @@ impl Change {
 
     /// What to write in the configuration of the user's own system, if the baseline stands for one.
     pub fn native(&self) -> Option<String> {
-        let line = self.gene.setting.native?(self.value);
+        let line = self.gene.setting.native_line(self.value)?;
         Some(if self.gene.reads_only {
             format!("{line}, for requests that only read")
         } else {

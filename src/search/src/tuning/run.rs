@@ -23,7 +23,7 @@ use super::search::{SEARCH_SEEDS, SEARCH_SEEDS_MAX, Search, SearchEnd};
 use super::space::Changes;
 use super::trials::{BASELINE, Trials};
 use super::verdict::{self, HELD_OUT_SEEDS};
-use super::{catalog, report, tables};
+use super::{report, tables};
 use crate::evaluation::remote::Workers;
 use crate::evaluation::{Combination, Evaluator, NamedScenario, Stopped};
 use crate::storage::{CELLS, EvolveError, Folder, Opening};
@@ -200,7 +200,7 @@ fn describe_changes(problem: &TuningProblem, winner: &Changes, shares: &[f64]) -
 fn systems_of(problem: &TuningProblem, changes: &[Change]) -> Vec<&'static str> {
     let mut systems = Vec::new();
     for change in changes {
-        let system = catalog::system_of(problem.inputs().stack(), change.gene.setting);
+        let system = hms_settings::system_of(problem.inputs().stack(), change.gene.setting);
         systems.extend(system.filter(|system| !systems.contains(system)));
     }
     // The export of a mesh writes replicas and probes too.

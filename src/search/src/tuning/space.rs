@@ -10,10 +10,9 @@ use std::sync::Arc;
 use hms_machine::protocol::{is_envoy, operation_of};
 use hms_machine::{Duration, ServiceId};
 use hms_scenario::model::{CallPolicy, Fixed, Scenario};
+use hms_settings::{Level, Setting, Values};
 use hms_stack::{Configuration, Value};
 use hms_trial::settings::{self, Scope};
-
-use super::catalog::{self, Level, Setting, Values};
 
 /// The changes of a candidate: for each changed gene, the position of its value in
 /// [`Gene::values`].
@@ -101,8 +100,9 @@ impl Space {
             calls: calls.clone(),
             allows_duplicates,
         };
-        for setting in catalog::settings_of(baseline) {
+        for setting in hms_settings::settings_of(baseline) {
             match setting.level {
+                Level::Stack => {}
                 Level::Service => space.add_service_genes(setting),
                 Level::Callee | Level::Operation | Level::Call => {
                     space.add_call_genes(setting, &calls)
@@ -153,7 +153,7 @@ impl Space {
     fn add_call_genes(&mut self, setting: &'static Setting, calls: &[Call]) {
         let present: Vec<Option<Value>> =
             calls.iter().map(|call| self.value_on(&self.baseline, call, setting)).collect();
-        let system = catalog::system_of(&self.baseline, setting);
+        let system = hms_settings::system_of(&self.baseline, setting);
         let can_act = |call: &Call| {
             let scope = self.scope_of(call);
             let wire = self.scenario.services[call.to].wire(call.operation);

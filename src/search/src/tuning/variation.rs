@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 
 use hms_evolve::Rng;
 use hms_inputs::parameters::number;
+use hms_settings::Values;
 
 use super::blame::Blame;
-use super::catalog::Values;
 use super::figures::Figures;
 use super::space::{Changes, Gene, Space};
 use crate::evaluation::reading::Reading;

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
+use std::sync::LazyLock;
 
 use hms_machine::protocol::Protocol;
+use hms_settings::Part::{EnvoyCheck, EnvoyCluster, EnvoyThresholds};
 
 use super::list;
 use super::routes::ANY_CASE;
@@ -11,83 +13,33 @@ use crate::document::{Data, Document, Id, Node};
 use crate::error::BadInput;
 use crate::note::{Note, NoteKind};
 use crate::settings::routing::{
-    Dialect, Field, Policy, Section, Unit, choice, lookup, millis, note, note_unread,
+    Dialect, Fields, Policy, Section, choice, has_unmodelled_choice, lookup, millis, note,
+    note_unread, select,
 };
 use crate::settings::{DeclaredService, Value};
 
-const POLICIES: Unit = Unit::Choice(&[
-    ("RANDOM", "random"),
-    ("ROUND_ROBIN", "round_robin"),
-    ("LEAST_REQUEST", "power_of_two"),
-]);
-
-const FIELDS: [Field; 3] = [
-    Field::new("balancing.choice", &["lb_policy"], POLICIES),
-    Field::new("connect_timeout", &["connect_timeout"], Unit::Time),
-    Field::new(
-        "balancing.panic",
-        &["common_lb_config", "healthy_panic_threshold", "value"],
-        Unit::Percent,
-    ),
-];
-
 const EJECTION: &str = "outlier_detection";
-const OUTLIER: Section = Section {
-    switch: "outlier.enabled",
-    block: Some(EJECTION),
-    fields: &[
-        Field::new("outlier.consecutive", &[EJECTION, "consecutive_5xx"], Unit::CountOrNever),
-        Field::new("outlier.interval", &[EJECTION, "interval"], Unit::Time),
-        Field::new("outlier.ejection", &[EJECTION, "base_ejection_time"], Unit::Time),
-        Field::new("outlier.ejection_max", &[EJECTION, "max_ejection_time"], Unit::Time),
-        Field::new(
-            "outlier.ejected_share",
-            &[EJECTION, "max_ejection_percent"],
-            Unit::WholePercent,
-        ),
-        Field::new("outlier.success_hosts", &[EJECTION, "success_rate_minimum_hosts"], Unit::Count),
-        Field::new(
-            "outlier.success_volume",
-            &[EJECTION, "success_rate_request_volume"],
-            Unit::Count,
-        ),
-    ],
-};
 
-/// In the thresholds of the circuit breakers, as are the next three.
-const REQUESTS: [Field; 1] = [Field::new("bulkhead.caller", &["max_requests"], Unit::Count)];
-const CONNECTIONS: Section = Section {
-    switch: "connections.enabled",
-    block: None,
-    fields: &[
-        Field::new("connections.per_service", &["max_connections"], Unit::Count),
-        Field::new("connections.queue", &["max_pending_requests"], Unit::Count),
-    ],
-};
-const BUDGET: [Field; 2] = [
-    Field::new("retry_budget.share", &["retry_budget", "budget_percent", "value"], Unit::Percent),
-    Field::new(
-        "retry_budget.retries_least",
-        &["retry_budget", "min_retry_concurrency"],
-        Unit::Count,
-    ),
-];
-const MAX_RETRIES: [Field; 1] =
-    [Field::new("retry_budget.retries_least", &["max_retries"], Unit::Count)];
+static FIELDS: Fields = LazyLock::new(|| select(EnvoyCluster, |field| field.path[0] != EJECTION));
+static OUTLIER: LazyLock<Section> =
+    LazyLock::new(|| Section::of_block(EnvoyCluster, "outlier.enabled", EJECTION));
+static REQUESTS: Fields =
+    LazyLock::new(|| select(EnvoyThresholds, |field| field.key.starts_with("bulkhead.")));
+static CONNECTIONS: LazyLock<Section> =
+    LazyLock::new(|| Section::of_component(EnvoyThresholds, "connections.enabled"));
+static BUDGET: Fields =
+    LazyLock::new(|| select(EnvoyThresholds, |field| field.path[0] == "retry_budget"));
+static MAX_RETRIES: Fields =
+    LazyLock::new(|| select(EnvoyThresholds, |field| field.path[0] == "max_retries"));
+static HEALTH_CHECK: Fields = LazyLock::new(|| select(EnvoyCheck, |_| true));
+
 /// A `max_retries` from which it counts as no limit.
 const UNLIMITED_RETRIES: u32 = 1_000;
-
-const HEALTH_CHECK: [Field; 4] = [
-    Field::new("active_check.timeout", &["timeout"], Unit::Time),
-    Field::new("active_check.interval", &["interval"], Unit::Time),
-    Field::new("active_check.fall", &["unhealthy_threshold"], Unit::Count),
-    Field::new("active_check.rise", &["healthy_threshold"], Unit::Count),
-];
 
 fn is_limit(key: &str) -> bool {
     CONNECTIONS.has(key)
         || key == "retry_budget.enabled"
-        || REQUESTS.iter().chain(&BUDGET).any(|field| field.key == key)
+        || REQUESTS.iter().chain(BUDGET.iter()).any(|field| field.key == key)
 }
 
 /// Whether an export writes a parameter into a cluster.
@@ -147,7 +99,7 @@ pub(super) fn read(cluster: Node<'_>, notes: &mut Vec<Note>) -> Result<Policy, B
     let mut policy = defaults();
     ANY_CASE.read(cluster, &FIELDS, &mut policy, notes)?;
     // Protobuf leaves a value of zero out.
-    if let Some(panic) = lookup(cluster, &FIELDS[2].path[..2])?
+    if let Some(panic) = lookup(cluster, &EnvoyCluster.field("balancing.panic").path[..2])?
         && panic.get("value").is_none()
     {
         policy.state("balancing.panic", Value::Real(0.0), panic, notes);
@@ -189,7 +141,7 @@ pub(super) fn read(cluster: Node<'_>, notes: &mut Vec<Note>) -> Result<Policy, B
 /// Whether a cluster has a policy that the model lacks, such as a hash ring.
 pub(super) fn has_unmodelled_balancing(cluster: Node<'_>) -> Result<bool, BadInput> {
     let is_custom = lookup(cluster, &["load_balancing_policy"])?.is_some();
-    Ok(is_custom || FIELDS[0].has_unmodelled_choice(cluster))
+    Ok(is_custom || has_unmodelled_choice(EnvoyCluster.field("balancing.choice"), cluster))
 }
 
 pub(super) fn write(

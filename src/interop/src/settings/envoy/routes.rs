@@ -1,6 +1,9 @@
 //! Timeouts and retries of Envoy's routes.
 
+use std::sync::LazyLock;
+
 use hms_machine::protocol::Protocol;
+use hms_settings::Part::{EnvoyRetries, EnvoyRoute};
 
 use super::list;
 use crate::document::{Data, Document, Id, Node};
@@ -8,19 +11,15 @@ use crate::error::BadInput;
 use crate::note::Note;
 use crate::settings::Value;
 use crate::settings::routing::{
-    Dialect, Field, Policy, Unit, choice, is_of_routes, lookup, millis, note_unread, plain_retries,
-    retry_on,
+    Dialect, Fields, Policy, choice, is_of_routes, lookup, millis, names_in, note_unread,
+    plain_retries, retry_on, select,
 };
 
 /// For reading, which takes both spellings.
 pub(super) const ANY_CASE: Dialect = Dialect::Protobuf { is_camel_case: false };
 
-const DEADLINE: [Field; 1] = [Field::new("deadline", &["timeout"], Unit::Time)];
-const RETRY_TIMES: [Field; 3] = [
-    Field::new("timeout", &["per_try_timeout"], Unit::Time),
-    Field::new("retry.pause", &["retry_back_off", "base_interval"], Unit::Time),
-    Field::new("retry.pause_max", &["retry_back_off", "max_interval"], Unit::Time),
-];
+static DEADLINE: Fields = LazyLock::new(|| select(EnvoyRoute, |_| true));
+static RETRY_TIMES: Fields = LazyLock::new(|| select(EnvoyRetries, |_| true));
 const BY_CODE: &str = "retriable-status-codes";
 
 /// A route that states nothing. It does not retry; the conditions are those of a first policy.
@@ -49,7 +48,7 @@ fn conditions(retries: Node<'_>) -> Result<Vec<String>, BadInput> {
     let stated = lookup(retries, &["retry_on"])?.map(Node::text).transpose()?;
     let mut conditions = retry_on::split(stated.unwrap_or(""));
     if conditions.iter().any(|condition| condition == BY_CODE) {
-        for code in list(retries, &["retriable_status_codes"])? {
+        for code in list(retries, EnvoyRetries.field("retry.errors").path)? {
             conditions.push(code.count()?.to_string());
         }
     }
@@ -67,12 +66,14 @@ pub(super) fn read(
     ANY_CASE.read(action, &DEADLINE, &mut policy, notes)?;
     policy.unset("timeout");
     if let Some(retries) = retry_policy(action, host)? {
-        ANY_CASE.read(retries, &RETRY_TIMES[..2], &mut policy, notes)?;
+        let (longest, others): (Vec<_>, Vec<_>) =
+            RETRY_TIMES.iter().partition(|field| field.key == "retry.pause_max");
+        ANY_CASE.read(retries, &others, &mut policy, notes)?;
         policy.derive_time("retry.pause_max", "retry.pause", 10);
-        ANY_CASE.read(retries, &RETRY_TIMES[2..], &mut policy, notes)?;
+        ANY_CASE.read(retries, &longest, &mut policy, notes)?;
         let conditions = conditions(retries)?;
         if !conditions.is_empty() {
-            let stated = lookup(retries, &["num_retries"])?;
+            let stated = lookup(retries, EnvoyRetries.field("retry.attempts").path)?;
             let attempts = stated.map_or(Ok(1), Node::count)?.saturating_add(1);
             policy.state(
                 "retry.attempts",
@@ -98,15 +99,8 @@ pub(super) fn read(
     if policy.is_on("retry.resets") && !policy.is_on("retry.timeouts") && deadline.is_some() {
         policy.set("retry.timeouts", Value::Switch(true));
     }
-    let known = [
-        "retry_on",
-        "num_retries",
-        "per_try_timeout",
-        "retry_back_off",
-        "retriable_status_codes",
-        "retry_host_predicate",
-        "host_selection_retry_max_attempts",
-    ];
+    let of_hosts = ["retry_host_predicate", "host_selection_retry_max_attempts"];
+    let known = Vec::from_iter(names_in(EnvoyRetries, &[]).chain(of_hosts));
     for owner in [action, host] {
         note_unread(owner, &["retry_policy"], &known, notes)?;
     }
@@ -140,13 +134,20 @@ pub(super) fn write(
     let is_condition = |key: &str| key == "retry.attempts" || retry_on::KEYS.contains(&key);
     if !target.only(is_condition).holds_in(&current) {
         write_conditions(document, dialect, retries, protocol, &target)?;
-        let is_stated = lookup(document.node(retries), &["num_retries"])?.is_some();
+        let is_stated =
+            lookup(document.node(retries), EnvoyRetries.field("retry.attempts").path)?.is_some();
         if !is_stated || read(document)?.retries() != target.retries() {
-            dialect.set(document, retries, &["num_retries"], target.retries());
+            dialect.set(
+                document,
+                retries,
+                EnvoyRetries.field("retry.attempts").path,
+                target.retries(),
+            );
         }
     }
     // Envoy rejects a longest backoff below the first.
-    let has_longest = lookup(document.node(retries), RETRY_TIMES[2].path)?.is_some();
+    let has_longest =
+        lookup(document.node(retries), EnvoyRetries.field("retry.pause_max").path)?.is_some();
     if has_longest && target.time("retry.pause") > target.time("retry.pause_max") {
         target.derive_time("retry.pause_max", "retry.pause", 1);
     }
@@ -174,10 +175,10 @@ fn write_conditions(
     }
     dialect.set(document, retries, &["retry_on"], names.join(","));
     if codes.is_empty() {
-        dialect.remove(document, retries, &["retriable_status_codes"]);
+        dialect.remove(document, retries, EnvoyRetries.field("retry.errors").path);
     } else {
         let codes = Data::list(codes.into_iter().map(Data::Literal));
-        dialect.set(document, retries, &["retriable_status_codes"], codes);
+        dialect.set(document, retries, EnvoyRetries.field("retry.errors").path, codes);
     }
     Ok(())
 }

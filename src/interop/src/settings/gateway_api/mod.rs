@@ -8,15 +8,17 @@ mod matches;
 mod tests;
 
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 use hms_machine::protocol::Protocol;
+use hms_settings::Part::HttpRoute;
 
 use super::kubernetes::{Editor, Manifests};
 use super::names::Names;
 use super::routing::{
-    Dialect, Edge, Extent, Field, Known, NO_GATEWAY_ROUTE, Plan, Policy, Rule, Rules,
-    USERS_IN_MESH, Unit, branches, counted, is_of_routes, millis, note, note_unread, operations_of,
-    plain_retries, retry_on,
+    Dialect, Edge, Extent, Fields, Known, NO_GATEWAY_ROUTE, Plan, Policy, Rule, Rules,
+    USERS_IN_MESH, branches, counted, is_of_routes, millis, names_in, note, note_unread,
+    operations_of, plain_retries, retry_on, select,
 };
 use super::{Export, Request, Scope, System, SystemSettings, Value, istio};
 use crate::document::{Data, Document, Id, Node};
@@ -26,24 +28,13 @@ use crate::source::Source;
 
 const GROUP: &str = "gateway.networking.k8s.io";
 const DIALECT: Dialect = Dialect::Kubernetes;
-const TIMEOUTS: [Field; 2] = [
-    Field::new("deadline", &["timeouts", "request"], Unit::Time),
-    Field::new("timeout", &["timeouts", "backendRequest"], Unit::Time),
-];
-const BACKOFF: [Field; 1] = [Field::new("retry.pause", &["retry", "backoff"], Unit::Time)];
+static TIMEOUTS: Fields = LazyLock::new(|| select(HttpRoute, |field| field.path[0] != "retry"));
+static BACKOFF: Fields = LazyLock::new(|| select(HttpRoute, |field| field.path[0] == "retry"));
 /// The codes that every implementation can retry. An error response of the simulator is the first.
 const ERROR_CODES: [u32; 4] = [500, 502, 503, 504];
 
 fn is_written(key: &str) -> bool {
-    matches!(
-        key,
-        "timeout"
-            | "deadline"
-            | "retry.attempts"
-            | "retry.pause"
-            | "retry.errors"
-            | retry_on::UNAVAILABLE
-    )
+    key == retry_on::UNAVAILABLE || HttpRoute.fields().any(|field| field.key == key)
 }
 
 /// A rule that states nothing. The conditions are those that a `retry` would have, and its backoff
@@ -134,7 +125,7 @@ fn read_rules(
 }
 
 fn codes(rule: Node<'_>) -> Result<Vec<u32>, BadInput> {
-    rule.list_at(&["retry", "codes"])?.into_iter().map(Node::count).collect()
+    rule.list_at(HttpRoute.field("retry.errors").path)?.into_iter().map(Node::count).collect()
 }
 
 fn read_rule(
@@ -161,7 +152,7 @@ fn read_rule(
     let mut conditions = retry_on::split(if has_istio { istio::DEFAULT_RETRY_ON } else { "reset" });
     conditions.extend(codes(rule)?.iter().map(u32::to_string));
     retry_on::read(&conditions, protocol, retry, &mut policy, notes);
-    note_unread(rule, &["retry"], &["attempts", "backoff", "codes"], notes)?;
+    note_unread(rule, &["retry"], &Vec::from_iter(names_in(HttpRoute, &["retry"])), notes)?;
     Ok(policy)
 }
 
@@ -188,7 +179,7 @@ fn write_rule(
         return Ok(());
     }
     if target.retries() != current.retries() {
-        document.set(rule, &["retry", "attempts"], target.retries());
+        document.set(rule, HttpRoute.field("retry.attempts").path, target.retries());
     }
     DIALECT.write(document, rule, &BACKOFF, &current, &target);
     let differs = |key| target.is_on(key) != current.is_on(key);
@@ -203,9 +194,9 @@ fn write_rule(
             codes.push(503);
         }
         if codes.is_empty() {
-            document.remove(rule, &["retry", "codes"]);
+            document.remove(rule, HttpRoute.field("retry.errors").path);
         } else {
-            document.set(rule, &["retry", "codes"], Data::list(codes));
+            document.set(rule, HttpRoute.field("retry.errors").path, Data::list(codes));
         }
     }
     Ok(())

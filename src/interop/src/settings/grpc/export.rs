@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::Duration;
 use hms_machine::protocol::{ErrorStatus, Wire};
+use hms_settings::Part::{GrpcChannel, GrpcMethod};
 
 use super::{ATTEMPTS_MAX, CONDITIONS, Name, SPREAD, entries, read, recognize, status_codes};
 use crate::document::{Data, Document, Id, Node};
@@ -233,7 +234,11 @@ impl Editor<'_> {
         match target.take_count("retry.attempts").or(attempts) {
             Some(0 | 1) => self.document.remove(entry, &["retryPolicy"]),
             Some(count) => {
-                self.document.set(entry, &["retryPolicy", "maxAttempts"], count.min(ATTEMPTS_MAX));
+                self.document.set(
+                    entry,
+                    GrpcMethod.field("retry.attempts").path,
+                    count.min(ATTEMPTS_MAX),
+                );
             }
             None => {}
         }
@@ -318,7 +323,7 @@ impl Editor<'_> {
             let data = |code: String| code.parse::<u32>().map_or_else(|_| code.into(), Data::from);
             self.document.set(
                 policy,
-                &["retryableStatusCodes"],
+                &[GrpcMethod.field("retry.errors").name()],
                 Data::list(codes.into_iter().map(data)),
             );
         }
@@ -327,17 +332,16 @@ impl Editor<'_> {
 
     /// A config has one policy for all its services.
     fn write_balancing(&mut self, channels: Vec<&mut Target<Site>>) {
-        // Not every implementation has the other policies; grpcio rejects a config with one.
-        let texts = [("round_robin", "round_robin")];
+        let field = GrpcChannel.field("balancing.choice");
         let agree = channels.windows(2).all(|pair| pair[0].wanted == pair[1].wanted);
         for target in channels {
             if !agree {
                 let reason = "a service config has one policy for all its services";
                 target.reject("balancing.choice", reason, self.export);
             }
-            if let Some(policy) = target.take_choice("balancing.choice", &texts) {
+            if let Some(policy) = target.take_choice(field) {
                 let list = Data::list([Data::map([(policy, Data::Map(Vec::new()))])]);
-                self.document.set(self.root, &["loadBalancingConfig"], list);
+                self.document.set(self.root, field.path, list);
                 self.export.remark(
                     "The policy applies to every service that is called with this config, and \
                      needs a name that resolves to all replicas, such as a headless Service.",

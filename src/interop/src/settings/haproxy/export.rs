@@ -3,6 +3,8 @@
 
 use hms_machine::Duration;
 use hms_machine::protocol::Protocol;
+use hms_settings::Encoding;
+use hms_settings::Part::{HaproxyBackend, HaproxyCheck, HaproxyServer};
 
 use super::backends::{self, Backend, option_indexes};
 use super::retries::{self, Plan};
@@ -14,15 +16,6 @@ use crate::settings::proxy::Proxy;
 use crate::settings::targets::Target;
 use crate::settings::{Export, Request, System, SystemSettings, Value};
 use crate::source::Source;
-
-const BALANCING: [(&str, &str); 4] = [
-    ("round_robin", "roundrobin"),
-    ("least_outstanding", "leastconn"),
-    ("power_of_two", "random(2)"),
-    ("random", "random(1)"),
-];
-const REDISPATCH: [(&str, &str); 2] =
-    [("other", "option redispatch 1"), ("same", "no option redispatch")];
 
 pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadInput> {
     let proxy = Proxy {
@@ -73,6 +66,10 @@ fn empty_fragment(targets: &[Target<String>]) -> Source {
     Source { name: "haproxy.cfg".to_owned(), text }
 }
 
+fn directive(key: &str) -> &'static str {
+    HaproxyBackend.field(key).name()
+}
+
 struct Editor<'a> {
     request: &'a Request<'a>,
     backend: &'a Backend<'a>,
@@ -101,24 +98,30 @@ impl Editor<'_> {
                  server.",
             );
         }
-        if let Some(name) = self.target.take_choice("balancing.choice", &BALANCING) {
-            self.set_value(options.balance.map(|stated| stated.1), "balance", name);
+        let balance = HaproxyBackend.field("balancing.choice");
+        if let Some(name) = self.target.take_choice(balance) {
+            self.set_value(options.balance.map(|stated| stated.1), balance.name(), name);
         }
         let timeouts = [
-            ("connect_timeout", "timeout connect", options.timeout_connect),
-            ("timeout", "timeout server", options.timeout_server),
-            ("connections.queue_timeout", "timeout queue", options.timeout_queue),
+            ("connect_timeout", options.timeout_connect),
+            ("timeout", options.timeout_server),
+            ("connections.queue_timeout", options.timeout_queue),
         ];
-        for (key, directive, stated) in timeouts {
+        for (key, stated) in timeouts {
             if let Some(time) = self.target.take_time(key) {
-                self.set_value(stated.map(|stated| stated.1), directive, &time_text(time));
+                self.set_value(stated.map(|stated| stated.1), directive(key), &time_text(time));
             }
         }
         if let Some(attempts) = self.target.take_count("retry.attempts") {
             let retries = attempts.saturating_sub(1).to_string();
-            self.set_value(options.retries.map(|stated| stated.1), "retries", &retries);
+            self.set_value(
+                options.retries.map(|stated| stated.1),
+                directive("retry.attempts"),
+                &retries,
+            );
         }
-        if let Some(text) = self.target.take_choice("balancing.retry_target", &REDISPATCH) {
+        if let Some(text) = self.target.take_choice(HaproxyBackend.field("balancing.retry_target"))
+        {
             match self.own(options.redispatch.map(|stated| stated.1)) {
                 Some(line) => self.edits.replace(line.source, line.span(), text.to_owned()),
                 None => self.add_line(text),
@@ -130,7 +133,7 @@ impl Editor<'_> {
     fn write_conditions(&mut self, plan: &Plan) {
         let Backend { options, section, .. } = self.backend;
         if self.request.files.is_empty() || plan.conditions != options.conditions().join(" ") {
-            self.set_value(options.retry_on, "retry-on", &plan.conditions);
+            self.set_value(options.retry_on, directive("retry.errors"), &plan.conditions);
         }
         // An earlier `http-request allow` would skip the rule, and HAProxy warns of rules that
         // stand in another order than they run in.
@@ -172,7 +175,10 @@ impl Editor<'_> {
         }
         let interval = self.target.take_time("active_check.interval");
         if let Some(interval) = interval {
-            self.set_server_option("inter", &time_text(interval));
+            self.set_server_option(
+                HaproxyCheck.field("active_check.interval").name(),
+                &time_text(interval),
+            );
         }
         if wanted != Some(false) {
             self.write_check_timeout(interval);
@@ -185,14 +191,9 @@ impl Editor<'_> {
             Some(false) => self.set_server_option("observe", "none"),
             None => {}
         }
-        let counts = [
-            ("active_check.fall", "fall"),
-            ("active_check.rise", "rise"),
-            ("active_check.error_limit", "error-limit"),
-        ];
-        for (key, option) in counts {
-            if let Some(count) = self.target.take_count(key) {
-                self.set_server_option(option, &count.to_string());
+        for field in HaproxyCheck.fields().filter(|field| field.encoding == Encoding::Count) {
+            if let Some(count) = self.target.take_count(field.key) {
+                self.set_server_option(field.name(), &count.to_string());
             }
         }
     }
@@ -246,11 +247,12 @@ impl Editor<'_> {
     }
 
     fn write_limits(&mut self) {
+        let option = HaproxyServer.field("connections.per_replica").name();
         let enabled = self.target.take_switch("connections.enabled");
         if enabled == Some(false) {
-            self.set_server_option("maxconn", "0");
+            self.set_server_option(option, "0");
         } else if let Some(limit) = self.target.take_count("connections.per_replica") {
-            self.set_server_option("maxconn", &limit.to_string());
+            self.set_server_option(option, &limit.to_string());
             self.export.remark(
                 "Each HAProxy counts `maxconn` by itself. If you run more of them than the \
                  scenario has, divide it among them.",
@@ -266,7 +268,7 @@ impl Editor<'_> {
                 self.request.before(scope, "connections.queue_timeout")
         {
             let stated = self.backend.options.timeout_queue.map(|stated| stated.1);
-            self.set_value(stated, "timeout queue", &time_text(*time));
+            self.set_value(stated, directive("connections.queue_timeout"), &time_text(*time));
         }
     }
 }

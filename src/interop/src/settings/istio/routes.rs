@@ -1,8 +1,10 @@
 //! Timeouts and retries in the HTTP routes of VirtualServices.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
 use hms_machine::protocol::Protocol;
+use hms_settings::Part::VirtualService;
 
 use super::GROUP;
 use crate::document::{Data, Document, Id, Node};
@@ -11,16 +13,15 @@ use crate::note::{Note, NoteKind};
 use crate::settings::Value;
 use crate::settings::kubernetes::{Directory, Labels, Object, read_labels};
 use crate::settings::routing::{
-    Branch, Condition, Dialect, Field, Known, Methods, Paths, Policy, Rule, Rules, Unit, choice,
-    is_of_routes, millis, note, note_unread, retry_on,
+    Branch, Condition, Dialect, Fields, Known, Methods, Paths, Policy, Rule, Rules, choice,
+    is_of_routes, millis, names_in, note, note_unread, retry_on, select,
 };
 
 const DIALECT: Dialect = Dialect::Kubernetes;
-const DEADLINE: [Field; 1] = [Field::new("deadline", &["timeout"], Unit::Time)];
-const RETRY_TIMES: [Field; 2] = [
-    Field::new("timeout", &["retries", "perTryTimeout"], Unit::Time),
-    Field::new("retry.pause", &["retries", "backoff"], Unit::Time),
-];
+static DEADLINE: Fields =
+    LazyLock::new(|| select(VirtualService, |field| field.path[0] != "retries"));
+static RETRY_TIMES: Fields =
+    LazyLock::new(|| select(VirtualService, |field| field.path[0] == "retries"));
 pub(in crate::settings) const DEFAULT_RETRY_ON: &str =
     "connect-failure,refused-stream,unavailable,cancelled";
 
@@ -149,7 +150,8 @@ fn callers(matches: &[Node<'_>], directory: &Directory) -> Result<Option<Vec<Str
 }
 
 fn conditions(route: Node<'_>) -> Result<Vec<String>, BadInput> {
-    let stated = route.find(&["retries", "retryOn"])?.map(Node::text).transpose()?;
+    let stated =
+        route.find(VirtualService.field("retry.errors").path)?.map(Node::text).transpose()?;
     Ok(retry_on::split(stated.filter(|text| !text.is_empty()).unwrap_or(DEFAULT_RETRY_ON)))
 }
 
@@ -189,7 +191,8 @@ fn read(
     {
         policy.state("balancing.retry_target", choice("any"), ignores, notes);
     }
-    let known = ["attempts", "perTryTimeout", "retryOn", "backoff", "retryIgnorePreviousHosts"];
+    let known =
+        Vec::from_iter(names_in(VirtualService, &["retries"]).chain(["retryIgnorePreviousHosts"]));
     note_unread(route, &["retries"], &known, notes)?;
     Ok(policy)
 }
@@ -214,7 +217,7 @@ pub(super) fn write(
         }
     } else if !target.only(|key| is_of_routes(key) && key != "deadline").holds_in(&current) {
         if target.retries() != current.retries() || document.node(route).get("retries").is_none() {
-            document.set(route, &["retries", "attempts"], target.retries());
+            document.set(route, VirtualService.field("retry.attempts").path, target.retries());
         }
         let stated = read(document.node(route), protocol, &mut Vec::new())?;
         DIALECT.write(document, route, &RETRY_TIMES, &stated, &target);
@@ -222,11 +225,12 @@ pub(super) fn write(
         let mut new = retry_on::rewrite(&old, &target, protocol);
         if new != old {
             // The default's conditions for gRPC stay wherever the callee may speak it.
-            let is_default = document.node(route).at(&["retries", "retryOn"]).is_none();
+            let is_default =
+                document.node(route).at(VirtualService.field("retry.errors").path).is_none();
             if is_default && protocol == Some(Protocol::Http1) {
                 new.retain(|name| name != "unavailable" && name != "cancelled");
             }
-            document.set(route, &["retries", "retryOn"], new.join(","));
+            document.set(route, VirtualService.field("retry.errors").path, new.join(","));
         }
     }
     DIALECT.write(document, route, &DEADLINE, &current, &target);

@@ -3,96 +3,37 @@
 //! The policy of a port replaces that of its rule or subset. A subset replaces those parts of its
 //! rule's policy that it states (`MergeSubsetTrafficPolicy`).
 
+use std::sync::LazyLock;
+
+use hms_settings::Part::DestinationRule;
+
 use crate::document::{Data, Document, Id, Node};
 use crate::error::BadInput;
 use crate::note::{Note, NoteKind};
 use crate::settings::routing::{
-    Dialect, Field, Policy, Section, Unit, choice, millis, note, note_unread,
+    Dialect, Fields, Policy, Section, choice, has_unmodelled_choice, millis, note, note_unread,
+    select,
 };
 use crate::settings::{Export, Value};
 
 const DIALECT: Dialect = Dialect::Kubernetes;
 
-const POLICIES: Unit = Unit::Choice(&[
-    ("RANDOM", "random"),
-    ("ROUND_ROBIN", "round_robin"),
-    ("LEAST_REQUEST", "power_of_two"),
-    ("LEAST_CONN", "power_of_two"),
-    ("UNSPECIFIED", "power_of_two"),
-]);
-
 /// Whether calls stay in the caller's zone while outlier detection is on.
 pub(super) const LOCALITY: &str = "balancing.locality_failover";
 const LOCALITY_BLOCK: [&str; 2] = ["loadBalancer", "localityLbSetting"];
 
-const FIELDS: [Field; 3] = [
-    Field::new("balancing.choice", &["loadBalancer", "simple"], POLICIES),
-    Field::new("connect_timeout", &["connectionPool", "tcp", "connectTimeout"], Unit::Time),
-    Field::new(LOCALITY, &["loadBalancer", "localityLbSetting", "enabled"], Unit::Switch),
-];
+static FIELDS: Fields = LazyLock::new(|| {
+    select(DestinationRule, |field| !SECTIONS.iter().any(|section| section.has(field.key)))
+});
 
-const SECTIONS: [Section; 4] = [
-    Section {
-        switch: "outlier.enabled",
-        block: Some("outlierDetection"),
-        fields: &[
-            Field::new(
-                "outlier.consecutive",
-                &["outlierDetection", "consecutive5xxErrors"],
-                Unit::CountOrNever,
-            ),
-            Field::new("outlier.interval", &["outlierDetection", "interval"], Unit::Time),
-            Field::new("outlier.ejection", &["outlierDetection", "baseEjectionTime"], Unit::Time),
-            Field::new(
-                "outlier.ejected_share",
-                &["outlierDetection", "maxEjectionPercent"],
-                Unit::WholePercentOrUnset,
-            ),
-            Field::new(
-                "balancing.panic",
-                &["outlierDetection", "minHealthPercent"],
-                Unit::WholePercent,
-            ),
-        ],
-    },
-    Section {
-        switch: "connections.enabled",
-        block: None,
-        fields: &[
-            Field::new(
-                "connections.per_service",
-                &["connectionPool", "tcp", "maxConnections"],
-                Unit::CountOrUnset,
-            ),
-            Field::new(
-                "connections.queue",
-                &["connectionPool", "http", "http1MaxPendingRequests"],
-                Unit::CountOrUnset,
-            ),
-        ],
-    },
-    Section {
-        switch: "bulkhead.enabled",
-        block: None,
-        fields: &[Field::new(
-            "bulkhead.caller",
-            &["connectionPool", "http", "http2MaxRequests"],
-            Unit::CountOrUnset,
-        )],
-    },
-    Section {
-        switch: "retry_budget.enabled",
-        block: Some(BUDGET),
-        fields: &[
-            Field::new("retry_budget.share", &[BUDGET, "percent"], Unit::Percent),
-            Field::new(
-                "retry_budget.retries_least",
-                &[BUDGET, "minRetryConcurrency"],
-                Unit::CountOrUnset,
-            ),
-        ],
-    },
-];
+static SECTIONS: LazyLock<[Section; 4]> = LazyLock::new(|| {
+    [
+        Section::of_block(DestinationRule, "outlier.enabled", "outlierDetection"),
+        Section::of_component(DestinationRule, "connections.enabled"),
+        Section::of_component(DestinationRule, "bulkhead.enabled"),
+        Section::of_block(DestinationRule, "retry_budget.enabled", BUDGET),
+    ]
+});
 
 /// The one part that the policy of a port cannot have.
 const BUDGET: &str = "retryBudget";
@@ -161,10 +102,10 @@ pub(super) fn read(
 fn read_policy(traffic: Node<'_>, notes: &mut Vec<Note>) -> Result<Policy, BadInput> {
     let mut policy = defaults();
     DIALECT.read(traffic, &FIELDS, &mut policy, notes)?;
-    for section in &SECTIONS {
+    for section in SECTIONS.iter() {
         DIALECT.read_section(traffic, section, &mut policy, notes)?;
     }
-    let fields = || SECTIONS.iter().flat_map(|section| section.fields).chain(&FIELDS);
+    let fields = || SECTIONS.iter().flat_map(|section| &section.fields).chain(FIELDS.iter());
     let blocks: [&[&str]; 6] = [
         &LOCALITY_BLOCK,
         &["loadBalancer"],
@@ -194,7 +135,7 @@ fn policies<'a>(rule: &[Node<'a>]) -> impl Iterator<Item = Node<'a>> {
 pub(super) fn has_unmodelled_balancing(rule: &[Node<'_>]) -> bool {
     policies(rule).any(|policy| {
         policy.at(&["loadBalancer", "consistentHash"]).is_some()
-            || FIELDS[0].has_unmodelled_choice(policy)
+            || has_unmodelled_choice(DestinationRule.field("balancing.choice"), policy)
     })
 }
 
@@ -248,7 +189,7 @@ pub(super) fn write(
         }
         let target = current.with(&changes.only(is_edited));
         DIALECT.write(document, traffic, &FIELDS, &current, &target);
-        for section in &SECTIONS {
+        for section in SECTIONS.iter() {
             DIALECT.write_section(document, traffic, section, &current, &target);
         }
     }

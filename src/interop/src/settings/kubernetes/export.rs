@@ -274,11 +274,11 @@ fn write_patch(
     if written.iter().any(|(key, _)| is_field(key)) {
         let containers = patches.set(root, &["spec", "template", "spec", "containers"], Data::Null);
         let container = patches.insert(containers, 0, name);
-        for probe in &PROBES {
+        for probe in PROBES.iter() {
             Dialect::Kubernetes.write(
                 patches,
                 container,
-                probe.fields,
+                &probe.fields,
                 &Policy::default(),
                 &written,
             );

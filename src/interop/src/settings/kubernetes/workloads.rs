@@ -1,70 +1,40 @@
 //! Replicas, probes, resources and autoscalers of workloads, with the defaults of Kubernetes.
 
+use std::sync::LazyLock;
+
 use hms_machine::{Bytes, Duration};
+use hms_settings::Part::Deployment;
 
 use super::Manifests;
 use super::directory::Workload;
 use crate::document::{Document, Node};
 use crate::error::BadInput;
 use crate::note::{Note, NoteKind};
-use crate::settings::routing::{Dialect, Field, Policy, Section, Unit, note};
+use crate::settings::routing::{Dialect, Policy, Section, note};
 use crate::settings::{Autoscaler, REPLICAS_MAX, Value};
 
 /// The target of an autoscaler that states no metric.
 const DEFAULT_CPU_TARGET: f64 = 0.8;
 const DEFAULT_DOWN_WINDOW_SECONDS: u32 = 300;
 
-const fn probe_field(key: &'static str, path: &'static [&'static str]) -> Field {
-    Field::new(key, path, Unit::CountOrUnset)
-}
-
 /// The probes of a container.
-pub(super) const PROBES: [Section; 2] = [
-    Section {
-        switch: "probes.liveness",
-        block: Some("livenessProbe"),
-        fields: &[
-            probe_field("probes.liveness_period_seconds", &["livenessProbe", "periodSeconds"]),
-            probe_field("probes.liveness_timeout_seconds", &["livenessProbe", "timeoutSeconds"]),
-            probe_field(
-                "probes.liveness_initial_delay_seconds",
-                &["livenessProbe", "initialDelaySeconds"],
-            ),
-            probe_field(
-                "probes.liveness_failure_threshold",
-                &["livenessProbe", "failureThreshold"],
-            ),
-        ],
-    },
-    Section {
-        switch: "probes.readiness",
-        block: Some("readinessProbe"),
-        fields: &[
-            probe_field("probes.readiness_period_seconds", &["readinessProbe", "periodSeconds"]),
-            probe_field("probes.readiness_timeout_seconds", &["readinessProbe", "timeoutSeconds"]),
-            probe_field(
-                "probes.readiness_initial_delay_seconds",
-                &["readinessProbe", "initialDelaySeconds"],
-            ),
-            probe_field(
-                "probes.readiness_failure_threshold",
-                &["readinessProbe", "failureThreshold"],
-            ),
-            probe_field(
-                "probes.readiness_success_threshold",
-                &["readinessProbe", "successThreshold"],
-            ),
-        ],
-    },
-];
+pub(super) static PROBES: LazyLock<[Section; 2]> = LazyLock::new(|| {
+    [
+        Section::of_block(Deployment, "probes.liveness", "livenessProbe"),
+        Section::of_block(Deployment, "probes.readiness", "readinessProbe"),
+    ]
+});
 
 /// The probes of the stack `kubernetes`: both, with the defaults of their fields.
 pub(in crate::settings) fn default_probes() -> Policy {
     let mut policy = Policy::default();
-    for probe in &PROBES {
+    for probe in PROBES.iter() {
         policy.set(probe.switch, Value::Switch(true));
-        for (field, default) in probe.fields.iter().zip([10, 1, 0, 3, 1]) {
-            policy.set(field.key, Value::Integer(default));
+        for field in &probe.fields {
+            let default = hms_settings::tunable(field.key).map(|tunable| tunable.default);
+            if let Some(hms_settings::Value::Integer(default)) = default {
+                policy.set(field.key, Value::Integer(default));
+            }
         }
     }
     policy
@@ -72,10 +42,10 @@ pub(in crate::settings) fn default_probes() -> Policy {
 
 pub(super) fn read_probes(container: Node<'_>, notes: &mut Vec<Note>) -> Result<Policy, BadInput> {
     let mut policy = default_probes();
-    for probe in &PROBES {
+    for probe in PROBES.iter() {
         match probe.block.and_then(|block| container.get(block)) {
             Some(_) => {
-                Dialect::Kubernetes.read(container, probe.fields, &mut policy, notes)?;
+                Dialect::Kubernetes.read(container, &probe.fields, &mut policy, notes)?;
             }
             None => policy.state(probe.switch, Value::Switch(false), container, notes),
         }

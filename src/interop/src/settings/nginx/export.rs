@@ -2,6 +2,7 @@
 //! never edited, since other locations may use it.
 
 use hms_machine::protocol::Protocol;
+use hms_settings::Part::{NginxLocation, NginxServer, NginxUpstream};
 
 use super::routes::{self, MODELLED, Route};
 use super::services::{self, CONDITIONS, Policy, Service, has_word};
@@ -13,14 +14,6 @@ use crate::settings::proxy::{Proxy, RESENDS, switch_word};
 use crate::settings::targets::Target;
 use crate::settings::{Export, Request, System, SystemSettings, Value};
 use crate::source::Source;
-
-/// Round robin has no directive.
-const METHODS: [(&str, &str); 4] = [
-    ("round_robin", ""),
-    ("least_outstanding", "least_conn"),
-    ("power_of_two", "random two least_conn"),
-    ("random", "random"),
-];
 
 pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadInput> {
     let proxy = Proxy {
@@ -176,7 +169,7 @@ impl Editor<'_> {
 
     /// Sets the directive of [`MODELLED`] at `index` in a location.
     fn set_directive(&mut self, route: &Route<'_>, index: usize, value: &str) {
-        let name = format!("{}_{}", route.module, MODELLED[index]);
+        let name = format!("{}_{}", route.module, NginxLocation.field(MODELLED[index]).name());
         let is_in_file = |directive: &Directive<'_>| {
             route.location.children().iter().any(|child| std::ptr::eq(child, directive))
         };
@@ -227,7 +220,8 @@ impl Editor<'_> {
             let reason = "nginx cannot combine `random` with backup servers";
             self.target.reject("balancing.choice", reason, self.export);
         }
-        match (self.target.take_choice("balancing.choice", &METHODS), service.method()) {
+        // Round robin has no directive.
+        match (self.target.take_choice(NginxUpstream.field("balancing.choice")), service.method()) {
             (None, _) | (Some(""), None) => {}
             (Some(""), Some(old)) => self.edits.remove(old.source, old.span().start..old.end),
             (Some(new), Some(old)) => self.edits.replace(old.source, old.span(), new.to_owned()),
@@ -278,18 +272,18 @@ impl Editor<'_> {
         let switched_on = enabled == Some(true) && was_enabled != Some(&Value::Switch(true));
         let max_fails = self.target.take_count("passive_check.max_fails");
         if enabled == Some(false) {
-            self.set_parameter("max_fails", "0");
+            self.set_parameter("passive_check.max_fails", "0");
         } else if let Some(count) = max_fails.or(switched_on.then_some(earlier)) {
-            self.set_parameter("max_fails", &count.to_string());
+            self.set_parameter("passive_check.max_fails", &count.to_string());
         }
         if let Some(time) = self.target.take_time("passive_check.fail_timeout") {
             let seconds = time.as_secs_f64().round().max(1.0);
-            self.set_parameter("fail_timeout", &format!("{seconds}s"));
+            self.set_parameter("passive_check.fail_timeout", &format!("{seconds}s"));
         }
         if self.target.take_switch("connections.enabled") == Some(false) {
-            self.set_parameter("max_conns", "0");
+            self.set_parameter("connections.per_replica", "0");
         } else if let Some(limit) = self.target.take_count("connections.per_replica") {
-            self.set_parameter("max_conns", &limit.to_string());
+            self.set_parameter("connections.per_replica", &limit.to_string());
             self.export.remark(
                 "Each nginx counts `max_conns` by itself. If you run more of them than the \
                  scenario has, divide it among them.",
@@ -297,7 +291,8 @@ impl Editor<'_> {
         }
     }
 
-    fn set_parameter(&mut self, name: &str, value: &str) {
+    fn set_parameter(&mut self, key: &str, value: &str) {
+        let name = NginxServer.field(key).name();
         let (start, text) = (format!("{name}="), format!("{name}={value}"));
         for server in self.service.directives("server") {
             match server.words.iter().skip(2).rfind(|word| word.text.starts_with(&start)) {

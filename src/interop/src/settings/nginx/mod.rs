@@ -12,9 +12,10 @@ mod tests;
 
 use hms_machine::Duration;
 use hms_machine::protocol::Protocol;
+use hms_settings::Part::NginxLocation;
 
 pub(super) use self::export::export;
-use self::routes::{File, MODELLED, MODULES};
+use self::routes::{File, MODULES};
 use self::services::{CONDITIONS, Service, has_word};
 use self::syntax::Directive;
 use super::directives::{code_lines, common_host};
@@ -39,7 +40,8 @@ pub(super) fn recognize(source: &Source) -> bool {
         ("http" | "upstream" | "location", _) => line.contains('{'),
         ("server", _) => line.contains(['{', ';']),
         (_, Some((module, name))) => {
-            MODULES.contains(&module) && (name == "pass" || MODELLED.contains(&name))
+            MODULES.contains(&module)
+                && (name == "pass" || NginxLocation.fields().any(|field| field.name() == name))
         }
         _ => false,
     };

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use hms_settings::Part::NginxLocation;
+
 use super::syntax::{DEPTH_MAX, Directive};
 use crate::error::BadInput;
 use crate::note::NoteKind;
@@ -16,9 +18,9 @@ const DIRECTIVES_MAX: usize = 2_000_000;
 
 /// The modules that pass requests on. They have the same directives, each with its own prefix.
 pub(super) const MODULES: [&str; 5] = ["proxy", "grpc", "fastcgi", "uwsgi", "scgi"];
-/// The directives of such a module that are modelled, without the prefix.
+/// The settings whose directives a location has or inherits.
 pub(super) const MODELLED: [&str; 4] =
-    ["read_timeout", "connect_timeout", "next_upstream", "next_upstream_tries"];
+    ["timeout", "connect_timeout", "retry.errors", "retry.attempts"];
 /// Directives that change how calls fare, and that the model lacks.
 const UNMODELLED: [&str; 8] = [
     "auth_request",
@@ -130,7 +132,8 @@ impl<'a> Walker<'a, '_> {
         // A directive applies to its whole block, also to what stands above it.
         for directive in &directives {
             if let Some((module, name)) = split_module(directive)
-                && let Some(setting) = MODELLED.iter().position(|known| *known == name)
+                && let Some(setting) =
+                    MODELLED.iter().position(|key| NginxLocation.field(key).name() == name)
             {
                 inherited[module][setting] = Some(directive);
                 is_local[module][setting] = true;

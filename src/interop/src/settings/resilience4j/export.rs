@@ -3,6 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hms_settings::Part::Resilience4j;
+
 use super::instances::{self, Instance, application_name, callee_of};
 use super::properties::Properties;
 use super::{is_of_profile, read, recognize, spread};
@@ -192,34 +194,18 @@ fn values(
     existing: Option<&Instance<'_>>,
 ) -> Result<Vec<(&'static str, Data)>, BadInput> {
     let mut values = Vec::new();
-    let times = [
-        ("timeout", "timeoutDuration"),
-        ("breaker.open", "waitDurationInOpenState"),
-        ("breaker.slow_call", "slowCallDurationThreshold"),
-    ];
-    for (key, name) in times {
-        values.extend(target.take_time(key).map(|time| (name, time_text(time).into())));
-    }
-    let counts = [
-        ("retry.attempts", "maxAttempts"),
-        ("bulkhead.caller", "maxConcurrentCalls"),
-        ("breaker.minimum_calls", "minimumNumberOfCalls"),
-        ("breaker.permits", "permittedNumberOfCallsInHalfOpenState"),
-    ];
-    for (key, name) in counts {
-        values.extend(target.take_count(key).map(|count| (name, count.into())));
-    }
-    let shares = [
-        ("breaker.failure_ratio", "failureRateThreshold"),
-        ("breaker.slow_ratio", "slowCallRateThreshold"),
-    ];
-    for (key, name) in shares {
-        let percent = |share: f64| (100.0 * share).round().clamp(1.0, 100.0) as u32;
-        values.extend(target.take_real(key).map(|share| (name, percent(share).into())));
-    }
-    if let Some(upper_end) = target.take_time("retry.pause") {
-        let spread = existing.map(spread).transpose()?.unwrap_or(0.0);
-        values.push(("waitDuration", time_text(upper_end.mul_f64(1.0 / (1.0 + spread))).into()));
+    for field in Resilience4j.fields() {
+        let data: Data = match target.take(field.key) {
+            Some(Value::Duration(upper_end)) if field.key == "retry.pause" => {
+                let spread = existing.map(spread).transpose()?.unwrap_or(0.0);
+                time_text(upper_end.mul_f64(1.0 / (1.0 + spread))).into()
+            }
+            Some(Value::Duration(time)) => time_text(*time).into(),
+            Some(Value::Integer(count)) => (*count).into(),
+            Some(Value::Real(share)) => ((100.0 * share).round().clamp(1.0, 100.0) as u32).into(),
+            Some(Value::Switch(_) | Value::Choice(_)) | None => continue,
+        };
+        values.push((field.name(), data));
     }
     Ok(values)
 }

@@ -12,6 +12,7 @@ mod tests;
 use std::collections::BTreeSet;
 
 use hms_machine::Duration;
+use hms_settings::Part::Resilience4j;
 
 pub(super) use self::export::export;
 use self::instances::{Instance, application_name};
@@ -36,6 +37,10 @@ const UNMODELLED: [&str; 10] = [
     "retryExceptionPredicate",
     "retryExceptions",
 ];
+
+fn property_of(key: &str) -> &'static str {
+    Resilience4j.field(key).name()
+}
 
 /// Whether a line that is not indented begins with the key `resilience4j`.
 pub(super) fn recognize(source: &Source) -> bool {
@@ -88,13 +93,13 @@ fn read_application(file: &Properties<'_>, found: &mut SystemSettings) -> Result
         let name = instance.key[3].escape_debug();
         match instance.kind.as_str() {
             "timelimiter" => {
-                let (timeout, place) = instance.time("timeoutDuration", 1_000)?;
+                let (timeout, place) = instance.time(property_of("timeout"), 1_000)?;
                 recorder.time("timeout", timeout, place);
             }
             "retry" => record_retry(&instance, &mut recorder)?,
             "circuitbreaker" => record_breaker(&instance, &mut recorder)?,
             "bulkhead" => {
-                let (limit, place) = instance.count("maxConcurrentCalls", 25)?;
+                let (limit, place) = instance.count(property_of("bulkhead.caller"), 25)?;
                 recorder.switch("bulkhead.enabled", true, None);
                 recorder.count("bulkhead.caller", limit, place);
             }
@@ -151,7 +156,7 @@ fn note_retried_rejections(
         let overlaps = guarded.contains(&retry.callee)
             || guarded.contains(&None)
             || (retry.callee.is_none() && !guarded.is_empty());
-        if overlaps && retry.count("maxAttempts", 3)?.0 > 1 {
+        if overlaps && retry.count(property_of("retry.attempts"), 3)?.0 > 1 {
             let text = format!(
                 "that the retry `{}` also repeats calls which a bulkhead, breaker or rate limiter \
                  has rejected: in the model they fail at once, so it may show too many errors",
@@ -174,12 +179,12 @@ fn spread(retry: &Instance<'_>) -> Result<f64, BadInput> {
 
 fn record_retry(retry: &Instance<'_>, recorder: &mut Recorder<'_>) -> Result<(), BadInput> {
     recorder.plain_retries();
-    let (attempts, place) = retry.count("maxAttempts", 3)?;
+    let (attempts, place) = retry.count(property_of("retry.attempts"), 3)?;
     recorder.count("retry.attempts", attempts, place);
     for key in ["retry.refusals", "retry.resets", "retry.timeouts", "retry.errors"] {
         recorder.switch(key, true, None);
     }
-    let (wait, place) = retry.time("waitDuration", 500)?;
+    let (wait, place) = retry.time(property_of("retry.pause"), 500)?;
     // resilience4j looks at the other properties of the backoff only if `waitDuration` is stated.
     let is_stated = place.is_some();
     let spread = if is_stated { spread(retry)? } else { 0.0 };
@@ -213,17 +218,17 @@ fn record_breaker(breaker: &Instance<'_>, recorder: &mut Recorder<'_>) -> Result
     } else {
         recorder.count("breaker.window_calls", size, place);
     }
-    let (calls, place) = breaker.count("minimumNumberOfCalls", 100)?;
+    let (calls, place) = breaker.count(property_of("breaker.minimum_calls"), 100)?;
     recorder.count("breaker.minimum_calls", calls, place);
-    let (percent, place) = breaker.number("failureRateThreshold", 50.0, 100.0)?;
+    let (percent, place) = breaker.number(property_of("breaker.failure_ratio"), 50.0, 100.0)?;
     recorder.real("breaker.failure_ratio", percent / 100.0, place);
-    let (percent, place) = breaker.number("slowCallRateThreshold", 100.0, 100.0)?;
+    let (percent, place) = breaker.number(property_of("breaker.slow_ratio"), 100.0, 100.0)?;
     recorder.real("breaker.slow_ratio", percent / 100.0, place);
-    let (slow, place) = breaker.time("slowCallDurationThreshold", 60_000)?;
+    let (slow, place) = breaker.time(property_of("breaker.slow_call"), 60_000)?;
     recorder.time("breaker.slow_call", slow, place);
-    let (open, place) = breaker.time("waitDurationInOpenState", 60_000)?;
+    let (open, place) = breaker.time(property_of("breaker.open"), 60_000)?;
     recorder.time("breaker.open", open, place);
-    let (permits, place) = breaker.count("permittedNumberOfCallsInHalfOpenState", 10)?;
+    let (permits, place) = breaker.count(property_of("breaker.permits"), 10)?;
     recorder.count("breaker.permits", permits, place.clone());
     recorder.count("breaker.successes", permits, place);
     for name in

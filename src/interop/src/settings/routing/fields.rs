@@ -1,6 +1,9 @@
-//! Fields that correspond to one parameter each. One table serves for reading and writing.
+//! Reads and writes the fields of the table of settings that correspond to one parameter each.
+
+use std::sync::LazyLock;
 
 use hms_machine::Duration;
+use hms_settings::{Encoding, Field, Part};
 
 use super::{Policy, choice, note};
 use crate::document::{Data, Document, Id, Node};
@@ -19,62 +22,65 @@ pub(in crate::settings) enum Dialect {
     Protobuf { is_camel_case: bool },
 }
 
-/// What the value of a field is.
-#[derive(Clone, Copy, Debug)]
-pub(in crate::settings) enum Unit {
-    Switch,
-    Count,
-    /// A count whose 0 means that it is not stated.
-    CountOrUnset,
-    /// A number of failures whose 0 means that no number is enough.
-    CountOrNever,
-    /// A time whose 0 means no limit.
-    Time,
-    Percent,
-    WholePercent,
-    /// A whole percentage whose 0 means that it is not stated.
-    WholePercentOrUnset,
-    /// The system's names with those of a stack.
-    Choice(&'static [(&'static str, &'static str)]),
+/// Fields of the table of settings that are read and written together.
+pub(in crate::settings) type Fields = LazyLock<Vec<Field>>;
+
+/// Those `wanted` fields of a part that a [`Dialect`] reads and writes. The others depend on their
+/// neighbors, by rules of their system.
+pub(in crate::settings) fn select(part: Part, wanted: impl Fn(&Field) -> bool) -> Vec<Field> {
+    let stands_alone = |field: &Field| {
+        !matches!(field.encoding, Encoding::Retries | Encoding::Words(_) | Encoding::Presence)
+    };
+    part.fields().copied().filter(|field| stands_alone(field) && wanted(field)).collect()
 }
 
-/// A parameter of a stack, and the path at which a system has it.
-#[derive(Clone, Copy, Debug)]
-pub(in crate::settings) struct Field {
-    pub(in crate::settings) key: &'static str,
-    pub(in crate::settings) path: &'static [&'static str],
-    unit: Unit,
+/// The keys of a block that the table of settings knows.
+pub(in crate::settings) fn names_in(
+    part: Part,
+    block: &'static [&'static str],
+) -> impl Iterator<Item = &'static str> {
+    part.fields().filter_map(move |field| field.path.strip_prefix(block)?.first().copied())
 }
 
 /// The fields of a mechanism that is off until a file has it.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 pub(in crate::settings) struct Section {
     /// The parameter that switches it on.
     pub(in crate::settings) switch: &'static str,
     /// The mapping whose presence switches it on. Without one, any of the fields does.
     pub(in crate::settings) block: Option<&'static str>,
-    pub(in crate::settings) fields: &'static [Field],
+    pub(in crate::settings) fields: Vec<Field>,
 }
 
-impl Field {
-    /// Whether a node states a choice that a stack has no name for.
-    pub(in crate::settings) fn has_unmodelled_choice(&self, node: Node<'_>) -> bool {
-        let (Unit::Choice(names), Ok(Some(stated))) = (self.unit, lookup(node, self.path)) else {
-            return false;
-        };
-        chosen(names, stated.as_str().unwrap_or("")).is_none()
-    }
-
-    pub(in crate::settings) const fn new(
-        key: &'static str,
-        path: &'static [&'static str],
-        unit: Unit,
-    ) -> Field {
-        Field { key, path, unit }
-    }
+/// Whether a node states a choice that a stack has no name for.
+pub(in crate::settings) fn has_unmodelled_choice(field: &Field, node: Node<'_>) -> bool {
+    let (Encoding::Choice(names), Ok(Some(stated))) = (field.encoding, lookup(node, field.path))
+    else {
+        return false;
+    };
+    chosen(names, stated.as_str().unwrap_or("")).is_none()
 }
 
 impl Section {
+    /// The fields in a block.
+    pub(in crate::settings) fn of_block(
+        part: Part,
+        switch: &'static str,
+        block: &'static str,
+    ) -> Section {
+        Section { switch, block: Some(block), fields: select(part, |field| field.path[0] == block) }
+    }
+
+    /// The fields of the component that a switch enables.
+    pub(in crate::settings) fn of_component(part: Part, switch: &'static str) -> Section {
+        let component = switch.trim_end_matches("enabled");
+        Section {
+            switch,
+            block: None,
+            fields: select(part, |field| field.key.starts_with(component)),
+        }
+    }
+
     pub(in crate::settings) fn has(&self, key: &str) -> bool {
         self.switch == key || self.fields.iter().any(|field| field.key == key)
     }
@@ -133,26 +139,29 @@ impl Dialect {
         let mut stated = None;
         for field in fields {
             let Some(node) = lookup(node, field.path)? else { continue };
-            let value = match field.unit {
-                Unit::CountOrUnset | Unit::WholePercentOrUnset if node.count()? == 0 => continue,
-                Unit::Switch => Value::Switch(node.switch()?),
-                Unit::CountOrNever if node.count()? == 0 => Value::Integer(u32::MAX),
-                Unit::Count | Unit::CountOrUnset | Unit::CountOrNever => {
+            let value = match field.encoding {
+                Encoding::CountOrUnset | Encoding::WholePercentOrUnset if node.count()? == 0 => {
+                    continue;
+                }
+                Encoding::Retries | Encoding::Words(_) | Encoding::Presence => continue,
+                Encoding::Switch => Value::Switch(node.switch()?),
+                Encoding::CountOrNever if node.count()? == 0 => Value::Integer(u32::MAX),
+                Encoding::Count | Encoding::CountOrUnset | Encoding::CountOrNever => {
                     Value::Integer(node.count()?)
                 }
-                Unit::Time if self.read_time(node)?.is_zero() => {
+                Encoding::Time if self.read_time(node)?.is_zero() => {
                     policy.unset(field.key);
                     continue;
                 }
-                Unit::Time => Value::Duration(self.read_time(node)?),
-                Unit::Percent | Unit::WholePercent | Unit::WholePercentOrUnset => {
+                Encoding::Time => Value::Duration(self.read_time(node)?),
+                Encoding::Percent | Encoding::WholePercent | Encoding::WholePercentOrUnset => {
                     let percent = node.number()?;
                     if !(0.0..=100.0).contains(&percent) {
                         return Err(node.expected("a percentage from 0 to 100"));
                     }
                     Value::Real((percent * 1e4).round() / 1e6)
                 }
-                Unit::Choice(names) => {
+                Encoding::Choice(names) => {
                     let Some(name) = chosen(names, node.text()?) else {
                         let text = format!("this `{}` is not modelled", field.path.join("."));
                         notes.push(note(NoteKind::Ignored, text, node));
@@ -174,7 +183,7 @@ impl Dialect {
         policy: &mut Policy,
         notes: &mut Vec<Note>,
     ) -> Result<(), BadInput> {
-        let stated = self.read(node, section.fields, policy, notes)?;
+        let stated = self.read(node, &section.fields, policy, notes)?;
         let witness = match section.block {
             Some(block) => lookup(node, &[block])?,
             None => stated,
@@ -197,7 +206,8 @@ impl Dialect {
     ) -> bool {
         let mut has_written = false;
         for field in fields.iter().filter(|field| target.get(field.key) != current.get(field.key)) {
-            if let Some(data) = target.get(field.key).and_then(|value| self.data(field.unit, value))
+            if let Some(data) =
+                target.get(field.key).and_then(|value| self.data(field.encoding, value))
             {
                 self.set(document, at, field.path, data);
                 has_written = true;
@@ -216,13 +226,13 @@ impl Dialect {
     ) {
         let was_on = current.is_on(section.switch);
         if target.is_on(section.switch) {
-            if !self.write(document, at, section.fields, current, target) && !was_on {
+            if !self.write(document, at, &section.fields, current, target) && !was_on {
                 self.write(document, at, &section.fields[..1], &Policy::default(), target);
             }
         } else if was_on && let Some(block) = section.block {
             self.remove(document, at, &[block]);
         } else if was_on {
-            for field in section.fields {
+            for field in &section.fields {
                 self.remove(document, at, field.path);
             }
         }
@@ -263,18 +273,19 @@ impl Dialect {
     }
 
     /// The nearest value that a field takes.
-    fn data(self, unit: Unit, value: &Value) -> Option<Data> {
-        Some(match (unit, value) {
-            (Unit::Count | Unit::CountOrUnset | Unit::CountOrNever, Value::Integer(count)) => {
-                (*count).into()
-            }
-            (Unit::Switch, Value::Switch(is_on)) => (*is_on).into(),
-            (Unit::Time, Value::Duration(time)) => self.time(*time).into(),
-            (Unit::Percent, Value::Real(share)) => ((share * 1e6).round() / 1e4).into(),
-            (Unit::WholePercent | Unit::WholePercentOrUnset, Value::Real(share)) => {
+    fn data(self, encoding: Encoding, value: &Value) -> Option<Data> {
+        Some(match (encoding, value) {
+            (
+                Encoding::Count | Encoding::CountOrUnset | Encoding::CountOrNever,
+                Value::Integer(count),
+            ) => (*count).into(),
+            (Encoding::Switch, Value::Switch(is_on)) => (*is_on).into(),
+            (Encoding::Time, Value::Duration(time)) => self.time(*time).into(),
+            (Encoding::Percent, Value::Real(share)) => ((share * 1e6).round() / 1e4).into(),
+            (Encoding::WholePercent | Encoding::WholePercentOrUnset, Value::Real(share)) => {
                 (share * 100.0).round().into()
             }
-            (Unit::Choice(names), Value::Choice(ours)) => {
+            (Encoding::Choice(names), Value::Choice(ours)) => {
                 names.iter().find(|(_, name)| name == ours)?.0.into()
             }
             _ => return None,

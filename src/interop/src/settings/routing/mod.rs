@@ -20,11 +20,14 @@ use std::collections::BTreeMap;
 use hms_machine::Duration;
 
 pub(super) use self::conditions::{Condition, Fit, Methods, Paths};
-pub(super) use self::fields::{Dialect, Field, Section, Unit, lookup, note_unread};
+pub(super) use self::fields::{
+    Dialect, Fields, Section, has_unmodelled_choice, lookup, names_in, note_unread, select,
+};
 pub(super) use self::known::{Known, operations_of};
 pub(super) use self::operations::{Branch, Narrowed, branches};
 pub(super) use self::plan::{Edge, Extent, Plan};
 pub(super) use self::rules::{Rule, Rules};
+use super::range::within_range;
 use super::{Scope, Setting, Value};
 use crate::document::Node;
 use crate::note::{Note, NoteKind};
@@ -184,41 +187,4 @@ pub(super) fn plain_retries() -> Policy {
         ("retry.attempt_least", at_once),
         ("retry.poison_resets", Value::Integer(10)),
     ])
-}
-
-/// The nearest value that a stack file allows.
-fn within_range(key: &str, value: &Value) -> Value {
-    match *value {
-        Value::Integer(count) => {
-            let (least, most) = match key {
-                // Ten attempts mean that a stack states no number.
-                "retry.attempts" => (1, 9),
-                "connections.queue" => (0, 100_000),
-                "connections.per_service" => (1, 100_000),
-                "bulkhead.caller" | "outlier.success_volume" => (1, 10_000),
-                "outlier.success_hosts" => (2, 1_000),
-                "active_check.fall" | "active_check.rise" => (1, 100),
-                _ if key.ends_with("_threshold") => (1, 100),
-                _ if key.ends_with("_delay_seconds") => (0, 3_600),
-                _ if key.ends_with("_seconds") => (1, 600),
-                _ => (1, 1_000),
-            };
-            Value::Integer(count.clamp(least, most))
-        }
-        Value::Duration(time) => {
-            let (least_micros, most_seconds) = match key {
-                "retry.pause" => (1, 60),
-                "retry.pause_max" => (1, 3_600),
-                "supervisor.shutdown" => (1_000, 3_600),
-                "active_check.interval" | "active_check.timeout" => (10_000, 600),
-                "outlier.interval" => (100_000, 600),
-                "outlier.ejection" => (100_000, 3_600),
-                "outlier.ejection_max" => (100_000, 86_400),
-                _ => (1, 86_400),
-            };
-            let least = Duration::from_micros(least_micros);
-            Value::Duration(time.clamp(least, Duration::from_secs(most_seconds)))
-        }
-        Value::Switch(_) | Value::Real(_) | Value::Choice(_) => value.clone(),
-    }
 }

@@ -1,0 +1,93 @@
+//! The table of settings, from which genes, advice, import, export and forms derive.
+//!
+//! A *setting* is a parameter of the stack, or `timeout`, `deadline`, `connect_timeout` or
+//! `replicas`. The code that acts on it declares its type, range and default, as a [`Tunable`]. Its
+//! row in `table` says the rest: label, unit, candidate values, what it cures, and its [`Field`] in
+//! each real system.
+
+pub mod effects;
+mod field;
+pub mod parameters;
+mod row;
+mod symptom;
+mod table;
+#[cfg(test)]
+mod tests;
+mod unit;
+mod values;
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+use hms_stack::Configuration;
+use hms_stack::overrides::SCENARIO_SETTINGS;
+pub use hms_stack::{Tunable, Value};
+
+pub use field::{Encoding, Field, Part};
+pub use row::{Level, Setting};
+pub use symptom::Symptom;
+pub use unit::Unit;
+pub use values::Values;
+
+pub(crate) const ON: Value = Value::Switch(true);
+pub(crate) const OFF: Value = Value::Switch(false);
+
+static TUNABLES: LazyLock<BTreeMap<&str, Tunable>> = LazyLock::new(|| {
+    let of_stack = parameters::parameters(&Configuration::default());
+    let all = of_stack.into_iter().map(|(tunable, _)| tunable).chain(SCENARIO_SETTINGS);
+    all.map(|tunable| (tunable.name, tunable)).collect()
+});
+
+/// Every setting as HMS's own stack has it: the rows of the table, then a plain row for each other
+/// parameter.
+pub fn all() -> &'static [Setting] {
+    static ALL: LazyLock<Vec<Setting>> = LazyLock::new(|| {
+        let others = TUNABLES.keys().filter(|name| table::rows().all(|row| row.name != **name));
+        let rows = table::rows().copied().chain(others.map(|name| row::plain(name)));
+        rows.map(Setting::in_own_stack).collect()
+    });
+    &ALL
+}
+
+/// The one of [`all`] settings that has this key.
+pub fn setting(name: &str) -> Option<&'static Setting> {
+    all().iter().find(|setting| setting.name == name)
+}
+
+/// The range, default and description of a setting.
+pub fn tunable(name: &str) -> Option<&'static Tunable> {
+    TUNABLES.get(name)
+}
+
+/// The settings of a real system that a search may change.
+fn of_system(system: &str) -> impl Iterator<Item = &'static Setting> {
+    static OF_SYSTEMS: LazyLock<Vec<Setting>> =
+        LazyLock::new(|| table::rows().flat_map(Setting::in_systems).collect());
+    OF_SYSTEMS.iter().filter(move |setting| setting.system() == Some(system))
+}
+
+/// The settings of the baseline's systems. A baseline that names none gets the main settings of its
+/// components that are on.
+pub fn settings_of(baseline: &Configuration) -> Vec<&'static Setting> {
+    let mut settings: Vec<&'static Setting> = Vec::new();
+    // Where two systems have a setting, it is that of the one that was named last.
+    for setting in baseline.systems.iter().rev().flat_map(|system| of_system(system)) {
+        if settings.iter().all(|known| known.name != setting.name) {
+            settings.push(setting);
+        }
+    }
+    if settings.is_empty() {
+        let values = parameters::parameters(baseline);
+        settings.extend(all().iter().filter(|setting| {
+            setting.is_main.is_some_and(|is_main| is_main(baseline))
+                && effects::dependencies::idle(&values, setting.name).is_none()
+        }));
+    }
+    settings
+}
+
+/// The system of the baseline whose files have a setting.
+pub fn system_of(baseline: &Configuration, setting: &Setting) -> Option<&'static str> {
+    let mut known = baseline.systems.iter().rev().flat_map(|system| of_system(system));
+    known.find(|known| known.name == setting.name)?.system()
+}

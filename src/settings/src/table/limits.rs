@@ -1,0 +1,91 @@
+//! Limits of connections, requests and hedges, and load shedding.
+
+use super::words::*;
+
+const LIMITS: &[(Symptom, f64)] = &[(Silence, 0.1), (Overload, 1.5), (Limit, 2.0)];
+
+const AT_ONCE: Values = Counts(&[2, 4, 8, 16, 32, 64, 128, 256, 512]);
+const CONNECTIONS: &[&str] = &["connections.enabled"];
+
+const PER_PROXY: &str =
+    "Each proxy counts this limit for itself, so check it again when their number changes.";
+const PER_SIDECAR: &str = "Each sidecar and gateway pod counts this limit for itself, also that \
+    of the callee, so check it again when the number of pods changes.";
+
+pub(super) static ROWS: &[Setting] = &[
+    row("connections.per_service", "connection limit", Callee, AT_ONCE)
+        .switches_on(CONNECTIONS)
+        .cures(LIMITS)
+        .fields(&[
+            DestinationRule
+                .at(&["connectionPool", "tcp", "maxConnections"], CountOrUnset)
+                .between("", " (HTTP/1.1)")
+                .with(|row| row.note(PER_SIDECAR)),
+            EnvoyThresholds.at(&["max_connections"], Count).no_gene(),
+        ]),
+    row("connections.queue", "limit of pending requests", Callee, Counts(&[1, 4, 16, 64, 256]))
+        .weight(0.3)
+        .switches_on(CONNECTIONS)
+        .cures(LIMITS)
+        .fields(&[
+            DestinationRule
+                .at(&["connectionPool", "http", "http1MaxPendingRequests"], CountOrUnset),
+            EnvoyThresholds.at(&["max_pending_requests"], Count).no_gene(),
+        ]),
+    row("connections.per_replica", "connection limit per replica", Callee, AT_ONCE)
+        .weight(2.0)
+        .switches_on(CONNECTIONS)
+        .cures(LIMITS)
+        .fields(&[
+            HaproxyServer.at(&["maxconn"], Count).with(|row| row.note(PER_PROXY)),
+            NginxServer.at(&["max_conns"], Count).with(|row| row.note(PER_PROXY)),
+        ]),
+    row("connections.queue_timeout", "queue timeout", Callee, Timeouts)
+        .weight(0.7)
+        .switches_on(CONNECTIONS)
+        .cures(LIMITS)
+        .fields(&[HaproxyBackend.at(&["timeout queue"], Time)]),
+    row("bulkhead.caller", "limit of concurrent requests", Call, AT_ONCE)
+        .unit(Of("calls"))
+        .main()
+        .weight(0.5)
+        .switches_on(&["bulkhead.enabled"])
+        .cures(LIMITS)
+        .fields(&[
+            DestinationRule
+                .at(&["connectionPool", "http", "http2MaxRequests"], CountOrUnset)
+                .with(|row| row.weight(1.0).note(PER_SIDECAR)),
+            EnvoyThresholds.at(&["max_requests"], Count).with(|row| row.weight(1.0)),
+            Resilience4j
+                .at(&["bulkhead", "maxConcurrentCalls"], Count)
+                .with(|row| row.weight(1.0).switches_on(&[])),
+        ]),
+    plain("bulkhead.agent").unit(Of("calls")),
+    row("hedge.share", "limit of hedged requests", Call, Shares(&[0.01, 0.02, 0.05, 0.1, 0.2]))
+        .unit(Share)
+        .main()
+        .cures(&[(Silence, 2.0), (Overload, 0.7)]),
+    plain("hedge.hedges").unit(Of("hedges")),
+    plain("hedge.quantile").unit(Share),
+    plain("hedge.warm_up").unit(Of("latencies")),
+    plain("throttle.multiplier").unit(Of("requests per accepted one")),
+    plain("throttle.rejection_max").unit(Share),
+    plain("rate_limit.burst").unit(Of("calls")),
+    plain("rate_limit.rate").unit(Of("calls per second")),
+    plain("concurrency.aimd_backoff").unit(Share),
+    plain("concurrency.gradient_queue").unit(Of("calls")),
+    plain("concurrency.gradient_smoothing").unit(Share),
+    plain("concurrency.gradient_tolerance").unit(Times),
+    plain("concurrency.gradient_window").unit(Of("windows")),
+    plain("concurrency.initial").unit(Of("calls")),
+    plain("concurrency.limit_max").unit(Of("calls")),
+    plain("concurrency.limit_min").unit(Of("calls")),
+    plain("concurrency.vegas_alpha").unit(Of("times log10(limit) calls")),
+    plain("concurrency.vegas_beta").unit(Of("times log10(limit) calls")),
+    plain("concurrency.vegas_probe").unit(Of("times the limit, in calls")),
+    plain("shedding.burst").unit(Of("times the timeout")),
+    plain("shedding.decrease").unit(Share),
+    plain("shedding.increase").unit(Share),
+    plain("shedding.margin").unit(Times),
+    plain("shedding.target_services").unit(Of("mean service times")),
+];

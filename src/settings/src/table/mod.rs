@@ -1,0 +1,43 @@
+//! The table: one row for each setting, in the order of the genes.
+//!
+//! A `row` has candidate values. These are round, since a person types them into a configuration.
+//! A search changes it in each system for which it has a field, and in HMS's own stack if it is
+//! `main`. A `plain` row has only a unit or fields for import and export; a parameter with neither
+//! needs no row.
+//!
+//! Weights and cures are estimates from how each mechanism works. They decide only what a search
+//! tries first, never what wins.
+
+mod balancing;
+mod coordination;
+mod detection;
+mod limits;
+mod recovery;
+mod retries;
+
+use crate::Setting;
+
+pub(crate) fn rows() -> impl Iterator<Item = &'static Setting> {
+    [
+        retries::ROWS,
+        balancing::ROWS,
+        limits::ROWS,
+        recovery::ROWS,
+        detection::ROWS,
+        coordination::ROWS,
+    ]
+    .into_iter()
+    .flatten()
+}
+
+/// The words in which rows are written.
+mod words {
+    pub(super) use crate::Encoding::*;
+    pub(super) use crate::Level::*;
+    pub(super) use crate::Part::*;
+    pub(super) use crate::Symptom::*;
+    pub(super) use crate::Unit::*;
+    pub(super) use crate::Values::{Choices, Counts, Millis, Shares, Timeouts};
+    pub(super) use crate::row::{plain, row};
+    pub(super) use crate::{OFF, ON, Setting, Symptom, Value, Values};
+}
