@@ -124,7 +124,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         let plot = outcome.folder.join(BOUNDARY);
         let first = quoted(outcome.folder.join(StressResult::file_of(0)));
         let note = format!("The boundary between recovery and collapse is in {}.", plot.display());
-        let has_settings = TuningProblem::new(&inputs, "", None).is_ok();
+        let has_settings = TuningProblem::new(&inputs, "", &Default::default()).is_ok();
         let from = if has_settings { "" } else { " --from istio" };
         output::next(&note, &[format!("hms evolve {first}{from}")]);
     }

@@ -14,7 +14,7 @@ use hms_machine::Seed;
 use hms_results::Build;
 use hms_search::Opening;
 use hms_search::stress::{Budget, Strategy, StressProblem, trials_to_collapse};
-use hms_search::tuning::{Testbed, TuningOptions, TuningProblem, tune};
+use hms_search::tuning::{Request, Testbed, TuningOptions, TuningProblem, tune};
 use hms_trial::Detail;
 
 const CASES: usize = 20;
@@ -53,10 +53,11 @@ fn collapse(scenario: &str, repetitions: u64) -> Result<(), Box<dyn Error>> {
 }
 
 fn unseen(scenario: &str, stack: &str, seed: u64) -> Result<(), Box<dyn Error>> {
-    let mut problem = TuningProblem::new(&load(scenario, Some(stack), seed)?, stack, None)?;
+    let inputs = load(scenario, Some(stack), seed)?;
     let folder = tempfile::tempdir()?;
     for stress in [false, true] {
-        problem.stress = stress;
+        let request = Request { no_stress: !stress, ..Request::default() };
+        let problem = TuningProblem::new(&inputs, stack, &request)?;
         let options = TuningOptions {
             out: folder.path(),
             // The second search finds the trials of the first.
@@ -80,8 +81,8 @@ fn unseen(scenario: &str, stack: &str, seed: u64) -> Result<(), Box<dyn Error>> 
             result.scenario,
             worse.len(),
             cases.len(),
-            result.trials,
-            result.steps.len() - 1,
+            result.effort.trials,
+            result.effort.generations,
             result.headlines().join(" ")
         );
         result.changes.iter().for_each(|change| eprintln!("  {}", change.sentence()));

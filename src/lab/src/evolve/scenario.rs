@@ -7,7 +7,7 @@ use hms_inputs::Inputs;
 use hms_machine::Seed;
 use hms_search::Opening;
 use hms_search::tuning::{
-    TuningError, TuningOptions, TuningProblem, TuningProgress, TuningResult, tune,
+    self, Pick, TuningError, TuningOptions, TuningProblem, TuningProgress, TuningResult, tune,
 };
 use hms_study::trials::Step;
 use serde_json::{Value, json};
@@ -20,7 +20,7 @@ use crate::{Stop, default_folders};
 pub const DEFAULT_SEED: Seed = Seed(1);
 
 /// The progress of a search, reported from any thread.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub enum Event {
     /// The trials will take long or need much memory.
     Expensive(Expensive),
@@ -84,6 +84,32 @@ pub fn run(
     if let Some(expensive) = cost::check([plan.inputs()], usize::MAX, options.jobs)? {
         progress(Event::Expensive(expensive));
     }
+    run_in(choose_folder(plan, options), options, progress, stop, |options| tune(plan, options))
+}
+
+/// Confirms another point of a finished search's front, or some of its changes, on held-out seeds.
+/// That becomes the result in the folder.
+///
+/// # Errors
+/// [`Error`].
+pub fn pick(
+    folder: &Path,
+    pick: &Pick,
+    options: &Options,
+    progress: &(dyn Fn(Event) + Sync),
+    stop: Stop<'_>,
+) -> Result<Outcome, Error> {
+    let folder = (folder.to_owned(), Opening::Resume);
+    run_in(folder, options, progress, stop, |options| tuning::pick(pick, options))
+}
+
+fn run_in(
+    (out, opening): (PathBuf, Opening),
+    options: &Options,
+    progress: &(dyn Fn(Event) + Sync),
+    stop: Stop<'_>,
+    work: impl FnOnce(&TuningOptions<'_>) -> Result<TuningResult, TuningError>,
+) -> Result<Outcome, Error> {
     let began = Instant::now();
     progress(Event::Started);
     let watch = |step: Step| {
@@ -92,7 +118,6 @@ pub fn run(
         }
         !stop()
     };
-    let (out, opening) = choose_folder(plan, options);
     let options = TuningOptions {
         out: &out,
         opening,
@@ -103,7 +128,7 @@ pub fn run(
         watch: &watch,
         show: &|phase| progress(Event::Phase(phase)),
     };
-    let answer = tune(plan, &options)?;
+    let answer = work(&options)?;
     Ok(Outcome { answer, wall: began.elapsed() })
 }
 

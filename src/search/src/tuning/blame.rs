@@ -1,45 +1,34 @@
-//! Says which genes can cure the failures of a candidate, from where and why its calls failed.
+//! Says which genes can cure the failures of a candidate, from where and why its calls failed,
+//! and from where its outages spent their time.
 
 use hms_scenario::model::Scenario;
+use hms_settings::{Healing, Symptom};
 
+use super::scoring::Scoring;
 use super::space::Gene;
-use crate::evaluation::reading::{Reading, Symptom};
+use crate::evaluation::reading::Reading;
 
 /// The relevance of a gene that no failure points to, where a sure cure of all failures has 3.
 const BLAMELESS: f64 = 0.03;
 /// How much the failures of a service count for the calls to its callers.
 const FROM_DEPENDENCY: f64 = 0.4;
+/// How much failed calls count where a time of recovery is the objective.
+const CALLS_IN_RECOVERY: f64 = 0.1;
 
-/// How likely a setting cures each [`Symptom`]: error, silence, refusal, overload and limit. The
-/// first entry with which the setting's name begins applies.
-const REMEDIES: &[(&str, [f64; Symptom::COUNT])] = &[
-    ("timeout", [0.0, 1.0, 0.0, 0.6, 0.1]),
-    ("connect_timeout", [0.0, 2.0, 0.3, 0.0, 0.0]),
-    ("deadline", [0.0, 0.5, 0.0, 1.0, 0.0]),
-    ("retry.attempts", [1.5, 0.5, 1.0, 1.0, 0.5]),
-    ("retry.errors", [2.0, 0.0, 0.2, 0.3, 0.3]),
-    ("retry.pause", [1.0, 0.3, 1.5, 1.0, 1.0]),
-    ("retry.", [0.1, 0.7, 1.5, 0.7, 0.0]),
-    ("retry_budget.", [0.3, 0.3, 0.3, 1.0, 3.0]),
-    ("balancing.", [0.7, 1.0, 0.5, 1.5, 0.3]),
-    ("outlier.", [1.0, 1.0, 0.7, 0.5, 1.0]),
-    ("passive_check.", [1.0, 1.0, 0.7, 0.5, 2.0]),
-    ("active_check.", [0.7, 1.5, 1.0, 0.3, 1.0]),
-    ("probes.", [0.0, 1.0, 0.5, 0.1, 0.3]),
-    ("connections.", [0.0, 0.1, 0.0, 1.5, 2.0]),
-    ("bulkhead.", [0.0, 0.1, 0.0, 1.5, 2.0]),
-    ("breaker.", [0.3, 0.3, 0.3, 0.7, 3.0]),
-    ("hedge.", [0.0, 2.0, 0.0, 0.7, 0.0]),
-    ("replicas", [0.1, 0.2, 0.2, 1.0, 0.3]),
-];
-
-/// For each service and symptom, its part in the failures of a candidate.
-pub(super) struct Blame(Vec<[f64; Symptom::COUNT]>);
+/// What keeps a candidate from being better.
+pub(super) struct Blame {
+    /// For each service and symptom, its part in the failures.
+    calls: Vec<[f64; Symptom::COUNT]>,
+    /// How much failed calls matter to the objectives.
+    weight_of_calls: f64,
+    /// The same for each weakness of the healing.
+    healing: [f64; Healing::COUNT],
+}
 
 impl Blame {
     /// Failed requests and failed attempts weigh the same: a client may give up at the frontend
     /// because attempts hang further down.
-    pub(super) fn new(scenario: &Scenario, readings: &[&Reading]) -> Blame {
+    pub(super) fn new(scenario: &Scenario, readings: &[&Reading], scoring: &Scoring) -> Blame {
         let services = scenario.services.len();
         let mut own = vec![[0.0; Symptom::COUNT]; services];
         for count in [Reading::failed_requests, Reading::failed_attempts] {
@@ -66,24 +55,48 @@ impl Blame {
             callees.dedup();
             callees.into_iter().for_each(|callee| add(share, own[callee], FROM_DEPENDENCY));
         }
-        Blame(shares)
+        let phases = phases(readings);
+        let mut blame = Blame { calls: shares, weight_of_calls: 0.0, healing: Default::default() };
+        for (objective, weight) in scoring.criteria.objectives.iter().zip(&scoring.weights) {
+            let only = |one: Healing| std::array::from_fn(|at| f64::from(at == one as usize));
+            let (calls, healing) = match objective.column().split('_').next() {
+                Some("detection" | "detected") => (0.0, only(Healing::Detecting)),
+                Some("false" | "mistake" | "restarts") => (0.0, only(Healing::FalseAlarm)),
+                Some("restore" | "recovery") => (CALLS_IN_RECOVERY, phases),
+                _ => (1.0, phases),
+            };
+            blame.weight_of_calls += weight * calls;
+            add(&mut blame.healing, healing, *weight);
+        }
+        blame
     }
 
     /// How likely a change of this gene helps; above 0.
     pub(super) fn relevance(&self, gene: &Gene) -> f64 {
-        let remedy = remedy(gene.setting.name).unwrap_or([0.5; Symptom::COUNT]);
+        let remedy = gene.setting.cures;
         let cured = |service: &usize| {
-            self.0[*service].iter().zip(remedy).map(|(share, cure)| share * cure).sum::<f64>()
+            self.calls[*service].iter().zip(remedy).map(|(share, cure)| share * cure).sum::<f64>()
         };
-        gene.services.iter().map(cured).sum::<f64>() + BLAMELESS
+        let healed = self.healing.iter().zip(gene.setting.heals).map(|(share, cure)| share * cure);
+        self.weight_of_calls * gene.services.iter().map(cured).sum::<f64>()
+            + healed.sum::<f64>()
+            + BLAMELESS
     }
 }
 
-fn remedy(setting: &str) -> Option<[f64; Symptom::COUNT]> {
-    REMEDIES.iter().find(|(name, _)| setting.starts_with(name)).map(|(_, remedy)| *remedy)
+/// The shares of detecting, deciding and starting in the time to restore service; equal ones if no
+/// user has noticed a fault.
+fn phases(readings: &[&Reading]) -> [f64; Healing::COUNT] {
+    let mut seconds = [f64::EPSILON; Healing::COUNT];
+    for fault in readings.iter().flat_map(|reading| reading.restorations()) {
+        seconds[Healing::Detecting as usize] += fault.detecting.as_secs_f64();
+        seconds[Healing::Deciding as usize] += fault.deciding.as_secs_f64();
+        seconds[Healing::Starting as usize] += fault.starting.as_secs_f64();
+    }
+    seconds.map(|part| part / seconds.iter().sum::<f64>())
 }
 
-fn add(sum: &mut [f64; Symptom::COUNT], values: [f64; Symptom::COUNT], weight: f64) {
+fn add<const N: usize>(sum: &mut [f64; N], values: [f64; N], weight: f64) {
     sum.iter_mut().zip(values).for_each(|(sum, value)| *sum += weight * value);
 }
 
@@ -92,7 +105,7 @@ mod tests {
     use hms_inputs::Inputs;
     use hms_study::cache::Cache;
 
-    use super::super::TuningProblem;
+    use super::super::{Figures, Request, TuningProblem};
     use super::*;
     use crate::evaluation::{Combination, Evaluator, NamedScenario};
     use crate::fixture;
@@ -117,8 +130,10 @@ load = [{ service = "web", arrivals = "20/s" }]
         let scenarios = vec![NamedScenario { name: String::new(), inputs: inputs.clone() }];
         let evaluator = Evaluator::new(scenarios, Combination::Mean, &cache, 1, &|_| true).unwrap();
         let reading = evaluator.read(std::slice::from_ref(&inputs)).unwrap().remove(0).unwrap();
-        let blame = Blame::new(inputs.scenario(), &[&reading]);
-        let problem = TuningProblem::new(&inputs, "default", None).unwrap();
+        let request = Request { objectives: vec!["error_rate".into()], ..Request::default() };
+        let problem = TuningProblem::new(&inputs, "default", &request).unwrap();
+        let scoring = Scoring::new(problem.criteria.clone(), Figures::default());
+        let blame = Blame::new(inputs.scenario(), &[&reading], &scoring);
         let relevance = |place: &str, name: &str| {
             let is_it = |gene: &&Gene| gene.place() == place && gene.setting.name == name;
             blame.relevance(problem.genes().iter().find(is_it).unwrap())

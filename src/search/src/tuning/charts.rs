@@ -65,6 +65,9 @@ fn convergence(history: &History) -> Chart {
 /// The front in the first two objectives.
 fn front(result: &TuningResult) -> Option<Chart> {
     let [up, across, ..] = result.confirmation.outcomes.as_slice() else { return None };
+    if result.front_baseline.is_empty() {
+        return None;
+    }
     let (up, across) = (&up.objective, &across.objective);
     let point = |values: &[f64]| [across.axis().0 * values[1], up.axis().0 * values[0]];
     let points = |chosen| {
@@ -92,7 +95,8 @@ fn distribution(recovery: &Recovery, of: fn(&Faults) -> Vec<[f64; 2]>) -> Option
         curve(name, points.map(|[time, share]| [time, 100.0 * share]), false)
     });
     (longest > 0.0).then(|| Chart {
-        subtitle: "Faults of the held-out seeds. Censored times keep a curve below 100 %".to_owned(),
+        subtitle: "Faults of the held-out seeds. Censored times keep a curve below 100 %"
+            .to_owned(),
         across: "time (s)".to_owned(),
         up: "share of the faults (%)".to_owned(),
         curves: curves.into(),

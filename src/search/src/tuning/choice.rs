@@ -1,8 +1,8 @@
 //! Chooses the winner on validation seeds, removes the changes that it does not need, and measures
 //! what each remaining one gives.
 
-use super::scoring::Scoring;
 use super::rating::{Rated, Sample, rank, rate};
+use super::scoring::Scoring;
 use super::space::{Changes, Space, without_each};
 use super::trials::Trials;
 use crate::evaluation::Stopped;
@@ -72,10 +72,10 @@ fn simplify(
 pub(super) fn shares(
     trials: &mut Trials<'_>,
     scoring: &Scoring,
-    winner: &Rated,
+    winner: &Changes,
     sample: Sample<'_>,
 ) -> Result<Vec<f64>, Stopped> {
-    let sample = Sample { others: &[], ..sample };
+    let winner = rate(trials, scoring, std::slice::from_ref(winner), sample)?.remove(0);
     let reduced = rate(trials, scoring, &without_each(&winner.changes), sample)?;
     // No change counts for more than the whole gain. Without it, its partner may do much harm,
     // which says nothing about the gain.

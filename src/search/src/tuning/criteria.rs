@@ -21,7 +21,11 @@ pub(super) struct Criteria {
 }
 
 impl Criteria {
-    pub(super) fn new(inputs: &Inputs, objectives: Vec<Objective>, allows_duplicates: bool) -> Self {
+    pub(super) fn new(
+        inputs: &Inputs,
+        objectives: Vec<Objective>,
+        allows_duplicates: bool,
+    ) -> Self {
         let heals = inputs.stack().systems.is_empty();
         let horizon = inputs.scenario().run.duration.as_secs_f64();
         Criteria { objectives, allows_duplicates, heals, horizon }
@@ -179,4 +183,3 @@ pub(super) fn harm(baseline: &Figures, candidate: &Figures) -> f64 {
 pub(super) fn harm_margin(error_rate: f64) -> f64 {
     0.1 * error_rate + 1e-3
 }
-

@@ -38,9 +38,7 @@ pub(super) fn validate(
     let mut ranked = rank(trials, &search.scoring, &of_search(trials, search), sample)?;
     let batch = (Condition::Scenario, sample.scenario);
     let losses = |changes: &Changes| trials.mean(changes, batch).map(|one| one.all_losses());
-    let beats = |one: &Changes, other: &Changes| {
-        matches!((losses(one), losses(other)), (Ok(one), Ok(other)) if covers(&one, &other))
-    };
+    let beats = |one: &Changes, other: &Changes| matches!((losses(one), losses(other)), (Ok(one), Ok(other)) if covers(&one, &other));
     ranked.retain(|one| one.is_feasible() && !beats(BASELINE, &one.changes));
     if !winner.changes.is_empty() || ranked.is_empty() {
         ranked.insert(0, winner);

@@ -65,6 +65,12 @@ impl Objective {
         self.names().map_or(self.column(), |(.., label)| label)
     }
 
+    /// Its name within a sentence.
+    pub fn phrase(&self) -> String {
+        let (first, rest) = self.label().split_at(1);
+        first.to_lowercase() + rest
+    }
+
     /// One of its values, with the unit.
     pub fn text(&self, value: f64) -> String {
         match self.unit() {

@@ -13,17 +13,23 @@ use thiserror::Error;
 use super::attack::{CASES_MAX, SUSPECTS};
 use super::choice::{FINALISTS, VALIDATION_SEEDS};
 use super::conditions::Condition;
+use super::criteria::Criteria;
 use super::figures::Figures;
 use super::folder::StoredChange;
+use super::front::POINTS_MAX;
+use super::objective::Objective;
 use super::rating::FAULT_SEEDS;
+use super::recommendation::NoRecommendation;
+use super::request::Request;
 use super::space::{Changes, Gene, Space};
 use super::verdict::HELD_OUT_SEEDS;
+use crate::campaign::file::AlgorithmName;
 use crate::storage::{EvolveError, holds_scenario};
 use crate::stress::faults::{Budget, FaultSpace};
 use crate::study::BASE_STACK;
 
 /// The version of the search. Another one does not take over the folder, and so keeps its result.
-pub(super) const METHOD: u32 = 3;
+pub(super) const METHOD: u32 = 4;
 /// The default number of search trials for each gene, and the least and most in all.
 const TRIALS_PER_GENE: u64 = 8;
 const TRIALS_RANGE: (u64, u64) = (600, 2_400);
@@ -44,6 +50,12 @@ pub enum TuningError {
     /// The scenario is not valid in one of the other conditions.
     #[error(transparent)]
     Input(#[from] InputError),
+    /// An objective, gene, algorithm or point does not exist.
+    #[error("{0}")]
+    Request(String),
+    /// The result of an earlier search cannot be read.
+    #[error(transparent)]
+    Stored(#[from] NoRecommendation),
     /// The baseline's system has no setting that the search may change.
     #[error(
         "the baseline `{baseline}` has nothing to tune in `{scenario}`: {cause}\nStart from the \
@@ -101,7 +113,14 @@ pub struct TuningProblem {
     /// top.
     pub search_trials: u64,
     /// Whether the search attacks its leader with other faults. It does by default.
-    pub stress: bool,
+    pub(super) stress: bool,
+    pub(super) request: Request,
+    /// It has no objectives if they follow from the first trials of the baseline.
+    pub(super) criteria: Criteria,
+    /// `None`: the guided strategy.
+    pub(super) algorithm: Option<AlgorithmName>,
+    /// The components of the baseline that are no genes.
+    left_out: Vec<&'static str>,
     /// The changes of an earlier search, which are tried first.
     pub(super) start: Changes,
     /// What stands for the baseline in `extends` of a stack file in the folder `best`.
@@ -113,26 +132,26 @@ pub struct TuningProblem {
 }
 
 impl TuningProblem {
-    /// Plans a search that starts from the stack of `inputs`. By default the number of trials grows
-    /// with the number of genes.
+    /// Plans a search that starts from the stack of `inputs`.
     ///
     /// # Errors
-    /// [`TuningError::NothingToTune`] and [`TuningError::Input`].
+    /// [`TuningError::Request`], [`TuningError::NothingToTune`] and [`TuningError::Input`].
     pub fn new(
         inputs: &Inputs,
         baseline: &str,
-        search_trials: Option<u64>,
+        request: &Request,
     ) -> Result<TuningProblem, TuningError> {
         let scenario = inputs.scenario();
-        let space = Space::new(inputs.stated_scenario(), inputs.stack(), false);
+        let objectives = request.objectives(inputs).map_err(TuningError::Request)?;
+        let algorithm = request.algorithm(objectives.len()).map_err(TuningError::Request)?;
+        let (space, left_out) = request.genes(inputs, &objectives).map_err(TuningError::Request)?;
         if space.genes.is_empty() || scenario.loads.is_empty() {
             let cause = if scenario.loads.is_empty() {
                 "the scenario has no [[load]], so no call is made"
             } else if !inputs.stack().systems.is_empty() {
                 "none of its settings can act on these calls: see `protocol` and `gateways`"
             } else {
-                "it names no `system`, and its retries, breakers, outlier detection and \
-                 supervisor are off"
+                "it names no `system`, and its components are off"
             };
             return Err(TuningError::NothingToTune {
                 scenario: scenario.name.clone(),
@@ -146,7 +165,7 @@ impl TuningProblem {
         }
         let by_size =
             (TRIALS_PER_GENE * space.genes.len() as u64).clamp(TRIALS_RANGE.0, TRIALS_RANGE.1);
-        let search_trials = search_trials.unwrap_or(by_size);
+        let search_trials = request.trials.unwrap_or(by_size);
         // A file of the user's may move or change, so the result extends the copy in its own
         // folder.
         let is_built_in = match StackSource::named(Path::new(""), baseline) {
@@ -160,7 +179,11 @@ impl TuningProblem {
             baseline: baseline.to_owned(),
             seed: inputs.seed(),
             search_trials,
-            stress: true,
+            stress: !request.no_stress,
+            request: request.clone(),
+            criteria: Criteria::new(inputs, objectives, request.allow_duplicate_writes),
+            algorithm,
+            left_out,
             start: Changes::new(),
             extends,
             space,
@@ -169,16 +192,17 @@ impl TuningProblem {
         })
     }
 
-    /// Lets the search recommend changes that execute more writes twice. It changes the genes, so it
-    /// comes before [`TuningProblem::start_from`].
-    pub fn allow_duplicate_writes(&mut self) {
-        self.space = Space::new(self.inputs().stated_scenario(), self.inputs().stack(), true);
-    }
-
     /// Has the search try the changes of an earlier one first. Returns those that it cannot make,
     /// since the scenario or the baseline differs.
     pub fn start_from<'a>(&mut self, changes: &'a [StoredChange]) -> Vec<&'a StoredChange> {
-        let mut left_out = Vec::new();
+        let left_out;
+        (self.start, left_out) = self.find(changes);
+        left_out
+    }
+
+    /// Stored changes as a candidate, and those that it cannot have.
+    pub(super) fn find<'a>(&self, changes: &'a [StoredChange]) -> (Changes, Vec<&'a StoredChange>) {
+        let (mut found, mut left_out) = (Changes::new(), Vec::new());
         for change in changes {
             let position = |(at, gene): (usize, &Gene)| {
                 let is_it = gene.place() == change.place && gene.setting.label == change.label;
@@ -186,11 +210,16 @@ impl TuningProblem {
                 Some((at, gene.values.iter().position(is_value)?))
             };
             match self.space.genes.iter().enumerate().find_map(position) {
-                Some((gene, value)) => _ = self.start.insert(gene, value),
+                Some((gene, value)) => _ = found.insert(gene, value),
                 None => left_out.push(change),
             }
         }
-        left_out
+        (found, left_out)
+    }
+
+    /// The objectives; none if they follow from the first trials of the baseline.
+    pub fn objectives(&self) -> &[Objective] {
+        &self.criteria.objectives
     }
 
     /// The scenario with the baseline.
@@ -234,7 +263,8 @@ impl TuningProblem {
     pub(super) fn trials_after_search(&self) -> (u64, u64) {
         let in_all_conditions =
             |(scenario, others): (usize, usize)| scenario + (Condition::ALL.len() - 1) * others;
-        let choice = (FINALISTS + 1) * in_all_conditions(VALIDATION_SEEDS)
+        let points = if self.objectives().len() > 1 { POINTS_MAX } else { 0 };
+        let choice = (FINALISTS + 1 + points) * in_all_conditions(VALIDATION_SEEDS)
             + REDUCED_CANDIDATES * VALIDATION_SEEDS.0;
         let cases = if self.stress { CASES_MAX * HELD_OUT_SEEDS.1 } else { 0 };
         let verdict = 2 * (in_all_conditions(HELD_OUT_SEEDS) + cases) as u64;
@@ -255,8 +285,16 @@ impl TuningProblem {
         if !self.stress {
             text += "stress = false\n";
         }
-        if self.space.allows_duplicates {
+        if self.criteria.allows_duplicates {
             text += "allow_duplicate_writes = true\n";
+        }
+        let objectives = self.objectives().iter().cloned().map(String::from).collect();
+        let algorithm = Vec::from_iter(self.algorithm.and(self.request.algorithm.clone()));
+        let named = [objectives, self.request.genes.clone(), algorithm];
+        for (key, names) in ["objectives", "genes", "algorithm"].into_iter().zip(named) {
+            if !names.is_empty() {
+                text += &format!("{key} = {}\n", toml::Value::from(names));
+            }
         }
         if !self.start.is_empty() {
             let changes: Vec<_> = self.start.iter().map(|(gene, value)| [gene, value]).collect();
@@ -294,7 +332,7 @@ impl TuningProblem {
                 load if there are more, or 0 if they pass no proxy.",
             );
         }
-        if scenario.has_writes() && !self.space.allows_duplicates {
+        if scenario.has_writes() && !self.criteria.allows_duplicates {
             notes.push(
                 "Writes get no further retries. Give an operation `idempotent = true` if it is \
                 safe to repeat, and reads a `method` or `path` so that a route can match them; or \
@@ -315,6 +353,44 @@ impl TuningProblem {
         notes.into_iter().map(str::to_owned).collect()
     }
 
+    /// What a search without a recommendation could not reach, and how to include it.
+    pub(super) fn next_steps(&self) -> Vec<String> {
+        let mut steps = Vec::new();
+        if !self.left_out.is_empty() {
+            let names = self.left_out.join(", ");
+            steps.push(format!("The search left out {names}. Use --genes all to include that."));
+        }
+        let systems = &self.inputs().stack().systems;
+        let has = |component: &str| {
+            self.left_out.contains(&component)
+                || self.genes().iter().any(|gene| gene.setting.component() == component)
+        };
+        if !has("timeout") {
+            steps.push(format!(
+                "Timeouts{} were out of reach: `{}` has none that the search can change. To see \
+                 what a mesh would gain, use --from istio.",
+                if has("retry") { "" } else { " and retries" },
+                self.baseline
+            ));
+        }
+        if let Some(system) = systems.last().filter(|_| !has("replicas")) {
+            steps.push(format!(
+                "Replicas and probes were out of reach. On Kubernetes, start from a stack file \
+                 with extends = [\"kubernetes\", \"{system}\"]."
+            ));
+        }
+        if !has("health") || !has("supervisor") {
+            steps.push(
+                "HMS's own failure detector and supervisor were out of reach. To evolve them, use \
+                 --from full."
+                    .to_owned(),
+            );
+        }
+        let trials = 2 * self.search_trials;
+        steps.push(format!("A longer search (--trials {trials}) or another --objective may gain."));
+        steps
+    }
+
     /// What to add to a scenario in which no request fails with the baseline, whose figures these
     /// are.
     pub(super) fn advice(&self, baseline: &Figures) -> String {
@@ -327,7 +403,11 @@ impl TuningProblem {
         } else {
             self.advice_on_faults()
         };
-        self.baseline_note().into_iter().chain([advice]).collect::<Vec<_>>().join("\n")
+        let detects = baseline.healing.is_some_and(|healing| healing.time_to_detect.is_some());
+        let other = detects.then(|| {
+            "\nTo detect its faults sooner all the same, use --objective time_to_detect.".to_owned()
+        });
+        self.baseline_note().into_iter().chain([advice]).chain(other).collect::<Vec<_>>().join("\n")
     }
 
     fn advice_on_faults(&self) -> String {

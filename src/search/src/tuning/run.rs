@@ -8,22 +8,24 @@ use hms_evolve::noise::seeds::{Decision, Role, SeedPlan, Seeds};
 use hms_inputs::Inputs;
 use hms_machine::Seed;
 use hms_results::Build;
-use hms_scenario::model::{Arrivals, Slo, SloGoal, SloScope};
+use hms_scenario::model::{Slo, SloGoal, SloScope};
 use hms_study::cache::{Cache, ProgramId};
 use hms_study::trials::Step;
 
-use super::attack::{self, CASES_MAX, StressCase, StressTest};
-use super::choice::{self, Choice, VALIDATION_SEEDS};
+use super::choice::{self, VALIDATION_SEEDS};
+use super::conclusion::Choice;
 use super::conditions::Condition;
-use super::figures::{Figures, Objective, Scoring};
+use super::figures::Figures;
+use super::objective::Objective;
 use super::problem::{TuningError, TuningProblem};
-use super::rating::{FAULT_SEEDS, Sample};
-use super::result::{Change, TuningResult};
+use super::rating::{FAULT_SEEDS, Rated, Sample};
+use super::result::{Effort, TuningResult};
+use super::scoring::Scoring;
 use super::search::{SEARCH_SEEDS, SEARCH_SEEDS_MAX, Search, SearchEnd};
 use super::space::Changes;
 use super::trials::{BASELINE, Trials};
-use super::verdict::{self, HELD_OUT_SEEDS};
-use super::{catalog, report, tables};
+use super::verdict::HELD_OUT_SEEDS;
+use super::{attack, front, report, tables};
 use crate::evaluation::remote::Workers;
 use crate::evaluation::{Combination, Evaluator, NamedScenario, Stopped};
 use crate::storage::{CELLS, EvolveError, Folder, Opening};
@@ -61,16 +63,14 @@ pub struct TuningOptions<'a> {
 }
 
 /// What a search is doing.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub enum Phase {
     /// It runs the offspring of a generation.
     Searching {
         /// Number of the generation, from 1.
         generation: usize,
-        /// The baseline's error rate on the search seeds.
-        baseline: f64,
-        /// That of the best candidate so far.
-        best: f64,
+        /// The first objective of the baseline and of the best candidate so far, in words.
+        text: String,
     },
     /// It looks for other faults under which the best candidate is worse than the baseline.
     Stressing,
@@ -81,7 +81,7 @@ pub enum Phase {
 }
 
 /// How far a search has come.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct TuningProgress {
     /// What it is doing.
     pub phase: Phase,
@@ -103,18 +103,31 @@ pub fn tune(
     // Before a folder is made, which would hold nothing.
     refuse_if_nothing_fails(problem, options)?;
     let folder = Folder::take_for_scenario(&problem.identity(), options.out, options.opening)?;
+    report::begin(&folder.path, problem).map_err(EvolveError::from)?;
+    run_in(&folder, problem, options, |run| {
+        run.began = began;
+        run.complete()
+    })
+}
+
+/// Does some work with the trials of a folder, and writes its result there.
+pub(super) fn run_in(
+    folder: &Folder,
+    problem: &TuningProblem,
+    options: &TuningOptions<'_>,
+    work: impl FnOnce(&mut Run<'_>) -> Result<TuningResult, TuningError>,
+) -> Result<TuningResult, TuningError> {
     let cache = Cache::open(&folder.path.join(CELLS), &ProgramId::here(options.build))
         .map_err(EvolveError::from)?;
-    report::begin(&folder.path, problem).map_err(EvolveError::from)?;
     let evaluator = evaluator(problem, &cache, options)?;
     let mut run = Run {
         problem,
         options,
         folder: &folder.path,
-        began,
+        began: Instant::now(),
         trials: Trials::new(problem, &evaluator),
     };
-    let result = evaluator.fill_idle_cores(&last_runs_of_baseline(problem), || run.complete());
+    let result = evaluator.fill_idle_cores(&last_runs_of_baseline(problem), || work(&mut run));
     // A search that was interrupted relies on the log, so a failure to write it comes first.
     if let Some(error) = cache.take_error() {
         return Err(EvolveError::from(error).into());
@@ -173,9 +186,9 @@ fn objective(problem: &TuningProblem, baseline: &Figures) -> Option<Objective> {
         SloGoal::SuccessRate { .. } | SloGoal::Latency { .. } | SloGoal::Outage { .. } => false,
     };
     if baseline.slo_excess > 0.0 && !problem.inputs().scenario().slos.iter().any(is_out_of_reach) {
-        Some(Objective::SloExcess)
+        Some(Objective::slo_excess())
     } else {
-        (baseline.error_rate >= ERROR_RATE_MIN).then_some(Objective::ErrorRate)
+        (baseline.error_rate >= ERROR_RATE_MIN).then(Objective::error_rate)
     }
 }
 
@@ -183,31 +196,6 @@ fn objective(problem: &TuningProblem, baseline: &Figures) -> Option<Objective> {
 fn baseline_figures(trials: &Trials<'_>, seeds: &[Seed]) -> Result<Figures, TuningError> {
     let figures = trials.mean(BASELINE, (Condition::Scenario, seeds));
     figures.map_err(|reason| TuningError::TrialFailed(format!("the baseline fails: {reason}")))
-}
-
-/// The changes of the winner, the most important first. `shares` has each one's share of the gain.
-fn describe_changes(problem: &TuningProblem, winner: &Changes, shares: &[f64]) -> Vec<Change> {
-    let mut changes = Vec::new();
-    for ((&gene, &value), &share) in winner.iter().zip(shares) {
-        let gene = &problem.space.genes[gene];
-        changes.push(Change { value: gene.values[value], gene: gene.clone(), share });
-    }
-    changes.sort_by(|one, other| other.share.total_cmp(&one.share));
-    changes
-}
-
-/// The systems whose files can take these changes, that of the most important one first.
-fn systems_of(problem: &TuningProblem, changes: &[Change]) -> Vec<&'static str> {
-    let mut systems = Vec::new();
-    for change in changes {
-        let system = catalog::system_of(problem.inputs().stack(), change.gene.setting);
-        systems.extend(system.filter(|system| !systems.contains(system)));
-    }
-    // The export of a mesh writes replicas and probes too.
-    if systems.iter().any(|system| matches!(*system, "istio" | "gateway-api")) {
-        systems.retain(|system| *system != "kubernetes");
-    }
-    systems
 }
 
 fn refuse_if_nothing_fails(
@@ -226,9 +214,22 @@ fn refuse_if_nothing_fails(
         check_workers(&evaluator)?;
         ended.map_err(|Stopped| EvolveError::Interrupted)?;
         baseline = baseline_figures(&trials, seeds)?;
-        if objective(problem, &baseline).is_some() {
+        let can_gain = match problem.objectives() {
+            [] => objective(problem, &baseline).is_some(),
+            _ => baseline.all_losses().iter().any(|loss| *loss != 0.0),
+        };
+        if can_gain {
             return Ok(());
         }
+    }
+    if baseline.error_rate >= ERROR_RATE_MIN || baseline.slo_excess > 0.0 {
+        let keys: Vec<&str> = problem.objectives().iter().map(Objective::key).collect();
+        return Err(TuningError::Request(format!(
+            "there is nothing to gain in {}: the baseline `{}` has none on {SEARCH_SEEDS} seeds\n  \
+             fix: name another --objective, such as error_rate",
+            keys.join(" or "),
+            problem.baseline
+        )));
     }
     Err(TuningError::NothingFails {
         scenario: problem.inputs().scenario().name.clone(),
@@ -239,17 +240,17 @@ fn refuse_if_nothing_fails(
 }
 
 /// The error of a search that was stopped.
-fn stopped_in(folder: &Path) -> EvolveError {
+pub(super) fn stopped_in(folder: &Path) -> EvolveError {
     EvolveError::Stopped { folder: folder.to_owned(), best: report::best_so_far(folder) }
 }
 
 /// A search in its folder.
-struct Run<'a> {
-    problem: &'a TuningProblem,
+pub(super) struct Run<'a> {
+    pub(super) problem: &'a TuningProblem,
     options: &'a TuningOptions<'a>,
-    folder: &'a Path,
+    pub(super) folder: &'a Path,
     began: Instant,
-    trials: Trials<'a>,
+    pub(super) trials: Trials<'a>,
 }
 
 impl Run<'_> {
@@ -257,85 +258,57 @@ impl Run<'_> {
     fn complete(&mut self) -> Result<TuningResult, TuningError> {
         let Run { problem, folder, .. } = *self;
         let stopped = |Stopped| stopped_in(folder);
-        let (_, verdict_trials) = problem.trials_after_search();
         let seeds = SeedPlan::new(problem.seed);
-
         let search_seeds = first_seeds(&seeds.search, SEARCH_SEEDS_MAX);
-        let first = &search_seeds[..SEARCH_SEEDS];
-        self.trials.run(&[], &[(Condition::Scenario, first)]).map_err(stopped)?;
-        let baseline = baseline_figures(&self.trials, first)?;
-        let scoring =
-            Scoring::new(objective(problem, &baseline).unwrap_or(Objective::ErrorRate), baseline);
+        let scoring = self.scoring()?;
         let mut search =
             Search::new(problem, scoring, &search_seeds, &mut self.trials).map_err(stopped)?;
-        let mut end = self.run_generations(&mut search)?;
+        let mut ended = self.run_generations(&mut search)?;
+        search.balance(&mut self.trials).map_err(stopped)?;
         let leader = search.population[0].changes.clone();
-        self.harden(&mut search, &leader, &mut end)?;
+        self.harden(&mut search, &leader, &mut ended)?;
 
         let validation = first_seeds(&seeds.validation, VALIDATION_SEEDS.0);
         let sample = Sample::new(&validation, &validation[..VALIDATION_SEEDS.1]);
-        let mut choice = self.choose(&search, sample)?;
+        let mut finalists = self.choose(&search, sample)?;
         // The choice may have removed a change that guards against faults not known so far.
-        if self.harden(&mut search, &choice.finalists[0].changes, &mut end)? {
-            choice = self.choose(&search, sample)?;
+        if self.harden(&mut search, &finalists[0].changes, &mut ended)? {
+            finalists = self.choose(&search, sample)?;
         }
-        let scoring = search.scoring.clone();
-        let written = tables::write_finalists(
-            folder,
-            problem,
-            scoring.objective,
-            &choice.finalists,
-            &self.trials,
-            &validation,
-        );
-        written.map_err(EvolveError::from)?;
-
-        self.show(Phase::Confirming, verdict_trials);
-        let (winner, held_out) = seeds
-            .held_out
-            .open(Decision::final_choice(&choice.finalists[0].changes, seeds.validation));
-        let held_out = first_seeds(&held_out, HELD_OUT_SEEDS.0);
-        let sample = Sample::new(&held_out, &held_out[..HELD_OUT_SEEDS.1]);
-        let confirmation =
-            verdict::confirm(&mut self.trials, scoring.objective, winner, sample, problem.seed)
-                .map_err(stopped)?;
-
-        let confirmation = confirmation.map_err(TuningError::TrialFailed)?;
-        let mut stress = None;
-        if problem.stress && confirmation.finding.is_confirmed() {
-            let added = scoring.weaknesses.iter().map(|(faults, _)| faults.clone()).collect();
-            stress = Some(self.stress_test(winner, added, &search_seeds, sample.others)?);
+        let mut points = 1;
+        if problem.objectives().len() > 1 {
+            let winner = finalists.swap_remove(0);
+            finalists =
+                front::validate(&mut self.trials, &search, winner, sample).map_err(stopped)?;
+            points = finalists.len();
         }
+        let front = finalists[..points].iter().map(|one| one.changes.clone()).collect();
+        let (generations, candidates) = (search.steps.len() - 1, search.history.len() - 1);
+        let effort = Effort { ended, generations, candidates, trials: 0 };
+        let mut result =
+            self.conclude(Choice { scoring: search.scoring, finalists, front, effort })?;
+        result.effort.trials = self.trials.count();
+        Ok(result)
+    }
 
-        let scenario = problem.inputs().scenario();
-        let has_closed_load =
-            scenario.loads.iter().any(|load| matches!(load.arrivals, Arrivals::Closed { .. }));
-        let changes = describe_changes(problem, winner, &choice.shares);
-        Ok(TuningResult {
-            scenario: scenario.name.clone(),
-            baseline: problem.baseline.clone(),
-            has_slos: !scenario.slos.is_empty(),
-            misses_slos: baseline.slo_excess > 0.0,
-            baseline_note: problem.baseline_note(),
-            assumptions: problem.assumptions(),
-            has_closed_load,
-            folder: folder.to_owned(),
-            objective: scoring.objective,
-            systems: systems_of(problem, &changes),
-            changes,
-            confirmation,
-            stress,
-            end,
-            steps: search.steps,
-            trials: self.trials.count(),
-            trials_run: 0,
-        })
+    /// Runs the baseline on the first search seeds, which give the unit of all scores, and the
+    /// objective if none is named.
+    pub(super) fn scoring(&mut self) -> Result<Scoring, TuningError> {
+        let Run { problem, folder, trials, .. } = self;
+        let seeds = &first_seeds(&SeedPlan::new(problem.seed).search, SEARCH_SEEDS);
+        trials.run(&[], &[(Condition::Scenario, seeds)]).map_err(|Stopped| stopped_in(folder))?;
+        if trials.criteria().objectives.is_empty() {
+            let objective = objective(problem, &baseline_figures(trials, seeds)?);
+            trials.set_objectives(vec![objective.unwrap_or_else(Objective::error_rate)]);
+        }
+        Ok(Scoring::new(trials.criteria().clone(), baseline_figures(trials, seeds)?))
     }
 
     /// Runs generations until the search ends.
     fn run_generations(&mut self, search: &mut Search<'_>) -> Result<SearchEnd, EvolveError> {
         self.write_tables(search)?;
         loop {
+            search.turn(&mut self.trials).map_err(|Stopped| stopped_in(self.folder))?;
             self.run_generation(search)?;
             let done = self.trials.count();
             if search.has_converged(2 * done < self.problem.search_trials) {
@@ -357,11 +330,14 @@ impl Run<'_> {
     }
 
     fn write_tables(&self, search: &Search<'_>) -> Result<(), EvolveError> {
-        let objective = search.scoring.objective;
-        Ok(tables::write_search(self.folder, self.problem, objective, search, &self.trials)?)
+        Ok(tables::write_search(self.folder, self.problem, search, &self.trials)?)
     }
 
-    fn choose(&mut self, search: &Search<'_>, sample: Sample<'_>) -> Result<Choice, EvolveError> {
+    fn choose(
+        &mut self,
+        search: &Search<'_>,
+        sample: Sample<'_>,
+    ) -> Result<Vec<Rated>, EvolveError> {
         let (choice, verdict) = self.problem.trials_after_search();
         self.show(Phase::Choosing, choice + verdict);
         let Search { scoring, population, .. } = search;
@@ -420,40 +396,6 @@ impl Run<'_> {
         }
     }
 
-    /// Attacks the winner on the search seeds. Its worst faults, and then those that were `added` to
-    /// the search, are compared on held-out seeds.
-    fn stress_test(
-        &mut self,
-        winner: &Changes,
-        added: Vec<Faults>,
-        search_seeds: &[Seed],
-        held_out: &[Seed],
-    ) -> Result<StressTest, EvolveError> {
-        let Run { problem, folder, .. } = *self;
-        let stopped = |Stopped| stopped_in(folder);
-        let found = attack::find_weaknesses(&mut self.trials, problem, winner, search_seeds, 1);
-        let (found, tried) = found.map_err(stopped)?;
-        let mut faults: Vec<Faults> = Vec::new();
-        let worst = found.into_iter().take(CASES_MAX - 1).map(|(one, _)| one);
-        for one in worst.chain(added.iter().cloned()) {
-            if !faults.contains(&one) && faults.len() < CASES_MAX {
-                faults.push(one);
-            }
-        }
-        let mut cases = attack::compare(&mut self.trials, problem, winner, &faults, held_out)
-            .map_err(stopped)?;
-        cases.sort_by(|(_, one), (_, other)| {
-            other.is_worse.cmp(&one.is_worse).then(other.rise().total_cmp(&one.rise()))
-        });
-        if let Some((faults, _)) = cases.first().filter(|(_, case)| case.is_worse) {
-            report::write_worst_faults(folder, problem, faults)?;
-        }
-        let with_origin =
-            |(faults, case)| StressCase { was_added: added.contains(&faults), ..case };
-        let cases = cases.into_iter().map(with_origin).collect();
-        Ok(StressTest { tried, cases })
-    }
-
     /// Whether the time limit leaves no room for `more` trials before choice and verdict.
     fn is_time_up(&self, more: u64) -> bool {
         let (choice, verdict) = self.problem.trials_after_search();
@@ -470,13 +412,16 @@ impl Run<'_> {
 
     fn show_generation(&self, search: &Search<'_>) {
         let last = search.steps.last().expect("the baseline is the first step");
-        let baseline = last.baseline.error_rate;
-        let best = last.best.error_rate;
+        let Scoring { criteria, unit, .. } = &search.scoring;
+        let objective = &criteria.objectives[0];
+        let [before, after] =
+            [criteria.values(unit)[0], last.best[0]].map(|one| objective.text(one));
+        let text = format!("{} {before} → {after}", objective.phrase());
         let left = self.trials_left();
-        self.show(Phase::Searching { generation: search.steps.len(), baseline, best }, left);
+        self.show(Phase::Searching { generation: search.steps.len(), text }, left);
     }
 
-    fn show(&self, phase: Phase, left: u64) {
+    pub(super) fn show(&self, phase: Phase, left: u64) {
         let done = self.trials.count();
         (self.options.show)(TuningProgress { phase, done, expected: done + left });
     }

@@ -96,7 +96,8 @@ impl Scoring {
     pub(super) fn score(&self, baseline: &Figures, candidate: &Figures, changes: usize) -> f64 {
         // Using less earns nothing: failing early sends fewer attempts too.
         let of_cost = |(cost, price, least): (Constraint, f64, f64)| {
-            let (more, unit) = (cost.of(candidate) - cost.of(baseline), cost.of(baseline).max(least));
+            let (more, unit) =
+                (cost.of(candidate) - cost.of(baseline), cost.of(baseline).max(least));
             let is_due = more > 0.0 && unit > 0.0 && !self.criteria.trades(cost);
             if is_due { price * more / unit } else { 0.0 }
         };
@@ -155,9 +156,15 @@ mod tests {
                 .collect()
         };
         assert_eq!(violated(better.clone()), []);
-        assert_eq!(violated(Figures { async_error_rate: 0.8, ..better.clone() }), [Constraint::AsyncCalls]);
+        assert_eq!(
+            violated(Figures { async_error_rate: 0.8, ..better.clone() }),
+            [Constraint::AsyncCalls]
+        );
         assert_eq!(violated(Figures { slos_met: 0.5, ..better.clone() }), [Constraint::MissedSlos]);
-        assert_eq!(violated(Figures { latency_all_p50: 0.9, ..better.clone() }), [Constraint::MedianLatency]);
+        assert_eq!(
+            violated(Figures { latency_all_p50: 0.9, ..better.clone() }),
+            [Constraint::MedianLatency]
+        );
     }
 
     #[test]

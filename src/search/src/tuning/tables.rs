@@ -1,21 +1,27 @@
 //! The tables and the summary of a search of a scenario. They have the names and main columns of a
 //! campaign's, so that `hms plot`, `hms export`, Python and the app read both.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
+use hms_inputs::parameters::number;
 use hms_machine::Seed;
 use hms_results::{ResultsError, Role};
-use hms_trial::settings::render_overrides;
+use hms_stack::Value;
 
+use super::assignments;
+use super::conclusion::stored_changes;
 use super::conditions::Condition;
-use super::figures::{Figures, Objective};
+use super::criteria::Criteria;
+use super::figures::Figures;
+use super::front::Point;
 use super::problem::TuningProblem;
 use super::rating::Rated;
 use super::result::{Change, TuningResult};
-use super::search::{SEARCH_SEEDS, Search, Tried};
+use super::search::{SEARCH_SEEDS, Search};
 use super::space::Changes;
 use super::trials::Trials;
-use super::verdict::Finding;
+use super::verdict::{Finding, Outcome};
 use crate::report::summary::{self, Summary};
 use crate::storage::tables::{
     Columns, FRONT, GENERATIONS, HISTORY, as_role, counts, numbers, switches, texts, write,
@@ -28,17 +34,13 @@ const OPTIMIZED: &str = "optimized";
 pub(super) fn write_search(
     folder: &Path,
     problem: &TuningProblem,
-    objective: Objective,
     search: &Search<'_>,
     trials: &Trials<'_>,
 ) -> Result<(), ResultsError> {
     let history = &search.history;
     let results: Vec<(u64, Option<Figures>)> =
         history.iter().map(|one| trials.overall(&one.changes)).collect();
-    let parent = |which: usize| {
-        history.iter().map(move |one| one.parents[which].map(|parent| parent as u64))
-    };
-    let operator = |one: &Tried| Some(one.operator.map_or("baseline", |operator| operator.name()));
+    let parent = |which: usize| history.iter().map(move |one| one.parents[which]);
     let dismissed = results.iter().map(|(seeds, _)| *seeds < SEARCH_SEEDS as u64);
     let mut columns = vec![
         counts(
@@ -53,7 +55,11 @@ pub(super) fn write_search(
         ),
         counts("parent_1", "Its parent; null for the baseline.", parent(0)),
         counts("parent_2", "Its second parent in a crossover.", parent(1)),
-        texts("operator", "The operator that created it.", history.iter().map(operator)),
+        texts(
+            "operator",
+            "The operator that created it.",
+            history.iter().map(|one| Some(one.operator.as_str())),
+        ),
         counts(
             "replicates",
             "Search seeds on which it ran.",
@@ -61,15 +67,20 @@ pub(super) fn write_search(
         ),
         switches("dismissed", "Stopped before it had run on all search seeds.", dismissed),
     ];
-    let rows: Vec<_> =
-        history.iter().zip(&results).map(|(one, (_, figures))| (&one.changes, *figures)).collect();
-    columns.extend(candidate_columns(problem, objective, &rows));
+    let rows: Vec<_> = history
+        .iter()
+        .zip(&results)
+        .map(|(one, (_, figures))| (&one.changes, figures.clone()))
+        .collect();
+    columns.extend(candidate_columns(problem, trials.criteria(), &rows));
+    // A large system has thousands of genes, of which few ever help.
+    let complete = rows.iter().zip(&results).filter(|(_, result)| result.0 >= SEARCH_SEEDS as u64);
+    let genes = complete.flat_map(|(row, _)| row.0.keys().copied()).collect();
+    columns.extend(gene_columns(problem, genes, &rows));
     write(folder, HISTORY, history.len(), columns, &[])?;
 
     let steps = &search.steps;
-    let best = steps.iter().map(|step| Some(objective.of(&step.best)));
-    let baseline = steps.iter().map(|step| Some(objective.of(&step.baseline)));
-    let columns = vec![
+    let mut columns = vec![
         counts(
             "generation",
             "Number of the generation; 0 is the baseline.",
@@ -86,19 +97,21 @@ pub(super) fn write_search(
             "Search seeds behind the figures of this row.",
             steps.iter().map(|_| Some(SEARCH_SEEDS as u64)),
         ),
-        numbers(
-            "best",
-            "ratio",
-            "The objective of the best candidate that meets all constraints.",
-            best,
-        ),
-        numbers(
-            &format!("base_{}", objective.column()),
-            "ratio",
-            "The objective of the baseline on the same seeds.",
-            baseline,
-        ),
     ];
+    let baseline = trials.criteria().values(&search.scoring.unit);
+    for (at, objective) in trials.criteria().objectives.iter().enumerate() {
+        let (name, unit) = (objective.column(), objective.0.unit());
+        let help = "The objective of the best candidate that meets all constraints.";
+        let best = || steps.iter().map(|step| Some(step.best[at]));
+        columns.extend((at == 0).then(|| numbers("best", unit, help, best())));
+        columns.push(numbers(
+            &format!("base_{name}"),
+            unit,
+            "The objective of the baseline on the same seeds.",
+            steps.iter().map(|_| Some(baseline[at])),
+        ));
+        columns.push(numbers(&format!("best_{name}"), unit, help, best()));
+    }
     write(folder, GENERATIONS, steps.len(), columns, &["generation"])
 }
 
@@ -106,8 +119,8 @@ pub(super) fn write_search(
 pub(super) fn write_finalists(
     folder: &Path,
     problem: &TuningProblem,
-    objective: Objective,
     finalists: &[Rated],
+    front: &[Point],
     trials: &Trials<'_>,
     seeds: &[Seed],
 ) -> Result<(), ResultsError> {
@@ -126,14 +139,19 @@ pub(super) fn write_finalists(
     ];
     let figures = |one: &Rated| trials.mean(&one.changes, (Condition::Scenario, seeds)).ok();
     let rows: Vec<_> = finalists.iter().map(|one| (&one.changes, figures(one))).collect();
-    columns.extend(candidate_columns(problem, objective, &rows));
+    columns.extend(candidate_columns(problem, trials.criteria(), &rows));
+    let points = finalists.iter().map(|one| {
+        let point = front.iter().find(|point| problem.find(&point.changes).0 == one.changes);
+        point.map(|point| point.point as u64)
+    });
+    columns.push(counts("point", "Its number on the Pareto front, for `--point`.", points));
     write(folder, FRONT, finalists.len(), columns, &[])
 }
 
 /// The figures and the changes of candidates.
 fn candidate_columns(
     problem: &TuningProblem,
-    objective: Objective,
+    criteria: &Criteria,
     rows: &[(&Changes, Option<Figures>)],
 ) -> Columns {
     let column = |name: &str, figure: &dyn Fn(&Figures) -> f64| {
@@ -144,11 +162,12 @@ fn candidate_columns(
         let values = rows.iter().map(|(_, figures)| figures.as_ref().map(figure));
         as_role(Role::Objective, numbers(name, definition.unit.symbol(), definition.help, values))
     };
-    let mut columns = vec![column(objective.column(), &|figures| objective.of(figures))];
-    if objective != Objective::ErrorRate {
-        columns.push(column("client_loss", &|figures| figures.error_rate));
+    let mut columns = Columns::new();
+    for (at, objective) in criteria.objectives.iter().enumerate() {
+        columns.push(column(objective.column(), &|figures| objective.value(figures.loss(at))));
     }
     columns.extend([
+        column("client_loss", &|figures| figures.error_rate),
         column("attempts_per_request", &|figures| figures.attempts_per_request),
         column("latency_all_p99", &|figures| figures.latency_p99),
         column("wasted_work", &|figures| figures.wasted_work),
@@ -158,9 +177,11 @@ fn candidate_columns(
         columns
             .push(column("duplicate_writes", &|figures| figures.duplicate_writes.unwrap_or(0.0)));
     }
+    let mut names = BTreeSet::new();
+    columns.retain(|(column, _)| names.insert(column.name().clone()));
     let overrides: Vec<String> = rows
         .iter()
-        .map(|(changes, _)| render_overrides(&problem.space.overrides(changes)))
+        .map(|(changes, _)| assignments::render(&problem.space.overrides(changes)))
         .collect();
     columns.push(counts(
         "changes",
@@ -183,26 +204,54 @@ fn candidate_columns(
 }
 
 fn sentences(problem: &TuningProblem, changes: &Changes) -> String {
-    let sentence = |(gene, value): (&usize, &usize)| {
-        let gene = &problem.space.genes[*gene];
-        Change { value: gene.values[*value], gene: gene.clone(), share: 0.0 }.sentence()
+    Vec::from_iter(stored_changes(problem, changes).into_iter().map(|one| one.text)).join("\n")
+}
+
+/// The values that candidates give to these genes.
+fn gene_columns(
+    problem: &TuningProblem,
+    genes: BTreeSet<usize>,
+    rows: &[(&Changes, Option<Figures>)],
+) -> Columns {
+    let column = |at: usize| {
+        let gene = &problem.genes()[at];
+        let value =
+            |changes: &Changes| changes.get(&at).map(|at| gene.values[*at]).or(gene.baseline);
+        let values = rows.iter().map(|(changes, _)| value(changes));
+        let place = gene.scope.as_ref().map_or_else(String::new, |_| gene.place() + ": ");
+        let (name, help) = (place + gene.setting.name, gene.setting.label);
+        let choice = |value| if let Some(Value::Choice(name)) = value { Some(name) } else { None };
+        let unit = if let Value::Duration(_) = gene.values[0] { "s" } else { "" };
+        let column = match gene.values[0] {
+            Value::Choice(_) => texts(&name, help, values.map(choice)),
+            _ => numbers(&name, unit, help, values.map(|value| value.and_then(number))),
+        };
+        as_role(Role::Parameter, column)
     };
-    changes.iter().map(sentence).collect::<Vec<_>>().join("\n")
+    let mut names = BTreeSet::new();
+    genes.into_iter().map(column).filter(|(one, _)| names.insert(one.name().clone())).collect()
 }
 
 /// The verdict in the form that campaigns store.
 pub(super) fn summary(problem: &TuningProblem, result: &TuningResult) -> Summary {
     let confirmation = &result.confirmation;
     let comparison = &confirmation.comparisons[0];
-    let gain = confirmation.improvement.map(|interval| summary::Gain {
-        share: interval.estimate,
-        low: interval.low,
-        high: interval.high,
-        shown: result.is_confirmed(),
-    });
-    let contender = |name: &str, figures: &Figures, winner_gains| summary::Rated {
+    let outcomes = &confirmation.outcomes;
+    let gain = |one: &Outcome| {
+        one.improvement.map(|interval| summary::Gain {
+            share: interval.estimate,
+            low: interval.low,
+            high: interval.high,
+            shown: result.is_confirmed() && one.finding != Finding::Inconclusive,
+        })
+    };
+    let measure = |one: &Outcome| summary::Measure {
+        name: one.objective.column().to_owned(),
+        unit: one.objective.0.unit().to_owned(),
+    };
+    let contender = |name: &str, value: fn(&Outcome) -> f64, winner_gains| summary::Rated {
         name: name.to_owned(),
-        values: vec![Some(result.objective.of(figures))],
+        values: outcomes.iter().map(|one| Some(value(one))).collect(),
         missed: Vec::new(),
         winner_gains,
     };
@@ -212,12 +261,13 @@ pub(super) fn summary(problem: &TuningProblem, result: &TuningResult) -> Summary
             from: change.gene.text(change.gene.baseline),
             to: change.gene.text(Some(change.value)),
         }],
-        gains: vec![None],
+        gains: vec![None; outcomes.len()],
     };
     let name = if result.is_confirmed() { OPTIMIZED.to_owned() } else { result.baseline.clone() };
     let reason = match result.confirmation.finding {
         Finding::Confirmed | Finding::ConfirmedWithWarnings => "held-out seeds confirm the gain",
         Finding::Inconclusive => "the difference is not significant on held-out seeds",
+        Finding::TooSmall => "the gain is too small to matter",
         Finding::Worse => "the changes are significantly worse on held-out seeds",
         Finding::NothingFound => "no candidate gained enough without doing harm elsewhere",
     };
@@ -225,16 +275,13 @@ pub(super) fn summary(problem: &TuningProblem, result: &TuningResult) -> Summary
         campaign: problem.name(),
         scenarios: vec![result.scenario.clone()],
         seeds: comparison.seeds,
-        objectives: vec![summary::Measure {
-            name: result.objective.column().to_owned(),
-            unit: "ratio".to_owned(),
-        }],
+        objectives: outcomes.iter().map(measure).collect(),
         contenders: vec![
-            contender(OPTIMIZED, &comparison.optimized, Vec::new()),
-            contender(&result.baseline, &comparison.baseline, vec![gain]),
+            contender(OPTIMIZED, |one| one.optimized, Vec::new()),
+            contender(&result.baseline, |one| one.baseline, outcomes.iter().map(gain).collect()),
         ],
         chosen: 1,
-        best_presets: vec![None],
+        best_presets: vec![None; outcomes.len()],
         changes: result.changes.iter().map(change).collect(),
         recommended: Some(summary::Advice {
             name,

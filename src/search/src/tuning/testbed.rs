@@ -10,11 +10,14 @@ use hms_study::cache::Cache;
 
 use super::attack::{self, StressCase};
 use super::conditions::Condition;
-use super::figures::{Figures, Objective, Scoring};
+use super::figures::Figures;
+use super::front;
+use super::objective::Objective;
 use super::problem::TuningProblem;
 use super::rating::{Sample, rate};
 use super::result::Change;
 use super::run::first_seeds;
+use super::scoring::Scoring;
 use super::search::{SEARCH_SEEDS, SEARCH_SEEDS_MAX, Search};
 use super::trials::{BASELINE, Trials};
 use crate::evaluation::{Combination, Evaluator, NamedScenario};
@@ -34,7 +37,7 @@ pub struct Testbed<'a> {
 }
 
 impl Testbed<'_> {
-    /// Calls `work` with a testbed whose objective is the error rate.
+    /// Calls `work` with a testbed. The objective is the error rate unless the problem names any.
     ///
     /// # Errors
     /// If the baseline fails, or no thread can be started.
@@ -46,16 +49,20 @@ impl Testbed<'_> {
         let scenario = NamedScenario { name: problem.name(), inputs: problem.inputs().clone() };
         let evaluator = Evaluator::new(vec![scenario], Combination::Mean, &cache, 1, &|_| true)?;
         let mut trials = Trials::new(problem, &evaluator);
+        if problem.objectives().is_empty() {
+            trials.set_objectives(vec![Objective::error_rate()]);
+        }
         let seeds = first_seeds(&SeedPlan::new(problem.seed).search, SEARCH_SEEDS);
         let batch = (Condition::Scenario, &seeds[..]);
         trials.run(&[], &[batch]).expect(NEVER_STOPPED);
-        let scoring = Scoring::new(Objective::ErrorRate, trials.mean(BASELINE, batch)?);
+        let scoring = Scoring::new(trials.criteria().clone(), trials.mean(BASELINE, batch)?);
         Ok(work(Testbed { problem, trials, scoring }))
     }
 
-    /// What another optimizer minimizes, on the search seed with this number: 1 less our score,
-    /// without a price for changes. `None` if the candidate is not valid or its trial fails.
-    pub fn loss(&mut self, genome: &Genome, seed: u64) -> Option<f64> {
+    /// What another optimizer minimizes, on the search seed with this number: 1 less our score in
+    /// each objective, without a price for changes. `None` if the candidate is not valid or its
+    /// trial fails.
+    pub fn losses(&mut self, genome: &Genome, seed: u64) -> Option<Vec<f64>> {
         if !self.problem.space.is_valid(genome) {
             return None;
         }
@@ -63,22 +70,28 @@ impl Testbed<'_> {
         let batch = (Condition::Scenario, &seeds[..]);
         self.trials.run(std::slice::from_ref(genome), &[batch]).expect(NEVER_STOPPED);
         let figures = self.trials.mean(genome, batch).ok()?;
-        Some(1.0 - self.scoring.score(&self.scoring.unit, &figures, 0))
+        let loss = |at| 1.0 - self.scoring.only(at).score(&self.scoring.unit, &figures, 0);
+        Some((0..self.scoring.weights.len()).map(loss).collect())
     }
 
-    /// Our search, as the best candidate after each generation with the trials so far. It includes
-    /// the trials of the baseline and of the other conditions.
-    pub fn search(&mut self) -> Vec<(u64, Genome)> {
+    /// Our search, as the best candidate or the front after each generation, with the trials so far.
+    /// These include the trials of the baseline and of the other conditions.
+    pub fn search(&mut self) -> Vec<(u64, Vec<Genome>)> {
         let problem = self.problem;
         let seeds = first_seeds(&SeedPlan::new(problem.seed).search, SEARCH_SEEDS_MAX);
         let mut search = Search::new(problem, self.scoring.clone(), &seeds, &mut self.trials)
             .expect(NEVER_STOPPED);
-        let mut best = vec![(0, Genome::new())];
+        let mut best = vec![(0, vec![Genome::new()])];
         while self.trials.count() < problem.search_trials
             && !search.has_converged(2 * self.trials.count() < problem.search_trials)
         {
+            search.turn(&mut self.trials).expect(NEVER_STOPPED);
             search.run_generation(&mut self.trials).expect(NEVER_STOPPED);
-            best.push((self.trials.count(), search.population[0].changes.clone()));
+            let genomes = match problem.objectives() {
+                [] | [_] => vec![search.population[0].changes.clone()],
+                _ => front::of_search(&self.trials, &search),
+            };
+            best.push((self.trials.count(), genomes));
         }
         best
     }
@@ -102,17 +115,19 @@ impl Testbed<'_> {
         cases.expect(NEVER_STOPPED).into_iter().map(|(_, case)| case).collect()
     }
 
-    /// The mean figures of a candidate on seeds that no optimizer has seen, and whether it keeps
-    /// the constraints there.
+    /// The mean figures and losses of a candidate on seeds that no optimizer has seen, and whether
+    /// it keeps the constraints there.
     ///
     /// # Errors
     /// Why a trial has failed.
-    pub fn judge(&mut self, genome: &Genome) -> Result<(Figures, bool), String> {
+    pub fn judge(&mut self, genome: &Genome) -> Result<(Figures, Vec<f64>, bool), String> {
         let seed = |index| self.problem.seed.derive("evolve/benchmark", index);
         let seeds: Vec<Seed> = (0..JUDGING_SEEDS.0).map(seed).collect();
         let sample = Sample::new(&seeds, &seeds[..JUDGING_SEEDS.1]);
         let rated = rate(&mut self.trials, &self.scoring, std::slice::from_ref(genome), sample);
         let is_feasible = rated.expect(NEVER_STOPPED)[0].is_feasible();
-        Ok((self.trials.mean(genome, (Condition::Scenario, &seeds))?, is_feasible))
+        let figures = self.trials.mean(genome, (Condition::Scenario, &seeds))?;
+        let losses = figures.all_losses();
+        Ok((figures, losses, is_feasible))
     }
 }

@@ -11,11 +11,11 @@ use hms_inputs::Inputs;
 use hms_machine::Seed;
 
 use super::conditions::Condition;
-use super::figures::Figures;
 use super::criteria::Criteria;
+use super::figures::Figures;
 use super::objective::Objective;
-use super::recovery;
 use super::problem::TuningProblem;
+use super::recovery;
 use super::space::Changes;
 use crate::evaluation::reading::Reading;
 use crate::evaluation::{Evaluator, Stopped};
@@ -68,7 +68,14 @@ pub(super) struct Trials<'a> {
 
 impl<'a> Trials<'a> {
     pub(super) fn new(problem: &'a TuningProblem, evaluator: &'a Evaluator<'a>) -> Self {
-        Trials { problem, evaluator, cases: BTreeMap::new(), known: BTreeMap::new(), criteria: problem.criteria.clone(), count: 0 }
+        Trials {
+            problem,
+            evaluator,
+            cases: BTreeMap::new(),
+            known: BTreeMap::new(),
+            criteria: problem.criteria.clone(),
+            count: 0,
+        }
     }
 
     /// Sets the objectives, which may depend on the first trials of the baseline.
@@ -145,7 +152,10 @@ impl<'a> Trials<'a> {
     }
 
     fn store(&mut self, key: &(Changes, Case), seed: Seed, reading: Result<Reading, String>) {
-        self.known.entry(key.clone()).or_default().insert(seed, with_figures(&self.criteria, reading));
+        self.known
+            .entry(key.clone())
+            .or_default()
+            .insert(seed, with_figures(&self.criteria, reading));
     }
 
     /// Makes the baseline's inputs for those of the cases that are new.

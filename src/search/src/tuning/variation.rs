@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 use hms_evolve::algorithms::Guide;
 use hms_evolve::{Rng, weighted_position};
 use hms_inputs::parameters::number;
+use hms_settings::Values;
 
 use super::blame::Blame;
-use super::catalog::Values;
 use super::figures::Figures;
 use super::space::{Changes, Gene, Space};
 use crate::evaluation::reading::Reading;
@@ -161,18 +161,18 @@ impl Guide for Variation<'_> {
     }
 }
 
-    /// For each change, the parent with a value halfway to the baseline's, or to the highest if the
-    /// baseline sets none.
-    pub(super) fn other_values(space: &Space, parent: &Changes) -> Vec<Changes> {
-        let milder = |(position, value): (&usize, &usize)| {
-            let gene = &space.genes[*position];
-            let baseline = gene.baseline.map_or(gene.values.len() - 1, |own| nearest(gene, own));
-            let mut child = parent.clone();
-            child.insert(*position, (value + baseline).div_ceil(2));
-            child
-        };
-        parent.iter().map(milder).collect()
-    }
+/// For each change, the parent with a value halfway to the baseline's, or to the highest if the
+/// baseline sets none.
+pub(super) fn other_values(space: &Space, parent: &Changes) -> Vec<Changes> {
+    let milder = |(position, value): (&usize, &usize)| {
+        let gene = &space.genes[*position];
+        let baseline = gene.baseline.map_or(gene.values.len() - 1, |own| nearest(gene, own));
+        let mut child = parent.clone();
+        child.insert(*position, (value + baseline).div_ceil(2));
+        child
+    };
+    parent.iter().map(milder).collect()
+}
 
 /// How often each value of a gene is drawn. A timeout below the tail of the response times fails
 /// healthy calls, and one far above it hardly acts.
@@ -204,4 +204,3 @@ fn nearest(gene: &Gene, value: hms_stack::Value) -> usize {
         .min_by(|one, two| distance(gene.values[*one]).total_cmp(&distance(gene.values[*two])))
         .unwrap_or(0)
 }
-

@@ -3,8 +3,8 @@
 
 use hms_evolve::Rng;
 use hms_evolve::proof::bootstrap::{Bootstrap, Interval};
-use hms_evolve::proof::paired::sign_flip;
 use hms_evolve::proof::holm;
+use hms_evolve::proof::paired::sign_flip;
 use hms_machine::Seed;
 use hms_study::paired_comparison::LEVEL;
 use serde::{Deserialize, Serialize};
@@ -116,14 +116,12 @@ pub(super) fn confirm(
         Side::Baseline => trials.figures(BASELINE, batch),
         Side::Changed => trials.figures(winner, batch),
     };
-    Ok(compare(&figures, trials.criteria(), sample, seed).map(
-        |mut confirmation| {
-            if winner.is_empty() {
-                confirmation.finding = Finding::NothingFound;
-            }
-            confirmation
-        },
-    ))
+    Ok(compare(&figures, trials.criteria(), sample, seed).map(|mut confirmation| {
+        if winner.is_empty() {
+            confirmation.finding = Finding::NothingFound;
+        }
+        confirmation
+    }))
 }
 
 /// The verdict from the figures of each side on the seeds of a batch.
@@ -145,7 +143,9 @@ pub(super) fn compare(
         let optimized = mean(Side::Changed, batch).map_err(failed("the best candidate"))?;
         let violated = Constraint::ALL
             .into_iter()
-            .filter(|limit| !criteria.trades(*limit) && limit.violation(&baseline, &optimized) > 0.0)
+            .filter(|limit| {
+                !criteria.trades(*limit) && limit.violation(&baseline, &optimized) > 0.0
+            })
             .collect();
         comparisons.push(Comparison {
             condition,
@@ -165,11 +165,12 @@ pub(super) fn compare(
         };
     let has = |finding: &Finding| outcomes.iter().any(|one| one.finding == *finding);
     let does_harm = has(&Finding::Worse) || comparisons.iter().any(|one| !one.violated.is_empty());
-    let finding = match [Finding::Confirmed, Finding::Worse, Finding::TooSmall].into_iter().find(has) {
-        _ if repeats_writes(&comparisons) && !criteria.allows_duplicates => Finding::Worse,
-        Some(Finding::Confirmed) if does_harm => Finding::ConfirmedWithWarnings,
-        finding => finding.unwrap_or(Finding::Inconclusive),
-    };
+    let finding =
+        match [Finding::Confirmed, Finding::Worse, Finding::TooSmall].into_iter().find(has) {
+            _ if repeats_writes(&comparisons) && !criteria.allows_duplicates => Finding::Worse,
+            Some(Finding::Confirmed) if does_harm => Finding::ConfirmedWithWarnings,
+            finding => finding.unwrap_or(Finding::Inconclusive),
+        };
     Ok(Confirmation { finding, outcomes, error_rate_improvement, comparisons })
 }
 
@@ -229,7 +230,11 @@ mod tests {
     use super::*;
 
     fn finding(factor: impl Fn(usize) -> f64) -> Finding {
-        let with = |error_rate| Figures { error_rate, losses: vec![Some(error_rate)], ..Figures::default() };
+        let with = |error_rate| Figures {
+            error_rate,
+            losses: vec![Some(error_rate)],
+            ..Figures::default()
+        };
         let before: Vec<Figures> =
             (0..40).map(|seed| with(0.1 + 0.001 * f64::from(seed))).collect();
         let after: Vec<Figures> = before
@@ -238,7 +243,7 @@ mod tests {
             .map(|(seed, one)| with(one.error_rate * factor(seed)))
             .collect();
         let rng = &mut Rng::new(Seed(1), 0);
-test_objectives(&[Objective::error_rate()], &before, &after, rng)[0].finding
+        test_objectives(&[Objective::error_rate()], &before, &after, rng)[0].finding
     }
 
     #[test]

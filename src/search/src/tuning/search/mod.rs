@@ -16,11 +16,11 @@ use hms_evolve::algorithms::guided::survivors;
 use hms_evolve::genome::ChangeLists;
 use hms_machine::Seed;
 
-use super::conditions::Condition;
 use super::blame::Blame;
-use super::scoring::Scoring;
+use super::conditions::Condition;
 use super::problem::TuningProblem;
 use super::rating::{Rated, Sample, rate};
+use super::scoring::Scoring;
 use super::space::{Changes, Space, without_each};
 use super::trials::{BASELINE, Trials};
 use super::variation::{CHANGES_MAX, Variation, other_values};
@@ -139,9 +139,9 @@ impl<'a> Search<'a> {
             seeds,
             active: SEARCH_SEEDS,
             strategy,
- pending: Vec::new(),
- trade_offs: trade_offs::all(objectives),
- trade_off: 0,
+            pending: Vec::new(),
+            trade_offs: trade_offs::all(objectives),
+            trade_off: 0,
             queued: with_parts(&problem.start),
             population: vec![Rated {
                 changes: Changes::new(),
@@ -260,7 +260,11 @@ impl<'a> Search<'a> {
                 readings.extend(trials.readings(best, faults));
             }
             if let Some(guided) = self.strategy.guided() {
-                guided.guide_mut().blame(&Blame::new(&self.space.scenario, &readings, &self.scoring));
+                guided.guide_mut().blame(&Blame::new(
+                    &self.space.scenario,
+                    &readings,
+                    &self.scoring,
+                ));
             }
             self.blamed = Some(best.clone());
         }

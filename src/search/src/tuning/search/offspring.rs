@@ -104,7 +104,8 @@ impl Search<'_> {
     pub(super) fn tell(&mut self, trials: &Trials<'_>, id: u64, changes: &Changes) {
         if let Some(guided) = self.strategy.guided() {
             let rated = self.population.iter().find(|one| one.changes == *changes);
-            let (loss, violation) = rated.map_or((f64::NAN, 0.0), |one| (-one.score, one.violation));
+            let (loss, violation) =
+                rated.map_or((f64::NAN, 0.0), |one| (-one.score, one.violation));
             return guided.tell(id, Measured { objectives: &[loss], violation });
         }
         let failed = || vec![f64::NAN; self.scoring.weights.len()];

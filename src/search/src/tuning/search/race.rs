@@ -161,11 +161,12 @@ impl Search<'_> {
         children: &[Rated],
         sample: Sample<'_>,
     ) -> Result<Vec<Rated>, Stopped> {
-        let parent_of = |child: &Rated| {
-            match (&self.strategy, self.history[self.positions[&child.changes]].parents[0]) {
-                (Strategy::Guided(_), Some(parent)) => self.history[parent as usize].changes.clone(),
-                _ => self.population[0].changes.clone(),
-            }
+        let parent_of = |child: &Rated| match (
+            &self.strategy,
+            self.history[self.positions[&child.changes]].parents[0],
+        ) {
+            (Strategy::Guided(_), Some(parent)) => self.history[parent as usize].changes.clone(),
+            _ => self.population[0].changes.clone(),
         };
         let parents: Vec<Changes> = children.iter().map(parent_of).collect();
         rate(trials, &self.scoring, &parents, sample)
