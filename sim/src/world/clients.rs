@@ -7,6 +7,7 @@ use hms_scenario::model::Arrivals;
 
 use super::calls::{Caller, Ending, NewCall, child_trace};
 use super::event::Event;
+use super::reasons::Blame;
 use super::{Kernel, World};
 use crate::faults::FaultId;
 use crate::workload::{ArrivalProcess, Surges, closed};
@@ -173,10 +174,11 @@ impl<M: Machine> World<M> {
         client: u32,
         started: Instant,
         ending: Ending,
+        blame: Blame,
         kernel: &mut Kernel,
     ) {
         let now = kernel.now();
-        self.recorder.request_ended(load, started, now, ending, client != NOBODY);
+        self.recorder.request_ended(load, started, now, ending, blame, client != NOBODY);
         if let Some(made) = self.clients[load].made.get(client as usize) {
             let think =
                 closed::think(&self.scenario.loads[load], load, client, *made, &self.streams);

@@ -45,8 +45,7 @@ impl<M: Machine> World<M> {
         let blame = call.blame.unwrap_or(Blame::new(call.service(), Reason::Unstated));
         match call.caller {
             Caller::Client { load, client } => {
-                self.recorder.reasons.request_ended(load as usize, call.started, ending, blame);
-                self.request_ended(load as usize, client, call.started, ending, kernel);
+                self.request_ended(load as usize, client, call.started, ending, blame, kernel);
             }
             Caller::Job(job) => {
                 let waits = self.jobs.contains_key(job);

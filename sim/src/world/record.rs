@@ -10,7 +10,7 @@ use hms_machine::{
 use super::calls::Ending;
 use super::harm::Harm;
 use super::operator::NoticeRow;
-use super::reasons::Reasons;
+use super::reasons::{Blame, Reasons};
 use super::request_log::{Flow, RequestLog};
 use super::scaling::ScalingRow;
 use super::stalls::{Stalls, Waited};
@@ -19,6 +19,9 @@ use crate::faults::FaultId;
 
 /// Number of the stack's components.
 pub(crate) const COMPONENTS: usize = Component::ALL.len();
+
+/// The client of an open load does not notice a shorter wait, however unusual it is.
+const NOTICED_WAIT: Duration = Duration::from_secs(1);
 
 /// How much of a run is kept.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -254,6 +257,8 @@ pub struct LoadRecord {
     pub degraded: Option<Histogram<u64>>,
     /// How long its clients were kept waiting; empty for an open load.
     pub stalls: Stalls,
+    /// The same for an open load, whose clients omit no requests.
+    waits: Stalls,
 }
 
 /// Everything that is kept of a run.
@@ -361,6 +366,7 @@ impl Recorder {
             ended: latency_histogram(3),
             degraded: None,
             stalls: Stalls::default(),
+            waits: Stalls::default(),
         };
         Recorder {
             trace: Vec::new(),
@@ -422,8 +428,10 @@ impl Recorder {
         started: Instant,
         now: Instant,
         ending: Ending,
+        blame: Blame,
         is_closed: bool,
     ) {
+        self.reasons.request_ended(load, started, ending, blame);
         let latency = now - started;
         record_latency(&mut self.window, latency, 1);
         let measured = started >= self.warmup;
@@ -438,6 +446,12 @@ impl Recorder {
             now,
             ending == Ending::Succeeded && !is_stalled,
         );
+        let is_slow = !is_closed && record.waits.count(waited) && latency > NOTICED_WAIT;
+        if ending != Ending::Succeeded {
+            self.request_log.blame(load, started, blame);
+        } else if is_slow {
+            self.request_log.note_slow(load, started);
+        }
         self.total.count(ending);
         if measured {
             record.requests.count(ending);

@@ -10,10 +10,13 @@
 //! of the tally has at most `ROWS_MAX` rows. Where it would have more, neighbours in which
 //! everything succeeded become one, so that failures keep their times in runs of any length.
 
-use hms_machine::{Instant, ServiceId};
+use std::collections::BTreeMap;
+
+use hms_machine::{Instant, Reason, ServiceId};
 
 use super::calls::Ending;
 use super::harm::BUCKET;
+use super::reasons::Blame;
 
 /// Rows of a line: an hour of buckets.
 const ROWS_MAX: usize = 1 << 15;
@@ -29,6 +32,8 @@ pub struct RequestRow {
     pub requests: u64,
     /// Those that succeeded in time, without a fallback response for any service.
     pub succeeded: u64,
+    /// Those of `succeeded` for which the client of an open load waited unusually long.
+    pub slow: u64,
     /// Those that ended otherwise: failed, out of time, refused by a breaker, a limit or shedding,
     /// or served by a fallback response; or, in a closed load, successful only after a
     /// [stall](super::Stalls).
@@ -46,9 +51,9 @@ impl RequestRow {
         self.requests - self.succeeded - self.failed
     }
 
-    /// Whether all succeeded.
+    /// Whether all succeeded at the usual pace.
     fn all_succeeded(&self) -> bool {
-        self.succeeded == self.requests
+        self.succeeded == self.requests && self.slow == 0
     }
 
     fn with(&self, next: &RequestRow) -> RequestRow {
@@ -57,6 +62,7 @@ impl RequestRow {
             last: next.last,
             requests: self.requests + next.requests,
             succeeded: self.succeeded + next.succeeded,
+            slow: self.slow + next.slow,
             failed: self.failed + next.failed,
             doomed: self.doomed + next.doomed,
             until: self.until.max(next.until),
@@ -75,6 +81,8 @@ pub struct RequestLog {
 #[derive(Clone, Debug, Default)]
 struct Line {
     rows: Vec<RequestRow>,
+    /// Failed requests of clients by the first bucket of their row, and by where and why they failed.
+    reasons: BTreeMap<(u64, ServiceId, Reason), u64>,
 }
 
 /// The callers whose requests a line counts.
@@ -96,6 +104,32 @@ impl RequestLog {
     /// Calls of other services to this one, likewise.
     pub fn to_service(&self, service: ServiceId) -> &[RequestRow] {
         self.services.get(service.index()).map_or(&[], |line| &line.rows)
+    }
+
+    /// Where and why the requests of a load's row failed or got a fallback response, and how many.
+    pub fn reasons(
+        &self,
+        load: usize,
+        row: &RequestRow,
+    ) -> impl Iterator<Item = (ServiceId, Reason, u64)> {
+        let first = |bucket| (bucket, ServiceId(0), Reason::ALL[0]);
+        let found = self.loads[load].reasons.range(first(row.bucket)..first(row.last + 1));
+        found.map(|((_, service, reason), requests)| (*service, *reason, *requests))
+    }
+
+    /// Notes why a client's request that was made at `started` did not succeed.
+    pub(super) fn blame(&mut self, load: usize, started: Instant, blame: Blame) {
+        let line = self.line(Flow::Load(load));
+        if let Some(first) = line.row(bucket(started)).map(|row| row.bucket) {
+            *line.reasons.entry((first, blame.service, blame.reason)).or_default() += 1;
+        }
+    }
+
+    /// Notes that a client's request that was made at `started` was [slow](RequestRow::slow).
+    pub(super) fn note_slow(&mut self, load: usize, started: Instant) {
+        if let Some(row) = self.line(Flow::Load(load)).row(bucket(started)) {
+            row.slow += 1;
+        }
     }
 
     /// Notes that a request is made. Instants do not go back.
@@ -201,6 +235,10 @@ impl Line {
         if self.rows.len() > ROWS_MAX / 4 * 3 {
             self.join(|_, _| true);
         }
+        for ((bucket, service, reason), requests) in std::mem::take(&mut self.reasons) {
+            let first = self.row(bucket).map_or(bucket, |row| row.bucket);
+            *self.reasons.entry((first, service, reason)).or_default() += requests;
+        }
     }
 
     fn join(&mut self, fits: impl Fn(&RequestRow, &RequestRow) -> bool) {
@@ -247,6 +285,7 @@ mod tests {
             last: 0,
             requests: 2,
             succeeded: 1,
+            slow: 0,
             failed: 1,
             doomed: 0,
             until: 50,

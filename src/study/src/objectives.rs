@@ -37,6 +37,8 @@ pub fn missing(definition: &Definition) -> Missing {
         "attempts_per_request" | "wasted_work" | "async_loss" => Missing::NothingBad,
         // The scenario has no writes.
         "duplicate_writes" => Missing::NothingBad,
+        // The schedule has no fault that can be judged, whatever the stack does.
+        "restore_mean" | "restore_p95" => Missing::NothingBad,
         _ => Missing::Never,
     }
 }

@@ -29,7 +29,7 @@ mod undetected;
 use std::sync::Arc;
 
 use hms_machine::{Instant, NodeId, Seed};
-use hms_scenario::model::Scenario;
+use hms_scenario::model::{Run, Scenario};
 use hms_sim::faults::Schedule;
 use hms_sim::kernel::{Limits, RunError, Simulation};
 use hms_sim::services::placement::Placement;
@@ -44,8 +44,8 @@ pub use hms_machine::statistics::quantile;
 pub use hms_sim::kernel::{QueueKind, TraceHash};
 pub use hms_sim::world::{Detail, LoadRecord, Requests, SeriesRow, TraceKind, TraceRow};
 pub use incidents::{
-    Blockers, CauseKind, DetectionKind, Incident, Outage, OutageCause, Promise, fault_label,
-    fault_targets, kind_name,
+    Blockers, CauseKind, DetectionKind, FaultClass, Incident, Outage, OutageCause, Promise,
+    Restoration, RestoreSummary, fault_label, fault_targets, kind_name,
 };
 pub use literal::literal;
 pub use objectives::{DEFINITIONS, Definition, Objective, Unit};
@@ -382,6 +382,13 @@ impl Trial {
 }
 
 impl Outcome {
+    /// The time to restore service of each [judged](Incident::is_judged) fault. Which faults these
+    /// are depends on the schedule alone.
+    pub fn restorations<'a>(&'a self, run: &'a Run) -> impl Iterator<Item = &'a Restoration> {
+        let judged = self.incidents.iter().filter(|incident| incident.is_judged(run));
+        judged.map(|incident| &incident.restoration)
+    }
+
     /// The value of an objective by name; `None` where it is not defined for this run (no
     /// incidents, no requests) or unknown.
     pub fn objective(&self, name: &str) -> Option<f64> {

@@ -166,8 +166,7 @@ impl Collector<'_> {
         let (flow, succeeded) = (Flow::Service(call.service), ending == Ending::Succeeded);
         match call.source {
             Source::Load { load, is_closed } => {
-                self.recorder.reasons.request_ended(load, call.started, ending, blame);
-                self.recorder.request_ended(load, call.started, self.now, ending, is_closed);
+                self.recorder.request_ended(load, call.started, self.now, ending, blame, is_closed);
             }
             Source::Request(_) if !succeeded && !awaited => {
                 self.recorder.request_log.withdraw(flow, call.started)

@@ -8,12 +8,14 @@
 
 mod attempts;
 mod blockers;
+mod class;
 mod detection;
 mod first_effect;
 mod open;
 mod outage;
 mod present;
 mod reachable;
+mod restoration;
 mod targets;
 mod worst;
 
@@ -33,10 +35,12 @@ use crate::timeline::Timeline;
 use open::Open;
 
 pub use blockers::Blockers;
+pub use class::FaultClass;
 pub use detection::DetectionKind;
 pub(crate) use detection::{Seen, Subject, seen};
 pub(crate) use outage::over;
 pub use outage::{CauseKind, Outage, OutageCause};
+pub use restoration::{Restoration, RestoreSummary};
 pub use targets::{Promise, fault_targets, kind_name};
 
 /// How long after an action or an incident a neighbouring failure is attributed to it: the ten
@@ -101,7 +105,7 @@ pub struct Incident {
     pub suffered: Option<Instant>,
     /// For how long some of them were not, to the end of the run if they never were again.
     pub suffering: Duration,
-    /// When service was restored: from then on, clients and all direct or indirect callers of an
+    /// When it was mitigated: from then on, clients and all direct or indirect callers of an
     /// affected service keep the success rate that they had before the fault. Requests that a
     /// breaker, a limit or load shedding rejects count as failed. The beginning of the fault if no
     /// caller was affected; `None` where it does not happen before the run ends. The cause of a
@@ -122,6 +126,9 @@ pub struct Incident {
     /// What the stack did about affected agents from the beginning of the fault until service was
     /// restored and every agent served again.
     pub recoveries: Vec<Recovery>,
+    /// Its time to restore service. Unlike `restored`, it counts only the requests of clients that
+    /// were missed because of this fault.
+    pub restoration: Restoration,
 }
 
 /// What a fault is called for people: the name that the author of the scenario gave to its rule, or
@@ -285,6 +292,7 @@ pub(crate) fn join(evidence: &Evidence<'_>) -> (Vec<Incident>, Vec<Outage>) {
             &schedule.faults[incident.fault.0 as usize],
             evidence,
         );
+        incident.restoration = restoration::with_phases(incident, evidence);
         incident.possible = reachable::possible(incident, evidence);
         incident.reachable = reachable::reachable(incident, evidence);
         let until = match (incident.restored, incident.verified) {

@@ -9,7 +9,7 @@ use hms_sim::world::{TraceKind, TraceRow};
 use super::detection::{DetectionKind, Seen, Subject, leaves_traces, seen, shows_at_the_host};
 use super::present::is_present;
 use super::targets::{harmed_from, kind_name, promise, targets_from, victims_text};
-use super::{Down, Incident, Truth, add, remove};
+use super::{Down, FaultClass, Incident, Restoration, Truth, add, remove};
 
 /// What is still wrong.
 pub(super) struct Open<'a> {
@@ -105,6 +105,10 @@ impl<'a> Open<'a> {
             possible: true,
             reachable: None,
             recoveries: Vec::new(),
+            restoration: Restoration {
+                kind: FaultClass::of(&fault.kind),
+                ..Restoration::default()
+            },
         };
         Open {
             incident,

@@ -212,6 +212,11 @@ definitions! {
         one of a later primary (split brain), whole run; null unless a service has a `lease`.";
     "duplicate_writes", Ratio, false, "Requests of clients for which a write (`idempotent = \
         false`) was executed more than once / requests; null without writes, and in live runs.";
+    "restore_mean", Seconds, false, "Mean time to restore service, over all faults: from the start \
+        of a fault until the requests of clients no longer fail, get a fallback response or stall \
+        because of it. It is 0 for a fault that no client noticed. If service is never restored \
+        (censored), it runs to the end of the run.";
+    "restore_p95", Seconds, false, "95th percentile of the time to restore service, counted in the same way.";
 }
 
 /// Reads all objectives off a run.

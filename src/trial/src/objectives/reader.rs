@@ -7,7 +7,7 @@ use hms_scenario::model::Scenario;
 use hms_sim::world::{BUCKET, Recorder, ServiceTally, Totals, TraceKind, TraceRow};
 
 use crate::checkers::Findings;
-use crate::incidents::{Incident, Outage};
+use crate::incidents::{Incident, Outage, RestoreSummary};
 use crate::overdue::{AllRequests, latencies};
 use crate::slos;
 
@@ -177,6 +177,8 @@ impl<'a> Reader<'a> {
         match name {
             "service_recovery_p50" => self.times(Incident::service_recovery_or_worst, 0.5),
             "service_recovery_p95" => self.times(Incident::service_recovery_or_worst, 0.95),
+            "restore_mean" => Some(self.restore()?.mean),
+            "restore_p95" => Some(self.restore()?.p95),
             "restored" => self.restored(),
             "first_attempt" => recoveries.first_attempt,
             "recoveries" => Some(recoveries.started as f64),
@@ -264,6 +266,10 @@ impl<'a> Reader<'a> {
             .chain(of_all)
             .reduce(f64::max)
             .or_else(|| (!self.judged.is_empty()).then_some(0.0))
+    }
+
+    fn restore(&self) -> Option<RestoreSummary> {
+        RestoreSummary::of(self.judged.iter().map(|incident| &incident.restoration))
     }
 
     fn restored(&self) -> Option<f64> {

@@ -1,7 +1,8 @@
 //! Attributes a degradation to faults, changes of configuration and changes of membership.
 //!
-//! The attribution is by time, because the call graph does not show every dependency: state
-//! replicas, the network, shared hosts.
+//! Where the reasons of the failures point to faults, these are the causes ([`by_reasons`]).
+//! Otherwise the attribution is by time, because the call graph does not show every dependency:
+//! state replicas, the network, shared hosts.
 //!
 //! - Of the events that are active when the degradation begins, the faults of services that the
 //!   clients need count. The latest of the others counts if there is no such fault, or if it is
@@ -9,9 +10,12 @@
 //! - An event that begins during the degradation counts if failures rise with it, or if the
 //!   degradation outlasts the earlier causes and ends with it.
 
+use std::collections::BTreeMap;
+
 use hms_machine::{Instant, Membership, ServiceId};
 use hms_scenario::model::{HostChange, Scenario};
 
+use super::charges::Charge;
 use super::line::{Degradation, Line, STAYS};
 use super::{CauseKind, OutageCause, bucket, buckets, over};
 use crate::incidents::{Evidence, Incident, RECENT};
@@ -23,12 +27,15 @@ const RISE_SURPRISE: f64 = 10.0;
 /// The least rise in the share of failures that is attributed to an event.
 const RISE_MIN: f64 = 0.05;
 
+/// The least share of the failures of an outage that makes a fault one of its causes.
+const CHARGED_MIN: f64 = 0.02;
+
 /// Something that may cause an outage. Times are in buckets.
 pub(super) struct Event {
     pub(super) cause: OutageCause,
     pub(super) start: u64,
     /// When nothing of it was left.
-    over: u64,
+    pub(super) over: u64,
     /// Of a fault: the place of its incident, and the services with an affected replica.
     pub(super) incident: Option<(usize, Vec<ServiceId>)>,
 }
@@ -106,6 +113,29 @@ fn membership_event(scenario: &Scenario, change: &HostChange) -> Event {
         }
     };
     Event::new(OutageCause { at: change.at, kind: CauseKind::Membership, name }, over)
+}
+
+/// The faults that are charged with the `failed` requests of a degradation, in order of time; none
+/// unless they explain most of them.
+pub(super) fn by_reasons<'a>(
+    degradation: Degradation,
+    failed: u64,
+    charges: &[Charge],
+    events: &'a [Event],
+) -> Vec<&'a Event> {
+    let position = |bucket| charges.partition_point(|charge| charge.bucket < bucket);
+    let charges = &charges[position(degradation.from)..position(degradation.until)];
+    if 2 * charges.iter().map(|charge| charge.requests).sum::<u64>() < failed {
+        return Vec::new();
+    }
+    let mut by_event = BTreeMap::<usize, u64>::new();
+    for charge in charges {
+        for event in &charge.events {
+            *by_event.entry(*event).or_default() += charge.requests;
+        }
+    }
+    by_event.retain(|_, requests| *requests as f64 >= CHARGED_MIN * failed as f64);
+    by_event.into_keys().map(|event| &events[event]).collect()
 }
 
 /// Goes through the events of a run, for degradations of one line in order of time.

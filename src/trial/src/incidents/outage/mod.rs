@@ -3,11 +3,14 @@
 //! [`clients`] finds them in the requests of clients alone, and [`causes`] then attributes each to
 //! faults, changes of configuration or changes of membership. [`callers`] measures the effect of
 //! each fault, on clients and on calling services. Both use the rules of [`line`].
-//! [`unavoidable`] finds the part of that effect that every stack would have.
+//! [`unavoidable`] finds the part of that effect that every stack would have. [`charges`] follows
+//! each failed request to its fault, which gives the time to restore service.
 
 mod callers;
 mod causes;
+mod charges;
 mod clients;
+mod excess;
 mod line;
 mod unavoidable;
 
@@ -124,7 +127,8 @@ impl Outage {
 pub(super) fn find(evidence: &Evidence<'_>, incidents: &mut [Incident]) -> Vec<Outage> {
     let events = causes::events(evidence, incidents);
     let lines = line::lines(evidence, &events);
-    let found = clients::find(evidence, &lines, &events);
+    let charges = charges::measure(evidence, &events, incidents);
+    let found = clients::find(evidence, &lines, &events, &charges);
     callers::measure(&lines, &events, &found.attributed, incidents, bucket(evidence.timeline.end));
     unavoidable::measure(evidence, &events, incidents);
     found.outages

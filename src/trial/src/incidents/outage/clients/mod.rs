@@ -6,7 +6,8 @@
 
 use hms_machine::{Duration, Instant};
 
-use super::causes::{Attribution, Event};
+use super::causes::{Attribution, Event, by_reasons};
+use super::charges::Charge;
 use super::line::{Degradation, FAILING_MAX, Line, USUAL_MAX, WINDOW};
 use super::{CauseKind, Outage, OutageCause, bucket, buckets, instant};
 use crate::incidents::{Evidence, RECENT};
@@ -33,11 +34,16 @@ pub(super) struct Found {
     pub(super) attributed: Vec<(usize, usize)>,
 }
 
-pub(super) fn find(evidence: &Evidence<'_>, lines: &[Line<'_>], events: &[Event]) -> Found {
+pub(super) fn find(
+    evidence: &Evidence<'_>,
+    lines: &[Line<'_>],
+    events: &[Event],
+    charges: &[Vec<Charge>],
+) -> Found {
     let mut found = Found { outages: Vec::new(), attributed: Vec::new() };
     for line in lines {
         if let Some(load) = line.load {
-            find_in_load(evidence, line, load, events, &mut found);
+            find_in_load(evidence, line, load, events, &charges[load], &mut found);
         }
     }
     found.attributed.sort_unstable();
@@ -51,6 +57,7 @@ fn find_in_load(
     line: &Line<'_>,
     load: usize,
     events: &[Event],
+    charges: &[Charge],
     found: &mut Found,
 ) {
     let (warmup, end) = (Instant::ZERO + evidence.scenario.run.warmup, evidence.timeline.end);
@@ -78,9 +85,15 @@ fn find_in_load(
         if tally.failed == 0 || is_negligible {
             continue;
         }
+        let charged = by_reasons(degradation, whole.failed, charges, events);
+        // Reasons say nothing about changes of configuration or membership.
+        let by_time = first
+            .iter()
+            .chain(&later)
+            .filter(|event| charged.is_empty() || event.incident.is_none());
         let mut causes: Vec<OutageCause> =
-            first.iter().chain(&later).map(|event| event.cause.clone()).collect();
-        if first.is_empty() {
+            by_time.chain(&charged).map(|event| event.cause.clone()).collect();
+        if first.is_empty() && charged.iter().all(|event| event.start > degradation.first_failure) {
             causes.insert(0, without_event(degradation, started));
         }
         let incidents = first.iter().chain(&later).filter_map(|event| event.incident.as_ref());

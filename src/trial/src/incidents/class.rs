@@ -1,0 +1,125 @@
+//! Groups the kinds of faults by what they do to requests.
+
+use hms_machine::Reason;
+use hms_scenario::model::FaultKind;
+
+/// Kinds of faults that act alike.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum FaultClass {
+    /// Hosts stop and boot again.
+    HostCrash,
+    /// A process ends once.
+    ProcessCrash,
+    /// Processes end again and again, also by poison requests.
+    CrashLoop,
+    /// A process stops responding.
+    Hang,
+    /// Hosts stand still.
+    Pause,
+    /// Hosts are cut off.
+    Partition,
+    /// Links lose, delay or damage messages.
+    Network,
+    /// Work or calls take longer.
+    Slowdown,
+    /// Clients send more requests.
+    Surge,
+    /// A service returns errors or is out of reach.
+    Errors,
+    /// Disks stall, fill up or fail.
+    Disk,
+    /// Memory or handles run out.
+    Leak,
+    /// Faults of clocks and of the stack itself.
+    #[default]
+    Other,
+}
+
+impl FaultClass {
+    /// Every class, in order.
+    pub const ALL: [FaultClass; 13] = [
+        Self::HostCrash,
+        Self::ProcessCrash,
+        Self::CrashLoop,
+        Self::Hang,
+        Self::Pause,
+        Self::Partition,
+        Self::Network,
+        Self::Slowdown,
+        Self::Surge,
+        Self::Errors,
+        Self::Disk,
+        Self::Leak,
+        Self::Other,
+    ];
+
+    pub(super) fn of(kind: &FaultKind) -> FaultClass {
+        match kind {
+            FaultKind::Crash { .. } => Self::HostCrash,
+            FaultKind::AgentCrash | FaultKind::ReplicaDown => Self::ProcessCrash,
+            FaultKind::CrashLoop { .. } | FaultKind::Poison { .. } => Self::CrashLoop,
+            FaultKind::Hang => Self::Hang,
+            FaultKind::Pause => Self::Pause,
+            FaultKind::Partition(_) => Self::Partition,
+            FaultKind::Link(_) | FaultKind::SlowNic { .. } => Self::Network,
+            FaultKind::SlowCpu { .. }
+            | FaultKind::SlowDisk { .. }
+            | FaultKind::Regression { .. }
+            | FaultKind::Delay { .. } => Self::Slowdown,
+            FaultKind::Surge { .. } | FaultKind::Herd { .. } => Self::Surge,
+            FaultKind::Gray { .. } | FaultKind::Outage { .. } | FaultKind::Errors { .. } => {
+                Self::Errors
+            }
+            FaultKind::Disk(_) => Self::Disk,
+            FaultKind::MemoryLeak { .. } | FaultKind::HandleLeak { .. } => Self::Leak,
+            FaultKind::ClockStep { .. }
+            | FaultKind::ClockDrift { .. }
+            | FaultKind::ClockStrobe { .. }
+            | FaultKind::Stack(_)
+            | FaultKind::Change(_) => Self::Other,
+        }
+    }
+
+    /// Its name in plots and tables, such as "Host crashes".
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::HostCrash => "Host crashes",
+            Self::ProcessCrash => "Process crashes",
+            Self::CrashLoop => "Crash loops",
+            Self::Hang => "Process hangs",
+            Self::Pause => "Pauses",
+            Self::Partition => "Partitions",
+            Self::Network => "Network faults",
+            Self::Slowdown => "Slowdowns",
+            Self::Surge => "Load surges",
+            Self::Errors => "Service errors",
+            Self::Disk => "Disk faults",
+            Self::Leak => "Leaks",
+            Self::Other => "Other faults",
+        }
+    }
+
+    /// Whether it stops replicas once, so that it has no hold on their replacements.
+    pub(super) fn stops_replicas(self) -> bool {
+        matches!(self, Self::HostCrash | Self::ProcessCrash | Self::Hang | Self::Pause)
+    }
+
+    /// Whether such a fault by itself makes requests fail for this reason.
+    pub(super) fn causes(self, reason: Reason) -> bool {
+        use Reason::*;
+        match reason {
+            NotReady | Reset | Down | NoReplica => self.stops_replicas() || self == Self::CrashLoop,
+            Hang => self == Self::Hang,
+            Quarantine => self == Self::CrashLoop,
+            Handles => self == Self::Leak,
+            Network => matches!(self, Self::Partition | Self::Network),
+            Error | Outage => matches!(self, Self::Errors | Self::Disk),
+            Late | QueueFull | Bulkhead | ShedDeadline | ShedDelay | ShedPriority => {
+                matches!(self, Self::Slowdown | Self::Surge)
+            }
+            // Callers react like this to failures of any kind.
+            Dependency | Deadline | Breaker | Throttle | RateLimit | CallerBulkhead
+            | Concurrency | Unstated | RetryBudget | RetryRules => false,
+        }
+    }
+}

@@ -1,0 +1,142 @@
+//! The time to restore service: from the start of a fault until users are served as before.
+//!
+//! The module `outage::charges` finds that moment. This one says where the time went, and
+//! summarizes many faults.
+
+use hms_machine::statistics::quantile;
+use hms_machine::{Duration, ServiceId};
+use hms_sim::world::TraceKind;
+
+use super::{Evidence, FaultClass, Incident};
+
+/// What one fault meant for users.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Restoration {
+    /// The kind of the fault.
+    pub kind: FaultClass,
+    /// The service at which most of the missed requests failed.
+    pub service: Option<ServiceId>,
+    /// Requests of clients that failed, got a fallback response or stalled because of the fault.
+    pub missed: u64,
+    /// Time to detect, from the fault's first effect. `None`: it had no effect, or was over within
+    /// a second.
+    pub detection: Option<Duration>,
+    /// Whether `detection` is censored: it then runs to the end of the run.
+    pub is_undetected: bool,
+    /// Time to restore service; zero if no user noticed the fault.
+    pub time: Duration,
+    /// Whether `time` is censored: it then runs to the end of the run.
+    pub is_censored: bool,
+    /// The part of `time` before the fault was detected.
+    pub detecting: Duration,
+    /// The part from then until an affected replica began to start; all the rest if none did.
+    pub deciding: Duration,
+    /// The part from then on: the start, and the return of the callers.
+    pub starting: Duration,
+}
+
+impl Restoration {
+    /// The length of [`Restoration::to_values`].
+    pub const VALUES: usize = 9;
+
+    /// As numbers for a cache. Times are in nanoseconds, which is exact up to 104 days.
+    pub fn to_values(&self) -> [Option<f64>; Self::VALUES] {
+        let nanos = |time: Duration| time.as_nanos() as f64;
+        [
+            Some(f64::from(self.kind as u8)),
+            self.service.map(|service| service.index() as f64),
+            Some(self.missed as f64),
+            self.detection.map(nanos),
+            Some(f64::from(self.is_undetected)),
+            Some(f64::from(self.is_censored)),
+            Some(nanos(self.detecting)),
+            Some(nanos(self.deciding)),
+            Some(nanos(self.starting)),
+        ]
+    }
+
+    /// The inverse of [`Restoration::to_values`]; `None` if values are missing.
+    pub fn from_values(values: &[Option<f64>]) -> Option<Restoration> {
+        let [kind, service, missed, detection, undetected, censored, detecting, deciding, starting] =
+            <[Option<f64>; Self::VALUES]>::try_from(values).ok()?;
+        let time = |nanos: f64| Duration::from_nanos(nanos as u64);
+        let [detecting, deciding, starting] = [detecting?, deciding?, starting?].map(time);
+        Some(Restoration {
+            kind: *FaultClass::ALL.get(kind? as usize)?,
+            service: service.map(|index| ServiceId::from_index(index as usize)),
+            missed: missed? as u64,
+            detection: detection.map(time),
+            is_undetected: undetected? > 0.0,
+            time: detecting + deciding + starting,
+            is_censored: censored? > 0.0,
+            detecting,
+            deciding,
+            starting,
+        })
+    }
+}
+
+/// The incident's restoration with its time to detect, and with the parts of its time.
+pub(super) fn with_phases(incident: &Incident, evidence: &Evidence<'_>) -> Restoration {
+    let found = incident.restoration;
+    let restored = incident.start + found.time;
+    let is_hit = |agent: hms_machine::AgentId| {
+        let service = evidence.places.agents[agent.index()].service;
+        incident.affected.contains(&agent) && found.service.is_none_or(|hit| hit == service)
+    };
+    let first = evidence.trace.partition_point(|row| row.at < incident.start);
+    let started = evidence.trace[first..]
+        .iter()
+        .take_while(|row| row.at < restored)
+        .find(|row| matches!(row.kind, TraceKind::AgentStarting { agent, .. } if is_hit(agent)))
+        .map_or(restored, |row| row.at);
+    let detected = incident.detected.map_or(started, |at| at.clamp(incident.start, started));
+    let rest = evidence.timeline.end.saturating_since(incident.shown.unwrap_or(incident.start));
+    let detection = incident.detection_or_worst(rest);
+    Restoration {
+        detection,
+        is_undetected: detection.is_some() && incident.detected.is_none(),
+        detecting: detected - incident.start,
+        deciding: started - detected,
+        starting: restored - started,
+        ..found
+    }
+}
+
+/// The times to restore service of many faults, in seconds. If some are censored, these are lower
+/// bounds.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct RestoreSummary {
+    /// All faults.
+    pub faults: usize,
+    /// Those that users noticed.
+    pub noticed: usize,
+    /// Those after which service was not restored before the run ended.
+    pub censored: usize,
+    /// The mean over all faults.
+    pub mean: f64,
+    /// Their 95th percentile.
+    pub p95: f64,
+    /// Their maximum.
+    pub longest: f64,
+}
+
+impl RestoreSummary {
+    /// `None` without faults.
+    pub fn of<'a>(faults: impl IntoIterator<Item = &'a Restoration>) -> Option<RestoreSummary> {
+        let mut times = Vec::new();
+        let mut censored = 0;
+        for fault in faults {
+            times.push(fault.time.as_secs_f64());
+            censored += usize::from(fault.is_censored);
+        }
+        Some(RestoreSummary {
+            faults: times.len(),
+            noticed: times.iter().filter(|time| **time > 0.0).count(),
+            censored,
+            longest: times.iter().copied().reduce(f64::max)?,
+            mean: times.iter().sum::<f64>() / times.len() as f64,
+            p95: quantile(&mut times, 0.95)?,
+        })
+    }
+}
