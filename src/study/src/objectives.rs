@@ -38,7 +38,7 @@ pub fn missing(definition: &Definition) -> Missing {
         // The scenario has no writes.
         "duplicate_writes" => Missing::NothingBad,
         // The schedule has no fault that can be judged, whatever the stack does.
-        "restore_mean" | "restore_p95" => Missing::NothingBad,
+        "restore_mean" | "restore_p95" | "restore_censored" => Missing::NothingBad,
         _ => Missing::Never,
     }
 }

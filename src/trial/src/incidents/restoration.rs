@@ -4,7 +4,7 @@
 //! summarizes many faults.
 
 use hms_machine::statistics::quantile;
-use hms_machine::{Duration, ServiceId};
+use hms_machine::{AgentId, Duration, ServiceId};
 use hms_sim::world::TraceKind;
 
 use super::{Evidence, FaultClass, Incident};
@@ -14,7 +14,8 @@ use super::{Evidence, FaultClass, Incident};
 pub struct Restoration {
     /// The kind of the fault.
     pub kind: FaultClass,
-    /// The service at which most of the missed requests failed.
+    /// Of the services that it affected, the one at which most requests failed; `None` if no user
+    /// noticed it.
     pub service: Option<ServiceId>,
     /// Requests of clients that failed, got a fallback response or stalled because of the fault.
     pub missed: u64,
@@ -80,7 +81,7 @@ impl Restoration {
 pub(super) fn with_phases(incident: &Incident, evidence: &Evidence<'_>) -> Restoration {
     let found = incident.restoration;
     let restored = incident.start + found.time;
-    let is_hit = |agent: hms_machine::AgentId| {
+    let is_hit = |agent: AgentId| {
         let service = evidence.places.agents[agent.index()].service;
         incident.affected.contains(&agent) && found.service.is_none_or(|hit| hit == service)
     };

@@ -217,6 +217,8 @@ definitions! {
         because of it. It is 0 for a fault that no client noticed. If service is never restored \
         (censored), it runs to the end of the run.";
     "restore_p95", Seconds, false, "95th percentile of the time to restore service, counted in the same way.";
+    "restore_censored", Ratio, false, "Faults after which service was not restored before the run \
+        ended / faults. Above 0, the times to restore service are lower bounds.";
 }
 
 /// Reads all objectives off a run.

@@ -179,6 +179,7 @@ impl<'a> Reader<'a> {
             "service_recovery_p95" => self.times(Incident::service_recovery_or_worst, 0.95),
             "restore_mean" => Some(self.restore()?.mean),
             "restore_p95" => Some(self.restore()?.p95),
+            "restore_censored" => self.share(|incident| incident.restoration.is_censored),
             "restored" => self.restored(),
             "first_attempt" => recoveries.first_attempt,
             "recoveries" => Some(recoveries.started as f64),

@@ -34,6 +34,7 @@ mod outages;
 mod overrides;
 mod prices;
 mod restarts;
+mod restoration;
 mod retries;
 mod services;
 mod shortcuts;

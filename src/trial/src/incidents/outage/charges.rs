@@ -83,7 +83,10 @@ impl Account<'_> {
 
     fn causes(&self, row: &RequestRow, why: Why) -> bool {
         let keeps_waiting = self.class.stops_replicas() || self.class == FaultClass::Partition;
-        self.acts_in(row, why) && why.map_or(keeps_waiting, |(_, reason)| self.class.causes(reason))
+        // A service is also late when it waits for another one.
+        let has_waited = why.is_none_or(|(_, reason)| reason == Reason::Late);
+        let fits = why.is_some_and(|(_, reason)| self.class.causes(reason));
+        (has_waited && keeps_waiting && self.acts_in(row, None)) || (fits && self.acts_in(row, why))
     }
 }
 
@@ -360,8 +363,13 @@ pub(super) fn measure(
         }
     }
     for (incident, services) in incidents.iter_mut().zip(by_service) {
-        let worst = services.into_iter().max_by_key(|(_, requests)| *requests);
-        incident.restoration.service = worst.map(|(service, _)| service);
+        // The callers of a service time out in its place, so the fault's own services come first.
+        let own =
+            incident.affected.iter().map(|agent| evidence.places.agents[agent.index()].service);
+        let worst = own
+            .chain(services.keys().copied().filter(|_| incident.affected.is_empty()))
+            .max_by_key(|service| services.get(service));
+        incident.restoration.service = worst.filter(|_| incident.restoration.missed > 0);
     }
     all
 }

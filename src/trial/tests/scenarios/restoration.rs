@@ -1,0 +1,119 @@
+//! The time to restore service: what it counts, and that serving users worse does not improve it.
+
+use hms_machine::{Duration, ServiceId};
+use hms_stack::Configuration;
+use hms_trial::{FaultClass, Outcome, Restoration};
+
+use crate::committed::committed;
+
+const SHOP: &str = r#"
+version = 1
+run = { duration = "60s", warmup = "5s" }
+cluster = { nodes = 3 }
+load = [{ service = "web", arrivals = "50/s", timeout = "200ms" }]
+[[service]]
+name = "web"
+nodes = [0]
+call = [{ service = "stock", timeout = "50ms" }]
+[[service]]
+name = "stock"
+startup = "1s"
+"#;
+
+fn fault(kind: &str, at: u32, length: u32, service: &str) -> String {
+    format!(
+        "[[fault]]\nkind = '{kind}'\nat = '{at}s'\nfor = '{length}s'\ntarget.service = '{service}'\n"
+    )
+}
+
+fn errors(at: u32, length: u32, service: &str) -> String {
+    fault("errors", at, length, service) + "share = 1\n"
+}
+
+fn run(rest: &str, stack: Configuration) -> Outcome {
+    crate::run(&format!("{SHOP}{rest}"), stack, 1)
+}
+
+/// Checks the seconds of each fault, and whether they are censored.
+#[track_caller]
+fn assert_times(outcome: &Outcome, expected: &[(f64, bool)]) {
+    let found: Vec<_> = outcome.incidents.iter().map(|incident| incident.restoration).collect();
+    assert_eq!(found.len(), expected.len());
+    for (one, (seconds, is_censored)) in found.iter().zip(expected) {
+        assert!((one.time.as_secs_f64() - seconds).abs() < 0.25, "{found:#?}");
+        assert_eq!(one.is_censored, *is_censored, "{found:#?}");
+    }
+}
+
+#[test]
+fn without_a_stack_service_is_restored_when_the_fault_ends_or_never() {
+    let outcome = run(&(errors(10, 7, "stock") + &errors(45, 99, "stock")), committed("off"));
+    assert_times(&outcome, &[(7.0, false), (15.0, true)]);
+    assert!((outcome.objective("restore_mean").unwrap() - 11.0).abs() < 0.2);
+    assert_eq!(outcome.objective("restore_censored"), Some(0.5));
+}
+
+#[test]
+fn a_harmless_fault_is_not_charged_with_the_outage_of_another() {
+    let harmless = fault("delay", 8, 30, "stock") + "delay = '1ms'\n";
+    let outcome = run(&(harmless + &errors(10, 7, "stock")), committed("off"));
+    assert_times(&outcome, &[(0.0, false), (7.0, false)]);
+    assert_eq!(outcome.outages[0].cause_names(), "errors");
+}
+
+#[test]
+fn errors_that_the_scenario_states_are_no_outage() {
+    let outcome = run(&format!("errors = 0.05\n{}", errors(10, 7, "stock")), committed("off"));
+    assert_times(&outcome, &[(7.0, false)]);
+}
+
+#[test]
+fn failing_all_the_time_leaves_every_fault_censored() {
+    let faults = errors(10, 2, "stock") + &errors(30, 2, "stock");
+    let hasty = SHOP.replace("\"50ms\"", "\"1us\"") + &faults;
+    assert_times(&crate::run(&hasty, committed("off"), 1), &[(50.0, true), (30.0, true)]);
+}
+
+#[test]
+fn neither_a_degraded_response_nor_a_long_wait_restores_service() {
+    let optional = SHOP.replace("\"50ms\"", "\"50ms\", optional = true") + &errors(10, 7, "stock");
+    let patient = SHOP.replace("\"50ms\"", "\"9s\"").replace("\"200ms\"", "\"9s\"");
+    let patient = patient + &fault("delay", 10, 7, "web") + "delay = '2s'\n";
+    for scenario in [optional, patient] {
+        let outcome = crate::run(&scenario, committed("off"), 1);
+        assert_eq!(outcome.objective("client_loss"), Some(0.0));
+        assert_times(&outcome, &[(7.0, false)]);
+    }
+}
+
+#[test]
+fn a_slower_restart_adds_to_the_time_of_deciding_alone() {
+    let [quick, slow] = [100, 2_100].map(|millis| {
+        let mut stack = crate::with_plain_callers();
+        stack.supervisor.backoff = Duration::from_millis(millis);
+        run(&fault("hang", 10, 40, "stock"), stack).incidents[0].restoration
+    });
+    assert_eq!((quick.kind, quick.service), (FaultClass::Hang, Some(ServiceId(1))));
+    assert_eq!(quick.detection, Some(slow.detecting));
+    assert!((2.0..2.5).contains(&(slow.deciding - quick.deciding).as_secs_f64()), "{slow:?}");
+    for one in [quick, slow] {
+        assert!((0.7..1.4).contains(&one.starting.as_secs_f64()), "{one:?}");
+        assert_eq!(Restoration::from_values(&one.to_values()), Some(one));
+    }
+}
+
+#[test]
+fn a_late_readiness_probe_is_charged_to_the_restart_and_not_to_a_later_fault() {
+    let mut stack = committed("kubernetes");
+    stack.probes.readiness_initial_delay_seconds = 40;
+    let scenario = SHOP.replace("\"60s\", warmup = \"5s\"", "\"150s\", warmup = \"60s\"");
+    let scenario = scenario.replace("50/s", "1/s").replace("\"50ms\"", "\"50ms\", chance = 0.5");
+    let faults = fault("replica_down", 70, 2, "stock") + &errors(90, 10, "stock");
+    let outcome = crate::run(&(scenario + &faults), stack, 1);
+    assert!(outcome.incidents[0].restoration.time > Duration::from_secs(35));
+    assert_eq!(outcome.incidents[1].restoration.time, Duration::ZERO);
+    assert!(!outcome.outages.is_empty());
+    for outage in &outcome.outages {
+        assert_eq!(outage.cause_names(), "replica_down");
+    }
+}
