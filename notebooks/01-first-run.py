@@ -13,10 +13,10 @@ run.plot("timeline")
 
 # %% [markdown]
 # Each lane is a fault, with its detection and its recovery. The same facts are a table, which polars reads without a copy.
-# `rungs` lists the recovery actions, and `client_outage_s` says for how long clients noticed.
+# `rungs` lists the recovery actions, and `restore_s` is the time to restore service.
 
 # %%
-run.table("incidents").to_polars().select("name", "detection_s", "rungs", "client_outage_s")
+run.table("incidents").to_polars().select("name", "detection_s", "rungs", "restore_s")
 
 # %% [markdown]
 # ## Which component helps?

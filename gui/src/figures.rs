@@ -11,18 +11,17 @@ pub const NOTHING: &str = "–";
 /// A value with its unit, as short as it can be read.
 pub fn figure(value: Option<f64>, unit: Unit) -> String {
     let Some(value) = value.filter(|value| value.is_finite()) else { return NOTHING.to_owned() };
+    let number = three_digits_or_exponent(value);
     match unit {
         Unit::Ratio => percent(value),
         Unit::Seconds => seconds(value),
         Unit::Count => format!("{value:.0}"),
-        Unit::PerSecond
-        | Unit::PerNodeHour
-        | Unit::PerNodeSecond
-        | Unit::BytesPerNodeSecond
-        | Unit::PerCall
-        | Unit::ReplicaSeconds => {
-            format!("{} {}", three_digits_or_exponent(value), unit.symbol())
-        }
+        Unit::PerSecond => format!("{number}/s"),
+        Unit::PerNodeHour => format!("{number} per node-hour"),
+        Unit::PerNodeSecond => format!("{number}/s per node"),
+        Unit::BytesPerNodeSecond => format!("{number} B/s per node"),
+        Unit::PerCall => format!("{number} per call"),
+        Unit::ReplicaSeconds => format!("{number} replica-seconds"),
     }
 }
 
@@ -31,7 +30,8 @@ pub fn with_unit(value: f64, symbol: &str) -> String {
     if !value.is_finite() {
         return NOTHING.to_owned();
     }
-    match [Unit::Ratio, Unit::Seconds].into_iter().find(|unit| unit.symbol() == symbol) {
+    let mut units = DEFINITIONS.iter().map(|one| one.unit).filter(|unit| *unit != Unit::Count);
+    match units.find(|unit| unit.symbol() == symbol) {
         Some(unit) => figure(Some(value), unit),
         None => {
             let number = if value.fract() == 0.0 && value.abs() < 1e9 {
@@ -92,6 +92,10 @@ pub fn meaning(name: &str) -> &'static str {
 
 /// What a time of incidents means, as objectives count it.
 pub fn meaning_of_time(column: &str) -> String {
+    // Its description has its own rule for censored times.
+    if column == "restore_s" {
+        return meaning(column).to_owned();
+    }
     // The description of the outage continues that of its start.
     let begin = if column == "client_outage_s" { meaning("suffered_ns") } else { "" };
     let counted =
@@ -108,7 +112,8 @@ mod tests {
         assert_eq!(figure(Some(0.999_95), Unit::Ratio), "99.9950 %");
         assert_eq!(figure(Some(1.0), Unit::Ratio), "100.00 %");
         assert_eq!(figure(Some(0.0125), Unit::Seconds), "12.5 ms");
-        assert_eq!(figure(Some(297.4), Unit::PerSecond), "297 1/s");
+        assert_eq!(figure(Some(297.4), Unit::PerSecond), "297/s");
+        assert_eq!(with_unit(0.0, "1/(node h)"), "0 per node-hour");
         assert_eq!(
             (figure(None, Unit::Count), figure(Some(f64::NAN), Unit::Seconds)),
             ("–".to_owned(), "–".to_owned())

@@ -221,7 +221,7 @@ fn incidents(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command
                 ("fault", "name"),
                 ("at", "start_ns"),
                 ("detected", "detection_s"),
-                ("outage", "client_outage_s"),
+                ("restored", "restore_s"),
                 ("done", "rungs"),
             ];
             for (title, column) in headings {
@@ -262,10 +262,10 @@ fn incidents(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command
                 let cells = [
                     clock(episode.start),
                     time(episode.detection_seconds.filter(|_| episode.detected.is_some())),
-                    if episode.restored.is_none() && episode.outage_seconds.is_some() {
-                        "to the end".to_owned()
+                    if episode.is_censored {
+                        "never".to_owned()
                     } else {
-                        time(episode.outage_seconds)
+                        time(episode.restore_seconds.or(episode.outage_seconds))
                     },
                     episode.rungs.clone().unwrap_or_else(|| NOTHING.to_owned()),
                 ];

@@ -55,7 +55,7 @@ impl Injection {
     /// The name of the fault. It has the instant in it, since names are unique and a host may be
     /// affected again.
     pub fn name(self, host: &str, at: Instant) -> String {
-        format!("{host} {} by hand at {} s", self.done(), at.as_secs_f64())
+        format!("{host} {} by hand at {}", self.done(), crate::figures::clock(at))
     }
 
     /// The fault as a rule of a scenario, for a run that is forked at `at`.

@@ -217,7 +217,7 @@ pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
 /// Measures the figures that have targets.
 pub fn measure(desk: &Desk, inputs: &Inputs, seeds: u64, command_line: Option<String>) {
     match scorecard::measure(std::slice::from_ref(inputs), seeds, 0, &|| !desk.control.stops()) {
-        Ok(Scored { seeds, rows }) => desk.report(Report::Measured(Scorecard {
+        Ok(Scored { seeds, rows, .. }) => desk.report(Report::Measured(Scorecard {
             command_line,
             scenario: inputs.scenario().name.clone(),
             seeds,

@@ -9,7 +9,7 @@ use comfy_table::{CellAlignment, Table};
 use hms_inputs::shell::quoted;
 use hms_inputs::{Inputs, Paths};
 use hms_lab::compare::{self, Event, Objectives, Outcome};
-use hms_lab::comparison::{self, Better, Compared, Comparison, LEVEL, Side, SideError};
+use hms_lab::comparison::{self, Better, Compared, LEVEL, Side, SideError};
 use hms_machine::Seed;
 use hms_machine::format::counted;
 use hms_study::presets::Preset;
@@ -27,7 +27,7 @@ const EXAMPLES: &str = "\
 Examples:
   hms compare quickstart --stack default --stack envoy
   hms compare my.toml --stack results/lan-3-zones-evolved --stack mine.toml --seeds 40
-  hms compare results/quickstart-timeouts@0 results/quickstart-timeouts@3 --objective recovery_p95
+  hms compare results/quickstart-timeouts@0 results/quickstart-timeouts@3 --objective restore_p95
   hms compare results/quickstart-1 latest --all --json
 
 Give two folders of `hms run` or `hms sweep` (FOLDER@N is configuration N of a sweep), or one scenario and --stack twice.
@@ -65,7 +65,8 @@ pub(crate) struct Arguments {
     #[arg(long, default_value_t = 1, env = "HMS_SEED")]
     seed: u64,
     /// An objective to compare; can be repeated. Default: error rate, client outage, time to detect
-    /// p99, time to recover p95, false alarms, goodput.
+    /// p99, time to recover p95, false alarms, goodput. The time to restore service is shown
+    /// before these, and counts for --no-worse only if it is named (restore_mean).
     #[arg(long, value_name = "NAME", conflicts_with = "all")]
     objective: Vec<String>,
     /// Compares every objective; the correction is then stricter.
@@ -125,11 +126,11 @@ impl From<compare::Error> for Failure {
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     reject_stack_overrides(&arguments.overrides)?;
     let outcome = compare_sides(arguments)?;
-    let Outcome { first, second, comparison: found, fallbacks, .. } = &outcome;
+    let found = &outcome.comparison;
     if arguments.json {
         output::print_json(&outcome.to_json())?;
     } else {
-        output::print(&text(first, second, found, fallbacks.as_ref()))?;
+        output::print(&text(&outcome))?;
         if !arguments.quiet && found.failures.is_empty() {
             output::next("", &useful_next(arguments));
         }
@@ -232,7 +233,8 @@ fn run_both(
     Ok(compare::run(&inputs, &stacks, &options, &show, &interrupt::is_requested)?)
 }
 
-fn text(first: &Side, second: &Side, found: &Comparison, fallbacks: Option<&Compared>) -> String {
+fn text(outcome: &Outcome) -> String {
+    let Outcome { first, second, comparison: found, fallbacks, restore, .. } = outcome;
     let mut text = format!(
         "{}  against  {}  on {} of runs\n",
         paint(Style::Strong, &second.name),
@@ -262,7 +264,10 @@ fn text(first: &Side, second: &Side, found: &Comparison, fallbacks: Option<&Comp
             paint(Style::Bad, "warning:")
         );
     }
-    let _ = writeln!(text, "\n{}\n", side_by_side(found));
+    if !restore.is_empty() {
+        let _ = writeln!(text, "\n{}", side_by_side("time to restore service", restore));
+    }
+    let _ = writeln!(text, "\n{}\n", side_by_side("objective", &found.objectives));
     if let Some(Compared { means: Some((first, second)), objective, .. }) = fallbacks {
         let [first, second] = [first, second].map(|share| mean(Some(*share), objective));
         let _ = writeln!(
@@ -334,10 +339,10 @@ fn text(first: &Side, second: &Side, found: &Comparison, fallbacks: Option<&Comp
     text
 }
 
-fn side_by_side(found: &Comparison) -> String {
+fn side_by_side(heading: &str, objectives: &[Compared]) -> String {
     let mut table = Table::new();
     table.load_style(NOTHING).set_header([
-        "objective",
+        heading,
         "first",
         "second",
         "difference",
@@ -345,7 +350,7 @@ fn side_by_side(found: &Comparison) -> String {
         "ahead",
         "better",
     ]);
-    for one in &found.objectives {
+    for one in objectives {
         let (first, second) = one.means.unzip();
         let shown = one
             .difference

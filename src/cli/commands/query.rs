@@ -16,7 +16,7 @@ const EXAMPLES: &str = "\
 Examples:
   hms query grid --by stack.health.timeout --mean availability,detection_p99
   hms query grid --where 'availability<0.99' --by configuration
-  hms query latest --table incidents --by kind --mean client_outage_s --format csv
+  hms query latest --table incidents --by kind --mean restore_s --format csv
 
 There is a row for each group and averaged column: rows of the group, count of values that are not null, their mean, its 95 % interval (low, \
 high), min and max. A plan can be queried while it runs.";

@@ -30,8 +30,8 @@ Examples:
 Results are a folder of Parquet tables with the inputs and a manifest. Without --out, each run gets its own folder: results/NAME-SEED, \
 then results/NAME-SEED-2 and so on for other values or files. results/latest points to the newest.
 
-In the summary, `impact` is how long clients or calling services saw more failures than before the fault. Time to detect and time to \
-recover (MTTD, MTTR) are shown as percentiles; `censored` means that it did not happen before the run ended.
+The time to restore service (`restored in`) runs from the start of a fault until clients are served as before; \
+`censored` means that it did not happen before the run ended.
 
 --json prints one object:
   name, seed, seed_text, run_id, trace_hash, events, incidents, simulated_seconds, wall_seconds, out (null if it could not be written),

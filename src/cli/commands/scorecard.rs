@@ -113,7 +113,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let measured = scorecard::measure(&scenarios, wanted, usize::from(arguments.jobs), &|| {
         time_limit.should_continue()
     });
-    let Scored { seeds, rows } = match measured {
+    let Scored { seeds, rows, restore } = match measured {
         Err(error @ ScorecardError::Stopped) => {
             return Err(time_limit.failure(&format!(": {error}")));
         }
@@ -124,7 +124,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             scenarios.iter().map(|inputs| inputs.scenario().name.as_str()).collect();
         output::print_json(&json!({ "seeds": seeds, "scenarios": names, "rows": rows }))?;
     } else {
-        output::print(&table(&rows))?;
+        let lead = restore.map(|restore| crate::summary::restore_lines(&restore) + "\n");
+        output::print(&(lead.unwrap_or_default() + &table(&rows)))?;
     }
     if seeds < wanted {
         time_limit.ended_early(&format!(": these are the figures of {seeds} of {wanted} seeds"))?;

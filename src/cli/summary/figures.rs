@@ -11,17 +11,17 @@ use hms_trial::{Definition, Outcome, Unit};
 use super::with_unit;
 
 /// The objectives of both views: name and label.
-const MAIN: [(&str, &str); 6] = [
+const MAIN: [(&str, &str); 5] = [
     ("client_loss", "error rate"),
     ("goodput", "goodput"),
     ("latency_p50", "latency p50"),
     ("latency_p99", "latency p99"),
     ("detection_p99", "time to detect p99"),
-    ("recovery_p95", "time to recover p95"),
 ];
 
 /// The objectives that `--details` adds.
-const DETAILS: [(&str, &str); 9] = [
+const DETAILS: [(&str, &str); 10] = [
+    ("recovery_p95", "time to recover p95"),
     ("availability", "success rate"),
     ("client_outage", "outage per fault"),
     ("latency_p95", "latency p95"),

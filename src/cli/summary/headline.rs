@@ -4,7 +4,8 @@ use std::fmt;
 
 use hms_machine::Duration;
 use hms_machine::format::{self, counted};
-use hms_trial::{Outcome, Unit};
+use hms_scenario::model::Scenario;
+use hms_trial::{Outcome, Unit, omitted_requests};
 
 use super::with_unit;
 
@@ -17,6 +18,8 @@ pub(super) struct Headline {
     faults: usize,
     /// `None` for a run without requests.
     error_rate: Option<f64>,
+    /// That of the requests that were sent, if clients of closed loads omitted others.
+    sent_error_rate: Option<f64>,
     outages: usize,
     outage_time: Duration,
     ends_in_outage: bool,
@@ -24,10 +27,12 @@ pub(super) struct Headline {
 }
 
 impl Headline {
-    pub(super) fn of(outcome: &Outcome, missed_slos: usize) -> Self {
+    pub(super) fn of(scenario: &Scenario, outcome: &Outcome, missed_slos: usize) -> Self {
+        let has_omitted = omitted_requests(scenario, &outcome.recorder) > 0;
         Headline {
             faults: outcome.schedule.faults.len().max(outcome.incidents.len()),
             error_rate: outcome.objective("client_loss"),
+            sent_error_rate: outcome.objective("sent_loss").filter(|_| has_omitted),
             outages: outcome.outages.len(),
             outage_time: outcome
                 .outages
@@ -61,7 +66,17 @@ impl fmt::Display for Headline {
         }
         match self.error_rate {
             None => f.write_str("the run measured no client requests")?,
-            Some(rate) => write!(f, "{} and {}", failures_clause(rate), self.outages_clause())?,
+            Some(rate) => {
+                let failures = match self.sent_error_rate {
+                    Some(sent) => format!(
+                        "{} of sent requests failed ({} with those not sent)",
+                        with_unit(sent, Unit::Ratio),
+                        with_unit(rate, Unit::Ratio)
+                    ),
+                    None => failures_clause(rate),
+                };
+                write!(f, "{failures} and {}", self.outages_clause())?;
+            }
         }
         match self.missed_slos {
             0 => f.write_str("."),
@@ -114,6 +129,11 @@ mod tests {
             (
                 Headline { ends_in_outage: true, ..rough },
                 "With 3 faults, 25.00 % of requests failed and the run ended in an outage.",
+            ),
+            (
+                Headline { sent_error_rate: Some(0.075), outages: 1, ..rough },
+                "With 3 faults, 7.50 % of sent requests failed (25.00 % with those not sent) and \
+                 clients saw 1 outage of 12.0 s.",
             ),
         ] {
             assert_eq!(headline.to_string(), expected);

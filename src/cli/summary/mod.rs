@@ -17,7 +17,7 @@ use std::fmt::Write as _;
 use hms_machine::Duration;
 use hms_machine::format::{self, counted, grouped, percent, three_digits};
 use hms_scenario::model::Scenario;
-use hms_trial::{Outcome, Unit};
+use hms_trial::{Outcome, RestoreSummary, Unit};
 
 use crate::style::{Style, paint};
 
@@ -77,14 +77,17 @@ fn run_line(scenario: &Scenario, outcome: &Outcome, mode: &str) -> String {
 fn summary(scenario: &Scenario, outcome: &Outcome, about: &str, view: View) -> String {
     let slos = targets::slos(scenario, outcome);
     let built_in = targets::built_in(scenario, outcome);
-    let sentence = headline::Headline::of(outcome, targets::missed(&slos)).to_string();
+    let sentence = headline::Headline::of(scenario, outcome, targets::missed(&slos)).to_string();
     let mut text = format!("{}\n{}\n", paint(Style::Strong, &sentence), paint(Style::Dim, about));
     if view == View::Details && !scenario.description.is_empty() {
         let _ = writeln!(text, "{}", paint(Style::Dim, &scenario.description));
     }
+    if let Some(restore) = RestoreSummary::of(outcome.restorations(&scenario.run)) {
+        text += &restore_lines(&restore);
+    }
     text.push('\n');
     warnings::write(&mut text, scenario, outcome, view);
-    incidents::write(&mut text, scenario, outcome, view);
+    incidents::write(&mut text, outcome, view);
     changes::write(&mut text, scenario, outcome, view);
     outages::write(&mut text, outcome, view);
     targets::table(&mut text, "SLO", &slos);
@@ -111,6 +114,29 @@ fn summary(scenario: &Scenario, outcome: &Outcome, about: &str, view: View) -> S
             charts::charts(&mut text, scenario, outcome);
             figures::write_all(&mut text, scenario, outcome);
         }
+    }
+    text
+}
+
+/// The time to restore service of one run or of many, with a second line if any is censored.
+pub(crate) fn restore_lines(restore: &RestoreSummary) -> String {
+    let RestoreSummary { noticed, censored, .. } = *restore;
+    let faults = counted(restore.faults, "fault");
+    let bound = if censored > 0 { "≥ " } else { "" };
+    let [mean, p95, longest] = [restore.mean, restore.p95, restore.longest]
+        .map(|seconds| format!("{bound}{}", with_unit(seconds, Unit::Seconds)));
+    let times = match (noticed, restore.faults) {
+        (0, _) => "0 s".to_owned(),
+        (_, 1) => mean,
+        _ => format!("mean {mean}, p95 {p95}, longest {longest}"),
+    };
+    let mut text =
+        format!("Time to restore service: {times}; clients noticed {noticed} of {faults}.\n");
+    if censored > 0 {
+        let _ = writeln!(
+            text,
+            "Not restored by the end of the run (censored): {censored} of {faults}."
+        );
     }
     text
 }

@@ -53,7 +53,12 @@ pub fn sweep_charts(folder: &Path, title: &str) -> Result<Vec<NamedChart>, Resul
             (objective.to_owned(), chart)
         })
     };
-    Ok(JUDGED.into_iter().chain([slos::SHARE_MET]).filter_map(chart).collect())
+    Ok(["restore_mean"]
+        .into_iter()
+        .chain(JUDGED)
+        .chain([slos::SHARE_MET])
+        .filter_map(chart)
+        .collect())
 }
 
 /// The horizontal axis of a sweep: the setting that varies, if it is one and a number; otherwise

@@ -27,6 +27,7 @@ use crate::widgets::tiles::{Tile, tiles};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Times {
     #[default]
+    Restore,
     Outage,
     Notice,
     Recovery,
@@ -34,14 +35,16 @@ enum Times {
 }
 
 impl Times {
-    const ALL: [Times; 4] = [Times::Outage, Times::Notice, Times::Recovery, Times::Service];
+    const ALL: [Times; 5] =
+        [Times::Restore, Times::Outage, Times::Notice, Times::Recovery, Times::Service];
 
     fn name(self) -> &'static str {
         match self {
+            Times::Restore => "time to restore service: fault to normal service",
             Times::Outage => "client outage: fault to normal success rate",
             Times::Notice => "time to detect: first effect to detection",
             Times::Recovery => "time to recover: recovery possible to complete",
-            Times::Service => "time to mitigate: detection to service restored",
+            Times::Service => "time to mitigate: detection to normal success rate",
         }
     }
 
@@ -50,13 +53,14 @@ impl Times {
         match self {
             Times::Outage => promised("client_outage_p95"),
             Times::Notice => promised("detection_p99"),
-            Times::Recovery => None,
+            Times::Restore | Times::Recovery => None,
             Times::Service => promised("service_recovery_p95"),
         }
     }
 
     fn of(self, kind: &KindTimes) -> &Distribution {
         match self {
+            Times::Restore => &kind.restore,
             Times::Outage => &kind.outage,
             Times::Notice => &kind.notice,
             Times::Recovery => &kind.recovery,
@@ -77,7 +81,9 @@ pub(super) struct RecoveryPanel {
 }
 
 /// Content of the tiles.
-const TILES: [&str; 11] = [
+const TILES: [&str; 13] = [
+    "restore_mean",
+    "restore_censored",
     "client_loss",
     "client_outage_p95",
     "goodput",
@@ -261,11 +267,12 @@ fn by_kind(ui: &mut Ui, run: &RunView) {
     table(ui, "kinds")
         .vscroll(false)
         .column(Column::auto().at_least(120.0))
-        .columns(Column::auto().at_least(76.0), 7)
+        .columns(Column::auto().at_least(76.0), 8)
         .header(20.0, |mut header| {
             let headings = [
                 ("kind of fault", "kind"),
                 ("incidents", ""),
+                ("restore p95", "restore_s"),
                 ("outage p95", "client_outage_s"),
                 ("detect p50", "detection_s"),
                 ("detect p99", "detection_s"),
@@ -288,6 +295,7 @@ fn by_kind(ui: &mut Ui, run: &RunView) {
                 let cells = [
                     kind.kind.clone(),
                     kind.incidents.to_string(),
+                    cell(&kind.restore, 0.95),
                     cell(&kind.outage, 0.95),
                     cell(&kind.notice, 0.5),
                     cell(&kind.notice, 0.99),
@@ -314,6 +322,7 @@ fn kinds_sheet(run: &RunView) -> Sheet {
         ("detected", Times::Notice),
         ("restored", Times::Service),
         ("recovery", Times::Recovery),
+        ("time to restore service", Times::Restore),
     ] {
         for (percent, share) in [(50, 0.5), (95, 0.95), (99, 0.99)] {
             let quantile = all().map(|kind| times.of(kind).quantile(share));

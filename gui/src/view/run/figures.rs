@@ -22,7 +22,7 @@ pub struct Figure {
     pub help: String,
 }
 
-/// Error rate, latency, time to detect and time to recover.
+/// Error rate, latency, time to detect and time to restore service.
 pub(super) fn figures(chronicle: &Chronicle) -> [Figure; 4] {
     let figure = |name: &str, objective: &str, text: fn(f64) -> String| Figure {
         name: name.to_owned(),
@@ -34,7 +34,7 @@ pub(super) fn figures(chronicle: &Chronicle) -> [Figure; 4] {
     let mut errors = figure("Error rate", "client_loss", percent);
     let mut latency = figure("Latency p99", "latency_p99", time_text);
     let mut detection = figure("Time to detect, p99", "detection_p99", time_text);
-    let mut recovery = figure("Time to recover, p95", "recovery_p95", time_text);
+    let mut restore = figure("Time to restore service", "restore_mean", time_text);
     "of successful requests".clone_into(&mut latency.note);
     // A censored time counts as the length of the run.
     let is_censored = |seconds: f64| seconds >= chronicle.end().as_secs_f64();
@@ -53,23 +53,18 @@ pub(super) fn figures(chronicle: &Chronicle) -> [Figure; 4] {
         }
         _ => "nothing to detect".clone_into(&mut detection.note),
     }
-    match chronicle.objective("recovery_p95") {
-        // A fault that nobody detected has no time to recover, but its outage has a length.
-        Some(seconds) if is_censored(seconds) => {
-            recovery = figure("Time to recover", "longest_outage", time_text);
-            "longest outage".clone_into(&mut recovery.note);
-            if chronicle
-                .episodes
-                .iter()
-                .any(|episode| episode.outage_seconds.is_some_and(is_censored))
-            {
-                "never".clone_into(&mut recovery.value);
-                "not within the run".clone_into(&mut recovery.note);
-                recovery.is_good = Some(false);
-            }
-        }
-        Some(_) => {}
-        None => "nothing to recover from".clone_into(&mut recovery.note),
+    let judged = || chronicle.episodes.iter().filter(|episode| episode.is_judged);
+    let censored = judged().filter(|episode| episode.is_censored).count();
+    restore.note = match judged().count() {
+        0 if chronicle.episodes.is_empty() => "no faults".to_owned(),
+        0 => "not measured".to_owned(),
+        faults if censored > 0 => format!("{censored} of {faults} not restored"),
+        1 => "after 1 fault".to_owned(),
+        faults => format!("mean of {faults} faults"),
+    };
+    if censored > 0 {
+        restore.value.insert_str(0, "over ");
+        restore.is_good = Some(false);
     }
     for (slo, value) in chronicle.inputs.scenario().slos.iter().zip(&chronicle.slos) {
         let Some(value) = *value else { continue };
@@ -87,17 +82,16 @@ pub(super) fn figures(chronicle: &Chronicle) -> [Figure; 4] {
                 latency.help = format!("The SLO “{}”. Failed requests count as slow.", slo.name);
                 latency.judge(&format!("SLO {}", time_text(limit)), is_met);
             }
-            SloGoal::Outage { .. } => {
-                "Longest outage".clone_into(&mut recovery.name);
-                recovery.value = time_text(value);
-                meaning("longest_outage").clone_into(&mut recovery.help);
-                recovery.judge(&format!("SLO {}", time_text(limit)), is_met);
+            SloGoal::Outage { .. } if censored == 0 => {
+                restore.judge(&format!("outage SLO {}", time_text(limit)), is_met);
+                restore.help +=
+                    &format!(" The SLO judges the longest outage: {}.", time_text(value));
             }
-            // Those of single loads and services are in the panel Recovery.
-            SloGoal::SuccessRate { .. } | SloGoal::Latency { .. } => {}
+            // The others are in the panel Recovery.
+            SloGoal::SuccessRate { .. } | SloGoal::Latency { .. } | SloGoal::Outage { .. } => {}
         }
     }
-    [errors, latency, detection, recovery]
+    [errors, latency, detection, restore]
 }
 
 impl Figure {

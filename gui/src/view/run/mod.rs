@@ -37,7 +37,7 @@ pub struct RunView {
     pub configuration: String,
     /// The run in words.
     pub story: Story,
-    /// Error rate, latency, time to detect and time to recover.
+    /// Error rate, latency, time to detect and time to restore service.
     pub figures: [Figure; 4],
     /// Its pushes of configuration.
     pub pushes: Vec<Push>,
@@ -97,6 +97,8 @@ pub struct KindTimes {
     pub kind: String,
     /// Incidents.
     pub incidents: usize,
+    /// Time to restore service.
+    pub restore: Distribution,
     /// From the beginning of a fault until the success rate of clients and callers was back to
     /// normal, if any were affected.
     pub outage: Distribution,
@@ -305,6 +307,11 @@ fn kinds(chronicle: &Chronicle) -> Vec<KindTimes> {
         KindTimes {
             kind: name.map_or_else(|| "all".to_owned(), |name| name.replace('_', " ")),
             incidents: mine().count(),
+            restore: Distribution::new(
+                mine()
+                    .filter(|episode| episode.is_judged)
+                    .filter_map(|episode| episode.restore_seconds),
+            ),
             outage: Distribution::new(mine().filter_map(|episode| episode.outage_seconds)),
             notice: Distribution::new(mine().filter_map(|episode| episode.detection_seconds)),
             recovery: Distribution::new(mine().filter_map(|episode| episode.recovery_seconds)),

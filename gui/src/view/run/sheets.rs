@@ -4,6 +4,16 @@ use hms_results::export::Sheet;
 
 use super::RunView;
 
+/// The columns that are taken from the table of incidents.
+const TIMES: [&str; 6] = [
+    "detection_s",
+    "client_outage_s",
+    "service_recovery_s",
+    "recovery_s",
+    "restore_s",
+    "restore_censored",
+];
+
 impl RunView {
     /// A row for each interval of the series.
     pub fn series_sheet(&self) -> Sheet {
@@ -17,19 +27,24 @@ impl RunView {
         })
     }
 
-    /// A row for each incident.
+    /// A row for each incident. Its times are those of the table that `hms run` writes.
     pub fn incidents_sheet(&self) -> Sheet {
         let all = || self.chronicle.episodes.iter();
-        Sheet::new("incidents")
+        let sheet = Sheet::new("incidents")
             .texts("fault", all().map(|episode| Some(episode.name.clone())))
             .texts("kind", all().map(|episode| Some(episode.kind.clone())))
             .texts("victims", all().map(|episode| Some(episode.victims.clone())))
             .numbers("start (s)", all().map(|episode| Some(episode.start.as_secs_f64())))
-            .numbers("end (s)", all().map(|episode| episode.end.map(|end| end.as_secs_f64())))
-            .numbers("detection_s", all().map(|episode| episode.detection_seconds))
-            .numbers("client_outage_s", all().map(|episode| episode.outage_seconds))
-            .numbers("service_recovery_s", all().map(|episode| episode.service_seconds))
-            .numbers("recovery_s", all().map(|episode| episode.recovery_seconds))
+            .numbers("end (s)", all().map(|episode| episode.end.map(|end| end.as_secs_f64())));
+        TIMES
+            .into_iter()
+            .fold(sheet, |sheet, name| {
+                let values = self.chronicle.incidents.number(name).unwrap_or_default();
+                sheet.numbers(
+                    name,
+                    values.iter().map(|value| Some(*value).filter(|value| !value.is_nan())),
+                )
+            })
             .texts("rungs", all().map(|episode| episode.rungs.clone()))
     }
 }

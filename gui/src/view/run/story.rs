@@ -118,7 +118,14 @@ fn errors(chronicle: &Chronicle) -> String {
         (Some(0.0), Some(share)) => {
             format!("no request failed, but {} got a fallback response", percent(share))
         }
-        (Some(rate), _) => format!("{} of all requests failed", percent(rate)),
+        (Some(rate), _) => match chronicle.objective("sent_loss").filter(|sent| *sent < rate) {
+            Some(sent) => format!(
+                "{} of sent requests failed, {} with those not sent",
+                percent(sent),
+                percent(rate)
+            ),
+            None => format!("{} of all requests failed", percent(rate)),
+        },
     };
     match chronicle.objective("duplicate_writes") {
         Some(share) => format!("{errors} ({} executed a write twice)", percent(share)),
@@ -126,16 +133,21 @@ fn errors(chronicle: &Chronicle) -> String {
     }
 }
 
-/// The fault with the longest outage, if clients were affected by any.
+/// The fault that cost clients the most requests, and its time to restore service.
 fn worst(chronicle: &Chronicle) -> Option<(&Episode, f64)> {
     // An outage of the callers of a service need not reach the clients.
     let is_affected = |name| chronicle.objective(name).is_some_and(|share| share > 0.0);
     if !is_affected("client_loss") && !is_affected("degraded") {
         return None;
     }
-    let outages =
-        chronicle.episodes.iter().filter_map(|episode| Some((episode, episode.outage_seconds?)));
-    outages.filter(|(_, seconds)| *seconds > 0.0).max_by(|one, other| one.1.total_cmp(&other.1))
+    // Older results know only the length of the outage.
+    let outages = chronicle
+        .episodes
+        .iter()
+        .filter_map(|episode| Some((episode, episode.restore_seconds.or(episode.outage_seconds)?)));
+    outages.filter(|(_, seconds)| *seconds > 0.0).max_by(|one, other| {
+        one.0.missed_requests.cmp(&other.0.missed_requests).then(one.1.total_cmp(&other.1))
+    })
 }
 
 fn sentence(chronicle: &Chronicle, pushes: &[Push]) -> String {
@@ -153,25 +165,30 @@ fn sentence(chronicle: &Chronicle, pushes: &[Push]) -> String {
         };
     };
     let what = happening(chronicle, worst);
-    let retries = amplification(chronicle, worst).map_or_else(String::new, |(service, factor)| {
-        let service = if what.starts_with(&format!("{service} ")) { "it" } else { service };
-        format!(", retries sent {service} {factor:.1} attempts per call,")
-    });
-    let lasted = if outage >= chronicle.end().as_secs_f64() {
-        "outlasted the run".to_owned()
+    let retries =
+        amplification(chronicle, worst, outage).map_or_else(String::new, |(service, factor)| {
+            let service = if what.starts_with(&format!("{service} ")) { "it" } else { service };
+            format!(", retries sent {service} {factor:.1} attempts per call,")
+        });
+    let restored = if worst.is_censored {
+        "not restored within the run".to_owned()
     } else {
-        format!("lasted {}", time_text(outage))
+        format!("restored after {}", time_text(outage))
     };
-    format!("{what}{retries} and the outage {lasted}; {errors}.")
+    format!("{what}{retries} and service was {restored}; {errors}.")
 }
 
 /// The service that got the most retries during an outage, and its attempts per call if those are
 /// many.
-fn amplification<'a>(chronicle: &'a Chronicle, episode: &Episode) -> Option<(&'a str, f64)> {
+fn amplification<'a>(
+    chronicle: &'a Chronicle,
+    episode: &Episode,
+    seconds: f64,
+) -> Option<(&'a str, f64)> {
     let traffic = chronicle.traffic.as_ref()?;
     let services = &chronicle.inputs.scenario().services;
     let interval = |instant: Instant| instant.as_nanos() / traffic.every.as_nanos();
-    let end = episode.start.saturating_add(Duration::from_secs_f64(episode.outage_seconds?));
+    let end = episode.start.saturating_add(Duration::from_secs_f64(seconds));
     let during = interval(episode.start)..=interval(end);
     let mut sums = vec![(0_u64, 0); services.len()];
     for row in traffic.rows.iter().filter(|row| during.contains(&row.index)) {
@@ -323,6 +340,37 @@ mod tests {
     use crate::view::RunId;
     use crate::view::fixture::chronicle_with;
     use crate::view::run::Origin;
+
+    #[test]
+    fn the_headline_names_the_costliest_fault_and_the_tile_shows_a_censored_one() {
+        let scenario = "version = 1\nrun = { duration = '40s', warmup = '5s' }\ncluster.nodes = 2\n\
+            service = [{ name = 'web' }]\nload = [{ service = 'web', arrivals = '50/s' }]\n\
+            [[fault]]\nkind = 'replica_down'\nat = '6s'\nfor = '8s'\ntarget.service = 'web'\n\
+            [[fault]]\nkind = 'errors'\nshare = 0.2\nat = '20s'\nfor = '1h'\ntarget.service = 'web'";
+        let stack = "version = 1\nextends = 'off'";
+        let inputs = hms_inputs::Inputs::from_edited(
+            scenario,
+            stack,
+            "".as_ref(),
+            hms_machine::Seed(1),
+            Default::default(),
+        )
+        .unwrap();
+        let chronicle = Chronicle::of(&inputs, inputs.trial().run().unwrap());
+        let run = RunView::new(RunId(1), Origin::default(), chronicle);
+        let sentence = &run.story.sentence;
+        assert!(
+            sentence.starts_with("web was down for 8 s and service was restored"),
+            "{sentence}"
+        );
+        assert_eq!(run.figures[3].note, "1 of 2 not restored");
+        // Nothing detects a fault here, so the saved table has no time to detect.
+        let mut saved = Vec::new();
+        run.incidents_sheet().write(hms_results::export::Format::Csv, &mut saved).unwrap();
+        let saved = String::from_utf8(saved).unwrap();
+        let detection: Vec<_> = saved.lines().filter_map(|line| line.split(',').nth(5)).collect();
+        assert_eq!(detection, ["detection_s", "", ""]);
+    }
 
     #[test]
     fn the_sentence_of_an_injected_fault_has_its_target_length_detection_and_effect() {

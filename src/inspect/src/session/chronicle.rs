@@ -32,6 +32,8 @@ pub struct Chronicle {
     pub trace: Vec<TraceRow>,
     /// Each fault with its detection and recovery, in the order of the schedule.
     pub episodes: Vec<Episode>,
+    /// The table of incidents, as `hms run` writes it.
+    pub incidents: Columns,
     /// Every objective; for a stored run those that were measured when it was written.
     pub objectives: Vec<Objective>,
     /// Values of the objectives that the scenario sets (`[[slo]]`), in their order: shares, or
@@ -106,6 +108,14 @@ pub struct Episode {
     /// From its beginning until the success rate of callers was back to normal, seconds; none if no
     /// caller was affected, or the run was stored before this was measured.
     pub outage_seconds: Option<f64>,
+    /// Time to restore service, seconds; none if the run was stored before this was measured.
+    pub restore_seconds: Option<f64>,
+    /// Whether the run ended before service was restored.
+    pub is_censored: bool,
+    /// Requests of clients that failed, got a fallback response or stalled because of it.
+    pub missed_requests: u64,
+    /// Whether the objectives of the time to restore service count it.
+    pub is_judged: bool,
     /// Rungs of the actions on affected agents, in order.
     pub rungs: Option<String>,
     /// Hosts that it affected.
@@ -186,6 +196,7 @@ impl Chronicle {
             topology,
             trace,
             episodes: Vec::new(),
+            incidents: Columns::of(&tables.incidents).expect(CHECKED),
             objectives,
             slos,
             reasons,
@@ -318,6 +329,9 @@ fn episodes(incidents: &DataFrame, chronicle: &Chronicle) -> Vec<Episode> {
         "suffered_ns",
     ]
     .map(instants);
+    let restore = floats("restore_s");
+    let [censored, missed, judged] = ["restore_censored", "missed_requests", "judged"]
+        .map(|name| chronicle.incidents.number(name).expect(CHECKED));
     let outage = floats("client_outage_s");
     // A table of the first version has the times of events that came, and no others.
     let version = if outage.iter().any(Option::is_some) { "_counted" } else { "" };
@@ -346,6 +360,13 @@ fn episodes(incidents: &DataFrame, chronicle: &Chronicle) -> Vec<Episode> {
             recovery_seconds: recovery[row],
             service_seconds: service[row],
             outage_seconds: outage[row].filter(|_| suffered[row].is_some()),
+            restore_seconds: restore[row],
+            is_censored: restore[row]
+                .map_or(suffered[row].is_some() && restored[row].is_none(), |_| {
+                    censored[row] > 0.0
+                }),
+            missed_requests: missed[row] as u64,
+            is_judged: judged[row] > 0.0,
             rungs: rungs[row].clone(),
             nodes,
             agents,

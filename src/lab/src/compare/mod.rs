@@ -18,6 +18,9 @@ use crate::cost::{self, Expensive, TooLarge};
 /// was, and scripts read them.
 const LEGACY: [&str; 2] = ["availability", "false_positives"];
 
+/// The time to restore service, and the share of faults for which it is censored.
+const RESTORE: [&str; 2] = ["restore_mean", "restore_censored"];
+
 /// The objectives to compare. The more there are, the stricter is the correction.
 #[derive(Clone, Debug, Default)]
 pub enum Objectives {
@@ -96,6 +99,9 @@ pub struct Outcome {
     /// The shares of fallback responses. They are compared separately, so that they neither decide
     /// a verdict nor make the correction stricter.
     pub fallbacks: Option<Compared>,
+    /// The time to restore service, which leads the default objectives. It is compared separately,
+    /// so that their verdicts, on which scripts rely, do not depend on it.
+    pub restore: Vec<Compared>,
     has_default_objectives: bool,
 }
 
@@ -205,7 +211,12 @@ pub fn sides(first: Side, second: Side, objectives: &Objectives) -> Result<Outco
     };
     let fallbacks = compare_separately(&first, &second, &[FALLBACKS]).pop();
     let has_default_objectives = matches!(objectives, Objectives::Default);
-    Ok(Outcome { first, second, comparison, fallbacks, has_default_objectives })
+    let mut restore = Vec::new();
+    if has_default_objectives {
+        restore = compare_separately(&first, &second, &RESTORE);
+        restore.retain(|one| one.pairs > 0);
+    }
+    Ok(Outcome { first, second, comparison, fallbacks, restore, has_default_objectives })
 }
 
 /// Compares the objectives of these names, with a correction of their own.

@@ -13,6 +13,7 @@ pub(super) fn to_json(outcome: &Outcome, legacy: &[Compared]) -> Value {
         .objectives
         .iter()
         .chain(legacy)
+        .chain(&outcome.restore)
         .map(|one| (one.objective.name.to_owned(), objective(one)))
         .collect();
     let differences = found

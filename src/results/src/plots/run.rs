@@ -43,6 +43,8 @@ pub struct Fault {
     pub noticed: Option<f64>,
     /// When its effects were gone.
     pub recovered: Option<f64>,
+    /// Its time to restore service; none in older results.
+    pub restore: Option<f64>,
 }
 
 /// What happened in an interval.
@@ -169,6 +171,7 @@ fn faults(incidents: &DataFrame) -> Vec<Fault> {
     let (noticed, recovered) =
         (seconds(incidents, "detected_ns"), seconds(incidents, "recovered_ns"));
     let (kinds, victims) = (texts(incidents, "kind"), texts(incidents, "victims"));
+    let restore = floats(incidents, "restore_s");
     let labels = kinds.iter().zip(texts(incidents, "name")).map(|(kind, name)| {
         match fault_label(&name, kind) {
             // Names stay as they were written.
@@ -184,6 +187,7 @@ fn faults(incidents: &DataFrame) -> Vec<Fault> {
         end: end[row],
         noticed: noticed[row],
         recovered: recovered[row],
+        restore: restore[row],
     })
     .collect()
 }

@@ -12,8 +12,10 @@ pub(super) const FAILED: Color = Color(213, 94, 0, 1.0);
 pub(super) const HEALED: Color = Color(0, 158, 115, 1.0);
 /// Detection.
 pub(super) const NOTICED: Color = Color(230, 159, 0, 1.0);
+/// The time until service is restored.
+pub(super) const UNSERVED: Color = Color(204, 121, 167, 1.0);
 /// One colour per load.
-pub(super) const LOADS: [Color; 4] = [SUCCEEDED, Color(204, 121, 167, 1.0), HEALED, NOTICED];
+pub(super) const LOADS: [Color; 4] = [SUCCEEDED, UNSERVED, HEALED, NOTICED];
 
 /// Colours of everything but data.
 #[derive(Clone, Copy, Debug)]

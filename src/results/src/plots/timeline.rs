@@ -4,7 +4,7 @@
 use super::axes::{Panel, Scale, TimeAxis, from_zero};
 use super::canvas::{Align, Canvas};
 use super::run::{Fault, Run};
-use super::style::{FAILED, HEALED, NOTICED, SUCCEEDED, Theme};
+use super::style::{FAILED, HEALED, NOTICED, SUCCEEDED, Theme, UNSERVED};
 use super::{Key, MARGIN, RIGHT, WIDTH, draw_heading, draw_legend, draw_triangle, goodput};
 
 /// With more faults than this, those of one kind share a lane.
@@ -56,6 +56,7 @@ pub(super) fn draw(run: &Run, theme: &Theme) -> Canvas {
     }
     panel.draw_frame(&mut canvas, theme);
     let legend = [
+        (Key::Patch, UNSERVED, "time to restore service"),
         (Key::Patch, FAILED, "fault active"),
         (Key::Stroke, FAILED, "momentary fault"),
         (Key::Triangle, NOTICED, "detected"),
@@ -143,6 +144,11 @@ fn draw_lane(canvas: &mut Canvas, theme: &Theme, panel: &Panel, y: f64, lane: &L
     }
     let radius = if crowded { 2.5 } else { 5.5 };
     for fault in &lane.faults {
+        if let Some(restore) = fault.restore.filter(|seconds| *seconds > 0.0) {
+            let start = panel.x(fault.start);
+            let end = panel.x(fault.start + restore).max(start + 1.5);
+            canvas.rectangle((start, y + half + 1.0), (end, y + half + 6.0), UNSERVED);
+        }
         if let Some(healed) = fault.recovered {
             canvas.dot((panel.x(healed), y), radius + 1.2, theme.background);
             canvas.dot((panel.x(healed), y), radius, HEALED);

@@ -71,7 +71,11 @@ impl Columns {
         Ok(Columns { notes: schema.iter_values().filter_map(note).collect(), ..columns })
     }
 
-    fn of(frame: &DataFrame) -> PolarsResult<Columns> {
+    /// Takes the values of a table, without notes.
+    ///
+    /// # Errors
+    /// If a column has neither texts nor numbers.
+    pub fn of(frame: &DataFrame) -> PolarsResult<Columns> {
         let mut columns = Columns { rows: frame.height(), ..Columns::default() };
         for column in frame.columns() {
             let name = column.name().to_string();

@@ -260,6 +260,17 @@ fn incidents(run_id: &str, outcome: &Outcome, run: &Run) -> DataFrame {
     frame.floats_maybe("detection_counted_s", counted(Incident::detection_or_worst));
     frame.floats_maybe("recovery_counted_s", counted(Incident::recovery_or_worst));
     frame.floats_maybe("service_recovery_counted_s", counted(Incident::service_recovery_or_worst));
+    let restorations = || rows().map(|incident| incident.restoration);
+    frame.floats_maybe("restore_s", restorations().map(|one| Some(seconds(one.time))));
+    frame.flags_maybe("restore_censored", restorations().map(|one| Some(one.is_censored)));
+    frame.floats_maybe(
+        "restore_detecting_s",
+        restorations().map(|one| Some(seconds(one.detecting))),
+    );
+    frame.floats_maybe("restore_deciding_s", restorations().map(|one| Some(seconds(one.deciding))));
+    frame.floats_maybe("restore_starting_s", restorations().map(|one| Some(seconds(one.starting))));
+    frame.integers_maybe("missed_requests", restorations().map(|one| Some(one.missed)));
+    frame.flags_maybe("judged", rows().map(|incident| Some(incident.is_judged(run))));
     frame.finish()
 }
 

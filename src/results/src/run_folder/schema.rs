@@ -184,6 +184,18 @@ const INCIDENTS: &[ColumnDefinition] = columns! {
         moments of the run).";
     "recovery_counted_s" Float "s" maybe "`recovery_s` in the same way; null also if the fault lasts beyond the run.";
     "service_recovery_counted_s" Float "s" maybe "`service_recovery_s` in the same way; null also where no client was affected.";
+    "restore_s" Float "s" maybe "Time to restore service: from the start of the fault until \
+        clients were served as before; 0 if none noticed it. If censored, it runs to the end of \
+        the run.";
+    "restore_censored" Flag "" maybe "Whether the run ended before service was restored.";
+    "restore_detecting_s" Float "s" maybe "The part of `restore_s` before the fault was detected.";
+    "restore_deciding_s" Float "s" maybe "The part from then until an affected replica began to \
+        start; all the rest if none did.";
+    "restore_starting_s" Float "s" maybe "The part from then on.";
+    "missed_requests" Integer "count" maybe "Requests of clients that failed, got a fallback \
+        response or stalled because of the fault. Faults that overlap can share a request.";
+    "judged" Flag "" maybe "Whether objectives count the fault: it began neither in the warm-up \
+        nor in the last moments of the run.";
 };
 
 const SERIES: &[ColumnDefinition] = columns! {

@@ -24,6 +24,7 @@ use hms_machine::Seed;
 use hms_scenario::model::Scenario;
 use hms_sim::kernel::RunError;
 use hms_trial::Detail;
+use hms_trial::RestoreSummary;
 use serde::Serialize;
 use thiserror::Error;
 
@@ -132,6 +133,15 @@ pub struct Scored {
     pub seeds: u64,
     /// Every figure.
     pub rows: Vec<Row>,
+    /// The time to restore service over all faults of all runs; `None` without faults.
+    pub restore: Option<RestoreSummary>,
+}
+
+impl Scored {
+    fn new(seeds: usize, rows: Vec<Row>, samples: &[Sample]) -> Scored {
+        let restore = RestoreSummary::of(samples.iter().flat_map(|run| &run.restorations));
+        Scored { seeds: seeds as u64, rows, restore }
+    }
 }
 
 /// Why there is no scorecard.
@@ -243,7 +253,7 @@ fn scored(
     found.extend(rows(&samples, whole.len()));
     found.push(changes::validation());
     found.extend(scenarios.iter().take(1).flat_map(|first| storage::rows(first.stack())));
-    Ok(Scored { seeds: whole.len() as u64, rows: found })
+    Ok(Scored::new(whole.len(), found, &samples))
 }
 
 /// Id of the objectives that a scenario sets itself.

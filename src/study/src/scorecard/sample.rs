@@ -5,7 +5,7 @@ use hms_scenario::model::Scenario;
 use hms_trial::checkers::cascades::Kind;
 use hms_trial::checkers::changes::Changes;
 use hms_trial::checkers::consensus::Consensus;
-use hms_trial::{Blockers, Incident, Outcome};
+use hms_trial::{Blockers, Incident, Outcome, Restoration};
 
 use super::optimization::Optimized;
 use super::whole::StackSample;
@@ -16,6 +16,7 @@ pub(super) struct Sample {
     pub(super) seed: u64,
     /// Length of the run.
     pub(super) seconds: f64,
+    pub(super) restorations: Vec<Restoration>,
     /// Seconds from the beginning of a fault until the success rate of callers was back to normal
     /// ([`Incident::client_outage`](hms_trial::Incident::client_outage)), for faults that affected
     /// callers, and of outages with other causes.
@@ -107,6 +108,7 @@ impl Sample {
         Sample {
             seed: seed.0,
             seconds: run.duration.as_secs_f64(),
+            restorations: outcome.restorations(run).copied().collect(),
             outages,
             detections: seconds(|_| true, &noticed),
             stops: seconds(|incident| incident.promise.detected, &noticed),

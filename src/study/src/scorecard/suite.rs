@@ -114,7 +114,7 @@ pub fn measure(
             Part::Rollouts => rows.push(changes::validation()),
             Part::Breakers | Part::StackFaults | Part::Optimizer => {}
         }
-        Scored { seeds: samples.len() as u64, rows }
+        Scored::new(samples.len(), rows, samples)
     };
     Ok(parts.iter().zip(&samples).map(scored).collect())
 }

@@ -219,6 +219,9 @@ definitions! {
     "restore_p95", Seconds, false, "95th percentile of the time to restore service, counted in the same way.";
     "restore_censored", Ratio, false, "Faults after which service was not restored before the run \
         ended / faults. Above 0, the times to restore service are lower bounds.";
+    "sent_loss", Ratio, false, "Error rate of the requests that were sent: client_loss without \
+        those that stalled clients of a closed load would have sent. Keeping clients waiting \
+        lowers it, so optimize client_loss.";
 }
 
 /// Reads all objectives off a run.

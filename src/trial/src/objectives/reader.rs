@@ -84,6 +84,10 @@ impl<'a> Reader<'a> {
         let node_seconds = self.node_seconds(Instant::ZERO);
         match name {
             "client_loss" => ratio(ended - succeeded - degraded, ended),
+            "sent_loss" => {
+                let sent = ended - self.all.omitted as f64;
+                ratio(sent - succeeded - degraded, sent)
+            }
             "duplicate_writes" => ratio(self.recorder.duplicate_writes? as f64, ended),
             "client_outage" => self.client_outage(),
             "client_outage_p50" => self.client_outages(0.5),
