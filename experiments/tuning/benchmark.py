@@ -32,7 +32,7 @@ def measure(
     if method == "hms":
         budgets = [0, *(each // 2 for each in budgets), *budgets]
     best: dict[int, Genome] = {each: {} for each in budgets}
-    with closing(Testbed(program, scenario, seed, budget)) as testbed:
+    with closing(Testbed(program, SCENARIOS[scenario], seed, budget)) as testbed:
         for used, genome in METHODS[method](testbed, seed, budget):
             best.update({each: genome for each in budgets if used <= each})
         run = {"scenario": scenario, "method": method, "seed": seed}

@@ -16,6 +16,8 @@ from functools import partial
 from pathlib import Path
 from statistics import fmean
 
+import optuna
+
 from testbed import Genome, Testbed
 
 #: Seeds of a candidate without racing, and at most with it.
@@ -49,7 +51,7 @@ def starts(testbed: Testbed, seed: int) -> list[dict[str, int]]:
 
 
 def hms(testbed: Testbed, seed: int, budget: int) -> Progress:
-    yield from testbed.search()
+    yield from ((used, best) for used, [best] in testbed.search())
 
 
 def random_search(testbed: Testbed, seed: int, budget: int) -> Progress:
@@ -65,21 +67,23 @@ def random_search(testbed: Testbed, seed: int, budget: int) -> Progress:
         genome = sparse(testbed, rng)
 
 
-def tpe(testbed: Testbed, seed: int, budget: int, *, prunes: bool) -> Progress:
-    import optuna
+def distributions(testbed: Testbed) -> dict[str, optuna.distributions.BaseDistribution]:
+    return {
+        f"g{at}": optuna.distributions.IntDistribution(0, len(gene.levels) - 1)
+        if gene.is_ordered
+        else optuna.distributions.CategoricalDistribution(range(len(gene.levels)))
+        for at, gene in enumerate(testbed.genes)
+    }
 
+
+def tpe(testbed: Testbed, seed: int, budget: int, *, prunes: bool) -> Progress:
     warnings.simplefilter("ignore", optuna.exceptions.ExperimentalWarning)
     optuna.logging.set_verbosity(optuna.logging.ERROR)
     pruner = optuna.pruners.WilcoxonPruner() if prunes else optuna.pruners.NopPruner()
     study = optuna.create_study(sampler=optuna.samplers.TPESampler(seed=seed), pruner=pruner)
     for values in starts(testbed, seed):
         study.enqueue_trial(values)
-    space: dict[str, optuna.distributions.BaseDistribution] = {
-        f"g{at}": optuna.distributions.IntDistribution(0, len(gene.levels) - 1)
-        if gene.is_ordered
-        else optuna.distributions.CategoricalDistribution(range(len(gene.levels)))
-        for at, gene in enumerate(testbed.genes)
-    }
+    space = distributions(testbed)
     rng, used, least = random.Random(seed), 0, math.inf
     seeds = RACING_SEEDS if prunes else SEEDS
     while used < budget:

@@ -17,6 +17,14 @@ SCENARIOS = {
     "retry-storm": ("scenarios/retry-storm.toml", "stacks/istio-retries.toml"),
     "boutique": ("scenarios/boutique.toml", "stacks/istio.toml"),
 }
+#: The same with two objectives.
+FRONTS = {
+    "self-healing": (
+        *("scenarios/self-healing.toml", "stacks/full.toml"),
+        *("time_to_restore", "overhead_cpu"),
+    ),
+    "three-tiers": (*SCENARIOS["three-tiers"], "error_rate", "replica_seconds"),
+}
 
 #: For each changed gene, the position of its value.
 Genome = dict[int, int]
@@ -46,29 +54,42 @@ class Gene:
 class Testbed:
     """One scenario with the seeds of one repetition."""
 
-    def __init__(self, program: Path, scenario: str, seed: int, trials: int) -> None:
-        paths = [EXPERIMENTS / path for path in SCENARIOS[scenario]]
+    def __init__(self, program: Path, problem: tuple[str, ...], seed: int, trials: int) -> None:
+        paths = [EXPERIMENTS / path for path in problem[:2]]
         self._process = subprocess.Popen(
-            [program, *paths, str(seed), str(trials)], stdin=subprocess.PIPE, stdout=subprocess.PIPE
+            [program, *paths, str(seed), str(trials), *problem[2:]],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
         )
         self.genes = [Gene.parse(gene) for gene in self._read()]
 
     def close(self) -> None:
         self._process.communicate()
 
-    def loss(self, genome: Genome, seed: int) -> float | None:
-        """The loss on one search seed, about 1 for the baseline; None if there is no result."""
-        loss: float | None = self._ask({"loss": [genome, seed]})
-        return loss
+    def losses(self, genome: Genome, seed: int) -> list[float] | None:
+        """The losses on one search seed, about 1 for the baseline; None if there is no result."""
+        losses: list[float] | None = self._ask({"loss": [genome, seed]})
+        return losses
 
-    def search(self) -> list[tuple[int, Genome]]:
-        """The best candidate of HMS's search after each generation, with the trials so far."""
-        steps = self._ask("search")
-        return [(trials, {int(gene): at for gene, at in best.items()}) for trials, best in steps]
+    def loss(self, genome: Genome, seed: int) -> float | None:
+        """The first of them."""
+        losses = self.losses(genome, seed)
+        return losses[0] if losses else None
+
+    def search(self) -> list[tuple[int, list[Genome]]]:
+        """HMS's best candidate, or its front, after each generation, with the trials so far."""
+        return [
+            (trials, [{int(gene): at for gene, at in genome.items()} for genome in best])
+            for trials, best in self._ask("search")
+        ]
+
+    def fresh_losses(self, genome: Genome) -> list[float]:
+        """The objectives on fresh seeds, without any prices."""
+        return list(self._ask({"judge": genome})[1])
 
     def judge(self, genome: Genome) -> dict[str, float]:
         """The figures on fresh seeds."""
-        figures, is_feasible = self._ask({"judge": genome})
+        figures, _, is_feasible = self._ask({"judge": genome})
         return {
             "error_rate": figures["error_rate"],
             "replica_seconds": figures["replica_seconds"],

@@ -12,6 +12,7 @@ mod doctor;
 mod export;
 mod files;
 mod gui;
+mod healing;
 mod import;
 mod interrupt;
 mod live;

@@ -64,3 +64,16 @@ def test_wrong_input_is_explained() -> None:
     hms.plan("grid.toml", "plan")
     with pytest.raises(hms.InputError, match="is a plan"):
         hms.sweep("plan", "out")
+
+
+def test_a_scenario_is_searched_as_with_the_flags_and_a_point_of_its_front_is_confirmed():
+    objectives = ["time_to_restore", "replica_seconds"]
+    found = hms.evolve("small.toml", "python", stack="istio", objectives=objectives, genes="probes,replicas", trials=60, seed=3)
+    flags = "--from istio --objective time_to_restore --objective replica_seconds --genes probes,replicas --trials 60 --seed 3"
+    command(f"evolve small.toml {flags} --out command")
+    assert len(found.table("front")) > 0
+    hms.confirm("python", 1)
+    command("evolve command --point 1")
+    assert Path("python/answer.json").read_text() == Path("command/answer.json").read_text()
+    with pytest.raises(hms.InputError, match="guided, nsga2"):
+        hms.evolve("small.toml", "other", algorithm="best")

@@ -1,0 +1,142 @@
+//! `hms evolve` on HMS's own stack: genes, objectives, algorithms and the Pareto front.
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use serde_json::Value;
+
+use super::{Bench, Ended};
+
+/// The host of the only replica crashes, so users wait until the replica has been moved.
+const SCENARIO: &str = r#"version = 1
+name = "mine"
+run = { duration = "9s", warmup = "2s" }
+cluster = { nodes = 3 }
+service = [{ name = "api", replicas = 1, startup = "200ms" }]
+load = [{ service = "api", arrivals = "20/s", timeout = "200ms" }]
+fault = [{ kind = "crash", at = "3s", target = { service = "api", replica = 0 } }]
+"#;
+const SHORT: &str = "evolve mine.toml --no-stress --objective time_to_restore --json";
+
+fn bench() -> Bench {
+    let bench = Bench::new();
+    bench.write("mine.toml", SCENARIO);
+    bench
+}
+
+fn hms(bench: &Bench, line: &str) -> Ended {
+    bench.hms(&Vec::from_iter(line.split(' ')))
+}
+
+fn number(value: &Value) -> f64 {
+    value.as_f64().unwrap_or_else(|| panic!("{value} is no number"))
+}
+
+fn texts<'a>(list: &'a Value, key: &str) -> BTreeSet<&'a str> {
+    list.as_array().unwrap().iter().map(|one| one[key].as_str().unwrap()).collect()
+}
+
+fn components(list: &Value) -> BTreeSet<&str> {
+    texts(list, "setting").into_iter().flat_map(|name| name.split('.').next()).collect()
+}
+
+#[test]
+#[ignore = "long"]
+fn the_example_restores_service_sooner_without_more_replicas_errors_or_false_alarms() {
+    let answer = hms(&Bench::new(), "evolve self-healing --json").json();
+    let named = ["baseline", "objective", "verdict"].map(|key| answer[key].as_str().unwrap());
+    assert_eq!(named, ["full", "time_to_restore", "confirmed"], "{answer:#}");
+    assert!(number(&answer["improvement"]["low"]) >= 0.15, "{answer:#}");
+    assert!(number(&answer["error_rate_improvement"]["high"]) > 0.0, "{answer:#}");
+    assert!(number(&answer["generations"]) <= 100.0);
+    assert!(!components(&answer["changes"]).contains("replicas"));
+}
+
+#[test]
+fn the_genes_are_the_components_that_are_on_or_those_that_are_named() {
+    let bench = bench();
+    let genes =
+        |more: &str| hms(&bench, &format!("{SHORT} --dry-run {more}")).json()["genes"].take();
+    let (full, default) = (genes("--from full"), genes("--genes all"));
+    for component in ["health", "supervisor", "placement", "coordination", "breaker", "timeout"] {
+        assert!(components(&full).contains(component), "{component}");
+    }
+    assert!(!components(&full).contains("replicas") && components(&default).contains("replicas"));
+    assert!(!components(&default).contains("coordination"));
+    let named = genes("--genes placement,retry.attempts");
+    assert_eq!(components(&named), ["placement", "retry"].into());
+    assert!(!texts(&named, "setting").contains("retry.pause"));
+}
+
+#[test]
+fn unknown_names_get_the_valid_ones_before_any_trial() {
+    let bench = bench();
+    for (more, parts) in [
+        ("--genes helth", ["`helth`", "health, "]),
+        ("--from istio --genes health", ["`health`", "timeout"]),
+        ("--objective mttr", ["`mttr`", "time_to_restore"]),
+        ("--algorithm best", ["no such algorithm", "guided, nsga2"]),
+        ("--algorithm moea-d", ["needs several objectives", "cma-es"]),
+        ("--objective false_alarms --algorithm cma-es", ["one objective only", "moea-d"]),
+    ] {
+        hms(&bench, &format!("{SHORT} {more}")).fails(2, &parts);
+    }
+    assert!(!bench.path("results").exists());
+}
+
+#[test]
+fn the_guided_strategy_and_one_for_vectors_both_shorten_the_outage_of_a_crash() {
+    let bench = bench();
+    let time = |stack: &str| {
+        let run = hms(&bench, &format!("run mine.toml --json --seed 77 --stack {stack}")).json();
+        number(&run["objectives"]["restore_mean"]["value"])
+    };
+    let before = time("default");
+    for name in ["guided", "nsga2"] {
+        let more = format!("--genes health,placement --trials 100 --algorithm {name} --out {name}");
+        let answer = hms(&bench, &format!("{SHORT} {more}")).json();
+        assert!(number(&answer["improvement"]["low"]) > 0.15, "{answer:#}");
+        assert!(time(name) < 0.85 * before, "{name}");
+        let report = fs::read_to_string(bench.path(name).join("report.md")).unwrap();
+        for plot in ["convergence.svg", "detection.svg", "restoration.svg", "phases.svg"] {
+            assert!(report.contains(plot) && bench.path(name).join(plot).is_file(), "{plot}");
+        }
+    }
+    hms(&bench, "export guided --to istio").fails(2, &["only HMS's own stack has it"]);
+}
+
+#[test]
+fn two_objectives_give_a_front_of_which_any_point_can_be_confirmed() {
+    let bench = bench();
+    let search = |jobs: u8| {
+        let more = "--objective replica_seconds --genes placement,replicas --trials 200";
+        hms(&bench, &format!("{SHORT} {more} --jobs {jobs} --out on-{jobs}")).json()
+    };
+    let read = |file: &str| fs::read(bench.path(file)).unwrap();
+    let (answer, _) = (search(1), search(3));
+    for file in ["answer.json", "recovery.json", "front.svg", "front.parquet"] {
+        assert!(read(&format!("on-1/{file}")) == read(&format!("on-3/{file}")), "{file}");
+    }
+    let front = answer["front"].as_array().unwrap();
+    for pair in front.windows(2) {
+        let rise = |at: usize| number(&pair[1]["values"][at]) - number(&pair[0]["values"][at]);
+        assert!(rise(0) > 0.0 && rise(1) < 0.0, "{answer:#}");
+    }
+    // The quickest point has more replicas, which equal weights do not pay for.
+    assert_eq!(front[0]["chosen"], false, "{answer:#}");
+    let picked = hms(&bench, "evolve on-1 --point 1 --json").json();
+    assert_eq!(texts(&picked["changes"], "text"), texts(&front[0]["changes"], "text"));
+    assert_eq!(picked["verdict"], "confirmed_with_warnings");
+    assert!(picked["warnings"].to_string().contains("trade-off: replica-seconds"), "{picked:#}");
+    assert!(String::from_utf8(read("on-1/best/recommended.toml")).unwrap().contains("replicas ="));
+    hms(&bench, "evolve on-1 --point 99").fails(2, &["no such point", "from 1 to"]);
+}
+
+#[test]
+fn keeping_the_settings_comes_with_what_was_out_of_reach() {
+    let line = "evolve mine.toml --from kubernetes --genes probes --trials 20";
+    let text = hms(&bench(), line).ok().to_owned();
+    for part in ["Keep your settings", "left out replicas", "Timeouts and retries were out of"] {
+        assert!(text.contains(part), "{text}");
+    }
+}
