@@ -5,6 +5,7 @@
 //! row in `table` says the rest: label, unit, candidate values, what it cures, and its [`Field`] in
 //! each real system.
 
+mod component;
 pub mod effects;
 mod field;
 pub mod parameters;
@@ -23,10 +24,11 @@ use hms_stack::Configuration;
 use hms_stack::overrides::SCENARIO_SETTINGS;
 pub use hms_stack::{Tunable, Value};
 
+pub use component::Group;
 pub use field::{Encoding, Field, Part};
 pub use row::{Level, Setting};
-pub use symptom::Symptom;
-pub use unit::Unit;
+pub use symptom::{Healing, Symptom};
+pub use unit::{Unit, value_text};
 pub use values::Values;
 
 pub(crate) const ON: Value = Value::Switch(true);
@@ -67,7 +69,7 @@ fn of_system(system: &str) -> impl Iterator<Item = &'static Setting> {
 }
 
 /// The settings of the baseline's systems. A baseline that names none gets the main settings of its
-/// components that are on.
+/// components that are on, as far as they have an effect.
 pub fn settings_of(baseline: &Configuration) -> Vec<&'static Setting> {
     let mut settings: Vec<&'static Setting> = Vec::new();
     // Where two systems have a setting, it is that of the one that was named last.
@@ -77,10 +79,11 @@ pub fn settings_of(baseline: &Configuration) -> Vec<&'static Setting> {
         }
     }
     if settings.is_empty() {
+        let baseline = &baseline.clone().with_prerequisites();
         let values = parameters::parameters(baseline);
         settings.extend(all().iter().filter(|setting| {
             setting.is_main.is_some_and(|is_main| is_main(baseline))
-                && effects::dependencies::idle(&values, setting.name).is_none()
+                && effects::by_stack(&values, setting.name).is_none()
         }));
     }
     settings

@@ -2,7 +2,7 @@
 
 use hms_stack::Configuration;
 
-use crate::{Field, ON, Symptom, TUNABLES, Tunable, Unit, Value, Values};
+use crate::{Field, Healing, ON, Symptom, TUNABLES, Tunable, Unit, Value, Values};
 
 /// The narrowest scope in which a system can set something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,6 +47,8 @@ pub struct Setting {
     pub weight: f64,
     /// How likely it cures each [`Symptom`], from 0 to 3.
     pub cures: [f64; Symptom::COUNT],
+    /// The same for each symptom of [`Healing`].
+    pub heals: [f64; Healing::COUNT],
     /// `None` for times, switches, choices, and numbers such as a likelihood ratio.
     pub unit: Option<Unit>,
     /// Whether a search from this stack of HMS's own changes it unasked.
@@ -74,6 +76,7 @@ pub(crate) const fn row(
         goes_with: &[],
         weight: 1.0,
         cures: [0.0; Symptom::COUNT],
+        heals: [0.0; Healing::COUNT],
         unit: None,
         is_main: None,
         fields: &[],
@@ -82,7 +85,11 @@ pub(crate) const fn row(
 
 /// A setting that a search changes only if it is asked to. It might cure anything.
 pub(crate) const fn plain(name: &'static str) -> Setting {
-    Setting { cures: [0.5; Symptom::COUNT], ..row(name, "", Level::Stack, Values::Around) }
+    Setting {
+        cures: [0.5; Symptom::COUNT],
+        heals: [0.5; Healing::COUNT],
+        ..row(name, "", Level::Stack, Values::Around)
+    }
 }
 
 impl Setting {
@@ -126,6 +133,14 @@ impl Setting {
         while let [(symptom, likelihood), rest @ ..] = cures {
             self.cures[*symptom as usize] = *likelihood;
             cures = rest;
+        }
+        self
+    }
+
+    pub(crate) const fn heals(mut self, mut heals: &[(Healing, f64)]) -> Setting {
+        while let [(symptom, likelihood), rest @ ..] = heals {
+            self.heals[*symptom as usize] = *likelihood;
+            heals = rest;
         }
         self
     }

@@ -37,3 +37,21 @@ impl Symptom {
         }
     }
 }
+
+/// What goes wrong in healing: where an outage spends its time, or an alarm without a fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Healing {
+    /// From a fault until it is noticed.
+    Detecting,
+    /// From then until a recovery begins.
+    Deciding,
+    /// From then until the replica serves.
+    Starting,
+    /// Something healthy was suspected or recovered.
+    FalseAlarm,
+}
+
+impl Healing {
+    /// The number of these symptoms.
+    pub const COUNT: usize = 4;
+}

@@ -53,6 +53,101 @@ fn advice_is_in_the_syntax_of_each_system() {
     }
 }
 
+fn stack(values: &[(&str, Value)]) -> Configuration {
+    parameters::with_values(&Configuration::default(), values)
+}
+
+fn all_switched(value: Value) -> Vec<(&'static str, Value)> {
+    TUNABLES.keys().filter(|name| name.ends_with(".enabled")).map(|name| (*name, value)).collect()
+}
+
+const SWIM: (&str, Value) = ("health.mode", Value::Choice("swim"));
+
+#[test]
+fn every_component_that_heals_has_one_to_six_genes_while_it_is_on() {
+    let stacks = [stack(&[]), stack(&[SWIM]), stack(&all_switched(ON))].each_ref().map(settings_of);
+    let mut without = Vec::new();
+    for component in Group::ALL.into_iter().flat_map(Group::components) {
+        let count = |genes: &Vec<&Setting>| {
+            genes.iter().filter(|gene| gene.component() == component).count()
+        };
+        match stacks.iter().map(count).max().unwrap() {
+            0 => without.push(component),
+            most => assert!(most <= 6, "{component}"),
+        }
+    }
+    assert_eq!(
+        without,
+        ["deadline", "connect_timeout", "origin", "metrics", "history", "aggregation", "alerts"]
+    );
+    assert!(settings_of(&stack(&all_switched(OFF))).is_empty());
+}
+
+#[test]
+fn a_setting_without_effect_is_no_gene() {
+    let is_gene =
+        |values: &[_], name| settings_of(&stack(values)).iter().any(|gene| gene.name == name);
+    for (name, obstacle) in [
+        ("health.pause", SWIM),
+        ("health.pause", ("contract.enabled", ON)),
+        ("health.pause", ("health.detector", Value::Choice("timeout"))),
+        ("supervisor.probe_every", ("supervisor.verify", OFF)),
+        ("supervisor.leader_stable", ("rollout.enabled", ON)),
+        ("placement.patience", ("supervisor.enabled", OFF)),
+    ] {
+        assert!(is_gene(&[], name) && !is_gene(&[obstacle], name), "{name}: {obstacle:?}");
+    }
+}
+
+#[test]
+fn every_value_of_a_main_setting_fits_the_defaults_with_what_it_goes_with() {
+    for main in all().iter().filter(|it| it.is_main.is_some() && it.level == Level::Stack) {
+        for (name, value) in main.goes_with {
+            assert!(setting(name).unwrap().candidates(None).contains(value), "{name}");
+        }
+        for value in main.candidates(None) {
+            let values = [&[(main.name, value)], main.goes_with, &all_switched(ON)].concat();
+            assert_eq!(stack(&values).conflicts(), [], "{} = {value}", main.name);
+        }
+    }
+}
+
+#[test]
+fn any_parameter_has_a_label_a_title_and_ascending_candidates() {
+    for setting in all() {
+        assert!(!setting.label.is_empty() && !setting.title().is_empty());
+        let Tunable { name, low, default, .. } = setting.tunable();
+        for baseline in [low, default] {
+            let values = setting.candidates(Some(baseline));
+            assert!(!values.is_empty(), "{name}");
+            let numbers = values.into_iter().filter_map(parameters::number);
+            assert!(numbers.is_sorted_by(|one, next| one < next), "{name}");
+        }
+    }
+    let plain = setting("health.first").unwrap();
+    let values = plain.candidates(Some(plain.tunable().default));
+    let texts = Vec::from_iter(values.iter().map(Value::to_string));
+    assert_eq!(texts.join(" "), "20ms 30ms 50ms 75ms 150ms 200ms 300ms 500ms");
+}
+
+#[test]
+fn a_value_is_printed_with_its_unit() {
+    let nanos = |nanos| Value::Duration(hms_machine::Duration::from_nanos(nanos));
+    for (name, value, text) in [
+        ("health.pause", nanos(200_000_000), "200 ms"),
+        ("health.pause", nanos(79_844_292_402), "79.8 s"),
+        ("health.pause", nanos(0), "0 s"),
+        ("health.threshold", Value::Real(8.0), "8"),
+        ("hedge.quantile", Value::Real(0.999), "99.9 %"),
+        ("supervisor.probe_failures", Value::Integer(3), "3 failed probes"),
+        ("outlier.consecutive", Value::Integer(1), "1 failure in a row"),
+        ("ladder.retry_limit", Value::Integer(1), "1 retry"),
+        ("retry.errors", ON, "on"),
+    ] {
+        assert_eq!(value_text(name, value), text);
+    }
+}
+
 const INTRODUCTION: &str = "\
 # Settings that a search changes
 
@@ -70,7 +165,11 @@ fn reference_row(setting: &Setting) -> String {
         Level::Service => "a service",
         Level::Stack => "the stack",
     };
-    let listed = Vec::from_iter(setting.values.listed().iter().map(Value::to_string));
+    let text = |value| match setting.unit {
+        Some(Unit::Of(_) | Unit::Times) => format!("{value}"),
+        Some(Unit::Share) | None => value_text(setting.name, value),
+    };
+    let listed = Vec::from_iter(setting.values.listed().into_iter().map(text));
     let values = match (setting.values, &listed[..]) {
         (Values::MoreReplicas, _) => "up to twice as many".to_owned(),
         (Values::Around, _) => "around the baseline's".to_owned(),

@@ -40,6 +40,7 @@ pub(super) static ROWS: &[Setting] = &[
         Choices(&["random", "round_robin", "power_of_two"]),
     )
     .weight(0.5)
+    .main_if(|stack| stack.retry.enabled)
     .cures(BALANCING)
     .fields(&[
         // Envoy's least request takes the better of two random replicas.
@@ -146,6 +147,7 @@ pub(super) static ROWS: &[Setting] = &[
     )
     .weight(0.4)
     .switches_on(OUTLIER)
+    .main()
     .cures(EJECTION)
     .fields(&[
         DestinationRule
@@ -203,11 +205,13 @@ pub(super) static ROWS: &[Setting] = &[
     )
     .weight(1.5)
     .switches_on(CHECKS)
+    .main()
     .cures(ACTIVE)
     .fields(&[EnvoyCheck.at(&["interval"], Time).no_gene(), HaproxyCheck.at(&["inter"], Time)]),
     row("active_check.fall", "health check failure threshold", Callee, Counts(&[1, 2, 3, 5]))
         .weight(0.4)
         .switches_on(CHECKS)
+        .main()
         .cures(ACTIVE)
         .fields(&[
             EnvoyCheck.at(&["unhealthy_threshold"], Count).no_gene(),
@@ -239,6 +243,7 @@ pub(super) static ROWS: &[Setting] = &[
         Counts(&[1, 2, 3, 5, 10, 20]),
     )
     .switches_on(&["passive_check.enabled"])
+    .main()
     .cures(PASSIVE)
     .fields(&[NginxServer.at(&["max_fails"], Count)]),
     row(
@@ -248,6 +253,7 @@ pub(super) static ROWS: &[Setting] = &[
         Millis(&[1_000, 2_000, 5_000, 10_000, 30_000]),
     )
     .switches_on(&["passive_check.enabled"])
+    .main()
     .cures(PASSIVE)
     .fields(&[NginxServer.at(&["fail_timeout"], Time)]),
     row("passive_check.enabled", "ejection", Callee, Values::Switch)

@@ -3,11 +3,72 @@
 use super::words::*;
 
 pub(super) static ROWS: &[Setting] = &[
-    plain("rollout.abreast").unit(Of("nodes")),
+    row(
+        "coordination.election_min",
+        "shortest election timeout",
+        Stack,
+        Millis(&[150, 200, 300, 500, 750]),
+    )
+    .main()
+    .goes_with(&[("coordination.heartbeat", millis(50))])
+    .heals(&[(Deciding, 1.5), (FalseAlarm, 0.5)]),
+    row(
+        "coordination.election_max",
+        "longest election timeout",
+        Stack,
+        Millis(&[400, 600, 750, 1_000, 1_500, 2_000]),
+    )
+    .main()
+    .goes_with(&[
+        ("coordination.election_min", millis(300)),
+        ("coordination.heartbeat", millis(50)),
+    ])
+    .heals(&[(Deciding, 1.5), (FalseAlarm, 0.3)]),
+    row(
+        "coordination.heartbeat",
+        "heartbeat interval of the leader",
+        Stack,
+        Millis(&[25, 50, 100, 150]),
+    )
+    .main()
+    .weight(0.2)
+    .heals(&[(Deciding, 0.3), (FalseAlarm, 0.5)]),
+    row(
+        "coordination.callers",
+        "open breakers before all avoid a replica",
+        Stack,
+        Counts(&[1, 2, 3, 5]),
+    )
+    .main_if(|stack| stack.breaker.enabled)
+    .weight(0.1)
+    .cures(&[(Error, 0.5), (Silence, 0.5)]),
+    row("rollout.abreast", "max unavailable", Stack, Counts(&[2, 3, 5, 10]))
+        .unit(Of("nodes"))
+        .main()
+        .weight(0.05)
+        .heals(&[(Starting, 0.3)]),
     plain("rollout.harm").unit(Share),
     plain("rollout.loss").unit(Share),
     plain("rollout.tolerance").unit(Share),
-    plain("optimizer.change").unit(Share),
+    row(
+        "optimizer.window",
+        "time over which conditions are measured",
+        Stack,
+        Millis(&[5_000, 10_000, 20_000, 60_000]),
+    )
+    .main()
+    .weight(0.1)
+    .cures(&[(Overload, 0.3), (Limit, 0.3)]),
+    row(
+        "optimizer.change",
+        "change of conditions that starts a plan",
+        Stack,
+        Shares(&[0.1, 0.25, 0.5, 1.0]),
+    )
+    .unit(Share)
+    .main()
+    .weight(0.1)
+    .cures(&[(Overload, 0.3), (Limit, 0.3)]),
     plain("optimizer.gain").unit(Share),
     plain("optimizer.step").unit(Share),
 ];

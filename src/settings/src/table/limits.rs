@@ -35,6 +35,7 @@ pub(super) static ROWS: &[Setting] = &[
     row("connections.per_replica", "connection limit per replica", Callee, AT_ONCE)
         .weight(2.0)
         .switches_on(CONNECTIONS)
+        .main()
         .cures(LIMITS)
         .fields(&[
             HaproxyServer.at(&["maxconn"], Count).with(|row| row.note(PER_PROXY)),
@@ -43,6 +44,7 @@ pub(super) static ROWS: &[Setting] = &[
     row("connections.queue_timeout", "queue timeout", Callee, Timeouts)
         .weight(0.7)
         .switches_on(CONNECTIONS)
+        .main()
         .cures(LIMITS)
         .fields(&[HaproxyBackend.at(&["timeout queue"], Time)]),
     row("bulkhead.caller", "limit of concurrent requests", Call, AT_ONCE)
@@ -65,27 +67,78 @@ pub(super) static ROWS: &[Setting] = &[
         .unit(Share)
         .main()
         .cures(&[(Silence, 2.0), (Overload, 0.7)]),
+    row(
+        "hedge.quantile",
+        "latency quantile before a hedge",
+        Stack,
+        Shares(&[0.75, 0.9, 0.95, 0.99]),
+    )
+    .unit(Share)
+    .main_if(|stack| stack.hedge.delay.name() == "quantile")
+    .weight(0.5)
+    .cures(&[(Silence, 1.5), (Overload, 0.7)]),
     plain("hedge.hedges").unit(Of("hedges")),
-    plain("hedge.quantile").unit(Share),
     plain("hedge.warm_up").unit(Of("latencies")),
-    plain("throttle.multiplier").unit(Of("requests per accepted one")),
+    row("throttle.multiplier", "throttling threshold", Stack, Reals(&[1.1, 1.5, 2.0, 3.0, 5.0]))
+        .unit(Of("requests per accepted one"))
+        .main()
+        .weight(0.5)
+        .cures(LIMITS),
     plain("throttle.rejection_max").unit(Share),
-    plain("rate_limit.burst").unit(Of("calls")),
-    plain("rate_limit.rate").unit(Of("calls per second")),
+    row("rate_limit.rate", "rate limit", Stack, Values::Around)
+        .unit(Of("calls per second"))
+        .main()
+        .cures(LIMITS),
+    row("rate_limit.burst", "burst above the rate limit", Stack, Values::Around)
+        .unit(Of("calls"))
+        .main()
+        .weight(0.3)
+        .cures(LIMITS),
+    row(
+        "concurrency.initial",
+        "initial concurrency limit",
+        Stack,
+        Counts(&[20, 50, 100, 200, 500]),
+    )
+    .unit(Of("calls"))
+    .main()
+    .weight(0.5)
+    .cures(LIMITS),
+    row("concurrency.limit_min", "lowest concurrency limit", Stack, Counts(&[2, 5, 10, 20, 50]))
+        .unit(Of("calls"))
+        .main_if(|stack| stack.concurrency.algorithm.name() != "fixed")
+        .weight(0.5)
+        .cures(LIMITS),
     plain("concurrency.aimd_backoff").unit(Share),
     plain("concurrency.gradient_queue").unit(Of("calls")),
     plain("concurrency.gradient_smoothing").unit(Share),
     plain("concurrency.gradient_tolerance").unit(Times),
     plain("concurrency.gradient_window").unit(Of("windows")),
-    plain("concurrency.initial").unit(Of("calls")),
     plain("concurrency.limit_max").unit(Of("calls")),
-    plain("concurrency.limit_min").unit(Of("calls")),
     plain("concurrency.vegas_alpha").unit(Of("times log10(limit) calls")),
     plain("concurrency.vegas_beta").unit(Of("times log10(limit) calls")),
     plain("concurrency.vegas_probe").unit(Of("times the limit, in calls")),
+    row(
+        "shedding.margin",
+        "margin on the expected wait",
+        Stack,
+        Reals(&[0.75, 1.0, 1.25, 1.5, 2.0, 3.0]),
+    )
+    .unit(Times)
+    .main()
+    .weight(0.4)
+    .cures(&[(Overload, 1.5)]),
+    row(
+        "shedding.target_services",
+        "accepted wait in the queue",
+        Stack,
+        Reals(&[2.0, 5.0, 10.0, 20.0, 50.0, 100.0]),
+    )
+    .unit(Of("mean service times"))
+    .main()
+    .weight(0.4)
+    .cures(&[(Overload, 1.5)]),
     plain("shedding.burst").unit(Of("times the timeout")),
     plain("shedding.decrease").unit(Share),
     plain("shedding.increase").unit(Share),
-    plain("shedding.margin").unit(Times),
-    plain("shedding.target_services").unit(Of("mean service times")),
 ];

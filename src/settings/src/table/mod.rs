@@ -5,6 +5,10 @@
 //! `main`. A `plain` row has only a unit or fields for import and export; a parameter with neither
 //! needs no row.
 //!
+//! No `main` row gives up safety (quorums, state replicas, the verdict on a rollout) or uses what the
+//! simulator does not charge for (the planner's trials). Components that only record and report
+//! have none.
+//!
 //! Weights and cures are estimates from how each mechanism works. They decide only what a search
 //! tries first, never what wins.
 
@@ -33,11 +37,16 @@ pub(crate) fn rows() -> impl Iterator<Item = &'static Setting> {
 /// The words in which rows are written.
 mod words {
     pub(super) use crate::Encoding::*;
+    pub(super) use crate::Healing::*;
     pub(super) use crate::Level::*;
     pub(super) use crate::Part::*;
     pub(super) use crate::Symptom::*;
     pub(super) use crate::Unit::*;
-    pub(super) use crate::Values::{Choices, Counts, Millis, Shares, Timeouts};
+    pub(super) use crate::Values::{Choices, Counts, Millis, Reals, Shares, Timeouts};
     pub(super) use crate::row::{plain, row};
     pub(super) use crate::{OFF, ON, Setting, Symptom, Value, Values};
+
+    pub(super) const fn millis(millis: u64) -> Value {
+        Value::Duration(hms_machine::Duration::from_millis(millis))
+    }
 }

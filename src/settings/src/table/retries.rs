@@ -114,6 +114,16 @@ pub(super) static ROWS: &[Setting] = &[
             EnvoyRetries.at(&["retry_back_off", "base_interval"], Time).with(short_backoff),
             Resilience4j.at(&["retry", "waitDuration"], Time).with(|row| row.weight(1.0)),
         ]),
+    row(
+        "retry.pause_alone",
+        "backoff without another replica",
+        Stack,
+        Millis(&[100, 250, 500, 1_000, 2_000, 5_000]),
+    )
+    .main_if(|stack| stack.retry.attempts > 1)
+    .weight(0.5)
+    .cures(&[(Error, 0.3), (Silence, 0.3), (Refusal, 1.5), (Limit, 1.0)])
+    .heals(&[(Starting, 0.5)]),
     plain("retry.pause_max").fields(&[EnvoyRetries.at(&["retry_back_off", "max_interval"], Time)]),
     row("retry.errors", "retry on errors", Call, Values::Switch)
         .weight(2.0)
@@ -241,4 +251,8 @@ pub(super) static ROWS: &[Setting] = &[
     plain("breaker.open_jitter").unit(Share),
     plain("breaker.successes").unit(Of("probes")),
     plain("breaker.window_calls").unit(Of("calls")),
+    row("fallback.second", "second fallback", Stack, Choices(&["none", "other-zone"]))
+        .main()
+        .weight(0.1)
+        .cures(&[(Error, 0.3), (Overload, 0.5)]),
 ];
