@@ -39,6 +39,7 @@ pub(crate) fn scenario(hosts: usize, zones: usize) -> Scenario {
     Scenario {
         name: "example".to_owned(),
         description: String::new(),
+        objectives: Vec::new(),
         run: Run {
             duration: Duration::from_secs(600),
             warmup: Duration::ZERO,

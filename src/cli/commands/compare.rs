@@ -146,8 +146,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if arguments.no_worse && !worse.is_empty() {
         return Err(Failure::Missed(format!(
             "{} is worse than {} in {}",
-            second.name,
-            first.name,
+            outcome.second.name,
+            outcome.first.name,
             worse.join(", ")
         )));
     }

@@ -270,6 +270,11 @@ impl Inputs {
         &self.stated_scenario
     }
 
+    /// The objectives that the scenario names for a search.
+    pub fn objectives_of_scenario(&self) -> Vec<String> {
+        self.scenario.objectives.clone()
+    }
+
     /// The resolved scenario, with the timeouts, retries and replicas that the stack's overrides
     /// set.
     pub fn scenario(&self) -> &Arc<Scenario> {

@@ -176,6 +176,7 @@ fn unsupported(scenario: &Scenario) -> Vec<String> {
     let Scenario {
         name: _,
         description: _,
+        objectives: _,
         run: _,
         cluster,
         network: _,

@@ -199,6 +199,7 @@ fn same_scenario(one: &Scenario, other: &Scenario) -> Result<(), ForkError> {
     let Scenario {
         name: _,
         description: _,
+        objectives: _,
         run,
         cluster,
         network,

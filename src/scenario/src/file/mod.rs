@@ -54,6 +54,10 @@ pub struct Scenario {
     /// The stack: a built-in name, or a path relative to this file; `--stack` overrides it.
     /// Default: the default stack.
     pub stack: Option<String>,
+    /// What `hms evolve` improves unless `--objective` says otherwise, such as
+    /// `["time_to_restore"]`. It has no effect on a run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub objectives: Vec<String>,
     /// Length of the run, and what is measured.
     #[serde(default)]
     pub run: Run,

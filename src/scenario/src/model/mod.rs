@@ -40,6 +40,8 @@ pub struct Scenario {
     pub name: String,
     /// What the scenario shows, in a sentence or two; may be empty.
     pub description: String,
+    /// What a search improves by default. The search checks these names.
+    pub objectives: Vec<String>,
     /// How long, and where measuring starts.
     pub run: Run,
     /// The topology and the hosts.

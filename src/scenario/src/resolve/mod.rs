@@ -65,6 +65,7 @@ pub(crate) fn resolve(
         name,
         description,
         stack,
+        objectives,
         run,
         cluster,
         network,
@@ -107,6 +108,7 @@ pub(crate) fn resolve(
     let scenario = model::Scenario {
         name,
         description,
+        objectives,
         run,
         cluster,
         network,

@@ -222,6 +222,9 @@ definitions! {
     "sent_loss", Ratio, false, "Error rate of the requests that were sent: client_loss without \
         those that stalled clients of a closed load would have sent. Keeping clients waiting \
         lowers it, so optimize client_loss.";
+    "detection_mean", Seconds, false, "Mean time to detect (MTTD). A fault that was never detected \
+        (censored) counts with the time from its first effect to the end of the run.";
+    "latency_all_p50", Seconds, false, "Median latency over all requests, counted as in latency_all_p99.";
 }
 
 /// Reads all objectives off a run.

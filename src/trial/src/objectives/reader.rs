@@ -106,6 +106,7 @@ impl<'a> Reader<'a> {
             "latency_p90" => latency(&self.succeeded, 0.9),
             "latency_p95" => latency(&self.succeeded, 0.95),
             "latency_p99" => latency(&self.succeeded, 0.99),
+            "latency_all_p50" => latency(&self.all.latencies, 0.5),
             "latency_all_p90" => latency(&self.all.latencies, 0.9),
             "latency_all_p95" => latency(&self.all.latencies, 0.95),
             "latency_all_p99" => latency(&self.all.latencies, 0.99),
@@ -184,6 +185,11 @@ impl<'a> Reader<'a> {
             "restore_mean" => Some(self.restore()?.mean),
             "restore_p95" => Some(self.restore()?.p95),
             "restore_censored" => self.share(|incident| incident.restoration.is_censored),
+            "detection_mean" => {
+                let times =
+                    self.judged.iter().filter_map(|incident| incident.restoration.detection);
+                ratio(times.clone().map(Duration::as_secs_f64).sum(), times.count() as f64)
+            }
             "restored" => self.restored(),
             "first_attempt" => recoveries.first_attempt,
             "recoveries" => Some(recoveries.started as f64),

@@ -4,7 +4,7 @@ use hms_machine::{Duration, ServiceId};
 use hms_stack::Configuration;
 use hms_trial::{FaultClass, Outcome, Restoration};
 
-use crate::committed::committed;
+use super::committed::committed;
 
 const SHOP: &str = r#"
 version = 1
@@ -31,7 +31,7 @@ fn errors(at: u32, length: u32, service: &str) -> String {
 }
 
 fn run(rest: &str, stack: Configuration) -> Outcome {
-    crate::run(&format!("{SHOP}{rest}"), stack, 1)
+    super::run(&format!("{SHOP}{rest}"), stack, 1)
 }
 
 /// Checks the seconds of each fault, and whether they are censored.
@@ -71,7 +71,7 @@ fn errors_that_the_scenario_states_are_no_outage() {
 fn failing_all_the_time_leaves_every_fault_censored() {
     let faults = errors(10, 2, "stock") + &errors(30, 2, "stock");
     let hasty = SHOP.replace("\"50ms\"", "\"1us\"") + &faults;
-    assert_times(&crate::run(&hasty, committed("off"), 1), &[(50.0, true), (30.0, true)]);
+    assert_times(&super::run(&hasty, committed("off"), 1), &[(50.0, true), (30.0, true)]);
 }
 
 #[test]
@@ -80,7 +80,7 @@ fn neither_a_degraded_response_nor_a_long_wait_restores_service() {
     let patient = SHOP.replace("\"50ms\"", "\"9s\"").replace("\"200ms\"", "\"9s\"");
     let patient = patient + &fault("delay", 10, 7, "web") + "delay = '2s'\n";
     for scenario in [optional, patient] {
-        let outcome = crate::run(&scenario, committed("off"), 1);
+        let outcome = super::run(&scenario, committed("off"), 1);
         assert_eq!(outcome.objective("client_loss"), Some(0.0));
         assert_times(&outcome, &[(7.0, false)]);
     }
@@ -89,7 +89,7 @@ fn neither_a_degraded_response_nor_a_long_wait_restores_service() {
 #[test]
 fn a_slower_restart_adds_to_the_time_of_deciding_alone() {
     let [quick, slow] = [100, 2_100].map(|millis| {
-        let mut stack = crate::with_plain_callers();
+        let mut stack = super::with_plain_callers();
         stack.supervisor.backoff = Duration::from_millis(millis);
         run(&fault("hang", 10, 40, "stock"), stack).incidents[0].restoration
     });
@@ -109,7 +109,7 @@ fn a_late_readiness_probe_is_charged_to_the_restart_and_not_to_a_later_fault() {
     let scenario = SHOP.replace("\"60s\", warmup = \"5s\"", "\"150s\", warmup = \"60s\"");
     let scenario = scenario.replace("50/s", "1/s").replace("\"50ms\"", "\"50ms\", chance = 0.5");
     let faults = fault("replica_down", 70, 2, "stock") + &errors(90, 10, "stock");
-    let outcome = crate::run(&(scenario + &faults), stack, 1);
+    let outcome = super::run(&(scenario + &faults), stack, 1);
     assert!(outcome.incidents[0].restoration.time > Duration::from_secs(35));
     assert_eq!(outcome.incidents[1].restoration.time, Duration::ZERO);
     assert!(!outcome.outages.is_empty());
