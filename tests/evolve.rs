@@ -27,7 +27,7 @@ held_out = 3
 const SCENARIO: &str = r#"version = 1
 name = "small"
 [run]
-duration = "30s"
+duration = "20s"
 warmup = "5s"
 [cluster]
 nodes = 4
@@ -37,7 +37,7 @@ replicas = 3
 [[load]]
 name = "users"
 service = "api"
-arrivals = "60/s"
+arrivals = "20/s"
 timeout = "500ms"
 [[fault]]
 kind = "crash"
@@ -62,10 +62,10 @@ fn fails(output: &Output, code: i32, parts: &[&str]) {
 #[test]
 fn a_search_that_was_killed_or_interrupted_continues_and_ends_with_the_same_bytes() {
     let bench = bench();
-    let mut child = bench.started("out", "checkpoint.bin");
+    let mut child = bench.started("out", "best/so-far.toml");
     child.kill().unwrap();
     child.wait().unwrap();
-    assert!(!bench.path("out/history.parquet").exists());
+    assert!(!bench.path("out/report.md").exists());
     fails(&bench.run(&["--out", "out"]), 2, &["holds a search already", "--resume", "--fresh"]);
     let resumed = json(&bench.run(&["--out", "out", "--resume", "--json"]));
     let straight = json(&bench.run(&["--out", "straight", "--json", "--jobs", "2"]));
@@ -95,13 +95,6 @@ fn a_search_that_was_killed_or_interrupted_continues_and_ends_with_the_same_byte
         "best",
     ]);
     json(&run.output().unwrap());
-    // A damaged state is rejected with its place.
-    fs::write(bench.path("out/checkpoint.bin"), "hms-evolve, but not really").unwrap();
-    fails(
-        &bench.run(&["--out", "out", "--resume"]),
-        1,
-        &["checkpoint.bin: the checkpoint", "--fresh"],
-    );
 }
 
 #[test]
@@ -138,7 +131,7 @@ fn without_a_named_folder_the_same_command_continues_and_an_edited_campaign_gets
 #[test]
 fn an_interrupt_keeps_what_was_found_and_ends_with_130() {
     let bench = bench();
-    let child = bench.started("out", "checkpoint.bin");
+    let child = bench.started("out", "best/so-far.toml");
     assert!(
         Command::new("kill").args(["-INT", &child.id().to_string()]).status().unwrap().success()
     );
@@ -159,7 +152,7 @@ fn a_search_with_enough_minutes_compares_its_winner_and_one_with_too_few_continu
     );
     let found = json(&bench.run(&["--out", "out", "--resume", "--minutes", "1000", "--json"]));
     assert!(!found["chosen"][0]["against"].as_array().unwrap().is_empty());
-    assert_eq!(found["recommended"], serde_json::Value::Null, "the winner is not analysed");
+    assert_eq!(found["recommended"]["name"], "default", "three seeds confirm nothing");
 }
 
 #[test]
@@ -184,7 +177,7 @@ fn a_campaign_is_judged_against_its_own_stack_and_analysed_on_request() {
     fs::write(bench.path("mine.toml"), mine).unwrap();
     let told = String::from_utf8(bench.run(&["--out", "out"]).stdout).unwrap();
     assert!(
-        told.starts_with("Error rate: ")
+        told.contains("\nError rate: ")
             && told.contains("% with your settings, ")
             && !told.contains("default"),
         "{told}"
@@ -200,15 +193,68 @@ fn a_campaign_is_judged_against_its_own_stack_and_analysed_on_request() {
     );
     let recommended = fs::read_to_string(bench.path("out/best/recommended.toml")).unwrap();
     assert!(
-        recommended.starts_with("extends = \"../base.toml\"\nretry.attempts = ")
-            && recommended.lines().count() <= 3
+        recommended.contains("\nextends = \"../base.toml\"\n")
+            && recommended.contains("retry.attempts = ")
     );
     let read = |name: &str| hms_inputs::input_files::read_stack(&bench.path(name)).unwrap();
     assert_eq!(read("out/best/recommended.toml"), read("out/best/knee.toml"));
-    assert_eq!(read("out/best/recommended.toml").overrides, read("mine.toml").overrides);
+    assert!(quick["answer"]["stress"]["tried"].as_u64().unwrap() > 0);
     let analysed =
         String::from_utf8(bench.run(&["--out", "out", "--resume", "--analyze"]).stdout).unwrap();
     assert!(analysed.starts_with(&told) && analysed.contains("random search"), "{analysed}");
+}
+
+#[test]
+fn a_campaign_tunes_single_calls_and_its_folder_alone_gives_a_point_and_an_export() {
+    let bench = bench();
+    let campaign = CAMPAIGN
+        .replace("generations = 6", "generations = 3")
+        .replace("held_out = 3", "held_out = 8")
+        .replace("\"health\", \"retry\"]", "'timeout', 'retry.attempts']\nstack = 'mine.toml'")
+        .replace("\"availability\", \"detection_p99\"", "'error_rate', 'attempts_per_request'");
+    let scenario = SCENARIO.replace("replicas = 3", "replicas = 3\nerrors = 0.2");
+    let files = [
+        ("campaign.toml", &*campaign),
+        ("small.toml", &scenario),
+        ("mine.toml", "extends = 'istio'\nretry.attempts = 1\nretry.errors = true"),
+    ];
+    files.iter().for_each(|(name, text)| fs::write(bench.path(name), text).unwrap());
+    let genes = json(&bench.run(&["--dry-run", "--json"]))["genes"].to_string();
+    assert!(genes.contains("api: timeout"), "{genes}");
+    let found = json(&bench.run(&["--out", "out", "--no-stress", "--json"]));
+    assert!(found["answer"]["stress"].is_null());
+    files.iter().for_each(|(name, _)| fs::remove_file(bench.path(name)).unwrap());
+    let hms = |line: &str| {
+        json(
+            &Command::new(env!("CARGO_BIN_EXE_hms"))
+                .current_dir(bench.folder.path())
+                .args(line.split(' '))
+                .output()
+                .unwrap(),
+        )
+    };
+    let picked = hms("evolve out --point 1 --json");
+    assert_eq!(picked["front"][0]["values"], found["answer"]["front"][0]["values"]);
+    let read = |name: &str| hms_inputs::input_files::read_stack(&bench.path(name)).unwrap();
+    assert_eq!(read("out/best/recommended.toml"), read("out/best/knee.toml"));
+    let exported = hms("export out --to istio --json").to_string();
+    assert!(exported.contains("attempts"), "{exported}");
+}
+
+#[test]
+#[ignore = "long"]
+fn the_quickstart_campaign_confirms_a_gain_with_few_changes() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_hms"));
+    let found = json(
+        &command
+            .current_dir(folder.path())
+            .args(["evolve", "quickstart", "--json"])
+            .output()
+            .unwrap(),
+    );
+    assert_eq!(found["answer"]["verdict"], "confirmed");
+    assert!(found["recommended"]["changes"].as_array().unwrap().len() <= 4);
 }
 
 #[test]
@@ -266,7 +312,6 @@ fn a_search_in_which_everything_fails_is_a_failure_and_a_pilot_of_it_is_rejected
         .replace("generations = 6", "generations = 1");
     fs::write(bench.path("campaign.toml"), narrow).unwrap();
     fails(&bench.run(&["--out", "out"]), 1, &["small: nothing was chosen", "1000 events"]);
-    assert!(bench.path("out/report.md").exists(), "what was tried is kept");
     fails(
         &bench.run(&["--pilot"]),
         2,

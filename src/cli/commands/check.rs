@@ -206,7 +206,7 @@ fn check(path: &Path) -> Result<FileReport, String> {
         }
         FileKind::Evolution => {
             let plan = hms_search::load(path).map_err(|error| error.to_string())?;
-            let (genes, objectives) = (plan.genes.tunables().len(), plan.goals.targets.len());
+            let (genes, objectives) = (plan.gene_count(), plan.goals.targets.len());
             let text = format!(
                 "{} {}: {genes} genes, {objectives} objectives, {} presets",
                 kind.name(),

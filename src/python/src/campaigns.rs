@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use hms_cli::{Failure, Kind};
 use hms_inputs::{Inputs, Paths};
 use hms_lab::Stop;
-use hms_lab::evolve::{Options, Start, campaign, scenario};
+use hms_lab::evolve::{Options, Start, scenario};
 use hms_lab::folders::FolderKind;
 use hms_search::tuning::{Pick, Request, TuningProblem};
 use hms_trial::Detail;
@@ -115,8 +115,8 @@ fn evolve_campaign(named: &Path, options: &Options, stop: Stop<'_>) -> Result<()
     let mut plan = hms_search::load(&hms_cli::find(Kind::Search, named)?)?;
     // Messages name it as the user does.
     plan.path = named.to_owned();
-    let outcome = campaign::run(&plan, options, None, &|_| {}, stop)?;
-    Ok(outcome.check_chosen(&plan)?)
+    scenario::run(&TuningProblem::of_campaign(&plan, true)?, options, &|_| {}, stop)?;
+    Ok(())
 }
 
 /// Rejects the folders that `--out` rejects.

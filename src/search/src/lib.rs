@@ -1,23 +1,19 @@
 //! Optimization of stack configurations against simulated faults, by evolutionary search.
 //!
-//! [`load`] reads an optimization campaign: scenarios, genes, objectives and constraints. The
-//! engine (`hms_evolve`) proposes candidates. The [`Evaluator`] runs all of them on the same seeds
-//! and caches every trial. The search stops poor candidates early and stores its state after each
-//! generation. The final verdict is based on seeds that no search has seen. [`evolve`] does all of
-//! this and writes the results.
+//! There is one search, in [`tuning`]. A scenario with flags and a campaign file ([`load`]) both
+//! state its [`TuningProblem`](tuning::TuningProblem). The engine (`hms_evolve`) proposes
+//! candidates, the [`Evaluator`] runs them on shared seeds and caches every trial, and the verdict
+//! is based on seeds that no search has seen.
 //!
 //! | folder | job |
 //! |---|---|
+//! | `tuning` | the search: genes, race, choice, verdict, result and its files |
 //! | `campaign` | reads a campaign's file and makes a [`SearchCampaign`] of it |
-//! | `genes` | genomes and configurations, and back |
+//! | `genes` | the ranges of a campaign's parameters, and their unit cube for [`problem`] |
 //! | `evaluation` | runs configurations, keeps every trial, and rates the results by the [`Goals`] |
-//! | `search` | the search itself: algorithm, early stopping, starts, state |
-//! | `verdict` | chooses among the finalists, and compares the choice on held-out seeds |
-//! | `analysis` | what caused the gain, and how far it can be trusted |
-//! | `report` | the report in Markdown, its charts, and the verdict as data |
-//! | `storage` | the folder of a search: lock, checkpoint, logs, tables |
-//! | `run` | complete runs: a search, a pilot, a measurement of early stopping |
-//! | `tuning` | the search of a plain scenario, for a few changes per call and per service |
+//! | `analysis` | for campaigns: the winner against presets, what caused its gain, the pilot |
+//! | `report` | the sections that these add to the report, and the verdict as data |
+//! | `storage` | the folder of a search: lock, log of trials, tables |
 //! | `stress` | the search for faults that a stack does not survive |
 //!
 //! **Contract.** The result depends on the campaign, the scenarios, the presets and the program,
@@ -30,14 +26,11 @@ mod evaluation;
 mod genes;
 pub mod problem;
 pub mod report;
-mod run;
-mod search;
 mod storage;
 pub mod stress;
 mod study;
 pub mod tuning;
 mod units;
-mod verdict;
 
 #[cfg(test)]
 #[allow(dead_code, reason = "shared by the tests of several crates")]
@@ -47,26 +40,20 @@ mod fixture;
 mod tests;
 
 pub use analysis::Baselines;
-pub use campaign::{
-    CampaignError, CampaignPhase, SearchCampaign, Settings, load, reference, schema,
+pub use analysis::contenders::{BASE, Comparison, Contender, Finding, HeldOutVerdict};
+pub use analysis::early_stopping::{
+    EarlyStoppingComparison, EarlyStoppingOptions, EarlyStoppingRound, SearchOutcome,
+    compare_early_stopping,
 };
+pub use analysis::pilot::{Advice, CLAIM, Pilot, pilot};
+pub use campaign::{CampaignError, CampaignPhase, SearchCampaign, load, reference, schema};
 pub use evaluation::goals::{Constraint, Goals, Target};
-pub use evaluation::program::unknown_sources;
 pub use evaluation::remote::{Workers, run_job};
 pub use evaluation::{Combination, Evaluator, NamedScenario, Stopped};
 pub use genes::{Genes, Range};
 pub use hms_inputs::effects::idle;
 pub use hms_study::cache::Cache;
-pub use run::early_stopping::{
-    EarlyStoppingComparison, EarlyStoppingOptions, EarlyStoppingRound, SearchOutcome,
-    compare_early_stopping,
-};
-pub use run::pilot::{Advice, CLAIM, Pilot, pilot};
-pub use run::{Options, StudyPhase, evolve};
-pub use search::Progress;
-pub use search::state::{End, Generation, Individual};
 pub use storage::tables::{FRONT, GENERATIONS, HISTORY};
 pub use storage::{EvolveError, Opening};
 pub use study::{BASE_STACK, BEST, RECOMMENDED, REPORT, SO_FAR, Study};
-pub use verdict::finalists::{Chosen, Finalist};
-pub use verdict::{BASE, Comparison, Contender, Finding, HeldOutVerdict};
+pub use tuning::{Progress, Settings};

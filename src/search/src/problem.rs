@@ -32,6 +32,13 @@ impl Problem {
                 path.display()
             ));
         }
+        if let Some(gene) = campaign.scoped_genes().find(|gene| !gene.setting.name.contains('.')) {
+            return Err(format!(
+                "{}: `{}` is no parameter of the stack: remove it from `genes`, or use `hms evolve`",
+                path.display(),
+                gene.setting.name
+            ));
+        }
         Ok(Problem { campaign, cache: Cache::new() })
     }
 

@@ -1,14 +1,10 @@
-//! The result of a complete search, and the names of its files.
+//! What a campaign adds to the result of its search, and the names of a search's files.
 
-use std::path::PathBuf;
+use std::sync::Arc;
 
-use hms_evolve::noise::Runoff;
-
-use super::analysis::{Advice, Analysis, Convergence};
-use super::campaign::SearchCampaign;
-use super::search::state::{End, Generation, Individual};
-use super::verdict::HeldOutVerdict;
-use super::verdict::finalists::{Chosen, Finalist};
+use crate::analysis::contenders::HeldOutVerdict;
+use crate::analysis::{Analysis, Baseline, OtherScenario};
+use crate::campaign::SearchCampaign;
 
 /// File of the report.
 pub const REPORT: &str = "report.md";
@@ -18,49 +14,53 @@ pub const BEST: &str = "best";
 pub const RECOMMENDED: &str = "recommended";
 /// Name in it of the best configuration of a search that has not ended.
 pub const SO_FAR: &str = "so-far";
-/// File of the baseline, from which candidates take everything that is not a gene; only if it is
-/// not the default.
+/// File of the baseline, from which candidates take everything that is not a gene.
 pub const BASE_STACK: &str = "base.toml";
 
-/// The result of a search.
+/// The name of a campaign's winner, in that folder and among its contenders.
+pub(crate) const KNEE: &str = "knee";
+
+/// What a campaign adds to the result of its search.
 #[derive(Clone, Debug)]
 pub struct Study {
-    /// The folder of its results.
-    pub folder: PathBuf,
-    /// Digest of everything found: equal for equal searches.
+    /// The campaign.
+    pub campaign: Arc<SearchCampaign>,
+    /// Digest of all candidates and their results: equal for equal searches.
     pub hash: String,
-    /// Why it ended.
-    pub end: Option<End>,
-    /// All individuals that were measured.
-    pub individuals: Vec<Individual>,
-    /// The population after each generation.
-    pub generations: Vec<Generation>,
-    /// The finalists.
-    pub finalists: Vec<Finalist>,
-    /// The runoff of the leading finalists for the knee.
-    pub runoff: Runoff,
-    /// The chosen ones.
-    pub chosen: Vec<Chosen>,
-    /// The verdict on held-out seeds.
+    /// Trials of the generations.
+    pub trials: u64,
+    /// Trials that racing has saved.
+    pub trials_saved: u64,
+    /// Trials that the same candidates would have taken on all search seeds each.
+    pub trials_without_racing: u64,
+    /// Trials that came from the cache.
+    pub trials_known: u64,
+    /// The winner, and the best in each objective, beside the default and the presets.
     pub verdict: HeldOutVerdict,
-    /// The course of the search on fixed seeds.
-    pub convergence: Convergence,
-    /// The recommendation; `None` if nothing was chosen, or if the time was limited.
-    pub advice: Option<Advice>,
-    /// The analysis of the first choice; `None` unless it was requested and there is advice.
+    /// The same choices, and the results of reference methods, in each scenario's other conditions.
+    pub other_scenarios: Vec<OtherScenario>,
+    /// The analysis of the winner, if it was requested.
     pub analysis: Option<Analysis>,
-    /// Trials that this process ran, and trials that came from the cache.
-    pub trials: (u64, u64),
 }
 
 impl Study {
-    /// Trials that the same configurations would have taken on all search seeds each, without early
-    /// stopping and without a growing number of seeds.
-    pub fn trials_without_racing(&self, campaign: &SearchCampaign) -> u64 {
-        let mut met: Vec<(usize, &str)> =
-            self.individuals.iter().map(|one| (one.phase, one.configuration.as_str())).collect();
-        met.sort_unstable();
-        met.dedup();
-        met.len() as u64 * campaign.settings.seeds.1 * campaign.scenarios.len() as u64
+    /// The reference methods that were run.
+    pub fn references(&self) -> &[Baseline] {
+        self.analysis.as_ref().map_or(&[], |analysis| &analysis.baselines)
+    }
+
+    /// Whether the winner is significantly better in the first objective than the result of every
+    /// reference method; `None` if none was run.
+    pub fn has_earned_its_cost(&self) -> Option<bool> {
+        let is_beaten = |one: &Baseline| {
+            one.losses.is_empty() || one.improvements[0].is_some_and(|gain| gain.low > 0.0)
+        };
+        (!self.references().is_empty()).then(|| self.references().iter().all(is_beaten))
+    }
+
+    /// Where the winner fails in the harsh conditions of the analysis.
+    pub fn harsh_warnings(&self) -> Vec<String> {
+        let harsh = self.other_scenarios.iter().filter(|one| !one.is_ordinary);
+        harsh.filter_map(|one| one.warning(KNEE, self.campaign.baseline_phrase())).collect()
     }
 }

@@ -1,32 +1,20 @@
-//! `hms evolve`: its arguments, and the search of a campaign. That of a plain scenario is in
-//! [`scenario`].
+//! `hms evolve`: its arguments. [`scenario`] runs and prints every search, and [`campaign`] has what
+//! a campaign file adds.
 
-mod outcome;
+mod campaign;
 mod scenario;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use hms_inputs::shell::quoted;
-use hms_lab::evolve::campaign::{self, Event, Outcome};
 use hms_lab::evolve::{Options, Start};
-use hms_search::{Baselines, CampaignError, EvolveError, SearchCampaign, Study, StudyPhase};
-use hms_study::trials::Step;
-use serde_json::json;
+use hms_search::{Baselines, CampaignError, EvolveError};
 
 use crate::built_in::{self, Kind};
 use crate::failure::Failure;
+use crate::folders;
 use crate::input_arguments::{SET_HELP, assignment};
-use crate::progress::SearchBar;
-use crate::style::{Style, paint};
 use crate::time_limit::{TimeArguments, TimeLimit};
 use crate::version::build;
-use crate::{cost, folders, interrupt, output};
-
-use outcome::{analysis_summary, summary};
-
-const NOTHING_FAILS: &str = "warning: no request fails with the baseline on the search seeds, so \
-    the error rate cannot improve. Stop with Ctrl-C and add faults or load, or start from the \
-    system that you run: hms evolve SCENARIO --from istio";
 
 const EXAMPLES: &str = "\
 Examples:
@@ -37,7 +25,7 @@ Examples:
   hms evolve my.toml --from full --genes health,supervisor --objective time_to_restore --objective false_alarms
   hms evolve results/NAME-evolved --point 2           confirms another point of that Pareto front
   hms run my.toml --stack results/NAME-evolved        run the result
-  hms evolve my-campaign.toml                         a campaign: parameters of the whole stack, several objectives
+  hms evolve my-campaign.toml                         a campaign: several scenarios, constraints, presets
 
 The folder gets report.md, convergence.svg, best/recommended.toml and Parquet tables. While the search runs, and after Ctrl-C, \
 best/so-far.toml is the best configuration so far.
@@ -46,7 +34,7 @@ The same command continues an interrupted search, even after kill -9, and ends w
 --resume. Edited files get a new folder. --fresh starts again, and does not repeat trials whose results are in the folder.
 
 With --minutes, the search ends early enough to compare its winner with the baseline on other seeds. The same command without \
---minutes continues the search. A campaign recommends its winner only once the search is complete.
+--minutes continues the search.
 
 Exit codes: 0 ok, 1 a file is damaged or nothing was chosen, 2 a file or flag is wrong, or nothing fails, 5 too few minutes, 130 interrupted.
 --json prints one object. For a scenario:
@@ -60,7 +48,7 @@ Exit codes: 0 ok, 1 a file is damaged or nothing was chosen, 2 a file or flag is
   ended, generations, candidates, trials, trials_run, out, wall_seconds
 For a campaign:
   campaign, out, hash, ended (null: the time was up), generations, evaluations, trials, trials_saved,
-  trials_without_racing, trials_run, trials_known, wall_seconds,
+  trials_without_racing, trials_run, trials_known, wall_seconds, answer (the object of a scenario),
   chosen: [{ name, file, violation, objectives: { name: { unit, value } }, against: [{ baseline, objective, improvement, low, high,
     finding, p, p_corrected, pairs }] }] (improvement: by what share the loss is lower than the baseline's, on held-out seeds),
   baseline (its name in `against`), headlines, warnings,
@@ -118,7 +106,7 @@ pub(crate) struct Arguments {
     /// baseline stays the same; --from makes the earlier result the baseline.
     #[arg(long, value_name = "DIR", value_hint = clap::ValueHint::DirPath)]
     warm_start: Option<PathBuf>,
-    /// Runs the trials of a scenario's search on a cluster, with the same result. It needs the
+    /// Runs the trials on a cluster, with the same result. It needs the
     /// Python package.
     #[arg(long, value_enum)]
     engine: Option<Engine>,
@@ -191,13 +179,11 @@ impl Arguments {
             ("--genes", !self.genes.is_empty()),
             ("--algorithm", self.algorithm.is_some()),
         ];
-        let features = [
-            ("--no-stress", self.no_stress),
-            ("--allow-duplicate-writes", self.allow_duplicate_writes),
-            ("--warm-start", self.warm_start.is_some()),
-            ("--engine", self.engine.is_some()),
-        ];
-        reject_flags(&features, "is for scenarios, and this is a campaign: leave it out")?;
+        let features = [("--allow-duplicate-writes", self.allow_duplicate_writes)];
+        reject_flags(
+            &features,
+            "is for scenarios, and this is a campaign: add \"duplicate_writes\" to `unconstrained`",
+        )?;
         reject_flags(
             &flags,
             "is for scenarios, and this is a campaign: state it in the campaign's file (`stack`, \
@@ -262,26 +248,13 @@ impl From<EvolveError> for Failure {
             | EvolveError::OtherScenario { .. }
             | EvolveError::OtherKind { .. }
             | EvolveError::BaseFails { .. }
-            | EvolveError::PilotFails { .. }
-            | EvolveError::Reprogrammed { .. } => Failure::Invalid(error.to_string()),
-            EvolveError::Damaged { .. } | EvolveError::File(_) | EvolveError::Threads(_) => {
-                Failure::Failed(error.to_string())
-            }
+            | EvolveError::PilotFails { .. } => Failure::Invalid(error.to_string()),
+            EvolveError::TimeUp { .. } => Failure::Incomplete(error.to_string()),
+            EvolveError::File(_) | EvolveError::Threads(_) => Failure::Failed(error.to_string()),
             EvolveError::Results(error) => error.into(),
             EvolveError::Stopped { .. } | EvolveError::Interrupted => {
                 Failure::Interrupted(error.to_string())
             }
-        }
-    }
-}
-
-impl From<campaign::Error> for Failure {
-    fn from(error: campaign::Error) -> Self {
-        match error {
-            campaign::Error::TooLarge(error) => error.into(),
-            campaign::Error::Search(error) => error.into(),
-            campaign::Error::TimeUp(_) => Failure::Incomplete(error.to_string()),
-            campaign::Error::NothingChosen { .. } => Failure::Failed(error.to_string()),
         }
     }
 }
@@ -291,239 +264,13 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if arguments.point.is_some() {
         return scenario::pick(arguments);
     }
-    let prefer_scenario = arguments.reject_flags_of_scenarios().is_err();
+    // `quickstart` names both. With any flag that earlier releases had for scenarios only, it is one.
+    let prefer_scenario = arguments.reject_flags_of_scenarios().is_err()
+        || arguments.no_stress
+        || arguments.warm_start.is_some()
+        || arguments.engine.is_some();
     if let Some(file) = built_in::scenario_to_optimize(&arguments.campaign, prefer_scenario)? {
         return scenario::run(arguments, &file);
     }
-    let file = built_in::find(Kind::Search, &arguments.campaign)?;
-    // Messages name the campaign as the user does.
-    let mut plan = hms_search::load(&file)?;
-    arguments.reject_flags_of_scenarios()?;
-    plan.path.clone_from(&arguments.campaign);
-    if arguments.dry_run {
-        return dry_run(&plan, arguments);
-    }
-    if arguments.pilot {
-        return pilot(&plan, arguments);
-    }
-    interrupt::listen()?;
-    let outcome = search(&plan, arguments)?;
-    if arguments.json {
-        output::print_json(&outcome.to_json(&plan))?;
-    } else {
-        let study = &outcome.study;
-        let note = format!("The report is {}.", study.folder.join(hms_search::REPORT).display());
-        output::next(&note, &useful_next(&plan, study, &file));
-    }
-    Ok(outcome.check_chosen(&plan)?)
-}
-
-/// Searches, with messages and a bar. Without `--json`, it prints the verdict before the analysis
-/// begins.
-fn search(plan: &SearchCampaign, arguments: &Arguments) -> Result<Outcome, Failure> {
-    let time_limit = TimeLimit::new(&arguments.time);
-    let options = arguments.options(time_limit);
-    let analysis = arguments.analysis();
-    let bar = SearchBar::new(plan, analysis, time_limit, arguments.quiet);
-    let show = |event: Event<'_>| match event {
-        Event::Expensive(expensive) => cost::report(expensive, arguments.quiet),
-        Event::Started if arguments.quiet => {}
-        Event::Started => {
-            output::message(&format!("{}: {}", plan.name, size(plan)));
-            for note in plan.without_effect() {
-                output::message(&format!("note: {note}"));
-            }
-        }
-        Event::UnknownSources(reason) => output::message(&format!(
-            "stored trials are matched to this build only by version and determinism check, \
-             because it was built where {reason}"
-        )),
-        Event::FolderSkipped(folder) => output::hint(&format!(
-            "{} holds another search and is left unchanged.",
-            folder.display()
-        )),
-        Event::Phase(StudyPhase::NothingFails) => bar.suspend(|| output::hint(NOTHING_FAILS)),
-        Event::Phase(phase) => bar.show(phase),
-        Event::TrialEnded => bar.count(),
-    };
-    let stop = &interrupt::is_requested;
-    if arguments.json {
-        return Ok(campaign::run(plan, &options, analysis, &show, stop)?);
-    }
-    let searched = campaign::run(plan, &options, None, &show, stop)?;
-    bar.suspend(|| output::print(&summary(plan, &searched.study)))?;
-    let (Some(references), Some(_)) = (analysis, &searched.study.advice) else {
-        return Ok(searched);
-    };
-    let analyzed = campaign::analyze(plan, &searched, &options, references, &show, stop)?;
-    bar.suspend(|| output::print(&analysis_summary(plan, &searched.study, &analyzed.study)))?;
-    Ok(analyzed)
-}
-
-/// The commands that are useful after a search: the recommended configuration on the campaign's
-/// first scenario, or the winner where none is recommended.
-fn useful_next(plan: &SearchCampaign, study: &Study, file: &Path) -> Vec<String> {
-    let winner = study.chosen.first().map_or(hms_search::RECOMMENDED, |choice| &choice.name);
-    let best = if study.advice.is_some() { hms_search::RECOMMENDED } else { winner };
-    let best = study.folder.join(hms_search::BEST).join(format!("{best}.toml"));
-    let named = plan
-        .text
-        .lines()
-        .skip_while(|line| !line.starts_with("scenarios"))
-        .flat_map(|line| line.split('"').skip(1).step_by(2))
-        .next();
-    let scenario =
-        named.map(|name| file.with_file_name(name)).filter(|path| path.is_file() && best.is_file());
-    scenario.map_or_else(Vec::new, |scenario| {
-        let (scenario, best) = (built_in::argument(&scenario), quoted(&best));
-        let baseline = if plan.has_own_baseline() {
-            quoted(study.folder.join(hms_search::BASE_STACK))
-        } else {
-            "default".to_owned()
-        };
-        vec![
-            format!("hms run {scenario} --stack {best}"),
-            format!("hms compare {scenario} --stack {baseline} --stack {best}"),
-        ]
-    })
-}
-
-/// What a search costs, in words.
-fn size(plan: &SearchCampaign) -> String {
-    let (settings, (least, most), after) =
-        (&plan.settings, plan.trials(), plan.trials_afterwards());
-    let presets = match plan.presets.len() {
-        0 => "no presets (the campaign names none in `presets`, and no folder above it has \
-            experiments/stacks)"
-            .to_owned(),
-        count => format!("{count} presets"),
-    };
-    format!(
-        "{} genes, {} objectives, {presets}, up to {} generations of {}; {least} to {most} \
-         trials, {} to {} of them for selection and validation",
-        plan.genes.tunables().len(),
-        plan.goals.targets.len(),
-        settings.generations,
-        settings.population,
-        after.0,
-        after.1,
-    )
-}
-
-/// Prints the campaign's estimated cost and statistical power.
-fn pilot(plan: &SearchCampaign, arguments: &Arguments) -> Result<(), Failure> {
-    let scenarios = plan.scenarios.iter().map(|scenario| &scenario.inputs);
-    cost::check(scenarios, usize::MAX, arguments.jobs.unwrap_or(0), arguments.quiet)?;
-    interrupt::listen()?;
-    let watch = |_: Step| !interrupt::is_requested();
-    let found = hms_search::pilot(plan, arguments.jobs.map_or(0, usize::from), &watch)?;
-    let (least, most) = found.seconds();
-    let name = |advice: &hms_search::Advice| &plan.goals.targets[advice.target].name;
-    if arguments.json {
-        let advice = |advice: &hms_search::Advice| {
-            json!({
-                "objective": name(advice), "loss": advice.mean, "deviation": advice.deviation, "variance_ratio": advice.ratio,
-                "difference_deviation": advice.difference, "claim": hms_search::CLAIM, "power": advice.power,
-                "held_out": plan.settings.held_out, "held_out_needed": advice.seeds_needed,
-                "search_seeds": plan.settings.seeds.1, "search_seeds_needed": advice.replicates,
-            })
-        };
-        return output::print_json(&json!({
-            "campaign": plan.name, "trials": found.trials, "trial_seconds": found.trial_seconds, "threads": found.threads,
-            "planned_trials": [found.planned.0, found.planned.1], "planned_seconds": [least, most],
-            "advice": found.advice.iter().map(advice).collect::<Vec<_>>(),
-        }));
-    }
-    let mut text = format!("{}: {}\n", paint(Style::Strong, &plan.name), size(plan));
-    text.push_str(&format!(
-        "  {} trials of {:.2} s on {} threads: the campaign takes {:.1} to {:.1} minutes here\n",
-        found.trials,
-        found.trial_seconds,
-        found.threads,
-        least / 60.0,
-        most / 60.0
-    ));
-    for advice in &found.advice {
-        let ratio = advice.ratio.map_or_else(
-            || "nothing varies".to_owned(),
-            |ratio| format!("variance ratio {ratio:.4}"),
-        );
-        let rough = if plan.goals.targets[advice.target].is_mean() {
-            ""
-        } else {
-            "; this is for the mean, since the pilot has too few seeds for a tail"
-        };
-        let needed = advice
-            .seeds_needed
-            .map_or_else(|| "more than 10000".to_owned(), |seeds| seeds.to_string());
-        let (held_out, claim) = (plan.settings.held_out, 100.0 * hms_search::CLAIM);
-        let power_text = match advice.power {
-            Some(power) => {
-                format!(
-                    "{held_out} held-out seeds detect a gain of {claim} % with power {power:.2} \
-                     ({needed} needed for 0.9)"
-                )
-            }
-            None => {
-                "the differences do not vary over these seeds, so the power is unknown".to_owned()
-            }
-        };
-        text.push_str(&format!(
-            "  {}: loss {:.4} ± {:.4} per seed; {ratio}; {power_text}{rough}\n",
-            name(advice),
-            advice.mean,
-            advice.deviation
-        ));
-        if let Some(replicates) = advice.replicates {
-            text.push_str(&format!(
-                "  {}: on {replicates} search seeds a candidate that is better by {claim} % is \
-                 ahead in nine of ten cases (seeds.most is {})\n",
-                name(advice),
-                plan.settings.seeds.1
-            ));
-        }
-    }
-    text.push_str(
-        "  variance ratio: var(A-B) / (var A + var B) of the default and one-gene \
-        mutants on the same seeds, median\n",
-    );
-    output::print(&text)
-}
-
-fn dry_run(plan: &SearchCampaign, arguments: &Arguments) -> Result<(), Failure> {
-    let genes = plan.genes.record().genes();
-    if arguments.json {
-        let gene = |gene: &hms_evolve::genome::Gene| json!({ "name": gene.name, "unit": gene.unit, "domain": format!("{:?}", gene.domain), "on": gene.condition.as_ref().map(|condition| &condition.gene) });
-        return output::print_json(&json!({
-            "campaign": plan.name,
-            "digest": plan.digest(),
-            "scenarios": plan.scenarios.iter().map(|scenario| &scenario.name).collect::<Vec<_>>(),
-            "objectives": plan.goals.targets.iter().map(|target| &target.name).collect::<Vec<_>>(),
-            "constraints": plan.goals.constraints.iter().map(|constraint| &constraint.text).collect::<Vec<_>>(),
-            "presets": plan.presets.iter().map(|preset| &preset.name).collect::<Vec<_>>(),
-            "genes": genes.iter().map(gene).collect::<Vec<_>>(),
-        }));
-    }
-    let mut text = format!("{}: {}\n", paint(Style::Strong, &plan.name), size(plan));
-    for gene in genes {
-        let on = gene.condition.as_ref().map(|condition| {
-            let values: Vec<String> = condition.values.iter().map(ToString::to_string).collect();
-            format!("  while {} is {}", condition.gene, values.join(" or "))
-        });
-        text.push_str(&format!("  {:<32} {}{}\n", gene.name, range(gene), on.unwrap_or_default()));
-    }
-    plan.without_effect().iter().for_each(|message| text.push_str(&format!("note: {message}\n")));
-    output::print(&text)
-}
-
-fn range(gene: &hms_evolve::genome::Gene) -> String {
-    use hms_evolve::genome::record::Domain;
-    match &gene.domain {
-        Domain::Real { low, high, .. } => {
-            format!("{low} to {high} {}", gene.unit).trim_end().to_owned()
-        }
-        Domain::Integer { low, high, .. } => format!("{low} to {high}"),
-        Domain::Switch => "on or off".to_owned(),
-        Domain::Choice(names) => names.join(", "),
-    }
+    campaign::run(arguments, &built_in::find(Kind::Search, &arguments.campaign)?)
 }

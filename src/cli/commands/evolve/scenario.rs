@@ -28,6 +28,10 @@ use crate::style::{Style, paint};
 use crate::time_limit::TimeLimit;
 use crate::{built_in, cost, interrupt, output};
 
+const NOTHING_FAILS: &str = "warning: no request fails with the baseline on the search seeds, so \
+    the error rate cannot improve. Stop with Ctrl-C and add faults or load, or start from the \
+    system that you run: hms evolve SCENARIO --from istio";
+
 impl From<TuningError> for Failure {
     fn from(error: TuningError) -> Self {
         match error {
@@ -76,28 +80,28 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
     if arguments.dry_run {
         return dry_run(&plan, arguments.json);
     }
-    let scenario = built_in::argument(file);
-    search(arguments, &scenario, &size(&plan), |options, show| {
+    let outcome = search(arguments, &size(&plan), |options, show| {
         scenario::run(&plan, options, show, &interrupt::is_requested)
-    })
+    })?;
+    finish(arguments, &outcome, &summary(&outcome.answer), &built_in::argument(file))
 }
 
 /// Confirms the point of `--point`.
 pub(super) fn pick(arguments: &Arguments) -> Result<(), Failure> {
     let (folder, pick) =
         (&arguments.campaign, Pick { point: arguments.point, without: Vec::new() });
-    search(arguments, "SCENARIO", "", |options, show| {
+    let outcome = search(arguments, "", |options, show| {
         scenario::pick(folder, &pick, options, show, &interrupt::is_requested)
-    })
+    })?;
+    finish(arguments, &outcome, &summary(&outcome.answer), "SCENARIO")
 }
 
-/// Does the work with a bar, after the message `plan`, and prints its result.
-fn search(
+/// Does the work with a bar, after the message `plan`.
+pub(super) fn search(
     arguments: &Arguments,
-    scenario: &str,
     plan: &str,
     work: impl FnOnce(&Options, &(dyn Fn(Event) + Sync)) -> Result<Outcome, scenario::Error>,
-) -> Result<(), Failure> {
+) -> Result<Outcome, Failure> {
     let time_limit = TimeLimit::new(&arguments.time);
     let options = Options { workers: connect(arguments)?, ..arguments.options(time_limit) };
     interrupt::listen()?;
@@ -107,25 +111,40 @@ fn search(
         Event::Expensive(expensive) => cost::report(expensive, arguments.quiet),
         Event::Started if plan.is_empty() => {}
         Event::Started => output::hint(plan),
-        Event::Phase(progress) => bar.show(progress),
+        Event::Phase(progress) => {
+            if progress.nothing_fails {
+                bar.suspend(|| output::hint(NOTHING_FAILS));
+            }
+            bar.show(progress);
+        }
         Event::TrialEnded => bar.count(),
     })?;
+    Ok(outcome)
+}
+
+/// Prints the JSON object, or else `text` and the commands that are useful next.
+pub(super) fn finish(
+    arguments: &Arguments,
+    outcome: &Outcome,
+    text: &str,
+    scenario: &str,
+) -> Result<(), Failure> {
     if arguments.json {
         return output::print_json(&outcome.to_json());
     }
     let answer = &outcome.answer;
-    output::print(&summary(answer))?;
+    output::print(text)?;
     let note = format!("The report is {}.", answer.folder.join(REPORT).display());
     output::next(&note, &useful_next(answer, scenario, &arguments.overrides));
     Ok(())
 }
 
 /// Has the search begin with the changes of the search in `folder`.
-fn warm_start(plan: &mut TuningProblem, folder: &Path) -> Result<(), Failure> {
+pub(super) fn warm_start(plan: &mut TuningProblem, folder: &Path) -> Result<(), Failure> {
     let stored = StoredResult::read(folder).map_err(|error| Failure::Invalid(error.to_string()))?;
     let stored = stored.ok_or_else(|| {
         Failure::Invalid(format!(
-            "--warm-start: {} holds no finished search of a scenario. Name a folder such as \
+            "--warm-start: {} holds no finished search. Name a folder such as \
              results/NAME-evolved",
             folder.display()
         ))
@@ -158,7 +177,7 @@ fn size(plan: &TuningProblem) -> String {
 }
 
 /// Lines with the first column on the left and the others on the right.
-fn table(rows: &[Vec<String>]) -> String {
+pub(super) fn table(rows: &[Vec<String>]) -> String {
     let width = |at: usize| rows.iter().map(|row| row[at].chars().count()).max().unwrap_or(0);
     let cell = |(at, text): (usize, &String)| match at {
         0 => format!("  {text:0$}", width(at)),
@@ -168,7 +187,7 @@ fn table(rows: &[Vec<String>]) -> String {
 }
 
 /// The result for the terminal: warnings, headline, changes, figures.
-fn summary(answer: &TuningResult) -> String {
+pub(super) fn summary(answer: &TuningResult) -> String {
     let mut text = String::from("\n");
     for warning in answer.warnings() {
         let _ = writeln!(text, "{}", paint(Style::Bad, &format!("Warning: {warning}")));

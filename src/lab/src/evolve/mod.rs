@@ -1,7 +1,6 @@
-//! Searches for better settings, for a plain [`scenario`] or an optimization [`campaign`]. The
+//! Searches for better settings, for a plain [`scenario`] or an optimization campaign. The
 //! folder keeps every finished trial, so a search that was stopped can be resumed.
 
-pub mod campaign;
 mod report;
 pub mod scenario;
 
@@ -21,7 +20,7 @@ pub struct Options {
     pub start: Start,
     /// Threads; 0: one per core. Results do not depend on it.
     pub jobs: usize,
-    /// Other machines that run the trials of a scenario's search, with the same results.
+    /// Other machines that run the trials of a search, with the same results.
     pub workers: Option<Arc<dyn Workers>>,
     /// The search ends early enough to have its verdict by then.
     pub deadline: Option<Instant>,

@@ -1,29 +1,15 @@
 //! The result of a campaign's search as JSON.
 
-use hms_inputs::parameters::parameters;
-use hms_search::analysis::{
-    Advice, Analysis, Baseline, OtherScenario, ScenarioResult, UNCONFIRMED_FROM,
-};
-use hms_search::report::{headlines, warnings};
+use hms_search::analysis::{Analysis, Baseline, OtherScenario, ScenarioResult, UNCONFIRMED_FROM};
+use hms_search::report::summary::Advice;
+use hms_search::tuning::{Change, SearchEnd, TuningResult};
 use hms_search::{SearchCampaign, Study};
-use hms_stack::Configuration;
 use serde_json::{Map, Value, json};
 
-/// The parameters that differ from the baseline: name, old value and new value.
-pub fn changes(
-    plan: &SearchCampaign,
-    configuration: &Configuration,
-) -> Vec<(&'static str, String, String)> {
-    let pairs = parameters(plan.genes.base()).into_iter().zip(parameters(configuration));
-    let changed = pairs.filter(|((_, from), (_, to))| from != to);
-    changed
-        .map(|((tunable, from), (_, to))| (tunable.name, from.to_string(), to.to_string()))
-        .collect()
-}
-
-pub(super) fn to_json(plan: &SearchCampaign, study: &Study, seconds: f64) -> Value {
+pub(super) fn to_json(result: &TuningResult, study: &Study) -> Value {
+    let plan = &study.campaign;
     let verdict = &study.verdict;
-    let chosen = |(place, choice): (usize, &hms_search::Chosen)| {
+    let chosen = |place: usize| {
         let contender = &verdict.contenders[place];
         let objectives: Map<String, Value> = plan
             .goals
@@ -55,44 +41,42 @@ pub(super) fn to_json(plan: &SearchCampaign, study: &Study, seconds: f64) -> Val
                 })
             })
             .collect();
-        let file = study.folder.join(hms_search::BEST).join(format!("{}.toml", choice.name));
+        let file = result.folder.join(hms_search::BEST).join(format!("{}.toml", contender.name));
         json!({
-            "name": choice.name,
+            "name": contender.name,
             "file": file.display().to_string(),
             "violation": contender.evaluation.violation(),
             "objectives": objectives,
             "against": against,
         })
     };
-    let last = study.generations.last();
-    let references = study.analysis.as_ref().map_or(&[][..], |analysis| &analysis.baselines);
-    let advice = study.advice.as_ref();
-    let baselines: Option<Value> =
-        advice.map(|_| references.iter().map(|one| baseline(plan, one)).collect());
-    let elsewhere: Option<Value> = advice.map(|advice| {
-        advice.other_scenarios.iter().map(|condition| other_condition(plan, condition)).collect()
-    });
+    let baselines: Value = study.references().iter().map(|one| baseline(plan, one)).collect();
+    let elsewhere: Value =
+        study.other_scenarios.iter().map(|one| other_condition(plan, one)).collect();
+    let ended = match result.effort.ended {
+        SearchEnd::Time => Value::Null,
+        SearchEnd::Converged => json!("plateau"),
+        end @ (SearchEnd::Trials | SearchEnd::Generations | SearchEnd::Target) => json!(end),
+    };
     json!({
         "campaign": plan.name,
-        "out": study.folder.display().to_string(),
         "hash": study.hash,
-        "ended": study.end.map(|end| format!("{end:?}").to_lowercase()),
-        "generations": last.map_or(0, |last| last.step.generation),
-        "evaluations": study.individuals.iter().filter(|one| !one.again).count(),
-        "trials": last.map_or(0, |last| last.trials),
-        "trials_saved": last.map_or(0, |last| last.saved),
-        "trials_without_racing": study.trials_without_racing(plan),
-        "trials_run": study.trials.0,
-        "trials_known": study.trials.1,
-        "wall_seconds": seconds,
-        "chosen": study.chosen.iter().enumerate().map(chosen).collect::<Vec<_>>(),
+        "ended": ended,
+        "generations": result.effort.generations,
+        "evaluations": result.effort.candidates,
+        "trials": study.trials,
+        "trials_saved": study.trials_saved,
+        "trials_without_racing": study.trials_without_racing,
+        "trials_known": study.trials_known,
+        "chosen": (0..verdict.chosen).map(chosen).collect::<Value>(),
         "baseline": verdict.baseline().name,
-        "headlines": headlines(plan, study),
-        "warnings": warnings(plan, study),
-        "recommended": advice.map(|advice| recommended(plan, study, advice)),
+        "headlines": result.headlines(),
+        "warnings": result.warnings(),
+        "recommended": recommended(result, study),
         "baselines": baselines,
         "finalists": study.analysis.as_ref().map(finalists),
         "elsewhere": elsewhere,
+        "answer": result.to_json(),
     })
 }
 
@@ -105,18 +89,18 @@ fn finalists(Analysis { confirmation, .. }: &Analysis) -> Value {
     })
 }
 
-fn recommended(plan: &SearchCampaign, study: &Study, advice: &Advice) -> Value {
-    let found = &advice.recommendation;
-    let change = |(name, from, to)| json!({ "name": name, "from": from, "to": to });
-    let changes: Vec<Value> = changes(plan, &found.configuration).into_iter().map(change).collect();
+fn recommended(result: &TuningResult, study: &Study) -> Value {
+    let found = Advice::of(result);
+    let changes = if result.is_confirmed() { &result.changes[..] } else { &[] };
+    let changes = Vec::from_iter(changes.iter().map(Change::parameter));
     let file =
-        study.folder.join(hms_search::BEST).join(format!("{}.toml", hms_search::RECOMMENDED));
+        result.folder.join(hms_search::BEST).join(format!("{}.toml", hms_search::RECOMMENDED));
     json!({
         "name": found.name,
         "file": file.display().to_string(),
         "reason": found.reason,
         "warnings": found.warnings,
-        "evolution_earned_its_cost": found.earned,
+        "evolution_earned_its_cost": study.has_earned_its_cost(),
         "changes": changes,
     })
 }

@@ -1,4 +1,4 @@
-//! The search of a plain scenario: the few changes to the user's settings that help clients most.
+//! The search of a scenario or a campaign: the few changes to the user's settings that help most.
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -12,7 +12,7 @@ use hms_search::tuning::{
 use hms_study::trials::Step;
 use serde_json::{Value, json};
 
-use super::{Options, Start};
+use super::{Options, Start, report};
 use crate::cost::{self, Expensive, TooLarge};
 use crate::{Stop, default_folders};
 
@@ -42,9 +42,12 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// The object of `hms evolve SCENARIO --json`.
+    /// The object of `hms evolve --json`.
     pub fn to_json(&self) -> Value {
-        let mut object = self.answer.to_json();
+        let mut object = match &self.answer.study {
+            Some(study) => report::to_json(&self.answer, study),
+            None => self.answer.to_json(),
+        };
         object["out"] = json!(self.answer.folder);
         object["trials_run"] = json!(self.answer.trials_run);
         object["wall_seconds"] = json!(self.wall.as_secs_f64());
@@ -81,7 +84,7 @@ pub fn run(
     progress: &(dyn Fn(Event) + Sync),
     stop: Stop<'_>,
 ) -> Result<Outcome, Error> {
-    if let Some(expensive) = cost::check([plan.inputs()], usize::MAX, options.jobs)? {
+    if let Some(expensive) = cost::check(plan.scenarios(), usize::MAX, options.jobs)? {
         progress(Event::Expensive(expensive));
     }
     run_in(choose_folder(plan, options), options, progress, stop, |options| tune(plan, options))
@@ -143,6 +146,10 @@ pub fn default_folder(plan: &TuningProblem, parent: &Path) -> PathBuf {
 fn choose_folder(plan: &TuningProblem, options: &Options) -> (PathBuf, Opening) {
     let results = Path::new(default_folders::RESULTS);
     let out = options.out.clone().unwrap_or_else(|| default_folder(plan, results));
+    if options.out.is_none() && options.start == Start::Resume && !plan.is_in(&out) {
+        // No folder holds this search; the first one says what it holds instead.
+        return (default_folders::first(&plan.name()), Opening::Resume);
+    }
     let opening = match options.start {
         Start::Fresh => Opening::Fresh,
         Start::Resume => Opening::Resume,

@@ -7,16 +7,12 @@
 //! loss that is seen there: of any of these, and of a new search under these conditions with as
 //! many generations, which costs as much again.
 
-use std::collections::BTreeMap;
-
 use hms_machine::Seed;
 use hms_stack::Configuration;
 
-use super::control_search::control_search;
 use crate::campaign::SearchCampaign;
 use crate::evaluation::{Evaluator, Stopped};
-use crate::search::state::{Generation, Individual};
-use crate::search::{self, Progress};
+use crate::tuning::{Progress, control_search};
 
 /// The distance from the optimum at which it counts as reached.
 pub(crate) const NEAR: f64 = 0.05;
@@ -59,31 +55,6 @@ impl Adaptation {
     }
 }
 
-/// The best of each generation according to the search, by its number; generations without any are
-/// left out.
-pub(super) fn leaders(
-    campaign: &SearchCampaign,
-    individuals: &[Individual],
-    generations: &[Generation],
-) -> BTreeMap<u64, Configuration> {
-    let leader = |generation: &Generation| {
-        let best = generation.step.best?;
-        let number = generation.step.generation;
-        // An equal loss alone is not enough: that individual may break a constraint, or may have
-        // been measured under other conditions.
-        let fits = |one: &&Individual| {
-            one.generation <= number
-                && one.phase == campaign.phase_of(number)
-                && !one.stopped_early
-                && one.violations.iter().all(|violation| *violation <= 0.0)
-                && one.objectives.first() == Some(&best)
-        };
-        let found = individuals.iter().rev().find(fits)?;
-        Some((number, campaign.genes.decode(&found.genome)))
-    };
-    generations.iter().filter_map(leader).collect()
-}
-
 /// Measures how a search adapted; `evaluators` are those of the phases, in order. `show` gets the
 /// progress of the new searches.
 ///
@@ -92,11 +63,10 @@ pub(super) fn leaders(
 pub(crate) fn measure_adaptation(
     campaign: &SearchCampaign,
     evaluators: &[Evaluator<'_>],
-    (individuals, generations): (&[Individual], &[Generation]),
+    leaders: &[Configuration],
     seeds: &[Seed],
     show: &mut dyn FnMut(Progress),
 ) -> Result<Vec<Adaptation>, Stopped> {
-    let leaders = leaders(campaign, individuals, generations);
     let seeds = &seeds[..seeds.len().min(SEEDS_MAX)];
     let mut found = Vec::new();
     for (phase, evaluator) in evaluators.iter().enumerate() {
@@ -105,29 +75,27 @@ pub(crate) fn measure_adaptation(
             let cells = evaluator.measure(std::slice::from_ref(configuration), seeds)?;
             Ok(campaign.goals.evaluate(&cells[0]).objectives.first().copied())
         };
-        let before = match leaders.range(..begin).next_back() {
-            Some((_, leader)) => loss(leader)?,
+        let before = match leaders.iter().take(begin as usize).next_back() {
+            Some(leader) => loss(leader)?,
             None => None,
         };
         let mut bests = Vec::new();
-        for (generation, leader) in leaders.range(begin..end) {
+        for (generation, leader) in (begin..end).zip(leaders.iter().skip(begin as usize)) {
             bests.extend(loss(leader)?.map(|loss| (generation - begin + 1, loss)));
         }
         let fresh = if phase > 0 {
             let mut campaign = campaign.without_phases(evaluator.scenarios());
-            // The founders of the new search count as the first generation.
-            campaign.settings.generations = (end - begin).saturating_sub(1);
+            campaign.settings.generations = end - begin;
             (campaign.settings.trials, campaign.settings.patience, campaign.settings.target) =
                 (None, None, None);
-            match control_search(&campaign, search::begin(&campaign), evaluator, &mut *show)?.knee {
+            match control_search(&campaign, &[], evaluator, &mut *show)?.1 {
                 Some(knee) => loss(&knee)?,
                 None => None,
             }
         } else {
             None
         };
-        let under = |generation: &&Generation| (begin..end).contains(&generation.step.generation);
-        let complete = generations.iter().filter(under).count() as u64;
+        let complete = end.min(leaders.len() as u64).saturating_sub(begin);
         found.push(Adaptation {
             begin,
             before,

@@ -2,23 +2,21 @@
 //! evolutionary search was worth its cost.
 //!
 //! Random search and Latin hypercubes share everything with the search except the evolution: genes,
-//! seeds, starts, early stopping, choice among finalists. Flipping switches one by one begins with
-//! the baseline alone, and usually ends long before its trials are spent.
+//! seeds, starts, early stopping, choice among finalists. The third method tries each switch and
+//! choice alone, combines those that help, and ends when nothing does.
 
 use hms_evolve::Rng;
-use hms_evolve::noise::seeds::SeedPlan;
+use hms_evolve::genome::ChangeList;
 use hms_evolve::proof::bootstrap::Interval;
-use hms_evolve::run::Yardstick;
 use hms_machine::Seed;
-use hms_stack::Configuration;
+use hms_stack::{Configuration, Value};
 use hms_study::trials::Measured;
 
-use super::control_search::control_search;
+use crate::analysis::contenders::pairs;
 use crate::campaign::SearchCampaign;
 use crate::campaign::file::AlgorithmName;
 use crate::evaluation::{Evaluator, Stopped};
-use crate::search::{Progress, Search, begin};
-use crate::verdict::{improvement, pairs};
+use crate::tuning::{Progress, control_search, improvement};
 
 /// Name of the search that flips switches one by one.
 pub const SWITCHES: &str = "switches one by one";
@@ -42,13 +40,8 @@ pub struct Baseline {
     pub name: &'static str,
     /// Trials that it was allowed.
     pub trials: u64,
-    /// Whether it ended before its trials were spent. Then a winner that is not better was not
-    /// worth its cost.
-    pub cheaper: bool,
     /// The configuration that it found.
     pub configuration: Option<Configuration>,
-    /// Its results on the held-out seeds; empty if nothing was found.
-    pub cells: Vec<Measured>,
     /// Mean losses of this configuration on these seeds; empty if nothing was found.
     pub losses: Vec<f64>,
     /// By what share the winner's loss is lower, target by target.
@@ -77,34 +70,30 @@ pub(crate) fn run(
             &[("random search", AlgorithmName::Random), ("Latin hypercubes", AlgorithmName::Latin)]
         }
     };
-    let (configuration, spent) = switches(&without_phases, evaluator, trials)?;
-    let mut found = vec![(SWITCHES, spent, spent < trials, Some(configuration))];
+    let mut found = vec![(SWITCHES, switches(without_phases.clone(), evaluator, trials)?)];
     for (name, algorithm) in drawn {
         let mut other = without_phases.clone();
         other.settings.algorithm = *algorithm;
         // The limit on trials ends it: it may need more candidates than the search, since more of
         // them are stopped early.
         other.settings.generations = other.settings.generations.saturating_mul(10);
-        let control =
-            control_search(&other, begin(&other), evaluator, |progress| show(name, progress))?;
-        found.push((*name, control.trials, false, control.knee));
+        let control = control_search(&other, &[], evaluator, |progress| show(name, progress))?;
+        found.push((*name, control));
     }
     let mut judged = Vec::new();
-    for (name, trials, cheaper, configuration) in found {
+    for (name, (Progress { trials, .. }, configuration)) in found {
         let mut baseline = Baseline {
             name,
             trials,
-            cheaper,
             configuration: configuration.clone(),
-            cells: Vec::new(),
             losses: Vec::new(),
             improvements: Vec::new(),
         };
         if let Some(configuration) = configuration {
-            baseline.cells = evaluator.measure(&[configuration], seeds)?.remove(0);
-            baseline.losses = campaign.goals.evaluate(&baseline.cells).objectives;
+            let cells = evaluator.measure(&[configuration], seeds)?.remove(0);
+            baseline.losses = campaign.goals.evaluate(&cells).objectives;
             let mut of = |target: usize| {
-                let both = pairs(&campaign.goals, &baseline.cells, winner, target);
+                let both = pairs(&campaign.goals, &cells, winner, target);
                 improvement(campaign.goals.targets[target].aggregate, &both, &mut rng)
             };
             baseline.improvements = (0..campaign.goals.targets.len()).map(&mut of).collect();
@@ -114,16 +103,21 @@ pub(crate) fn run(
     Ok(judged)
 }
 
-/// The result of flipping switches one by one from the baseline, and its cost.
+/// The cost and the result of flipping switches one by one from the baseline.
 fn switches(
-    campaign: &SearchCampaign,
+    mut campaign: SearchCampaign,
     evaluator: &Evaluator<'_>,
     trials: u64,
-) -> Result<(Configuration, u64), Stopped> {
-    let (seeds, yardsticks) =
-        (SeedPlan::new(campaign.settings.master_seed).search, vec![(Yardstick::default(), 1.0)]);
-    let mut search =
-        Search::new(campaign, std::slice::from_ref(evaluator), seeds, yardsticks, begin(campaign));
-    let found = search.flip_switches(&campaign.genes.encode(campaign.genes.base()), trials)?;
-    Ok((campaign.genes.decode(&found), search.state.trials))
+) -> Result<(Progress, Option<Configuration>), Stopped> {
+    let SearchCampaign { space, settings, scenarios, .. } = &mut campaign;
+    space.genes.retain(|gene| matches!(gene.values[0], Value::Switch(_) | Value::Choice(_)));
+    settings.algorithm = AlgorithmName::Guided;
+    settings.patience = Some(1);
+    let singles = space.genes.iter().enumerate().flat_map(|(at, gene)| {
+        (0..gene.values.len()).map(move |value| ChangeList::from([(at, value)]))
+    });
+    let starts =
+        Vec::from_iter(singles.take((trials / settings.seeds.0) as usize / scenarios.len()));
+    let (progress, found) = control_search(&campaign, &starts, evaluator, |_| {})?;
+    Ok((progress, found.or_else(|| Some(campaign.genes.base().clone()))))
 }

@@ -7,9 +7,10 @@ use hms_machine::Seed;
 use hms_stack::Configuration;
 use hms_study::trials::Measured;
 
+use crate::analysis::contenders::{Contender, PAIRS_MIN, chance_of_proof, pairs};
 use crate::evaluation::goals::{Goals, Target};
 use crate::evaluation::{Evaluator, Stopped};
-use crate::verdict::{Contender, PAIRS_MIN, chance_of_proof, improvement, pairs};
+use crate::tuning::improvement;
 
 /// A baseline on one scenario, compared with the winner.
 #[derive(Clone, Debug)]
@@ -153,8 +154,8 @@ fn seeds_for(mean: f64, deviation: f64) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::analysis::contenders::Contender;
     use crate::analysis::testbed::fixture;
-    use crate::verdict::Contender;
 
     fn contender(name: &str, losses: &[f64], goals: &Goals) -> Contender {
         let place = goals.targets[0].parts[0].0;

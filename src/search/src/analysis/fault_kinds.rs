@@ -11,9 +11,10 @@ use hms_evolve::Rng;
 use hms_evolve::proof::bootstrap::Interval;
 use hms_machine::Seed;
 
+use crate::analysis::contenders::{Contender, PAIRS_MIN};
 use crate::evaluation::NamedScenario;
 use crate::evaluation::goals::Goals;
-use crate::verdict::{Contender, PAIRS_MIN, improvement};
+use crate::tuning::improvement;
 
 /// Prefix of the names of faults from a swarm, before their kind.
 const SWARM: &str = "swarm/";

@@ -10,6 +10,7 @@
 //! search needs more seeds.
 
 use hms_evolve::Rng;
+use hms_evolve::genome::ChangeList;
 use hms_inputs::parameters::parameters;
 use hms_machine::statistics::median;
 use hms_stack::{Configuration, Value};
@@ -61,19 +62,18 @@ impl Mutants {
 /// The baseline, and so many configurations that differ from it in one gene each.
 pub(crate) fn mutants(campaign: &SearchCampaign, count: usize) -> Vec<Configuration> {
     let mut rng = Rng::new(campaign.settings.master_seed.derive("evolve/pilot", 0), 0);
-    let base = campaign.genes.encode(campaign.genes.base());
-    let mut found = vec![campaign.genes.decode(&base)];
+    let space = &campaign.space;
+    let mut found = vec![campaign.genes.base().clone()];
     // A gene that is drawn again may mean the same; the number of tries is limited because there
     // may not be enough mutants.
     for _ in 0..50 * count {
         if found.len() > count {
             break;
         }
-        let mut genome = base.clone();
-        let gene = rng.below(genome.len());
-        genome[gene] = rng.uniform();
-        let mutant = campaign.genes.decode(&genome);
-        if !found.contains(&mutant) {
+        let gene = rng.below(space.genes.len());
+        let change = ChangeList::from([(gene, rng.below(space.genes[gene].values.len()))]);
+        let mutant = space.apply(&change);
+        if space.is_valid(&change) && !found.contains(&mutant) {
             found.push(mutant);
         }
     }

@@ -3,9 +3,8 @@
 
 use hms_evolve::Rng;
 use hms_evolve::proof::bootstrap::{Bootstrap, Interval};
-use hms_inputs::parameters::parameters;
 use hms_machine::Seed;
-use hms_stack::{Configuration, Tunable, Value};
+use hms_stack::Configuration;
 use hms_study::trials::Measured;
 
 use crate::evaluation::Stopped;
@@ -46,29 +45,6 @@ impl TestBed<'_> {
     pub(crate) fn of(&self, cells: &[Measured]) -> Losses {
         let nothing = || vec![None; self.goals.targets.len()];
         cells.iter().map(|cell| self.goals.losses(cell).unwrap_or_else(|_| nothing())).collect()
-    }
-
-    /// The parameters that matter in `genome` and differ from `from`, with their values in
-    /// `configuration`.
-    pub(crate) fn moved(
-        &self,
-        genome: &[f64],
-        configuration: &Configuration,
-        from: &Configuration,
-    ) -> Vec<(Tunable, Value)> {
-        let active = self.genes.active(genome);
-        let matter: Vec<&str> = self
-            .genes
-            .tunables()
-            .zip(active)
-            .filter(|(_, active)| *active)
-            .map(|(tunable, _)| tunable.name)
-            .collect();
-        let pairs = parameters(configuration).into_iter().zip(parameters(from));
-        pairs
-            .filter(|((tunable, own), (_, other))| own != other && matter.contains(&tunable.name))
-            .map(|(own, _)| own)
-            .collect()
     }
 
     /// How many seeds each configuration can get for this many trials in all: at least `least`, and
@@ -117,12 +93,14 @@ impl TestBed<'_> {
 
 #[cfg(test)]
 pub(crate) mod fixture {
-    use hms_inputs::parameters::{number, value_of};
+    use hms_inputs::parameters::{number, value_of, with_values};
+    use hms_stack::Value;
     use hms_study::objectives::place;
     use hms_trial::DEFINITIONS;
 
     use super::*;
     use crate::evaluation::goals::Target;
+    use crate::report::summary::Changed;
 
     /// Genes of the tests.
     pub(crate) const NAMES: [&str; 3] = ["health.heartbeat", "retry.attempts", "health.min_std"];
@@ -179,6 +157,19 @@ pub(crate) mod fixture {
             horizon: 60.0,
         };
         (genes, goals)
+    }
+
+    /// The path from the default through these changes.
+    pub(crate) fn path(values: &[(&str, Value)]) -> Vec<(Changed, Configuration)> {
+        let default = Configuration::default();
+        let step = |(at, (name, value)): (usize, &(&str, Value))| {
+            let from = value_of(&default, name).unwrap().to_string();
+            (
+                Changed { name: name.to_string(), from, to: value.to_string() },
+                with_values(&default, &values[..=at]),
+            )
+        };
+        values.iter().enumerate().map(step).collect()
     }
 
     /// Twenty seeds.

@@ -2,8 +2,8 @@
 
 use hms_study::trials::Measured;
 
+use crate::analysis::contenders::pairs;
 use crate::evaluation::goals::Goals;
-use crate::verdict::pairs;
 
 /// Variance of the difference of pairs against the sum of their variances; `None` where nothing
 /// varies.

@@ -4,10 +4,11 @@ use hms_evolve::noise::seeds::SeedPlan;
 use hms_machine::Seed;
 use hms_stack::Configuration;
 use hms_study::cache::Cache;
-use hms_study::trials::Step;
+use hms_study::trials::{Measured, Step};
 
 use super::SearchCampaign;
 use crate::evaluation::{Evaluator, NamedScenario, Stopped};
+use crate::storage::EvolveError;
 
 impl SearchCampaign {
     /// The same search under conditions that do not change.
@@ -33,6 +34,37 @@ impl SearchCampaign {
         } else {
             evaluator
         })
+    }
+
+    /// The complete evaluator of a phase, with the threads, cache and workers of another.
+    pub(crate) fn evaluator_in<'a>(
+        &self,
+        phase: usize,
+        other: &Evaluator<'a>,
+    ) -> Result<Evaluator<'a>, Stopped> {
+        let evaluator = other.on(self.scenarios_by_phase()[phase].to_vec());
+        self.with_relative_units(evaluator.with_baseline(self.genes.base()))
+    }
+
+    /// Why the baseline fails on the search seeds, if it does.
+    ///
+    /// # Errors
+    /// [`EvolveError::BaseFails`] if a constraint of the file then has nothing to compare with.
+    pub(crate) fn baseline_failure(
+        &self,
+        cells: &[Measured],
+        master_seed: Seed,
+    ) -> Result<Option<String>, EvolveError> {
+        let constraint = self.goals.constraints.iter().find(|one| one.base && !one.standing);
+        match (constraint, self.goals.evaluate(cells).failure) {
+            (Some(constraint), Some(reason)) => Err(EvolveError::BaseFails {
+                campaign: self.path.clone(),
+                master_seed: master_seed.0,
+                constraint: constraint.text.clone(),
+                reason,
+            }),
+            (_, failure) => Ok(failure),
+        }
     }
 
     /// The evaluator with the units of the losses, if losses count as multiples of the least that

@@ -50,7 +50,8 @@ pub(crate) struct File {
     #[schemars(with = "Option<String>")]
     pub(crate) stack: Option<Spanned<String>>,
     /// What is searched: `all`, components such as `health`, or parameters such as
-    /// `retry.attempts`. `metrics`, `rollout`, `optimizer`, `guard.doubt_monitor`,
+    /// `retry.attempts`. `timeout`, `replicas` and the settings of a real system are searched per
+    /// call or service. `timeout`, `replicas`, `metrics`, `rollout`, `optimizer`, `guard.doubt_monitor`,
     /// `placement.move_back`, `balancing.locality_failover`, `active_check.timeout`, and of
     /// `retry` `overload_as_error`, `unavailable` and `non_idempotent` have to be named.
     #[schemars(with = "Vec<String>")]
@@ -85,7 +86,8 @@ pub(crate) struct File {
     /// Every search has constraints of its own: no more `state_lost`, `started_twice` and
     /// `cascades` than the baseline on the same seeds, no more than one request in a thousand more
     /// that are `degraded`, no more `duplicate_writes`, and no more `client_loss` where that is
-    /// not an objective. This key lists those to remove.
+    /// not an objective. This key lists those to remove. It also takes the limits that a scenario's
+    /// search has, such as `attempts_per_request` or `restarts`.
     #[serde(default)]
     #[schemars(with = "Vec<String>")]
     pub(crate) unconstrained: Vec<Spanned<String>>,
@@ -145,7 +147,7 @@ pub(crate) enum Combine {
 pub(crate) struct Search {
     /// Name of the algorithm, from the table below.
     pub(crate) algorithm: AlgorithmName,
-    /// Size of the population; a generation is as many evaluations.
+    /// New candidates of a generation.
     #[schemars(range(min = 4, max = 10_000))]
     pub(crate) population: u32,
     /// The search ends after this many generations.
@@ -154,15 +156,14 @@ pub(crate) struct Search {
     /// The search ends after this many trials, if that is earlier.
     #[schemars(range(min = 1))]
     pub(crate) trials: Option<u64>,
-    /// The search ends when the hypervolume has grown by less than a thousandth over this many
-    /// generations.
+    /// The search ends after this many generations without a better candidate.
     #[schemars(range(min = 1, max = 1_000_000))]
     pub(crate) patience: Option<u32>,
     /// The search ends when the best feasible candidate reaches this value of the first objective,
     /// in its unit, on all search seeds.
     pub(crate) target: Option<f64>,
-    /// How many candidates may be measured at the same time. Results depend on it, and not on the
-    /// number of threads.
+    /// How many candidates a genetic algorithm other than `guided` proposes before it learns their
+    /// results. Results depend on it, and not on the number of threads.
     #[schemars(range(min = 1, max = 4_096))]
     pub(crate) window: u32,
 }
@@ -185,8 +186,11 @@ impl Default for Search {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum AlgorithmName {
-    /// NSGA-II (up to two objectives) or NSGA-III (more).
+    /// `guided`; with `[islands]` NSGA-II (up to two objectives) or NSGA-III (more).
     Default,
+    /// A genetic algorithm on lists of changes, directed by why requests fail and where outages
+    /// spend their time.
+    Guided,
     /// NSGA-II with removal of the least hypervolume contributors, with operators for mixed
     /// genomes.
     #[serde(rename = "nsga2", alias = "nsga-two")]
@@ -249,6 +253,7 @@ impl AlgorithmName {
     fn width(self) -> Width {
         match self {
             AlgorithmName::Default
+            | AlgorithmName::Guided
             | AlgorithmName::NsgaTwo
             | AlgorithmName::NsgaThree
             | AlgorithmName::SmsEmoa
@@ -267,11 +272,6 @@ impl AlgorithmName {
             | AlgorithmName::Cma
             | AlgorithmName::Coordinates => Width::One,
         }
-    }
-
-    /// Whether it samples without learning, as a reference method does.
-    pub(crate) fn is_baseline(self) -> bool {
-        matches!(self, AlgorithmName::Random | AlgorithmName::Latin | AlgorithmName::Sobol)
     }
 
     /// Checks that it supports this number of objectives.
@@ -298,23 +298,22 @@ pub(crate) struct Seeds {
     #[schemars(schema_with = "hms_inputs::seeds::schema")]
     pub(crate) root: u64,
     /// Shared search seeds on which every candidate runs before it may be stopped early.
-    #[schemars(range(min = 2, max = 1_000))]
+    #[schemars(range(min = 1, max = 1_000))]
     pub(crate) first: u32,
-    /// Greatest number of shared search seeds. The number grows towards it while decisions are hard
-    /// or nothing better is found.
+    /// Greatest number of shared search seeds. A leader has run up to ten, and two more after each
+    /// generation that finds nothing better.
     #[schemars(range(min = 2, max = 10_000))]
     pub(crate) most: u32,
-    /// When a candidate is stopped early. `halving` (the default with one objective, and for that
-    /// only): when it is not ahead of the leading quarter after `first` seeds (or a fifth of the
-    /// shared ones, if that is more), after twice as many, and so on. `test`: when it is
-    /// significantly worse. `none`: never.
+    /// When a candidate is stopped early. `halving` (the default): unless it is among the best few
+    /// after `first` seeds, and again after two more. `test`: when it is significantly worse than
+    /// the leader. `none`: never, as with an objective on a tail.
     #[schemars(with = "Option<RaceName>")]
     pub(crate) race: Option<Spanned<RaceName>>,
     /// With `race = "test"`, the probability that a candidate is stopped wrongly, over all its
     /// comparisons (above 0, up to 0.5); by default 0.05.
     #[schemars(with = "Option<f64>", range(min = 1e-9, max = 0.5))]
     pub(crate) error: Option<Spanned<f64>>,
-    /// Seeds that choose among the finalists. The leading few then run on up to four times as many.
+    /// Seeds that choose among the finalists.  
     #[schemars(range(min = 2, max = 10_000))]
     pub(crate) validation: u32,
     /// Held-out seeds for the verdict, which the search never uses.

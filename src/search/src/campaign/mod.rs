@@ -5,15 +5,15 @@
 
 mod evaluators;
 pub(crate) mod file;
-mod objectives;
+mod frozen;
+pub(crate) mod objectives;
 mod phases;
 mod reader;
-mod risk_measures;
+pub(crate) mod risk_measures;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use hms_evolve::algorithms::Migration;
 use hms_inputs::effects::no_effect;
 use hms_inputs::input_files::{InputError, StackSource, read};
 use hms_inputs::moved::present_path;
@@ -24,17 +24,18 @@ use hms_scenario::Problem;
 use hms_stack::{Configuration, Tunable};
 use hms_study::presets::{self, Preset, PresetError};
 use hms_trial::Detail;
-use serde::{Deserialize, Serialize};
 use thiserror::Error;
 use toml::Spanned;
 
 use super::evaluation::goals::{DUPLICATES, Goals};
 use super::evaluation::{Combination, NamedScenario};
-use super::genes::Genes;
-use file::{AlgorithmName, File};
+use super::genes::{Genes, REACH};
+use super::tuning::{Gene, Settings, Space, StoppingRule, Wanted};
+use file::File;
 use reader::Reader;
 
 pub use file::{reference, schema};
+pub(crate) use frozen::Frozen;
 pub use phases::CampaignPhase;
 
 /// Why an optimization campaign cannot be read.
@@ -65,8 +66,12 @@ pub struct SearchCampaign {
     pub phases: Vec<CampaignPhase>,
     /// How results on them become one.
     pub combination: Combination,
-    /// What is searched.
+    /// The parameters of the stack that are searched, with their ranges.
     pub genes: Genes,
+    /// All genes, with the values that are tried.
+    pub(crate) space: Space,
+    /// The objectives whose built-in constraints the file removes.
+    pub(crate) unconstrained: Vec<String>,
     /// Objectives and constraints.
     pub goals: Goals,
     /// What the search starts from besides the baseline, and is compared with.
@@ -76,49 +81,8 @@ pub struct SearchCampaign {
     /// Parameters that the campaign asks for and that are not genes, since nothing gives them an
     /// effect.
     pub(crate) left_out: Vec<&'static str>,
-    /// The name of the baseline, if the campaign names a built-in stack.
-    pub(crate) built_in_baseline: Option<&'static str>,
-}
-
-/// Numbers of a search.
-#[derive(Clone, Debug)]
-pub struct Settings {
-    pub(crate) algorithm: AlgorithmName,
-    /// Size of the population, and evaluations per generation.
-    pub population: usize,
-    /// Generations after which it ends.
-    pub generations: u64,
-    /// Trials after which it ends.
-    pub trials: Option<u64>,
-    /// Generations without gain after which it ends.
-    pub patience: Option<u64>,
-    /// Loss in the first target at which it ends.
-    pub target: Option<f64>,
-    /// Evaluations under way.
-    pub window: usize,
-    pub(crate) islands: Option<(usize, Migration)>,
-    /// The master seed.
-    pub master_seed: Seed,
-    /// Search seeds at first, and at most.
-    pub seeds: (u64, u64),
-    /// When candidates are stopped early.
-    pub(crate) stopping_rule: StoppingRule,
-    /// Seeds of the choice among finalists.
-    pub validation: u64,
-    /// Seeds of the verdict.
-    pub held_out: u64,
-}
-
-/// When a candidate is stopped early.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) enum StoppingRule {
-    /// Never.
-    Never,
-    /// When it is not ahead of the boundary.
-    Halving,
-    /// When it is significantly worse; with the permitted probability of a wrong stop over all
-    /// looks.
-    Test(f64),
+    /// The name of the baseline.
+    pub(crate) baseline: String,
 }
 
 /// Reads an optimization campaign and all files that it names.
@@ -126,23 +90,21 @@ pub(crate) enum StoppingRule {
 /// # Errors
 /// [`CampaignError`].
 pub fn load(path: &Path) -> Result<SearchCampaign, CampaignError> {
-    let text = read(path)?;
+    resolve(path, read(path)?, None)
+}
+
+/// Checks a campaign. What it names comes from `frozen`, or else from the files beside it.
+fn resolve(
+    path: &Path,
+    text: String,
+    frozen: Option<Named>,
+) -> Result<SearchCampaign, CampaignError> {
     let wrong = |problems| InputError::Wrong {
         file: path.display().to_string(),
         text: text.clone(),
         problems,
     };
     let file = file::parse(&text).map_err(wrong)?;
-    let folder = path.parent().unwrap_or(Path::new(""));
-    let source = file
-        .stack
-        .as_ref()
-        .map(|name| StackSource::named_in(path, &text, name.get_ref()))
-        .transpose()?;
-    let baseline = source.as_ref().map(StackSource::read).transpose()?;
-    let base = baseline
-        .as_ref()
-        .map_or_else(Configuration::default, |files| files.configuration().clone());
     let relative = file.relative.as_ref().is_some_and(|relative| *relative.get_ref());
     let mut reader = Reader { text: &text, relative, problems: Vec::new() };
     let mut goals = reader.goals(&file);
@@ -167,35 +129,39 @@ pub fn load(path: &Path) -> Result<SearchCampaign, CampaignError> {
         .help("write it into a stack configuration, and name that in `stack`");
         return Err(wrong(vec![problem.located(&text, Some(path.span()))]).into());
     }
-    let mut phases = Vec::new();
-    for phase in &file.phase {
-        let scenarios = load_scenarios(&file, &phase.set, folder)?;
-        phases
-            .push(CampaignPhase { generation: u64::from(*phase.generation.get_ref()), scenarios });
-    }
-    let scenarios = load_scenarios(&file, &BTreeMap::new(), folder)?;
-    let presets = presets_of(&file, folder, path)?;
+    let Named { base, scenarios, phases, presets } =
+        frozen.map_or_else(|| read_named(&file, path, &text), Ok)?;
     let all = scenarios.iter().chain(phases.iter().flat_map(|phase| &phase.scenarios));
-    for scenario in all.clone() {
-        let stated = scenario.inputs.stated_scenario();
-        if let Some(files) = &baseline {
-            files.check(stated).map_err(InputError::from)?;
-        }
-        presets::check(&presets, stated)?;
-    }
     if !all.clone().any(|scenario| scenario.inputs.scenario().has_writes()) {
         let duplicates = hms_study::objectives::place(DUPLICATES);
         goals.constraints.retain(|one| !one.standing || Some(one.objective) != duplicates);
     }
     let horizon = all
+        .clone()
         .map(|scenario| scenario.inputs.scenario().run.duration.as_secs_f64())
         .fold(0.0, f64::max);
-    let genes = Genes::new(base, &names, reach, &ranges).map_err(|error| {
+    let genes = Genes::new(base, &names, reach.unwrap_or(REACH), &ranges).map_err(|error| {
         wrong(vec![
             Problem::new("genes", error.to_string()).located(&text, Some(file.genes.span())),
         ])
     })?;
-    if genes.record().genes().is_empty() {
+    let texts =
+        |names: &[Spanned<String>]| Vec::from_iter(names.iter().map(|name| name.get_ref().clone()));
+    let unconstrained = texts(&file.unconstrained);
+    let wanted = Wanted {
+        written: &texts(file.genes.get_ref()),
+        names: &names,
+        genes: &genes,
+        reach,
+        ranges: &ranges,
+        presets: &presets,
+        allows_duplicates: unconstrained.iter().any(|name| name == DUPLICATES),
+    };
+    let last = phases.last().map_or(&scenarios, |phase| &phase.scenarios);
+    let space = wanted
+        .space(last, all)
+        .map_err(|problem| wrong(vec![problem.located(&text, Some(file.genes.span()))]))?;
+    if space.genes.is_empty() {
         let problem = Problem::new(
             "genes",
             "none of these parameters matters: their components are off, \
@@ -204,7 +170,7 @@ pub fn load(path: &Path) -> Result<SearchCampaign, CampaignError> {
         .help("add the switch, such as \"hedge.enabled\", or set it in the stack");
         return Err(wrong(vec![problem.located(&text, Some(file.genes.span()))]).into());
     }
-    let is_gene = |name: &&'static str| genes.tunables().any(|tunable| tunable.name == *name);
+    let is_gene = |name: &&'static str| space.genes.iter().any(|gene| gene.setting.name == *name);
     let left_out = names.iter().copied().filter(|name| !is_gene(name)).collect();
     // `shown` is its own inverse, so it also converts the shown value to a loss.
     let target = settings.target.map(|shown| goals.targets[0].shown(shown));
@@ -221,16 +187,62 @@ pub fn load(path: &Path) -> Result<SearchCampaign, CampaignError> {
         presets,
         settings: Settings { target, ..settings },
         left_out,
-        built_in_baseline: if let Some(StackSource::BuiltIn(name)) = source {
-            Some(name)
-        } else {
-            None
-        },
+        space,
+        unconstrained,
+        baseline: file.stack.map_or_else(|| presets::DEFAULT.to_owned(), Spanned::into_inner),
         text,
     })
 }
 
+/// What a campaign names in other files.
+struct Named {
+    base: Configuration,
+    scenarios: Vec<NamedScenario>,
+    phases: Vec<CampaignPhase>,
+    presets: Vec<Preset>,
+}
+
+fn read_named(file: &File, path: &Path, text: &str) -> Result<Named, CampaignError> {
+    let folder = path.parent().unwrap_or(Path::new(""));
+    let source = file
+        .stack
+        .as_ref()
+        .map(|name| StackSource::named_in(path, text, name.get_ref()))
+        .transpose()?;
+    let baseline = source.as_ref().map(StackSource::read).transpose()?;
+    let base = baseline
+        .as_ref()
+        .map_or_else(Configuration::default, |files| files.configuration().clone());
+    let mut phases = Vec::new();
+    for phase in &file.phase {
+        let scenarios = load_scenarios(file, &phase.set, folder)?;
+        phases
+            .push(CampaignPhase { generation: u64::from(*phase.generation.get_ref()), scenarios });
+    }
+    let scenarios = load_scenarios(file, &BTreeMap::new(), folder)?;
+    let presets = presets_of(file, folder, path)?;
+    let all = scenarios.iter().chain(phases.iter().flat_map(|phase| &phase.scenarios));
+    for scenario in all {
+        let stated = scenario.inputs.stated_scenario();
+        if let Some(files) = &baseline {
+            files.check(stated).map_err(InputError::from)?;
+        }
+        presets::check(&presets, stated)?;
+    }
+    Ok(Named { base, scenarios, phases, presets })
+}
+
 impl SearchCampaign {
+    /// The genes of single calls and services.
+    pub fn scoped_genes(&self) -> impl Iterator<Item = &Gene> {
+        self.space.genes.iter().filter(|gene| gene.scope.is_some())
+    }
+
+    /// The number of its genes: parameters of the stack, and settings of calls and services.
+    pub fn gene_count(&self) -> usize {
+        self.genes.tunables().len() + self.scoped_genes().count()
+    }
+
     /// Whether the baseline is the user's own system, and not the default stack.
     pub fn has_own_baseline(&self) -> bool {
         *self.genes.base() != Configuration::default()
@@ -273,10 +285,9 @@ impl SearchCampaign {
             .tunables()
             .filter(|tunable| tunable.name == "retry.attempts")
             .filter_map(greatest);
-        let shadowed = base
-            .overrides
-            .settings()
-            .filter(|(_, name, _)| self.genes.tunables().any(|gene| gene.name == *name));
+        let shadowed = base.overrides.settings().filter(|(_, name, _)| {
+            self.space.genes.iter().any(|gene| gene.scope.is_none() && gene.setting.name == *name)
+        });
         let shadowed = shadowed.map(|(scope, name, _)| {
             format!("{name} has no effect for {scope}: an override of the baseline sets it there")
         });
@@ -295,17 +306,8 @@ impl SearchCampaign {
         })
     }
 
-    /// Trials that the search is planned to take: what the campaign says, or what all candidates
-    /// take on the first seeds.
-    pub(crate) fn trials_planned(&self) -> u64 {
-        let settings = &self.settings;
-        let candidates = (settings.generations + 1) * settings.population as u64;
-        settings.trials.unwrap_or(candidates * settings.seeds.0 * self.scenarios.len() as u64)
-    }
-
     /// Digest of everything in files that decides the search: 64 hexadecimal digits. Threads and
-    /// caches are not part of it; the program has a label of its own
-    /// ([`crate::evaluation::program`]).
+    /// caches are not part of it.
     pub fn digest(&self) -> String {
         let mut hasher = blake3::Hasher::new();
         let settings = format!(
@@ -316,6 +318,9 @@ impl SearchCampaign {
             self.genes.record().genes()
         );
         hasher.update(settings.as_bytes());
+        let values =
+            Vec::from_iter(self.space.genes.iter().map(|gene| (gene.name(), &gene.values)));
+        hasher.update(format!("{values:?} {:?}", self.unconstrained).as_bytes());
         for scenario in &self.scenarios {
             hasher.update(
                 scenario

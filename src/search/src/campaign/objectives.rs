@@ -13,14 +13,15 @@ use super::file::File;
 use super::reader::Reader;
 use super::risk_measures;
 use crate::evaluation::goals::{CLIENTS, Constraint, DUPLICATES, Goals, STANDING, Target};
+use crate::tuning::{self, Objective};
 
 /// Name of the weighted sum among objectives.
-const COST: &str = "cost";
+pub(crate) const COST: &str = "cost";
 
 impl Reader<'_> {
     /// The place of an objective; a problem if there is none of that name.
     fn objective(&mut self, name: &str, at: Bytes<usize>, path: &str) -> Option<usize> {
-        let found = place(name);
+        let found = Objective::named(name).and_then(|objective| place(objective.column()));
         if found.is_none() {
             let known: Vec<&str> = DEFINITIONS.iter().map(|definition| definition.name).collect();
             let problem = Problem::new(path, format!("there is no objective `{name}`"))
@@ -118,7 +119,9 @@ impl Reader<'_> {
     ) -> Vec<Constraint> {
         let bounds: Vec<(&str, f64)> =
             STANDING.into_iter().chain([(CLIENTS, 0.0), (DUPLICATES, 0.0)]).collect();
-        let all: Vec<&str> = bounds.iter().map(|(name, _)| *name).collect();
+        let mut all: Vec<&str> = bounds.iter().map(|(name, _)| *name).collect();
+        let shared = tuning::Constraint::ALL.map(|one| one.columns()[0]);
+        all.extend(shared.into_iter().filter(|name| bounds.iter().all(|bound| bound.0 != *name)));
         for (position, name) in file.unconstrained.iter().enumerate() {
             if !all.contains(&name.get_ref().as_str()) {
                 let message =

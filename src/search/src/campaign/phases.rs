@@ -7,7 +7,7 @@ use crate::evaluation::NamedScenario;
 /// Conditions from a generation on.
 #[derive(Clone, Debug)]
 pub struct CampaignPhase {
-    /// The first generation under them; 0 is that of the founders.
+    /// The first generation under them; 0 is that of the baseline.
     pub generation: u64,
     /// The scenarios as they are then.
     pub scenarios: Vec<NamedScenario>,
@@ -21,9 +21,10 @@ impl SearchCampaign {
         (first, begin(phase).unwrap_or(self.settings.generations + 1))
     }
 
-    /// The phase of a generation.
-    pub(crate) fn phase_of(&self, generation: u64) -> usize {
-        self.phases.iter().filter(|phase| phase.generation <= generation).count()
+    /// The scenarios of each phase, from the first on.
+    pub(crate) fn scenarios_by_phase(&self) -> Vec<&[NamedScenario]> {
+        let later = self.phases.iter().map(|phase| phase.scenarios.as_slice());
+        [self.scenarios.as_slice()].into_iter().chain(later).collect()
     }
 
     /// The scenarios on which the choice is made: the last.

@@ -10,9 +10,10 @@ use hms_evolve::algorithms::{Migration, Topology};
 use hms_inputs::parameters::{number, parameters};
 use hms_machine::Seed;
 use hms_scenario::{Problem, parse_time};
+use hms_stack::overrides::SCENARIO_SETTINGS;
 use hms_stack::{Configuration, Tunable, Value};
 
-use super::file::{Combine, File, RaceName, TopologyName};
+use super::file::{AlgorithmName, Combine, File, RaceName, TopologyName};
 use super::{Settings, StoppingRule};
 use crate::evaluation::Combination;
 use crate::genes::Range;
@@ -31,8 +32,6 @@ const NAMED_ONLY: &[&str] = &[
     "retry.non_idempotent",
     "balancing.locality_failover",
 ];
-/// How far numbers may move if a campaign does not say.
-const REACH: f64 = 10.0;
 /// Probability of stopping a candidate wrongly if a campaign does not say.
 const ERROR: f64 = 0.05;
 
@@ -56,10 +55,7 @@ impl Reader<'_> {
 
     /// The names of the parameters that are genes.
     pub(super) fn genes(&mut self, file: &File) -> Vec<&'static str> {
-        let known: Vec<&'static str> = parameters(&Configuration::default())
-            .into_iter()
-            .map(|(tunable, _)| tunable.name)
-            .collect();
+        let known: Vec<&'static str> = tunables().iter().map(|tunable| tunable.name).collect();
         let component =
             |name: &'static str| name.split_once('.').map_or(name, |(component, _)| component);
         let mut chosen: Vec<&'static str> = Vec::new();
@@ -74,7 +70,9 @@ impl Reader<'_> {
                 .iter()
                 .copied()
                 .filter(fits)
-                .filter(|other| *other == wanted || !NAMED_ONLY.contains(other))
+                .filter(|other| {
+                    *other == wanted || (!NAMED_ONLY.contains(other) && other.contains('.'))
+                })
                 .collect();
             if found.is_empty() {
                 let mut components: Vec<&str> = known.iter().map(|name| component(name)).collect();
@@ -106,16 +104,14 @@ impl Reader<'_> {
     }
 
     pub(super) fn ranges(&mut self, file: &File, genes: &[&'static str]) -> Vec<Range> {
-        let known = parameters(&Configuration::default());
+        let known = tunables();
         let mut ranges = Vec::new();
         for (name, value) in &file.ranges {
             let path = format!("ranges.{}", name.get_ref());
-            let Some((tunable, _)) =
-                known.iter().find(|(tunable, _)| tunable.name == name.get_ref())
-            else {
+            let Some(tunable) = known.iter().find(|tunable| tunable.name == name.get_ref()) else {
                 let problem =
                     Problem::new(path, format!("the stack has no parameter `{}`", name.get_ref()))
-                        .nearest(name.get_ref(), known.iter().map(|(tunable, _)| tunable.name));
+                        .nearest(name.get_ref(), known.iter().map(|tunable| tunable.name));
                 self.report(name.span(), problem);
                 continue;
             };
@@ -138,14 +134,14 @@ impl Reader<'_> {
         ranges
     }
 
-    pub(super) fn reach(&mut self, file: &File) -> f64 {
-        let Some(reach) = &file.reach else { return REACH };
+    pub(super) fn reach(&mut self, file: &File) -> Option<f64> {
+        let reach = file.reach.as_ref()?;
         if !(reach.get_ref().is_finite() && *reach.get_ref() > 1.0) {
             let problem =
                 Problem::new("reach", format!("a reach of {} leaves no room", reach.get_ref()));
             self.report(reach.span(), problem.expected("a finite factor above 1"));
         }
-        *reach.get_ref()
+        Some(*reach.get_ref())
     }
 
     pub(super) fn combination(&mut self, file: &File) -> Combination {
@@ -216,18 +212,12 @@ impl Reader<'_> {
         }
     }
 
-    /// Halving needs exactly one objective.
     fn stopping_rule(&mut self, file: &File) -> StoppingRule {
         let (seeds, several) = (&file.seeds, file.objectives.get_ref().len() > 1);
         let race = seeds.race.as_ref().map(|race| *race.get_ref());
-        if let (Some(race), true) = (&seeds.race, several && race == Some(RaceName::Halving)) {
-            let problem = Problem::new(
-                "seeds.race",
-                "halving supports one objective only, and there are several",
-            );
-            self.report(race.span(), problem.help("keep one objective, or use `race = \"test\"`"));
-        }
-        let race = race.unwrap_or(if several { RaceName::Test } else { RaceName::Halving });
+        // With several objectives, earlier releases tested by default, and so took `error` alone.
+        let tests = several && seeds.error.is_some();
+        let race = race.unwrap_or(if tests { RaceName::Test } else { RaceName::Halving });
         if let (Some(error), false) = (&seeds.error, race == RaceName::Test) {
             let problem =
                 Problem::new("seeds.error", "`error` has no effect here: nothing is tested");
@@ -251,6 +241,10 @@ impl Reader<'_> {
             let problem =
                 Problem::new("search.algorithm", reason).help(format!("{help}, or use `nsga2`"));
             self.report(file.objectives.span(), problem);
+        }
+        if search.algorithm == AlgorithmName::Guided && file.islands.is_some() {
+            let problem = Problem::new("search.algorithm", "`guided` has one population");
+            self.report(0..0, problem.help("remove [islands], or use `nsga2`"));
         }
         if seeds.most < seeds.first {
             let message =
@@ -348,4 +342,10 @@ fn range(tunable: &Tunable, value: &toml::Value) -> Result<Range, (String, Strin
         return Err((format!("the range of `{name}` is empty: {low} is above {high}"), expected));
     }
     Ok(Range { name, numbers: Some((low, high)), choices: None })
+}
+
+/// The parameters of the stack, and the settings that only calls and services have.
+fn tunables() -> Vec<Tunable> {
+    let of_stack = parameters(&Configuration::default()).into_iter().map(|(tunable, _)| tunable);
+    of_stack.chain(SCENARIO_SETTINGS).collect()
 }

@@ -99,6 +99,9 @@ pub(crate) const STANDING: [(&str, f64); 4] =
 /// The objective on which a search has such a constraint too, if its scenarios have writes.
 pub(crate) const DUPLICATES: &str = "duplicate_writes";
 
+/// The unit of a [`Target::relative`] loss.
+pub(crate) const RELATIVE_UNIT: &str = "times the least known";
+
 impl Target {
     /// A single objective.
     pub fn single(objective: usize) -> Target {
@@ -154,19 +157,13 @@ impl Target {
     /// Unit of [`Target::shown`].
     pub fn unit(&self) -> &'static str {
         if self.relative {
-            return "times the least known";
+            return RELATIVE_UNIT;
         }
         self.definition().map_or("", |definition| definition.unit.symbol())
     }
 }
 
 impl Goals {
-    /// Whether there is one objective, a mean over seeds. Only then can single candidates be
-    /// compared by differences.
-    pub fn is_one_mean(&self) -> bool {
-        matches!(self.targets.as_slice(), [target] if target.is_mean())
-    }
-
     /// Whether losses count as multiples of the least known loss on each scenario.
     pub fn is_relative(&self) -> bool {
         self.targets.iter().any(|target| target.relative)

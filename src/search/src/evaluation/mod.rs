@@ -10,7 +10,6 @@
 
 pub(crate) mod goals;
 mod idle;
-pub(crate) mod program;
 pub(crate) mod reading;
 pub(crate) mod remote;
 mod violations;
@@ -45,9 +44,10 @@ pub struct NamedScenario {
 }
 
 /// How results on several scenarios become one.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub enum Combination {
     /// Their mean.
+    #[default]
     Mean,
     /// The worst of them, in the direction of the objective.
     Worst,
@@ -67,18 +67,18 @@ pub struct Evaluator<'a> {
     cache: &'a Cache,
     runner: Runner,
     /// Counts the cores that the trials of [`Evaluator::read`] use.
-    cores: Cores,
+    cores: Arc<Cores>,
     /// Ids of the spare trials that the search has not read yet. They count as progress then.
     unread: Mutex<BTreeSet<String>>,
     baseline: Option<BaselineRuns>,
     /// By scenario and objective, the unit in which losses count; empty if they count as they are.
-    least: Vec<Vec<Option<f64>>>,
+    pub(crate) least: Vec<Vec<Option<f64>>>,
     /// Called at every step; it returns false to stop.
     watch: &'a (dyn Fn(Step) -> bool + Sync),
     /// Where [`Evaluator::read`] runs its trials; `None`: on this machine.
     workers: Option<&'a dyn Workers>,
     /// Why the workers have stopped the trials.
-    workers_error: OnceLock<String>,
+    workers_error: Arc<OnceLock<String>>,
 }
 
 /// The results of a configuration by seed. If a result is being computed, other threads that need
@@ -115,14 +115,14 @@ impl<'a> Evaluator<'a> {
             scenarios,
             combination,
             cache,
-            cores: Cores::new(runner.threads()),
+            cores: Arc::new(Cores::new(runner.threads())),
             unread: Mutex::default(),
             runner,
             baseline: None,
             least: Vec::new(),
             watch,
             workers: None,
-            workers_error: OnceLock::new(),
+            workers_error: Arc::default(),
         })
     }
 
@@ -150,13 +150,13 @@ impl<'a> Evaluator<'a> {
             combination: self.combination,
             cache: self.cache,
             runner: self.runner.clone(),
-            cores: Cores::new(self.threads()),
+            cores: Arc::clone(&self.cores),
             unread: Mutex::default(),
             baseline: None,
             least: Vec::new(),
             watch: self.watch,
             workers: self.workers,
-            workers_error: OnceLock::new(),
+            workers_error: Arc::clone(&self.workers_error),
         }
     }
 
@@ -344,22 +344,24 @@ impl<'a> Evaluator<'a> {
 
     /// The reading of each trial, or why the trial failed; from the cache if it is there.
     pub(crate) fn read(&self, runs: &[Inputs]) -> Result<Vec<Result<Reading, String>>, Stopped> {
-        self.each(runs, |inputs| {
-            let measure = || match self.workers {
-                Some(workers) => self.measure_on(workers, inputs),
-                None => {
-                    // Only after the lookup: a spare trial that this thread waits for needs the core.
-                    let _core = self.cores.take();
-                    Reading::measure(inputs, self.watch)
-                }
-            };
-            let id = Reading::id(inputs);
-            let measured = self.cache.get(&id, measure).ok_or(Stopped)?;
-            if self.unread.lock().unwrap_or_else(PoisonError::into_inner).remove(&id) {
-                (self.watch)(Step::Ended);
+        self.each(runs, |inputs| self.read_one(inputs))
+    }
+
+    fn read_one(&self, inputs: &Inputs) -> Result<Result<Reading, String>, Stopped> {
+        let measure = || match self.workers {
+            Some(workers) => self.measure_on(workers, inputs),
+            None => {
+                // Only after the lookup: a spare trial that this thread waits for needs the core.
+                let _core = self.cores.take();
+                Reading::measure(inputs, self.watch)
             }
-            Ok(measured.map(|values| Reading::new(values, inputs.scenario())))
-        })
+        };
+        let id = Reading::id(inputs);
+        let measured = self.cache.get(&id, measure).ok_or(Stopped)?;
+        if self.unread.lock().unwrap_or_else(PoisonError::into_inner).remove(&id) {
+            (self.watch)(Step::Ended);
+        }
+        Ok(measured.map(|values| Reading::new(values, inputs.scenario())))
     }
 
     /// Calls `search`. Meanwhile, cores that its calls of [`Evaluator::read`] leave idle run the
@@ -412,8 +414,7 @@ impl<'a> Evaluator<'a> {
 
     /// One trial, from the cache if it is there.
     pub(crate) fn run(&self, inputs: &Inputs, seed: Seed) -> Result<Measured, Stopped> {
-        let inputs = inputs.with_seed(seed);
-        self.cache.get(inputs.run_id(), || trials::run(&inputs, self.watch)).ok_or(Stopped)
+        Ok(self.read_one(&inputs.with_seed(seed))?.map(|reading| reading.objectives().to_vec()))
     }
 }
 
@@ -437,7 +438,7 @@ pub(crate) fn noticeable(unit: Unit) -> f64 {
 /// Combines the results of several scenarios, which last this many seconds, into one; the first
 /// failure is the failure of the whole. Losses count as multiples of `least`, by scenario and
 /// objective, if it is given there.
-fn combine(
+pub(crate) fn combine(
     found: Vec<Measured>,
     horizons: &[f64],
     combination: Combination,

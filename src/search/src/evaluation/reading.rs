@@ -1,4 +1,4 @@
-//! What the searches of a scenario keep of a trial: its objectives, and where and why calls failed.
+//! What a search keeps of a trial: its objectives, and where and why calls failed.
 
 use hms_inputs::Inputs;
 use hms_machine::{Duration, Instant, Reason};
@@ -22,11 +22,18 @@ pub(crate) struct Reading {
     values: Vec<Option<f64>>,
     services: usize,
     slos: usize,
+    /// The length of the run.
+    pub(crate) seconds: f64,
 }
 
 impl Reading {
     pub(super) fn new(values: Vec<Option<f64>>, scenario: &Scenario) -> Reading {
-        Reading { values, services: scenario.services.len(), slos: scenario.slos.len() }
+        Reading {
+            values,
+            services: scenario.services.len(),
+            slos: scenario.slos.len(),
+            seconds: scenario.run.duration.as_secs_f64(),
+        }
     }
 
     /// Its key in the cache, which differs from that of the objectives alone.

@@ -28,6 +28,11 @@ pub(crate) use conflicts::repair;
 /// value, a gene means zero.
 pub(crate) const ZERO_BELOW: f64 = 1e-3;
 
+/// How far numbers may move if a campaign does not say, as a factor.
+pub(crate) const REACH: f64 = 10.0;
+/// Equal steps through a range. Over two decades, each is a factor of about 1.5.
+const STEPS: u32 = 12;
+
 /// A narrowed range of a parameter.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Range {
@@ -326,4 +331,33 @@ fn scale(scale: Scale) -> GeneScale {
         Scale::Linear => GeneScale::Linear,
         Scale::Logarithmic => GeneScale::Logarithmic,
     }
+}
+
+/// The values that a search tries for a setting: the `usual` ones within `reach` of the baseline's
+/// or within `range`, and [`STEPS`] over all of that if the campaign states either.
+pub(crate) fn values_within(
+    tunable: &Tunable,
+    baseline: Option<Value>,
+    mut usual: Vec<Value>,
+    reach: Option<f64>,
+    range: Option<&Range>,
+) -> Vec<Value> {
+    if baseline.is_none() && range.is_none() {
+        return usual;
+    }
+    let (domain, place) =
+        domain(tunable, baseline.unwrap_or(tunable.default), reach.unwrap_or(REACH), range);
+    usual.retain(|value| {
+        let value = plain(*value, place.shift);
+        clamped(&domain, value.clone()) == Some(value)
+    });
+    let gene = Gene { name: tunable.name.to_owned(), unit: String::new(), domain, condition: None };
+    if (reach.is_some() || range.is_some() || usual.is_empty())
+        && let Ok(record) = Record::new(vec![gene])
+    {
+        let steps =
+            (0..=STEPS).flat_map(|step| record.decode(&[f64::from(step) / f64::from(STEPS)]));
+        usual.extend(steps.flatten().map(|value| place.value(&value)));
+    }
+    usual
 }

@@ -6,7 +6,7 @@
 use hms_study::presets::DEFAULT;
 
 use super::summary::{AblationRow, Changed, Gain, Measure, Rated, Summary};
-use crate::verdict::BASE;
+use crate::analysis::contenders::BASE;
 
 /// Heading of the columns with gains, which only that release wrote.
 const GAINS: &str = "knee improves it by";

@@ -12,12 +12,15 @@ use serde::{Deserialize, Serialize};
 use super::first_format;
 use crate::REPORT;
 use crate::analysis::AblationStep;
-use crate::campaign::SearchCampaign;
-use crate::study::Study;
-use crate::verdict::{BASE, Finding};
+use crate::analysis::contenders::{BASE, Finding};
+use crate::study::{KNEE, Study};
+use crate::tuning::{self, Change, Outcome, TuningResult};
 
 /// File of the verdict in the folder of a search.
 pub const SUMMARY: &str = "verdict.json";
+
+/// The name of the baseline with the changes.
+const OPTIMIZED: &str = "optimized";
 
 /// A verdict.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -113,7 +116,61 @@ pub struct Advice {
 
 impl Summary {
     /// Summarizes a search that has ended.
-    pub(crate) fn of(campaign: &SearchCampaign, study: &Study) -> Summary {
+    pub(crate) fn of(name: &str, result: &TuningResult) -> Summary {
+        if let Some(study) = &result.study {
+            return Summary::of_campaign(result, study);
+        }
+        let confirmation = &result.confirmation;
+        let comparison = &confirmation.comparisons[0];
+        let outcomes = &confirmation.outcomes;
+        let gain = |one: &Outcome| {
+            one.improvement.map(|interval| Gain {
+                share: interval.estimate,
+                low: interval.low,
+                high: interval.high,
+                shown: result.is_confirmed() && one.finding != tuning::Finding::Inconclusive,
+            })
+        };
+        let measure = |one: &Outcome| Measure {
+            name: one.objective.column().to_owned(),
+            unit: one.objective.symbol().to_owned(),
+        };
+        let contender = |name: &str, value: fn(&Outcome) -> f64, winner_gains| Rated {
+            name: name.to_owned(),
+            values: outcomes.iter().map(|one| Some(value(one))).collect(),
+            missed: Vec::new(),
+            winner_gains,
+        };
+        let change = |change: &Change| AblationRow {
+            parameters: vec![Changed {
+                name: format!("{}: {}", change.gene.place(), change.gene.setting.label),
+                from: change.gene.text(change.gene.baseline),
+                to: change.gene.text(Some(change.value)),
+            }],
+            gains: vec![None; outcomes.len()],
+        };
+        Summary {
+            campaign: name.to_owned(),
+            scenarios: vec![result.scenario.clone()],
+            seeds: comparison.seeds,
+            objectives: outcomes.iter().map(measure).collect(),
+            contenders: vec![
+                contender(OPTIMIZED, |one| one.optimized, Vec::new()),
+                contender(
+                    &result.baseline,
+                    |one| one.baseline,
+                    outcomes.iter().map(gain).collect(),
+                ),
+            ],
+            chosen: 1,
+            best_presets: vec![None; outcomes.len()],
+            changes: result.changes.iter().map(change).collect(),
+            recommended: Some(Advice::of(result)),
+        }
+    }
+
+    fn of_campaign(result: &TuningResult, study: &Study) -> Summary {
+        let campaign = &study.campaign;
         let (verdict, targets) = (&study.verdict, &campaign.goals.targets);
         let contenders = verdict.contenders.iter().enumerate().map(|(place, one)| {
             let value = |(target, loss): (usize, &f64)| {
@@ -158,11 +215,7 @@ impl Summary {
             changes: analysis.map_or_else(Vec::new, |analysis| {
                 analysis.path.steps.iter().map(AblationRow::of).collect()
             }),
-            recommended: study.advice.as_ref().map(|advice| Advice {
-                name: advice.recommendation.name.clone(),
-                reason: advice.recommendation.reason.clone(),
-                warnings: advice.recommendation.warnings.clone(),
-            }),
+            recommended: Some(Advice::of(result)),
         }
     }
 
@@ -205,6 +258,33 @@ impl Summary {
     }
 }
 
+impl Advice {
+    /// What a search recommends: its winner if the gain is confirmed, or else the baseline.
+    pub fn of(result: &TuningResult) -> Advice {
+        let (winner, baseline, warnings) = match &result.study {
+            Some(study) => (
+                KNEE,
+                &study.verdict.baseline().name,
+                [result.all_warnings(), study.harsh_warnings()].concat(),
+            ),
+            None => (OPTIMIZED, &result.baseline, result.warnings()),
+        };
+        let name = if result.is_confirmed() { winner } else { baseline };
+        let reason = match result.confirmation.finding {
+            tuning::Finding::Confirmed | tuning::Finding::ConfirmedWithWarnings => {
+                "held-out seeds confirm the gain"
+            }
+            tuning::Finding::Inconclusive => "the difference is not significant on held-out seeds",
+            tuning::Finding::TooSmall => "the gain is too small to matter",
+            tuning::Finding::Worse => "the changes are significantly worse on held-out seeds",
+            tuning::Finding::NothingFound => {
+                "no candidate gained enough without doing harm elsewhere"
+            }
+        };
+        Advice { name: name.to_owned(), reason: reason.to_owned(), warnings }
+    }
+}
+
 impl Gain {
     fn of(interval: Interval, shown: impl Fn(&Interval) -> bool) -> Option<Gain> {
         let Interval { estimate, low, high } = interval;
@@ -218,55 +298,15 @@ pub type Bought = AblationRow;
 
 impl AblationRow {
     fn of(step: &AblationStep) -> AblationRow {
-        let parameters = step.parameters.iter().map(|moved| Changed {
-            name: moved.name.to_owned(),
-            from: moved.from.to_string(),
-            to: moved.to.to_string(),
-        });
         let apart = |interval: &Interval| interval.low > 0.0 || interval.high < 0.0;
         let gains = step.gains.iter().map(|gain| Gain::of((*gain)?, apart)).collect();
-        AblationRow { parameters: parameters.collect(), gains }
+        AblationRow { parameters: vec![step.change.clone()], gains }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::storage::Opening;
-    use crate::tests::searching::analysed_search;
-    use crate::tests::{Bench, CAMPAIGN};
-
-    #[test]
-    fn the_folder_of_a_finished_search_has_its_verdict_as_data() {
-        let bench = Bench::new(CAMPAIGN);
-        let (campaign, out) = (bench.campaign(), bench.path("out"));
-        assert!(analysed_search(&campaign, &out, Opening::New, 2, 40).is_err(), "it was stopped");
-        assert_eq!(Summary::read(&out).unwrap(), None);
-        let study = analysed_search(&campaign, &out, Opening::Resume, 2, usize::MAX).unwrap();
-        let found = Summary::read(&out).unwrap().unwrap();
-        assert_eq!((found.campaign.as_str(), found.seeds, found.chosen), ("small", 4, 1));
-        let (winner, default) =
-            (&found.contenders[0], &found.contenders[found.baseline_place().unwrap()]);
-        assert_eq!((winner.name.as_str(), winner.winner_gains.len()), ("knee", 0));
-        let close = |one: f64, other: f64| (one - other).abs() < 1e-9;
-        assert!(close(
-            winner.values[0].unwrap(),
-            study.verdict.contenders[0].evaluation.objectives[0]
-        ));
-        let gain = study.verdict.comparison(0, DEFAULT, 0).unwrap().improvement.unwrap();
-        assert!(close(default.winner_gains[0].unwrap().share, gain.estimate));
-        assert!(!default.winner_gains[0].unwrap().shown, "four pairs show nothing");
-        let path = &study.analysis.as_ref().unwrap().path;
-        assert_eq!(found.changes.len(), path.steps.len());
-        assert_eq!(
-            found.recommended.unwrap().name,
-            study.advice.as_ref().unwrap().recommendation.name
-        );
-        // A new search in this folder begins without a verdict, even if it is stopped at once.
-        std::fs::remove_file(out.join("cells.bin")).unwrap();
-        assert!(analysed_search(&campaign, &out, Opening::Fresh, 2, 0).is_err());
-        assert_eq!(Summary::read(&out).unwrap(), None);
-    }
 
     #[test]
     fn a_damaged_verdict_is_refused_by_the_name_of_its_file() {

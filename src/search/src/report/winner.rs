@@ -1,154 +1,15 @@
-//! What is known of the winner: why it was chosen, what each of its changes gains, how robust it
+//! What is known of the winner: what each of its changes gains, how robust it
 //! is, and what the genes do.
 
 use std::fmt::Write as _;
 
-use hms_machine::format::four_digits_or_exponent;
+use hms_results::markdown::code;
 
-use super::{ROWS, SEEDS_NAMED, columns, figures, share};
+use super::summary::Changed;
+use super::{ABLATION, ROWS, SEEDS_NAMED, columns, share};
 use crate::analysis::robustness::{DRIFT, worst};
 use crate::analysis::{Analysis, Drifted, start};
 use crate::campaign::SearchCampaign;
-use crate::study::Study;
-use crate::verdict::simplification;
-
-/// Why this point of the front was chosen.
-pub(super) fn choice_section(text: &mut String, campaign: &SearchCampaign, study: &Study) {
-    let Some(choice) = study.chosen.first() else { return };
-    text.push_str("### How the winner was chosen\n\n");
-    let targets = &campaign.goals.targets;
-    let winner = &study.finalists[choice.finalist];
-    let validation = campaign.settings.validation as usize;
-    // What decided: the runoff, or the seeds that all finalists ran on.
-    let (evaluation, seeds) = winner
-        .runoff
-        .as_ref()
-        .map_or((&winner.evaluation, validation), |runoff| (&runoff.evaluation, runoff.seeds));
-    if targets.len() == 1 {
-        let among = least_among(campaign, evaluation.violation());
-        let _ = match study.runoff.rounds.last() {
-            Some(last) => {
-                let _ = write!(
-                    text,
-                    "Of the {} finalists with {seeds} validation seeds it has the lowest loss on \
-                     these{among}.",
-                    last.finalists.len()
-                );
-                if winner.front {
-                    Ok(())
-                } else {
-                    write!(text, " On the first {validation} another one led.")
-                }
-            }
-            None if study.finalists.len() == 1 => write!(text, "It is the only finalist."),
-            None => write!(
-                text,
-                "Of {} finalists it has the lowest loss on validation seeds{among}.",
-                study.finalists.len()
-            ),
-        };
-        if !winner.reset.is_empty() {
-            let names: Vec<String> = winner.reset.iter().map(|name| format!("`{name}`")).collect();
-            let _ = write!(
-                text,
-                " It is the best candidate of the search, without its unnecessary changes. These \
-                 are reset to the baseline, which costs no more than {:.1} % on all search seeds: \
-                 {}.",
-                100.0 * simplification::COST_MAX,
-                names.join(", ")
-            );
-        }
-        let _ = writeln!(text, " {}\n", runoff(campaign, study));
-        return;
-    }
-    let knee = "to the ideal point (the best value of every objective), with each objective \
-        scaled by its span over the Pareto front";
-    let _ = match study.runoff.rounds.last() {
-        Some(last) => write!(
-            text,
-            "Several points of the Pareto front were nearest {knee}, and went into a runoff. Of \
-             the {} with {seeds} validation seeds it is the nearest on these.",
-            last.finalists.len()
-        ),
-        None => {
-            write!(text, "It is the best trade-off: the point of the Pareto front nearest {knee}.")
-        }
-    };
-    let _ = write!(text, " {} ", runoff(campaign, study));
-    if seeds > validation {
-        let _ = writeln!(
-            text,
-            "On its {seeds} seeds its distance from the best of each objective, as a share of the \
-             span of the Pareto front on the first {validation}:\n"
-        );
-    } else {
-        text.push_str("Its distance from the best of each objective:\n\n");
-    }
-    for (target, about) in targets.iter().enumerate() {
-        let values = || {
-            study
-                .finalists
-                .iter()
-                .filter(|one| one.front)
-                .map(|one| one.evaluation.objectives[target])
-        };
-        let (low, high) = values()
-            .fold((f64::INFINITY, f64::NEG_INFINITY), |(low, high), value| {
-                (low.min(value), high.max(value))
-            });
-        let Some(&own) = evaluation.objectives.get(target) else { continue };
-        let given = if high > low { 100.0 * (own - low) / (high - low) } else { 0.0 };
-        let _ = writeln!(
-            text,
-            "- {given:.0} % of the span of `{}` ({} where {} is the best on the Pareto front and \
-             {} the worst)",
-            about.name,
-            four_digits_or_exponent(about.shown(own)),
-            four_digits_or_exponent(about.shown(low)),
-            four_digits_or_exponent(about.shown(high))
-        );
-    }
-    let _ = write!(
-        text,
-        "\n![The Pareto front in the plane of the first two objectives]({})\n\n",
-        figures::FRONT
-    );
-}
-
-/// Which finalists ran on which validation seeds, and what the runoff cost.
-fn runoff(campaign: &SearchCampaign, study: &Study) -> String {
-    let mut text =
-        format!("All finalists ran on validation seeds 1 to {}", campaign.settings.validation);
-    for round in &study.runoff.rounds {
-        let _ =
-            write!(text, ", the leading {} went on to seed {}", round.finalists.len(), round.seeds);
-    }
-    let several = campaign.goals.targets.len() > 1;
-    let field = study.finalists.iter().filter(|one| !several || one.front).count();
-    if study.runoff.rounds.is_empty() && field < 2 {
-        text.push_str(", and there was no other to compare with.");
-    } else if study.runoff.rounds.is_empty() {
-        text.push_str(", and none was close enough to the leader for a runoff.");
-    } else {
-        let _ = write!(
-            text,
-            ": a runoff of {} trials.",
-            study.runoff.cells * campaign.last_scenarios().len()
-        );
-    }
-    text
-}
-
-/// The group among which a winner has the lowest loss, since constraints come first.
-fn least_among(campaign: &SearchCampaign, violation: f64) -> &'static str {
-    if campaign.goals.constraints.is_empty() {
-        ""
-    } else if violation <= 0.0 {
-        " among those that meet every constraint"
-    } else {
-        " among those that violate the constraints least: none meets them all"
-    }
-}
 
 /// The path from the baseline.
 pub(super) fn ablation_section(text: &mut String, campaign: &SearchCampaign, analysis: &Analysis) {
@@ -163,38 +24,23 @@ pub(super) fn ablation_section(text: &mut String, campaign: &SearchCampaign, ana
     columns(text, campaign, |name| format!(" gain in {name} |"));
     let _ = writeln!(text, "\n|---|---|---|{}", "---|".repeat(campaign.goals.targets.len()));
     for step in &path.steps {
-        let (names, from, to) = match step.parameters.as_slice() {
-            [one] => (format!("`{}`", one.name), one.from.to_string(), one.to.to_string()),
-            several => (format!("{} others, below", several.len()), String::new(), String::new()),
-        };
+        let Changed { name, from, to } = &step.change;
+        let name = code(name);
         let gains: Vec<String> = step
             .gains
             .iter()
             .map(|gain| format!(" {} |", gain.map_or_else(|| "–".to_owned(), share)))
             .collect();
-        let _ = writeln!(text, "| {names} | {from} | {to} |{}", gains.concat());
+        let _ = writeln!(text, "| {name} | {from} | {to} |{}", gains.concat());
     }
     let _ = write!(
         text,
         "\nThe steps lead from the {start} to the winner, one parameter at a time, ordered by how \
-         much the winner's loss rises without each ({} seeds). Gains are shares of the {start}'s \
+         much the winner's loss rises without each. Gains are shares of the {start}'s \
          loss and add up; their 95 % BCa intervals are over {} paired held-out seeds.\n\n\
          ![Remaining loss after each step]({})\n\n",
-        path.seeds.1,
-        path.seeds.0,
-        figures::ABLATION
+        path.seeds, ABLATION
     );
-    if let Some(rest) = path.steps.last().filter(|step| step.parameters.len() > 1) {
-        let _ = write!(
-            text,
-            "<details><summary>The others</summary>\n\n| parameter | {start} | winner |\n\
-             |---|---|---|\n"
-        );
-        for one in &rest.parameters {
-            let _ = writeln!(text, "| `{}` | {} | {} |", one.name, one.from, one.to);
-        }
-        text.push_str("\n</details>\n\n");
-    }
 }
 
 /// The effect of small changes of the winner's numbers.

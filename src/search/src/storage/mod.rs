@@ -1,44 +1,32 @@
 //! The folder of a search.
 //!
 //! ```text
-//! campaign.toml       as it was
-//! search.toml         in its place, what identifies the search of a plain scenario, which has no checkpoint
+//! search.toml         what identifies the search
+//! campaign.toml       its campaign, if it has one
 //! cells.bin           the result of every trial, appended as it comes; a later search in this folder does not repeat them
 //! cells.bin.old       the same of another program, set aside by --fresh; .old-2 and so on where there is one already
-//! checkpoint.bin      the search after its latest generation, but for the measured individuals, which are in:
-//! individuals.bin     all individuals that were measured, appended generation by generation
 //! lock                held by the process that works here
-//! base.toml           the baseline, which gives every parameter that is not a gene, unless it is the default
+//! base.toml           the baseline, which gives every parameter that is not a gene
 //! best/so-far.toml     the best configuration while the search has not ended
 //! front.parquet  history.parquet  generations.parquet  best/*.toml  report.md  verdict.json
 //! ```
 
-pub(crate) mod individuals;
 pub(crate) mod tables;
 
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use hms_evolve::run::checkpoint::{self, CheckpointError};
 use hms_inputs::files::{self, FileError};
 use hms_inputs::lock::Lock;
 use hms_results::{ResultsError, check_writable};
-use hms_study::cache::Cache;
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use crate::campaign::SearchCampaign;
-use crate::evaluation::program::Program;
-use crate::search::state::{Individual, State};
-use individuals::{Archive, Mark};
-
 const CAMPAIGN: &str = "campaign.toml";
-/// What identifies the search of a plain scenario, in place of [`CAMPAIGN`].
+/// What identifies a search.
 pub(crate) const SCENARIO_SEARCH: &str = "search.toml";
-const CHECKPOINT: &str = "checkpoint.bin";
-const INDIVIDUALS: &str = "individuals.bin";
+/// The state of a campaign of an earlier release.
+const FORMER_STATE: [&str; 2] = ["checkpoint.bin", "individuals.bin"];
 pub(crate) const CELLS: &str = "cells.bin";
 const LOCK: &str = "lock";
 
@@ -83,8 +71,8 @@ pub enum EvolveError {
     },
     /// The folder's search is another one.
     #[error(
-        "{} holds another search: the campaign, a scenario, a stack configuration or the presets \
-         have changed since ({} is how the campaign was)\n--fresh starts again, and does not \
+        "{} holds another search: the campaign, a scenario, a stack, the presets, --no-stress or \
+         hms have changed since ({} is how the campaign was)\n--fresh starts again, and does not \
          repeat trials that are the same",
         folder.display(), folder.join(CAMPAIGN).display()
     )]
@@ -109,22 +97,6 @@ pub enum EvolveError {
     OtherKind {
         /// The folder.
         folder: PathBuf,
-    },
-    /// The folder's search was made by another program.
-    #[error("{}", another_program(folder, *trials_known))]
-    Reprogrammed {
-        /// The folder.
-        folder: PathBuf,
-        /// Whether the cached trials are still valid: then only the search engine is different.
-        trials_known: bool,
-    },
-    /// The checkpoint cannot be read.
-    #[error("{}: {problem}\n--fresh starts again, and does not repeat trials that are known", path.display())]
-    Damaged {
-        /// The file.
-        path: PathBuf,
-        /// What is wrong with it.
-        problem: String,
     },
     /// The configuration that constraints are compared with fails itself.
     #[error(
@@ -169,8 +141,14 @@ pub enum EvolveError {
     /// Threads cannot be started.
     #[error("{0}")]
     Threads(String),
+    /// The time limit of a campaign has left no room for a generation.
+    #[error("the time is up before the first generation: {} keeps all trials; the same command with --resume continues", folder.display())]
+    TimeUp {
+        /// The folder.
+        folder: PathBuf,
+    },
     /// The user stopped it.
-    #[error("interrupted: {} keeps all trials and the state of the last generation; the same command with --resume continues{}", folder.display(), so_far(best.as_deref()))]
+    #[error("interrupted: {} keeps all trials; the same command with --resume continues{}", folder.display(), so_far(best.as_deref()))]
     Stopped {
         /// The folder.
         folder: PathBuf,
@@ -179,7 +157,7 @@ pub enum EvolveError {
     },
 }
 
-/// Whether a folder holds the search of a plain scenario that `identity` stands for.
+/// Whether a folder holds the search that `identity` stands for.
 pub(crate) fn holds_scenario(folder: &Path, identity: &str) -> bool {
     fs::read(folder.join(SCENARIO_SEARCH)).is_ok_and(|stored| stored == identity.as_bytes())
 }
@@ -189,27 +167,6 @@ fn so_far(best: Option<&Path>) -> String {
     best.map_or_else(String::new, |best| {
         format!("\nthe best so far, on the seeds of the search alone: {}", best.display())
     })
-}
-
-/// Describes a search that another program made, and what to do.
-fn another_program(folder: &Path, trials_known: bool) -> String {
-    let folder = folder.display();
-    if trials_known {
-        format!(
-            "{folder} holds a search of another program: trials are the same, but the sources of \
-             the engine have changed since, and a search that two engines share could not be \
-             repeated\n--fresh starts again with this program, and does not repeat trials that \
-             are known; or continue with the program that began it"
-        )
-    } else {
-        format!(
-            "{folder} holds a search of another program: the sources of the simulation have \
-             changed since, so that its trials are not those of this program\n--fresh starts \
-             again with this program, and sets the old trials aside as {CELLS}.old (or .old-2 and \
-             so on, where there is one already); or continue with the program that began it, or \
-             choose another --out"
-        )
-    }
 }
 
 /// How to start.
@@ -231,48 +188,26 @@ pub(crate) struct Folder {
 }
 
 impl Folder {
-    /// Locks the folder, and creates it if necessary.
-    pub(crate) fn take(
-        campaign: &SearchCampaign,
-        path: &Path,
-        opening: Opening,
-    ) -> Result<Folder, EvolveError> {
-        Folder::lock(CAMPAIGN, &campaign.text, path, opening)
-    }
-
-    /// The same for the search of a plain scenario, which `identity` stands for.
-    pub(crate) fn take_for_scenario(
-        identity: &str,
-        path: &Path,
-        opening: Opening,
-    ) -> Result<Folder, EvolveError> {
-        let taken = Folder::lock(SCENARIO_SEARCH, identity, path, opening)?;
-        if holds_scenario(path, identity) {
-            Ok(taken)
-        } else {
-            Err(EvolveError::OtherScenario { folder: taken.path })
-        }
-    }
-
     /// Locks the folder of a search, unless it is busy or cannot be written.
     pub(crate) fn if_free(path: &Path) -> Option<Folder> {
         let lock = Lock::try_take(&path.join(LOCK)).ok()??;
         Some(Folder { path: path.to_owned(), _lock: lock })
     }
 
-    /// Locks the folder. Unless a search is resumed there, `text` is written to the file `marker`,
-    /// which says what the folder holds.
-    fn lock(
-        marker: &str,
-        text: &str,
+    /// Locks the folder for the search that `identity` stands for, and creates it if necessary.
+    /// `campaign` is the text of its campaign.
+    pub(crate) fn take(
+        identity: &str,
+        campaign: Option<&str>,
         path: &Path,
         opening: Opening,
     ) -> Result<Folder, EvolveError> {
         let folder = path.to_owned();
-        // Campaigns and plain scenarios leave different files, which must not mix.
-        if [CAMPAIGN, SCENARIO_SEARCH].iter().any(|other| {
-            *other != marker && path.join(other).is_file() && path.join(LOCK).is_file()
-        }) {
+        let has = |file: &str| path.join(file).is_file();
+        // A process that was killed before its first trial leaves only these.
+        let taken_before = has(LOCK) && (has(CAMPAIGN) || has(SCENARIO_SEARCH));
+        // A campaign leaves further files, which the result of a scenario must not stand beside.
+        if taken_before && has(CAMPAIGN) != campaign.is_some() {
             return Err(EvolveError::OtherKind { folder });
         }
         let empty = match fs::read_dir(path) {
@@ -283,9 +218,7 @@ impl Folder {
             }
             Err(error) => return Err(FileError::new("look into", path)(error).into()),
         };
-        let begun = path.join(CELLS).is_file();
-        // A process that was killed before its first trial leaves these two.
-        let taken_before = path.join(LOCK).is_file() && path.join(marker).is_file();
+        let begun = has(CELLS);
         match opening {
             Opening::New if begun => return Err(EvolveError::Occupied { folder }),
             _ if !empty && !begun && !taken_before => return Err(EvolveError::Foreign { folder }),
@@ -300,112 +233,17 @@ impl Folder {
         let Some(lock) = Lock::try_take(&lock).map_err(FileError::new("lock", &lock))? else {
             return Err(EvolveError::Busy { folder });
         };
-        let taken = Folder { path: folder, _lock: lock };
-        if opening != Opening::Resume {
-            let checkpoint = taken.path.join(CHECKPOINT);
-            if checkpoint.exists() {
-                fs::remove_file(&checkpoint).map_err(FileError::new("remove", &checkpoint))?;
+        if opening != Opening::Resume || !(begun || has(SCENARIO_SEARCH)) {
+            FORMER_STATE.iter().try_for_each(|file| files::remove(&path.join(file)))?;
+            if let Some(text) = campaign {
+                files::replace(&path.join(CAMPAIGN), text.as_bytes())?;
             }
-            files::replace(&taken.path.join(marker), text.as_bytes())?;
+            files::replace(&path.join(SCENARIO_SEARCH), identity.as_bytes())?;
         }
-        Ok(taken)
-    }
-
-    /// The stored state to continue from; `None` if there is none yet. Nothing is changed if state
-    /// or log belong to another program or campaign.
-    pub(crate) fn resume(
-        &self,
-        campaign: &SearchCampaign,
-        program: &Program,
-    ) -> Result<Option<(State, Archive)>, EvolveError> {
-        let trials_known = Cache::fits(&self.path.join(CELLS), &program.trial)?;
-        let another = || EvolveError::Reprogrammed { folder: self.path.clone(), trials_known };
-        // This is checked before the checkpoint is read, because the checkpoint's format may be
-        // different too.
-        if !trials_known {
-            return Err(another());
-        }
-        let Some(stored) = self.stored()? else {
-            files::replace(&self.path.join(CAMPAIGN), campaign.text.as_bytes())?;
-            return Ok(None);
-        };
-        if stored.program != program.search {
-            return Err(another());
-        }
-        if stored.digest != campaign.digest() {
-            return Err(EvolveError::Changed { folder: self.path.clone() });
-        }
-        let mut state: State = self.read(&stored.state)?;
-        let (archive, individuals) = self.individuals(stored.individuals)?;
-        state.individuals = individuals;
-        Ok(Some((state, archive)))
-    }
-
-    /// The log of measured individuals up to the checkpoint, and the individuals.
-    pub(crate) fn individuals(
-        &self,
-        mark: Mark,
-    ) -> Result<(Archive, Vec<Individual>), EvolveError> {
-        Archive::open(&self.path.join(INDIVIDUALS), mark).map_err(|error| {
-            match error.source.kind() {
-                io::ErrorKind::InvalidData => {
-                    EvolveError::Damaged { path: error.path, problem: error.source.to_string() }
-                }
-                _ => error.into(),
-            }
-        })
-    }
-
-    fn stored(&self) -> Result<Option<Stored>, EvolveError> {
-        let path = self.path.join(CHECKPOINT);
-        match fs::read(&path) {
-            Ok(bytes) => self.read(&bytes).map(Some),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(FileError::new("read", &path)(error).into()),
+        match campaign {
+            _ if holds_scenario(path, identity) => Ok(Folder { path: folder, _lock: lock }),
+            Some(_) => Err(EvolveError::Changed { folder }),
+            None => Err(EvolveError::OtherScenario { folder }),
         }
     }
-
-    fn read<T: DeserializeOwned>(&self, bytes: &[u8]) -> Result<T, EvolveError> {
-        checkpoint::load(bytes).map_err(|error| self.damaged(&error))
-    }
-
-    fn damaged(&self, error: &CheckpointError) -> EvolveError {
-        EvolveError::Damaged { path: self.path.join(CHECKPOINT), problem: error.to_string() }
-    }
-
-    /// Stores the state completely or not at all.
-    pub(crate) fn store(
-        &self,
-        campaign: &SearchCampaign,
-        program: &Program,
-        state: &State,
-        archive: &mut Archive,
-    ) -> Result<(), EvolveError> {
-        let individuals = archive.append(&state.individuals)?;
-        let save = || {
-            let state = checkpoint::save(state)?;
-            checkpoint::save(&Stored {
-                program: program.search.clone(),
-                digest: campaign.digest(),
-                individuals,
-                state,
-            })
-        };
-        let bytes = save().map_err(|error| self.damaged(&error))?;
-        Ok(files::replace(&self.path.join(CHECKPOINT), &bytes)?)
-    }
-}
-
-/// The content of a checkpoint. A program that cannot read the state itself can still read which
-/// program and campaign it belongs to.
-#[derive(Serialize, Deserialize)]
-struct Stored {
-    /// Label of the program.
-    program: String,
-    /// Of the campaign.
-    digest: String,
-    /// Where the log of individuals ends.
-    individuals: Mark,
-    /// The state, as a checkpoint of its own.
-    state: Vec<u8>,
 }

@@ -2,16 +2,9 @@
 
 use std::fs;
 
-use hms_study::cache::Cache;
-use hms_study::trials::Step;
-
 use super::Bench;
-use super::searching::{analysed_search, search};
-use crate::analysis::adaptation::measure_adaptation;
-use crate::campaign::SearchCampaign;
-use crate::search::state::Individual;
-use crate::storage::Opening;
-use crate::study::Study;
+use super::searching::{bytes, search};
+use crate::{Baselines, GENERATIONS, HISTORY, Opening};
 
 /// One host of six goes down every few seconds, on a near network.
 const NEAR: &str = r#"version = 1
@@ -78,82 +71,33 @@ fn bench(campaign: &str) -> Bench {
 }
 
 #[test]
-fn a_search_through_a_change_is_the_same_after_interruptions() {
-    let short = FOLLOWED.replace("generations = 14", "generations = 9");
-    let short = short
-        .replace("presets = []", "presets = [\"fast.toml\", \"slow.toml\"]")
-        .replace("most = 2", "most = 4");
+fn a_search_goes_through_a_change_with_its_best_preset_there_and_resumes() {
+    let short = FOLLOWED
+        .replace("generations = 14", "generations = 3")
+        .replace("generation = 4", "generation = 2")
+        .replace("population = 12", "population = 4")
+        .replace("presets = []", "name = 'short'\npresets = ['fast.toml', 'slow.toml']");
     let bench = bench(&short);
-    for (name, heartbeat) in [("fast", "50ms"), ("slow", "400ms")] {
-        let settings = format!(
-            "[health]\ndetector = \"timeout\"\nheartbeat = \"{heartbeat}\"\ntimeout = \"900ms\"\n"
-        );
-        fs::write(bench.path(&format!("{name}.toml")), settings).unwrap();
+    for (name, timeout) in [("fast.toml", "250ms"), ("slow.toml", "1500ms")] {
+        fs::write(
+            bench.path(name),
+            format!("extends = 'stack.toml'\nhealth.timeout = '{timeout}'"),
+        )
+        .unwrap();
     }
-    let campaign = bench.campaign();
-    let straight = search(&campaign, &bench.path("one"), Opening::New, 1, usize::MAX).unwrap();
-    // No candidate is requested under conditions that are over, so the first population under the
-    // new ones is complete.
-    assert!(straight.individuals.iter().all(|one| one.phase == campaign.phase_of(one.generation)));
-    assert!(straight.generations.iter().all(|one| one.step.best.is_some()));
-    let members = |one: &u64| {
-        straight.individuals.iter().filter(|other| !other.again && other.generation == *one).count()
-    };
-    assert!(
-        (0..=9).all(|generation| members(&generation) == campaign.settings.population),
-        "every generation is as large"
-    );
-    // The presets return when the number of seeds grows.
-    let presets =
-        campaign.presets.iter().map(|preset| &preset.stack).chain([campaign.genes.base()]);
-    let known: Vec<_> =
-        presets.map(|stack| campaign.genes.decode(&campaign.genes.encode(stack))).collect();
-    let again = |stack: &hms_stack::Configuration| {
-        straight
-            .individuals
-            .iter()
-            .any(|one| one.again && campaign.genes.decode(&one.genome) == *stack)
-    };
-    assert!(known.iter().all(again), "all three are kept");
+    bench.search(&[]);
+    let mut rows =
+        bench.column(HISTORY, "generation").into_iter().zip(bench.column(HISTORY, "phase"));
+    assert!(rows.all(|(generation, phase)| (generation >= 2.0) == (phase == 1.0)));
+    assert_eq!(bench.table(GENERATIONS).text("preset").unwrap(), ["fast", "fast", "slow", "slow"]);
     let out = bench.path("stopped");
-    for (opening, trials) in [(Opening::New, 60), (Opening::Resume, 30), (Opening::Resume, 12)] {
-        let _ = search(&campaign, &out, opening, 2, trials);
-    }
-    assert_eq!(
-        search(&campaign, &out, Opening::Resume, 2, usize::MAX).unwrap().hash,
-        straight.hash
-    );
-}
-
-#[test]
-fn the_best_presets_under_the_new_conditions_are_in_the_first_population_after_the_change() {
-    let names: Vec<String> = (0..6).map(|number| format!("preset-{number}")).collect();
-    let files: Vec<String> = names.iter().map(|name| format!("\"{name}.toml\"")).collect();
-    let bench = bench(
-        &FOLLOWED
-            .replace("presets = []", &format!("presets = [{}]", files.join(", ")))
-            .replace("generations = 14", "generations = 5"),
-    );
-    for (number, name) in names.iter().enumerate() {
-        // All but the last have short timeouts, and a quarter of twelve is remembered.
-        let timeout =
-            if number == 5 { "1500ms".to_owned() } else { format!("{}ms", 200 + 10 * number) };
-        let settings = format!(
-            "[health]\ndetector = \"timeout\"\nheartbeat = \"100ms\"\ntimeout = \"{timeout}\"\n"
-        );
-        fs::write(bench.path(&format!("{name}.toml")), settings).unwrap();
-    }
-    let campaign = bench.campaign();
-    let study = search(&campaign, &bench.path("out"), Opening::New, 2, usize::MAX).unwrap();
-    let patient = campaign.genes.decode(&campaign.genes.encode(&campaign.presets[5].stack));
-    let sown = |one: &&Individual| one.phase == 1 && one.operator == "founder";
-    let sown: Vec<_> = study
-        .individuals
-        .iter()
-        .filter(sown)
-        .map(|one| campaign.genes.decode(&one.genome))
-        .collect();
-    assert!(sown.contains(&patient), "{} founders", sown.len());
+    let trials = bench.column(GENERATIONS, "trials")[2] as usize;
+    search(&bench.campaign(), &out, Opening::New, 1, trials - 10).unwrap_err();
+    search(&bench.campaign(), &out, Opening::Resume, 2, usize::MAX).unwrap();
+    assert!(bytes(&out) == bytes(&bench.path("out")));
+    // The verdict is about the last phase, even if the trials run out before it.
+    bench.search(&[("generation = 2", "generation = 3"), ("[search]", "[search]\ntrials = 1")]);
+    assert_eq!(bench.table(GENERATIONS).text("preset").unwrap(), ["fast", "fast", "slow"]);
 }
 
 #[test]
@@ -170,52 +114,16 @@ fn phases_come_in_their_order_and_within_the_search() {
     }
 }
 
-fn always(_: Step) -> bool {
-    true
-}
-
-/// A search and its results under the conditions of a campaign: which share of the loss caused by
-/// the change was recovered within ten generations.  So small a search cannot resolve the last five
-/// per cent of a report: four held-out seeds do not distinguish such neighbours.
-fn won_back(campaign: &SearchCampaign, study: &Study, cache: &Cache) -> f64 {
-    let conditions = [&campaign.scenarios, &campaign.phases[0].scenarios];
-    let evaluators =
-        conditions.map(|scenarios| campaign.evaluator(scenarios, cache, 2, &always).unwrap());
-    let found = (study.individuals.as_slice(), study.generations.as_slice());
-    let adaptation =
-        measure_adaptation(campaign, &evaluators, found, &study.verdict.seeds, &mut |_| {})
-            .unwrap();
-    let change = &adaptation[1];
-    let (before, optimum) = (change.before.unwrap(), change.optimum().unwrap());
-    assert!(before > 1.5 * optimum, "the change matters: {change:?}");
-    let best =
-        change.bests.iter().filter(|best| best.0 <= 10).map(|best| best.1).fold(before, f64::min);
-    (before - best) / (before - optimum)
-}
-
 #[test]
 #[ignore = "long"]
-fn a_search_wins_back_most_of_what_a_change_cost_within_ten_generations_and_one_that_takes_no_notice_does_not()
- {
+fn a_search_wins_back_most_of_what_a_change_cost_within_ten_generations() {
     let bench = bench(FOLLOWED);
-    let campaign = bench.campaign();
-    let follows =
-        analysed_search(&campaign, &bench.path("follows"), Opening::New, 2, usize::MAX).unwrap();
-    // The new search under these conditions is the same for both.
-    let cache = Cache::new();
-    let attentive = won_back(&campaign, &follows, &cache);
-    assert!(attentive >= 0.8, "{attentive}");
-    let report = fs::read_to_string(bench.path("follows/report.md")).unwrap();
-    assert!(
-        report.contains("## Changes")
-            && report.contains("best of each generation, on the same 4 held-out seeds")
-            && report.contains("\n| generations since the change | from 0 | from 4 |\n"),
-        "{report}"
-    );
-    // The same search in a scenario without the change, measured in the distant one.
-    let without_phases = SearchCampaign { phases: Vec::new(), ..campaign.clone() };
-    let deaf =
-        analysed_search(&without_phases, &bench.path("deaf"), Opening::New, 2, usize::MAX).unwrap();
-    let deaf = won_back(&campaign, &deaf, &cache);
-    assert!(deaf <= 0.4, "{deaf}");
+    let analysis = bench.analyze(Baselines::Nothing).study.unwrap().analysis.unwrap();
+    let change = &analysis.adaptation[1];
+    let (before, optimum) = (change.before.unwrap(), change.optimum().unwrap());
+    assert!(before > 1.5 * optimum, "the change matters: {change:?}");
+    let best = change.bests.iter().take(10).map(|best| best.1).fold(before, f64::min);
+    assert!(before - best >= 0.8 * (before - optimum), "{change:?}");
+    let report = fs::read_to_string(bench.path("out/report.md")).unwrap();
+    assert!(report.contains("\n| generations since the change | from 0 | from 4 |\n"), "{report}");
 }

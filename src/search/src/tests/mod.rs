@@ -4,7 +4,7 @@ mod algorithms;
 mod broken;
 mod changing;
 mod decoding;
-mod early_stopping;
+mod goals;
 mod reference;
 pub(crate) mod searching;
 
@@ -52,17 +52,6 @@ impl Bench {
         std::fs::write(folder.path().join("small.toml"), small).unwrap();
         std::fs::write(folder.path().join("campaign.toml"), campaign).unwrap();
         Bench { folder }
-    }
-
-    /// [`CAMPAIGN`] from a baseline whose callers learn of crashes only from heartbeats.
-    pub(crate) fn relying_on_heartbeats() -> Bench {
-        let bench = Bench::new(&format!("stack = 'base.toml'\n{CAMPAIGN}"));
-        std::fs::write(
-            bench.path("base.toml"),
-            "version = 1\nhealth.announce_crashes = false\nlinks.probation = '0s'",
-        )
-        .unwrap();
-        bench
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {

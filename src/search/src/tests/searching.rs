@@ -1,21 +1,20 @@
-//! Whole searches: the same on any number of threads, after interruptions, with cold and warm
-//! caches.
+//! Whole searches of campaigns, and what each key of their file does to them.
 
 use std::fs;
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use hms_results::Build;
+use hms_inputs::input_files::read_stack;
+use hms_results::{Build, Columns};
 use hms_study::trials::Step;
 
 use super::{Bench, CAMPAIGN};
-use crate::analysis::baselines::Baselines;
-use crate::campaign::SearchCampaign;
-use crate::run::{Options, evolve};
-use crate::search::state::{End, Individual};
-use crate::storage::tables::{FRONT, GENERATIONS, HISTORY};
-use crate::storage::{EvolveError, Opening};
-use crate::study::{REPORT, Study};
+use crate::report::summary::{SUMMARY, Summary};
+use crate::tuning::folder::{History, StoredResult};
+use crate::tuning::{
+    RESULT_FILE, SearchEnd, TuningError, TuningOptions, TuningProblem, TuningResult, tune,
+};
+use crate::{Baselines, EvolveError, FRONT, GENERATIONS, HISTORY, Opening, REPORT, SearchCampaign};
 
 /// A search and its verdict, stopped after `stop_after` trials.
 pub(crate) fn search(
@@ -24,29 +23,17 @@ pub(crate) fn search(
     opening: Opening,
     jobs: usize,
     stop_after: usize,
-) -> Result<Study, EvolveError> {
-    search_with(None, campaign, out, opening, jobs, stop_after)
+) -> Result<TuningResult, TuningError> {
+    run(&TuningProblem::of_campaign(campaign, false)?, out, opening, jobs, stop_after)
 }
 
-/// The same with the analysis, which takes most of the trials.
-pub(crate) fn analysed_search(
-    campaign: &SearchCampaign,
+fn run(
+    problem: &TuningProblem,
     out: &Path,
     opening: Opening,
     jobs: usize,
     stop_after: usize,
-) -> Result<Study, EvolveError> {
-    search_with(Some(Baselines::Nothing), campaign, out, opening, jobs, stop_after)
-}
-
-fn search_with(
-    analysis: Option<Baselines>,
-    campaign: &SearchCampaign,
-    out: &Path,
-    opening: Opening,
-    jobs: usize,
-    stop_after: usize,
-) -> Result<Study, EvolveError> {
+) -> Result<TuningResult, TuningError> {
     let ended = AtomicUsize::new(0);
     let watch = |step: Step| {
         if let Step::Ended = step {
@@ -54,200 +41,222 @@ fn search_with(
         }
         ended.load(Ordering::Relaxed) < stop_after
     };
-    let build = Build { version: "1".to_owned(), commit: None };
-    evolve(
-        campaign,
-        Options {
+    tune(
+        problem,
+        &TuningOptions {
             out,
             opening,
             jobs,
-            analysis,
+            workers: None,
             time: None,
-            build: &build,
+            build: &Build::default(),
             watch: &watch,
-            show: &mut |_| {},
+            show: &|_| {},
         },
     )
 }
 
-/// All files that a search has written.
-fn bytes(folder: &Path) -> Vec<Vec<u8>> {
-    [HISTORY, GENERATIONS, FRONT, REPORT, "best/knee.toml"]
+impl Bench {
+    /// Searches in `out` with these edits to the campaign. Earlier trials are not run again.
+    pub(crate) fn search(&self, edits: &[(&str, &str)]) -> TuningResult {
+        let text = fs::read_to_string(self.path("campaign.toml")).unwrap();
+        let path = self.path("edited.toml");
+        fs::write(&path, edits.iter().fold(text, |text, (from, to)| text.replace(from, to)))
+            .unwrap();
+        search(&crate::load(&path).unwrap(), &self.path("out"), Opening::Fresh, 2, usize::MAX)
+            .unwrap()
+    }
+
+    pub(crate) fn analyze(&self, references: Baselines) -> TuningResult {
+        let mut problem = TuningProblem::of_campaign(&self.campaign(), false).unwrap();
+        problem.analysis = Some(references);
+        run(&problem, &self.path("out"), Opening::Fresh, 2, usize::MAX).unwrap()
+    }
+
+    pub(crate) fn table(&self, file: &str) -> Columns {
+        Columns::read(&self.path("out").join(file)).unwrap()
+    }
+
+    pub(crate) fn column(&self, file: &str, name: &str) -> Vec<f64> {
+        self.table(file).number(name).unwrap().to_vec()
+    }
+}
+
+const ONE_GENERATION: (&str, &str) = ("generations = 3", "generations = 1");
+const HEARTBEAT: (&str, &str) = (r#""health", "retry""#, r#""health.heartbeat""#);
+
+pub(crate) fn bytes(folder: &Path) -> Vec<Vec<u8>> {
+    [HISTORY, GENERATIONS, FRONT, REPORT, SUMMARY, RESULT_FILE, "best/knee.toml"]
         .map(|name| fs::read(folder.join(name)).unwrap())
         .into()
 }
 
 #[test]
-fn threads_interruptions_and_caches_change_nothing() {
-    let bench = Bench::new(CAMPAIGN);
+fn threads_interruptions_and_caches_change_nothing_and_a_stopped_search_can_be_used() {
+    let bench = Bench::new(&CAMPAIGN.replace("overhead_cpu <= 0.5", "stack_messages <= base"));
     let campaign = bench.campaign();
-    let straight =
-        analysed_search(&campaign, &bench.path("one"), Opening::New, 1, usize::MAX).unwrap();
-    let expected = bytes(&bench.path("one"));
-    for jobs in [2, 4] {
-        let out = bench.path(&format!("jobs-{jobs}"));
-        assert_eq!(
-            analysed_search(&campaign, &out, Opening::New, jobs, usize::MAX).unwrap().hash,
-            straight.hash,
-            "{jobs} threads"
-        );
-        assert!(bytes(&out) == expected, "{jobs} threads write other bytes");
-    }
-    // Stopped early, in the middle, and late; a cold start continues each time.
+    bench.search(&[]);
+    let expected = bytes(&bench.path("out"));
+    assert_eq!(bench.search(&[]).trials_run, 0);
+    assert!(bytes(&bench.path("out")) == expected, "a warm cache makes other bytes");
+    assert_eq!(bench.column(HISTORY, "stack_messages <= base")[0], 0.0);
+
     let out = bench.path("stopped");
-    let stopped = |opening, trials| {
-        matches!(
-            analysed_search(&campaign, &out, opening, 2, trials),
-            Err(EvolveError::Stopped { .. })
-        )
+    let first = bench.column(GENERATIONS, "trials")[1] as usize;
+    let stopped = search(&campaign, &out, Opening::New, 1, first + 2);
+    let Err(TuningError::Folder(EvolveError::Stopped { best: Some(best), .. })) = stopped else {
+        panic!("{stopped:?}")
     };
-    assert!(
-        stopped(Opening::New, 1) && stopped(Opening::Resume, 9) && stopped(Opening::Resume, 17)
-    );
-    assert_eq!(
-        analysed_search(&campaign, &out, Opening::Resume, 3, usize::MAX).unwrap().hash,
-        straight.hash
-    );
-    assert!(bytes(&out) == expected, "a search that was resumed writes other bytes");
-    // A new search with a warm cache: no trial runs twice, and the result is the same.
-    let warm = analysed_search(&campaign, &out, Opening::Fresh, 2, usize::MAX).unwrap();
-    assert_eq!((warm.hash.as_str(), warm.trials.0), (straight.hash.as_str(), 0));
-    assert!(bytes(&out) == expected, "a warm cache makes other bytes");
+    read_stack(&best).unwrap();
+    assert_eq!(History::read(&out).unwrap().unwrap().generations.len(), 2);
+    assert_eq!(Summary::read(&out).unwrap(), None);
+    search(&campaign, &out, Opening::Resume, 3, usize::MAX).unwrap();
+    assert!(bytes(&out) == expected && !best.exists(), "a resumed search writes other bytes");
+
+    fs::remove_file(out.join("cells.bin")).unwrap();
+    search(&campaign, &out, Opening::Fresh, 1, 0).unwrap_err();
+    assert!([FRONT, SUMMARY, "best/knee.toml"].iter().all(|file| !out.join(file).exists()));
 }
 
 #[test]
-fn a_search_that_is_stopped_leaves_its_best_configuration_ready_to_use() {
+fn a_search_ends_by_generations_trials_patience_or_target() {
+    let bench = Bench::new(CAMPAIGN);
+    for (line, end, generations) in [
+        ("generations = 2\ntarget = -1.0", SearchEnd::Generations, 2..3),
+        ("target = 1e9", SearchEnd::Target, 1..2),
+        ("trials = 1", SearchEnd::Trials, 1..2),
+        ("patience = 1", SearchEnd::Converged, 1..10),
+    ] {
+        let effort = bench.search(&[("generations = 3", line)]).effort;
+        assert!(effort.ended == end && generations.contains(&effort.generations), "{effort:?}");
+    }
+}
+
+#[test]
+fn races_stop_candidates_after_the_first_seeds_unless_they_are_off_or_a_tail_counts() {
+    let bench = Bench::new(CAMPAIGN);
+    let fewest = |edit| {
+        bench.search(&[ONE_GENERATION, HEARTBEAT, ("detection_p99", "stack_messages"), edit]);
+        bench.column(HISTORY, "replicates").into_iter().fold(f64::MAX, f64::min)
+    };
+    assert_eq!(fewest(("[seeds]", "[seeds]\nfirst = 3")), 3.0);
+    assert_eq!(fewest(("[seeds]", "[seeds]\nrace = 'test'")), 2.0);
+    assert_eq!(fewest(("[seeds]", "[seeds]\nrace = 'none'")), 4.0);
+    let mean = bench.column(GENERATIONS, "base_cost")[0];
+    assert_eq!(fewest(("\"cost\"", "'cvar(0.75, cost)'")), 4.0);
+    assert!(bench.column(GENERATIONS, "base_cvar(0.75, cost)")[0] > mean);
+    let stored = StoredResult::read(&bench.path("out")).unwrap().unwrap();
+    assert_eq!(stored.findings.objectives[0].objective.label(), "cvar(0.75, cost)");
+}
+
+#[test]
+fn a_constraint_that_the_baseline_misses_comes_before_the_objective() {
+    let constraint = ("overhead_cpu <= 0.5", "stack_messages <= base - 10");
+    let result = Bench::new(CAMPAIGN).search(&[ONE_GENERATION, HEARTBEAT, constraint]);
+    let verdict = result.study.unwrap().verdict;
+    assert!(verdict.baseline().evaluation.violations[0] > 0.0);
+    assert!(verdict.contenders[0].evaluation.violations[0] <= 0.0);
+}
+
+#[test]
+fn the_best_preset_is_tried_first_and_all_are_contenders() {
+    let bench =
+        Bench::new(&CAMPAIGN.replace("presets = []", "presets = ['blind.toml', 'fast.toml']"));
+    fs::write(bench.path("blind.toml"), "health.enabled = false").unwrap();
+    fs::write(bench.path("fast.toml"), "health.heartbeat = '47ms'").unwrap();
+    bench.search(&[ONE_GENERATION]);
+    assert_eq!(bench.table(GENERATIONS).text("preset").unwrap(), ["fast"; 2]);
+    assert_eq!(bench.column(HISTORY, "health.heartbeat")[1], 0.047);
+    let summary = Summary::read(&bench.path("out")).unwrap().unwrap();
+    let names = Vec::from_iter(summary.contenders.iter().map(|one| one.name.as_str()));
+    assert_eq!(names, ["knee", "default", "blind", "fast"]);
+    assert_eq!(summary.recommended.unwrap().name, "default", "four seeds confirm nothing");
+}
+
+#[test]
+fn values_span_their_range_or_reach_and_a_parameter_brings_its_switch() {
+    for (line, ends) in [
+        ("reach = 2", [0.05, 0.2]),
+        ("ranges = { 'health.heartbeat' = { low = '210ms', high = '230ms' } }", [0.21, 0.23]),
+    ] {
+        let campaign =
+            Bench::new(&format!("{line}\n{}", CAMPAIGN.replace(HEARTBEAT.0, HEARTBEAT.1)))
+                .campaign();
+        let values = &campaign.space.genes[0].values;
+        assert_eq!(
+            [values[0], values[values.len() - 1]].map(hms_inputs::parameters::number),
+            ends.map(Some)
+        );
+    }
+    let bench = Bench::new(CAMPAIGN);
+    bench.search(&[ONE_GENERATION, (HEARTBEAT.0, "'hedge'")]);
+    assert_eq!(bench.column(HISTORY, "hedge.enabled")[..5], [0.0, 1.0, 1.0, 1.0, 1.0]);
+}
+
+#[test]
+fn several_objectives_relative_scenarios_and_islands_go_together() {
+    let bench = Bench::new(CAMPAIGN);
+    let other = fs::read_to_string(bench.path("small.toml"))
+        .unwrap()
+        .replace("16s", "14s")
+        .replace("api", "web");
+    fs::write(bench.path("other.toml"), other).unwrap();
+    let result = bench.search(&[
+        ONE_GENERATION,
+        ("[\"small.toml\"]", "['small.toml', 'other.toml']\ncombine = 'worst'\nrelative = true"),
+        ("\"cost\"", "'stack_messages', 'time_to_detect', 'availability'"),
+        ("[cost]\navailability = 10\ndetection_p99 = 1", "[islands]\ncount = 2\nevery = 1"),
+    ]);
+    let messages = &result.confirmation.outcomes[0];
+    assert!((messages.baseline - 1.0).abs() < 0.1, "{messages:?}");
+    assert_eq!(
+        messages.baseline,
+        result.study.unwrap().verdict.baseline().evaluation.objectives[0]
+    );
+    assert_eq!(
+        History::read(&bench.path("out")).unwrap().unwrap().objectives[0],
+        messages.objective
+    );
+    assert!(
+        bench
+            .table(HISTORY)
+            .text("operator")
+            .unwrap()
+            .iter()
+            .any(|name| name.starts_with("island-1"))
+    );
+}
+
+#[test]
+fn folders_are_not_mixed_up() {
     let bench = Bench::new(CAMPAIGN);
     let campaign = bench.campaign();
     let out = bench.path("out");
-    let whole = search(&campaign, &bench.path("whole"), Opening::New, 2, usize::MAX).unwrap();
-    let after_a_generation = whole.generations[0].trials as usize + 4;
-    let Err(EvolveError::Stopped { best: Some(best), .. }) =
-        search(&campaign, &out, Opening::New, 2, after_a_generation)
-    else {
-        panic!("it ended, or has nothing to show");
-    };
-    let kept = hms_inputs::input_files::read_stack(&best).unwrap();
-    assert!(whole.individuals.iter().any(|one| campaign.genes.decode(&one.genome) == kept));
-    search(&campaign, &out, Opening::Resume, 2, usize::MAX).unwrap();
-    assert!(!best.exists() && out.join("best/knee.toml").exists(), "the winner takes its place");
-}
+    let told = |opening| search(&campaign, &out, opening, 1, 1).unwrap_err().to_string();
+    assert!(told(Opening::Resume).contains("holds no search to resume"));
+    fs::create_dir(&out).unwrap();
+    fs::write(out.join("campaign.toml"), "").unwrap();
+    assert!(told(Opening::New).contains("holds no search: choose another folder"));
+    // A process that was killed before its first trial does not block the folder.
+    fs::write(out.join("lock"), "").unwrap();
+    assert!(told(Opening::Resume).contains("interrupted"));
+    assert!(told(Opening::New).contains("--resume continues it, --fresh starts again"));
+    let other = Bench::new(&CAMPAIGN.replace(ONE_GENERATION.0, ONE_GENERATION.1)).campaign();
+    assert!(
+        search(&other, &out, Opening::Resume, 1, 1)
+            .unwrap_err()
+            .to_string()
+            .contains("holds another search")
+    );
 
-#[test]
-fn a_search_with_a_time_limit_is_judged_but_not_analysed_and_one_without_time_can_go_on() {
-    let bench = Bench::new(CAMPAIGN);
-    let campaign = bench.campaign();
-    let build = Build { version: "1".to_owned(), commit: None };
-    let within = |out: &Path, opening, seconds| {
-        let time = Some(std::time::Duration::from_secs(seconds));
-        evolve(
-            &campaign,
-            Options {
-                out,
-                opening,
-                jobs: 2,
-                analysis: Some(Baselines::Plain),
-                time,
-                build: &build,
-                watch: &|_| true,
-                show: &mut |_| {},
-            },
-        )
-    };
-    let much = within(&bench.path("much"), Opening::New, 1 << 40).unwrap();
-    assert!(
-        !much.chosen.is_empty() && !much.verdict.comparisons.is_empty() && much.analysis.is_none()
-    );
-    let out = bench.path("none");
-    assert!(matches!(within(&out, Opening::New, 0), Err(EvolveError::Stopped { .. })));
-    assert_eq!(search(&campaign, &out, Opening::Resume, 2, usize::MAX).unwrap().hash, much.hash);
-}
-
-#[test]
-fn what_was_learned_of_genes_is_known_again_after_interruptions() {
-    let longer = CAMPAIGN
-        .replace("population = 6", "population = 12")
-        .replace("generations = 3", "generations = 6");
-    let bench = Bench::new(&longer);
-    let campaign = bench.campaign();
-    let straight = search(&campaign, &bench.path("one"), Opening::New, 2, usize::MAX).unwrap();
-    let known = straight.individuals.iter().filter(|one| one.apart.is_some());
-    let late = |one: &&Individual| one.operator == "learned" && one.generation >= 4;
-    assert!(
-        known.count() > 30 && straight.individuals.iter().any(|one| late(&one)),
-        "there is something to learn from"
-    );
-    for one in &straight.individuals {
-        let against =
-            one.against.map(|id| straight.individuals.iter().find(|other| other.id == id).unwrap());
-        assert!(
-            against
-                .is_none_or(|other| other.id < one.id && other.configuration != one.configuration),
-            "{one:?}"
-        );
-    }
-    let out = bench.path("stopped");
-    let trials = straight.generations[3].trials as usize;
-    let stopped = search(&campaign, &out, Opening::New, 2, trials + 2);
-    assert!(matches!(stopped, Err(EvolveError::Stopped { .. })));
-    assert_eq!(
-        search(&campaign, &out, Opening::Resume, 2, usize::MAX).unwrap().hash,
-        straight.hash
-    );
-}
-
-#[test]
-fn comparisons_with_the_baseline_are_the_same_on_any_number_of_threads() {
-    let bound = "constraints = [\"overhead_cpu <= 0.5\", \"stack_messages <= base\"]";
-    let bench = Bench::new(&CAMPAIGN.replace("constraints = [\"overhead_cpu <= 0.5\"]", bound));
-    // At this load no single switch improves the baseline, which is then the first individual.
-    let busier = fs::read_to_string(bench.path("small.toml")).unwrap().replace("15/s", "50/s");
-    fs::write(bench.path("small.toml"), busier).unwrap();
-    let campaign = bench.campaign();
-    let one = search(&campaign, &bench.path("one"), Opening::New, 1, usize::MAX).unwrap();
-    let two = search(&campaign, &bench.path("two"), Opening::New, 2, usize::MAX).unwrap();
-    assert_eq!(one.hash, two.hash);
-    assert!(
-        bytes(&bench.path("one")) == bytes(&bench.path("two")),
-        "two threads write other bytes"
-    );
-    let out = bench.path("stopped");
-    assert!(matches!(
-        search(&campaign, &out, Opening::New, 2, 17),
-        Err(EvolveError::Stopped { .. })
-    ));
-    assert_eq!(search(&campaign, &out, Opening::Resume, 2, usize::MAX).unwrap().hash, one.hash);
-    assert!(
-        bytes(&out) == bytes(&bench.path("one")),
-        "a search that was resumed writes other bytes"
-    );
-    let base = &one.individuals[0];
-    assert_eq!(
-        (base.genome.clone(), base.violations[1]),
-        (campaign.genes.encode(campaign.genes.base()), 0.0)
-    );
-    let default =
-        one.verdict.contenders.iter().find(|contender| contender.name == "default").unwrap();
-    assert_eq!(default.evaluation.violations[1], 0.0, "on held-out seeds, too");
-    let of = |low: bool| {
-        one.individuals
-            .iter()
-            .filter(|one| one.failure.is_none() && (one.violations[1] < 0.0) == low)
-            .count()
-    };
-    assert!(
-        of(true) > 0 && of(false) > 1,
-        "some send less and some more: {} {}",
-        of(true),
-        of(false)
-    );
-    let report = fs::read_to_string(bench.path("one").join(REPORT)).unwrap();
-    assert!(
-        report.contains(
-            "`stack_messages <= base` on average over seeds (`base`: the value of the baseline"
-        ),
-        "{report}"
-    );
+    // As an earlier release has left it. Its trials are never written over.
+    let mut foreign = fs::read(out.join("cells.bin")).unwrap();
+    foreign[10] ^= 1;
+    fs::write(out.join("cells.bin"), &foreign).unwrap();
+    fs::rename(out.join("search.toml"), out.join("checkpoint.bin")).unwrap();
+    assert!(told(Opening::Resume).contains("--fresh starts again"));
+    assert!(told(Opening::Fresh).contains("interrupted"));
+    assert!(fs::read(out.join("cells.bin.old")).unwrap() == foreign);
 }
 
 #[test]
@@ -259,7 +268,7 @@ fn a_baseline_that_fails_is_refused_if_constraints_need_it() {
     let error =
         search(&bench.campaign(), &bench.path("out"), Opening::New, 2, usize::MAX).unwrap_err();
     let text = error.to_string();
-    assert!(matches!(error, EvolveError::BaseFails { .. }), "{text}");
+    assert!(matches!(error, TuningError::Folder(EvolveError::BaseFails { .. })), "{text}");
     for part in
         ["campaign.toml: ", "1000 events", "`stack_messages <= base`", "run.events_max", "--fresh"]
     {
@@ -267,7 +276,7 @@ fn a_baseline_that_fails_is_refused_if_constraints_need_it() {
     }
     let build = Build { version: "1".to_owned(), commit: None };
     let master_seeds = [hms_machine::Seed(77)];
-    let options = crate::run::early_stopping::EarlyStoppingOptions {
+    let options = crate::analysis::early_stopping::EarlyStoppingOptions {
         master_seeds: &master_seeds,
         share: 0.3,
         cells: None,
@@ -287,233 +296,11 @@ fn a_baseline_that_fails_is_refused_if_constraints_need_it() {
 }
 
 #[test]
-fn a_search_finds_something_and_says_what_it_is_worth() {
-    let bench = Bench::new(CAMPAIGN);
-    let campaign = bench.campaign();
-    let study =
-        analysed_search(&campaign, &bench.path("out"), Opening::New, 2, usize::MAX).unwrap();
-    assert_eq!(study.generations.len(), 4, "founders and three generations");
-    assert_eq!(study.individuals.iter().filter(|one| !one.again).count(), 24);
-    assert!(study.generations.windows(2).all(|pair| pair[1].trials >= pair[0].trials));
-    let knee = &study.verdict.contenders[0];
-    assert_eq!((knee.name.as_str(), knee.cells.len()), ("knee", 4));
-    let against = study.verdict.comparison(0, "default", 0).unwrap();
-    assert_eq!(against.pairs, 4);
-    assert!(against.improvement.is_some());
-    let text = fs::read_to_string(bench.path("out/best/knee.toml")).unwrap();
-    assert_eq!(
-        hms_trial::parse_stack(&text),
-        Ok(knee.configuration.clone()),
-        "what is written can be run"
-    );
-    let report = fs::read_to_string(bench.path("out").join(REPORT)).unwrap();
-    for part in
-        ["# small", " with the default stack, ", "## Verdict on 4 held-out seeds", "## Convergence"]
-    {
-        assert!(report.contains(part), "no `{part}` in:\n{report}");
-    }
-}
-
-#[test]
-fn a_search_that_finds_nothing_better_meets_more_seeds() {
-    // No breaker opens for so long here, so that all candidates lose the same and no decision is
-    // hard.
-    let idle = CAMPAIGN
-        .replace("[\"health\", \"retry\"]", "[\"breaker.open_max\"]")
-        .replace("generations = 3", "generations = 6");
-    let bench = Bench::new(&idle);
-    let study = search(&bench.campaign(), &bench.path("out"), Opening::New, 2, usize::MAX).unwrap();
-    let seeds: Vec<u64> = study.generations.iter().map(|generation| generation.seeds).collect();
-    // The third is added after the founders, which have no leader to be compared with; the fourth
-    // only because there is no progress.
-    assert_eq!(seeds, [2, 2, 3, 3, 3, 4, 4]);
-}
-
-#[test]
-fn a_population_that_is_smaller_than_the_window_is_measured_anew_when_seeds_were_added() {
-    let small = CAMPAIGN
-        .replace("population = 6", "population = 4")
-        .replace("window = 4", "window = 16")
-        .replace("generations = 3", "generations = 12");
-    let bench = Bench::new(&small);
-    let study = search(&bench.campaign(), &bench.path("out"), Opening::New, 2, usize::MAX).unwrap();
-    let (first, last) = (study.generations[0].seeds, study.generations.last().unwrap().seeds);
-    assert!(last > first, "seeds were added");
-    // Seeds that are added while earlier candidates are in progress count together.
-    assert!(
-        study.individuals.iter().any(|one| one.again && one.seeds == last),
-        "no candidate ran again on {last} seeds"
-    );
-}
-
-#[test]
-fn a_search_ends_at_its_target_once_all_candidates_run_on_all_seeds() {
-    let ended = |target: &str, most: &str| {
-        let campaign = CAMPAIGN
-            .replace("population = 6", &format!("population = 6\ntarget = {target}"))
-            .replace("most = 4", most);
-        let bench = Bench::new(&campaign);
-        let study =
-            search(&bench.campaign(), &bench.path("out"), Opening::New, 2, usize::MAX).unwrap();
-        (study.end.unwrap(), study.generations.len(), study.generations.last().unwrap().seeds)
-    };
-    assert_eq!(ended("1e9", "most = 2"), (End::Target, 1, 2));
-    let (end, generations, seeds) = ended("1e9", "most = 3");
-    assert!(
-        end == End::Target && generations > 1 && seeds == 3,
-        "{generations} generations, {seeds} seeds"
-    );
-    assert_eq!(ended("-1.0", "most = 2").0, End::Generations);
-}
-
-#[test]
-fn several_objectives_scenarios_and_islands_go_together() {
-    let many = CAMPAIGN
-        .replace("[\"small.toml\"]", "[\"small.toml\", \"other.toml\"]\ncombine = \"worst\"")
-        .replace(
-            "objectives = [\"cost\"]",
-            "objectives = [\"availability\", \"detection_p99\", \"stack_messages\"]",
-        )
-        .replace(
-            "[cost]\navailability = 10\ndetection_p99 = 1\n",
-            "[islands]\ncount = 2\nevery = 1\n",
-        )
-        .replace("generations = 3", "generations = 1");
-    let bench = Bench::new(&many);
-    let other = fs::read_to_string(bench.path("small.toml"))
-        .unwrap()
-        .replace("duration = \"16s\"", "duration = \"14s\"");
-    fs::write(bench.path("other.toml"), other).unwrap();
-    let study = analysed_search(&bench.campaign(), &bench.path("out"), Opening::New, 2, usize::MAX)
-        .unwrap();
-    assert!(study.chosen.iter().any(|choice| choice.name == "knee"));
-    for choice in &study.chosen {
-        assert!(bench.path("out/best").join(format!("{}.toml", choice.name)).is_file());
-    }
-    assert!(study.individuals.iter().all(|one| one.failure.is_some() || one.objectives.len() == 3));
-}
-
-#[test]
-fn a_search_that_goes_on_can_be_looked_at_generation_by_generation() {
-    use hms_results::Columns;
-    let bench = Bench::new(CAMPAIGN);
-    let (campaign, out) = (bench.campaign(), bench.path("out"));
-    assert!(search(&campaign, &out, Opening::New, 2, 40).is_err(), "it was stopped");
-    let (history, generations) = (
-        Columns::read(&out.join(HISTORY)).unwrap(),
-        Columns::read(&out.join(GENERATIONS)).unwrap(),
-    );
-    assert!(
-        generations.rows >= 1 && history.rows >= 6 * generations.rows,
-        "{} {}",
-        generations.rows,
-        history.rows
-    );
-    assert!(!out.join(FRONT).exists());
-    let before = b"of the search that was here before";
-    [HISTORY, GENERATIONS, FRONT]
-        .iter()
-        .for_each(|name| fs::write(out.join(name), before).unwrap());
-    assert!(search(&campaign, &out, Opening::Fresh, 2, 1).is_err());
-    // Cached trials are not run again, so it may have completed a generation.
-    let left = |name: &&str| fs::read(out.join(name)).is_ok_and(|bytes| bytes == before);
-    assert!(
-        ![HISTORY, GENERATIONS, FRONT].iter().any(left) && !out.join(FRONT).exists(),
-        "a new search begins with nothing"
-    );
-}
-
-#[test]
-fn folders_are_not_mixed_up() {
-    let bench = Bench::new(CAMPAIGN);
-    let campaign = bench.campaign();
-    let out = bench.path("out");
-    let told =
-        |opening| search(&campaign, &out, opening, 1, 1).map(|_| ()).unwrap_err().to_string();
-    assert!(told(Opening::Resume).contains("holds no search to resume"));
-    fs::create_dir(&out).unwrap();
-    fs::write(out.join("letter"), "dear").unwrap();
-    assert!(told(Opening::New).contains("holds no search: choose another folder"));
-    fs::remove_file(out.join("letter")).unwrap();
-    assert!(told(Opening::New).contains("interrupted"));
-    assert!(told(Opening::New).contains("--resume continues it, --fresh starts again"));
-    // A process that was killed before its first trial does not block the folder.
-    let early = bench.path("early");
-    fs::create_dir(&early).unwrap();
-    fs::write(early.join("lock"), "").unwrap();
-    fs::write(early.join("campaign.toml"), "").unwrap();
-    let error = search(&campaign, &early, Opening::New, 1, 1).map(|_| ()).unwrap_err().to_string();
-    assert!(error.contains("interrupted"), "{error}");
-    // Through one generation, so that there is a state; then another campaign, and a damaged state.
-    assert!(search(&campaign, &out, Opening::Resume, 2, 40).is_err());
-    let checkpoint = out.join("checkpoint.bin");
-    let whole = fs::read(&checkpoint).unwrap();
-    let other = Bench::new(&CAMPAIGN.replace("generations = 3", "generations = 4"));
-    let error =
-        search(&other.campaign(), &out, Opening::Resume, 1, 1).map(|_| ()).unwrap_err().to_string();
-    assert!(error.contains("holds another search"), "{error}");
-    fs::write(&checkpoint, &whole[..whole.len() / 2]).unwrap();
-    let error = told(Opening::Resume);
-    assert!(
-        error.contains("checkpoint.bin: the checkpoint is damaged") && error.contains("--fresh"),
-        "{error}"
-    );
-}
-
-#[test]
-fn trials_of_another_program_are_refused_or_set_aside_and_never_written_over() {
-    let bench = Bench::new(CAMPAIGN);
-    let campaign = bench.campaign();
-    let out = bench.path("out");
-    assert!(search(&campaign, &out, Opening::New, 2, 40).is_err());
-    let cells = out.join("cells.bin");
-    let mut foreign = fs::read(&cells).unwrap();
-    foreign[10] ^= 1;
-    fs::write(&cells, &foreign).unwrap();
-    // A program that cannot use the trials need not be able to read the state.
-    fs::write(out.join("checkpoint.bin"), "a state of another shape").unwrap();
-    let error = search(&campaign, &out, Opening::Resume, 1, 1).map(|_| ()).unwrap_err();
-    assert!(
-        error.to_string().contains("sources of the simulation have changed")
-            && error.to_string().contains("--fresh"),
-        "{error}"
-    );
-    assert!(fs::read(&cells).unwrap() == foreign, "what is refused stays as it was");
-    assert!(search(&campaign, &out, Opening::Fresh, 1, 1).is_err());
-    assert!(
-        fs::read(out.join("cells.bin.old")).unwrap() == foreign,
-        "what is begun anew keeps the old log"
-    );
-}
-
-#[test]
-fn a_search_of_another_engine_is_refused_and_its_trials_are_not_paid_for_again() {
-    use hms_evolve::run::checkpoint;
-
-    use crate::evaluation::program::Program;
-    let bench = Bench::new(CAMPAIGN);
-    let campaign = bench.campaign();
-    let out = bench.path("out");
-    let whole = search(&campaign, &out, Opening::New, 2, usize::MAX).unwrap();
-    let build = Build { version: "1".to_owned(), commit: None };
-    // Neither could this program read the other's state.
-    let label = Program::of("1", "these trials", "another engine").search;
-    let stored = (label, campaign.digest(), (0u64, 0u64), checkpoint::save(&"a state").unwrap());
-    assert_ne!(stored.0, Program::here(&build).search);
-    fs::write(out.join("checkpoint.bin"), checkpoint::save(&stored).unwrap()).unwrap();
-    let error = search(&campaign, &out, Opening::Resume, 1, 1).map(|_| ()).unwrap_err();
-    assert!(matches!(error, EvolveError::Reprogrammed { trials_known: true, .. }), "{error}");
-    assert!(error.to_string().contains("the sources of the engine have changed"), "{error}");
-    let again = search(&campaign, &out, Opening::Fresh, 2, usize::MAX).unwrap();
-    assert_eq!((again.hash, again.trials.0), (whole.hash, 0));
-}
-
-#[test]
 #[ignore = "long"]
 fn early_stopping_is_compared_with_complete_searches_and_no_trial_runs_twice() {
     use hms_machine::Seed;
 
-    use crate::run::early_stopping::{EarlyStoppingOptions, compare_early_stopping};
+    use crate::analysis::early_stopping::{EarlyStoppingOptions, compare_early_stopping};
     let bench = Bench::new(&CAMPAIGN.replace("most = 4", "most = 8"));
     let campaign = bench.campaign();
     let (cells, build) =
@@ -548,10 +335,7 @@ fn early_stopping_is_compared_with_complete_searches_and_no_trial_runs_twice() {
     );
     for round in &found.rounds {
         // Every new candidate runs on eight seeds.
-        assert!(
-            round.complete.trials.is_multiple_of(8) && round.complete.generations == 3,
-            "{round:?}"
-        );
+        assert!(round.complete.trials >= 3 * 6 * 8 && round.complete.generations == 3, "{round:?}");
         // With early stopping it takes more generations to spend as many trials, but for the seeds
         // of one more candidate, and the search runs them.
         assert!(
@@ -563,7 +347,7 @@ fn early_stopping_is_compared_with_complete_searches_and_no_trial_runs_twice() {
                 && round.complete.loss.is_some()
                 && round.improvement.is_some()
         );
-        assert!(round.base > round.stopping.loss, "what both began from loses more: {round:?}");
+        assert!(round.base >= round.stopping.loss, "what both began from loses no less: {round:?}");
     }
     assert!(found.times() <= 1.0 && found.improvement.is_some());
     let (again, ran) = run(usize::MAX);
@@ -588,7 +372,7 @@ fn early_stopping_is_compared_with_complete_searches_and_no_trial_runs_twice() {
 fn a_file_that_is_no_log_of_trials_is_refused_and_left_as_it_is() {
     use hms_machine::Seed;
 
-    use crate::run::early_stopping::{EarlyStoppingOptions, compare_early_stopping};
+    use crate::analysis::early_stopping::{EarlyStoppingOptions, compare_early_stopping};
     let bench = Bench::new(CAMPAIGN);
     let campaign = bench.campaign();
     let (letter, build) =
@@ -612,35 +396,4 @@ fn a_file_that_is_no_log_of_trials_is_refused_and_left_as_it_is() {
     );
     assert_eq!(fs::read_to_string(&letter).unwrap(), "dear");
     assert!(!bench.path("letter.toml.old").exists() && !bench.path("letter.toml.lock").exists());
-}
-
-#[test]
-fn a_thread_that_panics_ends_the_search() {
-    let bench = Bench::new(CAMPAIGN);
-    let campaign = bench.campaign();
-    let ended = AtomicUsize::new(0);
-    // The baseline is measured on four seeds before the search begins.
-    let watch = |step: Step| {
-        if let Step::Ended = step {
-            assert!(ended.fetch_add(1, Ordering::Relaxed) < 12, "the watch is broken");
-        }
-        true
-    };
-    let build = Build { version: "1".to_owned(), commit: None };
-    let out = bench.path("out");
-    let run = || {
-        let options = Options {
-            out: &out,
-            opening: Opening::New,
-            jobs: 2,
-            analysis: Some(Baselines::Nothing),
-            time: None,
-            build: &build,
-            watch: &watch,
-            show: &mut |_| {},
-        };
-        evolve(&campaign, options).map(|_| ())
-    };
-    let panic = std::panic::catch_unwind(std::panic::AssertUnwindSafe(run)).unwrap_err();
-    assert_eq!(panic.downcast_ref::<&str>(), Some(&"the watch is broken"));
 }

@@ -6,21 +6,20 @@ use hms_machine::Seed;
 use hms_scenario::model::Arrivals;
 
 use super::attack::{self, CASES_MAX, StressCase, StressTest};
-use super::choice::{self, VALIDATION_SEEDS};
+use super::choice;
 use super::conditions::Condition;
 use super::folder::{StoredChange, StoredResult};
 use super::front::Point;
 use super::problem::{TuningError, TuningProblem};
 use super::rating::{Rated, Sample, rate};
-use super::recommendation::NoRecommendation;
+use super::recommendation::{NoRecommendation, Stored};
 use super::recovery::Recovery;
 use super::result::{Change, Effort, TuningResult};
 use super::run::{Phase, Run, TuningOptions, first_seeds, run_in, stopped_in};
 use super::scoring::Scoring;
-use super::search::SEARCH_SEEDS_MAX;
 use super::space::Changes;
 use super::trials::BASELINE;
-use super::verdict::{self, HELD_OUT_SEEDS};
+use super::verdict;
 use super::{report, tables};
 use crate::evaluation::Stopped;
 use crate::storage::{EvolveError, Folder};
@@ -55,7 +54,10 @@ pub fn pick(pick: &Pick, options: &TuningOptions<'_>) -> Result<TuningResult, Tu
     let folder = Folder::if_free(path).ok_or(EvolveError::Busy { folder: path.to_owned() })?;
     let stored = StoredResult::read(path)?.ok_or(NoRecommendation::Unfinished(path.to_owned()))?;
     let findings = &stored.findings;
-    let problem = TuningProblem::new(&stored.inputs, &findings.baseline, &findings.request)?;
+    let problem = match Stored::read(path)?.0.take_campaign(&stored.inputs, path)? {
+        Some(campaign) => TuningProblem::of_campaign(&campaign, !findings.request.no_stress)?,
+        None => TuningProblem::new(&stored.inputs, &findings.baseline, &findings.request)?,
+    };
     let wrong = |cause: String| TuningError::Request(format!("{}: {cause}", path.display()));
     let is_picked = |one: &Point| pick.point.map_or(one.chosen, |number| number == one.point);
     let (picked, others): (Vec<_>, Vec<_>) = findings.front.iter().partition(|one| is_picked(one));
@@ -77,18 +79,26 @@ pub fn pick(pick: &Pick, options: &TuningOptions<'_>) -> Result<TuningResult, Tu
     }
     let front = picked.iter().chain(&others).map(|one| find(&one.changes));
     let front = front.collect::<Result<Vec<_>, _>>()?;
-    run_in(&folder, &problem, options, |run| {
-        run.trials
-            .set_objectives(findings.objectives.iter().map(|one| one.objective.clone()).collect());
-        let scoring = run.scoring()?;
-        let seeds = first_seeds(&SeedPlan::new(problem.seed).validation, VALIDATION_SEEDS.0);
-        let sample = Sample::new(&seeds, &seeds[..VALIDATION_SEEDS.1]);
+    let result = run_in(&folder, &problem, options, |run| {
+        if problem.objectives().is_empty() {
+            run.trials.set_objectives(
+                findings.objectives.iter().map(|one| one.objective.clone()).collect(),
+            );
+        }
+        let scoring = run.scoring(problem.last_phase())?;
+        let seeds = first_seeds(
+            &SeedPlan::new(problem.seed).validation,
+            problem.settings.validation_seeds().0,
+        );
+        let sample = problem.settings.validation_sample(&seeds);
         let mut candidates = [&[winner], &front[..]].concat();
         candidates.dedup();
         let finalists = rate(&mut run.trials, &scoring, &candidates, sample)
             .map_err(|Stopped| EvolveError::Interrupted)?;
         run.conclude(Choice { scoring, finalists, front, effort: findings.effort })
-    })
+    })?;
+    // The figures of a campaign's generations are not measured again.
+    Ok(TuningResult { study: None, ..result })
 }
 
 /// The changes of the winner, the most important first. `shares` has each one's share of the gain.
@@ -124,29 +134,39 @@ impl Run<'_> {
         let stopped = |Stopped| stopped_in(folder);
         self.show(Phase::Confirming, problem.trials_after_search().1);
         let seeds = SeedPlan::new(problem.seed);
-        let validation = first_seeds(&seeds.validation, VALIDATION_SEEDS.0);
+        let validation = first_seeds(&seeds.validation, problem.settings.validation_seeds().0);
         let sample = Sample::new(&validation, &[]);
         // A point's shares are those of the gains for which it would be picked.
         let gains = self.gains_of(&scoring, &finalists[0].changes, &validation);
         let shares = choice::shares(&mut self.trials, &gains, &finalists[0].changes, sample);
         let shares = shares.map_err(stopped)?;
 
+        let names = self.names_of(&finalists, &validation);
         let decision = Decision::final_choice(&finalists[0].changes, seeds.validation);
         let (winner, held_out) = seeds.held_out.open(decision);
-        let held_out = first_seeds(&held_out, HELD_OUT_SEEDS.0);
-        let sample = Sample::new(&held_out, &held_out[..HELD_OUT_SEEDS.1]);
+        let held_out = first_seeds(&held_out, problem.settings.held_out_seeds().0);
+        let sample = problem.settings.held_out_sample(&held_out);
         let confirmation = verdict::confirm(&mut self.trials, winner, sample, problem.seed);
         let confirmation = confirmation.map_err(stopped)?.map_err(TuningError::TrialFailed)?;
         let is_confirmed = confirmation.finding.is_confirmed();
         let mut stress = None;
         if problem.stress && is_confirmed {
             let added = scoring.weaknesses.iter().map(|(faults, _)| faults.clone()).collect();
-            let search_seeds = first_seeds(&seeds.search, SEARCH_SEEDS_MAX);
+            let search_seeds = first_seeds(&seeds.search, problem.settings.search_seeds());
             stress = Some(self.stress_test(winner, added, &search_seeds, sample.others)?);
         }
         let points = self.points(&front, &validation);
-        tables::write_finalists(folder, problem, &finalists, &points, &self.trials, &validation)
-            .map_err(EvolveError::from)?;
+        let study = self.study(&finalists, &names, &confirmation, &held_out).map_err(stopped)?;
+        tables::write_finalists(
+            folder,
+            problem,
+            &finalists,
+            &names,
+            &points,
+            &self.trials,
+            &validation,
+        )
+        .map_err(EvolveError::from)?;
 
         let scenario = problem.inputs().scenario();
         let changes = describe_changes(problem, winner, &shares);
@@ -154,10 +174,14 @@ impl Run<'_> {
         left_out.retain(|gene, _| !winner.contains_key(gene));
         let is_automatic = problem.objectives().is_empty() && !scenario.slos.is_empty();
         Ok(TuningResult {
-            scenario: scenario.name.clone(),
+            scenario: if problem.scenarios().len() > 1 {
+                problem.name()
+            } else {
+                scenario.name.clone()
+            },
             baseline: problem.baseline.clone(),
             request: problem.request.clone(),
-            has_slos: !scenario.slos.is_empty(),
+            has_slos: problem.scenarios().iter().any(|one| !one.scenario().slos.is_empty()),
             has_passed_over_slos: is_automatic && scoring.unit.slo_excess == 0.0,
             baseline_note: problem.baseline_note(),
             assumptions: problem.assumptions(),
@@ -178,6 +202,7 @@ impl Run<'_> {
             stress,
             effort,
             trials_run: 0,
+            study,
         })
     }
 

@@ -4,10 +4,13 @@
 //! no retry storm, but every stray error reaches a user. So each candidate must also hold in three
 //! conditions that are derived from the scenario.
 
+use std::collections::BTreeMap;
+
 use hms_inputs::{InputError, Inputs};
 use serde::{Deserialize, Serialize};
 
 use crate::analysis::alterations::Alteration;
+use crate::analysis::other_scenarios::SCENARIOS;
 
 /// The scenario, or a variant of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -43,8 +46,17 @@ impl Condition {
         self.alteration().map_or("under the scenario's faults", Alteration::name)
     }
 
-    /// The scenario in this condition.
-    pub(super) fn apply(self, inputs: &Inputs) -> Result<Inputs, InputError> {
-        self.alteration().map_or_else(|| Ok(inputs.clone()), |alteration| alteration.apply(inputs))
+    /// The scenarios in this condition. Of many scenarios, each other condition takes a few in turn.
+    pub(super) fn apply(self, scenarios: &[Inputs]) -> Result<Vec<Inputs>, InputError> {
+        let Some(alteration) = self.alteration() else { return Ok(scenarios.to_vec()) };
+        let in_turn = scenarios.iter().cycle().skip(self as usize - 1);
+        in_turn.take(scenarios.len().min(SCENARIOS)).map(|one| alteration.apply(one)).collect()
     }
+}
+
+/// The scenarios of a search with its baseline, in each condition.
+pub(super) type Conditions = BTreeMap<Condition, Vec<Inputs>>;
+
+pub(super) fn conditions_of(scenarios: &[Inputs]) -> Result<Conditions, InputError> {
+    Condition::ALL.into_iter().map(|one| Ok((one, one.apply(scenarios)?))).collect()
 }

@@ -1,12 +1,17 @@
 //! What candidates are judged by: the objectives, and the constraints that every search has.
 
+use std::sync::Arc;
+
 use hms_inputs::Inputs;
+use hms_trial::DEFINITIONS;
 use serde::{Deserialize, Serialize};
 
 use super::figures::Figures;
 use super::objective::Objective;
+use crate::campaign::SearchCampaign;
 use crate::evaluation::goals::Goals;
 use crate::evaluation::reading::Reading;
+use crate::evaluation::{Combination, combine};
 
 /// The objectives and constraints of a search.
 #[derive(Clone, Debug, Default)]
@@ -18,6 +23,14 @@ pub(super) struct Criteria {
     heals: bool,
     /// The seconds that a censored time counts as.
     horizon: f64,
+    /// The objectives and constraints of a campaign. The latter bind in its scenarios only.
+    pub(super) stated: Option<Arc<Goals>>,
+    /// The objectives whose built-in limits a campaign removes, or replaces by its own.
+    lifted: Vec<String>,
+    /// How the results of several scenarios become one.
+    pub(super) combination: Combination,
+    /// By scenario and objective, the unit of a relative loss.
+    pub(super) units: Vec<Vec<Option<f64>>>,
 }
 
 impl Criteria {
@@ -28,16 +41,68 @@ impl Criteria {
     ) -> Self {
         let heals = inputs.stack().systems.is_empty();
         let horizon = inputs.scenario().run.duration.as_secs_f64();
-        Criteria { objectives, allows_duplicates, heals, horizon }
+        Criteria { objectives, allows_duplicates, heals, horizon, ..Criteria::default() }
     }
 
-    /// The figures of a trial, or why they are no numbers.
-    pub(super) fn figures(&self, reading: &Reading) -> Result<Figures, String> {
+    pub(super) fn of_campaign(campaign: &SearchCampaign) -> Self {
+        let goals = &campaign.goals;
+        let written = goals.constraints.iter().filter(|one| !one.standing);
+        let written = written.map(|one| DEFINITIONS[one.objective].name.to_owned());
+        Criteria {
+            objectives: goals.targets.iter().cloned().map(Objective).collect(),
+            allows_duplicates: campaign.space.allows_duplicates,
+            heals: campaign.genes.base().systems.is_empty(),
+            horizon: goals.horizon,
+            stated: Some(Arc::new(goals.clone())),
+            lifted: written.chain(campaign.unconstrained.iter().cloned()).collect(),
+            combination: campaign.combination,
+            units: Vec::new(),
+        }
+    }
+
+    /// The figures of a seed, from its trial in each scenario, or why they are no numbers.
+    pub(super) fn figures(&self, readings: &[Reading]) -> Result<Figures, String> {
         let targets = self.objectives.iter().map(|objective| objective.0.clone()).collect();
         let goals = Goals { targets, constraints: Vec::new(), horizon: self.horizon };
-        let losses = goals.losses(&Ok(reading.objectives().to_vec()))?;
-        let figures = Figures::of(reading.objectives());
-        Ok(Figures { losses, healing: figures.healing.filter(|_| self.heals), ..figures })
+        let horizons: Vec<f64> = readings.iter().map(|one| one.seconds).collect();
+        let combined = |units| {
+            let rows = readings.iter().map(|one| Ok(one.objectives().to_vec()));
+            combine(rows.collect(), &horizons, self.combination, units)
+        };
+        let cell = combined(&self.units);
+        let losses = goals.losses(&cell)?;
+        let cells = if self.stated.is_some() { vec![cell?.into()] } else { Vec::new() };
+        let figures = Figures::of(&combined(&[])?);
+        Ok(Figures { losses, cells, healing: figures.healing.filter(|_| self.heals), ..figures })
+    }
+
+    /// The figures over several seeds: means, but for the objectives that are tails.
+    pub(super) fn over(&self, seeds: &[Figures]) -> Figures {
+        let mut figures = Figures::mean(seeds);
+        for (at, (loss, objective)) in figures.losses.iter_mut().zip(&self.objectives).enumerate() {
+            if loss.is_some() && !objective.0.is_mean() {
+                let losses: Vec<f64> = seeds.iter().filter_map(|one| one.losses[at]).collect();
+                *loss = Some(objective.0.aggregate.of(&losses));
+            }
+        }
+        figures
+    }
+
+    /// By how much a candidate misses each of a campaign's constraints; 0 if it does not.
+    pub(super) fn misses(&self, baseline: &Figures, candidate: &Figures) -> Vec<f64> {
+        let Some(goals) = &self.stated else { return Vec::new() };
+        let margins =
+            Vec::from_iter(candidate.beside(baseline).iter().flat_map(|cell| goals.margins(cell)));
+        (0..goals.constraints.len()).map(|at| goals.violation_over(at, &margins).max(0.0)).collect()
+    }
+
+    /// [`Criteria::violation`], and by how much more than the baseline a candidate misses a
+    /// campaign's constraints. So the baseline is always feasible; the score rewards its repair.
+    pub(super) fn violation_in_scenario(&self, baseline: &Figures, candidate: &Figures) -> f64 {
+        let both =
+            self.misses(baseline, baseline).into_iter().zip(self.misses(baseline, candidate));
+        let more: f64 = both.map(|(before, after)| (after - before).max(0.0) / (1.0 + after)).sum();
+        self.violation(baseline, candidate) + more
     }
 
     /// The value of each objective.
@@ -45,19 +110,15 @@ impl Criteria {
         self.objectives.iter().enumerate().map(|(at, one)| one.value(figures.loss(at))).collect()
     }
 
-    /// Whether a cost is an objective. It then has neither limit nor price, so that the front shows
-    /// what it buys.
+    /// Whether a cost is an objective, or left to a campaign. It then has neither limit nor price,
+    /// so that the front shows what it buys.
     pub(super) fn trades(&self, cost: Constraint) -> bool {
-        let column = match cost {
-            Constraint::TailLatency => "latency_all_p99",
-            Constraint::Attempts => "attempts_per_request",
-            Constraint::Replicas => "replica_seconds",
-            Constraint::FalseAlarms => "false_alarms",
-            Constraint::Recoveries => "restarts",
-            Constraint::Overhead => "overhead_cpu",
-            _ => return false,
-        };
-        self.objectives.iter().any(|objective| objective.column() == column)
+        use Constraint::{Attempts, FalseAlarms, Overhead, Recoveries, Replicas, TailLatency};
+        let is_cost =
+            matches!(cost, TailLatency | Attempts | Replicas | FalseAlarms | Recoveries | Overhead);
+        let mut parts = self.objectives.iter().flat_map(|objective| &objective.0.parts);
+        (is_cost && parts.any(|(part, _)| DEFINITIONS[*part].name == cost.columns()[0]))
+            || self.lifted.iter().any(|name| cost.columns().contains(&name.as_str()))
     }
 
     /// The sum of a candidate's violations.
@@ -127,6 +188,26 @@ impl Constraint {
         Constraint::StateLost,
         Constraint::StartedTwice,
     ];
+
+    /// The objectives of a trial that it limits, its own first.
+    pub(crate) fn columns(self) -> &'static [&'static str] {
+        match self {
+            Constraint::ErrorRate => &["client_loss"],
+            Constraint::FullResponses => &["degraded", "client_loss"],
+            Constraint::AsyncCalls => &["async_loss"],
+            Constraint::MissedSlos => &["slos_kept"],
+            Constraint::MedianLatency => &["latency_all_p50"],
+            Constraint::TailLatency => &["latency_all_p99"],
+            Constraint::Attempts => &["attempts_per_request"],
+            Constraint::Replicas => &["replica_seconds"],
+            Constraint::DuplicateWrites => &["duplicate_writes"],
+            Constraint::FalseAlarms => &["false_alarms", "false_positives"],
+            Constraint::Recoveries => &["restarts"],
+            Constraint::Overhead => &["overhead_cpu"],
+            Constraint::StateLost => &["state_lost"],
+            Constraint::StartedTwice => &["started_twice"],
+        }
+    }
 
     /// Its value among the figures.
     pub fn of(self, figures: &Figures) -> f64 {

@@ -1,7 +1,10 @@
 //! What a search measures in a trial.
 
+use std::sync::Arc;
+
 use hms_machine::statistics::mean;
 use hms_study::objectives::place;
+use hms_study::trials::Measured;
 use serde::{Deserialize, Serialize};
 
 /// The figures of a trial, or their means over several.
@@ -40,6 +43,9 @@ pub struct Figures {
     /// The loss in each objective of the search; `None` if there was nothing to measure.
     #[serde(skip)]
     pub(super) losses: Vec<Option<f64>>,
+    /// All objectives on each seed, if a campaign's constraints or tables need them.
+    #[serde(skip)]
+    pub(super) cells: Vec<Arc<[Option<f64>]>>,
 }
 
 /// How fast a stack heals, and what that costs.
@@ -88,6 +94,7 @@ impl Figures {
                 started_twice: value("started_twice").unwrap_or(0.0),
             }),
             losses: Vec::new(),
+            cells: Vec::new(),
         }
     }
 
@@ -115,8 +122,18 @@ impl Figures {
                 .then(|| mean(|one| one.duplicate_writes.unwrap_or(0.0))),
             latency_all_p50: mean(|one| one.latency_all_p50),
             healing: Healing::mean(trials),
+            cells: trials.iter().flat_map(|one| one.cells.clone()).collect(),
             losses,
         }
+    }
+
+    /// Its cells, each followed by the baseline's on the same seed.
+    pub(super) fn beside(&self, baseline: &Figures) -> Vec<Measured> {
+        self.cells
+            .iter()
+            .zip(&baseline.cells)
+            .map(|(own, base)| Ok([&own[..], base].concat()))
+            .collect()
     }
 
     /// The loss in the objective at this position.

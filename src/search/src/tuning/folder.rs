@@ -1,4 +1,4 @@
-//! Reads the folder of a search of a scenario, for display: its history while it runs, and its
+//! Reads the folder of a search, for display: its history while it runs, and its
 //! result when it has ended.
 
 use std::fs;
@@ -18,8 +18,8 @@ use super::recovery::{RECOVERY_FILE, Recovery};
 use super::report::RESULT_FILE;
 use super::request::Request;
 use super::result::{Effort, relative, share_text};
-use super::search::SEARCH_SEEDS;
 use super::verdict::{Comparison, Outcome};
+use crate::evaluation::goals::RELATIVE_UNIT;
 use crate::storage::SCENARIO_SEARCH;
 use crate::storage::tables::{GENERATIONS, HISTORY};
 
@@ -31,6 +31,8 @@ pub struct Candidate {
     pub trials: f64,
     /// The number of its seeds.
     pub seeds: usize,
+    /// Whether it was stopped early.
+    pub is_dismissed: bool,
     /// The generation that made it.
     pub generation: usize,
     /// The value of each objective.
@@ -48,7 +50,7 @@ pub struct Candidate {
 impl Candidate {
     /// Whether it ran on all search seeds. Others were stopped early, and their figures are rough.
     pub fn is_complete(&self) -> bool {
-        self.seeds >= SEARCH_SEEDS
+        !self.is_dismissed
     }
 }
 
@@ -191,7 +193,7 @@ pub struct StoredResult {
     pub recovery: Option<Recovery>,
 }
 
-/// Whether a folder holds a search of a scenario, complete or not.
+/// Whether a folder holds a search, complete or not.
 pub fn is_in(folder: &Path) -> bool {
     folder.join(SCENARIO_SEARCH).is_file()
 }
@@ -221,7 +223,9 @@ impl History {
         for (name, baseline) in &generations.numbers {
             let Some(name) = name.strip_prefix("base_") else { continue };
             let best = generations.number(&format!("best_{name}")).or(generations.number("best"));
-            objectives.push(Objective::named(name)?);
+            let is_relative =
+                history.notes.get(name).is_some_and(|note| note.unit == RELATIVE_UNIT);
+            objectives.push(Objective::stored(name, is_relative)?);
             columns.push([baseline.as_slice(), best?, history.number(name)?]);
         }
         objectives.first()?;
@@ -234,6 +238,7 @@ impl History {
         });
         let generation = history.number("generation")?;
         let seeds = history.number("replicates")?;
+        let dismissed = history.number("dismissed")?;
         let error_rates = history.number("client_loss")?;
         let latencies = history.number("latency_all_p99")?;
         let overrides = history.text("overrides")?;
@@ -249,6 +254,7 @@ impl History {
         let candidate = |row: usize| Candidate {
             trials: trials_at(row).unwrap_or(f64::NAN),
             seeds: seeds[row] as usize,
+            is_dismissed: dismissed[row] == 1.0,
             generation: generation[row] as usize,
             values: values(2, row),
             error_rate: error_rates[row],

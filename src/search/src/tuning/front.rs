@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::conditions::Condition;
 use super::folder::StoredChange;
 use super::rating::{Rated, Sample, rank};
-use super::search::{SEARCH_SEEDS, Search};
+use super::search::Search;
 use super::space::Changes;
 use super::trials::{BASELINE, Trials};
 use crate::evaluation::Stopped;
@@ -59,14 +59,15 @@ pub(super) fn validate(
 /// The front among the candidates that have run the first search seeds and keep the constraints
 /// there, evenly thinned.
 pub(super) fn of_search(trials: &Trials<'_>, search: &Search<'_>) -> Vec<Changes> {
-    let seeds = &search.seeds[..SEARCH_SEEDS];
+    let seeds = search.member_seeds();
     let mut tried: Vec<&Changes> = search.history.iter().map(|one| &one.changes).collect();
     tried.retain(|changes| trials.seeds_run(changes, seeds).len() == seeds.len());
     tried.sort_by_key(|changes| changes.len());
     let mut front: Vec<(&Changes, Vec<f64>)> = Vec::new();
     for changes in tried {
         let Ok(figures) = trials.mean(changes, (Condition::Scenario, seeds)) else { continue };
-        let is_feasible = search.scoring.criteria.violation(&search.scoring.unit, &figures) == 0.0;
+        let is_feasible =
+            search.scoring.criteria.violation_in_scenario(&search.scoring.unit, &figures) == 0.0;
         let losses = figures.all_losses();
         if is_feasible && !front.iter().any(|(_, other)| covers(other, &losses)) {
             front.retain(|(_, other)| !covers(&losses, other));

@@ -1,8 +1,5 @@
-//! Optimizes one scenario from its owner's settings: `hms evolve SCENARIO`.
-//!
-//! A campaign searches all parameters of the stack at once, for several objectives. This search
-//! answers a narrower question: which few changes to the baseline, per call and per service, help
-//! clients most? It shares the evaluator, the cache and the folder with campaigns.
+//! The search of `hms evolve`: which few changes to the baseline, to the whole stack or per call
+//! and service, help most? A scenario with flags and a campaign state the same [`TuningProblem`].
 //!
 //! | module | job |
 //! |---|---|
@@ -13,7 +10,8 @@
 //! | `attack` | other faults under which the leader is worse than the baseline |
 //! | `choice`, `front` | the winner, its fewest changes and the Pareto front, on validation seeds |
 //! | `conclusion`, `verdict`, `recovery` | the comparison with the baseline, on held-out seeds |
-//! | `request`, `objective`, `problem`, `run` | the inputs, and a complete search in a folder |
+//! | `request`, `objective`, `settings`, `problem`, `run` | the inputs, and a complete search in a folder |
+//! | `campaign` | a campaign as such a problem, and what it adds to result and tables |
 //! | `result`, `report`, `charts`, `tables` | the result in words, and its files |
 //! | `folder` | the history and the result, read back for display |
 //! | `recommendation` | the result for an export, and the verdict on what that writes |
@@ -26,6 +24,7 @@
 mod assignments;
 mod attack;
 mod blame;
+mod campaign;
 mod charts;
 mod choice;
 mod conclusion;
@@ -45,6 +44,7 @@ mod result;
 mod run;
 mod scoring;
 mod search;
+mod settings;
 mod space;
 mod tables;
 mod testbed;
@@ -72,3 +72,11 @@ pub use search::SearchEnd;
 pub use space::Gene;
 pub use testbed::{Genome, Testbed};
 pub use verdict::{Comparison, Confirmation, Finding, Outcome};
+
+pub use campaign::Progress;
+pub use settings::Settings;
+
+pub(crate) use campaign::{Wanted, control_search};
+pub(crate) use settings::StoppingRule;
+pub(crate) use space::Space;
+pub(crate) use verdict::{improvement, paired_test};

@@ -5,6 +5,8 @@ use hms_study::objectives::place;
 use hms_trial::Unit;
 use serde::{Deserialize, Serialize};
 
+use crate::campaign::objectives::COST;
+use crate::campaign::risk_measures;
 use crate::evaluation::goals::Target;
 use crate::evaluation::noticeable;
 use crate::units::{percent, time_text};
@@ -21,6 +23,9 @@ const MAIN: [(&str, &str, &str); 6] = [
 const SLO_EXCESS: (&str, &str, &str) =
     ("slo_excess", "slo_excess", "Mean excess over the SLO limits");
 
+/// In JSON, it precedes an objective that counts in multiples of the least known loss.
+const RELATIVE: &str = "relative ";
+
 /// What a search improves.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
@@ -33,6 +38,17 @@ impl Objective {
         let main = MAIN.iter().find(|(key, ..)| *key == name);
         let column = main.map_or(name.as_str(), |(_, column, _)| column);
         Some(Objective(Target::single(place(column)?)))
+    }
+
+    /// An objective as a folder names it, which may be a campaign's tail or cost. That serves for
+    /// display only: the weights of a cost are not in its name.
+    pub(super) fn stored(name: &str, relative: bool) -> Option<Objective> {
+        let (aggregate, inner) = risk_measures::objective(name).ok()?;
+        let (column, parts) = match inner {
+            COST => (COST.to_owned(), Vec::new()),
+            _ => Objective::named(inner).map(|one| (one.0.name, one.0.parts))?,
+        };
+        Some(Objective(Target { name: name.replace(inner, &column), aggregate, parts, relative }))
     }
 
     /// Those that most searches are for.
@@ -90,6 +106,11 @@ impl Objective {
         }
     }
 
+    /// Its unit in tables.
+    pub(crate) fn symbol(&self) -> &'static str {
+        self.0.unit()
+    }
+
     /// The value that a loss stands for. They differ for an objective that is maximized.
     pub(super) fn value(&self, loss: f64) -> f64 {
         self.0.shown(loss)
@@ -106,17 +127,19 @@ impl Objective {
     }
 
     fn unit(&self) -> Option<Unit> {
-        self.0.definition().map(|definition| definition.unit)
+        self.0.definition().filter(|_| !self.0.relative).map(|definition| definition.unit)
     }
 
     fn names(&self) -> Option<(&'static str, &'static str, &'static str)> {
-        MAIN.into_iter().chain([SLO_EXCESS]).find(|(_, column, _)| *column == self.column())
+        MAIN.into_iter()
+            .chain([SLO_EXCESS])
+            .find(|(_, column, _)| *column == self.column() && !self.0.relative)
     }
 }
 
 impl From<Objective> for String {
     fn from(objective: Objective) -> String {
-        objective.key().to_owned()
+        format!("{}{}", if objective.0.relative { RELATIVE } else { "" }, objective.key())
     }
 }
 
@@ -124,6 +147,7 @@ impl TryFrom<String> for Objective {
     type Error = String;
 
     fn try_from(name: String) -> Result<Objective, String> {
-        Objective::named(&name).ok_or_else(|| format!("there is no objective `{name}`"))
+        Objective::stored(name.trim_start_matches(RELATIVE), name.starts_with(RELATIVE))
+            .ok_or_else(|| format!("there is no objective `{name}`"))
     }
 }

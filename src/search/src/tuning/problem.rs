@@ -1,7 +1,7 @@
-//! What a search of a scenario is asked to do, checked before anything runs.
+//! What a search is asked to do, checked before anything runs.
 
-use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::Arc;
 
 use hms_inputs::input_files::StackSource;
 use hms_inputs::{InputError, Inputs};
@@ -11,8 +11,8 @@ use hms_scenario::model::Service;
 use thiserror::Error;
 
 use super::attack::{CASES_MAX, SUSPECTS};
-use super::choice::{FINALISTS, VALIDATION_SEEDS};
-use super::conditions::Condition;
+use super::choice::FINALISTS;
+use super::conditions::{Condition, Conditions, conditions_of};
 use super::criteria::Criteria;
 use super::figures::Figures;
 use super::folder::StoredChange;
@@ -21,8 +21,10 @@ use super::objective::Objective;
 use super::rating::FAULT_SEEDS;
 use super::recommendation::NoRecommendation;
 use super::request::Request;
+use super::settings::Settings;
 use super::space::{Changes, Gene, Space};
-use super::verdict::HELD_OUT_SEEDS;
+use crate::analysis::Baselines;
+use crate::campaign::SearchCampaign;
 use crate::campaign::file::AlgorithmName;
 use crate::storage::{EvolveError, holds_scenario};
 use crate::stress::faults::{Budget, FaultSpace};
@@ -102,7 +104,7 @@ pub enum TuningError {
     Folder(#[from] EvolveError),
 }
 
-/// A search of a scenario that is ready to run.
+/// A search that is ready to run.
 #[derive(Clone, Debug)]
 pub struct TuningProblem {
     /// The name of the baseline, as the user has given it.
@@ -117,8 +119,12 @@ pub struct TuningProblem {
     pub(super) request: Request,
     /// It has no objectives if they follow from the first trials of the baseline.
     pub(super) criteria: Criteria,
-    /// `None`: the guided strategy.
-    pub(super) algorithm: Option<AlgorithmName>,
+    pub(super) settings: Settings,
+    /// The campaign that states it, if any.
+    pub(super) campaign: Option<Arc<SearchCampaign>>,
+    /// Whether the winner of a campaign is analyzed, and with which reference methods. A search
+    /// with a time limit leaves that out.
+    pub analysis: Option<Baselines>,
     /// The components of the baseline that are no genes.
     left_out: Vec<&'static str>,
     /// The changes of an earlier search, which are tried first.
@@ -126,7 +132,8 @@ pub struct TuningProblem {
     /// What stands for the baseline in `extends` of a stack file in the folder `best`.
     pub(super) extends: String,
     pub(super) space: Space,
-    pub(super) conditions: BTreeMap<Condition, Inputs>,
+    /// By phase. A scenario has one.
+    pub(super) conditions: Vec<Conditions>,
     /// The faults with which the leader is attacked.
     pub(super) faults: FaultSpace,
 }
@@ -159,13 +166,30 @@ impl TuningProblem {
                 cause,
             });
         }
-        let mut conditions = BTreeMap::new();
-        for condition in Condition::ALL {
-            conditions.insert(condition, condition.apply(inputs)?);
-        }
         let by_size =
             (TRIALS_PER_GENE * space.genes.len() as u64).clamp(TRIALS_RANGE.0, TRIALS_RANGE.1);
         let search_trials = request.trials.unwrap_or(by_size);
+        let algorithm = algorithm.unwrap_or(AlgorithmName::Guided);
+        let settings = Settings::of_scenario(inputs.seed(), algorithm, search_trials);
+        let criteria = Criteria::new(inputs, objectives, request.allow_duplicate_writes);
+        let phases = [vec![inputs.clone()]];
+        let problem =
+            TuningProblem::of_parts(&phases, baseline, request, space, criteria, settings)?;
+        Ok(TuningProblem { left_out, ..problem })
+    }
+
+    /// `phases` has the scenarios of each phase, with the baseline and the seed.
+    pub(super) fn of_parts(
+        phases: &[Vec<Inputs>],
+        baseline: &str,
+        request: &Request,
+        space: Space,
+        criteria: Criteria,
+        settings: Settings,
+    ) -> Result<TuningProblem, InputError> {
+        let inputs = &phases[phases.len() - 1][0];
+        let scenario = inputs.scenario();
+        let conditions = phases.iter().map(|one| conditions_of(one)).collect::<Result<_, _>>()?;
         // A file of the user's may move or change, so the result extends the copy in its own
         // folder.
         let is_built_in = match StackSource::named(Path::new(""), baseline) {
@@ -178,12 +202,14 @@ impl TuningProblem {
         Ok(TuningProblem {
             baseline: baseline.to_owned(),
             seed: inputs.seed(),
-            search_trials,
+            search_trials: settings.expected_trials(phases[0].len()),
             stress: !request.no_stress,
             request: request.clone(),
-            criteria: Criteria::new(inputs, objectives, request.allow_duplicate_writes),
-            algorithm,
-            left_out,
+            criteria,
+            settings,
+            campaign: None,
+            analysis: None,
+            left_out: Vec::new(),
             start: Changes::new(),
             extends,
             space,
@@ -222,14 +248,31 @@ impl TuningProblem {
         &self.criteria.objectives
     }
 
-    /// The scenario with the baseline.
+    /// The scenario with the baseline; of a campaign, the first one of its last phase.
     pub fn inputs(&self) -> &Inputs {
-        &self.conditions[&Condition::Scenario]
+        &self.scenarios()[0]
+    }
+
+    /// All scenarios of the verdict.
+    pub fn scenarios(&self) -> &[Inputs] {
+        &self.conditions[self.last_phase()][&Condition::Scenario]
+    }
+
+    /// The campaign that states it, if any.
+    pub fn campaign(&self) -> Option<&SearchCampaign> {
+        self.campaign.as_deref()
+    }
+
+    pub(super) fn last_phase(&self) -> usize {
+        self.conditions.len() - 1
     }
 
     /// The name of the search, and of its folder.
     pub fn name(&self) -> String {
-        format!("{}-evolved", self.inputs().scenario().name)
+        match &self.campaign {
+            Some(campaign) => campaign.name.clone(),
+            None => format!("{}-evolved", self.inputs().scenario().name),
+        }
     }
 
     /// Everything that the search may change.
@@ -255,20 +298,33 @@ impl TuningProblem {
     /// About how many trials there are in all, if one attack finds a weakness.
     pub fn expected_trials(&self) -> u64 {
         let (choice, verdict) = self.trials_after_search();
-        let repair = if self.stress { self.attack_trials() + self.repair_trials() } else { 0 };
+        // A search that its generations end has none left for a repair.
+        let repair = if self.stress && self.settings.trials.is_some() {
+            self.attack_trials() + self.repair_trials()
+        } else {
+            0
+        };
         self.search_trials + repair + choice + verdict
     }
 
     /// About how many trials the choice takes, and how many the verdict with its stress test.
     pub(super) fn trials_after_search(&self) -> (u64, u64) {
-        let in_all_conditions =
-            |(scenario, others): (usize, usize)| scenario + (Condition::ALL.len() - 1) * others;
+        let (validation, held_out) =
+            (self.settings.validation_seeds(), self.settings.held_out_seeds());
+        let scenarios = self.scenarios().len();
+        let variants = self.conditions[0].values().map(Vec::len).sum::<usize>() - scenarios;
+        let in_all_conditions = |(own, others): (usize, usize)| scenarios * own + variants * others;
+        let contenders =
+            self.campaign().map_or(0, |one| one.presets.len() + self.objectives().len() - 1);
         let points = if self.objectives().len() > 1 { POINTS_MAX } else { 0 };
-        let choice = (FINALISTS + 1 + points) * in_all_conditions(VALIDATION_SEEDS)
-            + REDUCED_CANDIDATES * VALIDATION_SEEDS.0;
-        let cases = if self.stress { CASES_MAX * HELD_OUT_SEEDS.1 } else { 0 };
-        let verdict = 2 * (in_all_conditions(HELD_OUT_SEEDS) + cases) as u64;
-        (choice as u64, verdict + self.attack_trials())
+        let choice = (FINALISTS + 1 + points) * in_all_conditions(validation)
+            + REDUCED_CANDIDATES * validation.0 * scenarios;
+        let cases = if self.stress { CASES_MAX * held_out.1 } else { 0 };
+        let verdict = 2 * (in_all_conditions(held_out) + cases) as u64;
+        (
+            choice as u64,
+            verdict + self.attack_trials() + (contenders * scenarios * held_out.0) as u64,
+        )
     }
 
     /// Whether a folder holds this search, complete or not.
@@ -282,6 +338,10 @@ impl TuningProblem {
         let (run_id, trials) = (self.inputs().run_id(), self.search_trials);
         let mut text =
             format!("run_id = \"{run_id}\"\nsearch_trials = {trials}\nmethod = {METHOD}\n");
+        if let Some(campaign) = &self.campaign {
+            let (digest, program) = (campaign.digest(), hms_study::sources::OF_TRIAL);
+            text += &format!("campaign = \"{digest}\"\nsimulator = {program:?}\n");
+        }
         if !self.stress {
             text += "stress = false\n";
         }
@@ -289,7 +349,8 @@ impl TuningProblem {
             text += "allow_duplicate_writes = true\n";
         }
         let objectives = self.objectives().iter().cloned().map(String::from).collect();
-        let algorithm = Vec::from_iter(self.algorithm.and(self.request.algorithm.clone()));
+        let algorithm =
+            Vec::from_iter(self.request.algorithm.clone().filter(|_| !self.settings.is_guided()));
         let named = [objectives, self.request.genes.clone(), algorithm];
         for (key, names) in ["objectives", "genes", "algorithm"].into_iter().zip(named) {
             if !names.is_empty() {
@@ -332,7 +393,11 @@ impl TuningProblem {
                 load if there are more, or 0 if they pass no proxy.",
             );
         }
-        if scenario.has_writes() && !self.criteria.allows_duplicates {
+        if scenario.has_writes() && !self.criteria.allows_duplicates && self.campaign.is_some() {
+            notes.push(
+                "Writes get no further retries, unless `unconstrained` names `duplicate_writes`.",
+            );
+        } else if scenario.has_writes() && !self.criteria.allows_duplicates {
             notes.push(
                 "Writes get no further retries. Give an operation `idempotent = true` if it is \
                 safe to repeat, and reads a `method` or `path` so that a route can match them; or \
@@ -355,6 +420,9 @@ impl TuningProblem {
 
     /// What a search without a recommendation could not reach, and how to include it.
     pub(super) fn next_steps(&self) -> Vec<String> {
+        if let Some(campaign) = &self.campaign {
+            return super::campaign::next_steps(campaign);
+        }
         let mut steps = Vec::new();
         if !self.left_out.is_empty() {
             let names = self.left_out.join(", ");

@@ -97,7 +97,11 @@ pub(super) fn rate(
         for batch in &batches {
             match (trials.mean(BASELINE, *batch), trials.mean(changes, *batch)) {
                 (Ok(baseline), Ok(candidate)) => {
-                    let violation = scoring.criteria.violation(&baseline, &candidate);
+                    let violation = if batch.0 == Condition::Scenario {
+                        scoring.criteria.violation_in_scenario(&baseline, &candidate)
+                    } else {
+                        scoring.criteria.violation(&baseline, &candidate)
+                    };
                     rated.violation += violation;
                     if batch.0 == Condition::Scenario {
                         rated.gain = scoring.gain(&baseline, &candidate);

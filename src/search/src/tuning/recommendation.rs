@@ -31,6 +31,7 @@ use super::report::RESULT_FILE;
 use super::result::TuningResult;
 use super::run::first_seeds;
 use super::verdict::{self, Confirmation, Finding, HELD_OUT_SEEDS, Side};
+use crate::campaign::{Frozen, SearchCampaign};
 use crate::evaluation::{Combination, Evaluator, NamedScenario, Stopped};
 use crate::storage::{CELLS, EvolveError, Folder, SCENARIO_SEARCH};
 
@@ -56,6 +57,8 @@ pub(super) struct Stored {
     method: u32,
     #[serde(default)]
     pub(super) allows_duplicates: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    campaign: Option<Frozen>,
 }
 
 /// What the held-out seeds say about some changes, in sentences.
@@ -87,6 +90,7 @@ pub struct Recommendation {
     /// Whether the user has allowed changes that execute more writes twice.
     pub allows_duplicates: bool,
     criteria: Criteria,
+    campaign: Option<SearchCampaign>,
     folder: PathBuf,
 }
 
@@ -142,7 +146,7 @@ impl NoRecommendation {
             } else if !folder.is_dir() {
                 "is a file"
             } else if folder.join(CELLS).is_file() {
-                "holds the search of a campaign, which is not limited to one system's settings"
+                "holds a campaign of an earlier release, which has to be searched again"
             } else {
                 "holds no search"
             };
@@ -180,7 +184,19 @@ impl Stored {
             baseline: inputs.stack_text().to_owned(),
             method: METHOD,
             allows_duplicates: problem.criteria.allows_duplicates,
+            campaign: problem.campaign().map(Frozen::of),
         }
+    }
+
+    /// The campaign of the search in this folder, if it has one.
+    pub(super) fn take_campaign(
+        &mut self,
+        baseline: &Inputs,
+        folder: &Path,
+    ) -> Result<Option<SearchCampaign>, NoRecommendation> {
+        let campaign = self.campaign.take().map(|frozen| frozen.thaw(baseline)).transpose();
+        let path = folder.join(RECOMMENDATION_FILE);
+        campaign.map_err(|error| NoRecommendation::Unreadable { path, cause: error.to_string() })
     }
 
     /// Reads the file of a folder, and the inputs that it holds.
@@ -209,7 +225,8 @@ impl Recommendation {
     /// [`NoRecommendation`].
     pub fn read(folder: &Path) -> Result<Recommendation, NoRecommendation> {
         NoRecommendation::check(folder)?;
-        let (stored, inputs) = Stored::read(folder)?;
+        let (mut stored, inputs) = Stored::read(folder)?;
+        let campaign = stored.take_campaign(&inputs, folder)?;
         let objectives = [vec![stored.objective], stored.other_objectives].concat();
         let Stored { verdict, changes, method, allows_duplicates, .. } = stored;
         if !verdict.finding.is_confirmed() {
@@ -225,7 +242,11 @@ impl Recommendation {
         let settings = stack.overrides.settings();
         let changes = settings.map(|(scope, name, value)| (scope.clone(), name, value)).collect();
         Ok(Recommendation {
-            criteria: Criteria::new(&inputs, objectives, allows_duplicates),
+            criteria: campaign.as_ref().map_or_else(
+                || Criteria::new(&inputs, objectives, allows_duplicates),
+                Criteria::of_campaign,
+            ),
+            campaign,
             inputs,
             changes,
             parameters,
@@ -260,24 +281,40 @@ impl Recommendation {
         let scenarios = vec![NamedScenario { name, inputs: self.inputs.clone() }];
         let evaluator = Evaluator::new(scenarios, Combination::Mean, &cache, jobs, watch)
             .map_err(EvolveError::Threads)?;
+        let interrupted = |Stopped| EvolveError::Interrupted;
+        let mut criteria = self.criteria.clone();
+        let mut scenarios = vec![self.inputs.clone()];
+        let mut counts = HELD_OUT_SEEDS;
+        if let Some(campaign) = &self.campaign {
+            criteria.units = campaign
+                .evaluator_in(campaign.phases.len(), &evaluator)
+                .map_err(interrupted)?
+                .least;
+            scenarios = campaign.last_scenarios().iter().map(|one| one.inputs.clone()).collect();
+            counts = campaign.settings.held_out_seeds();
+        }
         let plan = SeedPlan::new(self.inputs.seed());
         let (stack, seeds) = plan.held_out.open(Decision::final_choice(stack, plan.validation));
-        let seeds = first_seeds(&seeds, HELD_OUT_SEEDS.0);
-        let sample = Sample::new(&seeds, &seeds[..HELD_OUT_SEEDS.1]);
+        let seeds = first_seeds(&seeds, counts.0);
+        let sample = Sample::new(&seeds, &seeds[..counts.1]);
         let mut known: BTreeMap<(Side, Condition), Result<Vec<Figures>, String>> = BTreeMap::new();
         for (condition, seeds) in sample.batches() {
-            let baseline = condition.apply(&self.inputs)?;
-            let changed = baseline.with_stack(stack.clone());
-            for (side, inputs) in [(Side::Baseline, baseline), (Side::Changed, changed)] {
-                let runs: Vec<Inputs> = seeds.iter().map(|seed| inputs.with_seed(*seed)).collect();
-                let readings = evaluator.read(&runs).map_err(|Stopped| EvolveError::Interrupted)?;
-                let figures = readings.into_iter().map(|one| self.criteria.figures(&one?));
+            let variants = condition.apply(&scenarios)?;
+            for (side, stack) in [(Side::Baseline, self.inputs.stack()), (Side::Changed, stack)] {
+                let inputs =
+                    Vec::from_iter(variants.iter().map(|one| one.with_stack(stack.clone())));
+                let runs =
+                    seeds.iter().flat_map(|seed| inputs.iter().map(|one| one.with_seed(*seed)));
+                let readings = evaluator.read(&Vec::from_iter(runs)).map_err(interrupted)?;
+                let figures = readings.chunks(inputs.len()).map(|of_seed| {
+                    criteria.figures(&of_seed.iter().cloned().collect::<Result<Vec<_>, _>>()?)
+                });
                 known.insert((side, condition), figures.collect());
             }
         }
         let figures =
             |side, (condition, _): (Condition, &[Seed])| known[&(side, condition)].clone();
-        let confirmation = verdict::compare(&figures, &self.criteria, sample, self.inputs.seed())
+        let confirmation = verdict::compare(&figures, &criteria, sample, self.inputs.seed())
             .map_err(TuningError::TrialFailed)?;
         Ok(Verdict::of(&confirmation))
     }

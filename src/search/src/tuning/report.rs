@@ -1,4 +1,4 @@
-//! The files of a search of a scenario that people read or apply: stack files, the report and its
+//! The files of a search that people read or apply: stack files, the report and its
 //! plots.
 
 use std::fmt::Write as _;
@@ -17,8 +17,7 @@ use super::recommendation::{RECOMMENDATION_FILE, Stored};
 use super::recovery::RECOVERY_FILE;
 use super::result::{Row, TuningResult};
 use super::space::Changes;
-use super::tables;
-use crate::report::summary::SUMMARY;
+use crate::report::summary::{SUMMARY, Summary};
 use crate::storage::tables::{FRONT, GENERATIONS, HISTORY};
 use crate::stress::faults::Faults;
 use crate::stress::files::write_scenario;
@@ -60,6 +59,9 @@ pub(super) fn begin(folder: &Path, problem: &TuningProblem) -> Result<(), FileEr
         .chain([RECOMMENDED, CANDIDATE, SO_FAR].map(|name| stack_path(folder, name)))
     {
         files::remove(&path)?;
+    }
+    if problem.campaign.is_some() {
+        crate::report::remove(folder)?;
     }
     files::replace(&folder.join(BASE_STACK), problem.inputs().stack_text().as_bytes())
 }
@@ -134,10 +136,17 @@ pub(super) fn write(
             let _ = write!(report, "\n![{title}]({file})\n");
         }
     }
+    if let Some(study) = &result.study {
+        report += &crate::report::sections(study);
+        crate::report::write(folder, study)?;
+    }
     files::replace(&folder.join(REPORT), report.as_bytes())?;
     let recovery = serde_json::to_vec(&result.recovery).expect("texts and numbers are JSON");
     files::replace(&folder.join(RECOVERY_FILE), &recovery)?;
-    files::replace(&folder.join(SUMMARY), tables::summary(problem, result).to_json().as_bytes())?;
+    files::replace(
+        &folder.join(SUMMARY),
+        Summary::of(&problem.name(), result).to_json().as_bytes(),
+    )?;
     let stored = serde_json::to_vec_pretty(&Stored::new(problem, result, recommended));
     files::replace(
         &folder.join(RECOMMENDATION_FILE),

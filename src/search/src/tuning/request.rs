@@ -47,7 +47,9 @@ pub fn algorithms(objectives: usize) -> Vec<&'static str> {
 }
 
 fn engine(name: &str) -> Option<AlgorithmName> {
-    serde_json::from_value(name.into()).ok().filter(|one| *one != AlgorithmName::Default)
+    serde_json::from_value(name.into())
+        .ok()
+        .filter(|one| !matches!(one, AlgorithmName::Default | AlgorithmName::Guided))
 }
 
 impl Request {
@@ -74,7 +76,8 @@ impl Request {
         };
         let mut objectives = Vec::new();
         for name in names {
-            let objective = Objective::try_from(name).map_err(|cause| {
+            let objective = Objective::named(&name).ok_or_else(|| {
+                let cause = format!("there is no objective `{name}`");
                 let main: Vec<String> = Objective::main().into_iter().map(String::from).collect();
                 format!(
                     "{place}: {cause}\n  fix: name one of {}, slo_excess, or any other objective \

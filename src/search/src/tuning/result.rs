@@ -1,4 +1,4 @@
-//! The result of a search of a scenario, and its sentences. Terminal, report and JSON all take
+//! The result of a search, and its sentences. Terminal, report and JSON all take
 //! their words and figures from here.
 
 use std::collections::BTreeSet;
@@ -24,6 +24,8 @@ use super::request::Request;
 use super::search::SearchEnd;
 use super::space::Gene;
 use super::verdict::{Comparison, Confirmation, Finding, GAIN_MIN, Outcome, repeats_writes};
+use crate::report::summary::Changed;
+use crate::study::Study;
 use crate::units::{percent, time_text};
 
 /// The most services that the place of a change names. Its stack file has them all.
@@ -41,7 +43,7 @@ pub struct Change {
     pub share: f64,
 }
 
-/// The result of a search of a scenario.
+/// The result of a search.
 #[derive(Clone, Debug)]
 pub struct TuningResult {
     /// The name of the scenario.
@@ -84,6 +86,8 @@ pub struct TuningResult {
     pub effort: Effort,
     /// The trials that this process ran; the others were in the folder.
     pub trials_run: u64,
+    /// What a campaign adds.
+    pub study: Option<Study>,
 }
 
 /// What a search has taken.
@@ -113,6 +117,11 @@ impl Gene {
             count => format!("calls to {count} services"),
         };
         if self.reads_only { format!("{place} (reads only)") } else { place }
+    }
+
+    /// Its name in tables: the key of its setting, after its place if it has one.
+    pub fn name(&self) -> String {
+        self.scope.as_ref().map_or_else(String::new, |_| self.place() + ": ") + self.setting.name
     }
 
     fn place_of_scope(&self) -> String {
@@ -180,6 +189,13 @@ impl Change {
         share_text(self.share)
     }
 
+    /// The change with the key and the values of a stack file.
+    pub fn parameter(&self) -> Changed {
+        let from =
+            self.gene.baseline.map_or_else(|| self.gene.text(None), |value| value.to_string());
+        Changed { name: self.gene.name(), from, to: self.value.to_string() }
+    }
+
     pub(super) fn stored(&self) -> StoredChange {
         serde_json::from_value(self.to_json()).expect("it has the same keys")
     }
@@ -213,7 +229,9 @@ impl Confirmation {
     }
 
     pub(super) fn warnings(&self) -> Vec<String> {
-        let mut warnings = Vec::new();
+        let missed =
+            |text| format!("The winner violates a constraint on the held-out seeds: {text}.");
+        let mut warnings: Vec<String> = self.missed.iter().map(missed).collect();
         for comparison in &self.comparisons {
             for constraint in &comparison.violated {
                 // More errors are fewer full responses too, and one warning is enough.
@@ -323,7 +341,7 @@ impl TuningResult {
 
     /// [`TuningResult::warnings`], and the worst case of the stress test: for those who apply the
     /// changes without reading the report.
-    pub(super) fn all_warnings(&self) -> Vec<String> {
+    pub(crate) fn all_warnings(&self) -> Vec<String> {
         let worst = self.stress.as_ref().and_then(StressTest::worst);
         let worst = worst.map(|case| case.sentence().replacen("Worse:", "The changes do harm:", 1));
         self.warnings().into_iter().chain(worst).collect()

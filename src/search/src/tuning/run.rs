@@ -1,4 +1,4 @@
-//! Runs a complete search of a scenario: checks that something fails, searches, chooses, confirms,
+//! Runs a complete search: checks that something fails, searches, chooses, confirms,
 //! and writes the folder.
 
 use std::path::Path;
@@ -12,7 +12,7 @@ use hms_scenario::model::{Slo, SloGoal, SloScope};
 use hms_study::cache::{Cache, ProgramId};
 use hms_study::trials::Step;
 
-use super::choice::{self, VALIDATION_SEEDS};
+use super::choice;
 use super::conclusion::Choice;
 use super::conditions::Condition;
 use super::figures::Figures;
@@ -21,13 +21,13 @@ use super::problem::{TuningError, TuningProblem};
 use super::rating::{FAULT_SEEDS, Rated, Sample};
 use super::result::{Effort, TuningResult};
 use super::scoring::Scoring;
-use super::search::{SEARCH_SEEDS, SEARCH_SEEDS_MAX, Search, SearchEnd};
+use super::search::course::Course;
+use super::search::{SEARCH_SEEDS, Search, SearchEnd};
 use super::space::Changes;
 use super::trials::{BASELINE, Trials};
-use super::verdict::HELD_OUT_SEEDS;
 use super::{attack, front, report, tables};
 use crate::evaluation::remote::Workers;
-use crate::evaluation::{Combination, Evaluator, NamedScenario, Stopped};
+use crate::evaluation::{Evaluator, NamedScenario, Stopped};
 use crate::storage::{CELLS, EvolveError, Folder, Opening};
 use crate::stress::faults::Faults;
 
@@ -42,7 +42,7 @@ const TIME_RESERVE: f64 = 1.5;
 /// The most weaknesses that one attack adds to the search.
 const WEAKNESSES_PER_ATTACK: usize = 2;
 
-/// How to run a search of a scenario.
+/// How to run a search.
 pub struct TuningOptions<'a> {
     /// The folder of the results.
     pub out: &'a Path,
@@ -78,6 +78,8 @@ pub enum Phase {
     Choosing,
     /// It compares the winner with the baseline on held-out seeds.
     Confirming,
+    /// It analyzes the winner of a campaign; the text says how.
+    Analyzing(String),
 }
 
 /// How far a search has come.
@@ -89,6 +91,9 @@ pub struct TuningProgress {
     pub done: u64,
     /// About how many there will be in all.
     pub expected: u64,
+    /// Whether the error rate is an objective, but the baseline fails no request. Only the first
+    /// generation says so.
+    pub nothing_fails: bool,
 }
 
 /// Runs a search. In a folder that holds the same search, trials that are known are not run again.
@@ -101,8 +106,11 @@ pub fn tune(
 ) -> Result<TuningResult, TuningError> {
     let began = Instant::now();
     // Before a folder is made, which would hold nothing.
-    refuse_if_nothing_fails(problem, options)?;
-    let folder = Folder::take_for_scenario(&problem.identity(), options.out, options.opening)?;
+    if problem.campaign.is_none() {
+        refuse_if_nothing_fails(problem, options)?;
+    }
+    let campaign = problem.campaign().map(|campaign| campaign.text.as_str());
+    let folder = Folder::take(&problem.identity(), campaign, options.out, options.opening)?;
     report::begin(&folder.path, problem).map_err(EvolveError::from)?;
     run_in(&folder, problem, options, |run| {
         run.began = began;
@@ -126,6 +134,7 @@ pub(super) fn run_in(
         folder: &folder.path,
         began: Instant::now(),
         trials: Trials::new(problem, &evaluator),
+        course: Course::default(),
     };
     let result = evaluator.fill_idle_cores(&last_runs_of_baseline(problem), || work(&mut run));
     // A search that was interrupted relies on the log, so a failure to write it comes first.
@@ -133,7 +142,11 @@ pub(super) fn run_in(
         return Err(EvolveError::from(error).into());
     }
     check_workers(&evaluator)?;
-    let result = TuningResult { trials_run: cache.computed_and_known().0, ..result? };
+    let (trials_run, trials_known) = cache.computed_and_known();
+    let mut result = TuningResult { trials_run, ..result? };
+    if let Some(study) = &mut result.study {
+        study.trials_known = trials_known;
+    }
     report::write(&folder.path, problem, &result).map_err(EvolveError::from)?;
     Ok(result)
 }
@@ -147,22 +160,27 @@ fn evaluator<'a>(
     // With workers, each thread waits for one trial.
     let threads = options.workers.map_or(options.jobs, Workers::slots);
     let evaluator =
-        Evaluator::new(vec![scenario], Combination::Mean, cache, threads, options.watch);
+        Evaluator::new(vec![scenario], problem.criteria.combination, cache, threads, options.watch);
     Ok(evaluator.map_err(EvolveError::Threads)?.with_workers(options.workers))
 }
 
 /// The baseline's trials on the validation and held-out seeds, which every search ends with.
 fn last_runs_of_baseline(problem: &TuningProblem) -> Vec<Inputs> {
     let seeds = SeedPlan::new(problem.seed);
-    let validation = first_seeds(&seeds.validation, VALIDATION_SEEDS.0);
+    let validation = first_seeds(&seeds.validation, problem.settings.validation_seeds().0);
     // The baseline is fixed from the start, and only the verdict reads these trials.
     let (_, held_out) = seeds.held_out.open(Decision::final_choice(BASELINE, seeds.validation));
-    let held_out = first_seeds(&held_out, HELD_OUT_SEEDS.0);
+    let held_out = first_seeds(&held_out, problem.settings.held_out_seeds().0);
     let mut runs = Vec::new();
-    for (seeds, others) in [(&validation, VALIDATION_SEEDS.1), (&held_out, HELD_OUT_SEEDS.1)] {
-        for (condition, seeds) in Sample::new(seeds, &seeds[..others]).batches() {
-            let inputs = problem.conditions[&condition].with_stack(problem.space.apply(BASELINE));
-            runs.extend(seeds.iter().map(|seed| inputs.with_seed(*seed)));
+    for sample in [
+        problem.settings.validation_sample(&validation),
+        problem.settings.held_out_sample(&held_out),
+    ] {
+        for (condition, seeds) in sample.batches() {
+            for inputs in &problem.conditions[problem.last_phase()][&condition] {
+                let inputs = inputs.with_stack(problem.space.apply(BASELINE));
+                runs.extend(seeds.iter().map(|seed| inputs.with_seed(*seed)));
+            }
         }
     }
     runs
@@ -251,25 +269,25 @@ pub(super) struct Run<'a> {
     pub(super) folder: &'a Path,
     began: Instant,
     pub(super) trials: Trials<'a>,
+    /// The search as its tables have it.
+    pub(super) course: Course,
 }
 
-impl Run<'_> {
+impl<'a> Run<'a> {
     /// Searches, chooses the winner on validation seeds, and confirms it on held-out seeds.
     fn complete(&mut self) -> Result<TuningResult, TuningError> {
         let Run { problem, folder, .. } = *self;
         let stopped = |Stopped| stopped_in(folder);
         let seeds = SeedPlan::new(problem.seed);
-        let search_seeds = first_seeds(&seeds.search, SEARCH_SEEDS_MAX);
-        let scoring = self.scoring()?;
-        let mut search =
-            Search::new(problem, scoring, &search_seeds, &mut self.trials).map_err(stopped)?;
+        let search_seeds = first_seeds(&seeds.search, problem.settings.search_seeds());
+        let mut search = self.begin(0, &search_seeds)?;
         let mut ended = self.run_generations(&mut search)?;
         search.balance(&mut self.trials).map_err(stopped)?;
         let leader = search.population[0].changes.clone();
         self.harden(&mut search, &leader, &mut ended)?;
 
-        let validation = first_seeds(&seeds.validation, VALIDATION_SEEDS.0);
-        let sample = Sample::new(&validation, &validation[..VALIDATION_SEEDS.1]);
+        let validation = first_seeds(&seeds.validation, problem.settings.validation_seeds().0);
+        let sample = problem.settings.validation_sample(&validation);
         let mut finalists = self.choose(&search, sample)?;
         // The choice may have removed a change that guards against faults not known so far.
         if self.harden(&mut search, &finalists[0].changes, &mut ended)? {
@@ -283,20 +301,47 @@ impl Run<'_> {
             points = finalists.len();
         }
         let front = finalists[..points].iter().map(|one| one.changes.clone()).collect();
-        let (generations, candidates) = (search.steps.len() - 1, search.history.len() - 1);
+        let (generations, candidates) = (search.generation(), self.course.candidates.len() - 1);
+        let stacks = Vec::from_iter(finalists.iter().map(|one| problem.space.apply(&one.changes)));
         let effort = Effort { ended, generations, candidates, trials: 0 };
         let mut result =
             self.conclude(Choice { scoring: search.scoring, finalists, front, effort })?;
         result.effort.trials = self.trials.count();
+        if let Some(references) = problem.analysis.filter(|_| self.options.time.is_none()) {
+            // The analysis takes long, and an interrupt should leave the verdict.
+            report::write(folder, problem, &result).map_err(EvolveError::from)?;
+            self.analyze(&mut result, &stacks, references).map_err(stopped)?;
+        }
         Ok(result)
+    }
+
+    /// The search of a phase, from the baseline.
+    fn begin<'s>(&mut self, phase: usize, seeds: &'s [Seed]) -> Result<Search<'s>, TuningError>
+    where
+        'a: 's,
+    {
+        let scoring = self.scoring(phase)?;
+        Ok(Search::new(self.problem, scoring, seeds, &mut self.trials)
+            .map_err(|Stopped| stopped_in(self.folder))?)
     }
 
     /// Runs the baseline on the first search seeds, which give the unit of all scores, and the
     /// objective if none is named.
-    pub(super) fn scoring(&mut self) -> Result<Scoring, TuningError> {
+    pub(super) fn scoring(&mut self, phase: usize) -> Result<Scoring, TuningError> {
         let Run { problem, folder, trials, .. } = self;
-        let seeds = &first_seeds(&SeedPlan::new(problem.seed).search, SEARCH_SEEDS);
+        trials.enter(phase).map_err(|Stopped| stopped_in(folder))?;
+        let seeds =
+            &first_seeds(&SeedPlan::new(problem.seed).search, problem.settings.member_seeds());
         trials.run(&[], &[(Condition::Scenario, seeds)]).map_err(|Stopped| stopped_in(folder))?;
+        if let Some(campaign) = problem.campaign()
+            && let Some(reason) =
+                campaign.baseline_failure(&trials.cells(BASELINE, seeds), problem.seed)?
+        {
+            let name = &campaign.name;
+            return Err(TuningError::TrialFailed(format!(
+                "{name}: nothing was chosen, since the baseline fails: {reason}"
+            )));
+        }
         if trials.criteria().objectives.is_empty() {
             let objective = objective(problem, &baseline_figures(trials, seeds)?);
             trials.set_objectives(vec![objective.unwrap_or_else(Objective::error_rate)]);
@@ -304,19 +349,34 @@ impl Run<'_> {
         Ok(Scoring::new(trials.criteria().clone(), baseline_figures(trials, seeds)?))
     }
 
-    /// Runs generations until the search ends.
-    fn run_generations(&mut self, search: &mut Search<'_>) -> Result<SearchEnd, EvolveError> {
+    /// Runs generations until the search ends, which it does in the last phase.
+    fn run_generations<'s>(&mut self, search: &mut Search<'s>) -> Result<SearchEnd, TuningError>
+    where
+        'a: 's,
+    {
+        let Run { problem, folder, .. } = *self;
+        let stopped = |Stopped| stopped_in(folder);
         self.write_tables(search)?;
+        if problem.campaign.is_some()
+            && self.options.time.is_some_and(|time| self.began.elapsed() >= time)
+        {
+            return Err(EvolveError::TimeUp { folder: folder.to_owned() }.into());
+        }
+        let mut is_spent = false;
         loop {
-            search.turn(&mut self.trials).map_err(|Stopped| stopped_in(self.folder))?;
+            let later = problem.campaign().into_iter().flat_map(|campaign| &campaign.phases);
+            let next = search.generation() as u64 + 1;
+            let phase = later.filter(|phase| is_spent || phase.generation <= next).count();
+            if phase != self.trials.phase {
+                *search = self.begin(phase, search.seeds)?;
+                search.follow(self.course.clone());
+            }
+            search.turn(&mut self.trials).map_err(stopped)?;
             self.run_generation(search)?;
-            let done = self.trials.count();
-            if search.has_converged(2 * done < self.problem.search_trials) {
-                return Ok(SearchEnd::Converged);
-            } else if done >= self.problem.search_trials {
-                return Ok(SearchEnd::Trials);
-            } else if self.is_time_up(0) {
-                return Ok(SearchEnd::Time);
+            let end = search.end(&mut self.trials).map_err(stopped)?;
+            match end.or(self.is_time_up(0).then_some(SearchEnd::Time)) {
+                Some(end) if phase == problem.last_phase() => return Ok(end),
+                end => is_spent |= matches!(end, Some(SearchEnd::Trials | SearchEnd::Time)),
             }
         }
     }
@@ -329,8 +389,9 @@ impl Run<'_> {
         self.write_tables(search)
     }
 
-    fn write_tables(&self, search: &Search<'_>) -> Result<(), EvolveError> {
-        Ok(tables::write_search(self.folder, self.problem, search, &self.trials)?)
+    fn write_tables(&mut self, search: &Search<'_>) -> Result<(), EvolveError> {
+        self.course = search.course(&self.trials);
+        Ok(tables::write_search(self.folder, self.problem, self.trials.criteria(), &self.course)?)
     }
 
     fn choose(
@@ -355,7 +416,7 @@ impl Run<'_> {
     ) -> Result<bool, EvolveError> {
         let Run { problem, folder, .. } = *self;
         let stopped = |Stopped| stopped_in(folder);
-        if !problem.stress || candidate.is_empty() {
+        if !problem.stress || candidate.is_empty() || !search.has_generations_left() {
             return Ok(false);
         } else if self.is_time_up(problem.attack_trials()) {
             *end = SearchEnd::Time;
@@ -390,7 +451,7 @@ impl Run<'_> {
                 return Ok(true);
             }
             self.run_generation(search)?;
-            if search.is_exhausted() {
+            if search.is_exhausted() || !search.has_generations_left() {
                 return Ok(true);
             }
         }
@@ -415,14 +476,31 @@ impl Run<'_> {
         let Scoring { criteria, unit, .. } = &search.scoring;
         let objective = &criteria.objectives[0];
         let [before, after] =
-            [criteria.values(unit)[0], last.best[0]].map(|one| objective.text(one));
+            [unit.loss(0), last.best[0]].map(|loss| objective.text(objective.value(loss)));
         let text = format!("{} {before} → {after}", objective.phrase());
-        let left = self.trials_left();
-        self.show(Phase::Searching { generation: search.steps.len(), text }, left);
+        let generation = search.generation() + 1;
+        let counts_errors = criteria.objectives.iter().any(|one| one.column() == "client_loss");
+        let nothing_fails = generation == 1
+            && counts_errors
+            && unit.error_rate == 0.0
+            && self.problem.last_phase() == 0;
+        let done = self.trials.count();
+        let phase = Phase::Searching { generation, text };
+        (self.options.show)(TuningProgress {
+            phase,
+            done,
+            expected: done + self.trials_left(),
+            nothing_fails,
+        });
     }
 
     pub(super) fn show(&self, phase: Phase, left: u64) {
         let done = self.trials.count();
-        (self.options.show)(TuningProgress { phase, done, expected: done + left });
+        (self.options.show)(TuningProgress {
+            phase,
+            done,
+            expected: done + left,
+            nothing_fails: false,
+        });
     }
 }

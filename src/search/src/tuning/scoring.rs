@@ -23,6 +23,9 @@ const COSTS: [(Constraint, f64, f64); 5] = [
     (Constraint::Recoveries, 0.2, 2.0),
     (Constraint::Overhead, 0.05, 1e-3),
 ];
+/// Meeting a constraint that the baseline misses is worth so many times its whole loss, since
+/// constraints come before objectives.
+const REPAIR_REWARD: f64 = 10.0;
 /// See [`Scoring::add_weaknesses`].
 const WEAKNESS_FREQUENCY: f64 = 0.25;
 const WEAKNESS_PRICE_MAX: f64 = 0.05;
@@ -103,7 +106,17 @@ impl Scoring {
         };
         let price = (CHANGE_PRICE * self.loss(candidate) + CHANGE_PRICE_MIN) * changes as f64
             + COSTS.map(of_cost).iter().sum::<f64>();
-        self.gain(baseline, candidate) - price
+        self.gain(baseline, candidate) - price + REPAIR_REWARD * self.repair(baseline, candidate)
+    }
+
+    /// The shares by which a candidate comes nearer to the constraints that the baseline misses.
+    fn repair(&self, baseline: &Figures, candidate: &Figures) -> f64 {
+        let [before, after] = [baseline, candidate].map(|one| self.criteria.misses(baseline, one));
+        let missed = self.criteria.misses(&self.unit, &self.unit).into_iter().enumerate();
+        missed
+            .filter(|(_, unit)| *unit > 0.0)
+            .map(|(at, unit)| (before[at] - after[at]) / unit)
+            .sum()
     }
 }
 

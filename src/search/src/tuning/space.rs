@@ -37,6 +37,10 @@ pub struct Gene {
     pub(super) services: BTreeSet<usize>,
     /// Whether it leaves out the writes in its scope.
     pub reads_only: bool,
+    /// How often it is tried, relative to the other genes of its setting's weight.
+    pub(super) weight: f64,
+    /// The switches and choices that must change for it to act.
+    pub(super) needs: Vec<(&'static str, Value)>,
     /// The scopes of its overrides: [`Gene::scope`], or the parts of it that the gene changes.
     parts: Vec<Scope>,
     /// Positions of its calls among all calls of the scenario; empty for a setting of a service.
@@ -68,13 +72,15 @@ impl Gene {
 
 /// All genes of a search.
 #[derive(Clone, Debug)]
-pub(super) struct Space {
-    pub(super) genes: Vec<Gene>,
+pub(crate) struct Space {
+    pub(crate) genes: Vec<Gene>,
     pub(super) scenario: Arc<Scenario>,
+    /// The scenarios of a campaign, in all of which a candidate must be valid.
+    pub(super) others: Vec<Arc<Scenario>>,
     baseline: Configuration,
     calls: Vec<Call>,
     /// Whether a candidate may execute more writes twice than the baseline.
-    allows_duplicates: bool,
+    pub(super) allows_duplicates: bool,
 }
 
 /// A call of the scenario: of a load or a service, to one operation.
@@ -98,6 +104,7 @@ impl Space {
         let calls = calls_of(scenario);
         let mut space = Space {
             genes: Vec::new(),
+            others: Vec::new(),
             scenario: scenario.clone(),
             baseline: baseline.clone(),
             calls: calls.clone(),
@@ -116,19 +123,26 @@ impl Space {
     }
 
     fn add_stack_gene(&mut self, setting: &'static Setting) {
+        let gene = self.stack_gene(setting);
+        if !gene.values.is_empty() {
+            self.genes.push(gene);
+        }
+    }
+
+    /// A parameter for the whole stack, which may have no other value.
+    pub(super) fn stack_gene(&self, setting: &'static Setting) -> Gene {
         let baseline = value_of(&self.baseline, setting.name);
-        let values = self.values(setting, baseline);
-        if !values.is_empty() {
-            self.genes.push(Gene {
-                scope: None,
-                setting,
-                baseline,
-                values,
-                services: (0..self.scenario.services.len()).collect(),
-                reads_only: false,
-                parts: Vec::new(),
-                calls: BTreeSet::new(),
-            });
+        Gene {
+            scope: None,
+            setting,
+            baseline,
+            values: self.values(setting, baseline),
+            services: (0..self.scenario.services.len()).collect(),
+            reads_only: false,
+            weight: 1.0,
+            needs: Vec::new(),
+            parts: Vec::new(),
+            calls: BTreeSet::new(),
         }
     }
 
@@ -155,6 +169,8 @@ impl Space {
             if !values.is_empty() {
                 let (services, calls) = (BTreeSet::from([position]), BTreeSet::new());
                 self.genes.push(Gene {
+                    weight: 1.0,
+                    needs: Vec::new(),
                     parts: vec![scope.clone()],
                     scope: Some(scope),
                     setting,
@@ -210,6 +226,8 @@ impl Space {
             for (members, reads_only) in [(members, false)].into_iter().chain(of_reads) {
                 let Some(baseline) = common_value(&members, &present) else { continue };
                 let mut gene = Gene {
+                    weight: 1.0,
+                    needs: Vec::new(),
                     parts: self.parts_of(&scope, &all, &members, reads_only),
                     scope: Some(scope.clone()),
                     setting,
@@ -438,7 +456,7 @@ impl Space {
     }
 
     /// The baseline with these changes.
-    pub(super) fn apply(&self, changes: &Changes) -> Configuration {
+    pub(crate) fn apply(&self, changes: &Changes) -> Configuration {
         assignments::apply(&self.baseline, self.overrides(changes))
     }
 
@@ -452,14 +470,21 @@ impl Space {
 
     /// Whether a stack file with these changes would be accepted, and is safe for writes. Two changes
     /// can repeat a write together although neither does alone.
-    pub(super) fn is_valid(&self, changes: &Changes) -> bool {
+    pub(crate) fn is_valid(&self, changes: &Changes) -> bool {
         let stack = self.apply(changes);
-        settings::check(&self.scenario, &stack).is_ok() && self.is_safe(&stack, &Scope::ALL_CALLS)
+        self.scenarios().all(|one| settings::check(one, &stack).is_ok())
+            && self.is_safe(&stack, &Scope::ALL_CALLS)
     }
 
     fn is_safe(&self, stack: &Configuration, scope: &Scope) -> bool {
         self.allows_duplicates
-            || settings::repeated_writes(&self.scenario, scope, &self.baseline, stack).is_empty()
+            || self
+                .scenarios()
+                .all(|one| settings::repeated_writes(one, scope, &self.baseline, stack).is_empty())
+    }
+
+    fn scenarios(&self) -> impl Iterator<Item = &Arc<Scenario>> {
+        [&self.scenario].into_iter().chain(&self.others)
     }
 }
 

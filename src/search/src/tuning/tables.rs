@@ -1,15 +1,16 @@
-//! The tables and the summary of a search of a scenario. They have the names and main columns of a
-//! campaign's, so that `hms plot`, `hms export`, Python and the app read both.
+//! The tables of a search, which `hms plot`, `hms export`, Python and the app read.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
 use hms_inputs::parameters::number;
 use hms_machine::Seed;
-use hms_results::{ResultsError, Role};
+use hms_results::{About, ResultsError, Role};
 use hms_stack::Value;
+use polars::prelude::Column;
 
 use super::assignments;
+use super::campaign::columns as stated;
 use super::conclusion::stored_changes;
 use super::conditions::Condition;
 use super::criteria::Criteria;
@@ -17,31 +18,26 @@ use super::figures::Figures;
 use super::front::Point;
 use super::problem::TuningProblem;
 use super::rating::Rated;
-use super::result::{Change, TuningResult};
-use super::search::{SEARCH_SEEDS, Search};
+use super::search::course::Course;
 use super::space::Changes;
 use super::trials::Trials;
-use super::verdict::{Finding, Outcome};
-use crate::report::summary::{self, Summary};
 use crate::storage::tables::{
     Columns, FRONT, GENERATIONS, HISTORY, as_role, counts, numbers, switches, texts, write,
 };
-
-/// The name of the baseline with the changes.
-const OPTIMIZED: &str = "optimized";
 
 /// Writes `history.parquet` and `generations.parquet`.
 pub(super) fn write_search(
     folder: &Path,
     problem: &TuningProblem,
-    search: &Search<'_>,
-    trials: &Trials<'_>,
+    criteria: &Criteria,
+    course: &Course,
 ) -> Result<(), ResultsError> {
-    let history = &search.history;
-    let results: Vec<(u64, Option<Figures>)> =
-        history.iter().map(|one| trials.overall(&one.changes)).collect();
+    let history = Vec::from_iter(course.candidates.iter().map(|one| &one.tried));
+    let results =
+        Vec::from_iter(course.candidates.iter().map(|one| (one.seeds, one.figures.clone())));
+    let member_seeds = problem.settings.member_seeds() as u64;
     let parent = |which: usize| history.iter().map(move |one| one.parents[which]);
-    let dismissed = results.iter().map(|(seeds, _)| *seeds < SEARCH_SEEDS as u64);
+    let dismissed = results.iter().map(|(seeds, _)| *seeds < member_seeds);
     let mut columns = vec![
         counts(
             "id",
@@ -72,14 +68,15 @@ pub(super) fn write_search(
         .zip(&results)
         .map(|(one, (_, figures))| (&one.changes, figures.clone()))
         .collect();
-    columns.extend(candidate_columns(problem, trials.criteria(), &rows));
+    columns.extend(candidate_columns(problem, criteria, &rows));
     // A large system has thousands of genes, of which few ever help.
-    let complete = rows.iter().zip(&results).filter(|(_, result)| result.0 >= SEARCH_SEEDS as u64);
+    let complete = rows.iter().zip(&results).filter(|(_, result)| result.0 >= member_seeds);
     let genes = complete.flat_map(|(row, _)| row.0.keys().copied()).collect();
+    columns.extend(problem.campaign().into_iter().flat_map(|one| stated::of_history(one, course)));
     columns.extend(gene_columns(problem, genes, &rows));
     write(folder, HISTORY, history.len(), columns, &[])?;
 
-    let steps = &search.steps;
+    let steps = &course.steps;
     let mut columns = vec![
         counts(
             "generation",
@@ -95,23 +92,27 @@ pub(super) fn write_search(
         counts(
             "seeds",
             "Search seeds behind the figures of this row.",
-            steps.iter().map(|_| Some(SEARCH_SEEDS as u64)),
+            steps.iter().map(|_| Some(member_seeds)),
         ),
     ];
-    let baseline = trials.criteria().values(&search.scoring.unit);
-    for (at, objective) in trials.criteria().objectives.iter().enumerate() {
+    for (at, objective) in criteria.objectives.iter().enumerate() {
         let (name, unit) = (objective.column(), objective.0.unit());
         let help = "The objective of the best candidate that meets all constraints.";
-        let best = || steps.iter().map(|step| Some(step.best[at]));
-        columns.extend((at == 0).then(|| numbers("best", unit, help, best())));
+        let best = steps.iter().map(|step| Some(objective.value(step.best[at])));
+        if at == 0 {
+            let help = "Lowest loss in the first objective among feasible candidates.";
+            columns.push(numbers("best", unit, help, steps.iter().map(|step| Some(step.best[0]))));
+        }
         columns.push(numbers(
             &format!("base_{name}"),
             unit,
             "The objective of the baseline on the same seeds.",
-            steps.iter().map(|_| Some(baseline[at])),
+            steps.iter().map(|step| Some(objective.value(step.baseline[at]))),
         ));
-        columns.push(numbers(&format!("best_{name}"), unit, help, best()));
+        columns.push(numbers(&format!("best_{name}"), unit, help, best));
     }
+    columns
+        .extend(problem.campaign().into_iter().flat_map(|one| stated::of_generations(one, steps)));
     write(folder, GENERATIONS, steps.len(), columns, &["generation"])
 }
 
@@ -120,16 +121,16 @@ pub(super) fn write_finalists(
     folder: &Path,
     problem: &TuningProblem,
     finalists: &[Rated],
+    names: &[Option<String>],
     front: &[Point],
     trials: &Trials<'_>,
     seeds: &[Seed],
 ) -> Result<(), ResultsError> {
-    let places = || 0..finalists.len();
     let mut columns = vec![
         texts(
             "chosen",
-            "`winner` for the candidate that was chosen.",
-            places().map(|place| (place == 0).then_some("winner")),
+            "The name under which it was chosen; null if it was not.",
+            names.iter().map(Option::as_deref),
         ),
         switches(
             "front",
@@ -145,6 +146,11 @@ pub(super) fn write_finalists(
         point.map(|point| point.point as u64)
     });
     columns.push(counts("point", "Its number on the Pareto front, for `--point`.", points));
+    if let Some(campaign) = problem.campaign() {
+        let rows =
+            finalists.iter().map(|one| (&one.changes, trials.evaluation(&one.changes, seeds)));
+        columns.extend(stated::of_finalists(campaign, &Vec::from_iter(rows), seeds.len()));
+    }
     write(folder, FRONT, finalists.len(), columns, &[])
 }
 
@@ -160,11 +166,19 @@ fn candidate_columns(
             .find(|one| one.name == name)
             .expect("the objective is defined");
         let values = rows.iter().map(|(_, figures)| figures.as_ref().map(figure));
-        as_role(Role::Objective, numbers(name, definition.unit.symbol(), definition.help, values))
+        let column = numbers(name, definition.unit.symbol(), definition.help, values);
+        // Readers find the objectives of a campaign by their role.
+        if problem.campaign.is_some() { column } else { as_role(Role::Objective, column) }
     };
     let mut columns = Columns::new();
     for (at, objective) in criteria.objectives.iter().enumerate() {
-        columns.push(column(objective.column(), &|figures| objective.value(figures.loss(at))));
+        let help = objective.0.definition().map_or("Weighted sum of losses.", |one| one.help);
+        let values =
+            rows.iter().map(|(_, figures)| Some(objective.value(figures.as_ref()?.loss(at))));
+        columns.push(as_role(
+            Role::Objective,
+            numbers(objective.column(), objective.0.unit(), help, values),
+        ));
     }
     columns.extend([
         column("client_loss", &|figures| figures.error_rate),
@@ -177,8 +191,6 @@ fn candidate_columns(
         columns
             .push(column("duplicate_writes", &|figures| figures.duplicate_writes.unwrap_or(0.0)));
     }
-    let mut names = BTreeSet::new();
-    columns.retain(|(column, _)| names.insert(column.name().clone()));
     let overrides: Vec<String> = rows
         .iter()
         .map(|(changes, _)| assignments::render(&problem.space.overrides(changes)))
@@ -218,75 +230,23 @@ fn gene_columns(
         let value =
             |changes: &Changes| changes.get(&at).map(|at| gene.values[*at]).or(gene.baseline);
         let values = rows.iter().map(|(changes, _)| value(changes));
-        let place = gene.scope.as_ref().map_or_else(String::new, |_| gene.place() + ": ");
-        let (name, help) = (place + gene.setting.name, gene.setting.label);
-        let choice = |value| if let Some(Value::Choice(name)) = value { Some(name) } else { None };
-        let unit = if let Value::Duration(_) = gene.values[0] { "s" } else { "" };
-        let column = match gene.values[0] {
-            Value::Choice(_) => texts(&name, help, values.map(choice)),
-            _ => numbers(&name, unit, help, values.map(|value| value.and_then(number))),
-        };
-        as_role(Role::Parameter, column)
+        parameter_column(&gene.name(), gene.setting.label, gene.values[0], values)
     };
-    let mut names = BTreeSet::new();
-    genes.into_iter().map(column).filter(|(one, _)| names.insert(one.name().clone())).collect()
+    genes.into_iter().map(column).collect()
 }
 
-/// The verdict in the form that campaigns store.
-pub(super) fn summary(problem: &TuningProblem, result: &TuningResult) -> Summary {
-    let confirmation = &result.confirmation;
-    let comparison = &confirmation.comparisons[0];
-    let outcomes = &confirmation.outcomes;
-    let gain = |one: &Outcome| {
-        one.improvement.map(|interval| summary::Gain {
-            share: interval.estimate,
-            low: interval.low,
-            high: interval.high,
-            shown: result.is_confirmed() && one.finding != Finding::Inconclusive,
-        })
+/// A column of values that are of the same kind as `example`.
+pub(super) fn parameter_column(
+    name: &str,
+    help: &str,
+    example: Value,
+    values: impl Iterator<Item = Option<Value>>,
+) -> (Column, About) {
+    let choice = |value| if let Some(Value::Choice(name)) = value { Some(name) } else { None };
+    let unit = if let Value::Duration(_) = example { "s" } else { "" };
+    let column = match example {
+        Value::Choice(_) => texts(name, help, values.map(choice)),
+        _ => numbers(name, unit, help, values.map(|value| value.and_then(number))),
     };
-    let measure = |one: &Outcome| summary::Measure {
-        name: one.objective.column().to_owned(),
-        unit: one.objective.0.unit().to_owned(),
-    };
-    let contender = |name: &str, value: fn(&Outcome) -> f64, winner_gains| summary::Rated {
-        name: name.to_owned(),
-        values: outcomes.iter().map(|one| Some(value(one))).collect(),
-        missed: Vec::new(),
-        winner_gains,
-    };
-    let change = |change: &Change| summary::AblationRow {
-        parameters: vec![summary::Changed {
-            name: format!("{}: {}", change.gene.place(), change.gene.setting.label),
-            from: change.gene.text(change.gene.baseline),
-            to: change.gene.text(Some(change.value)),
-        }],
-        gains: vec![None; outcomes.len()],
-    };
-    let name = if result.is_confirmed() { OPTIMIZED.to_owned() } else { result.baseline.clone() };
-    let reason = match result.confirmation.finding {
-        Finding::Confirmed | Finding::ConfirmedWithWarnings => "held-out seeds confirm the gain",
-        Finding::Inconclusive => "the difference is not significant on held-out seeds",
-        Finding::TooSmall => "the gain is too small to matter",
-        Finding::Worse => "the changes are significantly worse on held-out seeds",
-        Finding::NothingFound => "no candidate gained enough without doing harm elsewhere",
-    };
-    Summary {
-        campaign: problem.name(),
-        scenarios: vec![result.scenario.clone()],
-        seeds: comparison.seeds,
-        objectives: outcomes.iter().map(measure).collect(),
-        contenders: vec![
-            contender(OPTIMIZED, |one| one.optimized, Vec::new()),
-            contender(&result.baseline, |one| one.baseline, outcomes.iter().map(gain).collect()),
-        ],
-        chosen: 1,
-        best_presets: vec![None; outcomes.len()],
-        changes: result.changes.iter().map(change).collect(),
-        recommended: Some(summary::Advice {
-            name,
-            reason: reason.to_owned(),
-            warnings: result.warnings(),
-        }),
-    }
+    as_role(Role::Parameter, column)
 }

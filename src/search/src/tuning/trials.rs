@@ -7,8 +7,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hms_evolve::run::Evaluation;
 use hms_inputs::Inputs;
 use hms_machine::Seed;
+use hms_study::trials::Measured;
 
 use super::conditions::Condition;
 use super::criteria::Criteria;
@@ -47,20 +49,22 @@ impl From<&Faults> for Case {
     }
 }
 
-/// What a trial has given, or why it failed.
-type TrialResult = Result<(Reading, Figures), String>;
+/// What the trials of a seed have given in each scenario, or why one failed.
+type TrialResult = Result<(Vec<Reading>, Figures), String>;
 
-fn with_figures(criteria: &Criteria, reading: Result<Reading, String>) -> TrialResult {
-    let reading = reading?;
-    criteria.figures(&reading).map(|figures| (reading, figures))
+fn with_figures(criteria: &Criteria, readings: Result<Vec<Reading>, String>) -> TrialResult {
+    let readings = readings?;
+    criteria.figures(&readings).map(|figures| (readings, figures))
 }
 
 /// The trials of a search.
 pub(super) struct Trials<'a> {
     problem: &'a TuningProblem,
-    evaluator: &'a Evaluator<'a>,
+    pub(super) evaluator: &'a Evaluator<'a>,
+    /// The phase of a campaign whose scenarios are run.
+    pub(super) phase: usize,
     /// The baseline's inputs in each case, or why the scenario cannot have its faults.
-    cases: BTreeMap<Case, Result<Inputs, String>>,
+    cases: BTreeMap<Case, Result<Vec<Inputs>, String>>,
     known: BTreeMap<(Changes, Case), BTreeMap<Seed, TrialResult>>,
     criteria: Criteria,
     count: u64,
@@ -71,11 +75,28 @@ impl<'a> Trials<'a> {
         Trials {
             problem,
             evaluator,
+            phase: 0,
             cases: BTreeMap::new(),
             known: BTreeMap::new(),
             criteria: problem.criteria.clone(),
             count: 0,
         }
+    }
+
+    /// Turns to the scenarios of a phase, in which no earlier result counts.
+    pub(super) fn enter(&mut self, phase: usize) -> Result<(), Stopped> {
+        self.phase = phase;
+        self.cases.clear();
+        self.known.clear();
+        if let Some(campaign) = &self.problem.campaign {
+            self.criteria.units = campaign.evaluator_in(phase, self.evaluator)?.least;
+        }
+        Ok(())
+    }
+
+    /// Counts the trials of stacks that are no candidates.
+    pub(super) fn count_others(&mut self, trials: usize) {
+        self.count += trials as u64;
     }
 
     /// Sets the objectives, which may depend on the first trials of the baseline.
@@ -101,7 +122,7 @@ impl<'a> Trials<'a> {
     pub(super) fn faults(&self, changes: &Changes, seeds: &[Seed]) -> recovery::Faults {
         let known = &self.known[&(changes.clone(), Condition::Scenario.into())];
         let results = seeds.iter().flat_map(|seed| &known[seed]);
-        recovery::Faults::of(results.flat_map(|(reading, _)| reading.restorations()))
+        recovery::Faults::of(results.flat_map(|one| &one.0).flat_map(Reading::restorations))
     }
 
     /// Trials so far.
@@ -130,32 +151,36 @@ impl<'a> Trials<'a> {
         let (cases, space) = (&self.cases, &self.problem.space);
         let inputs = self.evaluator.each(&keys, |(changes, case)| {
             let baseline = cases[case].as_ref().map_err(Clone::clone);
-            Ok(baseline.map(|baseline| baseline.with_stack(space.apply(changes))))
+            let changed = |one: &Inputs| one.with_stack(space.apply(changes));
+            Ok(baseline.map(|baseline| Vec::from_iter(baseline.iter().map(changed))))
         })?;
         let mut runs = Vec::new();
-        for ((key, seeds), inputs) in missing.iter().zip(inputs) {
+        for ((key, seeds), inputs) in missing.iter().zip(&inputs) {
             for &seed in seeds {
-                match &inputs {
-                    Ok(inputs) => runs.push((self.cost(key, seed), key, inputs.with_seed(seed))),
+                match inputs {
+                    Ok(inputs) => runs.push((self.cost(key, seed), key, inputs, seed)),
                     Err(why) => self.store(key, seed, Err(why.clone())),
                 }
             }
         }
         // The other threads would wait for a long trial that begins last.
         runs.sort_by(|one, other| other.0.total_cmp(&one.0));
-        let (keys, runs): (Vec<_>, Vec<_>) = runs.into_iter().map(|run| (run.1, run.2)).unzip();
-        for ((key, run), reading) in keys.into_iter().zip(&runs).zip(self.evaluator.read(&runs)?) {
-            self.store(key, run.seed(), reading);
+        let seeded = runs
+            .iter()
+            .flat_map(|(_, _, inputs, seed)| inputs.iter().map(|one| one.with_seed(*seed)));
+        let mut readings = self.evaluator.read(&Vec::from_iter(seeded))?;
+        self.count += readings.len() as u64;
+        for (_, key, inputs, seed) in runs {
+            self.store(key, seed, readings.drain(..inputs.len()).collect());
         }
-        self.count += runs.len() as u64;
         Ok(())
     }
 
-    fn store(&mut self, key: &(Changes, Case), seed: Seed, reading: Result<Reading, String>) {
+    fn store(&mut self, key: &(Changes, Case), seed: Seed, readings: Result<Vec<Reading>, String>) {
         self.known
             .entry(key.clone())
             .or_default()
-            .insert(seed, with_figures(&self.criteria, reading));
+            .insert(seed, with_figures(&self.criteria, readings));
     }
 
     /// Makes the baseline's inputs for those of the cases that are new.
@@ -164,10 +189,12 @@ impl<'a> Trials<'a> {
         let (new, problem) = (Vec::from_iter(new), self.problem);
         let inputs = self.evaluator.each(&new, |case| {
             Ok(match case {
-                Case::Condition(condition) => Ok(problem.conditions[condition].clone()),
-                Case::Faults(faults) => {
-                    problem.faults.inputs(faults, 1.0).map_err(|why| why.to_string())
-                }
+                Case::Condition(condition) => Ok(problem.conditions[self.phase][condition].clone()),
+                Case::Faults(faults) => problem
+                    .faults
+                    .inputs(faults, 1.0)
+                    .map(|one| vec![one])
+                    .map_err(|why| why.to_string()),
             })
         })?;
         self.cases.extend(new.into_iter().cloned().zip(inputs));
@@ -194,7 +221,7 @@ impl<'a> Trials<'a> {
         (case, seeds): (impl Into<Case>, &[Seed]),
     ) -> Result<Vec<Figures>, String> {
         let known = &self.known[&(changes.clone(), case.into())];
-        let figures = |(_, figures): &(Reading, Figures)| figures.clone();
+        let figures = |(_, figures): &(_, Figures)| figures.clone();
         seeds.iter().map(|seed| known[seed].as_ref().map(figures).map_err(Clone::clone)).collect()
     }
 
@@ -204,13 +231,34 @@ impl<'a> Trials<'a> {
         changes: &Changes,
         batch: (impl Into<Case>, &[Seed]),
     ) -> Result<Figures, String> {
-        self.figures(changes, batch).map(|figures| Figures::mean(&figures))
+        self.figures(changes, batch).map(|figures| self.criteria.over(&figures))
     }
 
-    /// The readings of a candidate in a case, on all seeds on which it ran and did not fail.
+    /// A candidate by the goals of a campaign; empty without one, or unless it has run these seeds.
+    pub(super) fn evaluation(&self, changes: &Changes, seeds: &[Seed]) -> Evaluation {
+        let has_run = |_: &_| self.seeds_run(changes, seeds).len() == seeds.len();
+        let Some(goals) = self.criteria.stated.as_ref().filter(has_run) else {
+            return Evaluation::default();
+        };
+        goals.evaluate(&self.cells(changes, seeds))
+    }
+
+    /// See [`Figures::beside`]. A trial that has failed gives the only cell.
+    pub(super) fn cells(&self, changes: &Changes, seeds: &[Seed]) -> Vec<Measured> {
+        match [changes, BASELINE].map(|one| self.mean(one, (Condition::Scenario, seeds))) {
+            [Ok(own), Ok(baseline)] => own.beside(&baseline),
+            [Err(why), _] | [_, Err(why)] => vec![Err(why)],
+        }
+    }
+
+    /// A candidate's readings in the first scenario of a case, on all seeds that gave one.
     pub(super) fn readings(&self, changes: &Changes, case: impl Into<Case>) -> Vec<&Reading> {
         let known = self.known.get(&(changes.clone(), case.into()));
-        known.into_iter().flat_map(|by_seed| by_seed.values().flatten()).map(|one| &one.0).collect()
+        known
+            .into_iter()
+            .flat_map(|by_seed| by_seed.values().flatten())
+            .map(|one| &one.0[0])
+            .collect()
     }
 
     /// The number of seeds on which a candidate has run the scenario, and its mean figures on those
@@ -218,6 +266,6 @@ impl<'a> Trials<'a> {
     pub(super) fn overall(&self, changes: &Changes) -> (u64, Option<Figures>) {
         let known = &self.known[&(changes.clone(), Condition::Scenario.into())];
         let figures: Vec<_> = known.values().flatten().map(|one| one.1.clone()).collect();
-        (known.len() as u64, (!figures.is_empty()).then(|| Figures::mean(&figures)))
+        (known.len() as u64, (!figures.is_empty()).then(|| self.criteria.over(&figures)))
     }
 }

@@ -80,6 +80,11 @@ impl<'a> Variation<'a> {
         (gene, weighted_position(&self.value_weights[gene], value))
     }
 
+    /// Adds the changes without which a gene does not act.
+    pub(super) fn enable(&self, changes: &mut Changes, gene: usize) {
+        self.complete(changes, gene, &self.space.genes[gene].needs);
+    }
+
     /// Adds the changes by which other settings get these values on the calls of `gene`.
     fn complete(
         &self,
@@ -111,7 +116,7 @@ impl<'a> Variation<'a> {
         let scope = if beside_a_change { SAME_SCOPE } else { 1.0 };
         let idle = self.idle.get(gene.setting.name).copied().unwrap_or(0.0);
         let doubt = (1.0 + 2.0 * self.misses[position]) * (1.0 + idle);
-        gene.setting.weight * scope * self.relevance[position] / doubt
+        gene.weight * gene.setting.weight * scope * self.relevance[position] / doubt
     }
 }
 
@@ -119,6 +124,7 @@ impl Guide for Variation<'_> {
     fn add(&self, changes: &mut Changes, rng: &mut Rng) {
         let gene = rng.weighted(&self.weights(changes));
         changes.insert(gene, rng.weighted(&self.value_weights[gene]));
+        self.enable(changes, gene);
         let setting = self.space.genes[gene].setting;
         if !setting.goes_with.is_empty() && rng.chance(0.8) {
             self.complete(changes, gene, setting.goes_with);
@@ -193,7 +199,7 @@ fn value_weights(gene: &Gene, calm: Option<&Reading>) -> Vec<f64> {
 }
 
 /// The position of the gene's value that is nearest to `value`.
-fn nearest(gene: &Gene, value: hms_stack::Value) -> usize {
+pub(super) fn nearest(gene: &Gene, value: hms_stack::Value) -> usize {
     let distance = |other: hms_stack::Value| match (number(other), number(value)) {
         _ if other == value => 0.0,
         (Some(one), Some(two)) => (one - two).abs(),

@@ -2,9 +2,10 @@
 //! conditions.
 
 use hms_evolve::Rng;
+use hms_evolve::noise::objective::Aggregate;
 use hms_evolve::proof::bootstrap::{Bootstrap, Interval};
 use hms_evolve::proof::holm;
-use hms_evolve::proof::paired::sign_flip;
+use hms_evolve::proof::paired::{sign_flip, swaps};
 use hms_machine::Seed;
 use hms_study::paired_comparison::LEVEL;
 use serde::{Deserialize, Serialize};
@@ -102,6 +103,8 @@ pub struct Confirmation {
     pub error_rate_improvement: Option<Interval>,
     /// The scenario first, then the other conditions.
     pub comparisons: Vec<Comparison>,
+    /// The constraints of a campaign that the winner misses, in words.
+    pub missed: Vec<String>,
 }
 
 /// Runs the held-out seeds. The inner error says which trial failed, and why.
@@ -132,7 +135,7 @@ pub(super) fn compare(
     seed: Seed,
 ) -> Result<Confirmation, String> {
     let rng = &mut Rng::new(seed.derive("evolve/verdict", 0), 0);
-    let mean = |side, batch| figures(side, batch).map(|all| Figures::mean(&all));
+    let mean = |side, batch| figures(side, batch).map(|all| criteria.over(&all));
     let mut comparisons = Vec::new();
     for batch in sample.batches() {
         let (condition, seeds) = batch;
@@ -157,21 +160,30 @@ pub(super) fn compare(
     }
     let batch = (Condition::Scenario, sample.scenario);
     let (before, after) = (figures(Side::Baseline, batch)?, figures(Side::Changed, batch)?);
-    let outcomes = test_objectives(&criteria.objectives, &before, &after, rng);
+    let outcomes = test_objectives(criteria, &before, &after, rng);
+    let cells = comparisons[0].optimized.beside(&comparisons[0].baseline);
+    let missed = criteria
+        .stated
+        .as_ref()
+        .map_or_else(Vec::new, |goals| goals.missed(&goals.evaluate(&cells), &cells));
     let error_rate_improvement =
         match outcomes.iter().find(|one| one.objective == Objective::error_rate()) {
             Some(outcome) => outcome.improvement,
-            None => test_difference(|one| Some(one.error_rate), &before, &after, rng).0,
+            None => {
+                test_difference(Aggregate::Mean, |one| Some(one.error_rate), &before, &after, rng).0
+            }
         };
     let has = |finding: &Finding| outcomes.iter().any(|one| one.finding == *finding);
-    let does_harm = has(&Finding::Worse) || comparisons.iter().any(|one| !one.violated.is_empty());
+    let does_harm = !missed.is_empty()
+        || has(&Finding::Worse)
+        || comparisons.iter().any(|one| !one.violated.is_empty());
     let finding =
         match [Finding::Confirmed, Finding::Worse, Finding::TooSmall].into_iter().find(has) {
             _ if repeats_writes(&comparisons) && !criteria.allows_duplicates => Finding::Worse,
             Some(Finding::Confirmed) if does_harm => Finding::ConfirmedWithWarnings,
             finding => finding.unwrap_or(Finding::Inconclusive),
         };
-    Ok(Confirmation { finding, outcomes, error_rate_improvement, comparisons })
+    Ok(Confirmation { finding, outcomes, error_rate_improvement, comparisons, missed })
 }
 
 /// Whether more writes are executed twice in any condition.
@@ -181,14 +193,17 @@ pub(super) fn repeats_writes(comparisons: &[Comparison]) -> bool {
 
 /// Compares the figures of both sides on the same seeds in each objective.
 fn test_objectives(
-    objectives: &[Objective],
+    criteria: &Criteria,
     before: &[Figures],
     after: &[Figures],
     rng: &mut Rng,
 ) -> Vec<Outcome> {
-    let test = |at: usize| test_difference(|one| one.losses[at], before, after, rng);
+    let objectives = &criteria.objectives;
+    let test = |at: usize| {
+        test_difference(objectives[at].0.aggregate, |one| one.losses[at], before, after, rng)
+    };
     let (improvements, p_values): (Vec<_>, Vec<_>) = (0..objectives.len()).map(test).unzip();
-    let (before, after) = (Figures::mean(before), Figures::mean(after));
+    let (before, after) = (criteria.over(before), criteria.over(after));
     let outcome = |(at, p): (usize, f64)| {
         let (objective, improvement) = (objectives[at].clone(), improvements[at]);
         let (before, after) = (before.loss(at), after.loss(at));
@@ -211,18 +226,50 @@ fn test_objectives(
 
 /// The improvement of a loss and its p-value, on the seeds on which both sides have one.
 fn test_difference(
+    aggregate: Aggregate,
     loss: impl Fn(&Figures) -> Option<f64>,
     before: &[Figures],
     after: &[Figures],
     rng: &mut Rng,
 ) -> (Option<Interval>, f64) {
     let pairs = before.iter().zip(after).filter_map(|(one, other)| loss(one).zip(loss(other)));
-    let (before, after): (Vec<f64>, Vec<f64>) = pairs.unzip();
-    if before.is_empty() {
+    paired_test(aggregate, &Vec::from_iter(pairs), rng)
+}
+
+/// The [`improvement`] in pairs of losses, and its p-value.
+pub(crate) fn paired_test(
+    aggregate: Aggregate,
+    pairs: &[(f64, f64)],
+    rng: &mut Rng,
+) -> (Option<Interval>, f64) {
+    if pairs.is_empty() {
         return (None, 1.0);
     }
-    let gains: Vec<f64> = before.iter().zip(&after).map(|(before, after)| before - after).collect();
-    (Bootstrap::default().improvement(&before, &after, rng), sign_flip(&gains, FLIPS, rng))
+    let improvement = improvement(aggregate, pairs, rng);
+    let p = if aggregate == Aggregate::Mean {
+        sign_flip(&Vec::from_iter(pairs.iter().map(|(before, after)| before - after)), FLIPS, rng)
+    } else {
+        swaps(pairs, |side| aggregate.of(side), FLIPS, rng)
+    };
+    (improvement, p)
+}
+
+/// By what share the second losses of these pairs are lower than the first, with its 95 % interval.
+pub(crate) fn improvement(
+    aggregate: Aggregate,
+    pairs: &[(f64, f64)],
+    rng: &mut Rng,
+) -> Option<Interval> {
+    let figure = |side: &[f64]| {
+        if aggregate == Aggregate::Mean { side.iter().sum() } else { aggregate.of(side) }
+    };
+    let statistic = |rows: &[usize]| {
+        let (before, after): (Vec<f64>, Vec<f64>) = rows.iter().map(|row| pairs[*row]).unzip();
+        let before = figure(&before);
+        // The loss of a number that is maximized is negative.
+        before.signum() - figure(&after) / before.abs()
+    };
+    Bootstrap::default().interval(pairs.len(), statistic, rng)
 }
 
 #[cfg(test)]
@@ -243,7 +290,17 @@ mod tests {
             .map(|(seed, one)| with(one.error_rate * factor(seed)))
             .collect();
         let rng = &mut Rng::new(Seed(1), 0);
-        test_objectives(&[Objective::error_rate()], &before, &after, rng)[0].finding
+        let mut criteria = Criteria::default();
+        criteria.objectives.push(Objective::error_rate());
+        test_objectives(&criteria, &before, &after, rng)[0].finding
+    }
+
+    #[test]
+    fn more_of_a_number_that_is_maximized_is_an_improvement() {
+        let pairs =
+            Vec::from_iter((10..20).map(f64::from).map(|goodput| (-goodput, -1.5 * goodput)));
+        let gain = improvement(Aggregate::Mean, &pairs, &mut Rng::new(Seed(1), 0)).unwrap();
+        assert_eq!(gain.estimate, 0.5);
     }
 
     #[test]

@@ -10,9 +10,7 @@ use hms_evolve::genome::record::{Domain, Scale};
 use hms_evolve::genome::{Gene, Record, Space as _};
 use hms_evolve::scores::Measured;
 
-use super::OFFSPRING;
-use crate::campaign::file::AlgorithmName;
-use crate::search::algorithm::{Design, SearchAlgorithm, design, operator_name};
+use super::algorithm::{Design, SearchAlgorithm, design, operator_name};
 use crate::tuning::problem::TuningProblem;
 use crate::tuning::space::Changes;
 use crate::tuning::variation::{CHANGES_MAX, Variation};
@@ -30,10 +28,11 @@ pub(super) struct Dense<'a> {
 impl<'a> Dense<'a> {
     pub(super) fn new(
         problem: &TuningProblem,
-        (algorithm, objectives): (AlgorithmName, usize),
+        objectives: usize,
         variation: Variation<'a>,
         mut rng: Rng,
     ) -> Self {
+        let settings = &problem.settings;
         let share = || Domain::Real { low: 0.0, high: 1.0, scale: Scale::Linear };
         let slots = 0..CHANGES_MAX.min(problem.genes().len());
         let genes = slots.flat_map(|_| [Domain::Switch, share(), share()]).enumerate();
@@ -46,12 +45,12 @@ impl<'a> Dense<'a> {
         let record = Record::new(genes.map(gene).collect()).expect("the genes are valid");
         let mut algorithm = design(&Design {
             record: &record,
-            algorithm,
+            algorithm: settings.algorithm,
             objectives,
-            population: OFFSPRING,
+            population: settings.population,
             evaluations: problem.search_trials.div_ceil(TRIALS_PER_CANDIDATE),
-            window: OFFSPRING,
-            islands: None,
+            window: settings.window,
+            islands: settings.islands,
             seed: problem.seed.derive("evolve/algorithm", 0),
         });
         // Each founder has one change, and in different slots, so that crossover joins them.
@@ -64,7 +63,7 @@ impl<'a> Dense<'a> {
             }
             vector
         };
-        algorithm.restart(&Vec::from_iter((0..OFFSPRING).map(founder)));
+        algorithm.restart(&Vec::from_iter((0..settings.population).map(founder)));
         Dense { algorithm, variation, rng }
     }
 
@@ -72,7 +71,11 @@ impl<'a> Dense<'a> {
     pub(super) fn ask(&mut self) -> Option<(u64, Changes, Origin, String)> {
         let asked = self.algorithm.ask()?;
         let used = asked.genome.chunks(3).filter(|slot| slot[0] >= 0.5);
-        let changes = used.map(|slot| self.variation.change_at(slot[1], slot[2])).collect();
+        let mut changes = Changes::new();
+        for (gene, value) in used.map(|slot| self.variation.change_at(slot[1], slot[2])) {
+            changes.insert(gene, value);
+            self.variation.enable(&mut changes, gene);
+        }
         let (id, origin) = (asked.id, asked.origin);
         Some((id, changes, origin, operator_name(&self.algorithm, &origin)))
     }

@@ -3,8 +3,11 @@
 //! The population holds the leader, those that led before it, and an infeasible candidate that
 //! would lead. All of them have run the same seeds.
 
+mod algorithm;
+pub(super) mod course;
 mod dense;
 mod offspring;
+mod presets;
 mod race;
 mod trade_offs;
 
@@ -26,6 +29,7 @@ use super::trials::{BASELINE, Trials};
 use super::variation::{CHANGES_MAX, Variation, other_values};
 use crate::evaluation::Stopped;
 use crate::stress::faults::Faults;
+use course::{Course, Step};
 use dense::Dense;
 use offspring::Strategy;
 use trade_offs::TradeOff;
@@ -39,7 +43,7 @@ const SEEDS_ADDED: usize = 2;
 /// Seeds of each other condition that a member of the population must run.
 const OTHER_SEEDS: usize = 2;
 /// New candidates of a generation.
-const OFFSPRING: usize = 16;
+pub(super) const OFFSPRING: usize = 16;
 /// The search has converged after this many trials without a new leader.
 const PATIENCE: u64 = 300;
 /// With less than this share of the baseline's loss, little is left to gain. The search then waits
@@ -56,6 +60,10 @@ pub enum SearchEnd {
     Converged,
     /// Its time was up.
     Time,
+    /// The generations of its campaign are complete.
+    Generations,
+    /// It has met the target of its campaign.
+    Target,
 }
 
 /// A candidate that was tried.
@@ -66,23 +74,13 @@ pub(super) struct Tried {
     /// Positions of its parents in the history.
     pub(super) parents: [Option<u64>; 2],
     pub(super) operator: String,
-}
-
-/// The state of the search after a generation.
-#[derive(Clone, Debug)]
-pub(super) struct Step {
-    /// Trials so far.
-    pub(super) trials: u64,
-    /// Candidates so far.
-    pub(super) candidates: usize,
-    /// The best value of each objective among the leaders, on the first search seeds.
-    pub(super) best: Vec<f64>,
-    /// The highest loss of a leader there, as a share of the baseline's.
-    loss: f64,
+    /// The position of the leader that it had to beat.
+    pub(super) leader: usize,
 }
 
 /// A search in progress.
 pub(super) struct Search<'a> {
+    problem: &'a TuningProblem,
     space: &'a Space,
     pub(super) scoring: Scoring,
     /// All search seeds. The population has run the first `active` of them.
@@ -103,6 +101,14 @@ pub(super) struct Search<'a> {
     pub(super) steps: Vec<Step>,
     /// The trials so far when a child last took the lead.
     last_progress: u64,
+    /// Generations since then.
+    stalled: u64,
+    /// Trials that racing has saved.
+    saved: u64,
+    /// The best preset of a campaign, with its losses.
+    preset: Option<(String, Vec<f64>)>,
+    /// The phases of a campaign before this one.
+    earlier: Course,
     /// The candidate whose failures direct the variation.
     blamed: Option<Changes>,
 }
@@ -115,29 +121,36 @@ impl<'a> Search<'a> {
         seeds: &'a [Seed],
         trials: &mut Trials<'_>,
     ) -> Result<Self, Stopped> {
+        let settings = &problem.settings;
+        let active = settings.member_seeds();
         trials.run(
             &[],
-            &[(Condition::Scenario, &seeds[..SEARCH_SEEDS]), (Condition::NoFaults, &seeds[..1])],
+            &[(Condition::Scenario, &seeds[..active]), (Condition::NoFaults, &seeds[..1])],
         )?;
         let space = &problem.space;
         let calm = trials.readings(BASELINE, Condition::NoFaults).pop();
         let mut variation = Variation::new(space, calm);
         let readings = trials.readings(BASELINE, Condition::Scenario);
         variation.blame(&Blame::new(&space.scenario, &readings, &scoring));
-        let rng = Rng::new(problem.seed.derive("evolve/variation", 0), 0);
+        let rng = Rng::new(problem.seed.derive("evolve/variation", trials.phase as u64), 0);
         let objectives = scoring.weights.len();
-        let strategy = if let Some(name) = problem.algorithm {
-            Strategy::Dense(Box::new(Dense::new(problem, (name, objectives), variation, rng)))
+        let strategy = if !settings.is_guided() {
+            Strategy::Dense(Box::new(Dense::new(problem, objectives, variation, rng)))
         } else {
             let values = space.genes.iter().map(|gene| gene.values.len()).collect();
             let lists = ChangeLists::new(values, CHANGES_MAX).expect("the genes have values");
-            Strategy::Guided(Box::new(Guided::new(lists, variation, OFFSPRING, rng)))
+            Strategy::Guided(Box::new(Guided::new(lists, variation, settings.population, rng)))
         };
         let mut search = Search {
             space,
             scoring,
             seeds,
-            active: SEARCH_SEEDS,
+            active,
+            problem,
+            stalled: 0,
+            saved: 0,
+            preset: None,
+            earlier: Course::default(),
             strategy,
             pending: Vec::new(),
             trade_offs: trade_offs::all(objectives),
@@ -157,8 +170,79 @@ impl<'a> Search<'a> {
             blamed: None,
         };
         search.remember(Changes::new(), [None, None], "baseline");
+        search.start_from_presets(trials)?;
         search.record_step(trials);
         Ok(search)
+    }
+
+    /// Has these candidates tried in the next generation.
+    pub(super) fn queue(&mut self, candidates: impl IntoIterator<Item = Changes>) {
+        self.queued.extend(candidates);
+    }
+
+    /// Goes on from the earlier phases of a campaign: the last population, its leader without each
+    /// change, and the winners of the phases before are measured anew.
+    pub(super) fn follow(&mut self, earlier: Course) {
+        let last = earlier.steps.last().expect("the baseline is the first step");
+        self.queue(last.members.iter().map(|one| one.changes.clone()));
+        self.queue(without_each(&last.leader));
+        let phases = earlier.steps.chunk_by(|one, other| one.phase == other.phase);
+        self.queue(phases.map(|steps| steps[steps.len() - 1].leader.clone()));
+        self.saved = last.saved;
+        self.earlier = earlier;
+    }
+
+    /// The seeds that every member of the population has run from the start.
+    pub(super) fn member_seeds(&self) -> &'a [Seed] {
+        &self.seeds[..self.problem.settings.member_seeds()]
+    }
+
+    /// The generations that are complete, in all phases.
+    pub(super) fn generation(&self) -> usize {
+        self.earlier.steps.len().saturating_sub(1) + self.steps.len() - 1
+    }
+
+    pub(super) fn has_generations_left(&self) -> bool {
+        (self.generation() as u64) < self.problem.settings.generations
+    }
+
+    /// Why the search ends after this generation; `None` if it goes on.
+    pub(super) fn end(&self, trials: &mut Trials<'_>) -> Result<Option<SearchEnd>, Stopped> {
+        let TuningProblem { settings, campaign, search_trials, .. } = self.problem;
+        let has_converged = match campaign {
+            Some(_) => {
+                self.is_exhausted() || settings.patience.is_some_and(|most| self.stalled >= most)
+            }
+            None => self.has_converged(2 * trials.count() < *search_trials),
+        };
+        let ends = [
+            (self.has_met_target(trials)?, SearchEnd::Target),
+            (!self.has_generations_left(), SearchEnd::Generations),
+            (has_converged, SearchEnd::Converged),
+            (settings.trials.is_some_and(|most| trials.count() >= most), SearchEnd::Trials),
+        ];
+        Ok(ends.into_iter().find_map(|(holds, end)| holds.then_some(end)))
+    }
+
+    /// Whether the leader meets a campaign's target and constraints, also on all search seeds: on
+    /// a few, one favourable seed could end the search.
+    fn has_met_target(&self, trials: &mut Trials<'_>) -> Result<bool, Stopped> {
+        let settings = &self.problem.settings;
+        let Some(target) = settings.target else { return Ok(false) };
+        let leader = &self.population[0].changes;
+        for count in [self.active, settings.seeds.1 as usize] {
+            let batch = (Condition::Scenario, &self.seeds[..count]);
+            trials.run(std::slice::from_ref(leader), &[batch])?;
+            let [Ok(before), Ok(after)] = [BASELINE, leader].map(|one| trials.mean(one, batch))
+            else {
+                return Ok(false);
+            };
+            let misses = self.scoring.criteria.misses(&before, &after);
+            if after.loss(0) > target || misses.iter().any(|miss| *miss > 0.0) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     /// Whether the last generation has found no candidate that was not tried before.
@@ -180,11 +264,30 @@ impl<'a> Search<'a> {
     /// Makes offspring, races them, and updates the population.
     pub(super) fn run_generation(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
         self.update_blame(trials);
-        let offspring = self.ask(trials);
-        let has_new_leader = self.race(trials, &offspring)?;
-        for (id, changes) in std::mem::take(&mut self.pending) {
-            self.tell(trials, id, &changes);
+        let mut left = self.problem.settings.population;
+        let mut has_new_leader = false;
+        loop {
+            let offspring = self.ask(trials, left);
+            has_new_leader |= self.race(trials, &offspring)?;
+            for (id, changes) in std::mem::take(&mut self.pending) {
+                self.tell(trials, id, &changes);
+            }
+            let skipped =
+                |one| self.active - trials.seeds_run(one, &self.seeds[..self.active]).len();
+            self.saved += (offspring.iter().map(skipped).sum::<usize>()
+                * self.problem.scenarios().len()) as u64;
+            left = left.saturating_sub(offspring.len());
+            // An algorithm may wait for results before it proposes more. A campaign counts its
+            // generations, so each has to be complete.
+            if left == 0
+                || offspring.is_empty()
+                || self.problem.campaign.is_none()
+                || self.strategy.guided().is_some()
+            {
+                break;
+            }
         }
+        self.stalled = if has_new_leader { 0 } else { self.stalled + 1 };
         self.end_turn(has_new_leader);
         if has_new_leader {
             self.last_progress = trials.count();
@@ -197,7 +300,11 @@ impl<'a> Search<'a> {
 
     /// Has the population run more seeds, unless the baseline fails on one of them.
     fn add_seeds(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
-        let Some(seeds) = self.seeds.get(..self.active + SEEDS_ADDED) else { return Ok(()) };
+        let most = self.problem.settings.seeds.1 as usize;
+        if self.active == most {
+            return Ok(());
+        }
+        let seeds = &self.seeds[..most.min(self.active + SEEDS_ADDED)];
         let batch = (Condition::Scenario, seeds);
         trials.run(&[], &[batch])?;
         if trials.mean(BASELINE, batch).is_err() {
@@ -268,20 +375,6 @@ impl<'a> Search<'a> {
             }
             self.blamed = Some(best.clone());
         }
-    }
-
-    fn record_step(&mut self, trials: &Trials<'_>) {
-        let batch = (Condition::Scenario, &self.seeds[..SEARCH_SEEDS]);
-        let leaders: Vec<_> =
-            self.trade_offs.iter().flat_map(|one| trials.mean(&one.leader, batch)).collect();
-        let least = |at| leaders.iter().map(|one| one.loss(at)).fold(f64::INFINITY, f64::min);
-        let objectives = self.scoring.criteria.objectives.iter().enumerate();
-        self.steps.push(Step {
-            trials: trials.count(),
-            candidates: self.history.len(),
-            best: objectives.map(|(at, objective)| objective.value(least(at))).collect(),
-            loss: leaders.iter().map(|one| self.scoring.loss(one)).fold(0.0, f64::max),
-        });
     }
 }
 

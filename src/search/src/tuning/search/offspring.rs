@@ -6,15 +6,15 @@ use hms_evolve::algorithms::{Algorithm, Asked, Guided, Origin};
 use hms_evolve::scores::Measured;
 
 use super::dense::Dense;
-use super::{OFFSPRING, Search, Tried};
+use super::{Search, Tried};
 use crate::tuning::conditions::Condition;
 use crate::tuning::rating::Rated;
 use crate::tuning::space::Changes;
 use crate::tuning::trials::{BASELINE, Trials};
 use crate::tuning::variation::Variation;
 
-/// Vectors that a generation decodes at most. Many stand for candidates that are known.
-const VECTORS_MAX: usize = 50 * OFFSPRING;
+/// Vectors that are decoded for one new candidate at most. Many stand for known ones.
+const VECTORS_MAX: usize = 50;
 
 /// The algorithm of a search.
 pub(super) enum Strategy<'a> {
@@ -55,9 +55,10 @@ fn owned(asked: Asked<'_, Changes>) -> (u64, Changes, Origin, String) {
 }
 
 impl Search<'_> {
-    /// Valid candidates that were not tried yet; fewer than [`OFFSPRING`] if few are left.
-    pub(super) fn ask(&mut self, trials: &Trials<'_>) -> Vec<Changes> {
+    /// Valid candidates that were not tried yet; fewer than `count` if few are left.
+    pub(super) fn ask(&mut self, trials: &Trials<'_>, count: usize) -> Vec<Changes> {
         let first = self.history.len();
+        let queued = self.queued.len();
         for changes in std::mem::take(&mut self.queued) {
             match self.strategy.guided() {
                 Some(guided) => guided.queue(&[changes]),
@@ -65,10 +66,10 @@ impl Search<'_> {
                 None => {}
             }
         }
-        for _ in 0..VECTORS_MAX {
+        for _ in 0..VECTORS_MAX * count + queued {
             let asked = match &mut self.strategy {
                 Strategy::Guided(guided) => guided.ask().map(owned),
-                Strategy::Dense(_) if self.history.len() >= first + OFFSPRING => None,
+                Strategy::Dense(_) if self.history.len() >= first + count => None,
                 Strategy::Dense(dense) => dense.ask(),
             };
             let Some((id, changes, origin, operator)) = asked else { break };
@@ -95,7 +96,8 @@ impl Search<'_> {
         if !self.positions.contains_key(&changes) {
             self.positions.insert(changes.clone(), self.history.len());
             let (generation, operator) = (self.steps.len(), operator.to_owned());
-            self.history.push(Tried { changes, generation, parents, operator });
+            let leader = self.positions[&self.population[0].changes];
+            self.history.push(Tried { changes, leader, generation, parents, operator });
         }
     }
 
@@ -124,7 +126,7 @@ impl Search<'_> {
             let batch = (Condition::Scenario, Some(seeds).filter(|seeds| !seeds.is_empty())?);
             let before = trials.mean(BASELINE, batch).ok()?;
             let after = trials.mean(changes, batch).ok()?;
-            let violation = self.scoring.criteria.violation(&before, &after);
+            let violation = self.scoring.criteria.violation_in_scenario(&before, &after);
             let loss = |at| violation - self.scoring.only(at).score(&before, &after, changes.len());
             Some(Vec::from_iter((0..self.scoring.weights.len()).map(loss)))
         };

@@ -2,13 +2,15 @@
 //! parent three. What helped there is combined. The best then challenge the leader one by one, on
 //! all seeds and in the other conditions.
 
+use hms_evolve::proof::paired::t_above;
 use hms_machine::Seed;
 
 use super::offspring::Strategy;
-use super::{OTHER_SEEDS, SEARCH_SEEDS, Search};
+use super::{OTHER_SEEDS, Search};
 use crate::evaluation::Stopped;
 use crate::tuning::conditions::Condition;
 use crate::tuning::rating::{Rated, Sample, rank, rate};
+use crate::tuning::settings::StoppingRule;
 use crate::tuning::space::Changes;
 use crate::tuning::trials::Trials;
 
@@ -27,7 +29,18 @@ impl Search<'_> {
         offspring: &[Changes],
     ) -> Result<bool, Stopped> {
         let seeds = self.order_seeds(trials);
-        let first = Sample::new(&seeds[..1], &[]);
+        let settings = &self.problem.settings;
+        // Few seeds say nothing about a tail.
+        let has_tail = self.scoring.criteria.objectives.iter().any(|one| !one.0.is_mean());
+        let (offspring, count) = match settings.stopping_rule {
+            _ if has_tail => (offspring, self.active),
+            StoppingRule::Never => (offspring, self.active),
+            StoppingRule::Halving => (offspring, settings.seeds.0 as usize),
+            StoppingRule::Test(error) => {
+                (&self.not_surely_worse(trials, offspring, error)?[..], self.active)
+            }
+        };
+        let first = Sample::new(&seeds[..count], &[]);
         let ranked = rank(trials, &self.scoring, offspring, first)?;
         self.note_misses(trials, &ranked, first)?;
         let mut entrants = self.promote(trials, &ranked, first, SECOND_ROUND)?;
@@ -35,7 +48,8 @@ impl Search<'_> {
         // What has stopped one challenger is likely to stop its relatives.
         let only = self.population.iter().find_map(|one| one.violated_in);
         let others = if only.is_some() { &self.seeds[..OTHER_SEEDS] } else { &[] };
-        let second = Sample { scenario: &seeds[..SECOND_SEEDS], others, only };
+        let second =
+            Sample { scenario: &seeds[..self.active.min(count - 1 + SECOND_SEEDS)], others, only };
         let ranked = rank(trials, &self.scoring, &entrants, second)?;
         self.note_improvements(trials, &ranked, second)?;
         entrants.extend(COMBINATIONS.iter().filter_map(|ranks| self.combine(ranks)));
@@ -50,6 +64,34 @@ impl Search<'_> {
             }
         }
         Ok(false)
+    }
+
+    /// The offspring that are not significantly worse than the leader after the first seeds, after
+    /// twice as many, and so on. These looks share the probability `error` of a wrong stop.
+    fn not_surely_worse(
+        &self,
+        trials: &mut Trials<'_>,
+        offspring: &[Changes],
+        error: f64,
+    ) -> Result<Vec<Changes>, Stopped> {
+        let looks = std::iter::successors(Some(self.problem.settings.seeds.0 as usize), |count| {
+            Some(2 * count)
+        });
+        let looks: Vec<usize> = looks.take_while(|count| *count < self.active).collect();
+        let mut left = offspring.to_vec();
+        for count in &looks {
+            let batch = (Condition::Scenario, &self.seeds[..*count]);
+            trials.run(&left, &[batch])?;
+            let leader =
+                trials.figures(&self.population[0].changes, batch).expect("the leader is feasible");
+            left.retain(|child| {
+                let Ok(own) = trials.figures(child, batch) else { return false };
+                let behind =
+                    own.iter().zip(&leader).map(|(own, leader)| self.scoring.gain(own, leader));
+                t_above(&Vec::from_iter(behind)) >= error / looks.len() as f64
+            });
+        }
+        Ok(left)
     }
 
     /// The search seeds in a random order. Those on which the leader fails most tend to come first,
@@ -73,7 +115,8 @@ impl Search<'_> {
     fn challenge(&self, trials: &mut Trials<'_>, child: Changes) -> Result<Option<Rated>, Stopped> {
         let pair = [child, self.population[0].changes.clone()];
         let mut last = None;
-        for (scenario, others) in [(SEARCH_SEEDS, 0), (self.active, 0), (self.active, OTHER_SEEDS)]
+        for (scenario, others) in
+            [(self.member_seeds().len(), 0), (self.active, 0), (self.active, OTHER_SEEDS)]
         {
             let sample = Sample::new(&self.seeds[..scenario], &self.seeds[..others]);
             let mut rated = rate(trials, &self.scoring, &pair, sample)?;

@@ -1,11 +1,7 @@
-//! The algorithms that a campaign can ask for, as one type that can be stored.
+//! The engine's algorithms for vectors, as one type.
 //!
-//! Configurations are mixed genomes: numbers, switches and names. The genetic algorithms here
-//! choose adaptively among four ways of making children (near the parents, exchange of genes,
-//! mutation alone, mutation guided by the estimated effects of genes) and mutate each gene by the
-//! operator of its kind. The algorithms for boxes of numbers work on the same coordinates.
-
-use std::sync::Arc;
+//! The genetic algorithms choose adaptively among four ways of making children, and mutate each
+//! coordinate by the operator of its kind.
 
 use hms_evolve::Rng;
 use hms_evolve::algorithms::{
@@ -18,8 +14,7 @@ use hms_evolve::genome::Record;
 use hms_evolve::operators::crossover::{SimulatedBinary, Uniform};
 use hms_evolve::operators::selection::{Tournament, UniformSelection};
 use hms_evolve::operators::{
-    Adaptive, Changes, Credit, Crossover, Learned, LearnedMutation, Mutation, Pipeline,
-    RecordMutation,
+    Adaptive, Changes, Credit, Crossover, LearnedMutation, Mutation, Pipeline, RecordMutation,
 };
 use hms_evolve::scores::Measured;
 use hms_evolve::survival::directions::spread;
@@ -115,38 +110,6 @@ macro_rules! each_member {
             Member::Real($inner) => $body,
         }
     };
-}
-
-impl Member {
-    fn variation(&mut self) -> Option<&mut Variation> {
-        match self {
-            Member::Fronts(inner) => Some(inner.variation_mut()),
-            Member::Directions(inner) => Some(inner.variation_mut()),
-            Member::Generational(inner) => Some(inner.variation_mut()),
-            Member::Steady(inner) => Some(inner.variation_mut()),
-            Member::Crowding(inner) => Some(inner.variation_mut()),
-            Member::Real(_) => None,
-        }
-    }
-}
-
-impl SearchAlgorithm {
-    /// Passes the estimated effects of genes to every operator that can use them. They are not
-    /// stored, so they must be passed again when a search is resumed.
-    pub(crate) fn inform(&mut self, learned: Option<&Arc<Learned>>) {
-        let members: Vec<&mut Member> = match self {
-            SearchAlgorithm::One(member) => vec![member],
-            SearchAlgorithm::Portfolio(portfolio) => portfolio.members_mut().collect(),
-            SearchAlgorithm::Islands(islands) => islands.islands_mut().iter_mut().collect(),
-        };
-        for variation in members.into_iter().filter_map(Member::variation) {
-            for pipeline in variation.variations_mut() {
-                if let Changing::Learned(inner) = &mut pipeline.mutation {
-                    inner.learned = learned.cloned();
-                }
-            }
-        }
-    }
 }
 
 macro_rules! each_algorithm {
@@ -269,7 +232,10 @@ fn member(design: &Design<'_>, algorithm: AlgorithmName, population: usize, seed
         AlgorithmName::Default if objectives > 2 => directions(space, settings, seed),
         AlgorithmName::NsgaThree => directions(space, settings, seed),
         // A member of a portfolio is never one itself.
-        AlgorithmName::Default | AlgorithmName::NsgaTwo | AlgorithmName::Portfolio => {
+        AlgorithmName::Guided
+        | AlgorithmName::Default
+        | AlgorithmName::NsgaTwo
+        | AlgorithmName::Portfolio => {
             let variation = variation();
             let survival = HypervolumeFronts::default();
             Member::Fronts(Box::new(Evolution::new(

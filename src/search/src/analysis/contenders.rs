@@ -1,21 +1,13 @@
 //! Compares the winners of a search with its baseline, the default and the presets, on seeds that
 //! nothing in the search has seen.
 //!
-//! When the choice is final, the chosen configurations, the default and every preset run on
-//! *held-out* seeds; the types of [`hms_evolve::noise::seeds`] make sure that those are not read
-//! earlier. All differences are paired, seed by seed, with bias-corrected and accelerated bootstrap
-//! intervals (Efron 1987), and p-values (random swaps within pairs: of means, sign flips) are
-//! corrected for the number of comparisons (Holm 1979).
-
-pub(crate) mod finalists;
-pub(crate) mod simplification;
+//! The winner's comparison with the baseline is the verdict of the search. The others use its test
+//! and seeds, and their p-values are corrected for the number of all comparisons (Holm 1979).
 
 use hms_evolve::Rng;
-use hms_evolve::noise::objective::Aggregate;
-use hms_evolve::noise::seeds::{Decision, HeldOut, Seeds, Validation};
-use hms_evolve::proof::bootstrap::{Bootstrap, Interval};
+use hms_evolve::proof::bootstrap::Interval;
 use hms_evolve::proof::holm;
-use hms_evolve::proof::paired::{power, swaps};
+use hms_evolve::proof::paired::power;
 use hms_evolve::run::Evaluation;
 use hms_machine::Seed;
 use hms_stack::Configuration;
@@ -23,18 +15,16 @@ use hms_study::paired_comparison::LEVEL;
 use hms_study::presets::DEFAULT;
 use hms_study::trials::Measured;
 
-use super::campaign::SearchCampaign;
-use super::evaluation::goals::Goals;
-use super::evaluation::{Evaluator, Stopped};
-use finalists::{Chosen, Finalist};
+use crate::campaign::SearchCampaign;
+use crate::evaluation::goals::Goals;
+use crate::evaluation::{Evaluator, Stopped};
+use crate::tuning::{Outcome, paired_test};
 
 /// Fewer pairs never give p ≤ 0.05: with all differences of one sign, the two-sided sign-flip test
 /// gives 2 / 2^n (before any correction).
 pub(crate) const PAIRS_MIN: usize = 6;
 /// Name among the contenders of a baseline that is not the default stack.
 pub const BASE: &str = "base";
-/// Random flips of signs behind a p-value.
-const FLIPS: usize = 9_999;
 
 /// A configuration that is compared on held-out seeds.
 #[derive(Clone, Debug)]
@@ -118,24 +108,18 @@ pub struct HeldOutVerdict {
     pub comparisons: Vec<Comparison>,
 }
 
-/// Runs the final comparison on held-out seeds.
+/// Runs the `named` choices and the other contenders. `outcomes` is the verdict on the first choice.
 ///
 /// # Errors
 /// [`Stopped`].
 pub(crate) fn compare_held_out(
     campaign: &SearchCampaign,
     evaluator: &Evaluator<'_>,
-    finalists: &[Finalist],
-    chosen: Vec<Chosen>,
-    validation: Seeds<Validation>,
-    held_out: HeldOut,
-) -> Result<(Vec<Chosen>, HeldOutVerdict), Stopped> {
-    let (chosen, seeds) = held_out.open(Decision::final_choice(chosen, validation));
-    let seeds: Vec<Seed> = (0..campaign.settings.held_out).map(|index| seeds.get(index)).collect();
-    let mut named: Vec<(String, Configuration)> = chosen
-        .iter()
-        .map(|choice| (choice.name.clone(), finalists[choice.finalist].configuration.clone()))
-        .collect();
+    mut named: Vec<(String, Configuration)>,
+    outcomes: &[Outcome],
+    seeds: &[Seed],
+) -> Result<HeldOutVerdict, Stopped> {
+    let count = named.len();
     named.push((DEFAULT.to_owned(), Configuration::default()));
     if campaign.has_own_baseline() {
         named.push((BASE.to_owned(), campaign.genes.base().clone()));
@@ -144,7 +128,7 @@ pub(crate) fn compare_held_out(
     named.extend(campaign.presets.iter().map(|preset| (preset.name.clone(), preset.stack.clone())));
     let configurations: Vec<Configuration> =
         named.iter().map(|(_, configuration)| configuration.clone()).collect();
-    let cells = evaluator.measure(&configurations, &seeds)?;
+    let cells = evaluator.measure(&configurations, seeds)?;
     let contenders: Vec<Contender> = named
         .into_iter()
         .zip(cells)
@@ -153,7 +137,6 @@ pub(crate) fn compare_held_out(
             Contender { name, configuration, cells, evaluation }
         })
         .collect();
-    let count = chosen.len();
     let mut rng = Rng::new(campaign.settings.master_seed.derive("evolve/verdict", 0), 0);
     let mut comparisons = Vec::new();
     for own in 0..count {
@@ -171,8 +154,19 @@ pub(crate) fn compare_held_out(
     let p_values: Vec<f64> = comparisons.iter().map(|comparison| comparison.p).collect();
     for (comparison, corrected) in comparisons.iter_mut().zip(holm(&p_values)) {
         comparison.p_corrected = corrected;
+        if (comparison.chosen, comparison.baseline) == (0, first_preset - 1) {
+            let Outcome { improvement, p, .. } = outcomes[comparison.target];
+            *comparison =
+                Comparison { improvement, p: comparison.p.min(p), p_corrected: p, ..*comparison };
+        }
     }
-    Ok((chosen, HeldOutVerdict { seeds, contenders, chosen: count, first_preset, comparisons }))
+    Ok(HeldOutVerdict {
+        seeds: seeds.to_vec(),
+        contenders,
+        chosen: count,
+        first_preset,
+        comparisons,
+    })
 }
 
 /// Probability that so many pairs with this mean and deviation of their differences prove an
@@ -193,22 +187,6 @@ pub(crate) fn pairs(
     first.iter().zip(second).filter_map(|(a, b)| Some((loss(a)?, loss(b)?))).collect()
 }
 
-/// By what share the loss is lower than the baseline's, with the 95 % interval; pairs of (baseline,
-/// candidate), each side combined as the target says.
-pub(crate) fn improvement(
-    aggregate: Aggregate,
-    pairs: &[(f64, f64)],
-    rng: &mut Rng,
-) -> Option<Interval> {
-    let statistic = |rows: &[usize]| {
-        let (before, after): (Vec<f64>, Vec<f64>) = rows.iter().map(|&row| pairs[row]).unzip();
-        let (before, after) = (aggregate.of(&before), aggregate.of(&after));
-        // A resample without any loss cannot be improved.
-        if before == 0.0 && after == 0.0 { 0.0 } else { (before - after) / before.abs() }
-    };
-    Bootstrap::default().interval(pairs.len(), statistic, rng)
-}
-
 fn compare(
     goals: &Goals,
     contenders: &[Contender],
@@ -219,12 +197,7 @@ fn compare(
     let aggregate = goals.targets[target].aggregate;
     let failed =
         [chosen, baseline].iter().any(|&place| contenders[place].evaluation.failure.is_some());
-    let improvement = if failed { None } else { improvement(aggregate, &pairs, rng) };
-    let p = if failed || pairs.is_empty() {
-        1.0
-    } else {
-        swaps(&pairs, |side| aggregate.of(side), FLIPS, rng)
-    };
+    let (improvement, p) = if failed { (None, 1.0) } else { paired_test(aggregate, &pairs, rng) };
     Comparison { chosen, baseline, target, improvement, p, p_corrected: p, pairs: pairs.len() }
 }
 
@@ -232,23 +205,6 @@ impl HeldOutVerdict {
     /// The campaign's baseline, against which everything is judged.
     pub fn baseline(&self) -> &Contender {
         &self.contenders[self.first_preset - 1]
-    }
-
-    /// The comparison of a choice with the campaign's baseline.
-    pub fn against_baseline(&self, chosen: usize, target: usize) -> Option<&Comparison> {
-        self.comparisons.iter().find(|one| {
-            (one.chosen, one.baseline, one.target) == (chosen, self.first_preset - 1, target)
-        })
-    }
-
-    /// The comparison of a choice with a baseline by name.
-    pub fn comparison(&self, chosen: usize, baseline: &str, target: usize) -> Option<&Comparison> {
-        let fits = |comparison: &&Comparison| {
-            comparison.chosen == chosen
-                && comparison.target == target
-                && self.contenders[comparison.baseline].name == baseline
-        };
-        self.comparisons.iter().find(fits)
     }
 
     /// The preset that meets every constraint and is best in an objective, the default aside;
@@ -269,7 +225,10 @@ impl HeldOutVerdict {
 
 #[cfg(test)]
 mod tests {
+    use hms_evolve::noise::objective::Aggregate;
+
     use super::*;
+    use crate::tuning::improvement;
 
     /// Paired losses whose candidate is better by `share`, plus noise that the pair does not share.
     fn experiment(share: f64, rng: &mut Rng) -> Vec<(f64, f64)> {
@@ -305,9 +264,8 @@ mod tests {
     #[test]
     fn five_pairs_prove_nothing_and_the_baseline_is_no_preset() {
         let mut rng = Rng::new(Seed(1), 0);
-        let mut p = |count: usize| {
-            swaps(&vec![(1.0, 0.0); count], |side| side.iter().sum(), FLIPS, &mut rng)
-        };
+        let mut p =
+            |count: usize| paired_test(Aggregate::Mean, &vec![(1.0, 0.0); count], &mut rng).1;
         assert!(p(PAIRS_MIN - 1) > 0.05 && p(PAIRS_MIN) <= 0.05);
         assert_eq!(
             (chance_of_proof(9.0, 1.0, PAIRS_MIN - 1), chance_of_proof(9.0, 1.0, PAIRS_MIN) > 0.9),

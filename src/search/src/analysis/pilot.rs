@@ -14,16 +14,12 @@ use hms_machine::statistics::median;
 use hms_study::cache::Cache;
 use hms_study::trials::{Measured, Step};
 
-use crate::analysis;
+use crate::analysis::contenders::{chance_of_proof, pairs};
 use crate::analysis::mutants::mutants;
 use crate::analysis::variance::{moments, ratio};
 use crate::campaign::SearchCampaign;
 use crate::evaluation::Stopped;
-use crate::search::preset_seeding::ranking_rounds;
-use crate::search::switching;
 use crate::storage::EvolveError;
-use crate::verdict::finalists::{FINALISTS, RACED_MOST};
-use crate::verdict::{chance_of_proof, pairs, simplification};
 
 /// Mutants of a pilot.
 const MUTANTS: usize = 8;
@@ -68,91 +64,12 @@ pub struct Pilot {
     pub trial_seconds: f64,
     /// Threads.
     pub threads: usize,
-    /// Trials of the campaign: at least, and at most.
-    pub planned: (u64, u64),
 }
 
 impl Pilot {
-    /// Seconds that the campaign takes: at least, and at most.
-    pub fn seconds(&self) -> (f64, f64) {
-        let of = |trials: u64| trials as f64 * self.trial_seconds / self.threads as f64;
-        (of(self.planned.0), of(self.planned.1))
-    }
-}
-
-impl SearchCampaign {
-    /// Trials of the search and of its verdict: at least, and at most. The analysis is not among
-    /// them.
-    pub fn trials(&self) -> (u64, u64) {
-        let ((least, most), (after_least, after_most)) =
-            (self.trials_of_search(), self.trials_afterwards());
-        (least + after_least, most + after_most)
-    }
-
-    fn trials_of_search(&self) -> (u64, u64) {
-        let settings = &self.settings;
-        let candidates = (settings.generations + 1) * settings.population as u64;
-        let scenarios = self.scenarios.len() as u64;
-        // If there are presets, these and the baseline are ranked under all conditions.
-        let presets = if self.presets.is_empty() { 0 } else { self.presets.len() + 1 };
-        let rounds = ranking_rounds(presets, settings.seeds.1).into_iter();
-        let once: u64 =
-            rounds.map(|(count, numbers)| count as u64 * (numbers.end - numbers.start)).sum();
-        let ranked = once * scenarios * (self.phases.len() as u64 + 1);
-        let (least, most) =
-            (candidates * settings.seeds.0 * scenarios, candidates * settings.seeds.1 * scenarios);
-        let most = most + switching::trials_most(self);
-        let most =
-            settings.trials.map_or(most + ranked, |trials| (most + ranked).min(trials.max(ranked)));
-        ((least + ranked).min(most), most)
-    }
-
-    /// Trials of the choice among finalists and of the verdict, at most.
-    pub(crate) fn trials_of_choice(&self) -> u64 {
-        let (settings, targets) = (&self.settings, self.goals.targets.len() as u64);
-        let finalists =
-            if targets == 1 { FINALISTS as u64 } else { settings.population as u64 } + 2;
-        let contenders = self.presets.len() as u64 + 2 + targets;
-        let judged =
-            (finalists + RACED_MOST) * settings.validation + contenders * settings.held_out;
-        (judged + simplification::attempts(self) * settings.seeds.1) * self.scenarios.len() as u64
-    }
-
-    /// Trials of the choice among finalists, of the verdict and of the recommendation,
-    /// approximately: at least, and at most.
-    pub fn trials_afterwards(&self) -> (u64, u64) {
-        let (settings, targets) = (&self.settings, self.goals.targets.len() as u64);
-        // With several objectives, the finalists are the front.
-        let population = settings.population as u64;
-        let preset = u64::from(!self.presets.is_empty());
-        let finalists =
-            if targets == 1 { [population.min(FINALISTS as u64); 2] } else { [1, population] }
-                .map(|own| own + preset);
-        // The simplified best configuration is one more finalist, and finding it takes the search
-        // seeds.
-        let attempts = simplification::attempts(self);
-        let finalists = [finalists[0], finalists[1] + attempts.min(1)];
-        let tidying = attempts * settings.seeds.1 * self.scenarios.len() as u64;
-        let contenders = self.presets.len() as u64 + 2 + targets;
-        let of = |finalists: u64, raced: u64| {
-            let judged = (finalists + raced) * settings.validation + contenders * settings.held_out;
-            judged * self.scenarios.len() as u64 + analysis::cost_of_advice(self)
-        };
-        (of(finalists[0], 0), of(finalists[1], RACED_MOST) + tidying)
-    }
-
-    /// Trials of the analysis of the winner, approximately. Reference methods are not among them.
-    pub fn trials_of_analysis(&self) -> u64 {
-        let (settings, (least, most)) = (&self.settings, self.trials_of_search());
-        // For every later phase, a new search is run for comparison, up to the choice among its
-        // finalists.
-        let seeds = settings.seeds.0.midpoint(settings.seeds.1);
-        let afresh = |(begin, end): (u64, u64)| {
-            (end - begin) * settings.population as u64 * seeds
-                + FINALISTS as u64 * settings.validation
-        };
-        let phases: u64 = (1..=self.phases.len()).map(|phase| afresh(self.span(phase))).sum();
-        analysis::cost(self, least.midpoint(most)) + phases * self.scenarios.len() as u64
+    /// Seconds that so many trials take.
+    pub fn seconds(&self, trials: u64) -> f64 {
+        trials as f64 * self.trial_seconds / self.threads as f64
     }
 }
 
@@ -186,7 +103,7 @@ pub fn pilot(
     let trial_seconds = began.elapsed().as_secs_f64() * threads as f64 / trials.max(1) as f64;
     let advice =
         (0..campaign.goals.targets.len()).map(|target| advise(campaign, &cells, target)).collect();
-    Ok(Pilot { advice, trials, trial_seconds, threads, planned: campaign.trials() })
+    Ok(Pilot { advice, trials, trial_seconds, threads })
 }
 
 fn advise(campaign: &SearchCampaign, cells: &[Vec<Measured>], target: usize) -> Advice {

@@ -1,4 +1,4 @@
-//! The parts of the report that support a decision on the result: the recommendation, the reference
+//! The parts of the report that support a decision on the result: the reference
 //! methods for comparison, how well finalists confirm their results, and other scenarios.
 
 use std::fmt::Write as _;
@@ -8,44 +8,9 @@ use hms_results::markdown::plain;
 
 use super::{UNCORRECTED, columns, verdict};
 use crate::analysis::confirmation::{Confirmation, UNCONFIRMED_FROM};
-use crate::analysis::{Advice, Analysis, start};
+use crate::analysis::{Analysis, start};
 use crate::campaign::SearchCampaign;
-use crate::study::{BEST, RECOMMENDED, Study};
-
-/// The recommendation, its reason, and what speaks against it.
-pub(crate) fn recommendation_section(
-    text: &mut String,
-    campaign: &SearchCampaign,
-    advice: &Advice,
-    analysis: Option<&Analysis>,
-) {
-    let found = &advice.recommendation;
-    let is_baseline = found.configuration == *campaign.genes.base();
-    let name = if is_baseline {
-        format!("keep {}", campaign.baseline_phrase())
-    } else {
-        format!("`{}`", found.name)
-    };
-    let _ = writeln!(text, "**Recommended: {name}**, since {}.", found.reason);
-    if !found.warnings.is_empty() {
-        text.push_str(" **But**:\n\n");
-        found.warnings.iter().for_each(|warning| text.push_str(&format!("- {warning}\n")));
-    }
-    if !is_baseline {
-        let changes = hms_trial::render_changes(campaign.genes.base(), &found.configuration);
-        let _ = writeln!(text, "\nIts changes:\n\n```toml\n{changes}```");
-    }
-    let more = match analysis {
-        Some(analysis) => confirmed(&analysis.confirmation),
-        None => "The same command with `--analyze` adds what each change gains, and runs the \
-            reference methods."
-            .to_owned(),
-    };
-    let _ = writeln!(
-        text,
-        "\n{more}\n\nReady to run: `hms run SCENARIO --stack {BEST}/{RECOMMENDED}.toml`.\n"
-    );
-}
+use crate::study::Study;
 
 /// How many finalists confirm their result on held-out seeds, in a sentence.
 pub fn confirmed(confirmation: &Confirmation) -> String {
@@ -75,7 +40,7 @@ pub(crate) fn baselines_section(
         return;
     }
     text.push_str("## Is evolution worth its cost?\n\n");
-    text.push_str(match study.advice.as_ref().and_then(|advice| advice.recommendation.earned) {
+    text.push_str(match study.has_earned_its_cost() {
         Some(true) => {
             "**Yes**: its winner has a significantly lower loss than the result of \
             every reference method.\n\n"
@@ -103,25 +68,21 @@ pub(crate) fn baselines_section(
     text.push_str(
         "\nAll methods have the same genes, search seeds, early stopping and verdict, and may \
          take as many trials as the search. Flipping switches one by one starts from the baseline \
-         and ends when nothing helps any more; the search itself begins with it. ",
+         and ends when nothing helps any more. ",
     );
     let _ = write!(text, "{UNCORRECTED}\n\n");
 }
 
 /// The winners' results in scenarios that were not part of the search.
-pub(crate) fn other_scenarios_section(
-    text: &mut String,
-    campaign: &SearchCampaign,
-    advice: &Advice,
-) {
-    let Some(first) = advice.other_scenarios.first() else { return };
+pub(crate) fn other_scenarios_section(text: &mut String, campaign: &SearchCampaign, study: &Study) {
+    let Some(first) = study.other_scenarios.first() else { return };
     let _ = write!(text, "## In other conditions\n\n| scenario | {} |", start(campaign));
     first.others.iter().for_each(|other| text.push_str(&format!(" {} |", plain(&other.name))));
     let _ = writeln!(text, "\n|---|---|{}", "---|".repeat(first.others.len()));
     let share = |lost: Option<f64>| {
         lost.map_or_else(|| "failed".to_owned(), |lost| format!("{:.2} %", 100.0 * lost))
     };
-    for scenario in &advice.other_scenarios {
+    for scenario in &study.other_scenarios {
         let _ = write!(text, "| {} | {} |", plain(&scenario.name), share(scenario.baseline.lost));
         for other in &scenario.others {
             let state = if other.state_lost > 0.0 {

@@ -23,13 +23,11 @@ use hms_results::Build;
 use hms_study::cache::{Cache, ProgramId};
 use hms_study::trials::Step;
 
-use super::{base, refuse_failed};
-use crate::analysis::control_search::control_search;
-use crate::campaign::{SearchCampaign, StoppingRule};
+use crate::analysis::contenders::pairs;
+use crate::campaign::SearchCampaign;
 use crate::evaluation::{Evaluator, Stopped};
-use crate::search::{Progress, begin};
 use crate::storage::EvolveError;
-use crate::verdict::{improvement, pairs};
+use crate::tuning::{Progress, StoppingRule, control_search, improvement};
 
 /// A search that was run both ways from one master seed.
 #[derive(Clone, Debug)]
@@ -111,7 +109,7 @@ pub struct EarlyStoppingOptions<'a> {
     pub build: &'a Build,
     /// Called at every step of a trial, from any thread; it returns false to stop.
     pub watch: &'a (dyn Fn(Step) -> bool + Sync),
-    /// Called for every candidate, with the master seed and whether the search stops candidates
+    /// Called for every generation, with the master seed and whether the search stops candidates
     /// early.
     pub show: &'a mut dyn FnMut(Seed, bool, Progress),
 }
@@ -179,9 +177,13 @@ fn rounds(
 ) -> Result<Vec<EarlyStoppingRound>, EvolveError> {
     // All master seeds are checked before the first round, whose results would be lost otherwise.
     for &master_seed in master_seeds {
-        let base = base(campaign, evaluator, &SeedPlan::new(master_seed))
-            .map_err(|Stopped| EvolveError::Interrupted)?;
-        refuse_failed(campaign, master_seed, &base)?;
+        let search = SeedPlan::new(master_seed).search;
+        let seeds = Vec::from_iter((0..campaign.settings.seeds.1).map(|index| search.get(index)));
+        let cells = evaluator.measure(std::slice::from_ref(campaign.genes.base()), &seeds);
+        campaign.baseline_failure(
+            &cells.map_err(|Stopped| EvolveError::Interrupted)?[0],
+            master_seed,
+        )?;
     }
     let rounds: Result<Vec<EarlyStoppingRound>, Stopped> = master_seeds
         .iter()
@@ -213,12 +215,9 @@ fn round(
     let mut complete = stopping.clone();
     complete.settings.stopping_rule = StoppingRule::Never;
     complete.settings.seeds.0 = complete.settings.seeds.1;
-    let complete = control_search(&complete, begin(&complete), evaluator, |progress| {
-        show(master_seed, false, progress)
-    })?;
-    // An algorithm that plans ahead makes the same plan as for the complete search.
-    let state = begin(&stopping);
-    stopping.settings.trials = Some((share * complete.trials as f64) as u64);
+    let complete =
+        control_search(&complete, &[], evaluator, |progress| show(master_seed, false, progress))?;
+    stopping.settings.trials = Some((share * complete.0.trials as f64) as u64);
     // A new candidate runs on the first seeds at least, so the limit on trials ends the search
     // before this number of generations, even if half of the candidates are known ones. It is
     // needed for a search that finds no new candidates, which takes no trials.
@@ -226,7 +225,7 @@ fn round(
     stopping.settings.generations =
         stopping.settings.generations.saturating_mul(2 * most.div_ceil(first));
     let found = [
-        control_search(&stopping, state, evaluator, |progress| show(master_seed, true, progress))?,
+        control_search(&stopping, &[], evaluator, |progress| show(master_seed, true, progress))?,
         complete,
     ];
     let seeds = SeedPlan::new(master_seed);
@@ -234,8 +233,8 @@ fn round(
     let seeds: Vec<Seed> = (0..campaign.settings.held_out).map(|index| seeds.get(index)).collect();
     let mut cells = Vec::new();
     let mut chosen = Vec::new();
-    for control in &found {
-        let given = match &control.knee {
+    for (control, winner) in &found {
+        let given = match winner {
             Some(knee) => evaluator.measure(std::slice::from_ref(knee), &seeds)?.remove(0),
             None => Vec::new(),
         };
@@ -243,7 +242,7 @@ fn round(
         let (loss, violation) = (evaluation.objectives.first().copied(), evaluation.violation());
         chosen.push(SearchOutcome {
             trials: control.trials,
-            generations: control.generations,
+            generations: control.generation,
             loss,
             violation,
         });

@@ -1,0 +1,134 @@
+//! How the results of trials count for objectives and constraints.
+
+use hms_study::objectives::place;
+use hms_study::trials::Measured;
+use hms_trial::DEFINITIONS;
+
+use crate::evaluation::goals::{Constraint, Goals, Target};
+
+fn goals(constraints: Vec<Constraint>) -> Goals {
+    let recovery = place("recovery_p95").unwrap();
+    Goals { targets: vec![Target::single(recovery)], constraints, horizon: 100.0 }
+}
+
+/// A cell that gives recovery, availability and one incident.
+fn cell(recovery: Option<f64>, availability: f64) -> Measured {
+    let value = |name: &str| match name {
+        "recovery_p95" => recovery,
+        "availability" => Some(availability),
+        "incidents" => Some(1.0),
+        _ => None,
+    };
+    Ok(DEFINITIONS.iter().map(|definition| value(definition.name)).collect())
+}
+
+#[test]
+fn a_time_that_never_came_counts_as_the_whole_run_unless_there_was_no_occasion() {
+    let goals = goals(Vec::new());
+    assert_eq!(goals.losses(&cell(None, 1.0)), Ok(vec![Some(100.0)]));
+    let Ok(mut quiet) = cell(None, 1.0) else { panic!("a cell") };
+    quiet[place("incidents").unwrap()] = Some(0.0);
+    assert_eq!(goals.losses(&Ok(quiet.clone())), Ok(vec![None]));
+    let evaluate = goals.evaluate(&[Ok(quiet.clone()), cell(Some(4.0), 1.0)]);
+    assert_eq!(evaluate.objectives, [4.0]);
+    assert_eq!(goals.evaluate(&[Ok(quiet)]).failure.as_deref(), Some("no seed gives recovery_p95"));
+    let nan = goals.evaluate(&[cell(Some(f64::NAN), 1.0)]);
+    assert_eq!(nan.failure.as_deref(), Some("recovery_p95 is not a number"));
+}
+
+/// Recovery within the baseline's plus an allowance, availability as good as the baseline's; with a
+/// baseline that gives these values.
+fn bounds(probability: Option<f64>) -> Vec<Constraint> {
+    let bound = |text: &str, least, limit| Constraint {
+        text: text.to_owned(),
+        objective: place(if least { "availability" } else { "recovery_p95" }).unwrap(),
+        limit,
+        base: true,
+        least,
+        probability,
+        standing: false,
+    };
+    vec![bound("recovery_p95 <= base + 0.5", false, 0.5), bound("availability >= base", true, 0.0)]
+}
+
+/// A cell followed by the baseline's.
+fn beside(own: Measured, base: Measured) -> Measured {
+    own.map(|values| [values, base.unwrap_or_else(|_| vec![None; DEFINITIONS.len()])].concat())
+}
+
+#[test]
+fn a_bound_may_be_the_baselines_value_on_the_same_seed() {
+    let goals = goals([bounds(None), vec![nine_in_ten()]].concat());
+    assert!(goals.needs_base());
+    // One seed in eight is hard for all configurations: its thirty seconds say nothing about the
+    // candidate.
+    let bad = |seed: usize| if seed == 5 { 30.0 } else { 0.0 };
+    let apart = |more: f64| {
+        let cell = |seed| beside(cell(Some(bad(seed) + more), 0.95), cell(Some(bad(seed)), 0.96));
+        goals.evaluate(&(0..8).map(cell).collect::<Vec<Measured>>())
+    };
+    let (worse, better) = (apart(0.75), apart(-1.0));
+    // In units of half a second, which is the allowance beyond the baseline.
+    assert!(
+        (worse.violations[0] - 0.5).abs() < 1e-9 && (better.violations[0] + 3.0).abs() < 1e-9,
+        "{worse:?} {better:?}"
+    );
+    assert!((worse.violations[1] - 0.01).abs() < 1e-9 && worse.violations[2] < 0.0, "{worse:?}");
+    let missed = [
+        "`recovery_p95 <= base + 0.5` missed by 0.2500 s",
+        "`availability >= base` missed by 0.01000 ratio",
+    ];
+    assert_eq!(goals.missed(&worse, &[]), missed);
+    assert_eq!(goals.missed(&better, &[]), missed[1..]);
+    let cells: Vec<Measured> = (0..8)
+        .map(|seed| {
+            beside(
+                cell(Some(noise(seed) + if seed < 2 { 3.0 } else { 0.0 }), 1.0),
+                cell(Some(noise(seed)), 1.0),
+            )
+        })
+        .collect();
+    let told = goals.missed(&goals.evaluate(&cells), &cells).remove(0);
+    assert!(
+        told.starts_with("`recovery_p95 <= base + 0.5` missed by 0.2500 [-0.")
+            && told.ends_with("] s"),
+        "{told}"
+    );
+    let silent =
+        goals.evaluate(&[beside(cell(Some(9.0), 0.95), Err("too many events".to_owned()))]);
+    assert_eq!(
+        silent.violations[..2],
+        [0.0, 0.0],
+        "where the base fails, nothing is held against it"
+    );
+    let failed = goals.evaluate(&[Err("too many events".to_owned())]);
+    assert_eq!(goals.missed(&failed, &[]), ["failed: too many events"]);
+    let broken =
+        hms_evolve::run::Evaluation { violations: vec![f64::NAN, 0.0, 0.0], ..failed.clone() };
+    let broken = hms_evolve::run::Evaluation { failure: None, ..broken };
+    assert_eq!(goals.missed(&broken, &[]).len(), 1, "what is no number is not met");
+    let never = goals.evaluate(&[beside(cell(None, 0.95), cell(None, 0.95))]);
+    assert_eq!(
+        never.violations[..2],
+        [-1.0, 0.0],
+        "never to recover is as long as the run, for both"
+    );
+}
+
+#[test]
+fn a_bound_relative_to_the_baseline_may_have_to_hold_on_a_share_of_seeds() {
+    let goals = goals(bounds(Some(0.7)));
+    let is_met = |worse: usize| {
+        let more = |seed: usize| if seed < worse { 3.0 } else { 0.0 };
+        let cell =
+            |seed| beside(cell(Some(noise(seed) + more(seed)), 1.0), cell(Some(noise(seed)), 1.0));
+        goals.evaluate(&(0..8).map(cell).collect::<Vec<Measured>>()).violation() <= 0.0
+    };
+    assert!(is_met(2) && !is_met(3), "six of eight are more than 70 %, five are not");
+}
+
+#[test]
+#[should_panic(expected = "cells come with those of the baseline")]
+fn results_without_the_baseline_do_not_count_as_met() {
+    goals(bounds(None)).evaluate(&[cell(Some(1.0), 1.0)]);
+}
