@@ -2,10 +2,8 @@
 
 use super::axes::{Panel, Scale};
 use super::canvas::{Align, Canvas};
-use super::style::{FAILED, HEALED, NOTICED, SUCCEEDED, Theme};
-use super::{Key, MARGIN, RIGHT, Tone, WIDTH, draw_heading, draw_legend};
-
-const LEFT: f64 = MARGIN + 66.0;
+use super::style::{HEALED, NOTICED, SUCCEEDED, Theme};
+use super::{MARGIN, RIGHT, Tone, WIDTH, draw_heading};
 
 /// A step of a waterfall: its name, and the share by which it lowers what is left, with its
 /// interval.

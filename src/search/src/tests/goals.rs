@@ -22,6 +22,23 @@ fn cell(recovery: Option<f64>, availability: f64) -> Measured {
     Ok(DEFINITIONS.iter().map(|definition| value(definition.name)).collect())
 }
 
+/// Noise that all candidates share.
+fn noise(seed: usize) -> f64 {
+    [3.0, 9.0, 1.0, 6.0, 2.0, 8.0, 4.0, 5.0][seed % 8]
+}
+
+fn nine_in_ten() -> Constraint {
+    Constraint {
+        text: "availability >= 0.9".to_owned(),
+        objective: place("availability").unwrap(),
+        limit: 0.9,
+        base: false,
+        least: true,
+        probability: None,
+        standing: false,
+    }
+}
+
 #[test]
 fn a_time_that_never_came_counts_as_the_whole_run_unless_there_was_no_occasion() {
     let goals = goals(Vec::new());

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use hms_evolve::genome::ChangeLists;
-use hms_evolve::indicators::{diversity, hypervolume, spacing};
+use hms_evolve::indicators::hypervolume::hypervolume;
+use hms_evolve::indicators::{diversity, spacing};
 use hms_evolve::run::Evaluation;
 use hms_evolve::scores::{Dominance, dominance};
 use hms_inputs::effects::dependencies::idle;

@@ -98,7 +98,7 @@ impl Wanted<'_> {
     }
 
     /// The gene with the values that range and reach allow; `None` if there are none.
-    fn narrow(&self, gene: Gene) -> Option<Gene> {
+    fn narrow(&self, mut gene: Gene) -> Option<Gene> {
         let mut values = gene.values.clone();
         values.retain(|value| Some(*value) != gene.baseline);
         let range = self.range(gene.setting.name);
@@ -120,7 +120,8 @@ impl Wanted<'_> {
         values.sort_by(|one, other| {
             number(*one).unwrap_or(0.0).total_cmp(&number(*other).unwrap_or(0.0))
         });
-        (!values.is_empty()).then_some(Gene { values, ..gene })
+        gene.values = values;
+        (!gene.values.is_empty()).then_some(gene)
     }
 
     /// The switches and choices that must change for a parameter to act.
