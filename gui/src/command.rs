@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use hms_lab::export::System;
 use hms_machine::{Instant, NodeId};
-use hms_search::Opening;
+use hms_search::tuning::{Pick, Request};
 use hms_stack::{Configuration, Value};
 
 use crate::view::RunId;
@@ -52,21 +52,31 @@ pub enum Command {
     KeepEdits,
     /// Draw another run behind the shown one, or none.
     Overlay(Option<RunId>),
-    /// Search for better settings of the model, or continue that.
+    /// Change what the search of the model is asked for.
+    Ask(Request),
+    /// Run the search of the open campaign or else of the model, or continue it.
     Optimize,
+    /// The same, but a campaign starts from its beginning. The results of its trials are kept.
+    OptimizeAgain,
+    /// Pause or continue the search.
+    PauseOptimizing(bool),
+    /// Measure another point of the front, or a part of its changes, and make that the result.
+    Confirm(Pick),
     /// Put the shown search aside, and state the cost of one for the present model.
     NewOptimization,
     /// Stop that search; its trials are kept.
     StopOptimizing,
-    /// Run the baseline of the search with some changes, and show it beside the baseline.
+    /// Run a candidate of the search, and show it beside the baseline.
     RunCandidate {
-        /// The name of the configuration.
-        name: String,
-        /// The changes, as `[[override]]` tables.
-        overrides: String,
+        /// Whether it is in the table of the finalists.
+        is_finalist: bool,
+        /// Its row.
+        row: usize,
     },
-    /// Write the recommended changes in the terms of this system.
-    ExportTo(System),
+    /// The same with a stack file of the result, by its position.
+    RunWinner(usize),
+    /// Write the recommended changes in the terms of this system; `None`: as a stack file.
+    ExportTo(Option<System>),
     /// Write them as a diff of these files; without any, as a fragment.
     PatchFiles(Vec<PathBuf>),
     /// Save the patch.
@@ -83,24 +93,10 @@ pub enum Command {
     Discard(Draft),
     /// A parameter of the stack was set in the form.
     Set(&'static str, Value),
-    /// Start the search that was opened, resume it, or start it again.
-    Evolve(Opening),
-    /// Pause or continue the search.
-    PauseEvolution(bool),
-    /// Stop the search; its trials are kept.
-    StopEvolution,
     /// Draft this configuration of the stack in place of the present one.
     Adopt(Box<Configuration>),
-    /// Run the drafted scenario with this configuration of the stack. The draft of the stack stays
-    /// as it is.
-    RunStack(Box<Configuration>),
-    /// Write a configuration of the stack to a file.
-    SaveStack {
-        /// Name of the file that is proposed.
-        name: String,
-        /// Its text.
-        text: String,
-    },
+    /// Save a stack file of the result, by its position.
+    SaveWinner(usize),
     /// The seed of the first run.
     Seed(u64),
     /// How many runs.

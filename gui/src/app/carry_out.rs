@@ -1,18 +1,17 @@
 //! Carries out the user's commands.
 
 use hms_inspect::session::Fork;
+use hms_lab::evolve::Start;
 use hms_results::plots;
-use hms_search::Opening;
 
 use super::App;
 use super::files::{Writing, file_name, save_picture};
 use crate::command::Command;
 use crate::panels::{Panel, focus, layout};
-use crate::view::Study;
 use crate::view::compare::{Question, hold};
 use crate::view::examples::BLANK;
 use crate::view::page::Page;
-use crate::worker::{Report, evolve, pick};
+use crate::worker::{Report, Task, pick};
 
 impl App {
     /// Carries out commands that need the window.
@@ -44,7 +43,7 @@ impl App {
         }
         match command {
             Command::Go(page) => self.go(page),
-            Command::OpenExample(example) => self.begin_with(example.text(), Page::Simulate),
+            Command::OpenExample(example) => { self.begin_with(example.text(), Page::Simulate); self.view.request = example.request(); }
             Command::DrawSystem => self.begin_with(BLANK, Page::Model),
             Command::Import(request) => self.import(request),
             Command::CancelImport => {
@@ -68,13 +67,30 @@ impl App {
             }
             Command::KeepEdits => self.replacing = None,
             Command::Overlay(run) => (self.view.overlay, self.view.finding) = (run, None),
-            Command::NewOptimization => (self.view.optimization, self.view.exported) = (None, None),
-            Command::Optimize => self.optimize(),
+            Command::NewOptimization => {
+                self.view.study = None;
+                self.view.close_optimization();
+            }
+            Command::Ask(request) => self.view.request = request,
+            Command::Optimize => self.optimize(Start::Resume),
+            Command::OptimizeAgain => self.optimize(Start::Fresh),
+            Command::Confirm(pick) => {
+                if let Some(search) = &self.view.search {
+                    self.start_task(Task::Confirm(search.folder.clone(), pick));
+                }
+            }
+            Command::PauseOptimizing(wait) => {
+                self.view.is_paused = wait;
+                self.view.optimizing.iter().for_each(|search| self.workers.pause(search.job, wait));
+            }
             Command::StopOptimizing => {
                 self.view.optimizing.iter().for_each(|progress| self.workers.stop(progress.job))
             }
-            Command::RunCandidate { name, overrides } => self.run_candidate(name, &overrides),
-            Command::ExportTo(system) => self.export(Some(system)),
+            Command::RunCandidate { is_finalist, row } => self.run_candidate(is_finalist, row),
+            Command::RunWinner(place) => self.run_winner(place),
+            Command::SaveWinner(place) => self.save_winner(place),
+            Command::ExportTo(None) => self.view.exported = None,
+            Command::ExportTo(system) => self.export(system),
             Command::PatchFiles(files) => {
                 self.view.patch_files = files;
                 self.export(None);
@@ -88,22 +104,7 @@ impl App {
                 self.edit(draft, self.view.drafts.text(draft).saved.clone(), false)
             }
             Command::Set(name, value) => self.set(name, value),
-            Command::Evolve(opening) => self.evolve(opening),
-            Command::PauseEvolution(wait) => {
-                self.view.evolving_waits = wait;
-                self.view
-                    .evolving
-                    .iter()
-                    .for_each(|evolving| self.workers.pause(evolving.job, wait));
-            }
-            Command::StopEvolution => {
-                self.view.evolving.iter().for_each(|evolving| self.workers.stop(evolving.job))
-            }
             Command::Adopt(stack) => self.adopt(&stack),
-            Command::RunStack(stack) => self.run_stack(*stack),
-            Command::SaveStack { name, text } => {
-                self.ask_place(&name, Writing::Bytes(text.into_bytes()))
-            }
             Command::Seed(seed) => {
                 self.view.drafts.seed = seed;
                 self.view.drafts.touch();
@@ -202,19 +203,6 @@ impl App {
     pub(super) fn focus(&mut self, panel: Panel) {
         (self.view.page, self.view.has_model) = (Page::Inspect, true);
         focus(&mut self.tree, panel);
-    }
-
-    fn evolve(&mut self, opening: Opening) {
-        let Some(Study { campaign, folder }) = self.view.study.clone() else { return };
-        if self.view.evolving.is_some() {
-            return;
-        }
-        if opening == Opening::Fresh {
-            // What the folder holds is about to be replaced: its verdict is not that of the new
-            // search.
-            self.view.search.take_if(|search| search.folder == folder);
-        }
-        self.workers.start(move |desk| evolve(desk, &campaign, &folder, opening));
     }
 
     fn compare(&mut self, question: Question) {

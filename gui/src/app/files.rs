@@ -13,7 +13,6 @@ use hms_results::{MANIFEST, Table};
 
 use super::App;
 use crate::command::{Command, Draft};
-use crate::panels::Panel;
 use crate::view::Study;
 use crate::view::draft::DraftText;
 use crate::view::page::Page;
@@ -59,8 +58,7 @@ impl App {
                 |name| format!("{}-evolved", name.to_string_lossy()),
             );
             let folder = self.results_folder().join(name);
-            self.view.study = Some(Study { campaign: path.to_owned(), folder });
-            return self.focus(Panel::Evolution);
+            return self.open_campaign(Study { campaign: path.to_owned(), folder });
         }
         let draft =
             if FileKind::of(&text) == FileKind::Stack { Draft::Stack } else { Draft::Scenario };

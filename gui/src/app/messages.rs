@@ -53,15 +53,6 @@ impl App {
                 view.campaign = Some(*campaign);
                 self.carry_out(Command::Focus(Panel::Compare));
             }
-            Report::Evolving(evolving) => view.evolving = Some(*evolving),
-            Report::Searched(search) => {
-                view.search = Some(search);
-                // While a search is in progress, the window stays on the panel that the user has
-                // chosen.
-                if view.evolving.is_none() {
-                    self.carry_out(Command::Focus(Panel::Evolution));
-                }
-            }
             Report::Near { job, presets, scenarios, campaigns } => {
                 if job == self.listing {
                     (view.presets, view.scenarios, view.campaigns) =
@@ -72,9 +63,14 @@ impl App {
             Report::Compared(held) => view.comparison = Some(held),
             Report::Measured(scorecard) => view.scorecard = Some(scorecard),
             Report::Imported(imported) => self.imported(*imported),
-            Report::Estimated(estimate) => {
-                if view.drafts.inputs.as_ref().is_some_and(|own| own.run_id() == estimate.run_id) {
-                    view.estimate = Some(estimate);
+            Report::Planned(job, plan) => {
+                if self.planning == Some(job) {
+                    view.plan = plan;
+                }
+            }
+            Report::Refused(job, why) => {
+                if [self.planning, view.optimizing.as_ref().map(|own| own.job)].contains(&Some(job)) {
+                    view.refusal = Some(why);
                 }
             }
             Report::Optimizing(progress) => {
@@ -118,19 +114,9 @@ impl App {
         let view = &mut self.view;
         view.optimizing.take_if(|progress| progress.job == job);
         self.search_jobs.retain(|known| *known != job);
-        if self.estimating.take_if(|known| *known == job).is_some() {
-            // An estimate that was dropped because the model changed is made again when needed.
-            let drafted = view.drafts.inputs.as_ref().map(|inputs| inputs.run_id());
-            view.estimate
-                .take_if(|known| known.cost.is_none() && Some(known.run_id.as_str()) != drafted);
-        }
         view.querying.take_if(|known| *known == job);
         view.jobs.retain(|(known, _)| *known != job);
         self.writings.remove(&job);
-        if view.evolving.as_ref().is_some_and(|evolving| evolving.job == job) {
-            view.evolving = None;
-            view.evolving_waits = false;
-        }
         if self.running == Some(job) {
             self.running = None;
             view.live = None;

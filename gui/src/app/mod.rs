@@ -157,9 +157,11 @@ pub struct App {
     import_request: Option<ImportRequest>,
     /// When the last command will have been stored, in the window's seconds.
     saves_at: Option<f64>,
-    estimating: Option<u64>,
+    /// The id of the inputs and the request that were planned last, and the job that does so.
+    planned: Option<(String, hms_search::tuning::Request)>,
+    planning: Option<u64>,
     exporting: Option<u64>,
-    /// Searches of a model that have not ended yet, those that were stopped included.
+    /// Searches that have not ended yet, those that were stopped included.
     search_jobs: Vec<u64>,
     /// The speed of a run that is shown to somebody who has not chosen one; the runs after it are
     /// as fast as possible.
@@ -230,7 +232,8 @@ impl App {
             replacing: None,
             import_request: None,
             saves_at: None,
-            estimating: None,
+            planned: None,
+planning: None,
             exporting: None,
             search_jobs: Vec::new(),
             first_speed: advance::First::default(),

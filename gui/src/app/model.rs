@@ -40,7 +40,7 @@ impl App {
     }
 
     fn forget_model(&mut self) {
-        for job in [self.estimating.take(), self.exporting.take()].into_iter().flatten() {
+        for job in [self.planning.take(), self.exporting.take()].into_iter().flatten() {
             self.workers.stop(job);
         }
         // What the search still reports belongs to the last model, and stays in its folder.
@@ -55,7 +55,8 @@ impl App {
         view.drafts.files.clear();
         (view.drafts.inputs, view.drafts.model) = (None, None);
         (view.selection, view.edited_field, view.imported) = (None, None, None);
-        (view.estimate, view.optimization, view.exported) = (None, None, None);
+        view.close_optimization();
+        (view.study, view.request, view.plan, view.refusal, self.planned) = Default::default();
         view.patch_files.clear();
     }
 

@@ -3,17 +3,23 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use hms_inputs::input_files::check_overrides;
+use hms_lab::evolve::Start;
 use hms_lab::export::{System, system_named};
-use hms_search::tuning::folder::with_overrides;
+use hms_stack::Configuration;
 
 use super::App;
 use super::files::Writing;
-use super::trials::Purpose;
+use super::trials::{MISTAKES, Purpose};
+use crate::view::Study;
 use crate::view::exchange::{ExportRequest, Exported};
-use crate::view::optimization::{Estimate, Optimization, Progress};
+use crate::view::optimization::{Optimization, Progress};
 use crate::view::page::Page;
 use crate::view::recent::{Recent, remember};
-use crate::worker::{estimate, export, optimize};
+use crate::view::search::Search;
+use crate::worker::{Task, export, optimize, plan};
+
+const RUNNING: &str = "An optimization is running: wait for it, or stop it.";
 
 impl App {
     pub(super) fn go(&mut self, page: Page) {
@@ -45,12 +51,17 @@ impl App {
         }
         let Some(inputs) = self.view.drafts.ready().cloned() else { return };
         let view = &mut self.view;
-        let is_known = view.estimate.as_ref().is_some_and(|known| known.run_id == inputs.run_id());
-        if view.page == Page::Optimize && view.optimization.is_none() && !is_known {
-            view.estimate = Some(Estimate { run_id: inputs.run_id().to_owned(), cost: None });
+        let asked = (inputs.run_id().to_owned(), view.request.clone());
+        if view.page == Page::Optimize && !view.shows_campaign() && self.planned.as_ref() != Some(&asked) {
+            if self.planned.replace(asked).is_none_or(|(known, _)| known != inputs.run_id()) {
+                view.plan.trial_time = None;
+            }
+            view.refusal = None;
+            let time = view.plan.trial_time;
             let baseline = view.drafts.configuration();
-            let job = self.workers.start(move |desk| estimate(desk, &inputs, &baseline));
-            self.estimating.replace(job).into_iter().for_each(|earlier| self.workers.stop(earlier));
+            let request = view.request.clone();
+            let job = self.workers.start(move |desk| plan(desk, &inputs, &baseline, &request, time));
+            self.planning.replace(job).into_iter().for_each(|earlier| self.workers.stop(earlier));
         }
     }
 
@@ -59,76 +70,146 @@ impl App {
         self.options.results.clone().unwrap_or_else(|| hms_lab::default_folders::RESULTS.into())
     }
 
-    pub(super) fn optimize(&mut self) {
-        let drafts = &self.view.drafts;
-        let Some(inputs) = drafts.ready().cloned().filter(|_| self.view.optimizing.is_none())
-        else {
-            return;
+    /// Shows a campaign, with what its folder holds already.
+    pub(super) fn open_campaign(&mut self, study: Study) {
+        if self.view.optimizing.is_some() {
+            return self.view.say(true, RUNNING);
+        }
+        self.view.close_optimization();
+        if Search::is_in(&study.folder) {
+            self.open(&study.folder);
+        }
+        self.view.study = Some(study);
+        self.go(Page::Optimize);
+    }
+
+    /// Searches. `start` says what a campaign does if a search of it is shown.
+    pub(super) fn optimize(&mut self, start: Start) {
+        let view = &self.view;
+        let task = match (&view.study, &view.drafts.inputs) {
+            (Some(study), _) if view.search.is_some() => Task::Campaign(study.clone(), start),
+            // Without a complete generation, starting again loses nothing.
+            (Some(study), _) if Search::is_begun_in(&study.folder) => {
+                Task::Campaign(study.clone(), Start::Fresh)
+            }
+            (Some(study), _) => Task::Campaign(study.clone(), Start::Auto),
+            (None, Some(inputs)) => Task::Model {
+                // The check of a seed that was just typed may still be under way.
+                inputs: inputs.with_seed(hms_machine::Seed(view.drafts.seed)),
+                baseline: view.drafts.configuration(),
+                request: view.request.clone(),
+                results: self.results_folder(),
+            },
+            (None, None) => return self.view.say(true, MISTAKES),
         };
-        let (baseline, results) = (drafts.configuration(), self.results_folder());
-        let job = self.workers.start(move |desk| optimize(desk, &inputs, &baseline, &results));
+        self.start_task(task);
+    }
+
+    pub(super) fn start_task(&mut self, task: Task) {
         let view = &mut self.view;
-        view.optimizing =
-            Some(Progress { job, doing: "Starting…".to_owned(), ..Progress::default() });
-        (view.page, view.optimization, view.exported) = (Page::Optimize, None, None);
+        if view.optimizing.is_some() {
+            return view.say(true, RUNNING);
+        }
+        if !matches!(task, Task::Confirm(..) | Task::Campaign(_, Start::Resume)) {
+            view.close_optimization();
+        }
+        let job = self.workers.start(move |desk| optimize(desk, task));
+        view.optimizing = Some(Progress { job, doing: "Starting…".into(), ..Progress::default() });
+        view.is_paused = false;
+        view.page = Page::Optimize;
         self.search_jobs.push(job);
     }
 
     /// A job has read the folder of a search: one that runs here, or one that the user has opened.
     pub(super) fn optimized(&mut self, job: u64, optimization: Arc<Optimization>) {
         let running = self.view.optimizing.as_ref().map(|progress| progress.job);
+        let folder = &optimization.search.folder;
         if self.search_jobs.contains(&job) {
             if running != Some(job) {
                 return;
             }
         } else if running.is_some() {
-            return self
-                .view
-                .say(true, "An optimization is running: stop it before you open another.");
+            return self.view.say(true, RUNNING);
         } else {
-            if let Some(result) =
-                optimization.result.as_ref().filter(|_| !self.view.drafts.is_edited())
+            let is_known = self.view.search.as_ref().is_some_and(|own| own.folder == *folder);
+            if self.view.page != Page::Inspect || !(is_known || self.options.panel.is_some()) {
+                self.go(Page::Optimize);
+            }
+            self.view.study.take_if(|study| study.folder != *folder);
+            if let Some(result) = &optimization.result
+                && !optimization.is_campaign
+                && !self.view.drafts.is_edited()
             {
                 self.adopt_inputs(&result.inputs, Some(result.findings.baseline.clone()));
+                self.view.request = result.findings.request.clone();
             }
-            (self.view.page, self.view.exported, self.view.has_model) =
-                (Page::Optimize, None, true);
         }
         if let Some(recent) = Recent::of_optimization(&optimization) {
             remember(&mut self.view.recent, recent);
         }
+        self.view.exported = None;
+        self.view.search = Some(Arc::clone(&optimization.search));
         self.view.optimization = Some(optimization);
     }
 
-    /// Runs the baseline of the search with some changes, after the baseline if that has not run.
-    pub(super) fn run_candidate(&mut self, name: String, overrides: &str) {
-        let Some(search) = self.view.optimization.clone() else { return };
-        let Some(baseline) = &search.inputs else {
-            return self.view.say(true, "Open the scenario of this search and continue it first.");
+    pub(super) fn run_candidate(&mut self, is_finalist: bool, row: usize) {
+        let Some(search) = &self.view.search else { return };
+        let kind = if is_finalist { "finalist" } else { "candidate" };
+        match search.stack(is_finalist, row) {
+            Ok(stack) => self.run_beside_baseline(stack, format!("{kind} {row}")),
+            Err(why) => self.view.say(true, why),
+        }
+    }
+
+    pub(super) fn run_winner(&mut self, place: usize) {
+        let Some(search) = &self.view.optimization else { return };
+        let Some(winner) = search.stacks().get(place) else { return };
+        let name = if search.result.is_some() { "optimized" } else { &winner.name };
+        match winner.stack.clone() {
+            Some(stack) => self.run_beside_baseline(stack, name.to_owned()),
+            None => self.view.say(true, "This version of hms does not accept its stack."),
+        }
+    }
+
+    /// Runs the scenario of the search, or the drafted one if its folder does not have that.
+    fn run_beside_baseline(&mut self, stack: Configuration, name: String) {
+        let Some(optimization) = self.view.optimization.clone() else { return };
+        let Some(inputs) = optimization.inputs.as_ref().or(self.view.drafts.ready()).cloned() else {
+            return self.view.say(true, MISTAKES);
         };
-        let Some(stack) = with_overrides(baseline.stack(), overrides) else {
-            return self
-                .view
-                .say(true, "This version of hms does not accept the candidate's settings.");
+        if let Err(error) = check_overrides(inputs.stated_scenario(), &stack, None) {
+            return self.view.say(true, error.to_string());
+        }
+        if optimization.inputs.is_none() {
+            self.view.say(false, "The folder of the search has no scenario, so this runs the model's.");
+        }
+        let baseline = match (&optimization.result, &optimization.search.base) {
+            (Some(result), _) => (inputs.clone(), result.findings.baseline.clone()),
+            (None, Some(base)) => (inputs.with_stack(base.clone()), optimization.baseline().to_owned()),
+            (None, None) => (inputs.clone(), self.view.drafts.configuration()),
         };
-        let own = search.result.as_ref().map(|result| result.findings.baseline.clone());
-        let own = own.unwrap_or_else(|| self.view.drafts.configuration());
-        if self.run_beside((baseline.with_stack(stack), name), (baseline.clone(), own)) {
+        if self.run_beside((inputs.with_stack(stack), name), baseline) {
             self.view.page = Page::Simulate;
         }
     }
 
-    /// Exports the confirmed changes; by default to the last system, or else to the baseline's.
+    pub(super) fn save_winner(&mut self, place: usize) {
+        if let Some(winner) = self.view.optimization.as_ref().and_then(|own| own.stacks().get(place)) {
+            let bytes = Writing::Bytes(winner.text.clone().into_bytes());
+            self.ask_place(&format!("{}.toml", winner.name), bytes);
+        }
+    }
+
+    /// Exports the confirmed changes; by default to the last system, or else to the baseline's. For
+    /// HMS's own stack there is nothing to translate: the page shows the stack file.
     pub(super) fn export(&mut self, system: Option<System>) {
-        let Some(search) = &self.view.optimization else { return };
-        let Some(result) = search.confirmed() else { return };
+        let Some(optimization) = &self.view.optimization else { return };
+        let Some(result) = optimization.confirmed() else { return };
         let last = self.view.exported.as_ref().map(|exported| exported.request.system);
         let own = result.findings.systems.iter().find_map(|name| system_named(name));
-        let request = ExportRequest {
-            folder: search.folder.clone(),
-            system: system.or(last).or(own).unwrap_or(System::Istio),
-            files: self.view.patch_files.clone(),
-        };
+        let Some(system) = system.or(last).or(own) else { return };
+        let folder = optimization.search.folder.clone();
+        let request = ExportRequest { folder, system, files: self.view.patch_files.clone() };
         self.view.exported = Some(Exported { request: request.clone(), outcome: None });
         let job = self.workers.start(move |desk| export(desk, request));
         self.exporting.replace(job).into_iter().for_each(|earlier| self.workers.stop(earlier));

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use hms_inputs::Inputs;
 use hms_machine::Seed;
-use hms_stack::Configuration;
 use hms_study::presets::{OFF, switched_off};
 
 use super::App;
@@ -38,7 +37,7 @@ pub(super) enum Purpose {
 
 /// Why another run cannot start.
 pub(super) const BUSY: &str = "A run is under way: wait for it, or cancel it.";
-const MISTAKES: &str = "There are mistakes in the scenario or the stack: fix them first.";
+pub(super) const MISTAKES: &str = "There are mistakes in the scenario or the stack: fix them first.";
 
 impl App {
     pub(super) fn new_run(&mut self, count: u64) -> RunId {
@@ -210,22 +209,6 @@ impl App {
                 self.view.jobs.push((job, format!("scorecard over {seeds} seeds")));
             }
             None => self.view.say(true, MISTAKES),
-        }
-    }
-
-    /// Runs the drafted scenario with another stack than the drafted one.
-    pub(super) fn run_stack(&mut self, stack: Configuration) {
-        let drafts = &self.view.drafts;
-        let Some(inputs) = drafts.ready() else { return self.view.say(true, MISTAKES) };
-        if let Err(error) =
-            hms_inputs::input_files::check_overrides(inputs.stated_scenario(), &stack, None)
-        {
-            return self.view.say(true, error.to_string());
-        }
-        let (inputs, replicates) = (inputs.with_stack(stack), drafts.replicates);
-        let request = self.request(inputs, replicates, None);
-        if self.start_runs(vec![request], self.view.speed).is_some() {
-            self.focus(Panel::Live);
         }
     }
 

@@ -50,7 +50,8 @@ fn left_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     }
     ui.add_space(4.0);
     ui.menu_button("File", |ui| file_menu(ui, view, commands));
-    if let Some(model) = view.drafts.model.as_ref().filter(|_| view.has_model) {
+    let is_of_campaign = view.shows_campaign() && matches!(view.page, Page::Optimize | Page::Export);
+    if let Some(model) = view.drafts.model.as_ref().filter(|_| view.has_model && !is_of_campaign) {
         let name = format!("{}  ·  {}", model.inputs.scenario().name, view.drafts.configuration());
         ui.add(Label::new(RichText::new(name).weak()).truncate());
     }
@@ -62,6 +63,7 @@ fn file_menu(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         ("Import files…", true, vec![Command::Pick(Kind::Import)]),
         ("Open a scenario…", true, vec![Command::Pick(Kind::Scenario)]),
         ("Open settings…", true, vec![Command::Pick(Kind::Stack)]),
+        ("Open a campaign…", true, vec![Command::Pick(Kind::Campaign)]),
         ("Open results…", true, vec![Command::Pick(Kind::Results)]),
         ("Save the scenario", view.has_model, vec![Command::Save(Draft::Scenario)]),
         ("Save the settings", view.has_model, vec![Command::Save(Draft::Stack)]),
@@ -112,18 +114,23 @@ fn next_step(view: &View) -> Option<(&'static str, Option<Command>)> {
             ("Use as the model", Some(Command::AdoptRun))
         }
         Page::Simulate => ("Optimize this", when(is_correct, Command::Go(Page::Optimize))),
-        Page::Optimize if view.optimizing.is_some() => ("Export patch", None),
+        Page::Optimize if view.optimizing.is_some() => ("Export", None),
         Page::Optimize if view.is_optimization_stale() => {
             ("Optimize the present model", when(is_correct, Command::NewOptimization))
         }
         Page::Optimize => match &view.optimization {
-            Some(ended) if ended.result.is_some() => {
-                ("Export patch", when(ended.confirmed().is_some(), Command::Go(Page::Export)))
+            Some(ended) if ended.outcome.is_some() => {
+                ("Export", when(!ended.stacks().is_empty(), Command::Go(Page::Export)))
             }
+            Some(stopped) if stopped.is_campaign && view.study.is_none() => return None,
             Some(_) => ("Continue optimization", Some(Command::Optimize)),
             // The page has the button, below the cost.
             None => return None,
         },
+        Page::Export if view.exported.is_none() => {
+            let has_stack = view.optimization.as_ref().is_some_and(|own| !own.stacks().is_empty());
+            ("Save stack file", when(has_stack, Command::SaveWinner(0)))
+        }
         Page::Export => {
             let has_patch =
                 view.exported.as_ref().is_some_and(|exported| exported.patch().is_some());

@@ -1,26 +1,30 @@
-//! The last step: the recommended changes as a patch, and data and pictures for saving.
+//! The last step: the recommended changes as a patch or a stack file, and data and pictures for saving.
 
 use egui::{Align, ComboBox, Label, Layout, Rect, RichText, ScrollArea, TextStyle, Ui};
 use hms_lab::export::{Outcome, System};
 use hms_machine::format::counted;
 use hms_results::export::{Format, Sheet};
 use hms_results::plots::{self, Kind as Picture};
+use hms_search::tuning::folder::StoredChange;
 
 use super::{headline, notice, side_width, warn_if_stale};
 use crate::command::{Command, Kind};
 use crate::theme::{Colors, GAP};
 use crate::view::View;
 use crate::view::exchange::{Exported, title as system_title};
+use crate::view::optimization::Optimization;
 use crate::view::page::Page;
-use crate::widgets::card::{button, card, small, split_left, title};
+use crate::view::search;
+use crate::widgets::card::{button, card, note, small, split_left, title};
 
 pub(super) fn ui(ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Command>) {
     let area = headline(ui, area, &sentence(view));
     let area = warn_if_stale(ui, area, view);
     let (main, side) = split_left(area, area.width() - side_width(area) - GAP);
-    match &view.exported {
-        Some(exported) => patch_ui(&mut card(ui, main, "patch"), exported, commands),
-        None => {
+    match (&view.exported, with_stack(view)) {
+        (None, Some(search)) => stack_ui(&mut card(ui, main, "stack"), search, commands),
+        (Some(exported), _) => patch_ui(&mut card(ui, main, "patch"), exported, commands),
+        (None, None) => {
             let mut middle = notice(ui, main);
             middle.label("A patch holds the changes that an optimization has confirmed.");
             if middle.add(button("Go to Optimize")).clicked() {
@@ -39,7 +43,8 @@ pub(super) fn ui(ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Comman
 
 fn sentence(view: &View) -> String {
     let Some(exported) = &view.exported else {
-        return "There is no confirmed change to export yet.".to_owned();
+        let outcome = with_stack(view).and_then(|search| search.outcome.as_ref());
+        return outcome.map_or("There is no confirmed change to export yet.", |own| &own.sentence).to_owned();
     };
     let system = system_title(exported.request.system);
     match &exported.outcome {
@@ -54,7 +59,7 @@ fn sentence(view: &View) -> String {
             };
             let verdict = &patch.verdict;
             let result = if verdict.finding.is_confirmed() {
-                verdict.headlines.iter().find(|headline| headline.starts_with("Error rate"))
+                verdict.headlines.first()
             } else {
                 Some(&verdict.conclusion)
             };
@@ -63,21 +68,57 @@ fn sentence(view: &View) -> String {
     }
 }
 
+fn with_stack(view: &View) -> Option<&Optimization> {
+    view.optimization.as_deref().filter(|search| !search.stacks().is_empty())
+}
+
+/// Chooses a real system, or none for the stack file.
+fn target_ui(ui: &mut Ui, chosen: Option<System>, commands: &mut Vec<Command>) {
+    let name = |target: Option<System>| target.map_or("HMS", system_title);
+    let label = ui.heading("Changes for");
+    let combo = ComboBox::new("system", "").selected_text(name(chosen)).show_ui(ui, |ui| {
+        for target in System::ALL.map(Some).into_iter().chain([None]) {
+            if ui.selectable_label(target == chosen, name(target)).clicked() {
+                commands.push(Command::ExportTo(target));
+            }
+        }
+    });
+    combo.response.labelled_by(label.id);
+}
+
+fn stack_ui(ui: &mut Ui, search: &Optimization, commands: &mut Vec<Command>) {
+    let stacks = search.stacks();
+    ui.horizontal(|ui| {
+        ui.add_enabled_ui(search.result.is_some(), |ui| target_ui(ui, None, commands));
+        for (place, other) in stacks.iter().enumerate().skip(1) {
+            if ui.button(format!("Save {}", other.name)).clicked() {
+                commands.push(Command::SaveWinner(place));
+            }
+        }
+        note(ui, &format!("a stack file: hms run SCENARIO --stack {}.toml", stacks[0].name));
+    });
+    for warning in search.outcome.iter().flat_map(|outcome| &outcome.warnings) {
+        ui.colored_label(Colors::of(ui).warn, warning);
+    }
+    ui.separator();
+    ScrollArea::both().auto_shrink(false).show(ui, |ui| ui.monospace(&stacks[0].text));
+}
+
+fn changes_sheet(changes: &[StoredChange]) -> Sheet {
+    let all = || changes.iter();
+    Sheet::new("changes")
+        .texts("place", all().map(|one| Some(one.place.clone())))
+        .texts("setting", all().map(|one| Some(one.label.clone())))
+        .texts("before", all().map(|one| Some(one.before.clone())))
+        .texts("after", all().map(|one| Some(one.after.clone())))
+        .numbers("share", all().map(|one| Some(one.share)))
+        .texts("native", all().map(|one| one.native.clone()))
+}
+
 fn patch_ui(ui: &mut Ui, exported: &Exported, commands: &mut Vec<Command>) {
     let request = &exported.request;
     ui.horizontal(|ui| {
-        let label = ui.heading("Patch for");
-        let combo = ComboBox::new("system", "")
-            .selected_text(system_title(request.system))
-            .show_ui(ui, |ui| {
-                for system in System::ALL {
-                    if ui.selectable_label(system == request.system, system_title(system)).clicked()
-                    {
-                        commands.push(Command::ExportTo(system));
-                    }
-                }
-            });
-        combo.response.labelled_by(label.id);
+        target_ui(ui, Some(request.system), commands);
         if ui
             .button("Choose files to patch…")
             .on_hover_text("Or drop them here. They are never changed.")
@@ -170,8 +211,14 @@ fn data_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         commands.extend(format.map(|format| Command::ExportSheet(Box::new(make()), format)));
     };
     if let Some(optimization) = &view.optimization {
-        sheet(ui, "Changes", &|| optimization.changes_sheet());
-        sheet(ui, "Candidates", &|| optimization.candidates_sheet());
+        if let Some(result) = &optimization.result {
+            sheet(ui, "Changes", &|| changes_sheet(&result.findings.changes));
+        }
+        if let Some(outcome) = &optimization.outcome {
+            sheet(ui, "Verdict", &|| outcome.sheet());
+        }
+        let history = &optimization.search.history;
+        sheet(ui, "Candidates", &|| search::sheet(history, 0..history.rows));
     }
     if let Some(run) = view.run() {
         sheet(ui, "Series of the run", &|| run.series_sheet());
@@ -179,11 +226,11 @@ fn data_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     }
     let pictures = [("PNG", plots::Format::Png), ("SVG", plots::Format::Svg)];
     if let Some(optimization) = &view.optimization {
-        if let Some(format) = formats_ui(ui, "Convergence", pictures) {
-            commands.push(Command::ExportChart(Box::new(optimization.convergence_chart()), format));
+        if let Some(course) = optimization.courses.first() && let Some(format) = formats_ui(ui, "Convergence", pictures) {
+            commands.push(Command::ExportChart(Box::new(optimization.convergence_chart(course)), format));
         }
-        if let Some(format) = formats_ui(ui, "Pareto front", pictures) {
-            commands.push(Command::ExportChart(Box::new(optimization.front_chart()), format));
+        if let Some(plane) = optimization.planes.first() && let Some(format) = formats_ui(ui, "Pareto front", pictures) {
+            commands.push(Command::ExportChart(Box::new(optimization.front_chart(plane)), format));
         }
     }
     if view.run().is_some() {
@@ -199,7 +246,7 @@ fn data_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         Some(optimization) => {
             _ = ui.label(small(format!(
                 "The report and the stack file are in {}.",
-                optimization.folder.display()
+                optimization.search.folder.display()
             )))
         }
         None if view.run().is_none() => _ = ui.weak("Simulate or optimize first."),

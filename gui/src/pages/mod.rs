@@ -16,7 +16,6 @@ use crate::theme::{Colors, GAP, MARGIN, Size, bold};
 use crate::view::View;
 use crate::view::page::Page;
 use crate::widgets::card::{self, region};
-use crate::widgets::graph::Camera;
 
 /// All pages, with their state.
 #[derive(Default)]
@@ -24,7 +23,7 @@ pub struct Pages {
     start: start::StartPage,
     model: model::ModelPage,
     simulate: simulate::SimulatePage,
-    optimize: Camera,
+    optimize: optimize::OptimizePage,
 }
 
 impl Pages {
@@ -37,7 +36,7 @@ impl Pages {
             Page::Start => self.start.ui(&mut ui, view, commands),
             Page::Model => self.model.ui(&mut ui, area, view, commands),
             Page::Simulate => self.simulate.ui(&mut ui, area, view, commands),
-            Page::Optimize => optimize::ui(&mut ui, area, &mut self.optimize, view, commands),
+            Page::Optimize => self.optimize.ui(&mut ui, area, view, commands),
             Page::Export => export::ui(&mut ui, area, view, commands),
             Page::Inspect => {}
         }
@@ -67,7 +66,7 @@ fn warn(ui: &mut Ui, area: Rect, warnings: &[&str]) -> Rect {
 /// Warns if the shown search is not one of the present model, and returns the rest of the area.
 fn warn_if_stale(ui: &mut Ui, area: Rect, view: &View) -> Rect {
     let warning = match view.optimization.as_ref().map(|search| &search.inputs) {
-        Some(None) => {
+        Some(None) if !view.shows_campaign() => {
             "To continue this search, open its scenario and start the optimization again."
         }
         _ if view.is_optimization_stale() => {

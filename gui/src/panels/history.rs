@@ -115,7 +115,7 @@ impl HistoryPanel {
             Source::Generations if view.search.is_none() => {
                 return absence(
                     ui,
-                    "No search is open: open or run one in Evolution. The changes of each \
+                    "No search is open: open or run one in Optimize. The changes of each \
                      generation's best candidate will appear here.",
                 );
             }

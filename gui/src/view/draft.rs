@@ -6,9 +6,11 @@ use std::sync::Arc;
 use hms_inputs::input_files::{StackSource, built_in_stacks};
 use hms_inputs::{Inputs, SideFile};
 use hms_scenario::Problem;
+use hms_search::tuning::Request;
 use hms_stack::Configuration;
 use hms_study::presets::{DEFAULT, OFF};
 
+use super::examples::EXAMPLES;
 use super::form::Form;
 use super::graph::Graph;
 use super::graph::status::Status;
@@ -214,21 +216,31 @@ impl Drafts {
     /// The command for the same run, if both texts are saved in files.
     pub fn command_line(&self) -> Option<String> {
         let trace = if self.full { " --trace full" } else { "" };
-        Some(format!("{} --seed {}{trace}", self.with_files("run")?, self.seed))
+        Some(format!("{} --seed {}{trace}", self.with_files("run", self.scenario.path.as_deref()?)?, self.seed))
     }
 
     /// The command that measures the scorecard over this many seeds: it begins with seed 1.
     pub fn scorecard_line(&self, seeds: u64) -> Option<String> {
-        let line = self.with_files("scorecard").filter(|_| self.seed == 1)?;
+        let line = self.with_files("scorecard", self.scenario.path.as_deref()?).filter(|_| self.seed == 1)?;
         Some(format!("{line} --seeds {seeds}"))
     }
 
+    /// The command for the same search, if both texts are saved in files or built in.
+    pub fn evolve_line(&self, request: &Request) -> Option<String> {
+        let example = EXAMPLES.iter().find(|example| example.text() == self.scenario.text);
+        let scenario = self.scenario.path.as_deref().or(example.map(|one| Path::new(one.name)))?;
+        // Settings that were taken from a result are in no file.
+        let has_stack = self.stack.path.is_some() || self.built_in_stack().is_some() || self.stack.text.is_empty();
+        let line = self.with_files("evolve", scenario).filter(|_| has_stack)?;
+        Some(format!("{line}{} --seed {}", request.flags(), self.seed))
+    }
+
     /// The beginning of a command with both texts, if they are saved in files or built in.
-    fn with_files(&self, command: &str) -> Option<String> {
+    fn with_files(&self, command: &str, scenario: &Path) -> Option<String> {
         if self.is_edited() {
             return None;
         }
-        let line = format!("hms {command} {}", quoted(self.scenario.path.as_deref()?));
+        let line = format!("hms {command} {}", quoted(scenario));
         let named = self.inputs.as_ref().and_then(Inputs::stack_of_scenario);
         let built_in =
             self.built_in_stack().filter(|name| *name != named.as_deref().unwrap_or(DEFAULT));

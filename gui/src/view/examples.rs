@@ -5,6 +5,7 @@ use std::path::Path;
 use hms_inputs::Inputs;
 use hms_inputs::built_in::FILES;
 use hms_machine::Seed;
+use hms_search::tuning::Request;
 
 use super::draft::Model;
 use super::graph::status::Health;
@@ -16,37 +17,60 @@ pub struct Example {
     pub title: &'static str,
     /// What it shows.
     pub description: &'static str,
-    /// Its file below `experiments/scenarios`.
-    file: &'static str,
+    /// The name of its scenario.
+    pub name: &'static str,
     /// The service whose calls the card marks.
     pub trouble: &'static str,
+    /// What its search improves, unless that is as in the command.
+    objectives: &'static [&'static str],
+    /// The budget of its search, if its trials are too costly for the default one.
+    trials: Option<u64>,
 }
 
+/// What is left to improve where no request fails.
+pub const DETECTION: [&str; 2] = ["time_to_detect", "false_alarms"];
+
 /// All examples, in the order of their cards.
-pub const EXAMPLES: [Example; 4] = [
+pub const EXAMPLES: [Example; 5] = [
+    Example {
+        title: "Self-healing cluster",
+        description: "Hosts crash, hang and pause. Evolve the stack that heals them.",
+        name: "self-healing",
+        trouble: "catalog",
+        objectives: &[],
+        trials: None,
+    },
     Example {
         title: "Retry storm",
         description: "A database is slow for seconds, and retries keep the shop down.",
-        file: "retry-storm.toml",
+        name: "retry-storm",
         trouble: "orders-db",
+        objectives: &[],
+        trials: None,
     },
     Example {
         title: "Online Boutique",
         description: "Ten services, fitted to real traces, under everyday faults.",
-        file: "boutique.toml",
+        name: "boutique",
         trouble: "catalog",
+        objectives: &[],
+        trials: None,
     },
     Example {
         title: "Zone outage",
         description: "Nine hosts lose a replica, a host and a zone. Watch detection and recovery.",
-        file: "quickstart.toml",
+        name: "quickstart",
         trouble: "store",
+        objectives: &DETECTION,
+        trials: Some(200),
     },
     Example {
         title: "Bad deployment",
         description: "A shop in two regions meets a faulty release and a failing service.",
-        file: "shop.toml",
+        name: "shop",
         trouble: "catalogue",
+        objectives: &[],
+        trials: None,
     },
 ];
 
@@ -78,8 +102,14 @@ deadline = "5s"
 impl Example {
     /// The text of its scenario.
     pub fn text(&self) -> &'static str {
-        let path = format!("experiments/scenarios/{}", self.file);
+        let path = format!("experiments/scenarios/{}.toml", self.name);
         FILES.iter().find(|(known, _)| *known == path).map_or("", |(_, text)| text)
+    }
+
+    /// What its search is asked for.
+    pub fn request(&self) -> Request {
+        let objectives = self.objectives.iter().map(|name| (*name).to_owned()).collect();
+        Request { objectives, trials: self.trials, ..Request::default() }
     }
 
     /// Its graph, with the calls to the service in trouble marked.

@@ -34,6 +34,7 @@ use std::sync::Arc;
 
 use hms_inputs::Inputs;
 use hms_machine::{Instant, NodeId};
+use hms_search::tuning::Request;
 use hms_study::presets::Preset;
 use hms_study::scorecard;
 
@@ -43,12 +44,12 @@ use editing::Key;
 use exchange::{Exported, Imported};
 use graph::Selection;
 use live::Live;
-use optimization::{Estimate, Optimization, Progress};
+use optimization::{Optimization, Plan, Progress};
 use page::Page;
 use player::Player;
 use recent::Recent;
 use run::{Moment, RunView};
-use search::{Evolving, Search};
+use search::Search;
 
 /// Names a run within this window.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -71,10 +72,16 @@ pub struct View {
     pub imported: Option<Imported>,
     /// The job of an import in progress.
     pub importing: Option<u64>,
-    /// What a search of the draft would cost.
-    pub estimate: Option<Estimate>,
-    /// A search of the draft in progress.
+    /// What the search of the draft is asked for.
+    pub request: Request,
+    /// What that search would do.
+    pub plan: Plan,
+    /// Why it cannot run.
+    pub refusal: Option<String>,
+    /// A search in progress.
     pub optimizing: Option<Progress>,
+    /// Whether it is paused.
+    pub is_paused: bool,
     /// Its results so far, or those that were opened.
     pub optimization: Option<Arc<Optimization>>,
     /// The user's files that an export patches.
@@ -119,11 +126,7 @@ pub struct View {
     pub campaign: Option<Campaign>,
     /// The optimization campaign that was opened last.
     pub study: Option<Study>,
-    /// A search in progress.
-    pub evolving: Option<Evolving>,
-    /// Whether it is paused.
-    pub evolving_waits: bool,
-    /// The search that was opened last.
+    /// The tables of `optimization`, for the panels.
     pub search: Option<Arc<Search>>,
     /// Configurations for comparison with a run or a candidate: our default, everything off, and
     /// the presets near the scenario.
@@ -222,9 +225,21 @@ impl View {
         })
     }
 
+    /// Whether the Optimize page is about a campaign, and not about the model.
+    pub fn shows_campaign(&self) -> bool {
+        self.study.is_some() || self.optimization.as_ref().is_some_and(|one| one.is_campaign)
+    }
+
+    /// Puts the shown search aside.
+    pub fn close_optimization(&mut self) {
+        self.optimization = None;
+        self.search = None;
+        self.exported = None;
+    }
+
     /// Whether the shown search is of other texts than the present ones. The seed does not count.
     pub fn is_optimization_stale(&self) -> bool {
-        let Some(search) = &self.optimization else { return false };
+        let Some(search) = self.optimization.as_ref().filter(|one| !one.is_campaign) else { return false };
         !search.inputs.as_ref().zip(self.drafts.inputs.as_ref()).is_some_and(|(own, drafted)| {
             (own.scenario_text(), own.stack_text())
                 == (drafted.scenario_text(), drafted.stack_text())

@@ -6,10 +6,9 @@ use std::path::PathBuf;
 
 use hms_inputs::{InputError, Inputs, SideFile, Texts, detail_from_name, detail_name};
 use hms_machine::Seed;
-use hms_search::tuning::percent;
 use serde::{Deserialize, Serialize};
 
-use super::optimization::Optimization;
+use super::optimization::{Line, Optimization};
 use super::run::RunView;
 
 /// A run that can be had again.
@@ -81,15 +80,13 @@ impl Recent {
     /// How to open a search again; `None` until it has ended.
     pub fn of_optimization(optimization: &Optimization) -> Option<Recent> {
         let result = optimization.result.as_ref()?;
-        let comparison = result.in_scenario();
-        let [before, after] = [&comparison.baseline, &comparison.optimized]
-            .map(|figures| percent(figures.error_rate));
+        let Line { name, values: [before, after], .. } = optimization.outcome.as_ref()?.tables.first()?.lines.first()?;
         let figures = match optimization.confirmed() {
-            Some(_) => format!("error rate {before} to {after}"),
+            Some(_) => format!("{name} {before} to {after}"),
             None => "no change recommended".to_owned(),
         };
         // The app may start in another folder next time.
-        let folder = std::path::absolute(&optimization.folder).ok()?;
+        let folder = std::path::absolute(&optimization.search.folder).ok()?;
         let title = format!("{} optimization", result.inputs.scenario().name);
         Some(Recent { title, figures, source: Source::Folder(folder) })
     }

@@ -58,12 +58,36 @@ pub fn card(ui: &mut Ui, rect: Rect, id: &str) -> Ui {
 pub fn title(ui: &mut Ui, title: &str, note: &str) {
     ui.horizontal(|ui| {
         ui.add(Label::new(RichText::new(title).font(bold(Size::Title))).truncate());
-        if !note.is_empty() {
-            ui.with_layout(Layout::right_to_left(Align::Center), |ui| {
-                ui.add(Label::new(small(note)).truncate());
-            });
-        }
+        self::note(ui, note);
     });
+}
+
+/// A note at the right end of a row.
+pub fn note(ui: &mut Ui, note: &str) {
+    if !note.is_empty() {
+        ui.with_layout(Layout::right_to_left(Align::Center), |ui| {
+            ui.add(Label::new(small(note)).truncate());
+        });
+    }
+}
+
+/// A checkbox that is filled while it is ticked.
+pub fn tick(ui: &mut Ui, mut is_on: bool, text: &str) -> Response {
+    let colors = Colors::of(ui);
+    let style = Arc::clone(ui.style());
+    ui.spacing_mut().icon_spacing = 8.0;
+    let visuals = ui.visuals_mut();
+    visuals.override_text_color = Some(colors.text);
+    let widgets = &mut visuals.widgets;
+    widgets.inactive.bg_stroke.color = if is_on { Colors::PRIMARY } else { colors.quiet };
+    for state in [&mut widgets.inactive, &mut widgets.hovered, &mut widgets.active] {
+        state.bg_fill = if is_on { Colors::PRIMARY } else { colors.card };
+        state.fg_stroke = Stroke::new(1.7, Color32::WHITE);
+        state.corner_radius = 4.into();
+    }
+    let response = ui.checkbox(&mut is_on, text);
+    ui.set_style(style);
+    response
 }
 
 /// Less important text.

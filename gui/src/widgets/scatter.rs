@@ -1,6 +1,6 @@
 //! The frame of a chart of candidates: two axes with a quiet grid, and dots that can be clicked.
 
-use egui::{Align2, Painter, Pos2, Rect, Stroke, pos2, vec2};
+use egui::{Align2, Pos2, Rect, Response, Sense, Stroke, Ui, pos2, vec2};
 
 use crate::theme::{Colors, Size, regular};
 
@@ -23,14 +23,37 @@ pub struct Axis {
 impl Axis {
     /// From zero to a little above `highest`.
     pub fn linear(highest: f64) -> Axis {
-        let highest = if highest > 0.0 { highest } else { 1.0 };
-        let step = round_up(highest / 6.0, &[1.0, 2.0, 5.0]);
-        let ticks = (0..=(highest / step) as u32).map(|tick| f64::from(tick) * step).collect();
-        Axis { low: 0.0, high: highest * 1.04, is_logarithmic: false, ticks }
+        Axis::between(0.0, if highest > 0.0 { highest } else { 1.0 })
+    }
+
+    fn between(low: f64, high: f64) -> Axis {
+        let step = round_up((high - low) / 6.0, &[1.0, 2.0, 5.0]);
+        let ticks = ((low / step).ceil() as i64..=(high / step) as i64).map(|at| at as f64 * step);
+        Axis { low, high: high + 0.02 * (high - low), is_logarithmic: false, ticks: ticks.collect() }
+    }
+
+    /// From none to all.
+    pub fn shares() -> Axis {
+        Axis { ticks: vec![0.0, 0.5, 1.0], ..Axis::linear(1.0) }
+    }
+
+    /// The scale that tells the `main` values apart, with room for the `others` that are near.
+    pub fn around(main: impl Iterator<Item = f64>, others: impl Iterator<Item = f64>) -> Axis {
+        let main: Vec<f64> = main.filter(|value| value.is_finite()).collect();
+        let high = main.iter().copied().fold(0.0, f64::max);
+        let low = main.iter().copied().filter(|value| *value > 0.0).fold(high, f64::min);
+        if high > 20.0 * low {
+            Axis::logarithmic(main.into_iter().chain([2.0 * high]))
+        } else if low > 0.9 * high && low < 0.999_999 * high && !main.contains(&0.0) {
+            Axis::between(2.0 * low - high, 2.0 * high - low)
+        } else {
+            let limit = if high > 0.0 { 1.7 * high } else { f64::MAX };
+            Axis::linear(others.fold(1.15 * high, f64::max).min(limit))
+        }
     }
 
     /// Around all positive values. Zero is drawn at its lower end.
-    pub fn logarithmic(values: impl Iterator<Item = f64>) -> Axis {
+    fn logarithmic(values: impl Iterator<Item = f64>) -> Axis {
         let positive = values.filter(|value| *value > 0.0 && value.is_finite());
         let range = positive.fold(None, |range: Option<(f64, f64)>, value| {
             Some(range.map_or((value, value), |(low, high)| (low.min(value), high.max(value))))
@@ -55,21 +78,27 @@ impl Axis {
 pub struct Scatter {
     /// Where values are drawn.
     pub plot: Rect,
+    /// Of the whole chart.
+    pub response: Response,
     across: Axis,
     up: Axis,
 }
 
 impl Scatter {
-    /// Draws grid and ticks into `area`; each axis comes with the text of its values.
+    /// Draws grid and ticks into the rest of `ui`; each axis comes with the text of its values.
     pub fn draw(
-        painter: &Painter,
-        colors: &Colors,
-        area: Rect,
-        (across, across_text): (Axis, fn(f64) -> String),
-        (up, up_text): (Axis, fn(f64) -> String),
+        ui: &Ui,
+        (across, across_text): (Axis, &dyn Fn(f64) -> String),
+        (up, up_text): (Axis, &dyn Fn(f64) -> String),
     ) -> Scatter {
-        let plot = Rect::from_min_max(area.min + vec2(54.0, 6.0), area.max - vec2(8.0, 20.0));
-        let scatter = Scatter { plot, across, up };
+        let painter = ui.painter();
+        let colors = Colors::of(ui);
+        let area = ui.available_rect_before_wrap();
+        let width = |text| painter.layout_no_wrap(text, regular(Size::Small), colors.weak).size().x;
+        let left = up.ticks.iter().map(|tick| width(up_text(*tick))).fold(20.0, f32::max) + 10.0;
+        let plot = Rect::from_min_max(area.min + vec2(left, 8.0), area.max - vec2(12.0, 22.0));
+        let response = ui.interact(area, ui.make_persistent_id("chart"), Sense::click());
+        let scatter = Scatter { plot, response, across, up };
         let font = regular(Size::Small);
         for tick in &scatter.up.ticks {
             let y = scatter.position([0.0, *tick]).y;
@@ -82,11 +111,23 @@ impl Scatter {
                 colors.weak,
             );
         }
-        for tick in &scatter.across.ticks {
+        let needed: f32 = scatter.across.ticks.iter().map(|at| width(across_text(*at)) + 10.0).sum();
+        for tick in scatter.across.ticks.iter().step_by((needed / plot.width().max(1.0)) as usize + 1) {
             let at = pos2(scatter.position([*tick, 0.0]).x, area.bottom());
             painter.text(at, Align2::CENTER_BOTTOM, across_text(*tick), font.clone(), colors.weak);
         }
         scatter
+    }
+
+    /// Whether a point lies within both axes. Any other is drawn at their ends.
+    pub fn contains(&self, [across, up]: [f64; 2]) -> bool {
+        let has = |axis: &Axis, value| value <= axis.high && (axis.is_logarithmic || value >= axis.low);
+        has(&self.across, across) && has(&self.up, up)
+    }
+
+    /// Where the points of a line are drawn.
+    pub fn line(&self, points: &[[f64; 2]]) -> Vec<Pos2> {
+        points.iter().filter(|[_, up]| up.is_finite()).map(|point| self.position(*point)).collect()
     }
 
     /// Where a point is drawn.

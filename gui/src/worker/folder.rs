@@ -18,7 +18,6 @@ use hms_study::scorecard::{self, Scored};
 use super::{Desk, Report};
 use crate::view::campaign::Campaign;
 use crate::view::draft::quoted;
-use crate::view::optimization::Optimization;
 use crate::view::run::{Origin, RunView};
 use crate::view::search::Search;
 use crate::view::{RunId, Scorecard};
@@ -38,33 +37,16 @@ pub fn open(desk: &Desk, id: RunId, path: &Path) {
     } else {
         path
     };
-    if hms_search::tuning::folder::is_in(folder) {
-        match Optimization::read(folder) {
-            Ok(Some(optimization)) => {
-                return desk.report(Report::Optimized(desk.job, Arc::new(optimization)));
-            }
-            Ok(None) => {
-                return desk
-                    .say(true, format!("The search in {} has not begun yet.", folder.display()));
-            }
-            Err(error) => return desk.say(true, error.to_string()),
-        }
-    }
     if Search::is_in(folder) {
-        return match Search::read(folder) {
-            Ok(search) => desk.report(Report::Searched(Arc::new(search))),
-            Err(error) => desk.say(true, error.to_string()),
-        };
+        return super::optimize::read(desk, folder, None);
     }
-    if Search::is_begun_in(folder) {
-        return desk.say(
-            true,
-            format!(
-                "{} holds a search without a complete generation: open its campaign in Evolution \
-                 and press Resume to continue it.",
-                folder.display()
-            ),
+    if hms_search::tuning::folder::is_in(folder) || Search::is_begun_in(folder) {
+        let text = format!(
+            "{} holds a search without a complete generation: open its scenario or campaign, and \
+             start the optimization to continue it.",
+            folder.display()
         );
+        return desk.say(true, text);
     }
     if Campaign::is_in(folder) {
         return match Campaign::read(folder) {

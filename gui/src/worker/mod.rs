@@ -2,7 +2,6 @@
 //! stopped. If a job panics, that is reported.
 
 mod dialog;
-mod evolve;
 mod exchange;
 mod folder;
 mod metrics;
@@ -31,18 +30,16 @@ use crate::view::draft::Model;
 use crate::view::exchange::{ExportRequest, Imported};
 use crate::view::live::Live;
 use crate::view::metrics::QueryResult;
-use crate::view::optimization::{Estimate, Optimization, Progress};
+use crate::view::optimization::{Optimization, Plan, Progress};
 use crate::view::run::{Moment, RunView};
-use crate::view::search::{Evolving, Search};
 use crate::view::{RunId, Scorecard};
 
 pub use dialog::{pick, save_as};
-pub use evolve::evolve;
 pub use exchange::{export, import};
 pub use folder::{
     holds_results, keep, look_near, measure, open, replace, write_file, write_sheet, write_table,
 };
-pub use optimize::{estimate, optimize};
+pub use optimize::{Task, optimize, plan};
 pub use travel::{Ask, Branch, Travel, restore};
 pub use trial::{Request, TRAVELS_MAX, check, run};
 
@@ -83,10 +80,6 @@ pub enum Report {
         /// The campaigns of searches.
         campaigns: Vec<PathBuf>,
     },
-    /// Progress of a search.
-    Evolving(Box<Evolving>),
-    /// A search was read.
-    Searched(Arc<Search>),
     /// Two runs were compared.
     Compared(Box<Held>),
     /// A query of metrics was answered.
@@ -95,9 +88,11 @@ pub enum Report {
     Measured(Scorecard),
     /// Files were imported.
     Imported(Box<Imported>),
-    /// The cost of a search was estimated.
-    Estimated(Estimate),
-    /// Progress of the search of a scenario.
+    /// This job has planned the search of the model.
+    Planned(u64, Plan),
+    /// This job has found why that search cannot run.
+    Refused(u64, String),
+    /// Progress of a search.
     Optimizing(Progress),
     /// Its folder was read, by this job.
     Optimized(u64, Arc<Optimization>),

@@ -1,147 +1,225 @@
-//! Estimates and runs the search of a scenario, as `hms evolve SCENARIO` does.
+//! Plans and runs searches, as `hms evolve` does. While one is paused, its threads wait. When it is
+//! stopped, its folder keeps all finished trials.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use hms_inputs::Inputs;
-use hms_lab::evolve::scenario::{self, Error, Event};
-use hms_lab::evolve::{Options, Start};
-use hms_search::EvolveError;
-use hms_search::tuning::{Phase, TuningError, TuningProblem, percent};
+use hms_lab::evolve::{Options, Start, campaign, scenario};
+use hms_search::tuning::{Gene, Phase, Pick, Request, TuningError, TuningProblem};
+use hms_search::{Baselines, EvolveError, StudyPhase};
 
 use super::{Desk, Report};
-use crate::view::optimization::{Cost, Estimate, Optimization, Progress};
+use crate::view::Study;
+use crate::view::optimization::{Optimization, Plan, Progress};
+use crate::view::search::Search;
 
-/// The window gets the count of trials at most this often.
-const SHOW_EVERY: Duration = Duration::from_millis(250);
+/// The window gets the count of trials, and a paused thread looks up, this often.
+const TICK: Duration = Duration::from_millis(200);
+/// Fewer trials say little about the pace.
+const PACE_TRIALS_MIN: u32 = 40;
 
-/// Counts the trials of a search, and times one.
-pub fn estimate(desk: &Desk, inputs: &Inputs, baseline: &str) {
-    let cost = match TuningProblem::new(inputs, baseline, None) {
-        Ok(plan) => {
-            // CPU time, which other work on the machine does not lengthen.
-            let began = cpu_time::ThreadTime::now();
-            if hms_study::trials::run(inputs, &|_| !desk.control.stops()).is_none() {
-                return;
-            }
-            Ok(cost(&plan, began.elapsed()))
-        }
-        Err(error) => Err(explain(&error)),
-    };
-    desk.report(Report::Estimated(Estimate {
-        run_id: inputs.run_id().to_owned(),
-        cost: Some(cost),
-    }));
+const CHOOSING: &str = "Choosing the winner on new seeds, and removing needless changes…";
+const CONFIRMING: &str = "Confirming the gain on seeds that the search never used…";
+
+/// What to optimize.
+pub enum Task {
+    /// The model, in its default folder. A search that is there continues.
+    Model {
+        /// The scenario with the baseline.
+        inputs: Inputs,
+        /// The name of the baseline.
+        baseline: String,
+        /// What the form says.
+        request: Request,
+        /// The parent of the folder.
+        results: PathBuf,
+    },
+    /// A campaign.
+    Campaign(Study, Start),
+    /// Another choice of the search that has ended in this folder.
+    Confirm(PathBuf, Pick),
 }
 
-fn cost(plan: &TuningProblem, trial: Duration) -> Cost {
-    let trials = plan.expected_trials();
-    let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    let mut kinds: Vec<&str> = plan.genes().iter().map(|gene| gene.setting.label).collect();
-    kinds.dedup();
-    let seconds = trial.as_secs_f64() * trials as f64 / cores as f64;
-    Cost { settings: plan.genes().len(), kinds, trials, seconds, cores }
-}
-
-/// An error with a remedy that the app has, in place of one for the command line.
-fn explain(error: &TuningError) -> String {
-    let remedy = match error {
-        TuningError::NothingToTune { .. } => {
-            "In Model, give a service clients, and choose the settings of the system that you run."
+/// Plans the search of the model, and times a trial unless that time is known.
+pub fn plan(desk: &Desk, inputs: &Inputs, baseline: &str, request: &Request, time: Option<Duration>) {
+    let mut plan = Plan { trial_time: time, ..Plan::default() };
+    let all = Request { genes: vec!["all".to_owned()], ..Request::default() };
+    if let Ok(widest) = TuningProblem::new(inputs, baseline, &all) {
+        let component = |gene: &Gene| (gene.setting.group(), gene.setting.component());
+        plan.components = widest.genes().iter().map(component).collect();
+        plan.components.sort_by_key(|(_, name)| *name);
+        plan.components.dedup();
+    }
+    match TuningProblem::new(inputs, baseline, request) {
+        Ok(problem) => {
+            plan.objectives = problem.objectives().to_vec();
+            plan.genes = problem.genes().iter().map(|gene| gene.setting.group()).collect();
+            plan.search_trials = problem.search_trials;
+            plan.trials = problem.expected_trials();
         }
-        TuningError::NothingFails { .. } => {
-            "In Model, click a service and inject a fault, or raise the load."
-        }
-        TuningError::Input(_)
-        | TuningError::TrialFailed(_)
-        | TuningError::Workers(_)
-        | TuningError::Folder(_) => {
-            return error.to_string();
-        }
-    };
-    let text = error.to_string();
-    let mut cause = text.lines().next().unwrap_or_default().chars();
-    let first: String = cause.next().into_iter().flat_map(char::to_uppercase).collect();
-    format!("{first}{}. {remedy}", cause.as_str())
-}
-
-/// Runs a search in its default folder below `results`, or continues the one that is there.
-pub fn optimize(desk: &Desk, inputs: &Inputs, baseline: &str, results: &Path) {
-    let refuse = |why: String| {
-        desk.report(Report::Estimated(Estimate {
-            run_id: inputs.run_id().to_owned(),
-            cost: Some(Err(why)),
-        }));
-    };
-    let plan = match TuningProblem::new(inputs, baseline, None) {
-        Ok(plan) => plan,
-        Err(error) => return refuse(explain(&error)),
-    };
-    let folder = scenario::default_folder(&plan, results);
-    let read = || match Optimization::read(&folder) {
-        Ok(Some(read)) => {
-            let optimization = Optimization { inputs: Some(inputs.clone()), ..read };
-            desk.report(Report::Optimized(desk.job, Arc::new(optimization)));
-        }
-        Ok(None) => {}
-        Err(error) => desk.say(true, error.to_string()),
-    };
-    let doing = "Running your settings…".to_owned();
-    let expected = cost(&plan, Duration::ZERO).trials;
-    let state = Mutex::new((
-        Progress { job: desk.job, doing, expected, ..Progress::default() },
-        Instant::now(),
-    ));
-    let began = Instant::now();
-    let show = |event: Event| {
-        let (progress, shown) = &mut *state.lock().unwrap_or_else(PoisonError::into_inner);
-        match event {
-            Event::Phase(phase) => {
-                (progress.doing, progress.done, progress.expected) =
-                    (sentence(phase.phase), phase.done, phase.expected);
-                read();
-            }
-            Event::TrialEnded => {
-                progress.done += 1;
-                if shown.elapsed() < SHOW_EVERY {
-                    return;
-                }
-            }
-            Event::Expensive(_) | Event::Started => {}
-        }
-        *shown = Instant::now();
-        progress.spent = began.elapsed();
-        desk.report(Report::Optimizing(progress.clone()));
-    };
-    let start = if plan.is_in(&folder) { Start::Resume } else { Start::Auto };
-    let options = Options { out: Some(folder.clone()), start, ..Options::default() };
-    match scenario::run(&plan, &options, &show, &|| desk.control.stops()) {
-        Ok(_) => read(),
-        Err(Error::Search(TuningError::Folder(
-            EvolveError::Stopped { .. } | EvolveError::Interrupted,
-        ))) => {}
-        Err(Error::Search(error @ TuningError::NothingFails { .. })) => refuse(explain(&error)),
-        Err(error) => desk.say(true, error.to_string()),
+        Err(error) => refuse(desk, &error),
+    }
+    desk.report(Report::Planned(desk.job, plan.clone()));
+    // CPU time, which other work on the machine does not lengthen.
+    let began = cpu_time::ThreadTime::now();
+    if time.is_none() && hms_study::trials::run(inputs, &|_| !desk.control.stops()).is_some() {
+        desk.report(Report::Planned(desk.job, Plan { trial_time: Some(began.elapsed()), ..plan }));
     }
 }
 
-fn sentence(phase: Phase) -> String {
-    match phase {
-        Phase::Searching { generation: 1, baseline, .. } => {
-            format!("Generation 1: the error rate is {} with your settings.", percent(baseline))
+/// Reports an error with a remedy that the app has, in place of one for the command line.
+fn refuse(desk: &Desk, error: &TuningError) {
+    let mut text = error.to_string();
+    if let Some(first) = text.get_mut(..1) {
+        first.make_ascii_uppercase();
+    }
+    let cause = text.lines().next().unwrap_or_default();
+    if let TuningError::NothingToTune { .. } = error {
+        text = format!("{cause}. In Model, give a service clients, and choose your settings.");
+    } else if let TuningError::NothingFails { .. } = error {
+        text = format!("{cause}. In Model, click a service and inject a fault, or raise the load.");
+    }
+    desk.report(Report::Refused(desk.job, text));
+}
+
+/// Reports what the folder of a search holds, if a generation is complete.
+pub(super) fn read(desk: &Desk, folder: &Path, inputs: Option<&Inputs>) {
+    if Search::is_in(folder) {
+        match Optimization::read(folder, inputs) {
+            Ok(read) => desk.report(Report::Optimized(desk.job, Arc::new(read))),
+            Err(error) => desk.say(true, error.to_string()),
         }
-        Phase::Searching { generation, baseline, best } => format!(
-            "Generation {generation}: the error rate is {} with the best candidate, and {} with your settings.",
-            percent(best),
-            percent(baseline)
-        ),
-        Phase::Stressing => {
-            "Looking for other faults under which the best candidate is worse…".to_owned()
+    }
+}
+
+/// Runs a task to its verdict.
+pub fn optimize(desk: &Desk, task: Task) {
+    let progress = Progress { job: desk.job, ..Progress::default() };
+    let state = Mutex::new(State { progress, trials_run: 0, shown: Instant::now() });
+    let watch = Watch { desk, began: Instant::now(), state };
+    watch.begin("Measuring the baseline…", None);
+    let ended = match task {
+        Task::Campaign(study, start) => return watch.run_campaign(&study, start),
+        Task::Model { inputs, baseline, request, results } => {
+            let problem = match TuningProblem::new(&inputs, &baseline, &request) {
+                Ok(problem) => problem,
+                Err(error) => return refuse(desk, &error),
+            };
+            let folder = scenario::default_folder(&problem, &results);
+            let start = if problem.is_in(&folder) { Start::Resume } else { Start::Auto };
+            let options = Options { out: Some(folder.clone()), start, ..Options::default() };
+            let read = || read(desk, &folder, Some(&inputs));
+            let show = |event| watch.show(event, read);
+            scenario::run(&problem, &options, &show, &|| watch.stops()).map(|_| read())
         }
-        Phase::Choosing => {
-            "Choosing the winner on new seeds, and removing needless changes…".to_owned()
+        Task::Confirm(folder, pick) => {
+            watch.begin(CONFIRMING, None);
+            let show = |event| watch.show(event, || {});
+            let ended = scenario::pick(&folder, &pick, &Options::default(), &show, &|| watch.stops());
+            read(desk, &folder, None);
+            ended.map(drop)
         }
-        Phase::Confirming => "Confirming the gain on seeds that the search never used…".to_owned(),
+    };
+    match ended {
+        Err(scenario::Error::Search(why @ TuningError::NothingFails { .. })) => refuse(desk, &why),
+        Err(error) if !desk.control.stops() => desk.say(true, error.to_string()),
+        Ok(()) | Err(_) => {}
+    }
+}
+
+/// Tells the window how far a search is, from any of its threads.
+struct Watch<'a> {
+    desk: &'a Desk,
+    began: Instant,
+    state: Mutex<State>,
+}
+
+struct State {
+    progress: Progress,
+    trials_run: u32,
+    shown: Instant,
+}
+
+impl Watch<'_> {
+    fn stops(&self) -> bool {
+        let control = &self.desk.control;
+        while control.waits() && !control.stops() {
+            std::thread::sleep(TICK);
+        }
+        control.stops()
+    }
+
+    /// A phase begins, with the trials that are done and expected if it knows them.
+    fn begin(&self, doing: &str, trials: Option<(u64, u64)>) {
+        let progress = &mut self.state.lock().unwrap_or_else(PoisonError::into_inner).progress;
+        doing.clone_into(&mut progress.doing);
+        (progress.done, progress.expected) = trials.unwrap_or((progress.done, 0));
+        self.desk.report(Report::Optimizing(progress.clone()));
+    }
+
+    fn count_trial(&self) {
+        let state = &mut *self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        state.progress.done += 1;
+        state.trials_run += 1;
+        if state.trials_run >= PACE_TRIALS_MIN {
+            state.progress.pace = Some((self.began.elapsed() / state.trials_run).as_secs_f64());
+        }
+        if state.shown.elapsed() >= TICK {
+            state.shown = Instant::now();
+            self.desk.report(Report::Optimizing(state.progress.clone()));
+        }
+    }
+
+    fn show(&self, event: scenario::Event, read: impl Fn()) {
+        match event {
+            scenario::Event::Phase(progress) => {
+                let doing = match progress.phase {
+                    Phase::Searching { generation, text } => &format!("Generation {generation}: {text}"),
+                    Phase::Stressing => "Looking for faults under which the best candidate is worse…",
+                    Phase::Choosing => CHOOSING,
+                    Phase::Confirming => CONFIRMING,
+                };
+                self.begin(doing, Some((progress.done, progress.expected)));
+                read();
+            }
+            scenario::Event::TrialEnded => self.count_trial(),
+            scenario::Event::Expensive(_) | scenario::Event::Started => {}
+        }
+    }
+
+    fn run_campaign(&self, study: &Study, start: Start) {
+        let plan = match hms_search::load(&study.campaign) {
+            Ok(plan) => plan,
+            Err(error) => return self.desk.say(true, error.to_string()),
+        };
+        let read = || read(self.desk, &study.folder, plan.scenarios.first().map(|one| &one.inputs));
+        let generations = plan.settings.generations;
+        let population = plan.settings.population as u64;
+        let show = |event: campaign::Event<'_>| match event {
+            campaign::Event::Phase(StudyPhase::Searching(now)) => {
+                let expected = now.trials * (generations + 1) * population / now.evaluations.max(1);
+                let doing = format!("Generation {} of {generations}…", now.generation);
+                self.begin(&doing, Some((now.trials, expected)));
+                // Every candidate is reported, but the tables change once in a generation.
+                if now.evaluations % population == 1 {
+                    read();
+                }
+            }
+            campaign::Event::Phase(StudyPhase::Validating) => self.begin(CHOOSING, None),
+            campaign::Event::Phase(StudyPhase::Judging(_)) => self.begin(CONFIRMING, None),
+            campaign::Event::Phase(StudyPhase::Analysing(_)) => {
+                self.begin("Measuring what each change gains…", None)
+            }
+            campaign::Event::TrialEnded => self.count_trial(),
+            _ => {}
+        };
+        let options = Options { out: Some(study.folder.clone()), start, ..Options::default() };
+        // The app shows what each change gains, but nothing of the reference methods.
+        match campaign::run(&plan, &options, Some(Baselines::Nothing), &show, &|| self.stops()) {
+            Ok(_) | Err(campaign::Error::Search(EvolveError::Stopped { .. })) => read(),
+            Err(error) => self.desk.say(!self.desk.control.stops(), error.to_string()),
+        }
     }
 }

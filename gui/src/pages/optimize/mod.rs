@@ -1,133 +1,165 @@
-//! The third step: the cost of a search, its convergence while it runs, and its result.
+//! The third step, for every search: what to improve, the convergence while it runs, and its result.
 
 mod charts;
+mod form;
+mod recovery;
 mod tables;
 
-use egui::{Align, Layout, Rect, Ui};
+use egui::{Rect, ScrollArea, Sense, Ui, vec2};
+use hms_machine::format::counted;
+use hms_search::tuning::Request;
+use hms_settings::Group;
 
-use super::{headline, notice, progress_bar, warn, warn_if_stale};
+use super::{headline, notice, warn, warn_if_stale};
 use crate::command::Command;
 use crate::theme::GAP;
 use crate::view::View;
-use crate::view::optimization::{Cost, Progress};
+use crate::view::examples::DETECTION;
+use crate::view::optimization::Optimization;
 use crate::view::page::Page;
-use crate::widgets::card::{
-    TILE_HEIGHT, button, card, columns, primary, small, split_left, split_top, tile, title,
-};
+use crate::widgets::card::{button, card, region, split_left, title};
 use crate::widgets::graph::{Camera, Picture};
 
-/// The share of the width that the left column has.
-const LEFT: f32 = 0.6;
+const FORM_WIDTH: f32 = 236.0;
+/// The share of a row's width that its left card has.
+const LEFT: f32 = 0.555;
+/// In less width, cards stand below each other.
+const ROW_WIDTH_MIN: f32 = 720.0;
+/// In less height, the cards scroll.
+const HEIGHT_MIN: f32 = 600.0;
 
-pub(super) fn ui(
-    ui: &mut Ui,
-    area: Rect,
-    camera: &mut Camera,
-    view: &View,
-    commands: &mut Vec<Command>,
-) {
-    let optimization = view.optimization.as_deref();
-    let mut area = match (&view.optimizing, optimization) {
-        (Some(progress), _) => {
-            let area = headline(ui, area, &progress.doing);
-            let (top, rest) = split_top(area, 60.0);
-            progress_ui(&mut card(ui, top, "progress"), progress, commands);
-            rest
-        }
-        (None, Some(ended)) => {
-            let stopped = || {
-                "The optimization was stopped. Its trials are kept, so it can continue.".to_owned()
-            };
-            headline(ui, area, &ended.sentence().unwrap_or_else(stopped))
-        }
-        (None, None) => return cost_ui(ui, area, camera, view, commands),
-    };
-    let Some(optimization) = optimization else { return };
-    area = warn_if_stale(ui, area, view);
-    if let Some(result) = &optimization.result {
-        let warnings: Vec<&str> = result.verdict.warnings.iter().map(String::as_str).collect();
-        area = warn(ui, area, &warnings);
-        let (tiles, rest) = split_top(area, TILE_HEIGHT);
-        for (rect, figure) in
-            columns::<4>(tiles).into_iter().zip(optimization.figures().iter().flatten())
-        {
-            tile(ui, rect, figure);
-        }
-        let height = tables::height(result).min(0.5 * rest.height());
-        let (upper, lower) = split_top(rest, rest.height() - height - GAP);
-        let (changes, conditions) = split_left(lower, LEFT * lower.width());
-        tables::changes_ui(&mut card(ui, changes, "changes"), result, commands);
-        tables::conditions_ui(&mut card(ui, conditions, "conditions"), result);
-        area = upper;
-    }
-    let (convergence, front) = split_left(area, LEFT * area.width());
-    charts::convergence_ui(&mut card(ui, convergence, "convergence"), optimization, view, commands);
-    charts::front_ui(&mut card(ui, front, "front"), optimization, commands);
+/// State of the page.
+#[derive(Default)]
+pub(super) struct OptimizePage {
+    camera: Camera,
+    /// The objective that the charts show, by position.
+    objective: usize,
+    /// The title of the table in front.
+    tab: &'static str,
 }
 
-fn progress_ui(ui: &mut Ui, progress: &Progress, commands: &mut Vec<Command>) {
-    ui.horizontal(|ui| {
-        ui.weak(progress.text());
-        ui.with_layout(Layout::right_to_left(Align::Center), |ui| {
-            if ui.button("Stop").on_hover_text("The trials so far are kept.").clicked() {
-                commands.push(Command::StopOptimizing);
-            }
-        });
-    });
-    progress_bar(ui, progress.done as f32 / progress.expected.max(progress.done + 1) as f32);
-}
-
-fn cost_ui(ui: &mut Ui, area: Rect, camera: &mut Camera, view: &View, commands: &mut Vec<Command>) {
-    let mistake = view.drafts.first_mistake().map(Err);
-    let cost =
-        mistake.as_ref().or(view.estimate.as_ref().and_then(|estimate| estimate.cost.as_ref()));
-    match cost {
-        None => {
-            let area = headline(ui, area, "Timing one trial…");
-            notice(ui, area);
+impl OptimizePage {
+    pub(super) fn ui(&mut self, ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Command>) {
+        let refusal = view.drafts.first_mistake().or(view.refusal.clone());
+        let refusal = refusal.filter(|_| !view.shows_campaign() && view.optimizing.is_none());
+        let mut area = headline(ui, area, &sentence(view, refusal.is_some()));
+        if let Some(optimization) = &view.optimization {
+            let warnings = optimization.outcome.iter().flat_map(|outcome| &outcome.warnings);
+            let warnings: Vec<&str> = warnings.chain(&refusal).map(String::as_str).collect();
+            area = warn_if_stale(ui, area, view);
+            area = warn(ui, area, &warnings);
         }
-        Some(Err(why)) => {
-            let area = headline(ui, area, "This model cannot be optimized yet.");
-            let mut middle = notice(ui, area);
+        let (side, main) = split_left(area, FORM_WIDTH);
+        form::ui(&mut card(ui, side, "form"), view, commands);
+        if let Some(optimization) = &view.optimization {
+            ScrollArea::vertical().auto_shrink(false).show(&mut region(ui, main, "cards"), |ui| {
+                ui.spacing_mut().item_spacing.y = GAP;
+                let height = main.height().floor().max(HEIGHT_MIN);
+                self.cards_ui(ui, height, optimization, view, commands);
+            });
+        } else if let Some(why) = refusal {
+            let mut middle = notice(ui, main);
             middle.label(why);
-            if middle.add(button("Change the model")).clicked() {
-                commands.push(Command::Go(Page::Model));
-            }
+            next_steps_ui(&mut middle, view, commands);
+        } else {
+            self.model_ui(&mut card(ui, main, "model"), view);
         }
-        Some(Ok(cost)) => {
-            let area = headline(ui, area, &cost.sentence());
-            let (text, picture) = split_left(area, 0.36 * area.width());
-            plan_ui(&mut card(ui, text, "plan"), cost, view, commands);
-            let mut picture = card(ui, picture, "model");
-            title(&mut picture, "The model", "settings are tuned per call and per service");
-            if let Some(model) = &view.drafts.model {
-                let (area, graph, status) =
-                    (picture.available_rect_before_wrap(), &model.graph, &model.status);
-                camera.graph_ui(&mut picture, area, &Picture { graph, status, selection: None });
-            }
+    }
+
+    fn cards_ui(
+        &mut self,
+        ui: &mut Ui,
+        height: f32,
+        search: &Optimization,
+        view: &View,
+        commands: &mut Vec<Command>,
+    ) {
+        let last = (0.28 * height).max(tables::height(search).min(0.36 * height));
+        let first = if search.outcome.is_some() { 0.53 * (height - last) } else { 0.55 * height };
+        self.objective = self.objective.min(search.courses.len().saturating_sub(1));
+        let convergence = if let Some(plane) = search.planes.get(self.objective) {
+            let (left, right) = pair(ui, first);
+            charts::front_ui(&mut card(ui, right, "front"), search, plane, commands);
+            left
+        } else {
+            row(ui, first)
+        };
+        let mut convergence = card(ui, convergence, "convergence");
+        charts::convergence_ui(&mut convergence, search, &mut self.objective, commands);
+        let Some(outcome) = &search.outcome else {
+            let rest = row(ui, height - first - GAP);
+            return self.model_ui(&mut card(ui, rest, "model"), view);
+        };
+        let mut tables = outcome.tables.as_slice();
+        if let Some(free) = recovery::ui(ui, height - first - last - 2.0 * GAP, search, commands)
+            && let Some(table) = tables.split_off_first()
+        {
+            let mut card = card(ui, free, "figures");
+            title(&mut card, table.title, "on held-out seeds, with 95 % intervals");
+            ScrollArea::vertical().show(&mut card, |ui| tables::table_ui(ui, table, outcome));
+        }
+        let rest = row(ui, last);
+        tables::ui(&mut card(ui, rest, "changes"), &mut self.tab, tables, view, commands);
+    }
+
+    fn model_ui(&mut self, ui: &mut Ui, view: &View) {
+        title(ui, "Find the few changes that help your users most", "");
+        ui.weak(
+            "A genetic search tries changes under the faults, keeps those that do no harm in other \
+             conditions, and confirms the gain on seeds that it never used.",
+        );
+        if let Some(model) = view.drafts.model.as_ref().filter(|_| !view.shows_campaign()) {
+            let picture = Picture { graph: &model.graph, status: &model.status, selection: None };
+            self.camera.graph_ui(ui, ui.available_rect_before_wrap(), &picture);
         }
     }
 }
 
-fn plan_ui(ui: &mut Ui, cost: &Cost, view: &View, commands: &mut Vec<Command>) {
-    title(ui, "Find the few changes that help your users most", "");
-    let steps = [
-        format!(
-            "Start from {}, and try changes under the model's faults.",
-            view.drafts.configuration()
-        ),
-        "Keep those that do no harm without faults, with stray errors and at higher load."
-            .to_owned(),
-        "Confirm the gain on seeds that the search never used.".to_owned(),
-    ];
-    for (place, step) in steps.iter().enumerate() {
-        ui.label(format!("{}. {step}", place + 1));
+fn sentence(view: &View, is_refused: bool) -> String {
+    if let Some(progress) = &view.optimizing {
+        return progress.doing.clone();
     }
-    ui.add_space(GAP);
-    ui.spacing_mut().button_padding.x = 28.0;
-    if ui.add(primary("Start optimization")).clicked() {
-        commands.push(Command::Optimize);
+    match view.optimization.as_ref().map(|search| &search.outcome) {
+        Some(Some(outcome)) => outcome.sentence.clone(),
+        Some(None) => "This search has not ended. Its trials are kept, so it can continue.".into(),
+        None if view.study.is_some() => "The campaign is ready to start.".into(),
+        None if is_refused => "There is nothing to improve yet.".into(),
+        None if view.plan.genes.is_empty() => "Reading the model…".into(),
+        None => {
+            let settings = counted(view.plan.genes.len(), "setting");
+            format!("The search starts from {} and may change {settings}.", view.drafts.configuration())
+        }
     }
-    ui.add_space(GAP);
-    ui.label(small(format!("It may change: {}.", cost.kinds.join(", "))));
+}
+
+/// What a user can do if a search has no gain.
+fn next_steps_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+    if ui.add(button("Change the model")).clicked() {
+        commands.push(Command::Go(Page::Model));
+    }
+    let has_faults = view.drafts.ready().is_some_and(|own| !own.scenario().faults.is_empty());
+    let has_detector = view.plan.components.iter().any(|(group, _)| *group == Group::Detection);
+    if has_faults
+        && has_detector
+        && view.request.objectives != DETECTION
+        && ui.add(button("Detect faults sooner")).clicked()
+    {
+        let objectives = DETECTION.map(str::to_owned).to_vec();
+        let request = Request { objectives, trials: view.request.trials, ..Request::default() };
+        commands.extend([Command::Ask(request), Command::Optimize]);
+    }
+}
+
+/// Room for a card of the whole width.
+fn row(ui: &mut Ui, height: f32) -> Rect {
+    ui.allocate_exact_size(vec2(ui.available_width(), height.floor()), Sense::hover()).0
+}
+
+/// Room for two cards.
+fn pair(ui: &mut Ui, height: f32) -> (Rect, Rect) {
+    let first = row(ui, height);
+    if first.width() < ROW_WIDTH_MIN {
+        return (first, row(ui, height));
+    }
+    split_left(first, (LEFT * first.width()).round())
 }

@@ -1,28 +1,77 @@
-//! The tables of a search's result: what to change, and the error rate in other conditions.
+//! The tables of a result: what to change or to try next, the gains and costs, the stress test.
 
-use egui::{Align, Label, Layout, Rect, RichText, ScrollArea, Sense, Stroke, Ui, UiBuilder, vec2};
+use egui::accesskit::Role;
+use egui::{
+    Align, Label, Layout, Rect, RichText, ScrollArea, Sense, Stroke, Ui, UiBuilder, WidgetInfo, vec2,
+};
+use hms_search::tuning::Pick;
 use hms_search::tuning::folder::{StoredChange, StoredResult};
-use hms_search::tuning::percent;
 
 use crate::command::Command;
 use crate::theme::{Colors, Size, bold};
-use crate::widgets::card::{small, title};
+use crate::view::View;
+use crate::view::optimization::{Optimization, Outcome, Table};
+use crate::widgets::card::{note, small, tab, tick};
 
-const ROW: f32 = 30.0;
+const ROW: f32 = 29.0;
 /// The height of the line that has a change in the terms of the user's system.
 const NATIVE: f32 = 19.0;
 
-/// The height that the cards of both tables need.
-pub(super) fn height(result: &StoredResult) -> f32 {
-    let findings = &result.findings;
-    let changes =
-        findings.changes.len() as f32 * (ROW + NATIVE) + 22.0 * findings.notes.len() as f32;
-    let faults = findings.stress.as_ref().map_or(0, |stress| stress.cases.len().max(1));
-    changes.max((findings.conditions.len() + faults) as f32 * ROW) + 56.0
+/// The height of a card that shows all changes.
+pub(super) fn height(search: &Optimization) -> f32 {
+    let findings = search.result.iter().map(|result| &result.findings);
+    let changes = findings.flat_map(|all| all.changes.iter().chain(&all.left_out));
+    changes.map(|one| if one.native.is_some() { ROW + NATIVE } else { ROW }).sum::<f32>() + 56.0
+}
+
+/// The changes and some tables, as tabs.
+pub(super) fn ui(
+    ui: &mut Ui,
+    front: &mut &'static str,
+    tables: &[Table],
+    view: &View,
+    commands: &mut Vec<Command>,
+) {
+    let Some(search) = &view.optimization else { return };
+    let Some(outcome) = &search.outcome else { return };
+    let first = if search.confirmed().is_some() { "What to change" } else { "What to try next" };
+    let titles = search.result.iter().map(|_| first).chain(tables.iter().map(|table| table.title));
+    if titles.clone().all(|title| title != *front) {
+        *front = titles.clone().next().unwrap_or_default();
+    }
+    ui.horizontal(|ui| {
+        ui.spacing_mut().button_padding.x = 0.0;
+        ui.spacing_mut().item_spacing.x = 20.0;
+        for title in titles {
+            if tab(ui, title, title == *front).clicked() {
+                *front = title;
+            }
+        }
+        ui.with_layout(Layout::right_to_left(Align::Center), |ui| {
+            for (place, stack) in outcome.stacks.iter().enumerate().rev() {
+                let name = if outcome.stacks.len() == 1 { "it" } else { &stack.name };
+                if ui.link(format!("Simulate {name}")).clicked() {
+                    commands.push(Command::RunWinner(place));
+                }
+            }
+            let has_choice = search.confirmed().is_some_and(|all| all.findings.changes.len() > 1);
+            if has_choice && *front == first {
+                note(ui, "untick a change to measure the rest; bars: share of the gain");
+            }
+        });
+    });
+    ScrollArea::vertical().id_salt(*front).auto_shrink(false).show(ui, |ui| {
+        if let Some(table) = tables.iter().find(|table| table.title == *front) {
+            table_ui(ui, table, outcome);
+        } else if let Some(result) = &search.result {
+            ui.add_enabled_ui(view.optimizing.is_none(), |ui| changes_ui(ui, result, view, commands));
+        }
+    });
 }
 
 /// Adds a row below a line, and returns a `Ui` for each cell. `widths` are shares of the row.
 fn row<const N: usize>(ui: &mut Ui, widths: [f32; N]) -> [Ui; N] {
+    ui.spacing_mut().item_spacing.y = 0.0;
     let (rect, _) = ui.allocate_exact_size(vec2(ui.available_width(), ROW), Sense::hover());
     ui.painter().hline(rect.x_range(), rect.top(), Stroke::new(1.0, Colors::of(ui).line));
     let mut left = rect.left();
@@ -33,43 +82,45 @@ fn row<const N: usize>(ui: &mut Ui, widths: [f32; N]) -> [Ui; N] {
     })
 }
 
-pub(super) fn changes_ui(ui: &mut Ui, result: &StoredResult, commands: &mut Vec<Command>) {
+fn changes_ui(ui: &mut Ui, result: &StoredResult, view: &View, commands: &mut Vec<Command>) {
+    let findings = &result.findings;
     let is_confirmed = result.verdict.finding.is_confirmed();
-    ui.horizontal(|ui| {
-        ui.heading(if is_confirmed { "What to change" } else { "Tried, and not recommended" });
-        if is_confirmed {
-            if ui
-                .link("Simulate it")
-                .on_hover_text("Runs these changes beside your settings.")
-                .clicked()
-            {
-                let (name, overrides) = ("optimized".to_owned(), result.overrides.clone());
-                commands.push(Command::RunCandidate { name, overrides });
-            }
-            ui.with_layout(Layout::right_to_left(Align::Center), |ui| {
-                ui.label(small("share of the gain"))
-            });
+    if !is_confirmed && findings.left_out.is_empty() {
+        findings.next_steps.iter().for_each(|step| _ = ui.label(step));
+        ui.horizontal(|ui| {
+            super::next_steps_ui(ui, view, commands);
+            ui.weak("Or search again with more trials, or other objectives.");
+        });
+    }
+    if !is_confirmed && !findings.changes.is_empty() {
+        ui.weak("Tried, and not recommended:");
+    }
+    for (place, change) in findings.changes.iter().chain(&findings.left_out).enumerate() {
+        let is_on = place < findings.changes.len();
+        let is_last = is_on && findings.changes.len() == 1;
+        if change_ui(ui, change, is_on, is_on && is_confirmed) && !is_last {
+            let others = findings.left_out.iter().filter(|one| one.text != change.text);
+            let without = others.chain(is_on.then_some(change)).map(|one| one.text.clone());
+            let point = findings.front.iter().find(|one| one.chosen).map(|one| one.point);
+            commands.push(Command::Confirm(Pick { point, without: without.collect() }));
         }
-    });
-    ScrollArea::vertical().auto_shrink(false).show(ui, |ui| {
-        ui.spacing_mut().item_spacing.y = 0.0;
-        for change in &result.findings.changes {
-            change_ui(ui, change, is_confirmed);
-        }
-        for note in &result.findings.notes {
-            ui.add_space(6.0);
-            ui.label(small(note));
-        }
-    });
+    }
+    for note in &findings.notes {
+        ui.add_space(6.0);
+        ui.label(small(note));
+    }
 }
 
-fn change_ui(ui: &mut Ui, change: &StoredChange, is_confirmed: bool) {
-    let [mut place, mut setting, mut values, mut share] = row(ui, [0.3, 0.3, 0.19, 0.21]);
+/// Returns whether its box was clicked.
+fn change_ui(ui: &mut Ui, change: &StoredChange, is_on: bool, has_share: bool) -> bool {
+    let [mut place, mut setting, mut values, mut share] = row(ui, [0.24, 0.29, 0.24, 0.23]);
+    let response = tick(&mut place, is_on, "");
+    response.widget_info(|| WidgetInfo::selected(Role::CheckBox, true, is_on, &change.text));
     place.add(Label::new(RichText::new(&change.place).font(bold(Size::Body))).truncate());
     setting.add(Label::new(&change.label).truncate());
     values.add(Label::new(format!("{} → {}", change.before, change.after)).truncate());
-    if is_confirmed {
-        let width = (share.available_width() - 48.0) * change.share as f32;
+    if has_share {
+        let width = (share.available_width() - 42.0) * change.share as f32;
         let (bar, _) = share.allocate_exact_size(vec2(width.max(0.0), 13.0), Sense::hover());
         share.painter().rect_filled(bar, 3.0, Colors::PRIMARY);
         share.label(small(change.share_text()));
@@ -78,40 +129,26 @@ fn change_ui(ui: &mut Ui, change: &StoredChange, is_confirmed: bool) {
         ui.add(Label::new(small(native)).truncate());
         ui.add_space(5.0);
     }
+    response.clicked()
 }
 
-pub(super) fn conditions_ui(ui: &mut Ui, result: &StoredResult) {
-    title(ui, "Error rate in other conditions", "your settings → optimized");
-    ui.spacing_mut().item_spacing.y = 0.0;
-    for comparison in &result.findings.conditions {
-        let rates = [comparison.baseline.error_rate, comparison.optimized.error_rate];
-        error_rates_ui(ui, comparison.condition.phrase(), rates, !comparison.violated.is_empty());
-    }
-    let Some(stress) = &result.findings.stress else { return };
-    for case in &stress.cases {
-        let name = format!("when {}", case.faults);
-        error_rates_ui(ui, &name, [case.baseline, case.baseline + case.rise()], case.is_worse);
-    }
-    if stress.cases.is_empty() {
-        let [mut cell] = row(ui, [1.0]);
-        let text = format!("no harm found among {} other faults", stress.tried);
-        cell.add(Label::new(text).truncate());
-    }
-}
-
-fn error_rates_ui(ui: &mut Ui, condition: &str, [before, after]: [f64; 2], is_worse: bool) {
+pub(super) fn table_ui(ui: &mut Ui, table: &Table, outcome: &Outcome) {
     let colors = Colors::of(ui);
-    let [mut name, mut values] = row(ui, [0.64, 0.36]);
-    name.add(Label::new(condition).truncate());
-    let color = if is_worse {
-        colors.warn
-    } else if after < 0.9 * before {
-        colors.good
-    } else {
-        colors.text
-    };
-    values.with_layout(Layout::right_to_left(Align::Center), |ui| {
-        ui.label(RichText::new(percent(after)).font(bold(Size::Body)).color(color));
-        ui.weak(format!("{}  →", percent(before)));
-    });
+    let has_gains = table.lines.iter().any(|line| !line.gain.is_empty());
+    let widths = if has_gains { [0.33, 0.32, 0.35] } else { [0.6, 0.37, 0.03] };
+    for line in &table.lines {
+        let [mut name, mut values, mut gain] = row(ui, widths);
+        let color = match line.is_better {
+            Some(true) if outcome.is_good => colors.good,
+            Some(false) => colors.warn,
+            Some(true) | None => colors.text,
+        };
+        name.add(Label::new(&line.name).truncate());
+        let [before, after] = &line.values;
+        if !after.is_empty() {
+            values.weak(format!("{before}  →"));
+            values.add(Label::new(RichText::new(after).font(bold(Size::Body)).color(color)).truncate());
+            gain.add(Label::new(small(&line.gain)).truncate());
+        }
+    }
 }

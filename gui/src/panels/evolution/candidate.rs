@@ -12,7 +12,7 @@ use crate::command::Command;
 use crate::figures::NOTHING;
 use crate::theme;
 use crate::view::View;
-use crate::view::search::{Differing, Search, differences, help, title};
+use crate::view::search::{Differing, Search, differences, help, sheet, title};
 use crate::widgets::marked::marked;
 use crate::widgets::table::{heading, save_table, table};
 
@@ -65,9 +65,15 @@ impl EvolutionPanel {
                         .on_hover_text(help(columns, name));
                 }
             }
-            actions(ui, &described.stack, view, commands);
+            let run = Command::RunCandidate { is_finalist: self.finalists, row };
+actions(ui, &described.stack, run, commands);
         });
-        self.differences(ui, &described.rows, view, commands);
+        if let Some(changes) = columns.text("text") {
+            ui.label(&changes[row]);
+        }
+        if !described.rows.is_empty() {
+            self.differences(ui, &described.rows, view, commands);
+        }
         self.described = Some(described);
         if !(self.finalists && search.front.rows > 0) {
             genealogy(ui, search, row, &mut self.chosen);
@@ -95,7 +101,7 @@ impl EvolutionPanel {
         );
         ui.horizontal_wrapped(|ui| {
             ui.strong(format!("{} of {} candidates lie in the brushes", rows.len(), columns.rows));
-            save_table(ui, "Save candidates", commands, || sheet(columns, rows));
+            save_table(ui, "Save candidates", commands, || sheet(columns, rows.iter().map(|row| *row as usize)));
         });
         let (mut chosen, mut clicked) = (self.chosen, None);
         let (values, height) = (&self.values, height(ui, TABLE));
@@ -252,7 +258,7 @@ impl EvolutionPanel {
 fn actions(
     ui: &mut Ui,
     stack: &Result<Configuration, String>,
-    view: &View,
+    run: Command,
     commands: &mut Vec<Command>,
 ) {
     match stack {
@@ -261,33 +267,14 @@ fn actions(
             if ui.button("Use in Launch").on_hover_text(help).clicked() {
                 commands.push(Command::Adopt(Box::new(stack.clone())));
             }
-            let able = view.drafts.is_ready() && view.live.is_none();
-            let run = ui.add_enabled(able, egui::Button::new("Run it"));
-            if run
-                .on_hover_text(
-                    "Runs the drafted scenario with it. The drafted stack stays as it is.",
-                )
-                .clicked()
-            {
-                commands.push(Command::RunStack(Box::new(stack.clone())));
+            if ui.button("Run it").on_hover_text("Shows it beside the baseline.").clicked() {
+                commands.push(run);
             }
         }
         Err(reason) => {
             ui.weak(reason);
         }
     }
-}
-
-fn sheet(columns: &Columns, rows: &[u32]) -> Sheet {
-    let mut sheet = Sheet::new("candidates");
-    for (name, values) in &columns.numbers {
-        sheet = sheet.numbers(name.clone(), rows.iter().map(|row| Some(values[*row as usize])));
-    }
-    for (name, values) in &columns.texts {
-        sheet =
-            sheet.texts(name.clone(), rows.iter().map(|row| Some(values[*row as usize].clone())));
-    }
-    sheet
 }
 
 fn difference_sheet(rows: &[Differing], preset: &str) -> Sheet {

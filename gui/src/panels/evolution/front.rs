@@ -5,10 +5,10 @@ use egui::{ComboBox, PopupCloseBehavior, Slider, Ui};
 use hms_results::plots::{Chart, ChartCurve};
 
 use super::brushes::brushes_ui;
-use super::{EvolutionPanel, POINTS_MAX, height};
+use super::{EvolutionPanel, height};
 use crate::command::Command;
 use crate::panels::absence;
-use crate::view::search::{Brush, Search, front, title};
+use crate::view::search::{Brush, POINTS_MAX, Search, front, title};
 use crate::widgets::parallel::{Axis, Parallel, Touched as OnAxes, parallel_chart, parallel_ui};
 use crate::widgets::plane::{Touched, plane_ui};
 
@@ -174,13 +174,12 @@ impl EvolutionPanel {
     }
 
     fn controls(&mut self, ui: &mut Ui, objectives: &[&str]) {
-        let [width, width_of_depth] = widths(ui.available_width(), self.depth.is_some());
         ui.horizontal_wrapped(|ui| {
             for (title, axis) in [("Across", &mut self.axes.0), ("Up", &mut self.axes.1)] {
                 let label = ui.label(title);
                 let combo = ComboBox::new(title, "")
-                    .width(width)
-                    .truncate()
+                    
+                    
                     .selected_text(objectives[*axis]);
                 let combo = combo.show_ui(ui, |ui| {
                     for (place, name) in objectives.iter().enumerate() {
@@ -189,15 +188,11 @@ impl EvolutionPanel {
                 });
                 combo.response.labelled_by(label.id);
             }
-            // The label goes into the next row together with its list.
-            if ui.available_size_before_wrap().x < width_of_depth + 45.0 {
-                ui.end_row();
-            }
             let label = ui.label("Depth");
             let shown = self.depth.map_or("none", |depth| objectives[depth]);
             let combo = ComboBox::new("Depth", "")
-                .width(width_of_depth)
-                .truncate()
+                
+                
                 .selected_text(shown)
                 .show_ui(ui, |ui| {
                     ui.selectable_value(&mut self.depth, None, "none");
@@ -297,18 +292,6 @@ impl EvolutionPanel {
     }
 }
 
-/// Widths of the boxes for across and up, and of the one for depth, so that all stand in one line
-/// if there is room for it.
-fn widths(available: f32, deep: bool) -> [f32; 2] {
-    /// What the three labels and the space between them take.
-    const LABELS: f32 = 150.0;
-    /// A box that says `none`.
-    const NONE: f32 = 74.0;
-    let fit = |width: f32| width.clamp(90.0, 150.0);
-    let room = available - LABELS;
-    if deep { [fit(room / 3.0); 2] } else { [fit((room - NONE) / 2.0), NONE] }
-}
-
 /// The candidate nearest to a point, measured in shares of the axes.
 fn nearest(places: impl Iterator<Item = [f64; 2]> + Clone, [x, y]: [f64; 2]) -> Option<usize> {
     let width = |axis: usize| {
@@ -325,19 +308,6 @@ fn nearest(places: impl Iterator<Item = [f64; 2]> + Clone, [x, y]: [f64; 2]) -> 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_boxes_for_the_axes_fit_into_half_of_a_small_window() {
-        for available in [420.0, 540.0, 900.0] {
-            for deep in [false, true] {
-                let [axis, depth] = widths(available, deep);
-                assert!(
-                    150.0 + 2.0 * axis + depth <= available + 0.01,
-                    "{available} {deep}: {axis} {depth}"
-                );
-            }
-        }
-    }
 
     #[test]
     fn the_nearest_candidate_is_found_by_shares_of_the_axes_and_gaps_are_passed_over() {

@@ -1,32 +1,28 @@
-//! A search for better configurations: its verdict, its convergence, its front and its candidates,
-//! of which any can be run.
+//! The expert views of a search: its candidates on any axes, their lineage, and its operators. The
+//! Optimize page runs it and has its result.
 
 mod brushes;
 mod candidate;
-mod convergence;
 mod front;
 mod sorted;
 mod values;
-mod verdict;
 mod working;
 
 use std::path::{Path, PathBuf};
 
 use egui::{CollapsingHeader, ScrollArea, Ui};
 use hms_machine::format::counted;
-use hms_search::Opening;
 
 use super::absence;
 use crate::command::{Command, Kind};
 use crate::view::View;
+use crate::view::page::Page;
 use crate::view::search::{Brush, Search};
 use crate::widgets::choose::choose_ui;
 
 /// State of the panel.
 #[derive(Default)]
 pub(super) struct EvolutionPanel {
-    /// Which objective's convergence is drawn, by position.
-    objective: usize,
     /// Which measure of the population is drawn, by position.
     measure: usize,
     /// Whether operators are shown by the share of their candidates that was kept, instead of by
@@ -70,12 +66,6 @@ struct Key {
     brushes: Vec<Brush>,
 }
 
-/// From this width on, charts are side by side.
-const WIDE: f32 = 760.0;
-
-/// If there are more candidates than this, only some are drawn as points.
-const POINTS_MAX: usize = 2_000;
-
 /// Height of a chart or table that takes a share of the window, points.
 fn height(ui: &Ui, share: f32) -> f32 {
     const LEAST: f32 = 150.0;
@@ -84,17 +74,10 @@ fn height(ui: &Ui, share: f32) -> f32 {
 
 impl EvolutionPanel {
     pub(super) fn ui(&mut self, ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
-        running(ui, view, commands);
+        open_ui(ui, view, commands);
         ScrollArea::vertical().auto_shrink(false).show(ui, |ui| {
-            working::live(ui, view, commands);
             let Some(search) = &view.search else {
-                let text = if view.evolving.is_some() {
-                    "The search runs. Its candidates are shown here after its first generation."
-                } else {
-                    "No search is open. Open an optimization campaign and start it, or open the \
-                     folder of a search (made by `hms evolve`)."
-                };
-                return absence(ui, text);
+                return absence(ui, "No search is open. Start one in Optimize, or open its folder.");
             };
             ui.horizontal_wrapped(|ui| {
                 ui.strong(search.folder.display().to_string());
@@ -115,8 +98,6 @@ impl EvolutionPanel {
                 }
             });
             self.turn_to(search);
-            verdict::verdict(ui, search, view, commands);
-            ui.separator();
             // Everything below is about the same candidates, so they are chosen before anything is
             // drawn.
             let finalists =
@@ -126,23 +107,9 @@ impl EvolutionPanel {
                     search did not use.",
             );
             self.brush(search);
-            if ui.available_width() < WIDE {
-                self.convergence_controls(ui, search);
-                self.convergence(ui, search, commands);
-                self.front_controls(ui, search);
-                self.front(ui, search, commands);
-            } else {
-                // Both charts begin at one height, however many lines their controls need.
-                ui.columns(2, |columns| {
-                    self.convergence_controls(&mut columns[0], search);
-                    self.front_controls(&mut columns[1], search);
-                });
-                ui.columns(2, |columns| {
-                    self.convergence(&mut columns[0], search, commands);
-                    self.front(&mut columns[1], search, commands);
-                });
-            }
             self.parallel(ui, search, commands);
+            self.front_controls(ui, search);
+            self.front(ui, search, commands);
             ui.separator();
             self.candidate(ui, search, view, commands);
             CollapsingHeader::new("How the search worked").id_salt("working").show(ui, |ui| {
@@ -200,71 +167,20 @@ impl EvolutionPanel {
     }
 }
 
-/// Controls of the search that was opened: start, pause, stop, resume.
-fn running(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+fn open_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     ui.horizontal_wrapped(|ui| {
-        if view.evolving.is_none() {
-            // Campaigns of the repository, which can be opened without a dialog.
-            let paths: Vec<&Path> = view.campaigns.iter().map(PathBuf::as_path).collect();
-            choose_ui(ui, "Campaigns", "Choose a campaign", &paths, commands);
-        }
-        if ui.button("Open a campaign…").clicked() {
-            commands.push(Command::Pick(Kind::Campaign));
-        }
-        if ui
-            .button("Open a search…")
-            .on_hover_text("The folder of a search, whether it has ended or not")
-            .clicked()
-        {
-            commands.push(Command::Pick(Kind::Results));
-        }
-        match (&view.evolving, &view.study) {
-            (Some(evolving), _) => {
-                if ui
-                    .button(if view.evolving_waits {
-                        "Continue the search"
-                    } else {
-                        "Pause the search"
-                    })
-                    .clicked()
-                {
-                    commands.push(Command::PauseEvolution(!view.evolving_waits));
-                }
-                if ui
-                    .button("Stop the search")
-                    .on_hover_text("Finished trials are kept, and Resume continues the search.")
-                    .clicked()
-                {
-                    commands.push(Command::StopEvolution);
-                }
-                ui.label(format!("{}: {}", evolving.name, evolving.doing));
+        let entries = [
+            ("Back to Optimize", Command::Go(Page::Optimize)),
+            ("Open a search…", Command::Pick(Kind::Results)),
+        ];
+        for (name, command) in entries {
+            if ui.button(name).clicked() {
+                commands.push(command);
             }
-            (None, Some(study)) => {
-                ui.label(study.campaign.display().to_string());
-                let ways = [
-                    ("Start", Opening::New, "In a folder of its own under results/."),
-                    ("Resume", Opening::Resume, "Continues the search in its folder."),
-                    (
-                        "Start again",
-                        Opening::Fresh,
-                        "Discards the search in its folder, but keeps the results of its trials.",
-                    ),
-                ];
-                for (name, opening, help) in ways {
-                    if ui.button(name).on_hover_text(help).clicked() {
-                        commands.push(Command::Evolve(opening));
-                    }
-                }
-                if ui
-                    .button("Copy command")
-                    .on_hover_text("The command that does the same in a terminal.")
-                    .clicked()
-                {
-                    commands.push(Command::Copy(study.command_line()));
-                }
-            }
-            (None, None) => {}
         }
+        // Campaigns of the repository, which can be opened without a dialog.
+        let paths: Vec<&Path> = view.campaigns.iter().map(PathBuf::as_path).collect();
+        choose_ui(ui, "Campaigns", "Choose a campaign", &paths, commands);
     });
 }
 

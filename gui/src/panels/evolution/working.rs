@@ -1,13 +1,11 @@
-//! How a search works: its state while it runs, measures of its population, and what its operators
-//! contributed.
+//! How a search works: measures of its population, and what its operators contributed.
 
-use egui::{ComboBox, ProgressBar, Ui};
+use egui::{ComboBox, Ui};
 use hms_results::plots::{Chart, ChartCurve};
 
-use super::{EvolutionPanel, POINTS_MAX, height};
+use super::{EvolutionPanel, height};
 use crate::command::Command;
-use crate::view::View;
-use crate::view::search::{Evolving, Point, Search};
+use crate::view::search::Search;
 use crate::widgets::chart::{Shown, chart_ui};
 
 /// Measures of a generation, with their descriptions.
@@ -25,6 +23,9 @@ const MEASURES: [(&str, &str); 4] = [
 impl EvolutionPanel {
     /// A measure of the population over the candidates.
     pub(super) fn measures(&mut self, ui: &mut Ui, search: &Search, commands: &mut Vec<Command>) {
+        if MEASURES.iter().all(|(name, _)| search.generations.number(name).is_none()) {
+            return;
+        }
         let (name, help) = MEASURES[self.measure.min(MEASURES.len() - 1)];
         ui.horizontal_wrapped(|ui| {
             let label = ui.label("Population");
@@ -99,79 +100,5 @@ impl EvolutionPanel {
                 .small()
                 .weak(),
         ));
-    }
-}
-
-/// How far a search in progress is. Until its first tables are there, its convergence is shown
-/// candidate by candidate.
-pub(super) fn live(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
-    let Some(evolving) = &view.evolving else { return };
-    ui.add(ProgressBar::new(evolving.share()).text(progress(evolving)));
-    let shown = view.search.as_ref().is_some_and(|search| search.folder == evolving.folder);
-    if shown || evolving.points.is_empty() {
-        return;
-    }
-    let step = evolving.points.len().div_ceil(POINTS_MAX).max(1);
-    let curve = |name: &str, value: &dyn Fn(&Point) -> Option<f64>| ChartCurve {
-        name: name.to_owned(),
-        points: evolving
-            .points
-            .iter()
-            .step_by(step)
-            .filter_map(|point| Some([point.evaluations as f64, value(point)?]))
-            .collect(),
-        dots: false,
-    };
-    let chart = Chart {
-        title: "The search so far".to_owned(),
-        subtitle: evolving.name.clone(),
-        across: "candidates measured".to_owned(),
-        up: "loss of the best".to_owned(),
-        curves: vec![curve("best", &|point| point.best)],
-        bands: Vec::new(),
-    };
-    let shown = Shown { id: "evolving", height: height(ui, 0.22), cursor: None, from_zero: true };
-    chart_ui(ui, &chart, &shown, commands);
-    ui.separator();
-}
-
-/// Generations, and the time that is left.
-fn progress(evolving: &Evolving) -> String {
-    if evolving.step > 0 {
-        return format!("step {} of {}: {}", evolving.step + 1, Evolving::STEPS, evolving.doing);
-    }
-    let generation = evolving
-        .generation
-        .map_or_else(String::new, |done| format!("generation {done} of {}", evolving.generations));
-    match evolving.left.map(|left| left.as_secs()) {
-        Some(seconds @ 0..60) => format!("{generation}, about {seconds} s left, then the verdict"),
-        Some(seconds) => {
-            format!("{generation}, about {} min left, then the verdict", seconds.div_ceil(60))
-        }
-        None if generation.is_empty() => evolving.doing.clone(),
-        None => generation,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::time::Duration;
-
-    use super::*;
-
-    #[test]
-    fn a_search_in_progress_says_how_many_generations_and_how_much_time_is_left() {
-        let mut evolving =
-            Evolving { doing: "baseline first".to_owned(), generations: 20, ..Evolving::default() };
-        assert_eq!(progress(&evolving), "baseline first");
-        (evolving.generation, evolving.left) = (Some(3), Some(Duration::from_secs(200)));
-        assert_eq!(progress(&evolving), "generation 3 of 20, about 4 min left, then the verdict");
-        evolving.left = Some(Duration::from_secs(12));
-        assert_eq!(progress(&evolving), "generation 3 of 20, about 12 s left, then the verdict");
-        evolving.candidates = (100, 100);
-        let searched = evolving.share();
-        (evolving.step, evolving.doing) = (3, "what each change gains".to_owned());
-        assert_eq!(progress(&evolving), "step 4 of 6: what each change gains");
-        assert!(searched < evolving.share() && evolving.share() < 1.0);
     }
 }

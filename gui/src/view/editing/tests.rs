@@ -35,7 +35,7 @@ fn call() -> Selection {
 #[test]
 fn what_is_typed_into_a_field_is_what_it_shows_afterwards() {
     let database = Selection::Service("orders-db".to_owned());
-    let mut texts = texts(0);
+    let mut texts = texts(1);
     for (selection, label, text) in [
         (call(), "Timeout per attempt", "250 ms"),
         (call(), "Timeout per attempt", "300 ms"),
@@ -61,7 +61,7 @@ fn what_is_typed_into_a_field_is_what_it_shows_afterwards() {
 #[test]
 fn a_closed_load_has_fields_for_its_users() {
     let users = Selection::Load("users".to_owned());
-    let texts = typed(&texts(1), &users, "Users", "35").unwrap();
+    let texts = typed(&texts(2), &users, "Users", "35").unwrap();
     let texts = typed(&texts, &users, "Think time", "3 s").unwrap();
     assert_eq!(
         ["Users", "Think time"].map(|label| field(&texts, &users, label).value),
@@ -71,7 +71,7 @@ fn a_closed_load_has_fields_for_its_users() {
 
 #[test]
 fn a_value_without_its_unit_or_out_of_range_says_what_is_expected() {
-    let refused = |label, text| typed(&texts(0), &call(), label, text).unwrap_err();
+    let refused = |label, text| typed(&texts(1), &call(), label, text).unwrap_err();
     assert!(refused("Timeout per attempt", "250").starts_with("Expected a time with its unit"));
     assert!(refused("Retry budget", "0.1").starts_with("Expected a percentage"));
     assert!(refused("Attempts", "0").starts_with("Expected a whole number, from 1"));

@@ -20,18 +20,7 @@ pub struct Course {
     pub preset: Vec<[f64; 2]>,
 }
 
-impl Course {
-    /// The greatest value of all; 0 without any.
-    pub fn top(&self, with_spread: bool) -> f64 {
-        let lines = self.best.iter().chain(&self.base).chain(&self.preset).map(|[_, value]| *value);
-        lines
-            .chain(self.spread.iter().filter(|_| with_spread).map(|one| one.high))
-            .fold(f64::NEG_INFINITY, f64::max)
-            .max(0.0)
-    }
-}
-
-/// An objective over the candidates of a generation that ran on all seeds.
+/// An objective over the candidates of a generation.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Spread {
     /// The generation.
@@ -42,6 +31,16 @@ pub struct Spread {
     pub median: f64,
     /// Three quarters of them lie below.
     pub high: f64,
+}
+
+impl Spread {
+    /// The quartiles of some values; `None` without any.
+    pub fn of(generation: f64, values: impl Iterator<Item = f64>) -> Option<Spread> {
+        let mut sorted: Vec<f64> = values.filter(|value| value.is_finite()).collect();
+        sorted.sort_by(f64::total_cmp);
+        let quartile = |which: usize| sorted.get((sorted.len() * which).div_ceil(4).max(1) - 1);
+        Some(Spread { generation, low: *quartile(1)?, median: *quartile(2)?, high: *quartile(3)? })
+    }
 }
 
 /// The first generation for which something is different, so that values before and after cannot be
@@ -130,17 +129,7 @@ fn spread(history: &Columns, target: &str) -> Vec<Spread> {
     };
     let of = |(generation, rows): (f64, Vec<usize>)| {
         let whole = rows.into_iter().filter(|row| dismissed[*row] == 0.0).map(|row| values[row]);
-        let mut sorted: Vec<f64> = whole.filter(|value| value.is_finite()).collect();
-        sorted.sort_by(f64::total_cmp);
-        let quantile = |share: f64| {
-            sorted.get(((sorted.len() as f64 * share).ceil() as usize).max(1) - 1).copied()
-        };
-        Some(Spread {
-            generation,
-            low: quantile(0.25)?,
-            median: quantile(0.5)?,
-            high: quantile(0.75)?,
-        })
+        Spread::of(generation, whole)
     };
     generations(history).into_iter().filter_map(of).collect()
 }

@@ -10,13 +10,13 @@ mod operators;
 mod stored;
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
-use hms_inputs::parameters::{parameters, with_values};
+use hms_inputs::parameters::{number, parameters, with_values};
+use hms_results::export::Sheet;
 use hms_results::{Columns, ResultsError};
 use hms_search::report::summary::Summary;
+use hms_search::tuning::folder::with_overrides;
 use hms_stack::{Configuration, Value};
-use hms_trial::{parse_stack, render_stack};
 
 pub use brush::{Brush, brushed};
 pub use columns::{help, is_constraint, is_maximised, title};
@@ -29,56 +29,8 @@ pub use stored::Winner;
 use super::form::stored_value;
 use columns::is_parameter;
 
-/// A search in progress.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct Evolving {
-    /// The job that runs it.
-    pub job: u64,
-    /// Name of its campaign.
-    pub name: String,
-    /// Its folder.
-    pub folder: PathBuf,
-    /// What it does at present.
-    pub doing: String,
-    /// The number of its [steps](Evolving::STEPS) that are over.
-    pub step: u32,
-    /// Its convergence so far.
-    pub points: Vec<Point>,
-    /// The last generation that is complete.
-    pub generation: Option<u64>,
-    /// The generation after which it ends, at the latest.
-    pub generations: u64,
-    /// Candidates measured, and how many they will be at most.
-    pub candidates: (u64, u64),
-    /// About how long it takes to measure the others; `None` while that cannot be said. Choice,
-    /// verdict and analysis follow.
-    pub left: Option<Duration>,
-}
-
-impl Evolving {
-    /// The search, and then validation, verdict, ablation, robustness and other conditions.
-    pub const STEPS: u32 = 6;
-
-    /// How much is done, 0 to 1. All steps count alike, and only the first has a measure of its own.
-    pub fn share(&self) -> f32 {
-        let (done, planned) = self.candidates;
-        let searched =
-            if self.step == 0 { (done as f32 / planned.max(1) as f32).min(1.0) } else { 0.0 };
-        (self.step as f32 + searched) / Evolving::STEPS as f32
-    }
-}
-
-/// A point of the convergence.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct Point {
-    /// Candidates measured.
-    pub evaluations: u64,
-    /// Loss of the best one in the first target.
-    pub best: Option<f64>,
-    /// Hypervolume between the Pareto front and twice the baseline's losses, in units of the
-    /// baseline's.
-    pub hypervolume: Option<f64>,
-}
+/// If there are more candidates than this, only some are drawn as points.
+pub const POINTS_MAX: usize = 2_000;
 
 /// File names of a search's tables.
 const TABLES: [&str; 3] = ["generations.parquet", "history.parquet", "front.parquet"];
@@ -102,8 +54,6 @@ pub struct Search {
     /// The configuration from which candidates take everything that the search does not change;
     /// none if it is not known.
     pub base: Option<Configuration>,
-    /// The generation after which it ends at the latest, if its campaign says so.
-    pub planned: Option<u64>,
     /// Results of each operator, generation by generation.
     pub operators: Vec<OperatorRates>,
     /// Each objective over the generations.
@@ -132,21 +82,17 @@ impl Search {
     /// [`ResultsError`].
     pub fn read(folder: &Path) -> Result<Search, ResultsError> {
         let [generations, history, front] = TABLES.map(|name| folder.join(name));
-        let front = if front.is_file() { Columns::read(&front)? } else { Columns::default() };
-        let search = Search::of(
-            folder.to_owned(),
-            Columns::read(&generations)?,
-            Columns::read(&history)?,
-            front,
-        );
-        let (base, planned) = stored::begin(folder);
-        Ok(Search {
-            summary: Summary::read(folder)?,
-            winners: stored::winners(folder),
-            base,
-            planned,
-            ..search
-        })
+        let mut front = if front.is_file() { Columns::read(&front)? } else { Columns::default() };
+        let generations = Columns::read(&generations)?;
+        let mut history = Columns::read(&history)?;
+        let base = stored::baseline(folder);
+        // That takes too long to repeat after every generation.
+        if let Some(base) = base.as_ref().filter(|_| front.rows > 0) {
+            add_parameters(&mut history, base);
+            add_parameters(&mut front, base);
+        }
+        let search = Search::of(folder.to_owned(), generations, history, front);
+        Ok(Search { summary: Summary::read(folder)?, winners: stored::winners(folder), base, ..search })
     }
 
     /// Of these tables; everything that the search does not change is as in the default.
@@ -277,16 +223,9 @@ impl Search {
                 is not in its folder.",
         )?;
         // A candidate of a plain scenario's search is a list of overrides.
-        if let Some((_, overrides)) =
-            self.candidates(finalists).texts.iter().find(|(name, _)| name == "overrides")
-        {
-            let text = format!(
-                "{}\n{}",
-                render_stack(&base),
-                overrides.get(row).map_or("", String::as_str)
-            );
-            return parse_stack(&text)
-                .map_err(|_| "Its overrides are not valid in this version of hms.".to_owned());
+        if let Some(overrides) = self.candidates(finalists).text("overrides") {
+            let stack = overrides.get(row).and_then(|changes| with_overrides(&base, changes));
+            return stack.ok_or_else(|| "Its changes are not valid in this version of hms.".to_owned());
         }
         let known = parameters(&base);
         let mut values: Vec<(&str, Value)> = Vec::new();
@@ -308,6 +247,35 @@ pub fn best_of_generations(search: &Search) -> Vec<(f64, usize)> {
     let objectives = search.objectives();
     let target = objectives.iter().find(|name| !is_constraint(name));
     target.map_or_else(Vec::new, |target| course::best_in(&search.history, &objectives, target))
+}
+
+/// Some rows of a table of candidates, for saving.
+pub fn sheet(columns: &Columns, rows: impl Iterator<Item = usize> + Clone) -> Sheet {
+    let mut sheet = Sheet::new("candidates");
+    for (name, values) in &columns.numbers {
+        sheet = sheet.numbers(name.clone(), rows.clone().map(|row| Some(values[row])));
+    }
+    for (name, values) in &columns.texts {
+        sheet = sheet.texts(name.clone(), rows.clone().map(|row| Some(values[row].clone())));
+    }
+    sheet
+}
+
+/// Gives candidates that are lists of changes a column for each parameter that any of them changes,
+/// the most often changed first.
+fn add_parameters(columns: &mut Columns, base: &Configuration) {
+    let stack = |changes: &String| parameters(with_overrides(base, changes).as_ref().unwrap_or(base));
+    let stacks: Vec<_> = columns.text("overrides").unwrap_or_default().iter().map(stack).collect();
+    let mut added = Vec::new();
+    for (place, (tunable, own)) in parameters(base).into_iter().enumerate() {
+        let values = stacks.iter().map(|stack| stack[place].1);
+        let changed = values.clone().filter(|value| *value != own).count();
+        if changed > 0 && !matches!(own, Value::Choice(_)) && columns.number(tunable.name).is_none() {
+            added.push((changed, (tunable.name.to_owned(), values.map(number).collect())));
+        }
+    }
+    added.sort_by_key(|(changed, _)| std::cmp::Reverse(*changed));
+    columns.numbers.extend(added.into_iter().map(|(_, column)| column));
 }
 
 fn ranges(columns: &Columns) -> Vec<Option<(f64, f64)>> {

@@ -22,22 +22,18 @@ pub struct Winner {
 /// Name of the winner of every search.
 const KNEE: &str = "knee";
 
-/// The baseline of the search in a folder, and the number of its last generation. The campaign says
-/// both, as far as they are not defaults.
-pub(super) fn begin(folder: &Path) -> (Option<Configuration>, Option<u64>) {
+/// The baseline of the search in a folder; `None` if its campaign names one that is not there.
+pub(super) fn baseline(folder: &Path) -> Option<Configuration> {
     let campaign = fs::read_to_string(folder.join("campaign.toml"))
         .ok()
         .and_then(|text| text.parse::<DocumentMut>().ok());
-    let base = match fs::read_to_string(folder.join(BASE_STACK)) {
+    match fs::read_to_string(folder.join(BASE_STACK)) {
         Ok(text) => parse_stack(&text).ok(),
         Err(_) => campaign
             .as_ref()
             .is_none_or(|campaign| !campaign.contains_key("stack"))
             .then(Configuration::default),
-    };
-    let generations =
-        campaign.and_then(|campaign| campaign.get("search")?.get("generations")?.as_integer());
-    (base, generations.and_then(|count| u64::try_from(count).ok()))
+    }
 }
 
 /// The chosen configurations, the winner first.
@@ -91,15 +87,15 @@ mod tests {
     #[test]
     fn a_search_begins_with_the_default_unless_its_campaign_names_another_stack() {
         let folder = tempfile::tempdir().unwrap();
-        assert_eq!(begin(folder.path()), (Some(Configuration::default()), None));
+        assert_eq!(baseline(folder.path()), Some(Configuration::default()));
         fs::write(
             folder.path().join("campaign.toml"),
-            "stack = \"mine.toml\"\n[search]\ngenerations = 7\n",
+            "stack = \"mine.toml\"\n",
         )
         .unwrap();
-        assert_eq!(begin(folder.path()), (None, Some(7)));
+        assert_eq!(baseline(folder.path()), None);
         fs::write(folder.path().join(BASE_STACK), "version = 1\n[health]\nenabled = false\n")
             .unwrap();
-        assert!(!begin(folder.path()).0.unwrap().health.enabled);
+        assert!(!baseline(folder.path()).unwrap().health.enabled);
     }
 }

@@ -1,0 +1,178 @@
+//! The side of the page: what the search improves and may change, and the buttons that run it.
+
+use egui::{Align, ComboBox, DragValue, Layout, Response, ScrollArea, Ui, vec2};
+use hms_search::tuning::{Objective, Request, algorithms};
+use hms_settings::Group;
+
+use crate::command::{Command, Kind};
+use crate::pages::progress_bar;
+use crate::theme::GAP;
+use crate::view::View;
+use crate::view::optimization::{Plan, label};
+use crate::widgets::card::{button, primary, region, small, split_top, tick};
+
+const FIELD_WIDTH: f32 = 104.0;
+/// The height of the cost and the buttons below it.
+const FOOT_HEIGHT: f32 = 84.0;
+
+pub(super) fn ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+    let (fields, foot) = split_top(ui.max_rect(), ui.max_rect().height() - FOOT_HEIGHT - GAP);
+    ScrollArea::vertical().auto_shrink(false).show(&mut region(ui, fields, "fields"), |ui| {
+        if view.optimizing.is_some() {
+            ui.disable();
+        }
+        if view.shows_campaign() {
+            return campaign_ui(ui, view, commands);
+        }
+        let mut request = view.request.clone();
+        let objectives = objectives_ui(ui, &mut request, &view.plan);
+        ui.add_space(GAP);
+        genes_ui(ui, &mut request, &view.plan);
+        ui.add_space(GAP);
+        ui.heading("Search");
+        algorithm_ui(ui, &mut request, objectives);
+        let trials = request.trials.unwrap_or(view.plan.search_trials);
+        request.trials = number_ui(ui, "Trials", trials).map(|new| new.max(1)).or(request.trials);
+        commands.extend(number_ui(ui, "Seed", view.drafts.seed).map(Command::Seed));
+        if request != view.request {
+            commands.push(Command::Ask(request));
+        }
+    });
+    region(ui, foot, "foot").vertical_centered_justified(|ui| foot_ui(ui, view, commands));
+}
+
+/// Returns how many are ticked. The last one stays.
+fn objectives_ui(ui: &mut Ui, request: &mut Request, plan: &Plan) -> usize {
+    ui.heading("Improve");
+    let named = request.objectives.iter().filter_map(|name| Objective::named(name));
+    let mut ticked: Vec<Objective> =
+        if request.objectives.is_empty() { plan.objectives.clone() } else { named.collect() };
+    if ticked.is_empty() {
+        ticked.extend(Objective::named("error_rate"));
+    }
+    let main = Objective::main();
+    let others: Vec<_> = ticked.iter().filter(|one| !main.contains(one)).cloned().collect();
+    for objective in main.into_iter().chain(others) {
+        let is_on = ticked.contains(&objective);
+        let help = crate::figures::meaning(&objective.column());
+        if tick(ui, is_on, &objective.label()).on_hover_text(help).clicked() {
+            if !is_on {
+                ticked.push(objective);
+            } else if ticked.len() > 1 {
+                ticked.retain(|one| *one != objective);
+            }
+            request.objectives = ticked.iter().map(|one| one.key().to_string()).collect();
+            request.algorithm.take_if(|name| !algorithms(ticked.len()).contains(&name.as_str()));
+        }
+    }
+    ticked.len()
+}
+
+fn genes_ui(ui: &mut Ui, request: &mut Request, plan: &Plan) {
+    ui.heading("May change");
+    for group in Group::ALL {
+        let is_there = plan.components.iter().any(|(own, _)| *own == group);
+        if group == Group::Other && !is_there {
+            continue;
+        }
+        let is_on = plan.genes.contains(&group);
+        let response = ui.add_enabled(is_there, |ui: &mut Ui| tick(ui, is_on, group.title()));
+        if response.on_disabled_hover_text("Your stack has no such settings.").clicked() {
+            let stays = |own: &Group| if *own == group { !is_on } else { plan.genes.contains(own) };
+            let components = plan.components.iter().filter(|(own, _)| stays(own));
+            let genes: Vec<String> = components.map(|(_, name)| (*name).to_owned()).collect();
+            // No genes would mean the default ones.
+            if !genes.is_empty() {
+                request.genes = genes;
+            }
+        }
+    }
+}
+
+fn algorithm_ui(ui: &mut Ui, request: &mut Request, objectives: usize) {
+    let title = |name: &str| match name {
+        "nsga2" => "NSGA-II".to_owned(),
+        "ga" | "spea2" | "cma-es" | "l-shade" => name.to_uppercase(),
+        _ => name.to_owned(),
+    };
+    let names = algorithms(objectives);
+    let chosen = title(request.algorithm.as_deref().unwrap_or(names[0]));
+    field_ui(ui, "Algorithm", |ui| {
+        let combo = ComboBox::from_id_salt("algorithm").width(FIELD_WIDTH).selected_text(chosen);
+        let entries = |ui: &mut Ui| {
+            for (place, name) in names.iter().enumerate() {
+                let value = (place > 0).then(|| (*name).to_owned());
+                ui.selectable_value(&mut request.algorithm, value, title(name));
+            }
+        };
+        combo.show_ui(ui, entries).response
+    });
+}
+
+/// Returns the new value, if it has changed.
+fn number_ui(ui: &mut Ui, name: &str, old: u64) -> Option<u64> {
+    let mut value = old;
+    field_ui(ui, name, |ui| ui.add_sized([FIELD_WIDTH, 22.0], DragValue::new(&mut value)));
+    (value != old).then_some(value)
+}
+
+fn field_ui(ui: &mut Ui, name: &str, field: impl FnOnce(&mut Ui) -> Response) {
+    ui.spacing_mut().interact_size = vec2(40.0, 22.0);
+    ui.horizontal(|ui| {
+        let label = ui.weak(name);
+        ui.with_layout(Layout::right_to_left(Align::Center), |ui| field(ui).labelled_by(label.id));
+    });
+}
+
+/// The file of a campaign states what the form would.
+fn campaign_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+    ui.heading("Campaign");
+    let folder = view.search.as_ref().map(|search| &search.folder);
+    let path = view.study.as_ref().map(|study| &study.campaign).or(folder);
+    ui.label(path.and_then(|path| path.file_name()).unwrap_or_default().to_string_lossy());
+    ui.weak("Its file states the objectives, genes, algorithm and budget.");
+    if let Some(search) = &view.search {
+        ui.add_space(GAP);
+        ui.heading("Improve");
+        search.objectives().into_iter().for_each(|name| _ = ui.label(label(name)));
+    }
+    ui.add_space(GAP);
+    if ui.link("Optimize the model instead").clicked() {
+        commands.push(Command::NewOptimization);
+    }
+}
+
+fn foot_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+    if let Some(progress) = &view.optimizing {
+        ui.label(small(progress.text()));
+        progress_bar(ui, progress.done as f32 / progress.expected.max(progress.done + 50) as f32);
+        ui.columns_const(|[left, right]| {
+            if left.add(button(if view.is_paused { "Continue" } else { "Pause" })).clicked() {
+                commands.push(Command::PauseOptimizing(!view.is_paused));
+            }
+            if right.add(button("Stop")).on_hover_text("The trials so far are kept.").clicked() {
+                commands.push(Command::StopOptimizing);
+            }
+        });
+        return;
+    }
+    let is_campaign = view.shows_campaign();
+    let is_planned = !is_campaign && view.plan.trials > 0;
+    ui.label(small(if is_planned { view.plan.cost() } else { String::new() }));
+    let has_lost_campaign = is_campaign && view.study.is_none();
+    let (start, command) = match &view.optimization {
+        _ if has_lost_campaign => (button("Open its campaign…"), Command::Pick(Kind::Campaign)),
+        None => (primary("Start optimization"), Command::Optimize),
+        Some(_) => (button("Search again"), Command::OptimizeAgain),
+    };
+    if ui.add_enabled(is_campaign || view.drafts.inputs.is_some(), start).clicked() {
+        commands.push(command);
+    }
+    ui.add_space(4.0);
+    if !has_lost_campaign && ui.link("Copy the command").clicked() {
+        let of_campaign = view.study.as_ref().map(|study| study.command_line());
+        let unsaved = "The command needs files: save the scenario and the settings first (File).";
+        let line = of_campaign.or_else(|| view.drafts.evolve_line(&view.request));
+        commands.push(line.map_or_else(|| Command::ShowError(unsaved.to_owned()), Command::Copy));
+    }
+}

@@ -1,0 +1,133 @@
+//! Recovery before and after, over the faults of all held-out seeds.
+
+use egui::{Align, Align2, Layout, Rect, ScrollArea, Sense, Stroke, Ui, pos2, vec2};
+use hms_machine::format::counted;
+use hms_search::tuning::folder::Faults;
+use hms_search::tuning::{percent, time_text};
+
+use super::{pair, row};
+use crate::command::Command;
+use crate::theme::{self, Colors, Size, bold, regular};
+use crate::view::optimization::Optimization;
+use crate::widgets::card::{card, columns, fitted, title};
+use crate::widgets::legend;
+use crate::widgets::save::save_by_menu;
+use crate::widgets::scatter::{Axis, Scatter};
+
+/// The axis of a distribution ends with this share of its faults, or a few would squeeze the rest.
+const SHOWN_SHARE: f64 = 0.97;
+
+/// The share of the faults by seconds.
+type Curve = Vec<[f64; 2]>;
+
+/// Adds a row with the cards that have something to show. Returns the room that is left, such as
+/// for a system that detects nothing.
+pub(super) fn ui(
+    ui: &mut Ui,
+    height: f32,
+    search: &Optimization,
+    commands: &mut Vec<Command>,
+) -> Option<Rect> {
+    let Some(recovery) = search.result.as_ref().and_then(|result| result.recovery.as_ref()) else {
+        return Some(row(ui, height));
+    };
+    let sides = [&recovery.baseline, &recovery.optimized];
+    let faults = counted(recovery.baseline.len(), "fault");
+    let mut plots = vec![
+        ("Time to detect", "share of faults", sides.map(Faults::detection_curve), [0; 2]),
+        ("Time to restore service", &faults, sides.map(Faults::restore_curve), sides.map(Faults::censored)),
+    ];
+    plots.retain(|(_, _, curves, censored)| {
+        *censored != [0; 2] || curves.iter().flatten().any(|[seconds, _]| *seconds > 0.0)
+    });
+    if plots.is_empty() {
+        return Some(row(ui, height));
+    }
+    let (left, right) = pair(ui, height);
+    let has_both = plots.len() == 2;
+    let places = if has_both { columns(left) } else { [right; 2] };
+    for ((name, note, curves, censored), place) in plots.into_iter().zip(places) {
+        let ui = &mut card(ui, place, name);
+        title(ui, name, note);
+        let names = [search.baseline(), "optimized"];
+        let scatter = distribution_ui(ui, names, &curves, censored);
+        let chart = || search.chart(name, ["seconds", "share"], names.into_iter().zip(curves));
+        save_by_menu(ui, &scatter.response, &format!("{name} chart"), commands, chart);
+    }
+    if has_both {
+        phases_ui(&mut card(ui, right, "phases"), sides);
+    }
+    (!has_both).then_some(left)
+}
+
+fn distribution_ui(ui: &Ui, names: [&str; 2], curves: &[Curve; 2], censored: [usize; 2]) -> Scatter {
+    let colors = Colors::of(ui);
+    let end = |curve: &Curve| {
+        let enough = SHOWN_SHARE * curve.last()?[1];
+        curve.iter().find(|[seconds, share]| *share >= enough && *seconds > 0.0).map(|at| at[0])
+    };
+    let across = Axis::linear(1.2 * curves.iter().filter_map(end).fold(0.0, f64::max));
+    let scatter = Scatter::draw(ui, (across, &time_text), (Axis::shares(), &percent));
+    for (side, color) in [colors.bad, colors.accent].into_iter().enumerate() {
+        let mut line = vec![scatter.plot.left_bottom()];
+        let mut level = scatter.plot.bottom();
+        for point in curves[side].iter().filter(|point| scatter.contains(**point)) {
+            let at = scatter.position(*point);
+            line.extend([pos2(at.x, level), at]);
+            level = at.y;
+        }
+        line.push(pos2(scatter.plot.right(), level));
+        // Steps that are smaller than the line is wide would only fray it.
+        line.dedup_by(|one, other| one.distance(*other) < 3.0);
+        ui.painter().line(line, Stroke::new(2.0, color));
+        let name = match censored[side] {
+            0 => names[side].to_owned(),
+            count => format!("{}, {count} censored", names[side]),
+        };
+        let at = scatter.plot.right_bottom() - vec2(0.0, 22.0 - 17.0 * side as f32);
+        ui.painter().text(at, Align2::RIGHT_BOTTOM, name, bold(Size::Small), color);
+    }
+    scatter
+}
+
+fn phases_ui(ui: &mut Ui, sides: [&Faults; 2]) {
+    let colors = Colors::of(ui);
+    let phases = [("detect", theme::BELIEF), ("decide", Colors::PRIMARY), ("start", colors.quiet)];
+    ui.horizontal(|ui| {
+        ui.heading("Where the time goes");
+        ui.with_layout(Layout::right_to_left(Align::Center), |ui| {
+            for (name, color) in phases.into_iter().rev() {
+                legend::entry(ui, name, legend::patch(color));
+            }
+        });
+    });
+    let [before, after] = sides.map(Faults::phases);
+    let total = |times: &[f64; 3]| times.iter().sum::<f64>();
+    let longest = before.iter().chain(&after).map(|(_, times)| total(times)).fold(1e-9, f64::max);
+    let height = (ui.available_height() / before.len() as f32).clamp(42.0, 64.0).floor();
+    ui.spacing_mut().item_spacing.y = 0.0;
+    ScrollArea::vertical().show(ui, |ui| {
+        // Both sides meet the same faults, so they have the same kinds.
+        for ((kind, before), (_, after)) in before.iter().zip(&after) {
+            let (row, _) = ui.allocate_exact_size(vec2(ui.available_width(), height), Sense::hover());
+            let painter = ui.painter();
+            let write = |at, anchor, text: &str| {
+                painter.text(at, anchor, text, regular(Size::Small), colors.weak);
+            };
+            let name = fitted(painter, kind, regular(Size::Body), colors.text, 0.3 * row.width());
+            painter.galley(row.left_center() - vec2(0.0, name.size().y / 2.0), name, colors.text);
+            for (side, times, offset) in [("before", before, -9.0), ("after", after, 9.0)] {
+                let mut at = row.left_center() + vec2(0.3 * row.width() + 46.0, offset);
+                let scale = (row.right() - 54.0 - at.x) / longest as f32;
+                write(at - vec2(7.0, 0.0), Align2::RIGHT_CENTER, side);
+                for (time, (_, color)) in times.iter().zip(phases) {
+                    let width = scale * *time as f32;
+                    let bar = Align2::LEFT_CENTER.anchor_size(at, vec2((width - 1.0).max(0.0), 14.0));
+                    painter.rect_filled(bar, 2.0, color);
+                    at.x += width;
+                }
+                write(at + vec2(5.0, 0.0), Align2::LEFT_CENTER, &time_text(total(times)));
+            }
+        }
+    });
+}

@@ -1,0 +1,275 @@
+//! The verdict of a search in words and tables. All its figures come from held-out seeds.
+
+use hms_results::export::Sheet;
+use hms_search::RECOMMENDED;
+use hms_search::report::summary::{Gain, Rated, Summary};
+use hms_search::tuning::folder::StoredResult;
+use hms_search::tuning::{Figures, Finding, percent, time_text};
+
+use super::{label, value_text};
+use crate::figures::NOTHING;
+use crate::view::form::{Form, with_measure};
+use crate::view::search::{Search, Winner};
+
+/// A smaller relative change of a figure gets no color.
+const NOTABLE: f64 = 0.05;
+
+/// A figure before and after.
+#[derive(Clone, Debug)]
+pub struct Line {
+    /// What it is.
+    pub name: String,
+    /// Its value before and after.
+    pub values: [String; 2],
+    /// The gain with its interval, if that was measured.
+    pub gain: String,
+    /// Whether it is better or worse; `None` if that cannot be said.
+    pub is_better: Option<bool>,
+}
+
+/// Figures under a title.
+#[derive(Clone, Debug)]
+pub struct Table {
+    /// The title.
+    pub title: &'static str,
+    /// The figures.
+    pub lines: Vec<Line>,
+}
+
+/// A verdict.
+#[derive(Clone, Debug, Default)]
+pub struct Outcome {
+    /// The headline.
+    pub sentence: String,
+    /// What speaks against the changes.
+    pub warnings: Vec<String>,
+    /// Whether the gain is confirmed and the SLOs are met. Otherwise nothing is green.
+    pub is_good: bool,
+    /// The gains and costs, and then other comparisons.
+    pub tables: Vec<Table>,
+    /// The stack files that can be run and exported, the recommended one first.
+    pub stacks: Vec<Winner>,
+}
+
+impl Outcome {
+    pub(super) fn of(result: &StoredResult, search: &Search) -> Outcome {
+        let is_confirmed = result.verdict.finding.is_confirmed();
+        let stacks = search.winners.iter().filter(|one| is_confirmed && one.name == RECOMMENDED);
+        let mut tables = vec![gains_and_costs(result), stress_test(result)];
+        let with_presets = search.summary.as_ref().filter(|all| all.contenders.len() > 2);
+        tables.extend(with_presets.map(|summary| contenders(summary, search)));
+        Outcome {
+            sentence: sentence(result).unwrap_or_else(|| result.verdict.conclusion.clone()),
+            warnings: result.verdict.warnings.clone(),
+            is_good: is_confirmed && !result.findings.misses_slos,
+            tables,
+            stacks: stacks.cloned().collect(),
+        }
+    }
+
+    /// The verdict of a campaign whose folder has only `verdict.json`, or its report.
+    pub(super) fn of_summary(search: &Search) -> Option<Outcome> {
+        let mut stacks = search.winners.clone();
+        stacks.sort_by_key(|one| one.name != RECOMMENDED);
+        stacks.dedup_by(|one, other| one.stack.is_some() && one.stack == other.stack);
+        let mut outcome = Outcome { stacks, ..Outcome::default() };
+        let Some(summary) = &search.summary else {
+            outcome.sentence = "This search has ended, but its folder has no verdict.".to_owned();
+            return search.is_finished().then_some(outcome);
+        };
+        let Some(winner) = summary.contenders.first().filter(|_| summary.chosen > 0) else {
+            outcome.sentence = "Nothing was chosen: every finalist failed on some seed.".to_owned();
+            return Some(outcome);
+        };
+        outcome.sentence = format!("Measured on {} held-out seeds.", summary.seeds);
+        if let Some(advice) = &summary.recommended {
+            let name = if advice.name == winner.name { "the winner" } else { &advice.name };
+            let reason = advice.reason.trim_end_matches('.');
+            outcome.sentence.insert_str(0, &format!("Recommended: {name}, since {reason}. "));
+            outcome.warnings.clone_from(&advice.warnings);
+        }
+        outcome.warnings.extend(winner.missed.iter().map(|one| format!("The winner misses {one}.")));
+        let baseline = summary.baseline_place().map(|place| &summary.contenders[place]);
+        let mut gains = baseline.iter().flat_map(|one| &one.winner_gains).flatten();
+        outcome.is_good = winner.missed.is_empty() && gains.any(|one| one.shown && one.share > 0.0);
+        outcome.tables = vec![contenders(summary, search), ablation(summary, search)];
+        Some(outcome)
+    }
+
+    /// All tables, for saving.
+    pub fn sheet(&self) -> Sheet {
+        let all = || self.tables.iter().flat_map(|table| &table.lines);
+        Sheet::new("verdict")
+            .texts("figure", all().map(|line| Some(line.name.clone())))
+            .texts("before", all().map(|line| Some(line.values[0].clone())))
+            .texts("after", all().map(|line| Some(line.values[1].clone())))
+            .texts("gain", all().map(|line| Some(line.gain.clone())))
+    }
+}
+
+/// The confirmed gain, and what it does to the other objectives.
+fn sentence(result: &StoredResult) -> Option<String> {
+    const COUNTS: [&str; 7] = ["No", "One", "Two", "Three", "Four", "Five", "Six"];
+    let findings = &result.findings;
+    let count = findings.changes.len();
+    let (noun, ending) = if count == 1 { ("change", "s") } else { ("changes", "") };
+    let mut gains = Vec::new();
+    let mut rest = String::new();
+    for one in &findings.objectives {
+        let name = label(&one.objective.column());
+        let [before, after] = [one.baseline, one.optimized].map(|value| one.objective.text(value));
+        let verb = if one.optimized < one.baseline { "cut" } else { "raise" };
+        let change = format!("{verb}{ending} the {name} from {before} to {after}");
+        match one.finding {
+            Finding::Confirmed | Finding::ConfirmedWithWarnings => gains.push(change),
+            Finding::Worse => rest += &format!(", but {change}"),
+            Finding::Inconclusive | Finding::TooSmall | Finding::NothingFound => {
+                rest += &format!(", with no clear change in {name}");
+            }
+        }
+    }
+    if gains.is_empty() || !result.verdict.finding.is_confirmed() {
+        return None;
+    }
+    let caveat = if findings.misses_slos {
+        ", but the SLOs are still missed"
+    } else if result.verdict.finding == Finding::ConfirmedWithWarnings {
+        ", but at a cost"
+    } else {
+        ""
+    };
+    let count = COUNTS.get(count).map_or_else(|| count.to_string(), |word| (*word).to_owned());
+    let gains = gains.join(" and ");
+    let seeds = result.in_scenario().seeds;
+    Some(format!("{count} {noun} {gains}{rest}. Confirmed on {seeds} held-out seeds{caveat}."))
+}
+
+impl Line {
+    /// A figure of which less is better.
+    fn of(name: &str, [before, after]: [f64; 2], text: fn(f64) -> String) -> Line {
+        let is_better = ((after - before).abs() > NOTABLE * before).then_some(after < before);
+        Line { is_better, ..Line::measured(name.to_owned(), [before, after].map(text), None) }
+    }
+
+    fn measured(name: String, values: [String; 2], gain: Option<Gain>) -> Line {
+        let is_better = gain.filter(|gain| gain.shown).map(|gain| gain.share > 0.0);
+        Line { name, values, gain: gain.map_or_else(String::new, gain_text), is_better }
+    }
+}
+
+/// `31 % better (28 to 34)`, with the 95 % interval.
+fn gain_text(Gain { share, low, high, shown }: Gain) -> String {
+    let (shares, word) =
+        if share < 0.0 { ([-share, -high, -low], "worse") } else { ([share, low, high], "better") };
+    // Cutting off never promises that all errors are gone; adding zero takes the sign off zero.
+    let [share, low, high] = shares.map(|share| (1e3 * share).trunc() / 10.0 + 0.0);
+    let doubt = if shown { "" } else { ", not significant" };
+    format!("{share} % {word} ({low} to {high}{doubt})")
+}
+
+fn gains_and_costs(result: &StoredResult) -> Table {
+    let objectives = &result.findings.objectives;
+    let mut lines = Vec::new();
+    for one in objectives {
+        let shown = one.finding != Finding::Inconclusive;
+        let interval = one.improvement.filter(|_| one.baseline != one.optimized);
+        let gain = interval.map(|of| Gain { share: of.estimate, low: of.low, high: of.high, shown });
+        let values = [one.baseline, one.optimized].map(|value| one.objective.text(value));
+        lines.push(Line::measured(label(&one.objective.column()), values, gain));
+    }
+    let comparison = result.in_scenario();
+    let mut add = |column: &str, of: fn(&Figures) -> Option<f64>, text| {
+        if objectives.iter().all(|one| one.objective.column() != column)
+            && let Some(values) = of(&comparison.baseline).zip(of(&comparison.optimized))
+        {
+            lines.push(Line::of(&label(column), values.into(), text));
+        }
+    };
+    add("client_loss", |all| Some(all.error_rate), percent);
+    add("duplicate_writes", |all| all.duplicate_writes, percent);
+    add("latency_all_p99", |all| Some(all.latency_p99), time_text);
+    add("attempts_per_request", |all| Some(all.attempts_per_request), |one| format!("{one:.2}"));
+    add("wasted_work", |all| Some(all.wasted_work), percent);
+    add("replica_seconds", |all| Some(all.replica_seconds), |one| format!("{one:.0}"));
+    Table { title: "Gains and costs", lines }
+}
+
+fn stress_test(result: &StoredResult) -> Table {
+    let line = |condition: &str, rates, is_worse: bool| {
+        let line = Line::of(&format!("error rate {condition}"), rates, percent);
+        Line { is_better: if is_worse { Some(false) } else { line.is_better.filter(|is| *is) }, ..line }
+    };
+    let mut lines = Vec::new();
+    for one in &result.findings.conditions[1..] {
+        let rates = [one.baseline.error_rate, one.optimized.error_rate];
+        lines.push(line(one.condition.phrase(), rates, !one.violated.is_empty()));
+    }
+    if let Some(stress) = &result.findings.stress {
+        for case in &stress.cases {
+            let rates = [case.baseline, case.baseline + case.rise()];
+            lines.push(line(&format!("when {}", case.faults), rates, case.is_worse));
+        }
+        if stress.cases.is_empty() {
+            let name = format!("no harm found among {} other faults", stress.tried);
+            lines.push(Line::measured(name, Default::default(), None));
+        }
+    }
+    Table { title: "Stress test", lines }
+}
+
+/// A campaign's winner against the baseline, the presets and its other choices.
+fn contenders(summary: &Summary, search: &Search) -> Table {
+    let mut others: Vec<_> = summary.contenders.iter().enumerate().skip(1).collect();
+    others.sort_by_key(|(place, _)| Some(*place) != summary.baseline_place());
+    let mut lines = Vec::new();
+    for (_, other) in others {
+        for (place, objective) in summary.objectives.iter().enumerate() {
+            let value = |one: &Rated| match one.values.get(place) {
+                Some(Some(value)) => value_text(search, &objective.name, *value),
+                Some(None) | None => NOTHING.to_owned(),
+            };
+            let missed = other.missed.iter().map(|one| format!("; it misses {one}"));
+            let name = format!("{} against {}", label(&objective.name), other.name);
+            let values = [value(other), value(&summary.contenders[0])];
+            let gain = other.winner_gains.get(place).copied().flatten();
+            lines.push(Line::measured(name + &String::from_iter(missed), values, gain));
+        }
+    }
+    Table { title: "The winner against other stacks", lines }
+}
+
+/// The changes of a campaign's winner, with what each has gained if that was measured.
+fn ablation(summary: &Summary, search: &Search) -> Table {
+    let mut lines = Vec::new();
+    for step in &summary.changes {
+        let gains = summary.objectives.iter().zip(&step.gains).filter_map(|(objective, gain)| {
+            Some(format!("{}: {}", label(&objective.name), gain_text((*gain)?)))
+        });
+        let together = if step.parameters.len() > 1 { "together: " } else { "" };
+        let gain = format!("{together}{}", gains.collect::<Vec<_>>().join("; "));
+        for one in &step.parameters {
+            let values = [one.from.clone(), with_measure(&one.name, &one.to)];
+            lines.push(Line { name: one.name.clone(), values, gain: gain.clone(), is_better: None });
+        }
+    }
+    let winner = search.winners.first().and_then(|winner| winner.stack.as_ref());
+    if let (true, Some(base), Some(winner)) = (lines.is_empty(), &search.base, winner) {
+        let fields = Form::of(base).fields.into_iter().zip(Form::of(winner).fields);
+        for (old, new) in fields.filter(|(old, new)| old.value != new.value) {
+            let values = [old.value.to_string(), new.value.to_string()];
+            lines.push(Line::measured(old.tunable.name.to_owned(), values, None));
+        }
+    }
+    Table { title: "What the winner changes", lines }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_loss_is_not_called_a_gain() {
+        let gain = Gain { share: -0.1, low: -0.2, high: -0.05, shown: true };
+        assert_eq!(gain_text(gain), "10 % worse (5 to 20)");
+    }
+}

@@ -1,0 +1,73 @@
+//! A search before and while it runs: its defaults, its cost and its progress.
+
+use std::time::Duration;
+
+use hms_machine::format::{counted, grouped};
+use hms_search::tuning::Objective;
+use hms_settings::Group;
+
+/// What the search of the model would do.
+#[derive(Clone, Debug, Default)]
+pub struct Plan {
+    /// What it improves; empty if the first trials decide that.
+    pub objectives: Vec<Objective>,
+    /// The components that the model has, each with its group.
+    pub components: Vec<(Group, &'static str)>,
+    /// The group of each setting that it may change.
+    pub genes: Vec<Group>,
+    /// Its budget of trials.
+    pub search_trials: u64,
+    /// The most trials, with choice and verdict.
+    pub trials: u64,
+    /// The CPU time of a trial, once one was timed.
+    pub trial_time: Option<Duration>,
+}
+
+impl Plan {
+    /// How long it takes on this machine.
+    pub fn cost(&self) -> String {
+        let Some(time) = self.trial_time else {
+            return format!("Up to {} trials in all", grouped(self.trials.next_multiple_of(100)));
+        };
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        let seconds = time.as_secs_f64() * self.trials as f64 / cores as f64;
+        format!("About {} on {}", rough_time(seconds), counted(cores, "core"))
+    }
+}
+
+/// A time to wait, rounded up.
+fn rough_time(seconds: f64) -> String {
+    match seconds {
+        ..90.0 => format!("{:.0} s", (seconds / 5.0).ceil().max(1.0) * 5.0),
+        ..5_400.0 => format!("{:.0} min", (seconds / 60.0).ceil()),
+        _ => format!("{:.1} h", seconds / 3_600.0),
+    }
+}
+
+/// A search in progress.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Progress {
+    /// The job that runs it.
+    pub job: u64,
+    /// What it does, as a sentence.
+    pub doing: String,
+    /// Trials so far, those of an earlier start included.
+    pub done: u64,
+    /// About how many there will be; 0 if that is not known.
+    pub expected: u64,
+    /// The seconds from one trial to the next, once enough have run to tell.
+    pub pace: Option<f64>,
+}
+
+impl Progress {
+    /// The trials so far, and the time that is left at this pace.
+    pub fn text(&self) -> String {
+        let trials = format!("{} trials", grouped(self.done));
+        match (self.pace, self.expected.checked_sub(self.done)) {
+            (Some(pace), Some(left)) => {
+                format!("{trials}, about {} left", rough_time(pace * left as f64))
+            }
+            _ => trials,
+        }
+    }
+}
