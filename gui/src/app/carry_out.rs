@@ -43,7 +43,10 @@ impl App {
         }
         match command {
             Command::Go(page) => self.go(page),
-            Command::OpenExample(example) => { self.begin_with(example.text(), Page::Simulate); self.view.request = example.request(); }
+            Command::OpenExample(example) => {
+                self.begin_with(example.text(), Page::Simulate);
+                self.view.request = example.request();
+            }
             Command::DrawSystem => self.begin_with(BLANK, Page::Model),
             Command::Import(request) => self.import(request),
             Command::CancelImport => {

@@ -233,7 +233,7 @@ impl App {
             import_request: None,
             saves_at: None,
             planned: None,
-planning: None,
+            planning: None,
             exporting: None,
             search_jobs: Vec::new(),
             first_speed: advance::First::default(),

@@ -52,7 +52,10 @@ impl App {
         let Some(inputs) = self.view.drafts.ready().cloned() else { return };
         let view = &mut self.view;
         let asked = (inputs.run_id().to_owned(), view.request.clone());
-        if view.page == Page::Optimize && !view.shows_campaign() && self.planned.as_ref() != Some(&asked) {
+        if view.page == Page::Optimize
+            && !view.shows_campaign()
+            && self.planned.as_ref() != Some(&asked)
+        {
             if self.planned.replace(asked).is_none_or(|(known, _)| known != inputs.run_id()) {
                 view.plan.trial_time = None;
             }
@@ -60,7 +63,8 @@ impl App {
             let time = view.plan.trial_time;
             let baseline = view.drafts.configuration();
             let request = view.request.clone();
-            let job = self.workers.start(move |desk| plan(desk, &inputs, &baseline, &request, time));
+            let job =
+                self.workers.start(move |desk| plan(desk, &inputs, &baseline, &request, time));
             self.planning.replace(job).into_iter().for_each(|earlier| self.workers.stop(earlier));
         }
     }
@@ -114,7 +118,8 @@ impl App {
             view.close_optimization();
         }
         let job = self.workers.start(move |desk| optimize(desk, task));
-        view.optimizing = Some(Progress { job, doing: "Starting…".into(), ..Progress::default() });
+        view.optimizing =
+            Some(Progress { job, doing: "Starting…".into(), ..Progress::default() });
         view.is_paused = false;
         view.page = Page::Optimize;
         self.search_jobs.push(job);
@@ -174,18 +179,22 @@ impl App {
     /// Runs the scenario of the search, or the drafted one if its folder does not have that.
     fn run_beside_baseline(&mut self, stack: Configuration, name: String) {
         let Some(optimization) = self.view.optimization.clone() else { return };
-        let Some(inputs) = optimization.inputs.as_ref().or(self.view.drafts.ready()).cloned() else {
+        let Some(inputs) = optimization.inputs.as_ref().or(self.view.drafts.ready()).cloned()
+        else {
             return self.view.say(true, MISTAKES);
         };
         if let Err(error) = check_overrides(inputs.stated_scenario(), &stack, None) {
             return self.view.say(true, error.to_string());
         }
         if optimization.inputs.is_none() {
-            self.view.say(false, "The folder of the search has no scenario, so this runs the model's.");
+            self.view
+                .say(false, "The folder of the search has no scenario, so this runs the model's.");
         }
         let baseline = match (&optimization.result, &optimization.search.base) {
             (Some(result), _) => (inputs.clone(), result.findings.baseline.clone()),
-            (None, Some(base)) => (inputs.with_stack(base.clone()), optimization.baseline().to_owned()),
+            (None, Some(base)) => {
+                (inputs.with_stack(base.clone()), optimization.baseline().to_owned())
+            }
             (None, None) => (inputs.clone(), self.view.drafts.configuration()),
         };
         if self.run_beside((inputs.with_stack(stack), name), baseline) {
@@ -194,7 +203,9 @@ impl App {
     }
 
     pub(super) fn save_winner(&mut self, place: usize) {
-        if let Some(winner) = self.view.optimization.as_ref().and_then(|own| own.stacks().get(place)) {
+        if let Some(winner) =
+            self.view.optimization.as_ref().and_then(|own| own.stacks().get(place))
+        {
             let bytes = Writing::Bytes(winner.text.clone().into_bytes());
             self.ask_place(&format!("{}.toml", winner.name), bytes);
         }

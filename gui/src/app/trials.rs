@@ -37,7 +37,8 @@ pub(super) enum Purpose {
 
 /// Why another run cannot start.
 pub(super) const BUSY: &str = "A run is under way: wait for it, or cancel it.";
-pub(super) const MISTAKES: &str = "There are mistakes in the scenario or the stack: fix them first.";
+pub(super) const MISTAKES: &str =
+    "There are mistakes in the scenario or the stack: fix them first.";
 
 impl App {
     pub(super) fn new_run(&mut self, count: u64) -> RunId {

@@ -50,7 +50,8 @@ fn left_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     }
     ui.add_space(4.0);
     ui.menu_button("File", |ui| file_menu(ui, view, commands));
-    let is_of_campaign = view.shows_campaign() && matches!(view.page, Page::Optimize | Page::Export);
+    let is_of_campaign =
+        view.shows_campaign() && matches!(view.page, Page::Optimize | Page::Export);
     if let Some(model) = view.drafts.model.as_ref().filter(|_| view.has_model && !is_of_campaign) {
         let name = format!("{}  ·  {}", model.inputs.scenario().name, view.drafts.configuration());
         ui.add(Label::new(RichText::new(name).weak()).truncate());

@@ -44,7 +44,9 @@ pub(super) fn ui(ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Comman
 fn sentence(view: &View) -> String {
     let Some(exported) = &view.exported else {
         let outcome = with_stack(view).and_then(|search| search.outcome.as_ref());
-        return outcome.map_or("There is no confirmed change to export yet.", |own| &own.sentence).to_owned();
+        return outcome
+            .map_or("There is no confirmed change to export yet.", |own| &own.sentence)
+            .to_owned();
     };
     let system = system_title(exported.request.system);
     match &exported.outcome {
@@ -226,10 +228,17 @@ fn data_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     }
     let pictures = [("PNG", plots::Format::Png), ("SVG", plots::Format::Svg)];
     if let Some(optimization) = &view.optimization {
-        if let Some(course) = optimization.courses.first() && let Some(format) = formats_ui(ui, "Convergence", pictures) {
-            commands.push(Command::ExportChart(Box::new(optimization.convergence_chart(course)), format));
+        if let Some(course) = optimization.courses.first()
+            && let Some(format) = formats_ui(ui, "Convergence", pictures)
+        {
+            commands.push(Command::ExportChart(
+                Box::new(optimization.convergence_chart(course)),
+                format,
+            ));
         }
-        if let Some(plane) = optimization.planes.first() && let Some(format) = formats_ui(ui, "Pareto front", pictures) {
+        if let Some(plane) = optimization.planes.first()
+            && let Some(format) = formats_ui(ui, "Pareto front", pictures)
+        {
             commands.push(Command::ExportChart(Box::new(optimization.front_chart(plane)), format));
         }
     }

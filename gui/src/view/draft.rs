@@ -216,12 +216,18 @@ impl Drafts {
     /// The command for the same run, if both texts are saved in files.
     pub fn command_line(&self) -> Option<String> {
         let trace = if self.full { " --trace full" } else { "" };
-        Some(format!("{} --seed {}{trace}", self.with_files("run", self.scenario.path.as_deref()?)?, self.seed))
+        Some(format!(
+            "{} --seed {}{trace}",
+            self.with_files("run", self.scenario.path.as_deref()?)?,
+            self.seed
+        ))
     }
 
     /// The command that measures the scorecard over this many seeds: it begins with seed 1.
     pub fn scorecard_line(&self, seeds: u64) -> Option<String> {
-        let line = self.with_files("scorecard", self.scenario.path.as_deref()?).filter(|_| self.seed == 1)?;
+        let line = self
+            .with_files("scorecard", self.scenario.path.as_deref()?)
+            .filter(|_| self.seed == 1)?;
         Some(format!("{line} --seeds {seeds}"))
     }
 
@@ -230,7 +236,9 @@ impl Drafts {
         let example = EXAMPLES.iter().find(|example| example.text() == self.scenario.text);
         let scenario = self.scenario.path.as_deref().or(example.map(|one| Path::new(one.name)))?;
         // Settings that were taken from a result are in no file.
-        let has_stack = self.stack.path.is_some() || self.built_in_stack().is_some() || self.stack.text.is_empty();
+        let has_stack = self.stack.path.is_some()
+            || self.built_in_stack().is_some()
+            || self.stack.text.is_empty();
         let line = self.with_files("evolve", scenario).filter(|_| has_stack)?;
         Some(format!("{line}{} --seed {}", request.flags(), self.seed))
     }

@@ -239,7 +239,9 @@ impl View {
 
     /// Whether the shown search is of other texts than the present ones. The seed does not count.
     pub fn is_optimization_stale(&self) -> bool {
-        let Some(search) = self.optimization.as_ref().filter(|one| !one.is_campaign) else { return false };
+        let Some(search) = self.optimization.as_ref().filter(|one| !one.is_campaign) else {
+            return false;
+        };
         !search.inputs.as_ref().zip(self.drafts.inputs.as_ref()).is_some_and(|(own, drafted)| {
             (own.scenario_text(), own.stack_text())
                 == (drafted.scenario_text(), drafted.stack_text())

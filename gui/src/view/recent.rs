@@ -80,7 +80,8 @@ impl Recent {
     /// How to open a search again; `None` until it has ended.
     pub fn of_optimization(optimization: &Optimization) -> Option<Recent> {
         let result = optimization.result.as_ref()?;
-        let Line { name, values: [before, after], .. } = optimization.outcome.as_ref()?.tables.first()?.lines.first()?;
+        let Line { name, values: [before, after], .. } =
+            optimization.outcome.as_ref()?.tables.first()?.lines.first()?;
         let figures = match optimization.confirmed() {
             Some(_) => format!("{name} {before} to {after}"),
             None => "no change recommended".to_owned(),

@@ -29,7 +29,12 @@ impl Axis {
     fn between(low: f64, high: f64) -> Axis {
         let step = round_up((high - low) / 6.0, &[1.0, 2.0, 5.0]);
         let ticks = ((low / step).ceil() as i64..=(high / step) as i64).map(|at| at as f64 * step);
-        Axis { low, high: high + 0.02 * (high - low), is_logarithmic: false, ticks: ticks.collect() }
+        Axis {
+            low,
+            high: high + 0.02 * (high - low),
+            is_logarithmic: false,
+            ticks: ticks.collect(),
+        }
     }
 
     /// From none to all.
@@ -111,8 +116,11 @@ impl Scatter {
                 colors.weak,
             );
         }
-        let needed: f32 = scatter.across.ticks.iter().map(|at| width(across_text(*at)) + 10.0).sum();
-        for tick in scatter.across.ticks.iter().step_by((needed / plot.width().max(1.0)) as usize + 1) {
+        let needed: f32 =
+            scatter.across.ticks.iter().map(|at| width(across_text(*at)) + 10.0).sum();
+        for tick in
+            scatter.across.ticks.iter().step_by((needed / plot.width().max(1.0)) as usize + 1)
+        {
             let at = pos2(scatter.position([*tick, 0.0]).x, area.bottom());
             painter.text(at, Align2::CENTER_BOTTOM, across_text(*tick), font.clone(), colors.weak);
         }
@@ -121,7 +129,8 @@ impl Scatter {
 
     /// Whether a point lies within both axes. Any other is drawn at their ends.
     pub fn contains(&self, [across, up]: [f64; 2]) -> bool {
-        let has = |axis: &Axis, value| value <= axis.high && (axis.is_logarithmic || value >= axis.low);
+        let has =
+            |axis: &Axis, value| value <= axis.high && (axis.is_logarithmic || value >= axis.low);
         has(&self.across, across) && has(&self.up, up)
     }
 

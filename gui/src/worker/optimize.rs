@@ -43,7 +43,13 @@ pub enum Task {
 }
 
 /// Plans the search of the model, and times a trial unless that time is known.
-pub fn plan(desk: &Desk, inputs: &Inputs, baseline: &str, request: &Request, time: Option<Duration>) {
+pub fn plan(
+    desk: &Desk,
+    inputs: &Inputs,
+    baseline: &str,
+    request: &Request,
+    time: Option<Duration>,
+) {
     let mut plan = Plan { trial_time: time, ..Plan::default() };
     let all = Request { genes: vec!["all".to_owned()], ..Request::default() };
     if let Ok(widest) = TuningProblem::new(inputs, baseline, &all) {
@@ -117,7 +123,8 @@ pub fn optimize(desk: &Desk, task: Task) {
         Task::Confirm(folder, pick) => {
             watch.begin(CONFIRMING, None);
             let show = |event| watch.show(event, || {});
-            let ended = scenario::pick(&folder, &pick, &Options::default(), &show, &|| watch.stops());
+            let ended =
+                scenario::pick(&folder, &pick, &Options::default(), &show, &|| watch.stops());
             read(desk, &folder, None);
             ended.map(drop)
         }
@@ -176,8 +183,12 @@ impl Watch<'_> {
         match event {
             scenario::Event::Phase(progress) => {
                 let doing = match progress.phase {
-                    Phase::Searching { generation, text } => &format!("Generation {generation}: {text}"),
-                    Phase::Stressing => "Looking for faults under which the best candidate is worse…",
+                    Phase::Searching { generation, text } => {
+                        &format!("Generation {generation}: {text}")
+                    }
+                    Phase::Stressing => {
+                        "Looking for faults under which the best candidate is worse…"
+                    }
                     Phase::Choosing => CHOOSING,
                     Phase::Confirming => CONFIRMING,
                 };

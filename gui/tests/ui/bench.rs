@@ -81,6 +81,14 @@ pub(crate) fn click(bench: &mut Bench, label: &str) {
     settle(bench);
 }
 
+/// Makes the next search a short one, without a stress test.
+pub(crate) fn limit_trials(bench: &mut Bench, trials: u64) {
+    let request = &mut bench.state_mut().view.request;
+    request.trials = Some(trials);
+    request.no_stress = true;
+    settle(bench);
+}
+
 /// Waits until the drafts are checked and all work is done.
 pub(crate) fn settle(bench: &mut Bench) {
     // The end of one job may start the next.

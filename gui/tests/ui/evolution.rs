@@ -8,10 +8,9 @@ use hms_gui::app::Options;
 use hms_gui::command::{Command, Draft};
 use hms_gui::panels::Panel;
 use hms_gui::view::search::Search;
-use hms_search::Opening;
 use hms_trial::parse_stack;
 
-use crate::bench::{Bench, SCENARIO, bench_with, folder, searched, settle, until};
+use crate::bench::{Bench, SCENARIO, bench_with, click, folder, searched, settle, until};
 
 fn search(bench: &Bench) -> Arc<Search> {
     Arc::clone(bench.state().view.search.as_ref().expect("a search is open"))
@@ -57,31 +56,28 @@ fn choose(bench: &mut Bench) {
 }
 
 #[test]
-fn a_finished_search_opens_with_its_verdict_and_the_winner_can_be_saved_and_run() {
+fn a_campaign_of_an_earlier_release_opens_with_its_verdict_and_its_winner_is_saved_and_run() {
     let (guard, mut bench) = searched(Panel::Evolution);
-    let search = search(&bench);
-    bench.get_by_label("Verdict");
-    assert_eq!(
-        bench.get_all_by_label_contains("with the winner, ").count(),
-        2,
-        "a line for each objective"
-    );
-    bench.get_by_label_contains("Recommended: ");
-    assert!(
-        bench.get_all_by_label("default").next().is_some()
-            && bench.get_all_by_label("fast").next().is_some()
-    );
-    bench.get_by_label("Save the winner").click_accesskit();
-    until(&mut bench, "the file", |app| {
-        app.view.messages.iter().any(|message| message.text.starts_with("Wrote"))
-    });
-    let saved = std::fs::read_to_string(guard.path().join("knee.toml")).unwrap();
-    assert_eq!(parse_stack(&saved).ok(), search.winners[0].stack);
-    bench.get_by_label("Run the winner").click_accesskit();
-    bench.run_steps(2);
-    until(&mut bench, "the run", |app| !app.view.runs.is_empty() && !app.is_busy());
+    // Those releases did not write this file.
+    let _ = std::fs::remove_file(guard.path().join(hms_search::tuning::RESULT_FILE));
+    for button in ["Read again", "Back to Optimize"] {
+        click(&mut bench, button);
+    }
+    for text in
+        ["Recommended: ", "error rate against fast", "Convergence chart", "health.heartbeat"]
+    {
+        bench.get_by_label_contains(text);
+    }
+    let winner = bench.state().view.optimization.as_ref().unwrap().stacks()[0].clone();
+    bench.state_mut().want(Command::RunWinner(0));
+    for button in ["4 Export", "Save stack file"] {
+        click(&mut bench, button);
+    }
+    let saved = std::fs::read_to_string(guard.path().join("recommended.toml")).unwrap();
+    assert_eq!(parse_stack(&saved).ok(), winner.stack);
     let view = &bench.state().view;
-    assert_eq!(Some(view.run().unwrap().chronicle.inputs.stack().clone()), search.winners[0].stack);
+    assert_eq!(Some(view.run().unwrap().chronicle.inputs.stack()), winner.stack.as_ref());
+    assert_eq!(view.run().unwrap().configuration, "recommended");
     assert_eq!(view.drafts.stack.text, "", "the drafted stack stays");
 }
 
@@ -196,14 +192,8 @@ fn the_front_can_be_looked_at_in_depth() {
 }
 
 #[test]
-fn convergence_is_that_of_an_objective_and_operators_are_shown_on_request() {
+fn operators_are_shown_on_request() {
     let (_guard, mut bench) = searched(Panel::Evolution);
-    bench.get_by_label("Convergence: detection_p99");
-    bench.get_by_role_and_label(Role::ComboBox, "Convergence of").click_accesskit();
-    bench.run_steps(3);
-    bench.get_by_role_and_label(Role::Button, "client_loss").click_accesskit();
-    bench.run_steps(4);
-    bench.get_by_label("Convergence: client_loss");
     assert!(bench.query_by_label("Operators: share of the candidates").is_none());
     bench.get_by_label("How the search worked").click_accesskit();
     bench.run_steps(30);
@@ -239,14 +229,9 @@ fn campaign() -> (tempfile::TempDir, Bench) {
     let (guard, path) = folder();
     std::fs::write(path.join("small.toml"), SCENARIO).expect("a step of the test");
     std::fs::write(path.join("campaign.toml"), CAMPAIGN).expect("a step of the test");
-    let options = Options {
-        results: Some(path.clone()),
-        panel: Some(Panel::Evolution),
-        ..Options::default()
-    };
+    let options = Options { results: Some(path.clone()), ..Options::default() };
     let mut bench = bench_with(options, SCENARIO);
     bench.state_mut().want(Command::Open(path.join("campaign.toml")));
-    // The menu of campaigns appears when a worker has listed them, and moves the buttons beside it.
     settle(&mut bench);
     (guard, bench)
 }
@@ -257,42 +242,19 @@ fn a_search_is_started_paused_stopped_and_resumed() {
     // The search must outlast the frames that it takes to pause it, on a busy machine too.
     std::fs::write(guard.path().join("small.toml"), SCENARIO.replace("\"10s\"", "\"200s\""))
         .unwrap();
-    bench.get_by_label("Start").click();
-    until(&mut bench, "the search", |app| app.view.evolving.is_some());
-    assert!(bench.query_by_label_contains("No search is open").is_none(), "one runs");
-    bench.get_by_label("Pause the search").click();
-    bench.run_steps(2);
-    assert!(bench.state().view.evolving_waits);
-    bench.get_by_label("Continue the search").click();
-    until(&mut bench, "a generation", |app| {
-        app.view.search.as_ref().is_some_and(|search| search.generations.rows > 0)
-    });
-    // It may have come further than one generation by then, but what it has found is shown while it
-    // runs.
-    bench.state_mut().want(Command::StopEvolution);
-    until(&mut bench, "the end", |app| app.view.evolving.is_none() && !app.is_busy());
-    bench.get_by_label("Resume").click();
-    bench.run_steps(2);
-    until(&mut bench, "the finalists", |app| app.view.evolving.is_none() && !app.is_busy());
-    let search = bench.state().view.search.as_ref().unwrap();
-    assert!(
-        search.front.rows > 0 && search.generations.rows == 3,
-        "{} {}",
-        search.front.rows,
-        search.generations.rows
-    );
-    bench.get_by_label("Verdict");
-    bench.get_by_label("Start").click();
-    bench.run_steps(2);
-    until(&mut bench, "the refusal", |app| {
-        app.view.messages.iter().any(|message| message.text.contains("holds a search already"))
-    });
-    until(&mut bench, "its end", |app| !app.is_busy());
-    bench.get_by_label("Verdict");
-    bench.get_by_label("Start again").click();
-    bench.run_steps(2);
-    assert!(bench.query_by_label("Verdict").is_none(), "it was that of the search before");
-    until(&mut bench, "its end", |app| !app.is_busy());
+    for button in ["Start optimization", "Pause", "Continue"] {
+        bench.get_by_label(button).click();
+        bench.run_steps(2);
+    }
+    until(&mut bench, "a generation", |app| app.view.search.is_some());
+    bench.get_by_label("Convergence chart");
+    click(&mut bench, "Stop");
+    click(&mut bench, "Continue optimization");
+    assert_eq!((search(&bench).is_finished(), search(&bench).generations.rows), (true, 3));
+    bench.state_mut().want(Command::OptimizeAgain);
+    assert!(bench.state().view.optimization.is_none(), "it was that of the search before");
+    settle(&mut bench);
+    assert!(search(&bench).is_finished());
 }
 
 #[test]
@@ -301,7 +263,7 @@ fn a_folder_that_holds_a_search_is_not_written_over() {
     let folder = guard.path().join("campaign-evolved");
     std::fs::create_dir(&folder).unwrap();
     std::fs::write(folder.join("mine.txt"), "not a search").unwrap();
-    bench.state_mut().want(Command::Evolve(Opening::New));
+    bench.state_mut().want(Command::Optimize);
     until(&mut bench, "the refusal", |app| {
         app.view
             .messages
@@ -319,7 +281,7 @@ fn a_campaign_that_is_wrong_is_reported_and_the_app_lives_on() {
     let mut bench =
         bench_with(Options { results: Some(path.clone()), ..Options::default() }, SCENARIO);
     bench.state_mut().want(Command::Open(path.join("campaign.toml")));
-    bench.state_mut().want(Command::Evolve(Opening::New));
+    bench.state_mut().want(Command::Optimize);
     until(&mut bench, "the mistake", |app| {
         app.view.messages.iter().any(|message| message.wrong && message.text.contains("gone.toml"))
     });

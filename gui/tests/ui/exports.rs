@@ -158,12 +158,10 @@ fn from_evolution() {
     for menu in ["Save candidates", "Save differences"] {
         save_table(&mut bench, menu);
     }
-    for plot in
-        ["Convergence: detection_p99", "client_loss over detection_p99", "Parallel coordinates"]
-    {
+    for plot in ["client_loss over detection_p99", "Parallel coordinates"] {
         save_plot(&mut bench, plot, "Save as PNG…");
     }
-    assert_eq!((files(guard.path(), "png").len(), files(guard.path(), "csv").len()), (3, 2));
+    assert_eq!((files(guard.path(), "png").len(), files(guard.path(), "csv").len()), (2, 2));
     assert_eq!(files(guard.path(), "parquet").len(), before + 2);
 }
 

@@ -16,6 +16,7 @@ mod keys;
 mod layout;
 mod leaving;
 mod metrics;
+mod optimize;
 mod panels;
 mod parameters;
 mod paths;

@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
+use std::sync::Arc;
 
 use egui::vec2;
 use egui_kittest::kittest::Queryable;
@@ -13,7 +14,7 @@ use hms_lab::evolve::{Options, scenario};
 use hms_machine::Seed;
 use hms_search::tuning::{TuningProblem, percent};
 
-use crate::bench::{Bench, click, new_user, settle};
+use crate::bench::{Bench, click, limit_trials, new_user, settle};
 use crate::dropped::drop_on;
 use crate::pictures::picture;
 
@@ -68,7 +69,7 @@ fn look(bench: &mut Bench, name: &str) {
 /// Changes what the pages say of the folder of the search, which is another one in every run.
 fn hide_folder(bench: &mut Bench) {
     let search = bench.state_mut().view.optimization.as_mut().expect("there is a search");
-    std::sync::Arc::make_mut(search).folder = "results/retry-storm-evolved".into();
+    Arc::make_mut(&mut Arc::make_mut(search).search).folder = "results/retry-storm-evolved".into();
 }
 
 #[test]
@@ -78,7 +79,8 @@ fn three_clicks_optimize_the_retry_storm_and_give_the_figures_of_the_command() {
     look(&mut bench, "start");
     click(&mut bench, "Retry storm");
     click(&mut bench, "Optimize this");
-    bench.get_by_label_contains("settings takes up to");
+    bench.get_by_label_contains("The search starts from istio-retries");
+    limit_trials(&mut bench, 120);
     click(&mut bench, "Start optimization");
 
     // The command takes the trials from the folder, since it is asked for the same search.
@@ -86,21 +88,22 @@ fn three_clicks_optimize_the_retry_storm_and_give_the_figures_of_the_command() {
         Path::new(env!("CARGO_MANIFEST_DIR")).join("../experiments/scenarios/retry-storm.toml");
     let paths = Paths { scenario: &file, stack: None, overrides: &[] };
     let inputs = Inputs::load(&paths, Seed(1), Default::default()).unwrap();
-    let plan = TuningProblem::new(&inputs, "istio-retries", None).unwrap();
+    let plan = TuningProblem::new(&inputs, "istio-retries", &bench.state().view.request).unwrap();
     let out = Some(folder.path().join("results/retry-storm-evolved"));
     let options = Options { out, start: hms_lab::evolve::Start::Resume, ..Options::default() };
     let result = scenario::run(&plan, &options, &|_| {}, &|| false).unwrap().answer;
     assert!(result.is_confirmed() && result.trials_run == 0, "{result:?}");
     let [_, before, after] = &result.figures()[0];
     bench.get_by_label_contains(&format!(
-        "error rate from {before} to {after}, confirmed on 40 seeds"
+        "error rate from {before} to {after}. Confirmed on 40 held-out seeds"
     ));
     for change in &result.changes {
         let values =
             [change.gene.baseline, Some(change.value)].map(|value| change.gene.text(value));
         assert!(bench.query_all_by_label(&values.join(" → ")).next().is_some(), "{change:?}");
     }
-    look(&mut bench, "optimize");
+    bench.state_mut().view.plan.trial_time = None;
+    look(&mut bench, "optimize_calls");
 
     let error_rate = inputs.trial().run().unwrap().objective("client_loss").unwrap();
     click(&mut bench, "Simulate it");
@@ -114,8 +117,8 @@ fn three_clicks_optimize_the_retry_storm_and_give_the_figures_of_the_command() {
     look(&mut bench, "simulate");
 
     click(&mut bench, "3 Optimize");
-    let candidate = bench.state().view.optimization.as_ref().unwrap().front[0];
-    click(&mut bench, &format!("Run candidate {candidate}"));
+    let candidate = bench.state().view.optimization.as_ref().unwrap().planes[0].front[0].clone();
+    click(&mut bench, &candidate.action);
     let view = &bench.state().view;
     assert_eq!(
         (view.page, view.overlaid().unwrap().configuration.as_str()),
@@ -168,8 +171,8 @@ fn dropped_traces_and_settings_become_a_patch_without_typing() {
     settle(&mut bench);
     bench.get_by_label_contains("Imported 1 service. The model matches the traces");
     bench.get_by_label("Service store");
-    for button in ["Simulate", "Optimize this", "Start optimization", "Export patch", "Save patch"]
-    {
+    limit_trials(&mut bench, 120);
+    for button in ["Simulate", "Optimize this", "Start optimization", "Export", "Save patch"] {
         click(&mut bench, button);
     }
     assert_eq!(fs::read_to_string(&settings).unwrap(), HAPROXY, "the user's file is not changed");

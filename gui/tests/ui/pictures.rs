@@ -201,7 +201,7 @@ fn history() {
 
 /// Puts a name in the place of the temporary folder of a search.
 fn quiet(bench: &mut Bench) {
-    if let Some(search) = bench.state_mut().view.search.as_mut().and_then(std::sync::Arc::get_mut) {
+    if let Some(search) = bench.state_mut().view.search.as_mut().map(std::sync::Arc::make_mut) {
         search.folder = "results/small-evolved".into();
     }
     bench.run_steps(4);

@@ -127,7 +127,10 @@ fn sentence(view: &View, is_refused: bool) -> String {
         None if view.plan.genes.is_empty() => "Reading the model…".into(),
         None => {
             let settings = counted(view.plan.genes.len(), "setting");
-            format!("The search starts from {} and may change {settings}.", view.drafts.configuration())
+            format!(
+                "The search starts from {} and may change {settings}.",
+                view.drafts.configuration()
+            )
         }
     }
 }

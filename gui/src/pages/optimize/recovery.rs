@@ -35,7 +35,12 @@ pub(super) fn ui(
     let faults = counted(recovery.baseline.len(), "fault");
     let mut plots = vec![
         ("Time to detect", "share of faults", sides.map(Faults::detection_curve), [0; 2]),
-        ("Time to restore service", &faults, sides.map(Faults::restore_curve), sides.map(Faults::censored)),
+        (
+            "Time to restore service",
+            &faults,
+            sides.map(Faults::restore_curve),
+            sides.map(Faults::censored),
+        ),
     ];
     plots.retain(|(_, _, curves, censored)| {
         *censored != [0; 2] || curves.iter().flatten().any(|[seconds, _]| *seconds > 0.0)
@@ -60,7 +65,12 @@ pub(super) fn ui(
     (!has_both).then_some(left)
 }
 
-fn distribution_ui(ui: &Ui, names: [&str; 2], curves: &[Curve; 2], censored: [usize; 2]) -> Scatter {
+fn distribution_ui(
+    ui: &Ui,
+    names: [&str; 2],
+    curves: &[Curve; 2],
+    censored: [usize; 2],
+) -> Scatter {
     let colors = Colors::of(ui);
     let end = |curve: &Curve| {
         let enough = SHOWN_SHARE * curve.last()?[1];
@@ -109,7 +119,8 @@ fn phases_ui(ui: &mut Ui, sides: [&Faults; 2]) {
     ScrollArea::vertical().show(ui, |ui| {
         // Both sides meet the same faults, so they have the same kinds.
         for ((kind, before), (_, after)) in before.iter().zip(&after) {
-            let (row, _) = ui.allocate_exact_size(vec2(ui.available_width(), height), Sense::hover());
+            let (row, _) =
+                ui.allocate_exact_size(vec2(ui.available_width(), height), Sense::hover());
             let painter = ui.painter();
             let write = |at, anchor, text: &str| {
                 painter.text(at, anchor, text, regular(Size::Small), colors.weak);
@@ -122,7 +133,8 @@ fn phases_ui(ui: &mut Ui, sides: [&Faults; 2]) {
                 write(at - vec2(7.0, 0.0), Align2::RIGHT_CENTER, side);
                 for (time, (_, color)) in times.iter().zip(phases) {
                     let width = scale * *time as f32;
-                    let bar = Align2::LEFT_CENTER.anchor_size(at, vec2((width - 1.0).max(0.0), 14.0));
+                    let bar =
+                        Align2::LEFT_CENTER.anchor_size(at, vec2((width - 1.0).max(0.0), 14.0));
                     painter.rect_filled(bar, 2.0, color);
                     at.x += width;
                 }

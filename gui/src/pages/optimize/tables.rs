@@ -2,7 +2,8 @@
 
 use egui::accesskit::Role;
 use egui::{
-    Align, Label, Layout, Rect, RichText, ScrollArea, Sense, Stroke, Ui, UiBuilder, WidgetInfo, vec2,
+    Align, Label, Layout, Rect, RichText, ScrollArea, Sense, Stroke, Ui, UiBuilder, WidgetInfo,
+    vec2,
 };
 use hms_search::tuning::Pick;
 use hms_search::tuning::folder::{StoredChange, StoredResult};
@@ -64,7 +65,9 @@ pub(super) fn ui(
         if let Some(table) = tables.iter().find(|table| table.title == *front) {
             table_ui(ui, table, outcome);
         } else if let Some(result) = &search.result {
-            ui.add_enabled_ui(view.optimizing.is_none(), |ui| changes_ui(ui, result, view, commands));
+            ui.add_enabled_ui(view.optimizing.is_none(), |ui| {
+                changes_ui(ui, result, view, commands)
+            });
         }
     });
 }
@@ -147,7 +150,9 @@ pub(super) fn table_ui(ui: &mut Ui, table: &Table, outcome: &Outcome) {
         let [before, after] = &line.values;
         if !after.is_empty() {
             values.weak(format!("{before}  →"));
-            values.add(Label::new(RichText::new(after).font(bold(Size::Body)).color(color)).truncate());
+            values.add(
+                Label::new(RichText::new(after).font(bold(Size::Body)).color(color)).truncate(),
+            );
             gain.add(Label::new(small(&line.gain)).truncate());
         }
     }

@@ -66,7 +66,7 @@ impl EvolutionPanel {
                 }
             }
             let run = Command::RunCandidate { is_finalist: self.finalists, row };
-actions(ui, &described.stack, run, commands);
+            actions(ui, &described.stack, run, commands);
         });
         if let Some(changes) = columns.text("text") {
             ui.label(&changes[row]);
@@ -101,7 +101,9 @@ actions(ui, &described.stack, run, commands);
         );
         ui.horizontal_wrapped(|ui| {
             ui.strong(format!("{} of {} candidates lie in the brushes", rows.len(), columns.rows));
-            save_table(ui, "Save candidates", commands, || sheet(columns, rows.iter().map(|row| *row as usize)));
+            save_table(ui, "Save candidates", commands, || {
+                sheet(columns, rows.iter().map(|row| *row as usize))
+            });
         });
         let (mut chosen, mut clicked) = (self.chosen, None);
         let (values, height) = (&self.values, height(ui, TABLE));

@@ -177,10 +177,7 @@ impl EvolutionPanel {
         ui.horizontal_wrapped(|ui| {
             for (title, axis) in [("Across", &mut self.axes.0), ("Up", &mut self.axes.1)] {
                 let label = ui.label(title);
-                let combo = ComboBox::new(title, "")
-                    
-                    
-                    .selected_text(objectives[*axis]);
+                let combo = ComboBox::new(title, "").selected_text(objectives[*axis]);
                 let combo = combo.show_ui(ui, |ui| {
                     for (place, name) in objectives.iter().enumerate() {
                         ui.selectable_value(axis, place, *name);
@@ -190,16 +187,12 @@ impl EvolutionPanel {
             }
             let label = ui.label("Depth");
             let shown = self.depth.map_or("none", |depth| objectives[depth]);
-            let combo = ComboBox::new("Depth", "")
-                
-                
-                .selected_text(shown)
-                .show_ui(ui, |ui| {
-                    ui.selectable_value(&mut self.depth, None, "none");
-                    for (place, name) in objectives.iter().enumerate() {
-                        ui.selectable_value(&mut self.depth, Some(place), *name);
-                    }
-                });
+            let combo = ComboBox::new("Depth", "").selected_text(shown).show_ui(ui, |ui| {
+                ui.selectable_value(&mut self.depth, None, "none");
+                for (place, name) in objectives.iter().enumerate() {
+                    ui.selectable_value(&mut self.depth, Some(place), *name);
+                }
+            });
             combo.response.labelled_by(label.id);
             if self.depth.is_some() {
                 for (title, angle, range) in [

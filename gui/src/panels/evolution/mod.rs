@@ -77,7 +77,10 @@ impl EvolutionPanel {
         open_ui(ui, view, commands);
         ScrollArea::vertical().auto_shrink(false).show(ui, |ui| {
             let Some(search) = &view.search else {
-                return absence(ui, "No search is open. Start one in Optimize, or open its folder.");
+                return absence(
+                    ui,
+                    "No search is open. Start one in Optimize, or open its folder.",
+                );
             };
             ui.horizontal_wrapped(|ui| {
                 ui.strong(search.folder.display().to_string());

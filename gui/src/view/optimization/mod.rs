@@ -133,7 +133,8 @@ impl Optimization {
     ) -> Chart {
         let [across, up] = axes.map(|column| title(&self.search.history, column));
         let curves = curves.into_iter().filter(|(_, points)| !points.is_empty());
-        let curve = |(name, points): (&str, _)| ChartCurve { name: name.into(), points, dots: false };
+        let curve =
+            |(name, points): (&str, _)| ChartCurve { name: name.into(), points, dots: false };
         let subtitle = self.search.folder.display().to_string();
         let curves = curves.map(curve).collect();
         Chart { title: name.to_owned(), subtitle, across, up, curves, bands: Vec::new() }

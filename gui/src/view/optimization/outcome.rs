@@ -88,7 +88,9 @@ impl Outcome {
             outcome.sentence.insert_str(0, &format!("Recommended: {name}, since {reason}. "));
             outcome.warnings.clone_from(&advice.warnings);
         }
-        outcome.warnings.extend(winner.missed.iter().map(|one| format!("The winner misses {one}.")));
+        outcome
+            .warnings
+            .extend(winner.missed.iter().map(|one| format!("The winner misses {one}.")));
         let baseline = summary.baseline_place().map(|place| &summary.contenders[place]);
         let mut gains = baseline.iter().flat_map(|one| &one.winner_gains).flatten();
         outcome.is_good = winner.missed.is_empty() && gains.any(|one| one.shown && one.share > 0.0);
@@ -173,7 +175,8 @@ fn gains_and_costs(result: &StoredResult) -> Table {
     for one in objectives {
         let shown = one.finding != Finding::Inconclusive;
         let interval = one.improvement.filter(|_| one.baseline != one.optimized);
-        let gain = interval.map(|of| Gain { share: of.estimate, low: of.low, high: of.high, shown });
+        let gain =
+            interval.map(|of| Gain { share: of.estimate, low: of.low, high: of.high, shown });
         let values = [one.baseline, one.optimized].map(|value| one.objective.text(value));
         lines.push(Line::measured(label(&one.objective.column()), values, gain));
     }
@@ -197,7 +200,10 @@ fn gains_and_costs(result: &StoredResult) -> Table {
 fn stress_test(result: &StoredResult) -> Table {
     let line = |condition: &str, rates, is_worse: bool| {
         let line = Line::of(&format!("error rate {condition}"), rates, percent);
-        Line { is_better: if is_worse { Some(false) } else { line.is_better.filter(|is| *is) }, ..line }
+        Line {
+            is_better: if is_worse { Some(false) } else { line.is_better.filter(|is| *is) },
+            ..line
+        }
     };
     let mut lines = Vec::new();
     for one in &result.findings.conditions[1..] {
@@ -249,7 +255,12 @@ fn ablation(summary: &Summary, search: &Search) -> Table {
         let gain = format!("{together}{}", gains.collect::<Vec<_>>().join("; "));
         for one in &step.parameters {
             let values = [one.from.clone(), with_measure(&one.name, &one.to)];
-            lines.push(Line { name: one.name.clone(), values, gain: gain.clone(), is_better: None });
+            lines.push(Line {
+                name: one.name.clone(),
+                values,
+                gain: gain.clone(),
+                is_better: None,
+            });
         }
     }
     let winner = search.winners.first().and_then(|winner| winner.stack.as_ref());

@@ -92,7 +92,12 @@ impl Search {
             add_parameters(&mut front, base);
         }
         let search = Search::of(folder.to_owned(), generations, history, front);
-        Ok(Search { summary: Summary::read(folder)?, winners: stored::winners(folder), base, ..search })
+        Ok(Search {
+            summary: Summary::read(folder)?,
+            winners: stored::winners(folder),
+            base,
+            ..search
+        })
     }
 
     /// Of these tables; everything that the search does not change is as in the default.
@@ -225,7 +230,8 @@ impl Search {
         // A candidate of a plain scenario's search is a list of overrides.
         if let Some(overrides) = self.candidates(finalists).text("overrides") {
             let stack = overrides.get(row).and_then(|changes| with_overrides(&base, changes));
-            return stack.ok_or_else(|| "Its changes are not valid in this version of hms.".to_owned());
+            return stack
+                .ok_or_else(|| "Its changes are not valid in this version of hms.".to_owned());
         }
         let known = parameters(&base);
         let mut values: Vec<(&str, Value)> = Vec::new();
@@ -264,13 +270,15 @@ pub fn sheet(columns: &Columns, rows: impl Iterator<Item = usize> + Clone) -> Sh
 /// Gives candidates that are lists of changes a column for each parameter that any of them changes,
 /// the most often changed first.
 fn add_parameters(columns: &mut Columns, base: &Configuration) {
-    let stack = |changes: &String| parameters(with_overrides(base, changes).as_ref().unwrap_or(base));
+    let stack =
+        |changes: &String| parameters(with_overrides(base, changes).as_ref().unwrap_or(base));
     let stacks: Vec<_> = columns.text("overrides").unwrap_or_default().iter().map(stack).collect();
     let mut added = Vec::new();
     for (place, (tunable, own)) in parameters(base).into_iter().enumerate() {
         let values = stacks.iter().map(|stack| stack[place].1);
         let changed = values.clone().filter(|value| *value != own).count();
-        if changed > 0 && !matches!(own, Value::Choice(_)) && columns.number(tunable.name).is_none() {
+        if changed > 0 && !matches!(own, Value::Choice(_)) && columns.number(tunable.name).is_none()
+        {
             added.push((changed, (tunable.name.to_owned(), values.map(number).collect())));
         }
     }

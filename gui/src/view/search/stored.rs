@@ -88,11 +88,7 @@ mod tests {
     fn a_search_begins_with_the_default_unless_its_campaign_names_another_stack() {
         let folder = tempfile::tempdir().unwrap();
         assert_eq!(baseline(folder.path()), Some(Configuration::default()));
-        fs::write(
-            folder.path().join("campaign.toml"),
-            "stack = \"mine.toml\"\n",
-        )
-        .unwrap();
+        fs::write(folder.path().join("campaign.toml"), "stack = \"mine.toml\"\n").unwrap();
         assert_eq!(baseline(folder.path()), None);
         fs::write(folder.path().join(BASE_STACK), "version = 1\n[health]\nenabled = false\n")
             .unwrap();
