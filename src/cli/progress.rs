@@ -272,13 +272,7 @@ impl TuningBar {
         self.0.set_length(progress.expected);
         self.0.set_position(progress.done);
         self.0.set_message(match progress.phase {
-            Phase::Searching { generation, baseline, best } => {
-                format!(
-                    "generation {generation}, error rate {:.2} % → {:.2} %",
-                    100.0 * baseline,
-                    100.0 * best
-                )
-            }
+            Phase::Searching { generation, text } => format!("generation {generation}, {text}"),
             Phase::Stressing => "trying other faults on the best candidate".to_owned(),
             Phase::Choosing => "choosing the fewest changes".to_owned(),
             Phase::Confirming => "confirming on held-out seeds".to_owned(),

@@ -12,7 +12,7 @@ import atexit
 
 from hms import _native, statistics
 from hms._native import simulator_version
-from hms.campaigns import Plan, SliceReport, evolve, plan, sweep
+from hms.campaigns import Plan, SliceReport, confirm, evolve, plan, sweep
 from hms.env import Decision, Env
 from hms.errors import ConflictError, HmsError, IncompleteError, InputError
 from hms.exports import Export, export
@@ -44,6 +44,7 @@ __all__ = [
     "SliceReport",
     "Table",
     "check",
+    "confirm",
     "evolve",
     "export",
     "hypervolume",

@@ -1,10 +1,11 @@
 """Many trials: sweeps, searches, and plans for many machines."""
 
 import warnings
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from hms import _native
-from hms._arguments import Location, threads, whole
+from hms._arguments import Location, as_seed, threads, whole
 from hms.runs import Run
 from hms.tables import Results
 
@@ -71,7 +72,35 @@ def sweep(campaign: Location, out: Location, *, jobs: int = 0) -> Results:
     return Results(out)
 
 
-def evolve(campaign: Location, out: Location, *, jobs: int = 0) -> Results:
-    """Run `hms evolve` on a scenario or an optimization campaign, with its report. A search in `out` is continued."""
-    _native.evolve(campaign, out, threads(jobs))
+def evolve(
+    campaign: Location,
+    out: Location,
+    *,
+    stack: Location | None = None,
+    objectives: str | Sequence[str] = (),
+    genes: str | Sequence[str] = (),
+    algorithm: str | None = None,
+    trials: int | None = None,
+    seed: int | None = None,
+    jobs: int = 0,
+) -> Results:
+    """Run `hms evolve` on a scenario or an optimization campaign, with its report. A search in `out` is continued.
+
+    The keywords are the command's flags; `stack` is `--from`. Several objectives give a Pareto front, the table `front`.
+    """
+    asked: dict[str, object] = {
+        "stack": stack,
+        "objectives": [objectives] if isinstance(objectives, str) else list(objectives),
+        "genes": genes.split(",") if isinstance(genes, str) else list(genes),
+        "algorithm": algorithm,
+        "trials": None if trials is None else whole("trials", trials, 1, 1_000_000),
+        "seed": None if seed is None else as_seed(seed),
+    }
+    _native.evolve(campaign, out, threads(jobs), asked)
     return Results(out)
+
+
+def confirm(folder: Location, point: int, *, jobs: int = 0) -> Results:
+    """Confirm a point of a finished search's front on held-out seeds, and make it the result that is run and exported."""
+    _native.confirm(folder, whole("point", point, 1, 1_000), threads(jobs))
+    return Results(folder)

@@ -8,7 +8,7 @@ use hms_inputs::{Inputs, Paths};
 use hms_lab::Stop;
 use hms_lab::evolve::{Options, Start, campaign, scenario};
 use hms_lab::folders::FolderKind;
-use hms_search::tuning::TuningProblem;
+use hms_search::tuning::{Pick, Request, TuningProblem};
 use hms_trial::Detail;
 use pyo3::prelude::*;
 
@@ -48,7 +48,13 @@ pub(crate) fn sweep(
 
 /// Optimizes a scenario or a campaign, or continues the search that `out` holds.
 #[pyfunction]
-pub(crate) fn evolve(py: Python<'_>, named: PathBuf, out: PathBuf, jobs: usize) -> PyResult<()> {
+pub(crate) fn evolve(
+    py: Python<'_>,
+    named: PathBuf,
+    out: PathBuf,
+    jobs: usize,
+    asked: Asked,
+) -> PyResult<()> {
     check_out(&out)?;
     let start = match FolderKind::of(&out) {
         FolderKind::Search => Start::Resume,
@@ -56,16 +62,51 @@ pub(crate) fn evolve(py: Python<'_>, named: PathBuf, out: PathBuf, jobs: usize) 
     };
     let options =
         Options { out: Some(out), start, jobs, build: hms_cli::build(), ..Options::default() };
-    run_use_case(py, |stop| match hms_cli::scenario_to_optimize(&named, false)? {
-        Some(file) => evolve_scenario(&file, &options, stop),
+    let has_arguments = asked != Asked::default();
+    run_use_case(py, |stop| match hms_cli::scenario_to_optimize(&named, has_arguments)? {
+        Some(file) => evolve_scenario(&file, asked, &options, stop),
+        None if has_arguments => Err(Failure::Invalid(format!(
+            "{} is a campaign: state its stack, objectives, genes and search in its file",
+            named.display()
+        ))),
         None => evolve_campaign(&named, &options, stop),
     })
 }
 
-fn evolve_scenario(file: &Path, options: &Options, stop: Stop<'_>) -> Result<(), Failure> {
-    let paths = Paths { scenario: file, stack: None, overrides: &[] };
-    let inputs = Inputs::load(&paths, scenario::DEFAULT_SEED, Detail::Changes)?;
-    let plan = TuningProblem::new(&inputs, &scenario::baseline_name(&inputs, None), None)?;
+/// The keyword arguments of `hms.evolve`.
+#[derive(Default, PartialEq, FromPyObject)]
+#[pyo3(from_item_all)]
+pub(crate) struct Asked {
+    stack: Option<PathBuf>,
+    objectives: Vec<String>,
+    genes: Vec<String>,
+    algorithm: Option<String>,
+    trials: Option<u64>,
+    seed: Option<u64>,
+}
+
+/// Runs `hms evolve FOLDER --point N`.
+#[pyfunction]
+pub(crate) fn confirm(py: Python<'_>, folder: PathBuf, point: usize, jobs: usize) -> PyResult<()> {
+    let options = Options { jobs, build: hms_cli::build(), ..Options::default() };
+    let pick = Pick { point: Some(point), without: Vec::new() };
+    run_use_case(py, |stop| Ok(scenario::pick(&folder, &pick, &options, &|_| {}, stop).map(drop)?))
+}
+
+fn evolve_scenario(
+    file: &Path,
+    asked: Asked,
+    options: &Options,
+    stop: Stop<'_>,
+) -> Result<(), Failure> {
+    let Asked { stack: named, objectives, genes, algorithm, trials, seed } = asked;
+    let stack = named.as_deref().map(hms_cli::stack).transpose()?;
+    let paths = Paths { scenario: file, stack: stack.as_deref(), overrides: &[] };
+    let seed = seed.map_or(scenario::DEFAULT_SEED, hms_machine::Seed);
+    let inputs = Inputs::load(&paths, seed, Detail::Changes)?;
+    let request = Request { objectives, genes, algorithm, trials, ..Request::default() };
+    let baseline = scenario::baseline_name(&inputs, named.as_deref());
+    let plan = TuningProblem::new(&inputs, &baseline, &request)?;
     scenario::run(&plan, options, &|_| {}, stop)?;
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! Serves the genes and trials of one search to `experiments/tuning/benchmark.py`: one JSON request
 //! on each line of stdin, and one response on each line of stdout. The first line has the genes.
 //!
-//! `testbed SCENARIO STACK SEED TRIALS`
+//! `testbed SCENARIO STACK SEED TRIALS [OBJECTIVE...]`
 
 use std::error::Error;
 use std::path::Path;
@@ -10,7 +10,7 @@ use std::{env, io};
 use hms_inputs::parameters::number;
 use hms_inputs::{Inputs, Paths};
 use hms_machine::Seed;
-use hms_search::tuning::{Gene, Genome, Testbed, TuningProblem};
+use hms_search::tuning::{self, Gene, Genome, Testbed, TuningProblem};
 use hms_trial::Detail;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -25,13 +25,15 @@ enum Request {
 
 fn main() -> Result<(), Box<dyn Error>> {
     let words: Vec<String> = env::args().skip(1).collect();
-    let [scenario, stack, seed, trials] = &words[..] else {
-        return Err("usage: testbed SCENARIO STACK SEED TRIALS".into());
+    let [scenario, stack, seed, trials, objectives @ ..] = &words[..] else {
+        return Err("usage: testbed SCENARIO STACK SEED TRIALS [OBJECTIVE...]".into());
     };
     let paths =
         Paths { scenario: Path::new(scenario), stack: Some(Path::new(stack)), overrides: &[] };
     let inputs = Inputs::load(&paths, Seed(seed.parse()?), Detail::Changes)?;
-    let problem = TuningProblem::new(&inputs, stack, Some(trials.parse()?))?;
+    let (objectives, trials) = (objectives.to_vec(), Some(trials.parse()?));
+    let request = tuning::Request { objectives, trials, ..Default::default() };
+    let problem = TuningProblem::new(&inputs, stack, &request)?;
     println!("{}", problem.genes().iter().map(describe).collect::<Value>());
     Testbed::with(&problem, serve)?
 }
@@ -48,7 +50,7 @@ fn describe(gene: &Gene) -> Value {
 fn serve(mut testbed: Testbed<'_>) -> Result<(), Box<dyn Error>> {
     for line in io::stdin().lines() {
         let response = match serde_json::from_str(&line?)? {
-            Request::Loss(genome, seed) => json!(testbed.loss(&genome, seed)),
+            Request::Loss(genome, seed) => json!(testbed.losses(&genome, seed)),
             Request::Judge(genome) => json!(testbed.judge(&genome)?),
             Request::Search => json!(testbed.search()),
         };

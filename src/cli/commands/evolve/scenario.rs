@@ -12,7 +12,8 @@ use hms_machine::Seed;
 use hms_machine::format::grouped;
 use hms_search::tuning::folder::StoredResult;
 use hms_search::tuning::{
-    CANDIDATE, Change, Gene, Row, TuningError, TuningProblem, TuningResult, WORST_FAULTS,
+    CANDIDATE, Change, Gene, Pick, Request, Row, TuningError, TuningProblem, TuningResult,
+    WORST_FAULTS,
 };
 use hms_search::{BEST, REPORT, Workers};
 use hms_trial::Detail;
@@ -32,9 +33,10 @@ impl From<TuningError> for Failure {
         match error {
             TuningError::Input(error) => error.into(),
             TuningError::Folder(error) => error.into(),
-            TuningError::NothingToTune { .. } | TuningError::NothingFails { .. } => {
-                Failure::Invalid(error.to_string())
-            }
+            TuningError::Request(_)
+            | TuningError::Stored(_)
+            | TuningError::NothingToTune { .. }
+            | TuningError::NothingFails { .. } => Failure::Invalid(error.to_string()),
             TuningError::Workers(_) => Failure::Incomplete(error.to_string()),
             TuningError::TrialFailed(_) => Failure::Failed(error.to_string()),
         }
@@ -59,28 +61,62 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
     let inputs = Inputs::load(&paths, seed, Detail::Changes)?;
     warn_of_ineffective_settings(inputs.stack());
     let baseline = scenario::baseline_name(&inputs, arguments.from.as_deref());
-    let mut plan = TuningProblem::new(&inputs, &baseline, arguments.trials)?;
-    plan.stress = !arguments.no_stress;
-    if arguments.allow_duplicate_writes {
-        plan.allow_duplicate_writes();
-    }
+    let request = Request {
+        objectives: arguments.objective.clone(),
+        genes: arguments.genes.clone(),
+        algorithm: arguments.algorithm.clone(),
+        trials: arguments.trials,
+        no_stress: arguments.no_stress,
+        allow_duplicate_writes: arguments.allow_duplicate_writes,
+    };
+    let mut plan = TuningProblem::new(&inputs, &baseline, &request)?;
     if let Some(folder) = &arguments.warm_start {
         warm_start(&mut plan, folder)?;
     }
     if arguments.dry_run {
         return dry_run(&plan, arguments.json);
     }
+    let scenario = built_in::argument(file);
+    search(arguments, &scenario, &size(&plan), |options, show| {
+        scenario::run(&plan, options, show, &interrupt::is_requested)
+    })
+}
+
+/// Confirms the point of `--point`.
+pub(super) fn pick(arguments: &Arguments) -> Result<(), Failure> {
+    let (folder, pick) =
+        (&arguments.campaign, Pick { point: arguments.point, without: Vec::new() });
+    search(arguments, "SCENARIO", "", |options, show| {
+        scenario::pick(folder, &pick, options, show, &interrupt::is_requested)
+    })
+}
+
+/// Does the work with a bar, after the message `plan`, and prints its result.
+fn search(
+    arguments: &Arguments,
+    scenario: &str,
+    plan: &str,
+    work: impl FnOnce(&Options, &(dyn Fn(Event) + Sync)) -> Result<Outcome, scenario::Error>,
+) -> Result<(), Failure> {
     let time_limit = TimeLimit::new(&arguments.time);
     let options = Options { workers: connect(arguments)?, ..arguments.options(time_limit) };
     interrupt::listen()?;
-    let outcome = search(&plan, &options, time_limit, arguments.quiet)?;
+    let name = arguments.campaign.file_stem().unwrap_or_default().to_string_lossy();
+    let bar = TuningBar::new(&name, time_limit, arguments.quiet);
+    let outcome = work(&options, &move |event| match event {
+        Event::Expensive(expensive) => cost::report(expensive, arguments.quiet),
+        Event::Started if plan.is_empty() => {}
+        Event::Started => output::hint(plan),
+        Event::Phase(progress) => bar.show(progress),
+        Event::TrialEnded => bar.count(),
+    })?;
     if arguments.json {
         return output::print_json(&outcome.to_json());
     }
     let answer = &outcome.answer;
     output::print(&summary(answer))?;
     let note = format!("The report is {}.", answer.folder.join(REPORT).display());
-    output::next(&note, &useful_next(answer, file, &arguments.overrides));
+    output::next(&note, &useful_next(answer, scenario, &arguments.overrides));
     Ok(())
 }
 
@@ -121,21 +157,14 @@ fn size(plan: &TuningProblem) -> String {
     )
 }
 
-/// Searches, with messages and a bar.
-fn search(
-    plan: &TuningProblem,
-    options: &Options,
-    time_limit: TimeLimit,
-    quiet: bool,
-) -> Result<Outcome, scenario::Error> {
-    let bar = TuningBar::new(&plan.inputs().scenario().name, time_limit, quiet);
-    let show = |event: Event| match event {
-        Event::Expensive(expensive) => cost::report(expensive, quiet),
-        Event::Started => output::hint(&size(plan)),
-        Event::Phase(progress) => bar.show(progress),
-        Event::TrialEnded => bar.count(),
+/// Lines with the first column on the left and the others on the right.
+fn table(rows: &[Vec<String>]) -> String {
+    let width = |at: usize| rows.iter().map(|row| row[at].chars().count()).max().unwrap_or(0);
+    let cell = |(at, text): (usize, &String)| match at {
+        0 => format!("  {text:0$}", width(at)),
+        _ => format!("  {text:>0$}", width(at).max(10)),
     };
-    scenario::run(plan, options, &show, &interrupt::is_requested)
+    rows.iter().map(|row| row.iter().enumerate().map(cell).collect::<String>() + "\n").collect()
 }
 
 /// The result for the terminal: warnings, headline, changes, figures.
@@ -148,6 +177,7 @@ fn summary(answer: &TuningResult) -> String {
         let _ = writeln!(text, "{}", paint(Style::Strong, &headline));
     }
     let _ = writeln!(text, "{}", answer.conclusion());
+    answer.next_steps.iter().for_each(|step| text += &output::wrapped("-", step));
     if answer.changes.is_empty() {
         return text + &output::notes(&answer.notes());
     }
@@ -170,10 +200,10 @@ fn summary(answer: &TuningResult) -> String {
     }
     let header = ["", "your settings", "optimized"].map(str::to_owned);
     let rows: Vec<Row> = [vec![header], answer.figures(), answer.other_conditions()].concat();
-    let width = rows.iter().map(|row| row[0].chars().count()).max().unwrap_or(0);
-    text.push('\n');
-    for [label, baseline, optimized] in rows {
-        let _ = writeln!(text, "  {label:width$}  {baseline:>13}  {optimized:>10}");
+    let _ = write!(text, "\n{}", table(&Vec::from_iter(rows.into_iter().map(Vec::from))));
+    let front = answer.front_table();
+    if !front.is_empty() {
+        let _ = write!(text, "\nPareto front, on validation seeds:\n{}", table(&front));
     }
     if let Some(stress) = &answer.stress {
         text += &format!("\n{}", output::wrapped("", &stress.sentence()));
@@ -182,13 +212,17 @@ fn summary(answer: &TuningResult) -> String {
     text + &output::notes(&answer.notes())
 }
 
-fn useful_next(answer: &TuningResult, file: &Path, overrides: &[(String, String)]) -> Vec<String> {
+fn useful_next(
+    answer: &TuningResult,
+    scenario: &str,
+    overrides: &[(String, String)],
+) -> Vec<String> {
     let result = match (answer.is_confirmed(), answer.changes.is_empty()) {
         (true, _) => answer.folder.clone(),
         (false, false) => answer.folder.join(BEST).join(format!("{CANDIDATE}.toml")),
         (false, true) => return Vec::new(),
     };
-    let mut command = format!("hms run {} --stack {}", built_in::argument(file), quoted(result));
+    let mut command = format!("hms run {scenario} --stack {}", quoted(result));
     // The result holds the stack's values already, and setting them again could undo a change.
     for (path, value) in
         overrides.iter().filter(|(path, _)| !path.starts_with(hms_inputs::OF_STACK))
@@ -203,6 +237,9 @@ fn useful_next(answer: &TuningResult, file: &Path, overrides: &[(String, String)
     if answer.is_confirmed() {
         let export = |system| format!("hms export {} --to {system}", quoted(&answer.folder));
         commands.extend(answer.systems.iter().map(export));
+    }
+    if let Some(other) = answer.front.iter().find(|point| !point.chosen) {
+        commands.push(format!("hms evolve {} --point {}", quoted(&answer.folder), other.point));
     }
     commands
 }
@@ -232,9 +269,10 @@ fn dry_run(plan: &TuningProblem, as_json: bool) -> Result<(), Failure> {
             };
             let _ = writeln!(
                 text,
-                "  {:<32} now {:<16} range {range}",
+                "  {:<32} now {:<16} range {range} ({})",
                 gene.setting.label,
-                gene.text(gene.baseline)
+                gene.text(gene.baseline),
+                gene.setting.name
             );
         }
     }

@@ -3,9 +3,10 @@
 use hms_inputs::Inputs;
 use hms_machine::{Duration, Instant, Reason};
 use hms_scenario::model::Scenario;
+use hms_settings::Symptom;
 use hms_sim::world::Stage;
 use hms_study::trials::{self, Measured, Step};
-use hms_trial::{DEFINITIONS, Outcome};
+use hms_trial::{DEFINITIONS, Outcome, Restoration};
 
 /// The last part of a run, in which [`Reading::late_goodput`] is measured.
 pub(crate) const LATE_WINDOW: Duration = Duration::from_secs(15);
@@ -14,57 +15,23 @@ pub(crate) const FALLBACK_PRICE: f64 = 0.1;
 /// Values for each service: failed requests and failed attempts by symptom, and the response time.
 const PER_SERVICE: usize = 2 * Symptom::COUNT + 1;
 
-/// Reasons of failures that the same settings can cure.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Symptom {
-    /// The response was an error.
-    Error,
-    /// No response came, because a replica hangs or cannot be reached.
-    Silence,
-    /// The connection was refused or reset.
-    Refusal,
-    /// The response was late, or a queue was full.
-    Overload,
-    /// A limit or a breaker rejected the call.
-    Limit,
-}
-
-impl Symptom {
-    pub(crate) const COUNT: usize = 5;
-
-    /// `None` for the failure of a dependency, which counts at that dependency.
-    fn of(reason: Reason) -> Option<Symptom> {
-        use Reason::*;
-        match reason {
-            Dependency => None,
-            Error | Outage | Handles | RetryRules => Some(Symptom::Error),
-            Hang | Down | Network => Some(Symptom::Silence),
-            NotReady | Reset => Some(Symptom::Refusal),
-            Late | QueueFull | Deadline | ShedDeadline | ShedDelay | ShedPriority => {
-                Some(Symptom::Overload)
-            }
-            NoReplica | Breaker | Throttle | RateLimit | CallerBulkhead | Concurrency
-            | Quarantine | Bulkhead | Unstated | RetryBudget => Some(Symptom::Limit),
-        }
-    }
-}
-
 /// The values of one trial, as the cache stores them: the objectives, the late goodput, the values
-/// of the services, and those of the SLOs.
+/// of the services, those of the SLOs, and those of the faults.
 #[derive(Clone, Debug)]
 pub(crate) struct Reading {
     values: Vec<Option<f64>>,
     services: usize,
+    slos: usize,
 }
 
 impl Reading {
     pub(super) fn new(values: Vec<Option<f64>>, scenario: &Scenario) -> Reading {
-        Reading { values, services: scenario.services.len() }
+        Reading { values, services: scenario.services.len(), slos: scenario.slos.len() }
     }
 
     /// Its key in the cache, which differs from that of the objectives alone.
     pub(super) fn id(inputs: &Inputs) -> String {
-        blake3::hash(format!("reading 1 of {}", inputs.run_id()).as_bytes()).to_hex()[..32].into()
+        blake3::hash(format!("reading 2 of {}", inputs.run_id()).as_bytes()).to_hex()[..32].into()
     }
 
     /// Runs a trial; `None` if `watch` stopped it.
@@ -77,7 +44,10 @@ impl Reading {
             let late_goodput = late_goodput(inputs.scenario(), outcome);
             let services = of_services(inputs.scenario(), outcome).into_iter().flatten();
             let slos = outcome.slos.iter().copied();
-            objectives.chain([Some(late_goodput)]).chain(services.map(Some)).chain(slos).collect()
+            let faults =
+                outcome.restorations(&inputs.scenario().run).flat_map(|one| one.to_values());
+            let values = objectives.chain([Some(late_goodput)]).chain(services.map(Some));
+            values.chain(slos).chain(faults).collect()
         })
     }
 
@@ -114,6 +84,16 @@ impl Reading {
 
     /// The values of the scenario's SLOs.
     pub(crate) fn slos(&self) -> &[Option<f64>] {
+        &self.after_services()[..self.slos]
+    }
+
+    /// How each fault was overcome.
+    pub(crate) fn restorations(&self) -> impl Iterator<Item = Restoration> {
+        let faults = self.after_services()[self.slos..].chunks(Restoration::VALUES);
+        faults.filter_map(Restoration::from_values)
+    }
+
+    fn after_services(&self) -> &[Option<f64>] {
         &self.values[DEFINITIONS.len() + 1 + self.services * PER_SERVICE..]
     }
 

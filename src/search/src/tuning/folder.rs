@@ -7,18 +7,19 @@ use std::path::Path;
 use hms_evolve::proof::bootstrap::Interval;
 use hms_inputs::Inputs;
 use hms_results::Columns;
-use hms_stack::Configuration;
-use hms_trial::parse_stack;
-use hms_trial::settings::with_setting;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
+pub use super::assignments::with_overrides;
 use super::attack::StressTest;
-use super::figures::Objective;
+use super::front::Point;
+use super::objective::Objective;
 use super::recommendation::{NoRecommendation, Stored, Verdict};
+use super::recovery::{RECOVERY_FILE, Recovery};
 use super::report::RESULT_FILE;
-use super::result::{relative, share_text};
+use super::request::Request;
+use super::result::{Effort, relative, share_text};
 use super::search::SEARCH_SEEDS;
-use super::verdict::Comparison;
+use super::verdict::{Comparison, Outcome};
 use crate::storage::SCENARIO_SEARCH;
 use crate::storage::tables::{GENERATIONS, HISTORY};
 
@@ -30,15 +31,17 @@ pub struct Candidate {
     pub trials: f64,
     /// The number of its seeds.
     pub seeds: usize,
-    /// The value of the objective.
-    pub objective: f64,
+    /// The generation that made it.
+    pub generation: usize,
+    /// The value of each objective.
+    pub values: Vec<f64>,
     /// The error rate.
     pub error_rate: f64,
     /// The p99 latency in seconds, with failed requests at their deadline.
     pub latency_p99: f64,
     /// Its changes in words, one on each line.
     pub text: String,
-    /// Its changes as `[[override]]` tables.
+    /// Its changes as a stack file has them.
     pub overrides: String,
 }
 
@@ -49,19 +52,30 @@ impl Candidate {
     }
 }
 
+/// A search after a generation.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Generation {
+    /// The trials so far.
+    pub trials: f64,
+    /// The baseline's objectives on the first search seeds.
+    pub baseline: Vec<f64>,
+    /// The best feasible value of each on the same seeds.
+    pub best: Vec<f64>,
+}
+
 /// The generations of a search so far.
 #[derive(Clone, Debug, PartialEq)]
 pub struct History {
-    /// What is minimized.
-    pub objective: Objective,
-    /// After each generation: the trials so far, and the objective of the best feasible candidate.
-    pub best: Vec<[f64; 2]>,
+    /// What is improved.
+    pub objectives: Vec<Objective>,
+    /// The start, then every generation.
+    pub generations: Vec<Generation>,
     /// The baseline, then all others whose trials ended.
     pub candidates: Vec<Candidate>,
 }
 
 /// A change of a stored result.
-#[derive(Clone, Debug, Default, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct StoredChange {
     /// Where it applies, such as `checkout → orders-db`.
@@ -108,11 +122,54 @@ pub struct Findings {
     /// Baseline and winner under other faults, if they were compared so.
     #[serde(default)]
     pub stress: Option<StressTest>,
-    /// Trials of search, choice and verdict.
-    pub trials: u64,
+    /// What the search has taken.
+    #[serde(flatten)]
+    pub effort: Effort,
+    /// What it was asked to do.
+    #[serde(default)]
+    pub request: Request,
+    /// Baseline and winner in each objective; never empty.
+    #[serde(default)]
+    pub objectives: Vec<Outcome>,
+    /// The Pareto front. With one objective, it is the winner.
+    #[serde(default)]
+    pub front: Vec<Point>,
+    /// The baseline's objectives on the seeds of the front.
+    #[serde(default)]
+    pub front_baseline: Vec<f64>,
+    /// The changes of the chosen point that the user has left out.
+    #[serde(default)]
+    pub left_out: Vec<StoredChange>,
+    /// If nothing is recommended: what was out of reach, and how to include it.
+    #[serde(default)]
+    pub next_steps: Vec<String>,
+    /// Whether the winner misses an SLO on any held-out seed.
+    #[serde(default)]
+    pub misses_slos: bool,
+    p: f64,
 }
 
 impl Findings {
+    /// Adds what the results of release 0.3 lack. They have one of two objectives.
+    fn upgrade(&mut self, stored: &Stored) {
+        let (objective, scenario) = (stored.objective.clone(), &self.conditions[0]);
+        let [baseline, optimized] = [&scenario.baseline, &scenario.optimized].map(|figures| {
+            if objective == Objective::slo_excess() {
+                figures.slo_excess
+            } else {
+                figures.error_rate
+            }
+        });
+        let (improvement, p, finding) = (self.improvement, self.p, stored.verdict.finding);
+        self.objectives = vec![Outcome { objective, baseline, optimized, improvement, p, finding }];
+        let changes = self.changes.clone();
+        let winner = Point { point: 1, values: vec![optimized], chosen: true, changes };
+        self.front = Vec::from_iter((!self.changes.is_empty()).then_some(winner));
+        self.front_baseline = vec![baseline];
+        self.misses_slos = scenario.optimized.slo_excess > 0.0;
+        self.request.allow_duplicate_writes = stored.allows_duplicates;
+    }
+
     /// The change of the error rate as the headline has it: `−66 %, 95 % CI −61 to −78`.
     pub fn error_rate_change(&self) -> String {
         relative(self.error_rate_improvement).trim_matches([' ', '(', ')']).to_owned()
@@ -126,24 +183,17 @@ pub struct StoredResult {
     pub inputs: Inputs,
     /// The verdict in sentences.
     pub verdict: Verdict,
-    /// The recommended changes as `[[override]]` tables; empty if the gain is not confirmed.
+    /// The recommended changes as a stack file has them; empty if the gain is not confirmed.
     pub overrides: String,
     /// The changes and figures.
     pub findings: Findings,
+    /// The faults of the held-out seeds; `None` in folders of earlier releases.
+    pub recovery: Option<Recovery>,
 }
 
 /// Whether a folder holds a search of a scenario, complete or not.
 pub fn is_in(folder: &Path) -> bool {
     folder.join(SCENARIO_SEARCH).is_file()
-}
-
-/// The baseline with the `[[override]]` tables of a candidate; `None` if they are not valid.
-pub fn with_overrides(baseline: &Configuration, overrides: &str) -> Option<Configuration> {
-    let changes = parse_stack(overrides).ok()?;
-    let settings = changes.overrides.settings();
-    Some(settings.fold(baseline.clone(), |stack, (scope, name, value)| {
-        with_setting(&stack, scope, name, value)
-    }))
 }
 
 impl History {
@@ -167,14 +217,24 @@ impl History {
     }
 
     fn of(generations: &Columns, history: &Columns) -> Option<History> {
-        let has_slos = history.number(Objective::SloExcess.column()).is_some();
-        let objective = if has_slos { Objective::SloExcess } else { Objective::ErrorRate };
+        let (mut objectives, mut columns) = (Vec::new(), Vec::new());
+        for (name, baseline) in &generations.numbers {
+            let Some(name) = name.strip_prefix("base_") else { continue };
+            let best = generations.number(&format!("best_{name}")).or(generations.number("best"));
+            objectives.push(Objective::named(name)?);
+            columns.push([baseline.as_slice(), best?, history.number(name)?]);
+        }
+        objectives.first()?;
+        let values = |kind: usize, row: usize| columns.iter().map(|one| one[kind][row]).collect();
         let trials = generations.number("trials")?;
-        let best = trials.iter().zip(generations.number("best")?).map(|(x, y)| [*x, *y]).collect();
+        let generations = (0..trials.len()).map(|row| Generation {
+            trials: trials[row],
+            baseline: values(0, row),
+            best: values(1, row),
+        });
         let generation = history.number("generation")?;
         let seeds = history.number("replicates")?;
-        let values = history.number(objective.column())?;
-        let error_rates = history.number(Objective::ErrorRate.column())?;
+        let error_rates = history.number("client_loss")?;
         let latencies = history.number("latency_all_p99")?;
         let overrides = history.text("overrides")?;
         let texts = history.text("text").unwrap_or(overrides);
@@ -189,15 +249,20 @@ impl History {
         let candidate = |row: usize| Candidate {
             trials: trials_at(row).unwrap_or(f64::NAN),
             seeds: seeds[row] as usize,
-            objective: values[row],
+            generation: generation[row] as usize,
+            values: values(2, row),
             error_rate: error_rates[row],
             latency_p99: latencies[row],
             text: texts[row].clone(),
             overrides: overrides[row].clone(),
         };
         let candidates = (0..history.rows).map(candidate);
-        let measured = |one: &Candidate| one.objective.is_finite() && one.trials.is_finite();
-        Some(History { objective, best, candidates: candidates.filter(measured).collect() })
+        let measured = |one: &Candidate| one.values[0].is_finite() && one.trials.is_finite();
+        Some(History {
+            objectives,
+            generations: generations.collect(),
+            candidates: candidates.filter(measured).collect(),
+        })
     }
 }
 
@@ -213,13 +278,21 @@ impl StoredResult {
         }
         let unreadable = |cause: String| NoRecommendation::Unreadable { path: path.clone(), cause };
         let bytes = fs::read(&path).map_err(|error| unreadable(error.to_string()))?;
-        let findings: Findings =
+        let mut findings: Findings =
             serde_json::from_slice(&bytes).map_err(|error| unreadable(error.to_string()))?;
         if findings.conditions.is_empty() {
             return Err(unreadable("it has no `conditions`".to_owned()));
         }
-        let (Stored { verdict, changes, .. }, inputs) = Stored::read(folder)?;
-        Ok(Some(StoredResult { inputs, verdict, overrides: changes, findings }))
+        let (stored, inputs) = Stored::read(folder)?;
+        if findings.objectives.is_empty() {
+            findings.upgrade(&stored);
+        }
+        let path = folder.join(RECOVERY_FILE);
+        let recovery = fs::read(&path).ok().map(|bytes| serde_json::from_slice(&bytes)).transpose();
+        let recovery = recovery
+            .map_err(|error| NoRecommendation::Unreadable { path, cause: error.to_string() })?;
+        let Stored { verdict, changes: overrides, .. } = stored;
+        Ok(Some(StoredResult { inputs, verdict, overrides, findings, recovery }))
     }
 
     /// Baseline and winner under the scenario's own faults.

@@ -6,37 +6,44 @@
 //!
 //! | module | job |
 //! |---|---|
-//! | `catalog` | the settings that each real system has, their legal values and their own names |
-//! | `space` | these settings on the calls and services of a scenario: the genes |
+//! | `space` | the settings of [`hms_settings`] on the calls and services of a scenario: the genes |
 //! | `conditions` | the scenario without faults, with a few errors, and at higher load |
-//! | `figures`, `trials`, `rating` | what is measured, the prices and constraints, and the ranking of candidates |
+//! | `figures`, `criteria`, `scoring`, `trials`, `rating` | what is measured, the constraints and prices, and the ranking of candidates |
 //! | `blame`, `variation`, `search` | the evolutionary search, on search seeds |
 //! | `attack` | other faults under which the leader is worse than the baseline |
-//! | `choice` | the winner and its fewest changes, on validation seeds |
-//! | `verdict` | the comparison with the baseline, on held-out seeds |
-//! | `problem`, `run` | the inputs, and a complete search in a folder |
-//! | `result`, `report`, `tables` | the result in words, and its files |
+//! | `choice`, `front` | the winner, its fewest changes and the Pareto front, on validation seeds |
+//! | `conclusion`, `verdict`, `recovery` | the comparison with the baseline, on held-out seeds |
+//! | `request`, `objective`, `problem`, `run` | the inputs, and a complete search in a folder |
+//! | `result`, `report`, `charts`, `tables` | the result in words, and its files |
 //! | `folder` | the history and the result, read back for display |
 //! | `recommendation` | the result for an export, and the verdict on what that writes |
 //! | `testbed` | genes and trials for the optimizers of the benchmark |
 //!
-//! **Contract.** The result depends on the scenario, the baseline, the seed, the number of trials,
-//! the stress test, a warm start and the program. It does not depend on threads, workers or
+//! **Contract.** The result depends on the scenario, the baseline, the seed, the [`Request`],
+//! a warm start and the program. It does not depend on threads, workers or
 //! interruptions. Only a time limit makes it depend on the machine.
 
+mod assignments;
 mod attack;
 mod blame;
-mod catalog;
+mod charts;
 mod choice;
+mod conclusion;
 mod conditions;
+mod criteria;
 mod figures;
 pub mod folder;
+mod front;
+mod objective;
 mod problem;
 mod rating;
 mod recommendation;
+mod recovery;
 mod report;
+mod request;
 mod result;
 mod run;
+mod scoring;
 mod search;
 mod space;
 mod tables;
@@ -47,15 +54,21 @@ mod verdict;
 
 pub use crate::units::{percent, time_text};
 pub use attack::{StressCase, StressTest};
-pub use catalog::Setting;
+pub use conclusion::{Pick, pick};
 pub use conditions::Condition;
-pub use figures::{Constraint, Figures, Objective};
+pub use criteria::Constraint;
+pub use figures::{Figures, Healing};
+pub use front::Point;
+pub use hms_settings::Setting;
+pub use objective::Objective;
 pub use problem::{TuningError, TuningProblem};
 pub use recommendation::{NoRecommendation, Recommendation, Verdict};
+pub use recovery::{Faults, Recovery};
 pub use report::{CANDIDATE, RESULT_FILE, WORST_FAULTS};
-pub use result::{Change, Row, TuningResult};
+pub use request::{Request, algorithms};
+pub use result::{Change, Effort, Row, TuningResult};
 pub use run::{Phase, TuningOptions, TuningProgress, tune};
-pub use search::{SearchEnd, Step};
+pub use search::SearchEnd;
 pub use space::Gene;
 pub use testbed::{Genome, Testbed};
-pub use verdict::{Comparison, Confirmation, Finding};
+pub use verdict::{Comparison, Confirmation, Finding, Outcome};

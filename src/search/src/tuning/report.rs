@@ -1,20 +1,21 @@
-//! The files of a search of a scenario that people read or apply: stack files, the report and the
-//! convergence plot.
+//! The files of a search of a scenario that people read or apply: stack files, the report and its
+//! plots.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
 use hms_inputs::files::{self, FileError};
 use hms_results::markdown::{code, plain};
-use hms_results::plots::{Chart, ChartCurve, Format, Tone, draw_chart};
-use hms_stack::Value;
-use hms_trial::settings::{Scope, render_overrides};
 
-use super::figures::Objective;
+use super::assignments::{self, Assignment};
+use super::attack::StressTest;
+use super::charts::{self, PLOTS};
+use super::folder::History;
+use super::front::POINTS_MAX;
 use super::problem::TuningProblem;
 use super::recommendation::{RECOMMENDATION_FILE, Stored};
+use super::recovery::RECOVERY_FILE;
 use super::result::{Row, TuningResult};
-use super::search::{SEARCH_SEEDS, Step};
 use super::space::Changes;
 use super::tables;
 use crate::report::summary::SUMMARY;
@@ -29,10 +30,13 @@ pub const RESULT_FILE: &str = "answer.json";
 pub const CANDIDATE: &str = "candidate";
 /// The scenario with the faults under which the winner is worst, if it is worse than the baseline.
 pub const WORST_FAULTS: &str = "stress/worst.toml";
-const CONVERGENCE: &str = "convergence.svg";
 
 fn stack_path(folder: &Path, name: &str) -> PathBuf {
     folder.join(BEST).join(format!("{name}.toml"))
+}
+
+fn point_path(folder: &Path, point: usize) -> PathBuf {
+    stack_path(folder, &format!("point-{point}"))
 }
 
 /// Removes the results of an earlier search in the folder, and writes the baseline.
@@ -42,7 +46,7 @@ pub(super) fn begin(folder: &Path, problem: &TuningProblem) -> Result<(), FileEr
         RECOMMENDATION_FILE,
         SUMMARY,
         REPORT,
-        CONVERGENCE,
+        RECOVERY_FILE,
         HISTORY,
         GENERATIONS,
         FRONT,
@@ -51,6 +55,8 @@ pub(super) fn begin(folder: &Path, problem: &TuningProblem) -> Result<(), FileEr
     .map(|file| folder.join(file));
     for path in results
         .into_iter()
+        .chain(PLOTS.map(|(file, _)| folder.join(file)))
+        .chain((1..=POINTS_MAX + 1).map(|point| point_path(folder, point)))
         .chain([RECOMMENDED, CANDIDATE, SO_FAR].map(|name| stack_path(folder, name)))
     {
         files::remove(&path)?;
@@ -103,6 +109,7 @@ pub(super) fn write(
         &stack_path(folder, RECOMMENDED),
         stack_text(problem, &comment, recommended).as_bytes(),
     )?;
+    files::remove(&stack_path(folder, CANDIDATE))?;
     if !result.is_confirmed() && !overrides.is_empty() {
         files::replace(
             &stack_path(folder, CANDIDATE),
@@ -110,11 +117,26 @@ pub(super) fn write(
         )?;
     }
     files::remove(&stack_path(folder, SO_FAR))?;
-    files::replace(
-        &folder.join(CONVERGENCE),
-        &draw_chart(&convergence(result), Format::Svg, Tone::Light),
-    )?;
-    files::replace(&folder.join(REPORT), markdown(problem, result).as_bytes())?;
+    if result.stress.as_ref().and_then(StressTest::worst).is_none() {
+        files::remove(&folder.join(WORST_FAULTS))?;
+    }
+    for point in result.front.iter().filter(|_| result.front.len() > 1) {
+        let changes = problem.space.overrides(&problem.find(&point.changes).0);
+        let comment = format!("`hms evolve FOLDER --point {}` confirms this point.", point.point);
+        let text = stack_text(problem, &comment, &changes);
+        files::replace(&point_path(folder, point.point), text.as_bytes())?;
+    }
+    let mut report = markdown(problem, result);
+    let history = History::read(folder).ok().flatten();
+    for ((file, title), plot) in PLOTS.into_iter().zip(charts::draw(result, history.as_ref())) {
+        if let Some(plot) = plot {
+            files::replace(&folder.join(file), &plot)?;
+            let _ = write!(report, "\n![{title}]({file})\n");
+        }
+    }
+    files::replace(&folder.join(REPORT), report.as_bytes())?;
+    let recovery = serde_json::to_vec(&result.recovery).expect("texts and numbers are JSON");
+    files::replace(&folder.join(RECOVERY_FILE), &recovery)?;
     files::replace(&folder.join(SUMMARY), tables::summary(problem, result).to_json().as_bytes())?;
     let stored = serde_json::to_vec_pretty(&Stored::new(problem, result, recommended));
     files::replace(
@@ -125,49 +147,10 @@ pub(super) fn write(
 }
 
 /// A stack file in `best` with nothing but `extends` and these overrides.
-fn stack_text(
-    problem: &TuningProblem,
-    comment: &str,
-    overrides: &[(Scope, &'static str, Value)],
-) -> String {
+fn stack_text(problem: &TuningProblem, comment: &str, overrides: &[Assignment]) -> String {
     let extends = toml::Value::from(problem.extends.as_str());
-    let text =
-        format!("# {comment}\nextends = {extends}\n\n{}", render_overrides(overrides).trim_start());
+    let text = format!("# {comment}\nextends = {extends}\n\n{}", assignments::render(overrides));
     format!("{}\n", text.trim_end())
-}
-
-/// The baseline and the best candidate of each generation, on the same search seeds throughout.
-fn convergence(result: &TuningResult) -> Chart {
-    let objective = result.objective;
-    let point = |step: &Step, figures| [step.trials as f64, 100.0 * objective.of(figures)];
-    let baseline = result.steps.iter().map(|step| point(step, &step.baseline)).collect();
-    // Stairs: a candidate is the best one from the end of its generation on.
-    let mut best = vec![point(&result.steps[0], &result.steps[0].best)];
-    for pair in result.steps.windows(2) {
-        best.extend([point(&pair[1], &pair[0].best), point(&pair[1], &pair[1].best)]);
-    }
-    let up = match objective {
-        Objective::ErrorRate => "error rate (%)",
-        Objective::SloExcess => "mean excess over the SLO limits (%)",
-    };
-    Chart {
-        title: format!("{}: convergence", result.scenario),
-        subtitle: format!(
-            "Means over the first {SEARCH_SEEDS} search seeds in all {} generations",
-            result.steps.len() - 1
-        ),
-        across: "trials".to_owned(),
-        up: up.to_owned(),
-        curves: vec![
-            ChartCurve { name: "best candidate".to_owned(), points: best, dots: false },
-            ChartCurve {
-                name: format!("your settings ({})", result.baseline),
-                points: baseline,
-                dots: false,
-            },
-        ],
-        bands: Vec::new(),
-    }
 }
 
 fn markdown(problem: &TuningProblem, result: &TuningResult) -> String {
@@ -176,6 +159,7 @@ fn markdown(problem: &TuningProblem, result: &TuningResult) -> String {
         let _ = writeln!(text, "**{sentence}**\n");
     }
     let _ = writeln!(text, "{}", result.conclusion());
+    result.next_steps.iter().for_each(|step| text += &format!("\n{}\n", plain(step)));
     if !result.changes.is_empty() {
         text += &changes_section(result);
         text +=
@@ -189,15 +173,25 @@ fn markdown(problem: &TuningProblem, result: &TuningResult) -> String {
         stress.cases.iter().for_each(|case| text += &format!("- {}\n", plain(&case.sentence())));
     }
     result.notes().iter().for_each(|note| text += &format!("\n{}\n", plain(note)));
+    if let [header, rows @ ..] = result.front_table().as_slice() {
+        text += "\n## Pareto front on validation seeds\n\n";
+        for row in [header, &vec!["---".to_owned(); header.len()]].into_iter().chain(rows) {
+            let _ = writeln!(text, "| {} |", row.join(" | "));
+        }
+        for point in &result.front {
+            let changes = Vec::from_iter(point.changes.iter().map(|change| plain(&change.text)));
+            let _ = write!(text, "\n{}. {}\n", point.point, changes.join("; "));
+        }
+    }
     let _ = write!(
         text,
-        "\n## Search\n\n![The best candidate and your settings over the search]({CONVERGENCE})\n\n\
+        "\n## Search and recovery\n\n\
          The search tried {} candidates made of {} settings, from seed {}. Including selection \
          and confirmation, it took {} trials.\n",
-        result.steps.last().map_or(0, |step| step.candidates - 1),
+        result.effort.candidates,
         problem.genes().len(),
         problem.seed.0,
-        result.trials,
+        result.effort.trials,
     );
     text
 }

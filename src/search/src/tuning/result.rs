@@ -6,16 +6,24 @@ use std::path::PathBuf;
 
 use hms_evolve::proof::bootstrap::Interval;
 use hms_inputs::parameters::number;
+use hms_machine::format::compact;
 use hms_stack::Value;
 use hms_trial::settings::Scope;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::attack::StressTest;
 use super::conditions::Condition;
-use super::figures::{Constraint, Figures, Objective};
-use super::search::{SearchEnd, Step};
+use super::criteria::Constraint;
+use super::figures::Figures;
+use super::folder::StoredChange;
+use super::front::Point;
+use super::objective::Objective;
+use super::recovery::Recovery;
+use super::request::Request;
+use super::search::SearchEnd;
 use super::space::Gene;
-use super::verdict::{Comparison, Confirmation, Finding, repeats_writes};
+use super::verdict::{Comparison, Confirmation, Finding, GAIN_MIN, Outcome, repeats_writes};
 use crate::units::{percent, time_text};
 
 /// The most services that the place of a change names. Its stack file has them all.
@@ -42,8 +50,8 @@ pub struct TuningResult {
     pub baseline: String,
     /// Whether the scenario has SLOs.
     pub has_slos: bool,
-    /// Whether the baseline misses any of them on the search seeds.
-    pub misses_slos: bool,
+    /// Whether the error rate became the objective because the baseline meets them.
+    pub has_passed_over_slos: bool,
     /// What a user must know about the baseline.
     pub baseline_note: Option<String>,
     /// What the search has assumed or left out.
@@ -52,8 +60,18 @@ pub struct TuningResult {
     pub has_closed_load: bool,
     /// The folder of the results.
     pub folder: PathBuf,
-    /// What was minimized.
-    pub objective: Objective,
+    /// What the search was asked to do.
+    pub request: Request,
+    /// If nothing is recommended: what was out of reach, and how to include it.
+    pub next_steps: Vec<String>,
+    /// The Pareto front. With one objective, it is the winner.
+    pub front: Vec<Point>,
+    /// The baseline's objectives on the seeds of the front; empty if it fails there.
+    pub front_baseline: Vec<f64>,
+    /// The changes of the chosen point that the user has left out.
+    pub left_out: Vec<StoredChange>,
+    /// The faults of the held-out seeds.
+    pub recovery: Recovery,
     /// The changes of the winner, the most valuable first.
     pub changes: Vec<Change>,
     /// The real systems to which these changes can be exported.
@@ -62,14 +80,24 @@ pub struct TuningResult {
     pub confirmation: Confirmation,
     /// The same under other faults; `None` if that is switched off, or nothing is recommended.
     pub stress: Option<StressTest>,
-    /// Why the search ended.
-    pub end: SearchEnd,
-    /// The baseline, then every generation.
-    pub steps: Vec<Step>,
+    /// What the search has taken.
+    pub effort: Effort,
+    /// The trials that this process ran; the others were in the folder.
+    pub trials_run: u64,
+}
+
+/// What a search has taken.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct Effort {
+    /// Why it ended.
+    pub ended: SearchEnd,
+    /// Its generations.
+    pub generations: usize,
+    /// The candidates that it has tried; 0 in folders of earlier releases.
+    #[serde(default)]
+    pub candidates: usize,
     /// Trials of search, choice and verdict.
     pub trials: u64,
-    /// How many of them this process ran; the others were in the folder.
-    pub trials_run: u64,
 }
 
 /// A line of a table: a label, the baseline's figure, and the winner's.
@@ -88,7 +116,8 @@ impl Gene {
     }
 
     fn place_of_scope(&self) -> String {
-        match &self.scope {
+        let Some(scope) = &self.scope else { return self.setting.title().to_owned() };
+        match scope {
             Scope::Service(service) => service.clone(),
             Scope::Calls { from: Some(from), to: Some(to), operation: Some(operation) } => {
                 format!("{from} → {to} ({operation})")
@@ -110,6 +139,9 @@ impl Gene {
     pub fn text(&self, value: Option<Value>) -> String {
         match value {
             None => if self.setting.switches_on.is_empty() { "not set" } else { "off" }.to_owned(),
+            Some(value) if self.scope.is_none() => {
+                hms_settings::value_text(self.setting.name, value)
+            }
             Some(Value::Duration(time)) => time_text(time.as_secs_f64()),
             Some(Value::Integer(count)) => count.to_string(),
             Some(Value::Real(share)) => format!("{:.0} %", 100.0 * share),
@@ -135,7 +167,7 @@ impl Change {
 
     /// What to write in the configuration of the user's own system, if the baseline stands for one.
     pub fn native(&self) -> Option<String> {
-        let line = self.gene.setting.native?(self.value);
+        let line = self.gene.setting.native_line(self.value)?;
         Some(if self.gene.reads_only {
             format!("{line}, for requests that only read")
         } else {
@@ -148,6 +180,10 @@ impl Change {
         share_text(self.share)
     }
 
+    pub(super) fn stored(&self) -> StoredChange {
+        serde_json::from_value(self.to_json()).expect("it has the same keys")
+    }
+
     fn to_json(&self) -> serde_json::Value {
         let plain = |value: Value| match value {
             Value::Switch(on) => json!(on),
@@ -156,8 +192,9 @@ impl Change {
             Value::Duration(_) | Value::Real(_) => json!(number(value)),
         };
         let scope = match &self.gene.scope {
-            Scope::Service(service) => json!({ "service": service }),
-            Scope::Calls { from, to, operation } => {
+            None => json!({}),
+            Some(Scope::Service(service)) => json!({ "service": service }),
+            Some(Scope::Calls { from, to, operation }) => {
                 json!({ "from": from, "to": to, "operation": operation })
             }
         };
@@ -195,47 +232,36 @@ impl Confirmation {
                 ));
             }
         }
+        let is_cost = |one: &&Outcome| one.finding == Finding::Worse && self.finding.is_confirmed();
+        for Outcome { objective, baseline, optimized, .. } in self.outcomes.iter().filter(is_cost) {
+            let (before, after) = (objective.text(*baseline), objective.text(*optimized));
+            let name = objective.phrase();
+            warnings.push(format!("The changes are a trade-off: {name} {before} → {after}."));
+        }
         warnings
     }
 
-    pub(super) fn headlines(&self, objective: Objective) -> Vec<String> {
+    pub(super) fn headlines(&self) -> Vec<String> {
         let Comparison { baseline, optimized, .. } = self.in_scenario();
-        if self.finding == Finding::NothingFound {
-            return vec![format!(
-                "Error rate: {} with your settings.",
-                percent(baseline.error_rate)
-            )];
+        let has_changes = self.finding != Finding::NothingFound;
+        let sentence = |name: &str, [before, after]: [String; 2], improvement| {
+            let after = format!(", {after} optimized{}", relative(improvement));
+            format!("{name}: {before} with your settings{}.", if has_changes { &after } else { "" })
+        };
+        let of_objective = |one: &Outcome| {
+            let texts = [one.baseline, one.optimized].map(|value| one.objective.text(value));
+            let text = sentence(one.objective.label(), texts, one.improvement);
+            // The change of a share that is maximized is that of its distance from 100 %.
+            if one.objective.value(0.0) > 0.0 { text.replacen(" (", " (loss ", 1) } else { text }
+        };
+        let mut headlines: Vec<String> = self.outcomes.iter().map(of_objective).collect();
+        if self.outcomes.iter().all(|one| one.objective != Objective::error_rate()) {
+            let texts = [baseline.error_rate, optimized.error_rate].map(percent);
+            headlines.push(sentence("Error rate", texts, self.error_rate_improvement));
         }
-        let sentence = |name: &str, before: f64, after: f64, improvement| {
-            format!(
-                "{name}: {} with your settings, {} optimized{}.",
-                percent(before),
-                percent(after),
-                relative(improvement)
-            )
-        };
-        let errors = sentence(
-            "Error rate",
-            baseline.error_rate,
-            optimized.error_rate,
-            self.error_rate_improvement,
-        );
-        let mut headlines = match objective {
-            Objective::ErrorRate => vec![errors],
-            Objective::SloExcess => {
-                vec![
-                    sentence(
-                        "Mean excess over the SLO limits",
-                        baseline.slo_excess,
-                        optimized.slo_excess,
-                        self.improvement,
-                    ),
-                    errors,
-                ]
-            }
-        };
-        if let Some((before, after)) = baseline.duplicate_writes.zip(optimized.duplicate_writes) {
-            headlines.push(sentence("Writes executed twice", before, after, None));
+        let duplicates = baseline.duplicate_writes.zip(optimized.duplicate_writes);
+        if let Some((before, after)) = duplicates.filter(|_| has_changes) {
+            headlines.push(sentence("Writes executed twice", [before, after].map(percent), None));
         }
         headlines
     }
@@ -259,6 +285,11 @@ impl Confirmation {
                      Keep your settings."
                 )
             }
+            Finding::TooSmall => format!(
+                "The gain is too small to matter: less than {} on {seeds} held-out seeds. Keep your \
+                 settings.",
+                percent(GAIN_MIN)
+            ),
             Finding::Worse if repeats_writes(&self.comparisons) => {
                 "Worse: the changes execute more writes twice. Keep your settings.".to_owned()
             }
@@ -298,20 +329,18 @@ impl TuningResult {
         self.warnings().into_iter().chain(worst).collect()
     }
 
-    /// The main figures in a sentence each: the SLOs if they were the objective, and the error
-    /// rate.
+    /// The main figures in a sentence each: the objectives, and the error rate.
     pub fn headlines(&self) -> Vec<String> {
-        self.confirmation.headlines(self.objective)
+        self.confirmation.headlines()
     }
 
     /// What the held-out seeds say, and what to do.
     pub fn conclusion(&self) -> String {
-        let tried = self.steps.last().map_or(0, |step| step.candidates - 1);
-        let mut text = self.confirmation.conclusion(tried);
-        if self.has_slos && !self.misses_slos {
+        let mut text = self.confirmation.conclusion(self.effort.candidates);
+        if self.has_passed_over_slos {
             text += " Your settings meet the SLOs, so the objective was the error rate.";
         }
-        if self.end == SearchEnd::Time {
+        if self.effort.ended == SearchEnd::Time {
             text += " The time limit ended the search early.";
         }
         text
@@ -324,6 +353,19 @@ impl TuningResult {
         let mut notes: Vec<String> = of_settings.into_iter().map(str::to_owned).collect();
         notes.extend(self.assumptions.iter().cloned());
         notes.extend(self.baseline_note.clone());
+        let Recovery { baseline, optimized } = &self.recovery;
+        let restores = |one: &Outcome| one.objective.column().starts_with("restore");
+        let shows_time = self.confirmation.in_scenario().baseline.healing.is_some()
+            || self.confirmation.outcomes.iter().any(restores);
+        if shows_time && baseline.censored() + optimized.censored() > 0 {
+            notes.push(format!(
+                "Service was not restored by the end of the run after {} of {} faults with your \
+                 settings, and after {} optimized. These censored times count up to that end.",
+                baseline.censored(),
+                baseline.len(),
+                optimized.censored()
+            ));
+        }
         if self.has_closed_load {
             notes.push(
                 "The load is closed: requests that waiting users could not send count as failed."
@@ -367,6 +409,38 @@ impl TuningResult {
             row("wasted work, share of worker time", &|figures| percent(figures.wasted_work)),
             row("replica-seconds", &|figures| whole(figures.replica_seconds)),
         ]);
+        let Some((before, after)) = baseline.healing.zip(optimized.healing) else { return rows };
+        for (label, times) in [
+            ("mean time to restore service", before.time_to_restore.zip(after.time_to_restore)),
+            ("mean time to detect", before.time_to_detect.zip(after.time_to_detect)),
+        ] {
+            rows.extend(times.map(|both| [label.to_owned(), time_text(both.0), time_text(both.1)]));
+        }
+        for cost in [Constraint::FalseAlarms, Constraint::Recoveries, Constraint::Overhead] {
+            let (label, text) = describe(cost);
+            rows.push(row(label, &|figures| text(cost.of(figures))));
+        }
+        rows
+    }
+
+    /// The front as a table with a header, the baseline and a row for each point; empty with one
+    /// objective.
+    pub fn front_table(&self) -> Vec<Vec<String>> {
+        let objectives = || self.confirmation.outcomes.iter().map(|one| &one.objective);
+        if objectives().len() == 1 || self.front.is_empty() || self.front_baseline.is_empty() {
+            return Vec::new();
+        }
+        let row = |name: String, values: &[f64], changes: usize| {
+            let values = objectives().zip(values).map(|(one, value)| one.text(*value));
+            [name].into_iter().chain(values).chain([changes.to_string()]).collect()
+        };
+        let names = objectives().map(Objective::phrase).collect();
+        let header = [vec!["point".to_owned()], names, vec!["changes".to_owned()]].concat();
+        let mut rows = vec![header, row("your settings".to_owned(), &self.front_baseline, 0)];
+        for Point { point, values, chosen, changes } in &self.front {
+            let name = format!("{point}{}", if *chosen { " (chosen)" } else { "" });
+            rows.push(row(name, values, changes.len()));
+        }
         rows
     }
 
@@ -390,20 +464,28 @@ impl TuningResult {
         json!({
             "scenario": self.scenario,
             "baseline": self.baseline,
-            "objective": self.objective,
+            "objective": confirmation.outcomes[0].objective,
+            "objectives": confirmation.outcomes,
+            "request": self.request,
+            "front": self.front,
+            "front_baseline": self.front_baseline,
+            "left_out": self.left_out,
+            "next_steps": self.next_steps,
+            "misses_slos": confirmation.in_scenario().optimized.slo_excess > 0.0,
             "verdict": confirmation.finding,
             "warnings": self.warnings(),
-            "improvement": confirmation.improvement,
+            "improvement": confirmation.outcomes[0].improvement,
             "error_rate_improvement": confirmation.error_rate_improvement,
-            "p": confirmation.p,
+            "p": confirmation.outcomes[0].p,
             "changes": self.changes.iter().map(Change::to_json).collect::<Vec<_>>(),
             "notes": self.notes(),
             "systems": self.systems,
             "conditions": confirmation.comparisons,
             "stress": self.stress,
-            "ended": self.end,
-            "generations": self.steps.len() - 1,
-            "trials": self.trials,
+            "ended": self.effort.ended,
+            "generations": self.effort.generations,
+            "candidates": self.effort.candidates,
+            "trials": self.effort.trials,
         })
     }
 }
@@ -414,11 +496,16 @@ fn describe(constraint: Constraint) -> (&'static str, fn(f64) -> String) {
         Constraint::FullResponses => ("errors and fallback responses", percent),
         Constraint::AsyncCalls => ("failed asynchronous calls", percent),
         Constraint::MissedSlos => ("missed SLOs", percent),
-        Constraint::MedianLatency => ("p50 latency", time_text),
+        Constraint::MedianLatency => ("p50 latency with failures at their deadline", time_text),
         Constraint::TailLatency => ("p99 latency", time_text),
         Constraint::Attempts => ("attempts per request", two_decimals),
         Constraint::Replicas => ("replica-seconds", whole),
         Constraint::DuplicateWrites => ("writes executed twice", percent),
+        Constraint::FalseAlarms => ("false alarms per node and hour", compact),
+        Constraint::Recoveries => ("recovery actions per run", compact),
+        Constraint::Overhead => ("CPU overhead of the stack", percent),
+        Constraint::StateLost => ("lost entries per run", compact),
+        Constraint::StartedTwice => ("replicas started twice per run", compact),
     }
 }
 

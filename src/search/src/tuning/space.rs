@@ -7,23 +7,26 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use hms_inputs::Inputs;
+use hms_inputs::parameters::value_of;
 use hms_machine::protocol::{is_envoy, operation_of};
 use hms_machine::{Duration, ServiceId};
 use hms_scenario::model::{CallPolicy, Fixed, Scenario};
+use hms_settings::{Level, Setting, Values};
 use hms_stack::{Configuration, Value};
 use hms_trial::settings::{self, Scope};
 
-use super::catalog::{self, Level, Setting, Values};
+use super::assignments::{self, Assignment};
 
 /// The changes of a candidate: for each changed gene, the position of its value in
 /// [`Gene::values`].
-pub(super) type Changes = BTreeMap<usize, usize>;
+pub(super) type Changes = hms_evolve::genome::ChangeList;
 
 /// One setting in one scope.
 #[derive(Clone, Debug)]
 pub struct Gene {
-    /// The calls or the service that it applies to.
-    pub scope: Scope,
+    /// The calls or the service that it applies to; `None`: the whole stack.
+    pub scope: Option<Scope>,
     /// The setting.
     pub setting: &'static Setting,
     /// Its value in the baseline; `None` if the baseline does not set it.
@@ -43,24 +46,22 @@ pub struct Gene {
 impl Gene {
     /// The services to which it narrows a scope of all calls.
     pub(super) fn only_callees(&self) -> BTreeSet<&str> {
-        let is_narrowed = self.scope == Scope::ALL_CALLS;
+        let is_narrowed = self.scope == Some(Scope::ALL_CALLS);
         let keys = self.parts.iter().filter(|_| is_narrowed).flat_map(Scope::keys);
         keys.filter(|(key, _)| *key == "to").map(|(_, callee)| callee).collect()
     }
 
     /// The overrides of a stack file that give the gene this value.
-    pub(super) fn overrides(
-        &self,
-        value: Value,
-    ) -> impl Iterator<Item = (Scope, &'static str, Value)> {
+    pub(super) fn overrides(&self, value: Value) -> impl Iterator<Item = Assignment> {
         let is_new = self.baseline.is_none();
         let switches = if is_new { self.setting.starts_without } else { &[] };
-        self.parts.iter().flat_map(move |scope| {
+        let whole_stack = self.scope.is_none().then_some(None);
+        self.parts.iter().cloned().map(Some).chain(whole_stack).flat_map(move |scope| {
             let off = switches.iter().map(|name| (*name, Value::Switch(false)));
             self.setting
                 .assignments(value)
                 .chain(off)
-                .map(|(name, value)| (scope.clone(), name, value))
+                .map(move |(name, value)| (scope.clone(), name, value))
         })
     }
 }
@@ -73,7 +74,7 @@ pub(super) struct Space {
     baseline: Configuration,
     calls: Vec<Call>,
     /// Whether a candidate may execute more writes twice than the baseline.
-    pub(super) allows_duplicates: bool,
+    allows_duplicates: bool,
 }
 
 /// A call of the scenario: of a load or a service, to one operation.
@@ -87,12 +88,13 @@ struct Call {
 }
 
 impl Space {
-    /// The settings that the baseline's system has, on every call and service of the scenario.
+    /// These settings on every call and service of the scenario.
     pub(super) fn new(
-        scenario: &Arc<Scenario>,
-        baseline: &Configuration,
+        inputs: &Inputs,
+        settings: &[&'static Setting],
         allows_duplicates: bool,
     ) -> Space {
+        let (scenario, baseline) = (inputs.stated_scenario(), inputs.stack());
         let calls = calls_of(scenario);
         let mut space = Space {
             genes: Vec::new(),
@@ -101,8 +103,9 @@ impl Space {
             calls: calls.clone(),
             allows_duplicates,
         };
-        for setting in catalog::settings_of(baseline) {
+        for setting in settings {
             match setting.level {
+                Level::Stack => space.add_stack_gene(setting),
                 Level::Service => space.add_service_genes(setting),
                 Level::Callee | Level::Operation | Level::Call => {
                     space.add_call_genes(setting, &calls)
@@ -110,6 +113,23 @@ impl Space {
             }
         }
         space
+    }
+
+    fn add_stack_gene(&mut self, setting: &'static Setting) {
+        let baseline = value_of(&self.baseline, setting.name);
+        let values = self.values(setting, baseline);
+        if !values.is_empty() {
+            self.genes.push(Gene {
+                scope: None,
+                setting,
+                baseline,
+                values,
+                services: (0..self.scenario.services.len()).collect(),
+                reads_only: false,
+                parts: Vec::new(),
+                calls: BTreeSet::new(),
+            });
+        }
     }
 
     fn add_service_genes(&mut self, setting: &'static Setting) {
@@ -136,7 +156,7 @@ impl Space {
                 let (services, calls) = (BTreeSet::from([position]), BTreeSet::new());
                 self.genes.push(Gene {
                     parts: vec![scope.clone()],
-                    scope,
+                    scope: Some(scope),
                     setting,
                     baseline,
                     values,
@@ -153,7 +173,7 @@ impl Space {
     fn add_call_genes(&mut self, setting: &'static Setting, calls: &[Call]) {
         let present: Vec<Option<Value>> =
             calls.iter().map(|call| self.value_on(&self.baseline, call, setting)).collect();
-        let system = catalog::system_of(&self.baseline, setting);
+        let system = hms_settings::system_of(&self.baseline, setting);
         let can_act = |call: &Call| {
             let scope = self.scope_of(call);
             let wire = self.scenario.services[call.to].wire(call.operation);
@@ -191,7 +211,7 @@ impl Space {
                 let Some(baseline) = common_value(&members, &present) else { continue };
                 let mut gene = Gene {
                     parts: self.parts_of(&scope, &all, &members, reads_only),
-                    scope: scope.clone(),
+                    scope: Some(scope.clone()),
                     setting,
                     baseline,
                     values: Vec::new(),
@@ -199,7 +219,7 @@ impl Space {
                     reads_only,
                     calls: members,
                 };
-                gene.values = self.values_on_calls(&gene);
+                gene.values = self.values_on_calls(&gene, &scope);
                 if !gene.values.is_empty() && covered.insert(gene.calls.clone()) {
                     self.genes.push(gene);
                 }
@@ -208,12 +228,8 @@ impl Space {
     }
 
     /// The values that act on all calls of a gene, and are safe for its writes.
-    fn values_on_calls(&self, gene: &Gene) -> Vec<Value> {
-        let with = |value| {
-            gene.overrides(value).fold(self.baseline.clone(), |stack, (scope, name, value)| {
-                settings::with_setting(&stack, &scope, name, value)
-            })
-        };
+    fn values_on_calls(&self, gene: &Gene, scope: &Scope) -> Vec<Value> {
+        let with = |value| assignments::apply(&self.baseline, gene.overrides(value));
         let mut values = self.values(gene.setting, gene.baseline);
         let Some(&other) = values.first() else { return values };
         let calls = || gene.calls.iter().map(|call| &self.calls[*call]);
@@ -224,7 +240,7 @@ impl Space {
             return Vec::new();
         }
         if gene.setting.decides_retries() && calls().any(|call| call.is_write) {
-            values.retain(|value| self.is_safe(&with(*value), &gene.scope));
+            values.retain(|value| self.is_safe(&with(*value), scope));
         }
         values
     }
@@ -362,30 +378,13 @@ impl Space {
 
     /// The legal values of a setting, without that of the baseline.
     fn values(&self, setting: &Setting, baseline: Option<Value>) -> Vec<Value> {
-        let mut values = setting.values.listed();
-        match (setting.values, baseline) {
-            (Values::Timeouts, _) => {
-                // No client waits for an attempt that takes longer than this.
-                let patience = self
-                    .scenario
-                    .loads
-                    .iter()
-                    .map(|load| load.deadline)
-                    .max()
-                    .unwrap_or(Duration::ZERO);
-                values.retain(
-                    |value| matches!(value, Value::Duration(timeout) if *timeout <= patience),
-                );
-            }
-            (Values::MoreReplicas, Some(Value::Integer(replicas))) => {
-                let added: BTreeSet<u32> = [1, 2, replicas / 4, replicas / 2, replicas].into();
-                values.extend(added.into_iter().map(|added| Value::Integer(replicas + added)));
-            }
-            _ => {}
+        let mut values = setting.candidates(baseline);
+        if let Values::Timeouts = setting.values {
+            // No client waits for an attempt that takes longer than this.
+            let deadlines = self.scenario.loads.iter().map(|load| load.deadline);
+            let patience = deadlines.max().unwrap_or(Duration::ZERO);
+            values.retain(|value| matches!(value, Value::Duration(time) if *time <= patience));
         }
-        let tunable =
-            settings::tunable(setting.name).expect("the catalog names only settings that exist");
-        values.retain(|value| tunable.admits(*value) && Some(*value) != baseline);
         values
     }
 
@@ -405,8 +404,12 @@ impl Space {
 
     /// Whether a candidate gives a setting this value on the calls of a gene.
     pub(super) fn holds(&self, changes: &Changes, gene: usize, name: &str, value: Value) -> bool {
-        settings::effective(&self.scenario, &self.apply(changes), &self.genes[gene].parts[0], name)
-            == Some(value)
+        let stack = self.apply(changes);
+        let present = match self.genes[gene].parts.first() {
+            Some(scope) => settings::effective(&self.scenario, &stack, scope, name),
+            None => value_of(&stack, name),
+        };
+        present == Some(value)
     }
 
     /// The share of the calls to its services that a gene covers; 1 for a setting of a service.
@@ -436,15 +439,11 @@ impl Space {
 
     /// The baseline with these changes.
     pub(super) fn apply(&self, changes: &Changes) -> Configuration {
-        let mut stack = self.baseline.clone();
-        for (scope, name, value) in self.overrides(changes) {
-            stack = settings::with_setting(&stack, &scope, name, value);
-        }
-        stack
+        assignments::apply(&self.baseline, self.overrides(changes))
     }
 
     /// The changes as overrides of a stack file.
-    pub(super) fn overrides(&self, changes: &Changes) -> Vec<(Scope, &'static str, Value)> {
+    pub(super) fn overrides(&self, changes: &Changes) -> Vec<Assignment> {
         changes
             .iter()
             .flat_map(|(gene, value)| self.genes[*gene].overrides(self.genes[*gene].values[*value]))

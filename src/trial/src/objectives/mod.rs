@@ -212,6 +212,19 @@ definitions! {
         one of a later primary (split brain), whole run; null unless a service has a `lease`.";
     "duplicate_writes", Ratio, false, "Requests of clients for which a write (`idempotent = \
         false`) was executed more than once / requests; null without writes, and in live runs.";
+    "restore_mean", Seconds, false, "Mean time to restore service, over all faults: from the start \
+        of a fault until the requests of clients no longer fail, get a fallback response or stall \
+        because of it. It is 0 for a fault that no client noticed. If service is never restored \
+        (censored), it runs to the end of the run.";
+    "restore_p95", Seconds, false, "95th percentile of the time to restore service, counted in the same way.";
+    "restore_censored", Ratio, false, "Faults after which service was not restored before the run \
+        ended / faults. Above 0, the times to restore service are lower bounds.";
+    "sent_loss", Ratio, false, "Error rate of the requests that were sent: client_loss without \
+        those that stalled clients of a closed load would have sent. Keeping clients waiting \
+        lowers it, so optimize client_loss.";
+    "detection_mean", Seconds, false, "Mean time to detect (MTTD). A fault that was never detected \
+        (censored) counts with the time from its first effect to the end of the run.";
+    "latency_all_p50", Seconds, false, "Median latency over all requests, counted as in latency_all_p99.";
 }
 
 /// Reads all objectives off a run.

@@ -1,0 +1,247 @@
+//! The end of a search: the verdict on its winner, or on another point of its front that a user
+//! has picked.
+
+use hms_evolve::noise::seeds::{Decision, SeedPlan};
+use hms_machine::Seed;
+use hms_scenario::model::Arrivals;
+
+use super::attack::{self, CASES_MAX, StressCase, StressTest};
+use super::choice::{self, VALIDATION_SEEDS};
+use super::conditions::Condition;
+use super::folder::{StoredChange, StoredResult};
+use super::front::Point;
+use super::problem::{TuningError, TuningProblem};
+use super::rating::{Rated, Sample, rate};
+use super::recommendation::NoRecommendation;
+use super::recovery::Recovery;
+use super::result::{Change, Effort, TuningResult};
+use super::run::{Phase, Run, TuningOptions, first_seeds, run_in, stopped_in};
+use super::scoring::Scoring;
+use super::search::SEARCH_SEEDS_MAX;
+use super::space::Changes;
+use super::trials::BASELINE;
+use super::verdict::{self, HELD_OUT_SEEDS};
+use super::{report, tables};
+use crate::evaluation::Stopped;
+use crate::storage::{EvolveError, Folder};
+use crate::stress::faults::Faults;
+
+/// What a user wants to have confirmed in place of the winner.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Pick {
+    /// The number of a point of the front; `None`: the one that is chosen.
+    pub point: Option<usize>,
+    /// The changes to leave out, by their [`StoredChange::text`].
+    pub without: Vec<String>,
+}
+
+/// What the validation seeds have chosen.
+pub(super) struct Choice {
+    pub(super) scoring: Scoring,
+    /// The winner first.
+    pub(super) finalists: Vec<Rated>,
+    /// The points of the front, the chosen one first.
+    pub(super) front: Vec<Changes>,
+    pub(super) effort: Effort,
+}
+
+/// Confirms a pick from the finished search in `options.out`, and makes it that folder's result.
+///
+/// # Errors
+/// [`TuningError`]; the earlier result then stays.
+pub fn pick(pick: &Pick, options: &TuningOptions<'_>) -> Result<TuningResult, TuningError> {
+    let path = options.out;
+    NoRecommendation::check(path)?;
+    let folder = Folder::if_free(path).ok_or(EvolveError::Busy { folder: path.to_owned() })?;
+    let stored = StoredResult::read(path)?.ok_or(NoRecommendation::Unfinished(path.to_owned()))?;
+    let findings = &stored.findings;
+    let problem = TuningProblem::new(&stored.inputs, &findings.baseline, &findings.request)?;
+    let wrong = |cause: String| TuningError::Request(format!("{}: {cause}", path.display()));
+    let is_picked = |one: &Point| pick.point.map_or(one.chosen, |number| number == one.point);
+    let (picked, others): (Vec<_>, Vec<_>) = findings.front.iter().partition(|one| is_picked(one));
+    let Some(point) = picked.first() else {
+        return Err(wrong(match others.len() {
+            0 => "the search has found no change, so its front has no point".to_owned(),
+            count => format!("the front has no such point\n  fix: name one from 1 to {count}"),
+        }));
+    };
+    let find = |changes: &[StoredChange]| match problem.find(changes) {
+        (found, unknown) if unknown.is_empty() => Ok(found),
+        _ => Err(wrong("this version has other settings\n  fix: search again".to_owned())),
+    };
+    let mut kept = point.changes.clone();
+    kept.retain(|change| !pick.without.contains(&change.text));
+    let winner = find(&kept)?;
+    if winner.is_empty() || !problem.space.is_valid(&winner) {
+        return Err(wrong("no valid changes are left\n  fix: leave fewer out".to_owned()));
+    }
+    let front = picked.iter().chain(&others).map(|one| find(&one.changes));
+    let front = front.collect::<Result<Vec<_>, _>>()?;
+    run_in(&folder, &problem, options, |run| {
+        run.trials
+            .set_objectives(findings.objectives.iter().map(|one| one.objective.clone()).collect());
+        let scoring = run.scoring()?;
+        let seeds = first_seeds(&SeedPlan::new(problem.seed).validation, VALIDATION_SEEDS.0);
+        let sample = Sample::new(&seeds, &seeds[..VALIDATION_SEEDS.1]);
+        let mut candidates = [&[winner], &front[..]].concat();
+        candidates.dedup();
+        let finalists = rate(&mut run.trials, &scoring, &candidates, sample)
+            .map_err(|Stopped| EvolveError::Interrupted)?;
+        run.conclude(Choice { scoring, finalists, front, effort: findings.effort })
+    })
+}
+
+/// The changes of the winner, the most important first. `shares` has each one's share of the gain.
+fn describe_changes(problem: &TuningProblem, winner: &Changes, shares: &[f64]) -> Vec<Change> {
+    let mut changes = Vec::new();
+    for ((&gene, &value), &share) in winner.iter().zip(shares) {
+        let gene = &problem.space.genes[gene];
+        changes.push(Change { value: gene.values[value], gene: gene.clone(), share });
+    }
+    changes.sort_by(|one, other| other.share.total_cmp(&one.share));
+    changes
+}
+
+/// The systems whose files can take these changes, that of the most important one first.
+fn systems_of(problem: &TuningProblem, changes: &[Change]) -> Vec<&'static str> {
+    let mut systems = Vec::new();
+    for change in changes {
+        let system = hms_settings::system_of(problem.inputs().stack(), change.gene.setting);
+        systems.extend(system.filter(|system| !systems.contains(system)));
+    }
+    // The export of a mesh writes replicas and probes too.
+    if systems.iter().any(|system| matches!(*system, "istio" | "gateway-api")) {
+        systems.retain(|system| *system != "kubernetes");
+    }
+    systems
+}
+
+impl Run<'_> {
+    /// Compares the winner with the baseline on held-out seeds, and under other faults.
+    pub(super) fn conclude(&mut self, choice: Choice) -> Result<TuningResult, TuningError> {
+        let Run { problem, folder, .. } = *self;
+        let Choice { scoring, finalists, front, effort } = choice;
+        let stopped = |Stopped| stopped_in(folder);
+        self.show(Phase::Confirming, problem.trials_after_search().1);
+        let seeds = SeedPlan::new(problem.seed);
+        let validation = first_seeds(&seeds.validation, VALIDATION_SEEDS.0);
+        let sample = Sample::new(&validation, &[]);
+        // A point's shares are those of the gains for which it would be picked.
+        let gains = self.gains_of(&scoring, &finalists[0].changes, &validation);
+        let shares = choice::shares(&mut self.trials, &gains, &finalists[0].changes, sample);
+        let shares = shares.map_err(stopped)?;
+
+        let decision = Decision::final_choice(&finalists[0].changes, seeds.validation);
+        let (winner, held_out) = seeds.held_out.open(decision);
+        let held_out = first_seeds(&held_out, HELD_OUT_SEEDS.0);
+        let sample = Sample::new(&held_out, &held_out[..HELD_OUT_SEEDS.1]);
+        let confirmation = verdict::confirm(&mut self.trials, winner, sample, problem.seed);
+        let confirmation = confirmation.map_err(stopped)?.map_err(TuningError::TrialFailed)?;
+        let is_confirmed = confirmation.finding.is_confirmed();
+        let mut stress = None;
+        if problem.stress && is_confirmed {
+            let added = scoring.weaknesses.iter().map(|(faults, _)| faults.clone()).collect();
+            let search_seeds = first_seeds(&seeds.search, SEARCH_SEEDS_MAX);
+            stress = Some(self.stress_test(winner, added, &search_seeds, sample.others)?);
+        }
+        let points = self.points(&front, &validation);
+        tables::write_finalists(folder, problem, &finalists, &points, &self.trials, &validation)
+            .map_err(EvolveError::from)?;
+
+        let scenario = problem.inputs().scenario();
+        let changes = describe_changes(problem, winner, &shares);
+        let mut left_out = front[0].clone();
+        left_out.retain(|gene, _| !winner.contains_key(gene));
+        let is_automatic = problem.objectives().is_empty() && !scenario.slos.is_empty();
+        Ok(TuningResult {
+            scenario: scenario.name.clone(),
+            baseline: problem.baseline.clone(),
+            request: problem.request.clone(),
+            has_slos: !scenario.slos.is_empty(),
+            has_passed_over_slos: is_automatic && scoring.unit.slo_excess == 0.0,
+            baseline_note: problem.baseline_note(),
+            assumptions: problem.assumptions(),
+            next_steps: if is_confirmed { Vec::new() } else { problem.next_steps() },
+            has_closed_load: (scenario.loads.iter())
+                .any(|load| matches!(load.arrivals, Arrivals::Closed { .. })),
+            folder: folder.to_owned(),
+            systems: systems_of(problem, &changes),
+            changes,
+            left_out: stored_changes(problem, &left_out),
+            front: points,
+            front_baseline: self.values(BASELINE, &validation).unwrap_or_default(),
+            recovery: Recovery {
+                baseline: self.trials.faults(BASELINE, &held_out),
+                optimized: self.trials.faults(winner, &held_out),
+            },
+            confirmation,
+            stress,
+            effort,
+            trials_run: 0,
+        })
+    }
+
+    /// The scoring without the objectives in which a candidate gains nothing.
+    fn gains_of(&self, scoring: &Scoring, changes: &Changes, seeds: &[Seed]) -> Scoring {
+        let [before, after] = [BASELINE, changes]
+            .map(|one| self.trials.mean(one, (Condition::Scenario, seeds)).unwrap_or_default());
+        let gains = |at| f64::from(scoring.only(at).gain(&before, &after) > 0.0);
+        Scoring { weights: (0..scoring.weights.len()).map(gains).collect(), ..scoring.clone() }
+    }
+
+    fn values(&self, changes: &Changes, seeds: &[Seed]) -> Option<Vec<f64>> {
+        let figures = self.trials.mean(changes, (Condition::Scenario, seeds)).ok()?;
+        Some(self.trials.criteria().values(&figures))
+    }
+
+    fn points(&self, front: &[Changes], seeds: &[Seed]) -> Vec<Point> {
+        let point = |changes: &Changes| {
+            let (values, chosen) = (self.values(changes, seeds)?, *changes == front[0]);
+            Some(Point { point: 0, values, chosen, changes: stored_changes(self.problem, changes) })
+        };
+        let mut points = Vec::from_iter(front.iter().filter(|one| !one.is_empty()).flat_map(point));
+        points.sort_by(|one, other| one.values.partial_cmp(&other.values).expect("none is NaN"));
+        points.into_iter().zip(1..).map(|(one, point)| Point { point, ..one }).collect()
+    }
+
+    /// Attacks the winner on the search seeds. Its worst faults, and then those that were `added` to
+    /// the search, are compared on held-out seeds.
+    fn stress_test(
+        &mut self,
+        winner: &Changes,
+        added: Vec<Faults>,
+        search_seeds: &[Seed],
+        held_out: &[Seed],
+    ) -> Result<StressTest, EvolveError> {
+        let Run { problem, folder, .. } = *self;
+        let stopped = |Stopped| stopped_in(folder);
+        let found = attack::find_weaknesses(&mut self.trials, problem, winner, search_seeds, 1);
+        let (found, tried) = found.map_err(stopped)?;
+        let mut faults: Vec<Faults> = Vec::new();
+        let worst = found.into_iter().take(CASES_MAX - 1).map(|(one, _)| one);
+        for one in worst.chain(added.iter().cloned()) {
+            if !faults.contains(&one) && faults.len() < CASES_MAX {
+                faults.push(one);
+            }
+        }
+        let mut cases = attack::compare(&mut self.trials, problem, winner, &faults, held_out)
+            .map_err(stopped)?;
+        cases.sort_by(|(_, one), (_, other)| {
+            other.is_worse.cmp(&one.is_worse).then(other.rise().total_cmp(&one.rise()))
+        });
+        if let Some((faults, _)) = cases.first().filter(|(_, case)| case.is_worse) {
+            report::write_worst_faults(folder, problem, faults)?;
+        }
+        let with_origin =
+            |(faults, case)| StressCase { was_added: added.contains(&faults), ..case };
+        let cases = cases.into_iter().map(with_origin).collect();
+        Ok(StressTest { tried, cases })
+    }
+}
+
+pub(super) fn stored_changes(problem: &TuningProblem, changes: &Changes) -> Vec<StoredChange> {
+    describe_changes(problem, changes, &vec![0.0; changes.len()])
+        .iter()
+        .map(Change::stored)
+        .collect()
+}
