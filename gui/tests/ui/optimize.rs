@@ -96,3 +96,45 @@ fn three_clicks_evolve_the_self_healing_cluster() {
     bench.set_size(egui::vec2(1_400.0, 880.0));
     picture(&mut bench, "optimize");
 }
+
+#[test]
+#[ignore = "TEMP"]
+fn temp_look() {
+    use hms_gui::command::Command;
+    let options = hms_gui::app::Options {
+        results: Some("/tmp/w/app-r".into()),
+        light: true,
+        ..Default::default()
+    };
+    let (_f, mut bench) = new_user();
+    *bench.state_mut() = hms_gui::app::App::new(options);
+    settle(&mut bench);
+    for step in std::env::var("STEPS").unwrap().split(';') {
+        match step.split_once('=') {
+            Some(("open", p)) => {
+                bench.state_mut().want(Command::Open(p.into()));
+                settle(&mut bench)
+            }
+            Some(("shot", p)) => {
+                bench.remove_cursor();
+                bench.run_steps(4);
+                bench.render().unwrap().save(format!("/tmp/w/app-p/{p}.png")).unwrap()
+            }
+            Some(("size", p)) => {
+                let (x, y) = p.split_once('x').unwrap();
+                bench.set_size(egui::vec2(x.parse().unwrap(), y.parse().unwrap()));
+                bench.run_steps(3)
+            }
+            Some(("theme", _)) => bench.state_mut().want(Command::ToggleTheme),
+            Some(("trials", p)) => limit_trials(&mut bench, p.parse().unwrap()),
+            Some(("live", _)) => {
+                bench.state_mut().want(Command::Optimize);
+                crate::bench::until(&mut bench, "", |a| {
+                    a.view.search.as_ref().is_some_and(|s| s.generations.rows > 3)
+                })
+            }
+            Some(_) => settle(&mut bench),
+            None => click(&mut bench, step),
+        }
+    }
+}

@@ -8,7 +8,7 @@ use egui::{
 
 use crate::command::Command;
 use crate::theme::{Colors, Size, bold, regular};
-use crate::view::optimization::{Dot, Optimization, Plane, label, value_text};
+use crate::view::optimization::{Dot, Optimization, Plane, axis, label};
 use crate::view::panel::Panel;
 use crate::widgets::card::{note, small};
 use crate::widgets::save::save_by_menu;
@@ -25,13 +25,14 @@ pub(super) fn convergence_ui(
 ) {
     let Some(course) = optimization.courses.get(*shown) else { return };
     let search = &optimization.search;
+    let (name, up_text) = axis(search, &course.objective);
     ui.horizontal(|ui| {
         ui.heading("Convergence");
         let mut text = "by generation; band: half of the population".to_owned();
         if optimization.courses.len() == 1 {
-            text = format!("{} {text}", label(&course.objective));
+            text = format!("{name} {text}");
         } else {
-            ui.menu_button(small(label(&course.objective)), |ui| {
+            ui.menu_button(small(name), |ui| {
                 for (place, other) in optimization.courses.iter().enumerate() {
                     ui.selectable_value(shown, place, label(&other.objective));
                 }
@@ -45,8 +46,7 @@ pub(super) fn convergence_ui(
     let across = Axis::linear(lines().map(|[generation, _]| *generation).fold(4.0, f64::max));
     let band = course.spread.iter().map(|one| one.high);
     let up = Axis::around(lines().map(|[_, value]| *value), band);
-    let text = |value| value_text(search, &course.objective, value);
-    let scatter = Scatter::draw(ui, (across, &|number| format!("{number:.0}")), (up, &text));
+    let scatter = Scatter::draw(ui, (across, &|number| format!("{number:.0}")), (up, &up_text));
     let painter = ui.painter();
     let mut band = Mesh::default();
     for one in &course.spread {
@@ -84,21 +84,21 @@ pub(super) fn front_ui(
     plane: &Plane,
     commands: &mut Vec<Command>,
 ) {
+    let (across_name, across_text) = axis(&optimization.search, &plane.across);
+    let (up_name, up_text) = axis(&optimization.search, &plane.up);
     ui.horizontal(|ui| {
         ui.heading("Pareto front");
         let help = "Parallel coordinates, other axes, lineage and operators";
         if ui.link("Explore").on_hover_text(help).clicked() {
             commands.push(Command::Focus(Panel::Evolution));
         }
-        note(ui, &format!("against {}; click a point", label(&plane.across)));
+        note(ui, &format!("against {across_name}; click a point"));
     });
     let colors = Colors::of(ui);
     let marks = || plane.front.iter().map(|dot| dot.at).chain(plane.baseline).chain(plane.chosen);
     let [across, up] = [0, 1].map(|axis| {
         Axis::around(marks().map(|at| at[axis]), plane.candidates.iter().map(|dot| dot.at[axis]))
     });
-    let across_text = |value| value_text(&optimization.search, &plane.across, value);
-    let up_text = |value| value_text(&optimization.search, &plane.up, value);
     let scatter = Scatter::draw(ui, (across, &across_text), (up, &up_text));
     let chart = || optimization.front_chart(plane);
     save_by_menu(ui, &scatter.response, "Pareto front chart", commands, chart);
@@ -112,8 +112,8 @@ pub(super) fn front_ui(
         }
         response.clone().on_hover_cursor(CursorIcon::PointingHand).on_hover_ui_at_pointer(|ui| {
             ui.strong(&dot.action);
-            ui.label(format!("{}: {}", label(&plane.up), up_text(dot.at[1])));
-            ui.label(format!("{}: {}", label(&plane.across), across_text(dot.at[0])));
+            ui.label(format!("{up_name}: {}", up_text(dot.at[1])));
+            ui.label(format!("{across_name}: {}", across_text(dot.at[0])));
             ui.weak(&dot.changes);
         });
     };

@@ -48,20 +48,20 @@ fn objectives_ui(ui: &mut Ui, request: &mut Request, plan: &Plan) -> usize {
     let mut ticked: Vec<Objective> =
         if request.objectives.is_empty() { plan.objectives.clone() } else { named.collect() };
     if ticked.is_empty() {
-        ticked.extend(Objective::named("error_rate"));
+        ticked.push(Objective::error_rate());
     }
     let main = Objective::main();
     let others: Vec<_> = ticked.iter().filter(|one| !main.contains(one)).cloned().collect();
     for objective in main.into_iter().chain(others) {
         let is_on = ticked.contains(&objective);
-        let help = crate::figures::meaning(&objective.column());
-        if tick(ui, is_on, &objective.label()).on_hover_text(help).clicked() {
+        let help = crate::figures::meaning(objective.column());
+        if tick(ui, is_on, objective.label()).on_hover_text(help).clicked() {
             if !is_on {
                 ticked.push(objective);
             } else if ticked.len() > 1 {
                 ticked.retain(|one| *one != objective);
             }
-            request.objectives = ticked.iter().map(|one| one.key().to_string()).collect();
+            request.objectives = ticked.iter().map(|one| one.key().to_owned()).collect();
             request.algorithm.take_if(|name| !algorithms(ticked.len()).contains(&name.as_str()));
         }
     }

@@ -92,7 +92,7 @@ fn changes_ui(ui: &mut Ui, result: &StoredResult, view: &View, commands: &mut Ve
         findings.next_steps.iter().for_each(|step| _ = ui.label(step));
         ui.horizontal(|ui| {
             super::next_steps_ui(ui, view, commands);
-            ui.weak("Or search again with more trials, or other objectives.");
+            ui.weak("The form sets --genes, --trials and --objective; Model sets --from.");
         });
     }
     if !is_confirmed && !findings.changes.is_empty() {

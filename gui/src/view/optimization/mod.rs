@@ -41,17 +41,19 @@ pub struct Optimization {
 
 /// A column's name for people, within a sentence: `time to restore service`.
 pub fn label(column: &str) -> String {
-    let Some(objective) = Objective::named(column) else { return column.replace('_', " ") };
-    let label = objective.label();
-    match label.split_at_checked(1) {
-        // An abbreviation, such as SLO, keeps its capitals.
-        Some((first, rest)) if !rest.starts_with(char::is_uppercase) => first.to_lowercase() + rest,
-        _ => label.to_string(),
-    }
+    Objective::named(column).map_or(column.to_owned(), |known| known.phrase()).replace('_', " ")
+}
+
+/// The name of an axis, and the text of its ticks. A unit of several words stands in the name.
+pub fn axis(search: &Search, column: &str) -> (String, impl Fn(f64) -> String) {
+    let unit =
+        Objective::named(column).map(|known| known.axis().1).filter(|unit| unit.contains(' '));
+    let unit = unit.map_or_else(String::new, |unit| format!(" {unit}"));
+    (label(column) + &unit, move |value| value_text(search, column, value).replace(&unit, ""))
 }
 
 /// A value of a column of a search, with its unit.
-pub fn value_text(search: &Search, column: &str, value: f64) -> String {
+fn value_text(search: &Search, column: &str, value: f64) -> String {
     let unit = search.history.notes.get(column).map_or("", |note| &note.unit);
     Objective::named(column).map_or_else(|| with_unit(value, unit), |known| known.text(value))
 }
@@ -63,13 +65,13 @@ impl Optimization {
     /// If a file is damaged.
     pub fn read(path: &Path, inputs: Option<&Inputs>) -> Result<Optimization, Box<dyn Error>> {
         let search = Search::read(path)?;
-        let is_campaign = !folder::is_in(path);
-        let history = if is_campaign { None } else { History::read(path)? };
+        let is_campaign = !folder::is_in(path) || path.join("campaign.toml").is_file();
+        let history = if folder::is_in(path) { History::read(path)? } else { None };
         let courses = history.as_ref().map_or_else(|| search.courses.clone(), courses);
         let result = StoredResult::read(path)?;
         let outcome = match &result {
             Some(result) => Some(Outcome::of(result, &search)),
-            None if is_campaign => Outcome::of_summary(&search),
+            None if history.is_none() => Outcome::of_summary(&search),
             None => None,
         };
         let plane = |up| Plane::of(&search, &courses, up, result.as_ref());
@@ -145,7 +147,7 @@ impl Optimization {
 /// generation comes from the search itself.
 fn courses(history: &History) -> Vec<Course> {
     let course = |(place, objective): (usize, &Objective)| {
-        let mut course = Course { objective: objective.column().to_string(), ..Course::default() };
+        let mut course = Course { objective: objective.column().to_owned(), ..Course::default() };
         for (number, generation) in history.generations.iter().enumerate() {
             course.best.push([number as f64, generation.best[place]]);
             course.base.push([number as f64, generation.baseline[place]]);

@@ -4,7 +4,7 @@ use hms_results::export::Sheet;
 use hms_search::RECOMMENDED;
 use hms_search::report::summary::{Gain, Rated, Summary};
 use hms_search::tuning::folder::StoredResult;
-use hms_search::tuning::{Figures, Finding, percent, time_text};
+use hms_search::tuning::{Figures, Finding, Objective, percent};
 
 use super::{label, value_text};
 use crate::figures::NOTHING;
@@ -118,7 +118,7 @@ fn sentence(result: &StoredResult) -> Option<String> {
     let mut gains = Vec::new();
     let mut rest = String::new();
     for one in &findings.objectives {
-        let name = label(&one.objective.column());
+        let name = label(one.objective.column());
         let [before, after] = [one.baseline, one.optimized].map(|value| one.objective.text(value));
         let verb = if one.optimized < one.baseline { "cut" } else { "raise" };
         let change = format!("{verb}{ending} the {name} from {before} to {after}");
@@ -148,7 +148,7 @@ fn sentence(result: &StoredResult) -> Option<String> {
 
 impl Line {
     /// A figure of which less is better.
-    fn of(name: &str, [before, after]: [f64; 2], text: fn(f64) -> String) -> Line {
+    fn of(name: &str, [before, after]: [f64; 2], text: impl Fn(f64) -> String) -> Line {
         let is_better = ((after - before).abs() > NOTABLE * before).then_some(after < before);
         Line { is_better, ..Line::measured(name.to_owned(), [before, after].map(text), None) }
     }
@@ -178,22 +178,29 @@ fn gains_and_costs(result: &StoredResult) -> Table {
         let gain =
             interval.map(|of| Gain { share: of.estimate, low: of.low, high: of.high, shown });
         let values = [one.baseline, one.optimized].map(|value| one.objective.text(value));
-        lines.push(Line::measured(label(&one.objective.column()), values, gain));
+        lines.push(Line::measured(label(one.objective.column()), values, gain));
     }
     let comparison = result.in_scenario();
-    let mut add = |column: &str, of: fn(&Figures) -> Option<f64>, text| {
-        if objectives.iter().all(|one| one.objective.column() != column)
+    let mut add = |column: &str, of: fn(&Figures) -> Option<f64>| {
+        if let Some(cost) = Objective::named(column)
+            && objectives.iter().all(|one| one.objective != cost)
             && let Some(values) = of(&comparison.baseline).zip(of(&comparison.optimized))
+            && values != (0.0, 0.0)
         {
-            lines.push(Line::of(&label(column), values.into(), text));
+            lines.push(Line::of(&label(column), values.into(), |value| cost.text(value)));
         }
     };
-    add("client_loss", |all| Some(all.error_rate), percent);
-    add("duplicate_writes", |all| all.duplicate_writes, percent);
-    add("latency_all_p99", |all| Some(all.latency_p99), time_text);
-    add("attempts_per_request", |all| Some(all.attempts_per_request), |one| format!("{one:.2}"));
-    add("wasted_work", |all| Some(all.wasted_work), percent);
-    add("replica_seconds", |all| Some(all.replica_seconds), |one| format!("{one:.0}"));
+    add("client_loss", |all| Some(all.error_rate));
+    add("duplicate_writes", |all| all.duplicate_writes);
+    add("restore_mean", |all| all.healing?.time_to_restore);
+    add("detection_mean", |all| all.healing?.time_to_detect);
+    add("false_alarms", |all| Some(all.healing?.false_alarms));
+    add("restarts", |all| Some(all.healing?.recoveries));
+    add("latency_all_p99", |all| Some(all.latency_p99));
+    add("attempts_per_request", |all| Some(all.attempts_per_request));
+    add("wasted_work", |all| Some(all.wasted_work));
+    add("overhead_cpu", |all| Some(all.healing?.overhead));
+    add("replica_seconds", |all| Some(all.replica_seconds));
     Table { title: "Gains and costs", lines }
 }
 

@@ -1,7 +1,7 @@
 //! The candidates and the Pareto front of a search, in the plane of two figures.
 
-use hms_search::tuning::Pick;
-use hms_search::tuning::folder::{Point, StoredResult};
+use hms_search::tuning::folder::StoredResult;
+use hms_search::tuning::{Pick, Point};
 
 use crate::command::Command;
 use crate::view::search::{Course, POINTS_MAX, Search, front};
@@ -37,7 +37,7 @@ pub struct Plane {
 }
 
 impl Plane {
-    /// The objective at `place` against the next one, or else against its usual price.
+    /// The objective at `place` against the next one, or else against the latency.
     pub(super) fn of(
         search: &Search,
         courses: &[Course],
@@ -46,8 +46,7 @@ impl Plane {
     ) -> Option<Plane> {
         let next = (place + 1) % courses.len();
         let up = courses[place].objective.as_str();
-        let is_healing = up.starts_with("restore") || up.starts_with("detection");
-        let price = if is_healing { "false_alarms" } else { "latency_all_p99" };
+        let price = "latency_all_p99";
         let mut others = [&courses[next].objective, price].into_iter().chain(search.measures());
         let across = others.find(|name| *name != up && search.range(false, name).is_some())?;
         let dot = |is_finalist: bool, row: usize| {

@@ -277,9 +277,8 @@ fn add_parameters(columns: &mut Columns, base: &Configuration) {
     for (place, (tunable, own)) in parameters(base).into_iter().enumerate() {
         let values = stacks.iter().map(|stack| stack[place].1);
         let changed = values.clone().filter(|value| *value != own).count();
-        if changed > 0 && !matches!(own, Value::Choice(_)) && columns.number(tunable.name).is_none()
-        {
-            added.push((changed, (tunable.name.to_owned(), values.map(number).collect())));
+        if changed > 0 && number(own).is_some() && columns.number(tunable.name).is_none() {
+            added.push((changed, (tunable.name.to_owned(), values.filter_map(number).collect())));
         }
     }
     added.sort_by_key(|(changed, _)| std::cmp::Reverse(*changed));
