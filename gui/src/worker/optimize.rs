@@ -6,9 +6,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use hms_inputs::Inputs;
-use hms_lab::evolve::{Options, Start, campaign, scenario};
+use hms_lab::evolve::{Options, Start, scenario};
 use hms_search::tuning::{Gene, Phase, Pick, Request, TuningError, TuningProblem};
-use hms_search::{Baselines, EvolveError, StudyPhase};
 
 use super::{Desk, Report};
 use crate::view::Study;
@@ -107,7 +106,14 @@ pub fn optimize(desk: &Desk, task: Task) {
     let watch = Watch { desk, began: Instant::now(), state };
     watch.begin("Measuring the baseline…", None);
     let ended = match task {
-        Task::Campaign(study, start) => return watch.run_campaign(&study, start),
+        Task::Campaign(study, start) => {
+            let problem = hms_search::load(&study.campaign)
+                .and_then(|plan| Ok(TuningProblem::of_campaign(&plan, true)?));
+            match problem {
+                Ok(problem) => watch.search(&problem, &study.folder, start),
+                Err(error) => return desk.say(true, error.to_string()),
+            }
+        }
         Task::Model { inputs, baseline, request, results } => {
             let problem = match TuningProblem::new(&inputs, &baseline, &request) {
                 Ok(problem) => problem,
@@ -115,10 +121,7 @@ pub fn optimize(desk: &Desk, task: Task) {
             };
             let folder = scenario::default_folder(&problem, &results);
             let start = if problem.is_in(&folder) { Start::Resume } else { Start::Auto };
-            let options = Options { out: Some(folder.clone()), start, ..Options::default() };
-            let read = || read(desk, &folder, Some(&inputs));
-            let show = |event| watch.show(event, read);
-            scenario::run(&problem, &options, &show, &|| watch.stops()).map(|_| read())
+            watch.search(&problem, &folder, start)
         }
         Task::Confirm(folder, pick) => {
             watch.begin(CONFIRMING, None);
@@ -179,6 +182,18 @@ impl Watch<'_> {
         }
     }
 
+    fn search(
+        &self,
+        problem: &TuningProblem,
+        folder: &Path,
+        start: Start,
+    ) -> Result<(), scenario::Error> {
+        let options = Options { out: Some(folder.to_owned()), start, ..Options::default() };
+        let read = || read(self.desk, folder, Some(problem.inputs()));
+        let show = |event| self.show(event, read);
+        scenario::run(problem, &options, &show, &|| self.stops()).map(|_| read())
+    }
+
     fn show(&self, event: scenario::Event, read: impl Fn()) {
         match event {
             scenario::Event::Phase(progress) => {
@@ -191,46 +206,13 @@ impl Watch<'_> {
                     }
                     Phase::Choosing => CHOOSING,
                     Phase::Confirming => CONFIRMING,
+                    Phase::Analyzing(_) => "Analyzing the winner…",
                 };
                 self.begin(doing, Some((progress.done, progress.expected)));
                 read();
             }
             scenario::Event::TrialEnded => self.count_trial(),
             scenario::Event::Expensive(_) | scenario::Event::Started => {}
-        }
-    }
-
-    fn run_campaign(&self, study: &Study, start: Start) {
-        let plan = match hms_search::load(&study.campaign) {
-            Ok(plan) => plan,
-            Err(error) => return self.desk.say(true, error.to_string()),
-        };
-        let read = || read(self.desk, &study.folder, plan.scenarios.first().map(|one| &one.inputs));
-        let generations = plan.settings.generations;
-        let population = plan.settings.population as u64;
-        let show = |event: campaign::Event<'_>| match event {
-            campaign::Event::Phase(StudyPhase::Searching(now)) => {
-                let expected = now.trials * (generations + 1) * population / now.evaluations.max(1);
-                let doing = format!("Generation {} of {generations}…", now.generation);
-                self.begin(&doing, Some((now.trials, expected)));
-                // Every candidate is reported, but the tables change once in a generation.
-                if now.evaluations % population == 1 {
-                    read();
-                }
-            }
-            campaign::Event::Phase(StudyPhase::Validating) => self.begin(CHOOSING, None),
-            campaign::Event::Phase(StudyPhase::Judging(_)) => self.begin(CONFIRMING, None),
-            campaign::Event::Phase(StudyPhase::Analysing(_)) => {
-                self.begin("Measuring what each change gains…", None)
-            }
-            campaign::Event::TrialEnded => self.count_trial(),
-            _ => {}
-        };
-        let options = Options { out: Some(study.folder.clone()), start, ..Options::default() };
-        // The app shows what each change gains, but nothing of the reference methods.
-        match campaign::run(&plan, &options, Some(Baselines::Nothing), &show, &|| self.stops()) {
-            Ok(_) | Err(campaign::Error::Search(EvolveError::Stopped { .. })) => read(),
-            Err(error) => self.desk.say(!self.desk.control.stops(), error.to_string()),
         }
     }
 }

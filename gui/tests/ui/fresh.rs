@@ -4,9 +4,11 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use hms_inputs::Inputs;
+use hms_lab::evolve;
 use hms_machine::Seed;
 use hms_results::Build;
 use hms_search::Baselines;
+use hms_search::tuning::TuningProblem;
 use hms_study::campaign::{self, Sweep};
 use tempfile::TempDir;
 
@@ -57,18 +59,10 @@ fn searched() -> Vec<(PathBuf, Vec<u8>)> {
     let folder = beginnings();
     let (campaign, out) = (folder.path().join("search.toml"), folder.path().join("found"));
     let plan = hms_search::load(&campaign).unwrap_or_else(|error| panic!("{error}"));
-    let options = hms_search::Options {
-        out: &out,
-        opening: hms_search::Opening::New,
-        jobs: 0,
-        analysis: Some(Baselines::Nothing),
-        time: None,
-        build: &Build::default(),
-        watch: &|_| true,
-        show: &mut |_| {},
-    };
-    let study = hms_search::evolve(&plan, options).unwrap_or_else(|error| panic!("{error}"));
-    assert!(!study.chosen.is_empty(), "the search has a winner");
+    let mut problem = TuningProblem::of_campaign(&plan, false).expect("a step of the test");
+    problem.analysis = Some(Baselines::Nothing);
+    let options = evolve::Options { out: Some(out.clone()), ..Default::default() };
+    evolve::scenario::run(&problem, &options, &|_| {}, &|| false).expect("the search ends");
     let mut files = Vec::new();
     for place in [out.clone(), out.join(hms_search::BEST)] {
         for entry in std::fs::read_dir(place).expect("a step of the test") {
