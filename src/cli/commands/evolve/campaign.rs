@@ -74,7 +74,7 @@ fn introduction(plan: &SearchCampaign, problem: &TuningProblem, arguments: &Argu
     let mut lines = vec![format!("{}: {}", plan.name, size(plan, problem))];
     lines.extend(plan.without_effect().iter().map(|note| format!("note: {note}")));
     let first = default_folders::first(&plan.name);
-    if arguments.out.is_none() && !default_folders::is_free(&first) && !problem.is_in(&first) {
+    if arguments.out.is_none() && scenario::default_folder(problem, Path::new(default_folders::RESULTS)) != first {
         lines.push(format!("{} holds another search and is left unchanged.", first.display()));
     }
     if let Some(reason) = hms_study::sources::unknown() {
