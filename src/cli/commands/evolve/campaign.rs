@@ -74,7 +74,9 @@ fn introduction(plan: &SearchCampaign, problem: &TuningProblem, arguments: &Argu
     let mut lines = vec![format!("{}: {}", plan.name, size(plan, problem))];
     lines.extend(plan.without_effect().iter().map(|note| format!("note: {note}")));
     let first = default_folders::first(&plan.name);
-    if arguments.out.is_none() && scenario::default_folder(problem, Path::new(default_folders::RESULTS)) != first {
+    if arguments.out.is_none()
+        && scenario::default_folder(problem, Path::new(default_folders::RESULTS)) != first
+    {
         lines.push(format!("{} holds another search and is left unchanged.", first.display()));
     }
     if let Some(reason) = hms_study::sources::unknown() {
@@ -255,7 +257,9 @@ fn dry_run(
         }));
     }
     let mut text = format!("{}: {}\n", paint(Style::Strong, &plan.name), size(plan, problem));
-    for gene in genes {
+    for gene in
+        genes.iter().filter(|one| plan.scoped_genes().all(|scoped| scoped.setting.name != one.name))
+    {
         let on = gene.condition.as_ref().map(|condition| {
             let values: Vec<String> = condition.values.iter().map(ToString::to_string).collect();
             format!("  while {} is {}", condition.gene, values.join(" or "))

@@ -63,17 +63,25 @@ impl Mutants {
 pub(crate) fn mutants(campaign: &SearchCampaign, count: usize) -> Vec<Configuration> {
     let mut rng = Rng::new(campaign.settings.master_seed.derive("evolve/pilot", 0), 0);
     let space = &campaign.space;
-    let mut found = vec![campaign.genes.base().clone()];
+    let base = campaign.genes.encode(campaign.genes.base());
+    let mut found = vec![campaign.genes.decode(&base)];
     // A gene that is drawn again may mean the same; the number of tries is limited because there
     // may not be enough mutants.
     for _ in 0..50 * count {
         if found.len() > count {
             break;
         }
-        let gene = rng.below(space.genes.len());
-        let change = ChangeList::from([(gene, rng.below(space.genes[gene].values.len()))]);
-        let mutant = space.apply(&change);
-        if space.is_valid(&change) && !found.contains(&mutant) {
+        let mutant = if base.is_empty() {
+            // All its genes are those of calls and services.
+            let gene = rng.below(space.genes.len());
+            space.apply(&ChangeList::from([(gene, rng.below(space.genes[gene].values.len()))]))
+        } else {
+            let mut genome = base.clone();
+            let gene = rng.below(genome.len());
+            genome[gene] = rng.uniform();
+            campaign.genes.decode(&genome)
+        };
+        if !found.contains(&mutant) {
             found.push(mutant);
         }
     }

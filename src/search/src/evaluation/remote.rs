@@ -81,6 +81,7 @@ mod tests {
     use hms_results::Build;
 
     use super::*;
+    use crate::tests::{Bench, CAMPAIGN};
     use crate::tuning::{Request, TuningError, TuningOptions, TuningProblem, tune};
     use crate::{Opening, fixture};
 
@@ -99,6 +100,31 @@ mod tests {
             left.map_err(|_| "all workers have died".to_owned())?;
             run_job(job).map(Some)
         }
+    }
+
+    #[test]
+    fn workers_run_all_trials_of_a_campaign_also_those_of_its_presets() {
+        let bench = Bench::new(
+            &CAMPAIGN
+                .replace("presets = []", "presets = ['hedging.toml']")
+                .replace("generations = 3", "generations = 1"),
+        );
+        std::fs::write(bench.path("hedging.toml"), "hedge.enabled = true").unwrap();
+        let here = bench.search(&[]);
+        let workers = Mortal((here.trials_run as usize).into());
+        let options = TuningOptions {
+            out: &bench.path("there"),
+            opening: Opening::New,
+            jobs: 1,
+            workers: Some(&workers),
+            time: None,
+            build: &Build::default(),
+            watch: &|_| true,
+            show: &|_| {},
+        };
+        let there = tune(&TuningProblem::of_campaign(&bench.campaign(), false).unwrap(), &options);
+        assert_eq!(here.to_json(), there.unwrap().to_json());
+        assert_eq!(workers.0.into_inner(), 0);
     }
 
     #[test]

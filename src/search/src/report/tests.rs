@@ -21,9 +21,7 @@ use crate::tuning::improvement;
 
 fn campaign() -> SearchCampaign {
     let (genes, goals) = fixture::genes_and_goals();
-    let mut campaign = SearchCampaign { genes, goals, ..Bench::new(CAMPAIGN).campaign() };
-    campaign.space.genes.retain(|gene| fixture::NAMES.contains(&gene.setting.name));
-    campaign
+    SearchCampaign { genes, goals, ..Bench::new(CAMPAIGN).campaign() }
 }
 
 /// Heartbeats at half the pace of the default, and fewer retries.

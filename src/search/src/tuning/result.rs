@@ -268,7 +268,15 @@ impl Confirmation {
         };
         let of_objective = |one: &Outcome| {
             let texts = [one.baseline, one.optimized].map(|value| one.objective.text(value));
-            let text = sentence(one.objective.label(), texts, one.improvement);
+            // A number that is maximized, such as the goodput, rises when it improves.
+            let fall = |gain: Interval| {
+                if one.objective.value(1.0) < 0.0 {
+                    Interval { estimate: -gain.estimate, low: -gain.high, high: -gain.low }
+                } else {
+                    gain
+                }
+            };
+            let text = sentence(one.objective.label(), texts, one.improvement.map(fall));
             // The change of a share that is maximized is that of its distance from 100 %.
             if one.objective.value(0.0) > 0.0 { text.replacen(" (", " (loss ", 1) } else { text }
         };

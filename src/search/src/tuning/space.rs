@@ -470,7 +470,7 @@ impl Space {
 
     /// Whether a stack file with these changes would be accepted, and is safe for writes. Two changes
     /// can repeat a write together although neither does alone.
-    pub(crate) fn is_valid(&self, changes: &Changes) -> bool {
+    pub(super) fn is_valid(&self, changes: &Changes) -> bool {
         let stack = self.apply(changes);
         self.scenarios().all(|one| settings::check(one, &stack).is_ok())
             && self.is_safe(&stack, &Scope::ALL_CALLS)

@@ -13,19 +13,16 @@ use hms_evolve::algorithms::{
 use hms_evolve::genome::Record;
 use hms_evolve::operators::crossover::{SimulatedBinary, Uniform};
 use hms_evolve::operators::selection::{Tournament, UniformSelection};
-use hms_evolve::operators::{
-    Adaptive, Changes, Credit, Crossover, LearnedMutation, Mutation, Pipeline, RecordMutation,
-};
+use hms_evolve::operators::{Adaptive, Changes, Credit, Crossover, Pipeline, RecordMutation};
 use hms_evolve::scores::Measured;
 use hms_evolve::survival::directions::spread;
 use hms_evolve::survival::{Elitist, Generational, HypervolumeFronts, ReferenceDirections};
 use hms_machine::Seed;
-use serde::{Deserialize, Serialize};
 
 use crate::campaign::file::AlgorithmName;
 
 /// Ways of mixing two configurations.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Mixing {
     /// Coordinates near those of the parents.
     Near(SimulatedBinary),
@@ -48,31 +45,13 @@ impl Crossover<Record> for Mixing {
     }
 }
 
-/// Ways of changing a configuration.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) enum Changing {
-    /// At random.
-    Plain(RecordMutation),
-    /// Guided by the estimated effects of genes.
-    Learned(LearnedMutation),
-}
-
-impl Mutation<Record> for Changing {
-    fn mutate(&mut self, space: &Record, genome: &mut Vec<f64>, rng: &mut Rng) {
-        match self {
-            Changing::Plain(inner) => inner.mutate(space, genome, rng),
-            Changing::Learned(inner) => inner.mutate(space, genome, rng),
-        }
-    }
-}
-
 /// Names of the operators, in the order of the numbers in the history.
-pub(crate) const OPERATORS: [&str; 4] = ["near", "exchange", "mutation", "learned"];
+pub(crate) const OPERATORS: [&str; 4] = ["near", "exchange", "mutation", "step"];
 
-type Variation = Adaptive<Pipeline<Mixing, Changing>>;
+type Variation = Adaptive<Pipeline<Mixing, RecordMutation>>;
 
 /// An algorithm over configurations.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug)]
 pub(crate) enum Member {
     /// NSGA-II with removal of least hypervolume contributors, for mixed genomes.
     Fronts(Box<Evolution<Record, Variation, Tournament, HypervolumeFronts>>),
@@ -89,7 +68,7 @@ pub(crate) enum Member {
 }
 
 /// What a campaign runs.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug)]
 pub(crate) enum SearchAlgorithm {
     /// A single algorithm.
     One(Member),
@@ -364,14 +343,13 @@ fn variation() -> Variation {
     // One in five of the steps is a fresh draw.
     let mutation = RecordMutation { changes: Changes::Mean(2.0), eta: 10.0, redraw: 0.2 };
     let leap = RecordMutation { changes: Changes::PowerLaw(1.5), ..mutation };
-    let learned = LearnedMutation { plain: mutation, learned: None };
     let pipeline =
         |crossover_rate, crossover, mutation| Pipeline { crossover_rate, crossover, mutation };
     let variations = vec![
-        pipeline(1.0, Mixing::Near(SimulatedBinary::new(10.0)), Changing::Plain(mutation)),
-        pipeline(1.0, Mixing::Exchange(Uniform), Changing::Plain(mutation)),
-        pipeline(0.0, Mixing::Exchange(Uniform), Changing::Plain(leap)),
-        pipeline(0.0, Mixing::Exchange(Uniform), Changing::Learned(learned)),
+        pipeline(1.0, Mixing::Near(SimulatedBinary::new(10.0)), mutation),
+        pipeline(1.0, Mixing::Exchange(Uniform), mutation),
+        pipeline(0.0, Mixing::Exchange(Uniform), leap),
+        pipeline(0.0, Mixing::Exchange(Uniform), mutation),
     ];
     Adaptive::new(variations, Credit::ProbabilityMatching)
 }
