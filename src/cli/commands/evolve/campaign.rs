@@ -11,10 +11,9 @@ use hms_study::trials::Step;
 use serde_json::json;
 
 use super::Arguments;
-use super::scenario::{finish, search, summary, table, warm_start};
+use super::scenario::{finish, prepare, search, summary, table, warm_start};
 use crate::failure::Failure;
 use crate::style::{Style, paint};
-use crate::time_limit::TimeLimit;
 use crate::{built_in, cost, interrupt, output};
 
 /// Searches as the campaign in `file` says.
@@ -37,18 +36,20 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
     if arguments.json {
         problem.analysis = arguments.analysis();
     }
+    let prepared = prepare(arguments)?;
     let stop = &interrupt::is_requested;
-    let mut outcome =
-        search(arguments, &introduction(&plan, &problem, arguments), |options, show| {
-            scenario::run(&problem, options, show, stop)
-        })?;
+    let mut outcome = search(
+        arguments,
+        &prepared,
+        &introduction(&plan, &problem, arguments),
+        |options, show| scenario::run(&problem, options, show, stop),
+    )?;
     let mut text = summary(&outcome.answer) + &contenders(&outcome.answer);
-    let has_time = TimeLimit::new(&arguments.time).deadline().is_none();
-    if problem.analysis != arguments.analysis() && has_time {
+    if problem.analysis != arguments.analysis() && prepared.0.deadline.is_none() {
         output::print(&text)?;
         problem.analysis = arguments.analysis();
         let out = Some(outcome.answer.folder);
-        outcome = search(arguments, "", |options, show| {
+        outcome = search(arguments, &prepared, "", |options, show| {
             scenario::run(
                 &problem,
                 &Options { out, start: Start::Resume, ..options.clone() },

@@ -80,7 +80,7 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
     if arguments.dry_run {
         return dry_run(&plan, arguments.json);
     }
-    let outcome = search(arguments, &size(&plan), |options, show| {
+    let outcome = search(arguments, &prepare(arguments)?, &size(&plan), |options, show| {
         scenario::run(&plan, options, show, &interrupt::is_requested)
     })?;
     finish(arguments, &outcome, &summary(&outcome.answer), &built_in::argument(file))
@@ -90,24 +90,30 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
 pub(super) fn pick(arguments: &Arguments) -> Result<(), Failure> {
     let (folder, pick) =
         (&arguments.campaign, Pick { point: arguments.point, without: Vec::new() });
-    let outcome = search(arguments, "", |options, show| {
+    let outcome = search(arguments, &prepare(arguments)?, "", |options, show| {
         scenario::pick(folder, &pick, options, show, &interrupt::is_requested)
     })?;
     finish(arguments, &outcome, &summary(&outcome.answer), "SCENARIO")
 }
 
-/// Does the work with a bar, after the message `plan`.
-pub(super) fn search(
-    arguments: &Arguments,
-    plan: &str,
-    work: impl FnOnce(&Options, &(dyn Fn(Event) + Sync)) -> Result<Outcome, scenario::Error>,
-) -> Result<Outcome, Failure> {
+/// Starts the clock, connects the workers and listens for Ctrl-C, once for a command.
+pub(super) fn prepare(arguments: &Arguments) -> Result<(Options, TimeLimit), Failure> {
     let time_limit = TimeLimit::new(&arguments.time);
     let options = Options { workers: connect(arguments)?, ..arguments.options(time_limit) };
     interrupt::listen()?;
+    Ok((options, time_limit))
+}
+
+/// Does the work with a bar, after the message `plan`.
+pub(super) fn search(
+    arguments: &Arguments,
+    (options, time_limit): &(Options, TimeLimit),
+    plan: &str,
+    work: impl FnOnce(&Options, &(dyn Fn(Event) + Sync)) -> Result<Outcome, scenario::Error>,
+) -> Result<Outcome, Failure> {
     let name = arguments.campaign.file_stem().unwrap_or_default().to_string_lossy();
-    let bar = TuningBar::new(&name, time_limit, arguments.quiet);
-    let outcome = work(&options, &move |event| match event {
+    let bar = TuningBar::new(&name, *time_limit, arguments.quiet);
+    let outcome = work(options, &move |event| match event {
         Event::Expensive(expensive) => cost::report(expensive, arguments.quiet),
         Event::Started if plan.is_empty() => {}
         Event::Started => output::hint(plan),

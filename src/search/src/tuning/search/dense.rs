@@ -21,6 +21,7 @@ const TRIALS_PER_CANDIDATE: u64 = 3;
 /// One of the engine's algorithms for vectors.
 pub(super) struct Dense<'a> {
     algorithm: SearchAlgorithm,
+    record: Record,
     variation: Variation<'a>,
     pub(super) rng: Rng,
 }
@@ -30,7 +31,7 @@ impl<'a> Dense<'a> {
         problem: &TuningProblem,
         objectives: usize,
         variation: Variation<'a>,
-        mut rng: Rng,
+        rng: Rng,
     ) -> Self {
         let settings = &problem.settings;
         let share = || Domain::Real { low: 0.0, high: 1.0, scale: Scale::Linear };
@@ -43,7 +44,7 @@ impl<'a> Dense<'a> {
             condition: None,
         };
         let record = Record::new(genes.map(gene).collect()).expect("the genes are valid");
-        let mut algorithm = design(&Design {
+        let algorithm = design(&Design {
             record: &record,
             algorithm: settings.algorithm,
             objectives,
@@ -53,18 +54,27 @@ impl<'a> Dense<'a> {
             islands: settings.islands,
             seed: problem.seed.derive("evolve/algorithm", 0),
         });
+        let mut dense = Dense { algorithm, record, variation, rng };
+        dense.restart(settings.population);
+        dense
+    }
+
+    /// Starts from new founders, and from the best vector so far if there is one.
+    pub(super) fn restart(&mut self, size: usize) {
+        let Dense { algorithm, record, rng, .. } = self;
+        let population = algorithm.population();
+        let best = population.best().map(|row| population.genomes[row].clone());
         // Each founder has one change, and in different slots, so that crossover joins them.
         let founder = |number: usize| {
             let mut vector = record.blank();
-            record.sample(&mut vector, &mut rng);
+            record.sample(&mut vector, rng);
             let used = number % (vector.len() / 3);
             for (at, slot) in vector.chunks_mut(3).enumerate() {
                 slot[0] = if at == used { 0.75 } else { 0.25 };
             }
             vector
         };
-        algorithm.restart(&Vec::from_iter((0..settings.population).map(founder)));
-        Dense { algorithm, variation, rng }
+        algorithm.restart(&Vec::from_iter(best.into_iter().chain((0..).map(founder)).take(size)));
     }
 
     /// The next candidate with its id, its origin and the name of its operator.

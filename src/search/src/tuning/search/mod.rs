@@ -267,7 +267,15 @@ impl<'a> Search<'a> {
         let mut left = self.problem.settings.population;
         let mut has_new_leader = false;
         loop {
-            let offspring = self.ask(trials, left);
+            let mut offspring = self.ask(trials, left);
+            // A small population soon collapses into vectors that all stand for known candidates.
+            if let Strategy::Dense(dense) = &mut self.strategy
+                && offspring.is_empty()
+                && self.problem.campaign.is_some()
+            {
+                dense.restart(self.problem.settings.population);
+                offspring = self.ask(trials, left);
+            }
             has_new_leader |= self.race(trials, &offspring)?;
             for (id, changes) in std::mem::take(&mut self.pending) {
                 self.tell(trials, id, &changes);
