@@ -74,7 +74,9 @@ impl<'a> Dense<'a> {
             }
             vector
         };
-        algorithm.restart(&Vec::from_iter(best.into_iter().chain((0..).map(founder)).take(size)));
+        // The best comes last: an algorithm that takes only one start has nothing left to find there.
+        let founders = (0..size - best.iter().len()).map(founder);
+        algorithm.restart(&Vec::from_iter(founders.chain(best)));
     }
 
     /// The next candidate with its id, its origin and the name of its operator.
