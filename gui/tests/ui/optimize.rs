@@ -65,7 +65,7 @@ fn a_point_of_the_front_is_confirmed_without_a_change_and_then_run_and_exported(
 
     let result = result(&bench);
     let stack = with_overrides(result.inputs.stack(), &result.overrides).unwrap();
-    assert!(stack.health != result.inputs.stack().health, "{}", result.overrides);
+    assert!(stack.supervisor != result.inputs.stack().supervisor, "{}", result.overrides);
     for button in ["Simulate it", "4 Export", "Save stack file", "3 Optimize", "Explore"] {
         click(&mut bench, button);
     }
@@ -132,6 +132,11 @@ fn temp_look() {
                 crate::bench::until(&mut bench, "", |a| {
                     a.view.search.as_ref().is_some_and(|s| s.generations.rows > 3)
                 })
+            }
+            Some(("obj", p)) => {
+                bench.state_mut().view.request.objectives =
+                    p.split(',').map(String::from).collect();
+                settle(&mut bench)
             }
             Some(_) => settle(&mut bench),
             None => click(&mut bench, step),

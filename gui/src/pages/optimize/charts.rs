@@ -10,7 +10,7 @@ use crate::command::Command;
 use crate::theme::{Colors, Size, bold, regular};
 use crate::view::optimization::{Dot, Optimization, Plane, axis, label};
 use crate::view::panel::Panel;
-use crate::widgets::card::{note, small};
+use crate::widgets::card::{note, small, title};
 use crate::widgets::save::save_by_menu;
 use crate::widgets::scatter::{Axis, Scatter};
 
@@ -28,7 +28,7 @@ pub(super) fn convergence_ui(
     let (name, up_text) = axis(search, &course.objective);
     ui.horizontal(|ui| {
         ui.heading("Convergence");
-        let mut text = "by generation; band: half of the population".to_owned();
+        let mut text = "by generation; band: the population".to_owned();
         if optimization.courses.len() == 1 {
             text = format!("{name} {text}");
         } else {
@@ -37,6 +37,10 @@ pub(super) fn convergence_ui(
                     ui.selectable_value(shown, place, label(&other.objective));
                 }
             });
+        }
+        let help = "Parallel coordinates, other axes, lineage and operators";
+        if ui.link("Explore").on_hover_text(help).clicked() {
+            commands.push(Command::Focus(Panel::Evolution));
         }
         note(ui, &text);
     });
@@ -50,7 +54,10 @@ pub(super) fn convergence_ui(
     let painter = ui.painter();
     let mut band = Mesh::default();
     for one in &course.spread {
-        for value in [one.low, one.high] {
+        // The band leaves out the worst quarter, which would fill the chart.
+        let best =
+            course.best.iter().find(|at| at[0] == one.generation).map_or(one.low, |at| at[1]);
+        for value in [one.low.min(best), one.high.max(best)] {
             let color = colors.accent.gamma_multiply(0.14);
             band.colored_vertex(scatter.position([one.generation, value]), color);
         }
@@ -67,10 +74,13 @@ pub(super) fn convergence_ui(
         (&course.base, optimization.baseline(), colors.bad, -11.0),
     ];
     for (points, name, color, offset) in known {
-        let line = scatter.line(points);
-        let Some(end) = line.last() else { continue };
+        let mut line = scatter.line(points);
+        let Some(end) = line.last().map(|last| pos2(scatter.plot.right(), last.y)) else {
+            continue;
+        };
+        line.push(end);
         painter.extend(Shape::dashed_line(&line, Stroke::new(1.3, color), 6.0, 4.0));
-        let at = pos2(scatter.plot.right(), end.y + offset);
+        let at = end + vec2(0.0, offset);
         painter.text(at, Align2::RIGHT_CENTER, name, bold(Size::Small), color);
     }
     painter.line(scatter.line(&course.best), Stroke::new(2.2, colors.accent));
@@ -86,14 +96,7 @@ pub(super) fn front_ui(
 ) {
     let (across_name, across_text) = axis(&optimization.search, &plane.across);
     let (up_name, up_text) = axis(&optimization.search, &plane.up);
-    ui.horizontal(|ui| {
-        ui.heading("Pareto front");
-        let help = "Parallel coordinates, other axes, lineage and operators";
-        if ui.link("Explore").on_hover_text(help).clicked() {
-            commands.push(Command::Focus(Panel::Evolution));
-        }
-        note(ui, &format!("against {across_name}; click a point"));
-    });
+    title(ui, "Pareto front", &format!("against {across_name}; click a point"));
     let colors = Colors::of(ui);
     let marks = || plane.front.iter().map(|dot| dot.at).chain(plane.baseline).chain(plane.chosen);
     let [across, up] = [0, 1].map(|axis| {

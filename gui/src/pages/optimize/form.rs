@@ -25,7 +25,7 @@ pub(super) fn ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
             return campaign_ui(ui, view, commands);
         }
         let mut request = view.request.clone();
-        let objectives = objectives_ui(ui, &mut request, &view.plan);
+        let objectives = objectives_ui(ui, &mut request, view);
         ui.add_space(GAP);
         genes_ui(ui, &mut request, &view.plan);
         ui.add_space(GAP);
@@ -42,13 +42,16 @@ pub(super) fn ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
 }
 
 /// Returns how many are ticked. The last one stays.
-fn objectives_ui(ui: &mut Ui, request: &mut Request, plan: &Plan) -> usize {
+fn objectives_ui(ui: &mut Ui, request: &mut Request, view: &View) -> usize {
     ui.heading("Improve");
     let named = request.objectives.iter().filter_map(|name| Objective::named(name));
     let mut ticked: Vec<Objective> =
-        if request.objectives.is_empty() { plan.objectives.clone() } else { named.collect() };
+        if request.objectives.is_empty() { view.plan.objectives.clone() } else { named.collect() };
     if ticked.is_empty() {
-        ticked.push(Objective::error_rate());
+        // The search itself chooses between the error rate and the SLOs.
+        let course = view.optimization.as_ref().and_then(|search| search.courses.first());
+        let chosen = course.and_then(|course| Objective::named(&course.objective));
+        ticked.push(chosen.unwrap_or_else(Objective::error_rate));
     }
     let main = Objective::main();
     let others: Vec<_> = ticked.iter().filter(|one| !main.contains(one)).cloned().collect();
@@ -133,7 +136,7 @@ fn campaign_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     ui.weak("Its file states the objectives, genes, algorithm and budget.");
     if let Some(search) = &view.search {
         ui.add_space(GAP);
-        ui.heading("Improve");
+        ui.heading("Objectives and constraints");
         search.objectives().into_iter().for_each(|name| _ = ui.label(label(name)));
     }
     ui.add_space(GAP);

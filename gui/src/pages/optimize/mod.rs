@@ -74,7 +74,7 @@ impl OptimizePage {
         view: &View,
         commands: &mut Vec<Command>,
     ) {
-        let last = (0.28 * height).max(tables::height(search).min(0.36 * height));
+        let last = (0.25 * height).max(tables::height(search).min(0.36 * height));
         let first = if search.outcome.is_some() { 0.53 * (height - last) } else { 0.55 * height };
         self.objective = self.objective.min(search.courses.len().saturating_sub(1));
         let convergence = if let Some(plane) = search.planes.get(self.objective) {
@@ -95,7 +95,12 @@ impl OptimizePage {
             && let Some(table) = tables.split_off_first()
         {
             let mut card = card(ui, free, "figures");
-            title(&mut card, table.title, "on held-out seeds, with 95 % intervals");
+            let seeds = search.search.summary.as_ref().map_or(0, |summary| summary.seeds);
+            title(
+                &mut card,
+                table.title,
+                &format!("on {seeds} held-out seeds, with 95 % intervals"),
+            );
             ScrollArea::vertical().show(&mut card, |ui| tables::table_ui(ui, table, outcome));
         }
         let rest = row(ui, last);

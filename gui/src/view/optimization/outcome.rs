@@ -85,7 +85,7 @@ impl Outcome {
         if let Some(advice) = &summary.recommended {
             let name = if advice.name == winner.name { "the winner" } else { &advice.name };
             let reason = advice.reason.trim_end_matches('.');
-            outcome.sentence.insert_str(0, &format!("Recommended: {name}, since {reason}. "));
+            outcome.sentence = format!("Recommended: {name}, since {reason}.");
             outcome.warnings.clone_from(&advice.warnings);
         }
         outcome
@@ -165,6 +165,9 @@ fn gain_text(Gain { share, low, high, shown }: Gain) -> String {
         if share < 0.0 { ([-share, -high, -low], "worse") } else { ([share, low, high], "better") };
     // Cutting off never promises that all errors are gone; adding zero takes the sign off zero.
     let [share, low, high] = shares.map(|share| (1e3 * share).trunc() / 10.0 + 0.0);
+    if [share, low, high] == [0.0; 3] {
+        return "no difference".to_owned();
+    }
     let doubt = if shown { "" } else { ", not significant" };
     format!("{share} % {word} ({low} to {high}{doubt})")
 }
@@ -273,7 +276,11 @@ fn ablation(summary: &Summary, search: &Search) -> Table {
     let winner = search.winners.first().and_then(|winner| winner.stack.as_ref());
     if let (true, Some(base), Some(winner)) = (lines.is_empty(), &search.base, winner) {
         let fields = Form::of(base).fields.into_iter().zip(Form::of(winner).fields);
-        for (old, new) in fields.filter(|(old, new)| old.value != new.value) {
+        // Other parameters differ only if their defaults have changed since.
+        let is_gene = |name| search.history.notes.contains_key(name);
+        for (old, new) in
+            fields.filter(|(old, new)| old.value != new.value && is_gene(old.tunable.name))
+        {
             let values = [old.value.to_string(), new.value.to_string()];
             lines.push(Line::measured(old.tunable.name.to_owned(), values, None));
         }

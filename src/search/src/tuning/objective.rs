@@ -85,7 +85,7 @@ impl Objective {
         match self.unit() {
             Some(Unit::Ratio) => (100.0, "%"),
             Some(Unit::PerNodeHour) => (1.0, "per node-hour"),
-            Some(Unit::Count | Unit::ReplicaSeconds) => (1.0, ""),
+            Some(Unit::Count | Unit::PerCall | Unit::ReplicaSeconds) => (1.0, ""),
             _ => (1.0, self.0.unit()),
         }
     }
