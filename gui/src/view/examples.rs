@@ -33,7 +33,7 @@ pub const DETECTION: [&str; 2] = ["time_to_detect", "false_alarms"];
 /// All examples, in the order of their cards.
 pub const EXAMPLES: [Example; 5] = [
     Example {
-        title: "Self-healing cluster",
+        title: "Self-healing",
         description: "Hosts crash, hang and pause. Evolve the stack that heals them.",
         name: "self-healing",
         trouble: "catalog",

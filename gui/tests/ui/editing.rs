@@ -109,13 +109,21 @@ fn an_example_does_not_replace_edits_without_a_question() {
 }
 
 #[test]
-fn a_model_without_faults_says_what_to_do_before_it_can_be_optimized() {
+fn a_model_without_faults_or_without_a_gain_says_what_to_do_next() {
     let (_folder, mut bench) = new_user();
     settle(&mut bench);
     for button in ["Draw a system", "3 Optimize", "Start optimization"] {
         click(&mut bench, button);
     }
     bench.get_by_label_contains("click a service and inject a fault");
+    // No setting helps against this fault.
+    let fault = "The service is unreachable";
+    crate::bench::limit_trials(&mut bench, 20);
+    for button in ["Change the model", "Service frontend", "Inject a fault", fault, "3 Optimize"] {
+        click(&mut bench, button);
+    }
+    click(&mut bench, "Start optimization");
+    bench.get_by_label_contains("Timeouts and retries were out of reach");
 }
 
 #[test]

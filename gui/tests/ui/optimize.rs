@@ -12,7 +12,7 @@ use crate::pictures::picture;
 fn self_healing() -> (tempfile::TempDir, Bench) {
     let (folder, mut bench) = new_user();
     settle(&mut bench);
-    click(&mut bench, "Self-healing cluster");
+    click(&mut bench, "Self-healing");
     click(&mut bench, "Optimize this");
     (folder, bench)
 }

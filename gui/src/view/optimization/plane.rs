@@ -76,8 +76,9 @@ impl Plane {
             baseline: base(across).zip(base(up)).map(Into::into),
             chosen: winner.and_then(|row| dot(true, row)).map(|dot| dot.at),
         };
+        // If nothing was found, the only finalist is the baseline on other seeds.
         if let Some(StoredResult { findings, .. }) = result
-            && next != place
+            && (next != place || findings.front.is_empty())
         {
             let at = |values: &[f64]| Some([*values.get(next)?, *values.get(place)?]);
             let dot = |point: &Point| {
@@ -92,7 +93,9 @@ impl Plane {
             };
             plane.front = findings.front.iter().filter_map(dot).collect();
             plane.front.sort_by(|one, other| one.at[0].total_cmp(&other.at[0]));
-            plane.baseline = at(&findings.front_baseline).or(plane.baseline);
+            if next != place {
+                plane.baseline = at(&findings.front_baseline);
+            }
             let chosen = findings.front.iter().find(|point| point.chosen);
             plane.chosen = chosen.and_then(|point| at(&point.values));
         }
