@@ -138,7 +138,7 @@ fn change_ui(ui: &mut Ui, change: &StoredChange, is_on: bool, has_share: bool) -
 pub(super) fn table_ui(ui: &mut Ui, table: &Table, outcome: &Outcome) {
     let colors = Colors::of(ui);
     let has_gains = table.lines.iter().any(|line| !line.gain.is_empty());
-    let widths = if has_gains { [0.33, 0.32, 0.35] } else { [0.6, 0.37, 0.03] };
+    let widths = if has_gains { [0.37, 0.31, 0.32] } else { [0.6, 0.37, 0.03] };
     for line in &table.lines {
         let [mut name, mut values, mut gain] = row(ui, widths);
         let color = match line.is_better {

@@ -4,9 +4,9 @@ use hms_results::export::Sheet;
 use hms_search::RECOMMENDED;
 use hms_search::report::summary::{Gain, Rated, Summary};
 use hms_search::tuning::folder::StoredResult;
-use hms_search::tuning::{Figures, Finding, Objective, percent};
+use hms_search::tuning::{Figures, Finding, percent};
 
-use super::{label, value_text};
+use super::{axis, label, value_text};
 use crate::figures::NOTHING;
 use crate::view::form::{Form, with_measure};
 use crate::view::search::{Search, Winner};
@@ -55,7 +55,7 @@ impl Outcome {
     pub(super) fn of(result: &StoredResult, search: &Search) -> Outcome {
         let is_confirmed = result.verdict.finding.is_confirmed();
         let stacks = search.winners.iter().filter(|one| is_confirmed && one.name == RECOMMENDED);
-        let mut tables = vec![gains_and_costs(result), stress_test(result)];
+        let mut tables = vec![gains_and_costs(result, search), stress_test(result)];
         let with_presets = search.summary.as_ref().filter(|all| all.contenders.len() > 2);
         tables.extend(with_presets.map(|summary| contenders(summary, search)));
         Outcome {
@@ -172,7 +172,7 @@ fn gain_text(Gain { share, low, high, shown }: Gain) -> String {
     format!("{share} % {word} ({low} to {high}{doubt})")
 }
 
-fn gains_and_costs(result: &StoredResult) -> Table {
+fn gains_and_costs(result: &StoredResult, search: &Search) -> Table {
     let objectives = &result.findings.objectives;
     let mut lines = Vec::new();
     for one in objectives {
@@ -180,17 +180,17 @@ fn gains_and_costs(result: &StoredResult) -> Table {
         let interval = one.improvement.filter(|_| one.baseline != one.optimized);
         let gain =
             interval.map(|of| Gain { share: of.estimate, low: of.low, high: of.high, shown });
-        let values = [one.baseline, one.optimized].map(|value| one.objective.text(value));
-        lines.push(Line::measured(label(one.objective.column()), values, gain));
+        let (name, text) = axis(search, one.objective.column());
+        lines.push(Line::measured(name, [one.baseline, one.optimized].map(text), gain));
     }
     let comparison = result.in_scenario();
     let mut add = |column: &str, of: fn(&Figures) -> Option<f64>| {
-        if let Some(cost) = Objective::named(column)
-            && objectives.iter().all(|one| one.objective != cost)
+        if objectives.iter().all(|one| one.objective.column() != column)
             && let Some(values) = of(&comparison.baseline).zip(of(&comparison.optimized))
             && values != (0.0, 0.0)
         {
-            lines.push(Line::of(&label(column), values.into(), |value| cost.text(value)));
+            let (name, text) = axis(search, column);
+            lines.push(Line::of(&name, values.into(), text));
         }
     };
     add("client_loss", |all| Some(all.error_rate));

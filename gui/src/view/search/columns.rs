@@ -61,6 +61,7 @@ pub(super) fn is_parameter(name: &str) -> bool {
 pub fn title(columns: &Columns, name: &str) -> String {
     match columns.notes.get(name).map(|note| note.unit.as_str()) {
         Some("" | "count") | None => name.to_owned(),
+        Some("1/(node h)") => format!("{name} (per node-hour)"),
         Some(unit) => format!("{name} ({unit})"),
     }
 }
