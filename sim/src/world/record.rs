@@ -8,7 +8,7 @@ use hms_machine::{
 };
 
 use super::calls::Ending;
-use super::harm::Harm;
+use super::harm::{BUCKET, Harm};
 use super::operator::NoticeRow;
 use super::reasons::{Blame, Reasons};
 use super::request_log::{Flow, RequestLog};
@@ -20,8 +20,12 @@ use crate::faults::FaultId;
 /// Number of the stack's components.
 pub(crate) const COMPONENTS: usize = Component::ALL.len();
 
-/// The client of an open load does not notice a shorter wait, however unusual it is.
-const NOTICED_WAIT: Duration = Duration::from_secs(1);
+/// In an open load, a shorter wait is no stall, however unusual it is.
+const OPEN_STALL_MIN: Duration = Duration::from_secs(1);
+
+/// A request is delayed beyond this many times the mean latency without faults. Even of a
+/// log-normal latency with a sigma of 1, only 0.3 % are.
+const DELAY_FACTOR: u64 = 10;
 
 /// How much of a run is kept.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -446,11 +450,16 @@ impl Recorder {
             now,
             ending == Ending::Succeeded && !is_stalled,
         );
-        let is_slow = !is_closed && record.waits.count(waited) && latency > NOTICED_WAIT;
+        let is_slow = !is_closed && record.waits.count(waited) && latency > OPEN_STALL_MIN;
         if ending != Ending::Succeeded {
             self.request_log.blame(load, started, blame);
         } else if is_slow {
             self.request_log.note_slow(load, started);
+        } else if !is_closed
+            && latency > BUCKET
+            && latency > record.waits.usual().saturating_mul(DELAY_FACTOR)
+        {
+            self.request_log.note_delayed(load, started);
         }
         self.total.count(ending);
         if measured {

@@ -34,6 +34,9 @@ pub struct RequestRow {
     pub succeeded: u64,
     /// Those of `succeeded` for which the client of an open load waited unusually long.
     pub slow: u64,
+    /// Others of `succeeded` that took many times the usual latency, as the tail of a calm run may
+    /// too. Rows that are merged forget them.
+    pub delayed: u64,
     /// Those that ended otherwise: failed, out of time, refused by a breaker, a limit or shedding,
     /// or served by a fallback response; or, in a closed load, successful only after a
     /// [stall](super::Stalls).
@@ -63,6 +66,7 @@ impl RequestRow {
             requests: self.requests + next.requests,
             succeeded: self.succeeded + next.succeeded,
             slow: self.slow + next.slow,
+            delayed: 0,
             failed: self.failed + next.failed,
             doomed: self.doomed + next.doomed,
             until: self.until.max(next.until),
@@ -129,6 +133,13 @@ impl RequestLog {
     pub(super) fn note_slow(&mut self, load: usize, started: Instant) {
         if let Some(row) = self.line(Flow::Load(load)).row(bucket(started)) {
             row.slow += 1;
+        }
+    }
+
+    /// The same for one that was [delayed](RequestRow::delayed).
+    pub(super) fn note_delayed(&mut self, load: usize, started: Instant) {
+        if let Some(row) = self.line(Flow::Load(load)).row(bucket(started)) {
+            row.delayed += 1;
         }
     }
 
@@ -231,7 +242,11 @@ impl Line {
     /// Makes room by merging two neighbouring rows in which all requests succeeded. If there are
     /// none, it merges any two.
     fn condense(&mut self) {
-        self.join(|one, next| one.all_succeeded() && next.all_succeeded());
+        let is_calm = |row: &RequestRow| row.all_succeeded() && row.delayed == 0;
+        self.join(|one, next| is_calm(one) && is_calm(next));
+        if self.rows.len() > ROWS_MAX / 4 * 3 {
+            self.join(|one, next| one.all_succeeded() && next.all_succeeded());
+        }
         if self.rows.len() > ROWS_MAX / 4 * 3 {
             self.join(|_, _| true);
         }
@@ -286,6 +301,7 @@ mod tests {
             requests: 2,
             succeeded: 1,
             slow: 0,
+            delayed: 0,
             failed: 1,
             doomed: 0,
             until: 50,

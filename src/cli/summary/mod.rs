@@ -121,7 +121,7 @@ fn summary(scenario: &Scenario, outcome: &Outcome, about: &str, view: View) -> S
 /// The time to restore service of one run or of many, with a second line if any is censored.
 pub(crate) fn restore_lines(restore: &RestoreSummary) -> String {
     let RestoreSummary { noticed, censored, .. } = *restore;
-    let faults = counted(restore.faults, "fault");
+    let faults = counted(restore.faults, "measured fault");
     let bound = if censored > 0 { "≥ " } else { "" };
     let [mean, p95, longest] = [restore.mean, restore.p95, restore.longest]
         .map(|seconds| format!("{bound}{}", with_unit(seconds, Unit::Seconds)));

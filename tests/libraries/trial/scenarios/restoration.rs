@@ -117,3 +117,11 @@ fn a_late_readiness_probe_is_charged_to_the_restart_and_not_to_a_later_fault() {
         assert_eq!(outage.cause_names(), "replica_down");
     }
 }
+
+#[test]
+fn requests_that_wait_out_a_short_hang_are_not_served_as_before() {
+    let patient = SHOP.replace("\"50ms\"", "\"9s\"").replace("\"200ms\"", "\"9s\"");
+    let outcome = super::run(&(patient + &fault("hang", 10, 1, "stock")), committed("off"), 1);
+    assert_eq!(outcome.objective("client_loss"), Some(0.0));
+    assert_times(&outcome, &[(1.0, false)]);
+}

@@ -9,6 +9,9 @@
 //! 3. the latest fault of that service, if it acts or has recently ended;
 //! 4. the faults of the preceding misses elsewhere, or else the latest fault anywhere.
 //!
+//! A request that is only [delayed](RequestRow::delayed) is missed while a fault keeps a needed
+//! replica down or cut off.
+//!
 //! A new fault does not end the after-effects of an earlier one. Misses that began without a fault
 //! are charged to every fault that they meet, and what is tolerated depends on the scenario alone.
 //! So a stack gains nothing by failing before a fault, or all the time. Alarms play no part.
@@ -322,6 +325,13 @@ fn read_load<'a>(
                     requests: miss.requests,
                     events: verdict.events,
                 });
+            }
+        }
+        if row.delayed > 0 {
+            // Without these, retries would hide the end of each outage, by up to their deadline.
+            let miss = Miss { why: None, requests: row.delayed, is_stated: false };
+            for event in ledger.causes(row, None) {
+                ledger.charge(event, miss, after);
             }
         }
         ledger.now = after;
