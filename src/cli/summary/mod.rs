@@ -118,7 +118,7 @@ fn summary(scenario: &Scenario, outcome: &Outcome, about: &str, view: View) -> S
     text
 }
 
-/// The time to restore service of one run or of many, with a second line if any is censored.
+/// The time to restore service of one run or of many.
 pub(crate) fn restore_lines(restore: &RestoreSummary) -> String {
     let RestoreSummary { noticed, censored, .. } = *restore;
     let faults = counted(restore.faults, "measured fault");
@@ -130,15 +130,13 @@ pub(crate) fn restore_lines(restore: &RestoreSummary) -> String {
         (_, 1) => mean,
         _ => format!("mean {mean}, p95 {p95}, longest {longest}"),
     };
-    let mut text =
-        format!("Time to restore service: {times}; clients noticed {noticed} of {faults}.\n");
+    let mut text = format!(
+        "Time to restore service: {times}.\n{noticed} of {faults} made requests fail or wait"
+    );
     if censored > 0 {
-        let _ = writeln!(
-            text,
-            "Not restored by the end of the run (censored): {censored} of {faults}."
-        );
+        let _ = write!(text, ", {censored} until the run ended (censored)");
     }
-    text
+    text + ".\n"
 }
 
 /// A value with its unit, for reading.

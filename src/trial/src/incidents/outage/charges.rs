@@ -67,9 +67,9 @@ struct Account<'a> {
     excess: Excess,
     /// The same for errors that the scenario states, of which more are tolerated.
     stated: Excess,
-    /// Misses by service: those up to `restored`, and those after it.
-    missed: BTreeMap<Option<ServiceId>, u64>,
-    pending: BTreeMap<Option<ServiceId>, u64>,
+    /// Misses: those up to `restored`, and those after it.
+    missed: BTreeMap<(Why, MissKind), u64>,
+    pending: BTreeMap<(Why, MissKind), u64>,
     restored: Option<Mark>,
 }
 
@@ -199,12 +199,13 @@ impl Ledger<'_> {
         {
             account.pending.clear();
         }
-        *account.pending.entry(miss.why.map(|(service, _)| service)).or_default() += miss.requests;
-        let excess = if miss.is_stated { &mut account.stated } else { &mut account.excess };
+        *account.pending.entry((miss.why, miss.kind)).or_default() += miss.requests;
+        let excess =
+            if miss.kind == MissKind::Stated { &mut account.stated } else { &mut account.excess };
         if excess.add(miss.requests, self.now.requests..after.requests) {
             account.restored = Some(after);
-            for (service, requests) in std::mem::take(&mut account.pending) {
-                *account.missed.entry(service).or_default() += requests;
+            for (key, requests) in std::mem::take(&mut account.pending) {
+                *account.missed.entry(key).or_default() += requests;
             }
         }
     }
@@ -215,8 +216,17 @@ impl Ledger<'_> {
 struct Miss {
     why: Why,
     requests: u64,
-    /// Whether the scenario states such errors without any fault.
-    is_stated: bool,
+    kind: MissKind,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum MissKind {
+    /// A failure, a fallback response or a stall.
+    Loss,
+    /// An error such as the scenario states without any fault.
+    Stated,
+    /// It takes part in the time, but not in the count of what a fault has cost.
+    Delay,
 }
 
 fn misses(evidence: &Evidence<'_>, load: usize, row: &RequestRow, open: u64) -> Vec<Miss> {
@@ -226,11 +236,12 @@ fn misses(evidence: &Evidence<'_>, load: usize, row: &RequestRow, open: u64) -> 
         let operations = &evidence.scenario.services[service.index()].operations;
         let is_stated =
             reason == Reason::Error && operations.iter().any(|one| one.errors.get() > 0.0);
-        misses.push(Miss { why: Some((service, reason)), requests, is_stated });
+        let kind = if is_stated { MissKind::Stated } else { MissKind::Loss };
+        misses.push(Miss { why: Some((service, reason)), requests, kind });
         rest -= requests;
     }
     if rest > 0 {
-        misses.push(Miss { why: None, requests: rest, is_stated: false });
+        misses.push(Miss { why: None, requests: rest, kind: MissKind::Loss });
     }
     misses
 }
@@ -312,7 +323,7 @@ fn read_load<'a>(
             after.bucket = after.bucket.max(waited);
         }
         for miss in missed {
-            let verdict = if miss.is_stated {
+            let verdict = if miss.kind == MissKind::Stated {
                 Verdict { events: ledger.causes(row, miss.why), ground: Ground::Service, at: after }
             } else {
                 ledger.judge(row, miss.why)
@@ -329,7 +340,7 @@ fn read_load<'a>(
         }
         if row.delayed > 0 {
             // Without these, retries would hide the end of each outage, by up to their deadline.
-            let miss = Miss { why: None, requests: row.delayed, is_stated: false };
+            let miss = Miss { why: None, requests: row.delayed, kind: MissKind::Delay };
             for event in ledger.causes(row, None) {
                 ledger.charge(event, miss, after);
             }
@@ -364,9 +375,11 @@ pub(super) fn measure(
             let Incident { restoration, start, .. } = &mut incidents[account.incident];
             restoration.time = restoration.time.max(until.saturating_since(*start));
             restoration.is_censored |= is_censored;
-            restoration.missed += missed;
-            for (service, requests) in account.missed {
-                if let Some(service) = service {
+            for ((why, kind), requests) in account.missed {
+                if kind != MissKind::Delay {
+                    restoration.missed += requests;
+                }
+                if let Some((service, _)) = why {
                     *by_service[account.incident].entry(service).or_default() += requests;
                 }
             }
@@ -379,7 +392,7 @@ pub(super) fn measure(
         let worst = own
             .chain(services.keys().copied().filter(|_| incident.affected.is_empty()))
             .max_by_key(|service| services.get(service));
-        incident.restoration.service = worst.filter(|_| incident.restoration.missed > 0);
+        incident.restoration.service = worst.filter(|_| incident.restoration.time > Duration::ZERO);
     }
     all
 }
