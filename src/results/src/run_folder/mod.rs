@@ -46,7 +46,7 @@ pub use parquet::{Role, TableWriter};
 pub use place::followed;
 pub use place::{check_place, check_writable};
 pub use read::is_within;
-pub use read::{Results, read};
+pub use read::{Results, read, with_later_columns};
 pub use reasons::{NamedReason, reasons_of};
 pub use schema::{ColumnDefinition, ColumnKind, SCHEMA_VERSION, Table, reference};
 pub use write::Partial;

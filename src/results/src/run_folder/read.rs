@@ -158,7 +158,10 @@ pub fn is_within(path: &str) -> bool {
 }
 
 /// A table that was written before some of its columns existed has no values there.
-fn with_later_columns(mut frame: DataFrame, table: Table) -> PolarsResult<DataFrame> {
+///
+/// # Errors
+/// If the frame has other columns in place of those of the table.
+pub fn with_later_columns(mut frame: DataFrame, table: Table) -> PolarsResult<DataFrame> {
     let columns = table.columns();
     let unknown: Vec<_> = columns
         .iter()

@@ -130,7 +130,7 @@ fn an_unknown_table_is_reported() {
     16 | [netwrok]
        |  ^^^^^^^
        = at: netwrok
-       = expected: one of `cluster`, `description`, `fault`, `load`, `name`, `network`, `run`, `service`, `slo`, `stack`, `swarm`, `version`
+       = expected: one of `cluster`, `description`, `fault`, `load`, `name`, `network`, `objectives`, `run`, `service`, `slo`, `stack`, `swarm`, `version`
        = help: did you mean `network`?
 
     test.toml: 1 error

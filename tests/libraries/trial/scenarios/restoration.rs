@@ -125,3 +125,13 @@ fn requests_that_wait_out_a_short_hang_are_not_served_as_before() {
     assert_eq!(outcome.objective("client_loss"), Some(0.0));
     assert_times(&outcome, &[(1.0, false)]);
 }
+
+#[test]
+fn waiting_clients_of_a_closed_load_are_not_served_although_no_sent_request_fails() {
+    let patient = SHOP.replace("\"50ms\"", "\"9s\"").replace("\"200ms\"", "\"9s\"");
+    let closed = patient.replace("\"50/s\"", "{ kind = 'closed', clients = 5, think = '100ms' }");
+    let outcome = super::run(&(closed + &fault("hang", 10, 6, "stock")), committed("off"), 1);
+    assert_eq!(outcome.objective("sent_loss"), Some(0.0));
+    assert!(outcome.objective("client_loss") > Some(0.1));
+    assert_times(&outcome, &[(6.0, false)]);
+}

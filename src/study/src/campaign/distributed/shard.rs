@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::io::{self, Cursor, Read, Seek, Write};
 
-use hms_results::Table;
+use hms_results::{Table, with_later_columns};
 use polars::prelude::{
     DataFrame, IntoColumn, NewChunkedArray, ParallelStrategy, ParquetReader, ParquetWriter,
     PolarsResult, SerReader, StringChunked,
@@ -55,7 +55,8 @@ impl Shard {
         if !has_its_trials {
             return Err(format!("{RUNS} has other trials than batch {batch}"));
         }
-        let mut incidents = frame(INCIDENTS)?;
+        let mut incidents = with_later_columns(frame(INCIDENTS)?, Table::Incidents)
+            .map_err(|error| format!("{INCIDENTS}: {error}"))?;
         if **incidents.schema() != Table::Incidents.schema() {
             return Err(format!("{INCIDENTS} has other columns than a table of incidents"));
         }
