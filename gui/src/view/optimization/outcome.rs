@@ -4,9 +4,9 @@ use hms_results::export::Sheet;
 use hms_search::RECOMMENDED;
 use hms_search::report::summary::{Gain, Rated, Summary};
 use hms_search::tuning::folder::StoredResult;
-use hms_search::tuning::{Figures, Finding, Objective, percent};
+use hms_search::tuning::{Figures, Finding, percent};
 
-use super::{label, value_text};
+use super::{axis, label, value_text};
 use crate::figures::NOTHING;
 use crate::view::form::{Form, with_measure};
 use crate::view::search::{Search, Winner};
@@ -55,7 +55,7 @@ impl Outcome {
     pub(super) fn of(result: &StoredResult, search: &Search) -> Outcome {
         let is_confirmed = result.verdict.finding.is_confirmed();
         let stacks = search.winners.iter().filter(|one| is_confirmed && one.name == RECOMMENDED);
-        let mut tables = vec![gains_and_costs(result), stress_test(result)];
+        let mut tables = vec![gains_and_costs(result, search), stress_test(result)];
         let with_presets = search.summary.as_ref().filter(|all| all.contenders.len() > 2);
         tables.extend(with_presets.map(|summary| contenders(summary, search)));
         Outcome {
@@ -85,7 +85,7 @@ impl Outcome {
         if let Some(advice) = &summary.recommended {
             let name = if advice.name == winner.name { "the winner" } else { &advice.name };
             let reason = advice.reason.trim_end_matches('.');
-            outcome.sentence.insert_str(0, &format!("Recommended: {name}, since {reason}. "));
+            outcome.sentence = format!("Recommended: {name}, since {reason}.");
             outcome.warnings.clone_from(&advice.warnings);
         }
         outcome
@@ -165,11 +165,14 @@ fn gain_text(Gain { share, low, high, shown }: Gain) -> String {
         if share < 0.0 { ([-share, -high, -low], "worse") } else { ([share, low, high], "better") };
     // Cutting off never promises that all errors are gone; adding zero takes the sign off zero.
     let [share, low, high] = shares.map(|share| (1e3 * share).trunc() / 10.0 + 0.0);
+    if [share, low, high] == [0.0; 3] {
+        return "no difference".to_owned();
+    }
     let doubt = if shown { "" } else { ", not significant" };
     format!("{share} % {word} ({low} to {high}{doubt})")
 }
 
-fn gains_and_costs(result: &StoredResult) -> Table {
+fn gains_and_costs(result: &StoredResult, search: &Search) -> Table {
     let objectives = &result.findings.objectives;
     let mut lines = Vec::new();
     for one in objectives {
@@ -177,17 +180,17 @@ fn gains_and_costs(result: &StoredResult) -> Table {
         let interval = one.improvement.filter(|_| one.baseline != one.optimized);
         let gain =
             interval.map(|of| Gain { share: of.estimate, low: of.low, high: of.high, shown });
-        let values = [one.baseline, one.optimized].map(|value| one.objective.text(value));
-        lines.push(Line::measured(label(one.objective.column()), values, gain));
+        let (name, text) = axis(search, one.objective.column());
+        lines.push(Line::measured(name, [one.baseline, one.optimized].map(text), gain));
     }
     let comparison = result.in_scenario();
     let mut add = |column: &str, of: fn(&Figures) -> Option<f64>| {
-        if let Some(cost) = Objective::named(column)
-            && objectives.iter().all(|one| one.objective != cost)
+        if objectives.iter().all(|one| one.objective.column() != column)
             && let Some(values) = of(&comparison.baseline).zip(of(&comparison.optimized))
             && values != (0.0, 0.0)
         {
-            lines.push(Line::of(&label(column), values.into(), |value| cost.text(value)));
+            let (name, text) = axis(search, column);
+            lines.push(Line::of(&name, values.into(), text));
         }
     };
     add("client_loss", |all| Some(all.error_rate));
@@ -273,7 +276,11 @@ fn ablation(summary: &Summary, search: &Search) -> Table {
     let winner = search.winners.first().and_then(|winner| winner.stack.as_ref());
     if let (true, Some(base), Some(winner)) = (lines.is_empty(), &search.base, winner) {
         let fields = Form::of(base).fields.into_iter().zip(Form::of(winner).fields);
-        for (old, new) in fields.filter(|(old, new)| old.value != new.value) {
+        // Other parameters differ only if their defaults have changed since.
+        let is_gene = |name| search.history.notes.contains_key(name);
+        for (old, new) in
+            fields.filter(|(old, new)| old.value != new.value && is_gene(old.tunable.name))
+        {
             let values = [old.value.to_string(), new.value.to_string()];
             lines.push(Line::measured(old.tunable.name.to_owned(), values, None));
         }
