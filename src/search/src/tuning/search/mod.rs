@@ -44,6 +44,8 @@ const SEEDS_ADDED: usize = 2;
 const OTHER_SEEDS: usize = 2;
 /// New candidates of a generation.
 pub(super) const OFFSPRING: usize = 16;
+/// After so many restarts without a new candidate, a campaign has tried all that it can find.
+const RESTARTS_MAX: usize = 8;
 /// The search has converged after this many trials without a new leader.
 const PATIENCE: u64 = 300;
 /// With less than this share of the baseline's loss, little is left to gain. The search then waits
@@ -269,12 +271,14 @@ impl<'a> Search<'a> {
         loop {
             let mut offspring = self.ask(trials, left);
             // A small population soon collapses into vectors that all stand for known candidates.
-            if let Strategy::Dense(dense) = &mut self.strategy
-                && offspring.is_empty()
-                && self.problem.campaign.is_some()
-            {
-                dense.restart(self.problem.settings.population);
-                offspring = self.ask(trials, left);
+            for _ in 0..RESTARTS_MAX {
+                if let Strategy::Dense(dense) = &mut self.strategy
+                    && offspring.is_empty()
+                    && self.problem.campaign.is_some()
+                {
+                    dense.restart(self.problem.settings.population);
+                    offspring = self.ask(trials, left);
+                }
             }
             has_new_leader |= self.race(trials, &offspring)?;
             for (id, changes) in std::mem::take(&mut self.pending) {
