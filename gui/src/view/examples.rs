@@ -37,7 +37,7 @@ pub const EXAMPLES: [Example; 5] = [
         description: "Hosts crash, hang and pause. Evolve the stack that heals them.",
         name: "self-healing",
         trouble: "catalog",
-        objectives: &["time_to_restore", "false_alarms"],
+        objectives: &[],
         trials: None,
     },
     Example {

@@ -117,7 +117,7 @@ impl Scatter {
             );
         }
         let needed: f32 =
-            scatter.across.ticks.iter().map(|at| width(across_text(*at)) + 10.0).sum();
+            scatter.across.ticks.iter().map(|at| width(across_text(*at)) + 20.0).sum();
         for tick in
             scatter.across.ticks.iter().step_by((needed / plot.width().max(1.0)) as usize + 1)
         {

@@ -118,10 +118,10 @@ fn a_model_without_faults_or_without_a_gain_says_what_to_do_next() {
     bench.get_by_label_contains("click a service and inject a fault");
     // No setting helps against this fault.
     let fault = "The service is unreachable";
-    crate::bench::limit_trials(&mut bench, 20);
     for button in ["Change the model", "Service frontend", "Inject a fault", fault, "3 Optimize"] {
         click(&mut bench, button);
     }
+    crate::bench::limit_trials(&mut bench, 20);
     click(&mut bench, "Start optimization");
     bench.get_by_label_contains("Timeouts and retries were out of reach");
 }

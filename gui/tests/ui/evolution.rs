@@ -8,7 +8,6 @@ use hms_gui::app::Options;
 use hms_gui::command::{Command, Draft};
 use hms_gui::panels::Panel;
 use hms_gui::view::search::Search;
-use hms_trial::parse_stack;
 
 use crate::bench::{Bench, SCENARIO, bench_with, click, folder, searched, settle, until};
 
@@ -73,8 +72,8 @@ fn a_campaign_of_an_earlier_release_opens_with_its_verdict_and_its_winner_is_sav
     for button in ["4 Export", "Save stack file"] {
         click(&mut bench, button);
     }
-    let saved = std::fs::read_to_string(guard.path().join("recommended.toml")).unwrap();
-    assert_eq!(parse_stack(&saved).ok(), winner.stack);
+    let saved = hms_inputs::input_files::read_stack(&guard.path().join("recommended.toml"));
+    assert_eq!(Some(saved.unwrap()), winner.stack);
     let view = &bench.state().view;
     assert_eq!(Some(view.run().unwrap().chronicle.inputs.stack()), winner.stack.as_ref());
     assert_eq!(view.run().unwrap().configuration, "recommended");

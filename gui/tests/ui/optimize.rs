@@ -50,7 +50,9 @@ fn the_form_states_the_flags_of_the_command() {
 fn a_point_of_the_front_is_confirmed_without_a_change_and_then_run_and_exported() {
     let (folder, mut bench) = self_healing();
     press(&mut bench, Role::CheckBox, "Time to detect");
-    limit_trials(&mut bench, 100);
+    let genes = ["health.pause", "placement.patience", "supervisor.probe_every"];
+    bench.state_mut().view.request.genes = genes.map(str::to_owned).to_vec();
+    limit_trials(&mut bench, 150);
     click(&mut bench, "Start optimization");
     bench.get_by_label("Where the time goes");
     let front = result(&bench).findings.front;
@@ -65,7 +67,7 @@ fn a_point_of_the_front_is_confirmed_without_a_change_and_then_run_and_exported(
 
     let result = result(&bench);
     let stack = with_overrides(result.inputs.stack(), &result.overrides).unwrap();
-    assert!(stack.supervisor != result.inputs.stack().supervisor, "{}", result.overrides);
+    assert!(stack != *result.inputs.stack(), "{}", result.overrides);
     for button in ["Simulate it", "4 Export", "Save stack file", "3 Optimize", "Explore"] {
         click(&mut bench, button);
     }

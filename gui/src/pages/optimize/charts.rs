@@ -96,7 +96,7 @@ pub(super) fn front_ui(
 ) {
     let (across_name, across_text) = axis(&optimization.search, &plane.across);
     let (up_name, up_text) = axis(&optimization.search, &plane.up);
-    title(ui, "Pareto front", &format!("against {across_name}; click a point"));
+    title(ui, "Pareto front", &format!("against {across_name}; gray: few seeds"));
     let colors = Colors::of(ui);
     let marks = || plane.front.iter().map(|dot| dot.at).chain(plane.baseline).chain(plane.chosen);
     let [across, up] = [0, 1].map(|axis| {

@@ -41,6 +41,9 @@ pub struct Optimization {
 
 /// A column's name for people, within a sentence: `time to restore service`.
 pub fn label(column: &str) -> String {
+    if column == "overhead_cpu" {
+        return "CPU overhead".to_owned();
+    }
     Objective::named(column).map_or(column.to_owned(), |known| known.phrase()).replace('_', " ")
 }
 

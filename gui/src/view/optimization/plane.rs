@@ -28,7 +28,7 @@ pub struct Plane {
     pub up: String,
     /// The candidates, on the search seeds.
     pub candidates: Vec<Dot>,
-    /// The Pareto front from left to right; on the validation seeds once the search has ended.
+    /// The Pareto front from left to right.
     pub front: Vec<Dot>,
     /// The baseline.
     pub baseline: Option<[f64; 2]>,
@@ -37,7 +37,7 @@ pub struct Plane {
 }
 
 impl Plane {
-    /// The objective at `place` against the next one, or else against the latency.
+    /// The objective at `place` against the next one, or else against its usual price.
     pub(super) fn of(
         search: &Search,
         courses: &[Course],
@@ -46,7 +46,8 @@ impl Plane {
     ) -> Option<Plane> {
         let next = (place + 1) % courses.len();
         let up = courses[place].objective.as_str();
-        let price = "latency_all_p99";
+        let is_healing = up.starts_with("restore") || up.starts_with("detection");
+        let price = if is_healing { "overhead_cpu" } else { "latency_all_p99" };
         let mut others = [&courses[next].objective, price].into_iter().chain(search.measures());
         let across = others.find(|name| *name != up && search.range(false, name).is_some())?;
         let dot = |is_finalist: bool, row: usize| {
@@ -61,7 +62,9 @@ impl Plane {
         };
         let rows = search.history.rows;
         let thinned = (0..rows).step_by(rows.div_ceil(POINTS_MAX).max(1));
-        let best = front(search.candidates(true), &search.objectives(), [across, up]);
+        // The finalists of one objective are no front, so that stays on the baseline's search seeds.
+        let is_final = next != place && search.is_finished();
+        let best = front(search.candidates(is_final), &search.objectives(), [across, up]);
         let names = search.front.text("chosen").unwrap_or_default();
         let winner = names.iter().position(|name| name == "winner" || name.contains("knee"));
         let base = |column: &str| match courses.iter().find(|one| one.objective == column) {
@@ -72,10 +75,14 @@ impl Plane {
             across: across.to_owned(),
             up: up.to_owned(),
             candidates: thinned.filter_map(|row| dot(false, row)).collect(),
-            front: best.into_iter().filter_map(|row| dot(search.is_finished(), row)).collect(),
+            front: best.into_iter().filter_map(|row| dot(is_final, row)).collect(),
             baseline: base(across).zip(base(up)).map(Into::into),
-            chosen: winner.and_then(|row| dot(true, row)).map(|dot| dot.at),
+            chosen: None,
         };
+        plane.chosen = winner.and_then(|row| dot(true, row)).map(|winner| {
+            let is_same = |dot: &&Dot| !is_final && dot.changes == winner.changes;
+            plane.candidates.iter().find(is_same).unwrap_or(&winner).at
+        });
         // If nothing was found, the only finalist is the baseline on other seeds.
         if let Some(StoredResult { findings, .. }) = result
             && (next != place || findings.front.is_empty())

@@ -46,7 +46,7 @@ pub(super) fn winners(folder: &Path) -> Vec<Winner> {
         let stack = hms_inputs::input_files::read_stack(&path).ok();
         // A text that extends a file beside it would not work where it is saved.
         let text = match &stack {
-            Some(stack) if text.contains(".toml\"") => crate::view::form::text_of(stack),
+            Some(stack) if text.contains(BASE_STACK) => crate::view::form::text_of(stack),
             Some(_) | None => text,
         };
         Some(Winner { name, text, stack })

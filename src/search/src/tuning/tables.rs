@@ -177,6 +177,9 @@ fn candidate_columns(
         columns
             .push(column("duplicate_writes", &|figures| figures.duplicate_writes.unwrap_or(0.0)));
     }
+    if rows.iter().any(|(_, figures)| figures.as_ref().is_some_and(|one| one.healing.is_some())) {
+        columns.push(column("overhead_cpu", &|all| all.healing.unwrap_or_default().overhead));
+    }
     let mut names = BTreeSet::new();
     columns.retain(|(column, _)| names.insert(column.name().clone()));
     let overrides: Vec<String> = rows
