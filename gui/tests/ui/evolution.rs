@@ -8,7 +8,6 @@ use hms_gui::app::Options;
 use hms_gui::command::{Command, Draft};
 use hms_gui::panels::Panel;
 use hms_gui::view::search::Search;
-use hms_trial::parse_stack;
 
 use crate::bench::{Bench, SCENARIO, bench_with, click, folder, searched, settle, until};
 
@@ -45,12 +44,12 @@ fn drag(bench: &mut Bench, drawing: &str, from: egui::Vec2, to: egui::Vec2) {
     bench.run_steps(4);
 }
 
-/// Chooses the first founder in the table.
+/// Chooses the first candidate with an added change in the table.
 fn choose(bench: &mut Bench) {
     bench
-        .get_all_by_role_and_label(Role::Button, "founder")
+        .get_all_by_role_and_label(Role::Button, "add")
         .next()
-        .expect("there are founders")
+        .expect("changes were added")
         .click_accesskit();
     bench.run_steps(6);
 }
@@ -73,8 +72,8 @@ fn a_campaign_of_an_earlier_release_opens_with_its_verdict_and_its_winner_is_sav
     for button in ["4 Export", "Save stack file"] {
         click(&mut bench, button);
     }
-    let saved = std::fs::read_to_string(guard.path().join("recommended.toml")).unwrap();
-    assert_eq!(parse_stack(&saved).ok(), winner.stack);
+    let saved = hms_inputs::input_files::read_stack(&guard.path().join("recommended.toml"));
+    assert_eq!(Some(saved.unwrap()), winner.stack);
     let view = &bench.state().view;
     assert_eq!(Some(view.run().unwrap().chronicle.inputs.stack()), winner.stack.as_ref());
     assert_eq!(view.run().unwrap().configuration, "recommended");
@@ -112,15 +111,15 @@ fn a_candidate_is_taken_into_launch_as_a_whole_without_leftovers() {
     drafts.stack.saved = drafts.stack.text.clone();
     choose(&mut bench);
     bench.get_by_label_contains("genes differ from the default");
-    let founder =
-        search.history.text("operator").unwrap().iter().position(|name| name == "founder").unwrap();
+    let added =
+        search.history.text("operator").unwrap().iter().position(|name| name == "add").unwrap();
     bench.get_by_label("Use in Launch").click_accesskit();
     bench.run_steps(3);
     until(&mut bench, "the check", |app| app.view.drafts.is_ready());
     let drafts = &bench.state().view.drafts;
     assert_eq!(
         drafts.inputs.as_ref().unwrap().stack().clone(),
-        search.stack(false, founder).unwrap()
+        search.stack(false, added).unwrap()
     );
     assert!(!drafts.stack.text.contains("breaker"), "{}", drafts.stack.text);
 }

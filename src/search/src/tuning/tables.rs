@@ -191,6 +191,9 @@ fn candidate_columns(
         columns
             .push(column("duplicate_writes", &|figures| figures.duplicate_writes.unwrap_or(0.0)));
     }
+    if rows.iter().any(|(_, figures)| figures.as_ref().is_some_and(|one| one.healing.is_some())) {
+        columns.push(column("overhead_cpu", &|all| all.healing.unwrap_or_default().overhead));
+    }
     let overrides: Vec<String> = rows
         .iter()
         .map(|(changes, _)| assignments::render(&problem.space.overrides(changes)))
