@@ -165,7 +165,7 @@ fn a_search_that_was_stopped_at_once_says_how_to_go_on() {
     }
     let mut bench = bench();
     bench.state_mut().want(Command::Open(path));
-    shows_error(&mut bench, "press Resume");
+    shows_error(&mut bench, "start the optimization to continue it");
 }
 
 #[test]

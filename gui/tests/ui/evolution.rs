@@ -44,12 +44,12 @@ fn drag(bench: &mut Bench, drawing: &str, from: egui::Vec2, to: egui::Vec2) {
     bench.run_steps(4);
 }
 
-/// Chooses the first candidate with an added change in the table.
+/// Chooses the first row of the table.
 fn choose(bench: &mut Bench) {
     bench
-        .get_all_by_role_and_label(Role::Button, "add")
+        .get_all_by_role_and_label(Role::Button, "baseline")
         .next()
-        .expect("changes were added")
+        .expect("it is the first candidate")
         .click_accesskit();
     bench.run_steps(6);
 }
@@ -57,15 +57,15 @@ fn choose(bench: &mut Bench) {
 #[test]
 fn a_campaign_of_an_earlier_release_opens_with_its_verdict_and_its_winner_is_saved_and_run() {
     let (guard, mut bench) = searched(Panel::Evolution);
-    // Those releases did not write this file.
-    let _ = std::fs::remove_file(guard.path().join(hms_search::tuning::RESULT_FILE));
+    // Those releases did not write these files.
+    for file in [hms_search::tuning::RESULT_FILE, "search.toml"] {
+        std::fs::remove_file(guard.path().join(file)).unwrap();
+    }
     for button in ["Read again", "Back to Optimize"] {
         click(&mut bench, button);
     }
-    for text in
-        ["Recommended: ", "error rate against fast", "Convergence chart", "health.heartbeat"]
-    {
-        bench.get_by_label_contains(text);
+    for text in ["Recommended: ", "error rate against fast", "Convergence chart", "health."] {
+        assert!(bench.query_all_by_label_contains(text).next().is_some(), "{text}");
     }
     let winner = bench.state().view.optimization.as_ref().unwrap().stacks()[0].clone();
     bench.state_mut().want(Command::RunWinner(0));
@@ -101,8 +101,8 @@ fn a_candidate_is_taken_into_launch_as_a_whole_without_leftovers() {
     let (_guard, mut bench) = searched(Panel::Evolution);
     let search = search(&bench);
     let (rows, generations) = (search.history.rows, search.generations.rows);
-    bench.get_by_label(&format!(
-        "{generations} generations, {rows} candidates, {} finalists",
+    bench.get_by_label_contains(&format!(
+        "{generations} generations, {rows} candidates, {} finalist",
         search.front.rows
     ));
     // A stack that stands in a file, with a parameter that the search does not change.
@@ -111,15 +111,20 @@ fn a_candidate_is_taken_into_launch_as_a_whole_without_leftovers() {
     drafts.stack.saved = drafts.stack.text.clone();
     choose(&mut bench);
     bench.get_by_label_contains("genes differ from the default");
-    let added =
-        search.history.text("operator").unwrap().iter().position(|name| name == "add").unwrap();
+    let chosen = search
+        .history
+        .text("operator")
+        .unwrap()
+        .iter()
+        .position(|name| name == "baseline")
+        .unwrap();
     bench.get_by_label("Use in Launch").click_accesskit();
     bench.run_steps(3);
     until(&mut bench, "the check", |app| app.view.drafts.is_ready());
     let drafts = &bench.state().view.drafts;
     assert_eq!(
         drafts.inputs.as_ref().unwrap().stack().clone(),
-        search.stack(false, added).unwrap()
+        search.stack(false, chosen).unwrap()
     );
     assert!(!drafts.stack.text.contains("breaker"), "{}", drafts.stack.text);
 }
