@@ -28,7 +28,7 @@ generations = 3
 [seeds]
 most = 4
 validation = 2
-held_out = 4
+held_out = 12
 "#;
 
 const SWEEP: &str = r#"version = 1

@@ -141,11 +141,13 @@ pub enum EvolveError {
     /// Threads cannot be started.
     #[error("{0}")]
     Threads(String),
-    /// The time limit of a campaign has left no room for a generation.
-    #[error("the time is up before the first generation: {} keeps all trials; the same command with --resume continues", folder.display())]
+    /// The time limit of a campaign has left no room for its verdict.
+    #[error("the time is up before the verdict: {} keeps all trials; the same command with --resume continues{}", folder.display(), so_far(best.as_deref()))]
     TimeUp {
         /// The folder.
         folder: PathBuf,
+        /// The file of the best configuration so far, if there is one.
+        best: Option<PathBuf>,
     },
     /// The user stopped it.
     #[error("interrupted: {} keeps all trials; the same command with --resume continues{}", folder.display(), so_far(best.as_deref()))]

@@ -112,10 +112,20 @@ pub fn tune(
     let campaign = problem.campaign().map(|campaign| campaign.text.as_str());
     let folder = Folder::take(&problem.identity(), campaign, options.out, options.opening)?;
     report::begin(&folder.path, problem).map_err(EvolveError::from)?;
-    run_in(&folder, problem, options, |run| {
+    // One generation of a campaign can take longer than the limit, so that stops its trials.
+    let TuningOptions { time, watch, .. } = *options;
+    let is_late = || campaign.is_some() && time.is_some_and(|time| began.elapsed() >= time);
+    let watch = &|step| watch(step) && !is_late();
+    let result = run_in(&folder, problem, &TuningOptions { watch, ..*options }, |run| {
         run.began = began;
         run.complete()
-    })
+    });
+    match result {
+        Err(TuningError::Folder(EvolveError::Stopped { folder, best })) if is_late() => {
+            Err(EvolveError::TimeUp { folder, best }.into())
+        }
+        result => result,
+    }
 }
 
 /// Does some work with the trials of a folder, and writes its result there.
@@ -357,11 +367,6 @@ impl<'a> Run<'a> {
         let Run { problem, folder, .. } = *self;
         let stopped = |Stopped| stopped_in(folder);
         self.write_tables(search)?;
-        if problem.campaign.is_some()
-            && self.options.time.is_some_and(|time| self.began.elapsed() >= time)
-        {
-            return Err(EvolveError::TimeUp { folder: folder.to_owned() }.into());
-        }
         let mut is_spent = false;
         loop {
             let later = problem.campaign().into_iter().flat_map(|campaign| &campaign.phases);
