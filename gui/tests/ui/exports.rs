@@ -150,7 +150,7 @@ fn from_evolution() {
     // The folder of the search has tables of its own.
     let before = files(guard.path(), "parquet").len();
     bench
-        .get_all_by_role_and_label(egui::accesskit::Role::Button, "founder")
+        .get_all_by_role_and_label(egui::accesskit::Role::Button, "baseline")
         .next()
         .unwrap()
         .click_accesskit();

@@ -180,7 +180,7 @@ fn evolution_below() {
     let (_guard, mut bench) = searched(Panel::Evolution);
     quiet(&mut bench);
     bench
-        .get_all_by_role_and_label(egui::accesskit::Role::Button, "founder")
+        .get_all_by_role_and_label(egui::accesskit::Role::Button, "baseline")
         .next()
         .unwrap()
         .click_accesskit();
