@@ -151,7 +151,7 @@ fn wrong_values_get_their_line() {
 
 #[test]
 fn every_setting_of_a_search_comes_back_from_a_patch_and_is_in_a_fragment() {
-    let keys = workloads::PROBES.iter().flat_map(|probe| probe.fields).map(|field| field.key);
+    let keys = workloads::PROBES.iter().flat_map(|probe| &probe.fields).map(|field| field.key);
     for key in keys.chain(["replicas"]) {
         let wanted = of_cart(&[(key, Value::Integer(5))]);
         let trip = patch(System::Kubernetes, &[shop()], &wanted);
