@@ -123,6 +123,15 @@ pub(super) static ROWS: &[Setting] = &[
     .main_if(|stack| stack.placement.enabled && !stack.coordination.enabled)
     .weight(0.7)
     .heals(&[(Deciding, 1.5)]),
+    row(
+        "supervisor.disk_patience",
+        "wait before leaving a bad disk",
+        Stack,
+        Millis(&[500, 1_000, 3_000, 10_000]),
+    )
+    .main()
+    .weight(0.2)
+    .heals(&[(Deciding, 1.0)]),
     plain("supervisor.backoff_factor").unit(Times),
     plain("supervisor.intensity").unit(Of("restarts")),
     plain("supervisor.jitter").unit(Share),
