@@ -5,7 +5,7 @@ use std::path::Path;
 use hms_study::campaign::distributed::{LocalStore, PLAN, PlanFolder, Store};
 
 use crate::failure::Failure;
-use crate::host;
+use crate::{host, output};
 
 /// The argument, if it is a URL.
 pub fn url(named: &Path) -> Option<&str> {
@@ -28,6 +28,18 @@ pub(crate) fn store(named: &Path) -> Result<Box<dyn Store>, Failure> {
 /// The plan at a path or URL.
 pub(crate) fn open(named: &Path) -> Result<PlanFolder, Failure> {
     Ok(PlanFolder::open(store(named)?)?)
+}
+
+/// Says that trials are recomputed, if another simulator has made their plan.
+pub(crate) fn note_recomputing(folder: &PlanFolder) {
+    if let Some(simulator) = folder.plan().other_simulator() {
+        output::message(&format!(
+            "note: {} was planned by hms {}, and stays as it is. Its trials are recomputed in a \
+             new folder, with the current model and defaults, so the figures may differ.",
+            folder.location(),
+            simulator.escape_debug()
+        ));
+    }
 }
 
 /// Refuses a URL where only a path can be written.

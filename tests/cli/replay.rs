@@ -21,6 +21,7 @@ fn one_changed_byte_of_the_scenario_is_found_with_line_and_first_event() {
     bench.write("a/scenario.toml", &changed);
     let ended = bench.hms(&["replay", "a"]);
     ended.fails(1, &["a is not reproduced"]);
+    assert!(!ended.stderr.contains("cargo install"), "this program made the run");
     for part in ["scenario.toml was changed, first in line", "301/s", "the runs diverge at event"] {
         assert!(ended.stdout.contains(part), "no `{part}` in:\n{}", ended.stdout);
     }

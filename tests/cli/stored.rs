@@ -4,9 +4,10 @@
 //! |---|---|---|
 //! | `run`, `sweep`, `search` | 4d428a0 | `hms run`, `sweep` and `evolve` of a scenario of three nodes and twelve seconds, each file compressed |
 //! | `results-02af012d.tar.gz` | 02af012d | the same three |
+//! | `results-76e678f1.tar.gz` | 76e678f1 | the same three, a half-run plan of the sweep, and the export of the search `reads` |
 //! | `searches-76e678f1.tar.gz` | 76e678f1 | two searches of a scenario under Istio, which recommend retries |
 //! | `bundle` | 02af012d | a complete plan |
-//! | `experiments-COMMIT.tar.gz` | both | the scenarios, stacks and campaigns of `experiments` that need no download; of 4d428a0 also the reports |
+//! | `experiments-COMMIT.tar.gz` | each | the scenarios, stacks and campaigns of `experiments` that need no download; of 4d428a0 also the reports |
 
 use std::fs::{self, File};
 use std::io;
@@ -42,8 +43,8 @@ fn extracted(name: &str) -> Bench {
 }
 
 /// For each release, a folder to work in with the stored folder of this name.
-fn releases(name: &str) -> [Bench; 2] {
-    [stored(name), extracted("results-02af012d")]
+fn releases(name: &str) -> [Bench; 3] {
+    [stored(name), extracted("results-02af012d"), extracted("results-76e678f1")]
 }
 
 fn toml_files(folder: &Path) -> Vec<String> {
@@ -73,9 +74,11 @@ fn unpack(from: &Path, to: &Path) {
 
 #[test]
 fn a_stored_run_is_exported_with_columns_that_came_later_empty() {
-    for (bench, trace_hash) in
-        releases("run").into_iter().zip(["756d85585dbffff5", "144c414235eb4652"])
-    {
+    for (bench, trace_hash) in releases("run").into_iter().zip([
+        "756d85585dbffff5",
+        "144c414235eb4652",
+        "5f1f16fc3d10bca9",
+    ]) {
         for table in ["runs", "loads", "latencies", "incidents", "series", "events"] {
             let text = bench.hms(&["export", "run", "--table", table]).ok().to_owned();
             assert!(text.lines().count() > 1, "{table}");
@@ -205,7 +208,7 @@ fn a_table_that_a_stored_run_is_too_old_for_is_rejected_with_the_way_to_it() {
 }
 
 #[test]
-fn a_stored_bundle_is_unpacked_and_merged_with_its_results_but_runs_no_trial() {
+fn a_stored_bundle_is_unpacked_and_merged_with_its_results_and_recomputed_elsewhere() {
     let bench = stored("bundle");
     bench.hms(&["bundle", "bundle/bundle.zip", "--unpack", "--out", "plan"]).ok();
     bench.hms(&["merge", "plan", "--out", "merged"]).ok();
@@ -218,11 +221,70 @@ fn a_stored_bundle_is_unpacked_and_merged_with_its_results_but_runs_no_trial() {
         assert!(run_id.len() == 32 && runs.contains(run_id), "{incident}");
     }
     bench.hms(&["sweep", "plan", "--audit"]).fails(2, &["was planned by hms"]);
+    let again = bench.hms(&["sweep", "plan", "--json"]);
+    assert_eq!(again.json()["measured"], 4);
+    assert!(again.stderr.contains("recomputed"), "{}", again.stderr);
+    let out = again.json()["out"].as_str().unwrap().to_owned();
+    assert!(!bench.hms(&["export", &out, "--table", "runs"]).ok().contains("ecbc007d9d60f652"));
+}
+
+#[test]
+fn a_stored_plan_takes_no_new_results_but_gives_a_sweep_a_plan_and_a_run() {
+    let bench = extracted("results-76e678f1");
+    let hms = |line: &str| bench.hms(&line.split(' ').collect::<Vec<_>>());
+    let files = || ["plan", "plan/shards"].map(|folder| bench.files(folder));
+    let before = files();
+    hms("sweep plan --slice 2/2").fails(2, &["hms plan PLAN"]);
+    for line in ["sweep plan --out plan", "plan plan --out plan"] {
+        hms(line).fails(2, &[]);
+    }
+    for line in ["plan plan --out new", "run plan --trial 3"] {
+        hms(line).fails(0, &["recomputed"]);
+    }
+    assert_eq!(hms("sweep new --json").json()["trials"], 4);
+    let hash = |line| hms(line).json()["results_hash"].as_str().unwrap().to_owned();
+    assert_eq!(hash("sweep plan --out swept --json"), hash("merge new --json"));
+    assert!(files() == before);
+}
+
+#[test]
+fn the_metrics_of_a_stored_run_are_those_of_its_inputs_today_and_say_so() {
+    for bench in releases("run") {
+        bench.hms(&["run", "run/scenario.toml", "--stack", "run/stack.toml", "--out", "new"]).ok();
+        let differs = bench.hms(&["replay", "run"]).code != Some(0);
+        // The first second ends before the first stored hash.
+        for (at, is_recomputed) in [("12s", differs), ("1s", true)] {
+            let [old, new] = ["run", "new"].map(|run| {
+                bench.hms(&["metrics", run, "hms_calls_total", "--at", at, "--json", "--quiet"])
+            });
+            assert_eq!(old.json()["series"], new.json()["series"]);
+            assert_eq!(old.json()["recomputed"], is_recomputed);
+            assert_eq!(old.stderr.contains("recomputed"), is_recomputed);
+            assert_eq!(new.json()["recomputed"], false);
+        }
+    }
+}
+
+#[test]
+fn a_replay_that_differs_says_how_to_install_the_program_of_the_run() {
+    let bench = extracted("results-02af012d");
+    let replay = || bench.hms(&["replay", "run"]);
+    replay().fails(1, &["cargo install", "--rev 02af012d6f41 "]);
+    let manifest = fs::read_to_string(bench.path("run/manifest.json")).unwrap();
+    for (version, commit, told) in [
+        ("0.1.0", "null", "names no commit"),
+        ("0.1.0", "\"a; b\"", "names no commit"),
+        ("9.0.0", "null", "--rev v9.0.0 "),
+    ] {
+        let changed = manifest.replace("0.1.0", version).replace("\"02af012d6f41\"", commit);
+        bench.write("run/manifest.json", &changed);
+        replay().fails(1, &[told]);
+    }
 }
 
 #[test]
 fn the_input_files_of_every_release_are_accepted() {
-    for commit in ["4d428a0", "02af012d"] {
+    for commit in ["4d428a0", "02af012d", "76e678f1"] {
         let bench = extracted(&format!("experiments-{commit}"));
         let files = toml_files(&bench.path("experiments"));
         assert!(files.len() > 60, "{commit}");
@@ -299,6 +361,16 @@ fn the_export_of_a_stored_search_measures_its_verdict_again_and_repeats_no_write
     let bench = extracted("searches-76e678f1");
     let reads = bench.hms(&["export", "reads", "--to", "istio", "--json"]).json();
     assert_eq!((&reads["remeasured"], &reads["verdict"]), (&true.into(), &"confirmed".into()));
+    let released = fs::read(extracted("results-76e678f1").path("export-of-reads.json")).unwrap();
+    let released: serde_json::Value = serde_json::from_slice(&released).unwrap();
+    for key in released.as_object().unwrap().keys() {
+        assert!(reads.get(key).is_some(), "{key}");
+    }
+    // `retryOn` now depends on the protocol.
+    let lines = released["text"].as_str().unwrap().lines();
+    for line in lines.filter(|line| !line.contains("retryOn")) {
+        assert!(reads["text"].as_str().unwrap().contains(line), "{line}");
+    }
     let with_a_write = bench.hms(&["export", "with-a-write", "--to", "istio"]);
     with_a_write.fails(2, &["would repeat the writes to bank (transfer)"]);
 }

@@ -39,6 +39,7 @@ impl App {
                     view.restoring = Some(share);
                 }
             }
+            Report::Recomputed(run) => self.show_recomputed(run),
             Report::Restored(run, travel) => {
                 self.travels.insert(run, travel);
                 view.restoring = None;

@@ -8,6 +8,7 @@ use hms_machine::Instant;
 use super::App;
 use super::trials::BUSY;
 use crate::view::RunId;
+use crate::view::run::RunView;
 use crate::worker::{Ask, Branch, restore};
 
 const BEFORE_FORK: &str =
@@ -102,8 +103,22 @@ impl App {
                 "A live run cannot be replayed, so it has no time travel and no forks.",
             );
         }
+        let spare = self.new_run(1);
         self.view.restoring = Some(0.0);
-        self.restoring = Some((id, self.workers.start(move |desk| restore(desk, &run))));
+        self.restoring = Some((id, self.workers.start(move |desk| restore(desk, &run, spare))));
+    }
+
+    /// Shows a recomputed run at the selected instant, and keeps the stored one in the list.
+    pub(super) fn show_recomputed(&mut self, run: Arc<RunView>) {
+        let id = run.id;
+        self.view.runs.push(run);
+        self.view.runs.sort_by_key(|run| run.id);
+        self.show(id);
+        self.view.say(
+            false,
+            "These figures are recomputed from the stored inputs with the current model, which \
+             does not reproduce the stored run. That run stays open.",
+        );
     }
 
     pub(super) fn query(&mut self, query: String) {

@@ -66,6 +66,8 @@ pub enum Report {
     },
     /// Progress of the preparation for restoring instants.
     Restoring(RunId, f32),
+    /// The inputs of a stored run gave another run than the recorded one.
+    Recomputed(Arc<RunView>),
     /// Any instant of a run can be restored from now on.
     Restored(RunId, Travel),
     /// The simulation state at an instant.

@@ -221,8 +221,9 @@ fn moment(
     }
 }
 
-/// Runs a run again with snapshots; the result must be the same as recorded.
-pub fn restore(desk: &Desk, run: &Arc<RunView>) {
+/// Runs a run again with snapshots. A result that differs from the recording becomes the run
+/// `spare`, so that no view mixes the two.
+pub fn restore(desk: &Desk, run: &Arc<RunView>, spare: RunId) {
     let inputs = &run.chronicle.inputs;
     let watch = &mut |now: Instant, end: Instant| {
         desk.report(Report::Restoring(
@@ -240,15 +241,16 @@ pub fn restore(desk: &Desk, run: &Arc<RunView>) {
                 desk.report(Report::Restored(run.id, travel));
             }
         }
-        Ok((again, _)) => desk.say(
-            true,
-            format!(
-                "The run does not match its recording (hash {} in place of {}): `hms replay` \
-                finds the first difference. Another version of hms made it, or its inputs were \
-                changed.",
-                again.hash, run.chronicle.hash
-            ),
-        ),
+        Ok((again, session)) => {
+            let mut recomputed = RunView::new(spare, Origin::default(), again);
+            recomputed.label.push_str(" (recomputed)");
+            recomputed.story.sentence.insert_str(0, "Recomputed with the current model. ");
+            let recomputed = Arc::new(recomputed);
+            desk.report(Report::Recomputed(Arc::clone(&recomputed)));
+            if let Some(travel) = Travel::start(desk, recomputed, session) {
+                desk.report(Report::Restored(spare, travel));
+            }
+        }
         Err(RunError::Interrupted { .. }) => {}
         Err(error) => desk.say(true, error.to_string()),
     }

@@ -148,3 +148,29 @@ fn a_stored_run_has_its_instants_restored_before_it_is_forked() {
     assert_eq!(bench.state().view.runs[2].forked.unwrap().0, bench.state().view.runs[1].id);
     assert!(bench.state().view.runs[1].flow.get().is_some());
 }
+
+#[test]
+fn a_run_of_an_earlier_release_is_recomputed_beside_the_stored_one_and_can_be_forked() {
+    let (_guard, path) = crate::bench::folder();
+    let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/stored/results-02af012d.tar.gz");
+    let tar = std::process::Command::new("tar").args(["-xzf", archive]).current_dir(&path).status();
+    assert!(tar.unwrap().success());
+    let mut bench = bench();
+    bench.state_mut().want(Command::Open(path.join("run")));
+    crate::bench::settle(&mut bench);
+    bench.state_mut().want(Command::Go(hms_gui::view::page::Page::Simulate));
+    bench.state_mut().want(Command::Seek(at(6_000)));
+    bench.run_steps(4);
+    crate::bench::click(&mut bench, "Replay to see the traffic");
+    bench.get_by_label_contains("These figures are recomputed");
+    bench.get_by_label_contains("Recomputed with the current model.");
+    until(&mut bench, "the moment", |app| app.view.moment.is_some());
+    let view = &bench.state().view;
+    let [stored, recomputed] = &view.runs.clone()[..] else { panic!("{:?}", view.messages) };
+    assert_eq!(stored.chronicle.hash, "144c414235eb4652");
+    assert!(recomputed.label.contains("(recomputed)") && recomputed.flow.get().is_some());
+    assert_eq!(view.moment.as_ref().map(|it| (it.run, it.now)), Some((recomputed.id, at(6_000))));
+    bench.state_mut().want(Command::Inject(NodeId(1), Injection::Slow));
+    until(&mut bench, "the fork", |app| app.view.runs.len() == 3 && !app.is_busy());
+    assert_eq!(bench.state().view.runs[2].forked.unwrap().0, recomputed.id);
+}

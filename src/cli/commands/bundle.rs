@@ -34,7 +34,9 @@ pub(crate) struct Arguments {
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let Arguments { source, out, .. } = arguments;
     let (folder, next) = if arguments.unpack {
-        (unpack(source, plans::store(out)?)?, format!("hms sweep {} --audit", quoted(out)))
+        let folder = unpack(source, plans::store(out)?)?;
+        let audit = if folder.plan().other_simulator().is_none() { " --audit" } else { "" };
+        (folder, format!("hms sweep {}{audit}", quoted(out)))
     } else {
         let folder = plans::open(source)?;
         folder.bundle(plans::local(out)?)?;

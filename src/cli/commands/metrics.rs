@@ -30,9 +30,10 @@ Examples:
   hms metrics latest --format parquet --out metrics.parquet
 
 The run is simulated again and its nodes are scraped. This changes no event, and works even if the stack has metrics off.
+A run that this version does not reproduce is recomputed with the current model, with a note on stderr.
 
 csv, jsonl and parquet have a row for each point: metric, its labels, seconds, value.
---json prints one object: step_seconds, end_seconds, and
+--json prints one object: step_seconds, end_seconds, recomputed, and
   with a query, series: [{ name, labels, points, trend, period_seconds, correlation }];
   without one, bytes and metrics: [{ name, kind, series, help }].";
 
@@ -93,7 +94,7 @@ impl From<MetricsError> for Failure {
             MetricsError::Run(RunError::Interrupted { .. }) => {
                 Failure::Interrupted("interrupted before the run was read".to_owned())
             }
-            MetricsError::Run(_) | MetricsError::Differs => Failure::Failed(error.to_string()),
+            MetricsError::Run(_) | MetricsError::Live => Failure::Failed(error.to_string()),
         }
     }
 }
@@ -110,6 +111,13 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         RunMetrics::of_folder(&folder, sampling, &mut |progress| bar.watch(progress))?
     };
     interrupt::finish();
+    let recomputed = metrics.recomputed_from().is_some();
+    if let Some(maker) = metrics.recomputed_from() {
+        output::message(&format!(
+            "note: {maker} made this run. These figures are recomputed from its stored inputs \
+             with the current model, and may differ from its tables."
+        ));
+    }
     let ask = |text: &Option<String>| {
         text.as_deref().map(|text| metrics.query(text, metrics.end())).transpose()
     };
@@ -139,12 +147,12 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         (None, Some(result)) if arguments.json => {
             let series: Vec<Value> = result.iter().map(|series| report(series, other)).collect();
             output::print_json(
-                &json!({ "step_seconds": step, "end_seconds": end, "series": series }),
+                &json!({ "step_seconds": step, "end_seconds": end, "recomputed": recomputed, "series": series }),
             )
         }
         (None, Some(result)) => output::print(&table(&result, other)),
         (None, None) if arguments.json => output::print_json(
-            &json!({ "step_seconds": step, "end_seconds": end, "bytes": metrics.bytes(), "metrics": metrics.list() }),
+            &json!({ "step_seconds": step, "end_seconds": end, "recomputed": recomputed, "bytes": metrics.bytes(), "metrics": metrics.list() }),
         ),
         (None, None) => output::print(&list(&metrics)),
     }

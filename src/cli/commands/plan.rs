@@ -27,7 +27,7 @@ The plan holds every input, so later changes of the files do not affect it. --js
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Arguments {
-    /// A campaign file, or the name of a built-in sweep campaign.
+    /// A campaign file, the name of a built-in sweep campaign, or a plan of another version.
     #[arg(value_name = "CAMPAIGN", value_hint = clap::ValueHint::FilePath)]
     campaign: PathBuf,
     /// A folder or s3://BUCKET/PREFIX for the plan and its results; default: results/NAME-plan.
@@ -43,7 +43,13 @@ pub(crate) struct Arguments {
 
 /// Writes the plan, and prints its estimated cost.
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let campaign = campaign::load(&built_in::find(Kind::Sweep, &arguments.campaign)?)?;
+    let campaign = if plans::is_plan(&arguments.campaign) {
+        let earlier = plans::open(&arguments.campaign)?;
+        plans::note_recomputing(&earlier);
+        earlier.plan().campaign().clone()
+    } else {
+        campaign::load(&built_in::find(Kind::Sweep, &arguments.campaign)?)?
+    };
     campaign::without_effect(&campaign)
         .iter()
         .for_each(|note| output::message(&format!("note: {note}")));

@@ -177,7 +177,7 @@ pub(crate) fn load(arguments: &InputArguments, detail: Detail) -> Result<Inputs,
 /// The inputs of a trial of a plan.
 fn planned(plan: &Path, number: usize, detail: Detail) -> Result<Inputs, Failure> {
     let folder = plans::open(plan)?;
-    folder.plan().check_version()?;
+    plans::note_recomputing(&folder);
     let last = folder.plan().campaign().run_count() - 1;
     let absent = || {
         Failure::Invalid(format!("--trial {number}: {} has the trials 0 to {last}", plan.display()))

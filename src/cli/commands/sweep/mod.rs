@@ -30,7 +30,7 @@ Each replicate is run for all configurations before the next begins, so they can
 same command continues an interrupted campaign, even after kill -9.
 
 An edited campaign gets a new folder: results/NAME, then results/NAME-2 and so on. Finished runs that both versions share are \
-reused.
+reused. A plan of another version is recomputed in a new folder, like a campaign file.
 
 Exit codes: 0 all runs finished, 5 some are missing (--limit, --minutes), 100 some failed, 130 interrupted.
 --json prints one object:
@@ -120,18 +120,25 @@ impl From<sweep::Error> for Failure {
 
 /// Expands the campaign, runs what is missing, compares.
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    if plans::is_plan(&arguments.campaign) {
-        return slice::run(arguments);
-    }
-    if arguments.slice.is_some() || arguments.audit {
+    let needs_plan = arguments.slice.is_some() || arguments.audit;
+    let mut campaign = if plans::is_plan(&arguments.campaign) {
+        let folder = plans::open(&arguments.campaign)?;
+        // A worker of the wrong version must fail, and not put its slice where nobody looks.
+        if needs_plan || folder.plan().other_simulator().is_none() {
+            return slice::run(&folder, arguments);
+        }
+        plans::note_recomputing(&folder);
+        folder.plan().campaign().clone()
+    } else if needs_plan {
         let named = arguments.campaign.display();
         return Err(Failure::Invalid(format!(
             "--slice and --audit need a plan, and {named} is none: make one with `hms plan \
              CAMPAIGN`"
         )));
-    }
+    } else {
+        campaign::load(&built_in::find(Kind::Sweep, &arguments.campaign)?)?
+    };
     // Messages name it as the user does.
-    let mut campaign = campaign::load(&built_in::find(Kind::Sweep, &arguments.campaign)?)?;
     campaign.path.clone_from(&arguments.campaign);
     let chosen = sweep::select(&campaign, arguments.only.as_deref())?;
     if !arguments.quiet {

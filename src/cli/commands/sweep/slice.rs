@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use hms_inputs::shell::quoted;
-use hms_study::campaign::distributed::Slice;
+use hms_study::campaign::distributed::{PlanFolder, Slice};
 use hms_study::campaign::{Configuration, Step};
 use serde_json::json;
 
@@ -12,12 +12,11 @@ use crate::commands::status::check_failed;
 use crate::failure::Failure;
 use crate::progress::CampaignBar;
 use crate::time_limit::TimeLimit;
-use crate::{cost, interrupt, output, plans};
+use crate::{cost, interrupt, output};
 
 /// Runs the batches of the slice that are missing, or audits those that are stored.
-pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(super) fn run(folder: &PlanFolder, arguments: &Arguments) -> Result<(), Failure> {
     let began = Instant::now();
-    let folder = plans::open(&arguments.campaign)?;
     check_flags(arguments)?;
     let (plan, campaign, jobs) =
         (folder.plan(), folder.plan().campaign(), arguments.jobs.unwrap_or(0));
@@ -60,7 +59,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if !arguments.json {
         output::next("", &[format!("hms status {}", quoted(&arguments.campaign))]);
     }
-    check_failed(&folder, done.failed)
+    check_failed(folder, done.failed)
 }
 
 /// Rejects the flags that are for campaign files.

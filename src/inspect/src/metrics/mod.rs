@@ -16,8 +16,8 @@ use hms_machine::{Duration, Instant};
 use hms_metrics::query::Steps;
 use hms_metrics::store::Settings;
 use hms_metrics::{Kind, Registry, Store, exposition};
-use hms_results::ResultsError;
 use hms_results::replay::{Watch, stored_inputs};
+use hms_results::{Build, ResultsError};
 use hms_sim::kernel::{Limits, RunError};
 use hms_stack::Node;
 use hms_stack::metrics::Metric;
@@ -69,12 +69,11 @@ pub enum MetricsError {
     /// Too many series.
     #[error("the nodes have more than {} series: use a smaller cluster", Settings::default().series_max)]
     Series,
-    /// Another run came out.
+    /// Real processes have made the run.
     #[error(
-        "this version of hms does not reproduce the stored run: `hms replay` shows where they \
-         differ, `hms run` runs it again"
+        "a live run has no metrics to query: `hms run` simulates the scenario.toml in its folder"
     )]
-    Differs,
+    Live,
 }
 
 /// A metric that queries can name.
@@ -97,6 +96,7 @@ pub struct RunMetrics {
     registry: Registry,
     store: Store,
     steps: Steps,
+    recomputed_from: Option<Build>,
 }
 
 impl RunMetrics {
@@ -113,7 +113,8 @@ impl RunMetrics {
         read(&trial, &mut trial.simulation(), sampling, watch)
     }
 
-    /// Runs a stored run again, and checks that it is the same.
+    /// Simulates the inputs of a stored run. See [`RunMetrics::recomputed_from`] for whether that
+    /// gave the stored run.
     ///
     /// # Errors
     /// [`MetricsError`].
@@ -123,15 +124,26 @@ impl RunMetrics {
         watch: &mut Watch<'_>,
     ) -> Result<RunMetrics, MetricsError> {
         let results = hms_results::read(folder)?;
+        let manifest = results.manifest();
+        if manifest.live {
+            return Err(MetricsError::Live);
+        }
         let trial = counting(&stored_inputs(&results)?);
         let mut simulation = trial.simulation();
         let metrics = read(&trial, &mut simulation, sampling, watch)?;
         let is_same = if metrics.end() == trial.limits().until {
-            simulation.hash().to_string() == results.manifest().trace_hash
+            simulation.hash().to_string() == manifest.trace_hash
         } else {
-            results.chunk_hashes()?.starts_with(simulation.chunk_hashes())
+            // No stored hash covers the events after the last whole chunk.
+            manifest.hms_version == Build::default().version
+                && results.chunk_hashes()?.starts_with(simulation.chunk_hashes())
         };
-        if is_same { Ok(metrics) } else { Err(MetricsError::Differs) }
+        Ok(RunMetrics { recomputed_from: (!is_same).then(|| manifest.build()), ..metrics })
+    }
+
+    /// The program that made the stored run, if the current model may have given other events.
+    pub fn recomputed_from(&self) -> Option<&Build> {
+        self.recomputed_from.as_ref()
     }
 
     /// Reads the run of a session from its first instant on, so that of a fork from where it parts.
@@ -287,5 +299,10 @@ fn read(
             return Err(MetricsError::Series);
         }
     }
-    Ok(RunMetrics { registry: scraper.registry, store: scraper.store, steps })
+    Ok(RunMetrics {
+        registry: scraper.registry,
+        store: scraper.store,
+        steps,
+        recomputed_from: None,
+    })
 }

@@ -61,6 +61,11 @@ impl Manifest {
         serde_json::from_value(object)
     }
 
+    /// The program that made the run.
+    pub fn build(&self) -> Build {
+        Build { version: self.hms_version.clone(), commit: self.commit.clone() }
+    }
+
     /// Every path that it names.
     pub(super) fn paths(&self) -> impl Iterator<Item = &str> {
         let sides = self.side_files.iter().map(|entry| &entry.path);
@@ -117,5 +122,13 @@ pub struct Build {
 impl Default for Build {
     fn default() -> Self {
         Build { version: env!("CARGO_PKG_VERSION").to_owned(), commit: None }
+    }
+}
+
+impl std::fmt::Display for Build {
+    /// As `hms --version` prints it. Both parts may come from a stranger's manifest.
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "hms {}", self.version.escape_debug())?;
+        self.commit.iter().try_for_each(|commit| write!(f, " ({})", commit.escape_debug()))
     }
 }

@@ -19,7 +19,7 @@ pub enum PlanError {
     /// Another simulator has made the plan.
     #[error(
         "{place} was planned by hms {found}, and this is hms {here}: run it with that version, or \
-         plan the campaign again"
+         {alternative}"
     )]
     Version {
         /// The plan's file.
@@ -28,6 +28,8 @@ pub enum PlanError {
         found: String,
         /// This version.
         here: String,
+        /// What this version can do instead.
+        alternative: &'static str,
     },
     /// A file or folder is not what it should be.
     #[error("{place}: {problem}. {help}")]

@@ -126,7 +126,7 @@ impl Plan {
     }
 
     /// Reads the text of a plan; `place` is its name in messages. The plan of another simulator can
-    /// be read and merged, but not run.
+    /// be read and merged, but takes no new results.
     ///
     /// # Errors
     /// [`PlanError::Version`] if another simulator's plan cannot be read, and
@@ -141,7 +141,10 @@ impl Plan {
         let head: Head = serde_json::from_str(&text).map_err(|error| invalid(error.to_string()))?;
         let foreign =
             (head.simulator != simulator_version()).then(|| (place.to_owned(), head.simulator));
-        let invalid = |problem| foreign.as_ref().map_or_else(|| invalid(problem), other_version);
+        let invalid = |problem| match &foreign {
+            Some(foreign) => other_version(foreign, "plan the campaign again"),
+            None => invalid(problem),
+        };
         let file = File::parse(&text).map_err(|error| invalid(error.to_string()))?;
         if file.campaign.id(&file.simulator) != file.id {
             return Err(invalid("it was changed after it was planned".to_owned()));
@@ -162,7 +165,13 @@ impl Plan {
     /// # Errors
     /// [`PlanError::Version`].
     pub fn check_version(&self) -> Result<(), PlanError> {
-        self.foreign.as_ref().map_or(Ok(()), |foreign| Err(other_version(foreign)))
+        let alternative = "recompute it in a new folder with `hms sweep PLAN` or `hms plan PLAN`";
+        self.foreign.as_ref().map_or(Ok(()), |foreign| Err(other_version(foreign, alternative)))
+    }
+
+    /// The simulator that made the plan, if it is not this one.
+    pub fn other_simulator(&self) -> Option<&str> {
+        self.foreign.as_ref().map(|(_, simulator)| simulator.as_str())
     }
 
     /// What is run.
@@ -242,8 +251,13 @@ impl File {
     }
 }
 
-fn other_version((place, found): &(String, String)) -> PlanError {
-    PlanError::Version { place: place.clone(), found: found.clone(), here: simulator_version() }
+fn other_version((place, found): &(String, String), alternative: &'static str) -> PlanError {
+    PlanError::Version {
+        place: place.clone(),
+        found: found.clone(),
+        here: simulator_version(),
+        alternative,
+    }
 }
 
 fn seconds(campaign: &Campaign) -> f64 {
