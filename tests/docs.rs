@@ -12,7 +12,8 @@ fn root() -> &'static Path {
 
 /// Every page, with its text.
 fn pages() -> Vec<(PathBuf, String)> {
-    let mut paths = vec![root().join("README.md"), root().join("gui/README.md")];
+    let mut paths =
+        ["README.md", "CONTRIBUTING.md", "gui/README.md"].map(|name| root().join(name)).to_vec();
     paths.extend(fs::read_dir(root().join("docs")).unwrap().map(|entry| entry.unwrap().path()));
     paths.retain(|path| path.extension().is_some_and(|ending| ending == "md"));
     assert!(paths.len() > 5, "the pages are elsewhere now");
@@ -155,4 +156,10 @@ fn every_command_line_has_a_command_flags_and_files_that_exist() {
         }
     }
     assert!(seen > 30, "only {seen} command lines were found");
+}
+
+#[test]
+fn the_changelog_has_a_section_for_this_version() {
+    let changelog = fs::read_to_string(root().join("CHANGELOG.md")).unwrap();
+    assert!(changelog.contains(concat!("\n## ", env!("CARGO_PKG_VERSION"))));
 }

@@ -1,31 +1,20 @@
 //! A simulated year of recorded failures: the cluster is as available as the record says.
-//!
-//! Reads the published data from `HMS_DATASETS`, else from `../shared/datasets`; says so and passes
-//! where there are none.
 
 use std::io::Read;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 use hms_dataset::import::{Format, Imported, Source, import};
 use hms_dataset::trace::TraceKind;
 use hms_machine::{Duration, Instant};
+use hms_scenario::model::Start;
 
-fn published() -> Option<Vec<u8>> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let folder = std::env::var_os("HMS_DATASETS")
-        .map_or_else(|| root.join("../shared/datasets"), PathBuf::from);
-    std::fs::read(folder.join("lanl-failures/lanl_failures.csv.gz")).ok()
-}
+use crate::published;
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn a_replayed_year_has_the_availability_of_its_record() {
-    let Some(packed) = published() else {
-        eprintln!(
-            "skipped: no LANL data (set HMS_DATASETS to the folder of the published data sets)"
-        );
-        return;
-    };
+    let packed = std::fs::read(published("datasets/lanl-failures/lanl_failures.csv.gz")).unwrap();
     let mut text = String::new();
     flate2::read::GzDecoder::new(packed.as_slice())
         .read_to_string(&mut text)
@@ -45,6 +34,12 @@ fn a_replayed_year_has_the_availability_of_its_record() {
         .expect("a committed scenario");
     let stack = std::fs::read_to_string(root.join("experiments/stacks/lanl-replay.toml"))
         .expect("a committed stack");
+    let parsed = hms_scenario::parse(&scenario, &|_: &str| Ok(trace.to_csv())).unwrap().scenario;
+    let Start::Trace(rows) = &parsed.faults[0].start else { panic!("a trace") };
+    assert!(!rows.is_empty());
+    assert!(rows.iter().all(|row| row.node.index() < 49));
+    assert!(rows.iter().all(|row| row.start < Instant::ZERO + parsed.run.duration));
+
     write("trace.csv", &trace.to_csv());
     write("stack.toml", &stack);
     write(

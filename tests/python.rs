@@ -1,20 +1,10 @@
 //! Our Parquet files read by others: DuckDB and Python's polars must see the documented columns,
 //! types, units and rows.
-//!
-//! `HMS_PYTHON` names an interpreter that has polars and duckdb; otherwise `python3` is tried.
-//! Where they are missing the test says so and passes.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 use hms_results::{ColumnKind, Table};
-
-fn interpreter() -> Option<PathBuf> {
-    let python =
-        std::env::var_os("HMS_PYTHON").map_or_else(|| PathBuf::from("python3"), PathBuf::from);
-    let probe = Command::new(&python).args(["-c", "import polars, duckdb"]).output();
-    probe.is_ok_and(|output| output.status.success()).then_some(python)
-}
 
 fn documented() -> String {
     let columns = |table: Table| {
@@ -36,14 +26,9 @@ fn documented() -> String {
 }
 
 #[test]
+#[ignore = "needs HMS_PYTHON"]
 fn w5_duckdb_and_polars_read_the_documented_tables() {
-    let Some(python) = interpreter() else {
-        eprintln!(
-            "skipped: no Python with polars and duckdb (set HMS_PYTHON to an interpreter that has \
-             them)"
-        );
-        return;
-    };
+    let python = crate::interpreter();
     let folder = tempfile::tempdir().expect("a temporary folder");
     let results = folder.path().join("results");
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));

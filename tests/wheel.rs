@@ -1,15 +1,12 @@
 //! Builds the wheel, installs it into a new virtual environment outside the checkout, and runs the
 //! Python tests and the notebooks there.
-//!
-//! `HMS_PYTHON` names an interpreter with the packages of `src/python/tests/requirements.txt`.
-//! Without one the test says so and passes.
 
 #![cfg(unix)]
 
+use std::fs;
 use std::io::Write;
 use std::path::Path;
 use std::process::Command;
-use std::{env, fs};
 
 /// The output of a command that must succeed.
 #[track_caller]
@@ -31,19 +28,9 @@ fn tell(text: &str) {
 }
 
 #[test]
+#[ignore = "needs HMS_PYTHON, and HMS_TEST_DATA for the published schemas"]
 fn the_wheel_works_alone_and_passes_the_python_tests_and_the_notebooks() {
-    let has_tools = |python: &_| {
-        Command::new(python)
-            .args(["-c", "import maturin, nbmake, xdist"])
-            .output()
-            .is_ok_and(|ran| ran.status.success())
-    };
-    let Some(tools) = env::var_os("HMS_PYTHON").filter(has_tools) else {
-        return tell(
-            "skipped the wheel: set HMS_PYTHON to an interpreter with the packages of \
-             src/python/tests/requirements.txt",
-        );
-    };
+    let tools = &crate::interpreter();
     let (root, folder) = (Path::new(env!("CARGO_MANIFEST_DIR")), tempfile::tempdir().unwrap());
     let (source, wheels, venv) =
         (root.join("src/python"), folder.path().join("wheels"), folder.path().join("venv"));
@@ -51,31 +38,8 @@ fn the_wheel_works_alone_and_passes_the_python_tests_and_the_notebooks() {
     let module = |python: &Path, line: &str| {
         let mut command = Command::new(python);
         command.arg("-m").args(line.split(' ')).current_dir(folder.path());
-        command.env("MYPY_CACHE_DIR", folder.path().join("mypy"));
         command
     };
-    let tools = &std::path::absolute(&tools)
-        .ok()
-        .filter(|path| path.is_file())
-        .unwrap_or_else(|| tools.into());
-
-    run(module(tools, "ruff check --no-cache . ../../notebooks").current_dir(&source));
-    run(module(tools, "ruff format --no-cache --check . ../../notebooks").current_dir(&source));
-    run(module(tools, "mypy").current_dir(&source));
-    for scripts in [
-        "experiments/generated",
-        "experiments/proof",
-        "experiments/tuning",
-        "src/trial/benches/speed",
-    ] {
-        for line in [
-            "ruff check --no-cache --isolated --target-version py311 --select B,F,I,UP",
-            "ruff format --no-cache --isolated --line-length 100 --check",
-            "mypy --strict .",
-        ] {
-            run(module(tools, line).current_dir(root.join(scripts)));
-        }
-    }
 
     let build = "maturin build --profile dev --locked --auditwheel skip --compression-method \
         stored -m src/python/Cargo.toml --out";
@@ -97,8 +61,7 @@ fn the_wheel_works_alone_and_passes_the_python_tests_and_the_notebooks() {
             .args(["-c", "import sysconfig; print(sysconfig.get_path('purelib'))"]))
     };
     fs::write(Path::new(packages(&python).trim()).join("tools.pth"), packages(tools)).unwrap();
-    let mut pytest =
-        module(&python, "pytest -q -rs -p no:cacheprovider --nbmake -n 2 --dist loadfile");
+    let mut pytest = module(&python, "pytest -q -p no:cacheprovider --nbmake -n 2 --dist loadfile");
     tell(&run(pytest
         .arg(source.join("tests"))
         .arg(root.join("notebooks"))

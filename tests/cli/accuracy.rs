@@ -1,13 +1,12 @@
 //! Imported scenarios against the real systems whose traces they come from.
 //!
-//! The files are looked for in the folder that `HMS_SYSTEMS` names, else in `../shared/systems`.
-//! The real figures are those of its `TRUTH.json`, which a script has computed.
+//! The real figures are those of their `TRUTH.json`, which a script has computed.
 
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use super::{Bench, Ended, repository};
+use super::{Bench, Ended};
 
 const BOUTIQUE: &str = "traces-csv-online-boutique";
 
@@ -30,14 +29,9 @@ const CPU_FAULTS: [(&str, u32); 3] =
 /// p50, p95 and p99 in ms, and requests per second.
 type Figures = [f64; 4];
 
-/// The folder of a system, if it is there.
-pub(super) fn system(name: &str) -> Option<PathBuf> {
-    let beside = || repository().join("../shared/systems");
-    let folder = std::env::var("HMS_SYSTEMS").map_or_else(|_| beside(), PathBuf::from).join(name);
-    if !folder.is_dir() {
-        println!("skipped: {} is not there", folder.display());
-    }
-    folder.is_dir().then_some(folder)
+/// The folder of a system.
+pub(super) fn system(name: &str) -> PathBuf {
+    crate::published(&format!("systems/{name}"))
 }
 
 fn real(folder: &Path, file: &str) -> Figures {
@@ -81,14 +75,14 @@ fn compare(period: &str, real: Figures, model: Figures) -> Figures {
 }
 
 #[test]
-#[ignore = "long"]
+#[ignore = "needs HMS_TEST_DATA"]
 fn one_calm_file_gives_p50_p95_and_rate_within_a_fifth() {
     for (name, file) in [
         (BOUTIQUE, "calm-1.csv.gz"),
         ("traces-jaeger-media", "load-25.json.gz"),
         ("traces-jaeger-media", "load-100.json.gz"),
     ] {
-        let Some(folder) = system(name) else { continue };
+        let folder = system(name);
         let model = import(&Bench::new(), &[folder.join(file)], &[]);
         let [p50, p95, _, rate] = compare(file, real(&folder, file), model);
         assert!(p50 <= 0.2 && p95 <= 0.2 && rate <= 0.05, "{file}: {p50} {p95} {rate}");
@@ -115,17 +109,17 @@ fn errors_of_delays(folder: &Path, minutes: &[&str]) -> Figures {
 }
 
 #[test]
-#[ignore = "long"]
+#[ignore = "needs HMS_TEST_DATA"]
 fn one_calm_minute_of_boutique_predicts_latency_under_delays_within_a_tenth() {
-    let Some(folder) = system(BOUTIQUE) else { return };
+    let folder = system(BOUTIQUE);
     let [p50, p95, p99, rate] = errors_of_delays(&folder, &["calm-1.csv.gz"]);
     assert!(p50 <= 0.10 && p95 <= 0.08 && p99 <= 0.10 && rate <= 0.10, "{p50} {p95} {p99} {rate}");
 }
 
 #[test]
-#[ignore = "long"]
+#[ignore = "needs HMS_TEST_DATA"]
 fn other_calm_minutes_of_boutique_predict_the_median_under_delays() {
-    let Some(folder) = system(BOUTIQUE) else { return };
+    let folder = system(BOUTIQUE);
     for minute in ["calm-2.csv.gz", "calm-3.csv.gz"] {
         let [p50, _, _, rate] = errors_of_delays(&folder, &[minute]);
         assert!(p50 <= 0.10 && rate <= 0.10, "{minute}: {p50} {rate}");
@@ -133,18 +127,18 @@ fn other_calm_minutes_of_boutique_predict_the_median_under_delays() {
 }
 
 #[test]
-#[ignore = "long"]
+#[ignore = "needs HMS_TEST_DATA"]
 fn three_calm_minutes_of_boutique_predict_the_tail_under_delays_too() {
-    let Some(folder) = system(BOUTIQUE) else { return };
+    let folder = system(BOUTIQUE);
     let minutes = ["calm-1.csv.gz", "calm-2.csv.gz", "calm-3.csv.gz"];
     let [p50, p95, p99, rate] = errors_of_delays(&folder, &minutes);
     assert!(p50 <= 0.10 && p95 <= 0.08 && p99 <= 0.10 && rate <= 0.10, "{p50} {p95} {p99} {rate}");
 }
 
 #[test]
-#[ignore = "long"]
+#[ignore = "needs HMS_TEST_DATA"]
 fn a_delay_stands_for_cpu_contention_only_at_the_median_and_only_at_a_callee() {
-    let Some(folder) = system(BOUTIQUE) else { return };
+    let folder = system(BOUTIQUE);
     let bench = Bench::new();
     // Under one of these faults, real users waited for half a minute.
     import(&bench, &[folder.join("calm-1.csv.gz")], &["--clients", "20", "--patience", "60s"]);

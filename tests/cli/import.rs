@@ -215,7 +215,7 @@ fn a_check_names_what_differs_and_gives_no_verdict_on_few_traces() {
 }
 
 #[test]
-#[ignore = "long"]
+#[ignore = "needs HMS_TEST_DATA"]
 fn the_files_of_real_systems_give_scenarios_that_run_and_can_be_optimized() {
     for paths in [
         "traces-csv-online-boutique/calm-1.csv.gz k8s-online-boutique",
@@ -234,10 +234,9 @@ fn the_files_of_real_systems_give_scenarios_that_run_and_can_be_optimized() {
         "resilience4j-yas",
         "grpc-service-config",
     ] {
-        let Some(root) = system("") else { return };
         let bench = Bench::new();
         let mut import = bench.command(&["import", "--out", "my.toml", "--json"]);
-        import.args(paths.split(' ').map(|path| root.join(path)));
+        import.args(paths.split(' ').map(system));
         let check = &Ended::from(import.output().unwrap()).json()["check"];
         assert_ne!(check["verdict"], "differs", "{paths}: {check}");
         let checked = hms(&bench, "check my.toml");

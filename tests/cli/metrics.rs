@@ -38,6 +38,7 @@ fn a_query_finds_the_load_of_a_run_without_metrics_its_period_and_what_follows_i
     let (calls, served) = ("rate(hms_calls_total[1s])", "sum(rate(hms_requests_total[1s]))");
     let found =
         with_a_run().hms(&["metrics", "run", calls, "--correlate", served, "--json"]).json();
+    assert_eq!(found["recomputed"], false);
     let series = &found["series"][0];
     assert_eq!(
         (&series["labels"]["service"], &series["points"][2]),
@@ -61,10 +62,8 @@ fn every_format_has_the_same_points_and_names_stay_text() {
 }
 
 #[test]
+#[ignore = "needs promtool"]
 fn promtool_accepts_both_text_formats() {
-    if Command::new("promtool").arg("--version").output().is_err() {
-        return eprintln!("skipped: there is no promtool (apt-get install prometheus)");
-    }
     let bench = with_a_run();
     let promtool = |arguments: &[&str], page: &str| {
         bench.write("page", page);
@@ -74,7 +73,7 @@ fn promtool_accepts_both_text_formats() {
             .current_dir(bench.path(""))
             .stdin(page)
             .output()
-            .unwrap();
+            .expect("promtool starts");
         assert!(ended.status.success(), "{}", String::from_utf8_lossy(&ended.stderr));
         String::from_utf8(ended.stdout).unwrap()
     };

@@ -28,7 +28,7 @@ impl Bench {
     }
 
     /// The files directly in a folder; the manifest has the digests of those below.
-    fn files(&self, folder: &str) -> BTreeMap<PathBuf, Vec<u8>> {
+    pub(super) fn files(&self, folder: &str) -> BTreeMap<PathBuf, Vec<u8>> {
         let entries = fs::read_dir(self.path(folder))
             .unwrap()
             .map(Result::unwrap)
@@ -243,10 +243,13 @@ fn a_bundle_is_checked_and_run_again_elsewhere() {
 }
 
 #[cfg(unix)]
+const AWKWARD_NAME: &str = "it's $(touch x) {} \"a\"\n#b";
+
+#[cfg(unix)]
 #[test]
 fn the_scripts_run_every_slice_whatever_the_plan_is_called() {
     let bench = Bench::planned();
-    let name = "it's $(touch x) {} \"a\"\n#b";
+    let name = AWKWARD_NAME;
     fs::rename(bench.path("plan"), bench.path(name)).unwrap();
     let submit =
         |more: &[&str]| bench.hms(&[&["submit", name, "--slices", "3", "--engine"], more].concat());
@@ -267,13 +270,18 @@ fn the_scripts_run_every_slice_whatever_the_plan_is_called() {
         [("JOB_COMPLETION_INDEX", "2"), ("HMS_PLAN", &expanded(&container["env"][0]["value"]))];
     bench.shell(&expanded(&container["command"][2]), &variables).ok();
     assert_eq!(missing(), json!([1, 4]));
+    assert!(!bench.path("x").exists());
+}
 
-    if bench.shell("parallel --version", &[]).stdout.starts_with("GNU") {
-        bench.shell(submit(&["parallel"]).ok(), &[]).ok();
-        assert_eq!(missing(), json!([]));
-    } else {
-        eprintln!("skipped in part: GNU parallel is not installed");
-    }
+#[cfg(unix)]
+#[test]
+#[ignore = "needs GNU parallel"]
+fn gnu_parallel_runs_every_slice_whatever_the_plan_is_called() {
+    let bench = Bench::planned();
+    fs::rename(bench.path("plan"), bench.path(AWKWARD_NAME)).unwrap();
+    let script = bench.hms(&["submit", AWKWARD_NAME, "--slices", "3", "--engine", "parallel"]);
+    bench.shell(script.ok(), &[]).ok();
+    assert_eq!(bench.hms(&["status", AWKWARD_NAME, "--json"]).json()["missing"], json!([]));
     assert!(!bench.path("x").exists());
 }
 

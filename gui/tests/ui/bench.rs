@@ -147,14 +147,6 @@ pub(crate) fn folder() -> (tempfile::TempDir, PathBuf) {
     (folder, path)
 }
 
-/// Tells that a test is skipped for want of something; a failure where `HMS_NEEDS_DISPLAY=1` says
-/// that it has to be there.
-pub(crate) fn skip(want: &str) {
-    let needed = std::env::var_os("HMS_NEEDS_DISPLAY").is_some_and(|value| value == "1");
-    assert!(!needed, "HMS_NEEDS_DISPLAY is set, but {want}");
-    eprintln!("skipped: {want}");
-}
-
 /// An app that shows a search, with this panel in front.
 pub(crate) fn searched(panel: Panel) -> (tempfile::TempDir, Bench) {
     let (guard, path) = folder();

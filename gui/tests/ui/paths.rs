@@ -51,7 +51,7 @@ fn traces() -> String {
 }
 
 /// Compares the page with its stored picture, and writes it at both sizes into `HMS_PICTURES`.
-fn look(bench: &mut Bench, name: &str) {
+fn compare_picture(bench: &mut Bench, name: &str) {
     picture(bench, name);
     let Some(folder) = std::env::var_os("HMS_PICTURES") else { return };
     for size in [vec2(2_560.0, 1_440.0), vec2(1_280.0, 800.0)] {
@@ -73,6 +73,18 @@ fn hide_folder(bench: &mut Bench) {
 
 #[test]
 fn three_clicks_optimize_the_retry_storm_and_give_the_figures_of_the_command() {
+    optimize_the_retry_storm(|_, _| {});
+}
+
+#[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
+fn every_page_looks_like_its_picture() {
+    optimize_the_retry_storm(compare_picture);
+}
+
+/// Clicks through all pages, and calls `look` on each.
+#[expect(clippy::unwrap_used, reason = "a test's helper fails its test")]
+fn optimize_the_retry_storm(look: fn(&mut Bench, &str)) {
     let (folder, mut bench) = new_user();
     settle(&mut bench);
     look(&mut bench, "start");

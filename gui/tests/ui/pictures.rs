@@ -1,7 +1,4 @@
-//! A picture of each panel in both themes, compared with the one that was looked at. Without the
-//! renderer that made those, this is skipped with a message, or fails if `HMS_NEEDS_DISPLAY=1`.
-
-use std::panic::{AssertUnwindSafe, catch_unwind};
+//! A picture of each panel in both themes, compared with the one that was looked at.
 
 use egui_kittest::SnapshotOptions;
 use egui_kittest::kittest::Queryable;
@@ -9,52 +6,39 @@ use egui_kittest::wgpu::{create_render_state, default_wgpu_setup};
 use hms_gui::command::Command;
 use hms_gui::panels::Panel;
 
-use crate::bench::{Bench, bench_with, ran, searched, skip, until};
+use crate::bench::{Bench, bench_with, ran, searched, until};
 
-/// Whether pictures can be made on this machine.
-pub(crate) fn renders(bench: &mut Bench) -> bool {
-    let made = catch_unwind(AssertUnwindSafe(|| bench.render().map(|_| ())));
-    let able = matches!(made, Ok(Ok(())));
-    if !able {
-        skip("no Vulkan renderer (on Debian: apt-get install mesa-vulkan-drivers libvulkan1)");
-    }
-    able
-}
-
-/// Whether the renderer is the one that made the stored pictures: Mesa's software driver for
-/// Vulkan. Others round edges differently.
-fn has_reference_renderer() -> bool {
+/// Mesa's software driver for Vulkan made the stored pictures. Others round edges differently.
+fn assert_reference_renderer() {
     let adapter = create_render_state(default_wgpu_setup(), Default::default()).adapter.get_info();
-    let same = adapter.backend.to_str() == "vulkan" && adapter.name.starts_with("llvmpipe");
-    if !same {
-        skip(&format!(
-            "pictures are compared only with llvmpipe on Vulkan, and the renderer is {} on {}",
-            adapter.name, adapter.backend
-        ));
-    }
-    same
+    assert!(
+        adapter.backend.to_str() == "vulkan" && adapter.name.starts_with("llvmpipe"),
+        "pictures need llvmpipe on Vulkan, and the renderer is {} on {}",
+        adapter.name,
+        adapter.backend
+    );
 }
 
 /// Size of the window for panels of which the usual one shows a part.
 const LARGE: egui::Vec2 = egui::vec2(1_600.0, 1_200.0);
 
 pub(crate) fn picture(bench: &mut Bench, name: &str) {
-    if renders(bench) && has_reference_renderer() {
-        // Times that the run took differ from machine to machine.
-        bench.state_mut().view.messages.clear();
-        bench.remove_cursor();
-        for name in [name.to_owned(), format!("{name}_light")] {
-            bench.run_steps(3);
-            bench.snapshot_options(
-                &name,
-                &SnapshotOptions::new().threshold(0.6).max_failed_pixels(40_usize),
-            );
-            bench.state_mut().want(Command::ToggleTheme);
-        }
+    assert_reference_renderer();
+    // Times that the run took differ from machine to machine.
+    bench.state_mut().view.messages.clear();
+    bench.remove_cursor();
+    for name in [name.to_owned(), format!("{name}_light")] {
+        bench.run_steps(3);
+        bench.snapshot_options(
+            &name,
+            &SnapshotOptions::new().threshold(0.6).max_failed_pixels(40_usize),
+        );
+        bench.state_mut().want(Command::ToggleTheme);
     }
 }
 
 #[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
 fn launch() {
     let mut bench = bench_with(hms_gui::app::Options::default(), crate::bench::SCENARIO);
     until(&mut bench, "the check", |app| app.view.drafts.is_ready() && !app.is_busy());
@@ -62,6 +46,7 @@ fn launch() {
 }
 
 #[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
 fn timeline() {
     let mut bench = ran(Panel::Timeline);
     bench.state_mut().want(Command::SelectIncident(Some(0)));
@@ -73,6 +58,7 @@ fn timeline() {
 }
 
 #[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
 fn recovery() {
     let mut bench = ran(Panel::Recovery);
     bench.set_size(LARGE);
@@ -81,6 +67,7 @@ fn recovery() {
 }
 
 #[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
 fn metrics() {
     let mut bench = ran(Panel::Metrics);
     bench.get_by_label("Attempts by outcome (1/s)").click_accesskit();
@@ -90,6 +77,7 @@ fn metrics() {
 }
 
 #[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
 fn compare() {
     let mut bench = ran(Panel::Compare);
     bench.state_mut().want(Command::Seed(2));
@@ -104,6 +92,7 @@ fn compare() {
 }
 
 #[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
 fn live() {
     let mut bench = bench_with(
         hms_gui::app::Options { panel: Some(Panel::Live), ..Default::default() },
@@ -121,6 +110,7 @@ fn live() {
 }
 
 #[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
 fn replay() {
     let mut bench = ran(Panel::Live);
     // A replica has been killed, and a host is cut off.
@@ -134,6 +124,7 @@ fn replay() {
 }
 
 #[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
 fn scenario_form() {
     let mut bench = bench_with(hms_gui::app::Options::default(), crate::bench::SCENARIO);
     until(&mut bench, "the check", |app| app.view.drafts.is_ready() && !app.is_busy());
@@ -145,6 +136,7 @@ fn scenario_form() {
 }
 
 #[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
 fn travel() {
     let mut bench = ran(Panel::Travel);
     bench.state_mut().want(Command::SelectNode(Some(hms_machine::NodeId(1))));
@@ -159,6 +151,7 @@ fn travel() {
 }
 
 #[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
 fn scorecard() {
     let mut bench = ran(Panel::Scorecard);
     bench.state_mut().want(Command::Measure(2));
@@ -168,6 +161,7 @@ fn scorecard() {
 }
 
 #[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
 fn evolution() {
     let (_guard, mut bench) = searched(Panel::Evolution);
     bench.set_size(LARGE);
@@ -176,6 +170,7 @@ fn evolution() {
 }
 
 #[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
 fn evolution_below() {
     let (_guard, mut bench) = searched(Panel::Evolution);
     quiet(&mut bench);
@@ -191,6 +186,7 @@ fn evolution_below() {
 }
 
 #[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
 fn history() {
     let (_guard, mut bench) = searched(Panel::History);
     bench.get_by_label("From generation to generation").click();

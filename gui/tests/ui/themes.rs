@@ -1,9 +1,7 @@
 //! Every panel in both themes, in windows of three sizes: what is drawn has the theme's ground, and
 //! text that stands out from it.
 //!
-//! With `HMS_PICTURES=DIR` the pictures are written there as well, to be looked at. Where no
-//! software renderer is to be had, this is skipped with a message, or fails if
-//! `HMS_NEEDS_DISPLAY=1`.
+//! With `HMS_PICTURES=DIR` the pictures are written there as well, to be looked at.
 
 use egui::{Visuals, vec2};
 use hms_gui::command::Command;
@@ -11,7 +9,6 @@ use hms_gui::panels::Panel;
 use image::RgbaImage;
 
 use crate::bench::{Bench, ran, until};
-use crate::pictures::renders;
 
 const SIZES: [(f32, f32); 3] = [(1280.0, 800.0), (1600.0, 1000.0), (2560.0, 1440.0)];
 
@@ -35,7 +32,7 @@ fn measured(picture: &RgbaImage, ground: egui::Color32) -> (f64, f64) {
 }
 
 fn look(bench: &mut Bench, name: &str, visuals: &Visuals) {
-    let picture = bench.render().expect("it was tried before");
+    let picture = bench.render().expect("there is a renderer");
     if let Some(folder) = std::env::var_os("HMS_PICTURES") {
         let folder = std::path::PathBuf::from(folder);
         std::fs::create_dir_all(&folder).expect("the folder for pictures can be made");
@@ -53,11 +50,9 @@ fn look(bench: &mut Bench, name: &str, visuals: &Visuals) {
 }
 
 #[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
 fn every_panel_has_the_ground_of_its_theme_at_every_size() {
     let mut bench = ran(Panel::Live);
-    if !renders(&mut bench) {
-        return;
-    }
     bench.state_mut().want(Command::Seek(hms_machine::Instant::from_nanos(6_000_000_000)));
     for (theme, visuals) in [("dark", Visuals::dark()), ("light", Visuals::light())] {
         for (width, height) in SIZES {

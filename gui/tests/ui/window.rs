@@ -1,11 +1,10 @@
 //! The real program in a real window, on a display that exists in memory only: it runs a scenario,
-//! shows the result, takes its own picture, and ends. Where there is no `Xvfb`, or no window can be
-//! opened on it, this is skipped with a message, or fails if `HMS_NEEDS_DISPLAY=1`.
+//! shows the result, takes its own picture, and ends.
 
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use crate::bench::{SCENARIO, folder, skip};
+use crate::bench::{SCENARIO, folder};
 
 /// A display of its own, ended with the test.
 struct Display {
@@ -50,13 +49,9 @@ fn display_with(more: &[&str]) -> Option<Display> {
 }
 
 #[test]
+#[ignore = "needs Xvfb"]
 fn w3_the_program_runs_a_scenario_and_its_window_shows_the_result() {
-    let Some(display) = display() else {
-        return skip(
-            "there is no Xvfb (on Debian: apt-get install xvfb libgl1 libegl1 libgl1-mesa-dri \
-             libx11-6 libx11-xcb1 libxcursor1 libxi6 libxkbcommon-x11-0)",
-        );
-    };
+    let display = display().expect("Xvfb starts");
     let (_guard, path) = folder();
     let (scenario, picture) = (path.join("small.toml"), path.join("window.png"));
     std::fs::write(&scenario, SCENARIO).unwrap();
@@ -84,9 +79,6 @@ fn w3_the_program_runs_a_scenario_and_its_window_shows_the_result() {
     };
     let mut stderr = String::new();
     std::io::Read::read_to_string(&mut program.stderr.take().unwrap(), &mut stderr).unwrap();
-    if !ended.success() && stderr.contains("no window can be opened") {
-        return skip(&stderr);
-    }
     assert!(ended.success(), "{ended}: {stderr}");
     let image = image::open(&picture).unwrap().into_rgb8();
     assert!(
@@ -144,10 +136,9 @@ fn without_a_display_the_program_says_what_it_needs() {
 }
 
 #[test]
+#[ignore = "needs Xvfb"]
 fn without_opengl_the_program_says_what_it_needs() {
-    let Some(display) = display_with(&["-extension", "GLX"]) else {
-        return skip("there is no Xvfb (on Debian: apt-get install xvfb)");
-    };
+    let display = display_with(&["-extension", "GLX"]).expect("Xvfb starts");
     let (_guard, path) = folder();
     let mut program = Command::new(env!("CARGO_BIN_EXE_hms-gui"));
     program

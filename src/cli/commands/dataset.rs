@@ -30,7 +30,7 @@ Examples:
   hms dataset fit sys02.csv --column gap
   hms dataset synth lanl --nodes 49 --days 365 --seed 1 --out year.csv
 
-Formats, sources and licences: datasets/README.md. Originals are looked for in HMS_DATASETS, or else in ../shared/datasets.";
+Formats, sources and licences: datasets/README.md. Originals are looked for in HMS_DATASETS, or else in ./datasets.";
 
 const SECONDS_PER_DAY: f64 = 86_400.0;
 

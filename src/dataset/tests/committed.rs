@@ -140,32 +140,22 @@ fn every_file_of_parameters_is_read_and_every_model_makes_something() {
     }
 }
 
-fn original(format: Format, file: &str) -> Option<String> {
-    let root = std::env::var("HMS_DATASETS").map_or_else(
-        |_| PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/../../../shared/datasets")),
-        PathBuf::from,
-    );
-    let path = root.join(format.info().folder).join(file);
-    if !path.is_file() {
-        println!(
-            "skipped: {} is not there; point HMS_DATASETS at the published data \
-             (datasets/README.md)",
-            path.display()
-        );
-        return None;
-    }
-    let bytes = std::fs::read(path).unwrap();
+fn original(format: Format, file: &str) -> String {
+    let root = std::env::var("HMS_TEST_DATA").expect("HMS_TEST_DATA is set: see CONTRIBUTING.md");
+    let path = Path::new(&root).join("datasets").join(format.info().folder).join(file);
+    let bytes = std::fs::read(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     if !file.ends_with(".gz") {
-        return Some(String::from_utf8(bytes).unwrap());
+        return String::from_utf8(bytes).unwrap();
     }
     let mut text = String::new();
     flate2::read::MultiGzDecoder::new(bytes.as_slice()).read_to_string(&mut text).unwrap();
-    Some(text)
+    text
 }
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn the_failure_trace_archives_parameters_are_what_the_importer_makes() {
-    let Some(text) = original(Format::Fta, "fta_params.csv") else { return };
+    let text = original(Format::Fta, "fta_params.csv");
     let Ok(Imported::Parameters(file)) =
         import::import(Format::Fta, &Source::new("fta_params", &text))
     else {
@@ -175,8 +165,9 @@ fn the_failure_trace_archives_parameters_are_what_the_importer_makes() {
 }
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn los_alamos_parameters_are_the_fits_to_each_system() {
-    let Some(text) = original(Format::Lanl, "lanl_failures.csv.gz") else { return };
+    let text = original(Format::Lanl, "lanl_failures.csv.gz");
     let Ok(Imported::Trace(trace)) =
         import::import(Format::Lanl, &Source::new("lanl_failures", &text))
     else {

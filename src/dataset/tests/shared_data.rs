@@ -1,5 +1,4 @@
-//! The importers and fits against the published data, where a copy is at hand: `HMS_DATASETS`, else
-//! `../shared/datasets` beside the repository. Without it each test says so and passes.
+//! The importers and fits against the published data.
 #![expect(
     clippy::disallowed_methods,
     reason = "tests may read the environment and files; the crate may not"
@@ -15,21 +14,11 @@ use hms_dataset::trace::{Cause, FaultTrace, Sample, TraceKind, TraceMeta};
 use hms_machine::{Duration, Instant};
 use serde_json::Value;
 
-fn folder(format: Format) -> Option<PathBuf> {
-    let root = std::env::var("HMS_DATASETS").map_or_else(
-        |_| PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/../../../shared/datasets")),
-        PathBuf::from,
-    );
-    let folder = root.join(format.info().folder);
-    if !folder.is_dir() {
-        println!(
-            "skipped: {} is not there; point HMS_DATASETS at the published data \
-             (datasets/README.md)",
-            folder.display()
-        );
-        return None;
-    }
-    Some(folder)
+fn folder(format: Format) -> PathBuf {
+    let root = std::env::var("HMS_TEST_DATA").expect("HMS_TEST_DATA is set: see CONTRIBUTING.md");
+    let path = PathBuf::from(root).join("datasets").join(format.info().folder);
+    assert!(path.exists(), "{} is missing", path.display());
+    path
 }
 
 fn text(path: PathBuf) -> String {
@@ -50,8 +39,8 @@ fn trace(format: Format, name: &str, text: &str) -> FaultTrace {
     }
 }
 
-fn assert_golden_conversion(format: Format, file: &str) -> Option<(FaultTrace, Value)> {
-    let folder = folder(format)?;
+fn assert_golden_conversion(format: Format, file: &str) -> (FaultTrace, Value) {
+    let folder = folder(format);
     let trace = trace(format, file, &text(folder.join(format!("{file}.csv.gz"))));
     let golden = text(folder.join("canonical_ref.csv.gz"));
     for (line, (found, expected)) in trace.to_csv().lines().zip(golden.lines()).enumerate() {
@@ -63,7 +52,7 @@ fn assert_golden_conversion(format: Format, file: &str) -> Option<(FaultTrace, V
     let meta = TraceMeta::from_json(&text(folder.join("canonical_ref.meta.json"))).unwrap();
     assert_eq!(TraceMeta { name: trace.meta.name.clone(), ..meta }, trace.meta);
     let statistics = serde_json::from_str(&text(folder.join("STATS.json"))).unwrap();
-    Some((trace, statistics))
+    (trace, statistics)
 }
 
 fn assert_near(found: f64, expected: &Value, tolerance: f64, what: &str) {
@@ -132,10 +121,9 @@ fn assert_statistics(trace: &FaultTrace, published: &Value, what: &str) {
 }
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn lanl_is_converted_row_for_row_and_its_statistics_and_fits_are_the_published_ones() {
-    let Some((trace, statistics)) = assert_golden_conversion(Format::Lanl, "lanl_failures") else {
-        return;
-    };
+    let (trace, statistics) = assert_golden_conversion(Format::Lanl, "lanl_failures");
     for (system, published) in statistics.as_object().unwrap() {
         let part = if system == "all" {
             trace.clone()
@@ -148,16 +136,18 @@ fn lanl_is_converted_row_for_row_and_its_statistics_and_fits_are_the_published_o
 }
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn fifteen_percent_of_lanls_failures_hit_more_than_one_node_at_once() {
-    let Some((trace, _)) = assert_golden_conversion(Format::Lanl, "lanl_failures") else { return };
+    let (trace, _) = assert_golden_conversion(Format::Lanl, "lanl_failures");
     let bursts = trace.summary().bursts;
     assert!((bursts.share_of_rows - 0.155).abs() < 0.001, "{bursts:?}");
     assert!((bursts.nodes_mean - 6.14).abs() < 0.01 && bursts.nodes_max == 48, "{bursts:?}");
 }
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn a_lanl_system_replays_on_dense_nodes_with_the_availability_of_its_merged_rows() {
-    let Some((trace, _)) = assert_golden_conversion(Format::Lanl, "lanl_failures") else { return };
+    let (trace, _) = assert_golden_conversion(Format::Lanl, "lanl_failures");
     let (system, old) = trace.within_domain("lanl/sys02").renumbered();
     assert_eq!((old.len(), system.population()), (49, 49));
     let (from, year) =
@@ -170,12 +160,9 @@ fn a_lanl_system_replays_on_dense_nodes_with_the_availability_of_its_merged_rows
 }
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn alibaba_is_converted_row_for_row_and_its_failures_cluster_on_nodes_and_racks_as_published() {
-    let Some((trace, statistics)) =
-        assert_golden_conversion(Format::AlibabaSsd, "ssd_failures_2018")
-    else {
-        return;
-    };
+    let (trace, statistics) = assert_golden_conversion(Format::AlibabaSsd, "ssd_failures_2018");
     assert_statistics(&trace, &statistics, "alibaba");
     for (key, part) in [
         ("frac_failures_following_same_node_within", 2),
@@ -193,8 +180,9 @@ fn alibaba_is_converted_row_for_row_and_its_failures_cluster_on_nodes_and_racks_
 }
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn every_service_of_the_cloud_uptime_archive_is_read() {
-    let Some(folder) = folder(Format::CloudUptime) else { return };
+    let folder = folder(Format::CloudUptime);
     let mut outages = 0;
     for entry in std::fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
@@ -215,8 +203,9 @@ fn every_service_of_the_cloud_uptime_archive_is_read() {
 }
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn the_failure_trace_archives_table_has_nine_systems_of_four_families() {
-    let Some(folder) = folder(Format::Fta) else { return };
+    let folder = folder(Format::Fta);
     let text = text(folder.join("fta_params.csv"));
     let Ok(Imported::Parameters(file)) =
         import::import(Format::Fta, &Source::new("fta_params", &text))
@@ -230,8 +219,9 @@ fn the_failure_trace_archives_table_has_nine_systems_of_four_families() {
 }
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn labelled_perseus_drives_are_slow_and_their_neighbours_are_not() {
-    let Some(folder) = folder(Format::Perseus) else { return };
+    let folder = folder(Format::Perseus);
     let labels = text(folder.join("slow_drive_info.csv"));
     let mut slow = Vec::new();
     for name in ["cluster_A_host_1", "cluster_A_host_22", "cluster_A_host_25"] {
@@ -262,8 +252,9 @@ fn labelled_perseus_drives_are_slow_and_their_neighbours_are_not() {
 }
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn virtual_machines_of_one_size_differ_in_speed() {
-    let Some(folder) = folder(Format::VmNoise) else { return };
+    let folder = folder(Format::VmNoise);
     let text = text(folder.join("redis_get_rps__short__D8s_v5.csv.gz"));
     let Ok(Imported::Speeds(speeds)) =
         import::import(Format::VmNoise, &Source::new("redis", &text))
@@ -277,14 +268,10 @@ fn virtual_machines_of_one_size_differ_in_speed() {
 }
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn request_files_are_read_whole() {
-    let (Some(nasa), Some(llm), Some(functions)) = (
-        folder(Format::RequestsPerSecond),
-        folder(Format::AzureLlm),
-        folder(Format::AzureFunctions),
-    ) else {
-        return;
-    };
+    let [nasa, llm, functions] =
+        [Format::RequestsPerSecond, Format::AzureLlm, Format::AzureFunctions].map(folder);
     let read = |format, path: PathBuf| {
         import::import(format, &Source::new("requests", &text(path))).unwrap()
     };
@@ -311,12 +298,10 @@ fn request_files_are_read_whole() {
 }
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn round_trip_times_are_read_whole_and_holes_are_filled() {
-    let (Some(aws), Some(planetlab), Some(seattle)) =
-        (folder(Format::RttAws), folder(Format::RttPlanetlab), folder(Format::RttSeattle))
-    else {
-        return;
-    };
+    let [aws, planetlab, seattle] =
+        [Format::RttAws, Format::RttPlanetlab, Format::RttSeattle].map(folder);
     let read =
         |format, path: PathBuf| match import::import(format, &Source::new("rtt", &text(path))) {
             Ok(Imported::Rtt(matrix)) => matrix,

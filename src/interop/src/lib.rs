@@ -10,6 +10,8 @@ mod label;
 pub mod model;
 pub mod note;
 pub mod patch;
+#[cfg(test)]
+mod published;
 pub mod scenario;
 pub mod settings;
 pub mod source;

@@ -198,9 +198,8 @@ mod tests {
         }
         fs::write(folder.path().join("diff"), unified_diff(&files)).unwrap();
         let arguments = ["-c", "core.autocrlf=false", "apply", "diff"];
-        let Ok(git) = Command::new("git").args(arguments).current_dir(&folder).output() else {
-            return eprintln!("skipped: git is not installed");
-        };
+        let git =
+            Command::new("git").args(arguments).current_dir(&folder).output().expect("git starts");
         assert!(git.status.success(), "{}", String::from_utf8_lossy(&git.stderr));
         for file in &files {
             assert_eq!(fs::read_to_string(folder.path().join(&file.name)).unwrap(), file.after);

@@ -75,9 +75,6 @@ fn collect() -> Result<(Store, Exported), Box<dyn std::error::Error>> {
 /// Makes queries from a seed.
 struct Generator {
     draw: Draw,
-    /// Prometheus 3 leaves the start out of a range and extrapolates to it, so its rates cannot be
-    /// compared exactly.
-    with_rates: bool,
 }
 
 impl Generator {
@@ -101,7 +98,7 @@ impl Generator {
     }
 
     fn counted(&mut self, names: &[&'static str]) -> String {
-        if self.with_rates && self.draw.below(4) > 0 {
+        if self.draw.below(4) > 0 {
             format!(
                 "{}({})",
                 self.pick(&["rate", "increase"]),
@@ -130,7 +127,7 @@ impl Generator {
                 let function = self.pick(&["avg", "min", "max", "sum", "count", "last"]);
                 format!("{function}_over_time({})", self.selector(&gauges, &["[20s]", "[100s]"]))
             }
-            4 if self.with_rates => {
+            4 => {
                 format!("delta({})", self.selector(&gauges, &["[30s]", "[2m]"]))
             }
             5 => {
@@ -297,18 +294,15 @@ fn agree(query: &str, ours: &Answer, theirs: &Answer) -> bool {
 }
 
 #[test]
+#[ignore = "needs promtool 2"]
 fn generated_queries_have_the_results_of_prometheus() {
-    let Ok(version) = Command::new("promtool").arg("--version").output() else {
-        return eprintln!("skipped: there is no promtool (apt-get install prometheus)");
-    };
-    let with_rates =
-        String::from_utf8_lossy(&[version.stdout, version.stderr].concat()).contains("version 2.");
-    if !with_rates {
-        eprintln!("skipped: rate, increase and delta are only compared with Prometheus 2");
-    }
+    let version = Command::new("promtool").arg("--version").output().expect("promtool starts");
+    let version = String::from_utf8([version.stdout, version.stderr].concat()).unwrap();
+    // Prometheus 3 leaves the start out of a range and extrapolates to it.
+    assert!(version.contains("version 2."), "rates are those of Prometheus 2: {version}");
     let (store, exported) = collect().unwrap();
     let generate = |number| {
-        let mut generator = Generator { draw: draw(number), with_rates };
+        let mut generator = Generator { draw: draw(number) };
         (generator.query(), ROUNDS - generator.draw.below(ROUNDS / 2))
     };
     let queries: Vec<(String, u64)> = (1..=QUERIES).map(generate).collect();

@@ -9,12 +9,11 @@ import time
 from pathlib import Path
 
 import pytest
+import ray
 from conftest import command, files
 
 import hms
-
-ray = pytest.importorskip("ray", reason="Ray is not installed")
-from hms import cluster  # noqa: E402
+from hms import cluster
 
 
 def test_killed_workers_searches_and_versions(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -18,7 +18,6 @@ from envoy.config.cluster.v3.cluster_pb2 import Cluster
 from envoy.config.route.v3.route_pb2 import RouteConfiguration
 from google.protobuf import json_format
 
-SYSTEMS = Path(os.environ.get("HMS_SYSTEMS", Path(__file__).parents[4] / "shared/systems")).absolute()
 DEFINITIONS = {
     "istio": "istio-crd-schemas/customresourcedefinitions.gen.yaml",
     "gateway-api": "gateway-api/gateway.networking.k8s.io_httproutes.yaml",
@@ -104,7 +103,8 @@ def forbid_unknown_fields(schema: dict[str, Any]) -> dict[str, Any]:
 def validators(system: str) -> dict[tuple[str, str], jsonschema.Draft4Validator]:
     """The validator of each API version and kind."""
     found = {}
-    for definition in filter(None, yaml.load_all((SYSTEMS / DEFINITIONS[system]).read_text(), LOADER)):
+    file = Path(os.environ["HMS_TEST_DATA"], "systems", DEFINITIONS[system])
+    for definition in filter(None, yaml.load_all(file.read_text(), LOADER)):
         spec = definition["spec"]
         for version in spec["versions"]:
             schema = forbid_unknown_fields(version["schema"]["openAPIV3Schema"]["properties"]["spec"])
@@ -164,12 +164,19 @@ def exports(system: str) -> Iterator[str]:
         yield from patched
 
 
-@pytest.mark.parametrize("system", FILES)
-def test_a_system_accepts_fragments_and_patched_files(system: str) -> None:
-    if system in DEFINITIONS and not (SYSTEMS / DEFINITIONS[system]).exists():
-        pytest.skip(f"{SYSTEMS / DEFINITIONS[system]} is not there; HMS_SYSTEMS names its folder")
+def check_exports(system: str) -> None:
     check = {"envoy": check_envoy, "grpc": check_grpc}.get(system, functools.partial(check_manifests, system))
     for text in exports(system):
         check(text)
     with pytest.raises((AssertionError, jsonschema.ValidationError, json_format.ParseError)):
         check(FILES[system].replace("2s", "2 seconds").replace("cluster: store", "clutser: store"))
+
+
+@pytest.mark.parametrize("system", [system for system in FILES if system not in DEFINITIONS])
+def test_a_library_accepts_fragments_and_patched_files(system: str) -> None:
+    check_exports(system)
+
+
+@pytest.mark.parametrize("system", DEFINITIONS)
+def test_a_published_schema_accepts_fragments_and_patched_files(system: str) -> None:
+    check_exports(system)

@@ -35,8 +35,6 @@ def test_module_wheel_and_program_write_the_same_bytes() -> None:
     assert files("module") == files("wheel")
     same = hms.run("small.toml", seed=7, stack="envoy", set=settings)
     assert same.table("runs").to_polars().equals(hms.Results("wheel").table("runs").to_polars())
-    if "HMS_COMMAND" not in os.environ:
-        pytest.skip("HMS_COMMAND does not name the program that cargo builds")
     subprocess.run([os.environ["HMS_COMMAND"], *line.split(), "program"], check=True)
     assert files("module") == files("program")
 

@@ -56,25 +56,6 @@ fn the_wide_area_falls_back_on_the_committed_latencies() {
 }
 
 #[test]
-fn the_recorded_year_affects_nodes_of_the_machine_within_the_year() {
-    let record = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../results/lanl-sys02.csv");
-    if !record.exists() {
-        // The licence of the record forbids to commit it; that the scenario is read with a
-        // synthetic year is tested elsewhere.
-        eprintln!(
-            "skipped: `hms dataset import lanl --select lanl/sys02 --out results/lanl-sys02.csv` \
-             makes the file"
-        );
-        return;
-    }
-    let scenario = read("lanl-replay.toml", &[]).scenario;
-    let Start::Trace(rows) = &scenario.faults[0].start else { panic!("a trace") };
-    assert!(!rows.is_empty());
-    assert!(rows.iter().all(|row| row.node.index() < 49));
-    assert!(rows.iter().all(|row| row.start < Instant::ZERO + scenario.run.duration));
-}
-
-#[test]
 fn the_metastable_queue_has_spare_capacity_before_the_spike() {
     let scenario = read("metastable.toml", &[]).scenario;
     let (service, load) = (&scenario.services[0], &scenario.loads[0]);

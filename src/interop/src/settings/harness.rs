@@ -1,6 +1,5 @@
 //! What the tests of the readers and exporters of proxies and libraries share.
 
-use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use hms_machine::protocol::{Wire, method_and_path};
@@ -40,15 +39,9 @@ pub(super) fn import_for(files: &[Source], calls: &[Call]) -> SystemSettings {
     super::read_for(files, known.collect()).unwrap_or_else(|error| panic!("{error}"))
 }
 
-/// A file of a real system, if the folder `HMS_SYSTEMS` or `../shared/systems` has it.
-pub(super) fn real_file(path: &str) -> Option<Source> {
-    let beside = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/systems");
-    let file = std::env::var("HMS_SYSTEMS").map_or_else(|_| beside(), PathBuf::from).join(path);
-    let text = std::fs::read_to_string(&file);
-    if text.is_err() {
-        println!("skipped: {} is not there", file.display());
-    }
-    Some(source(path, &text.ok()?))
+/// A published file of a real system.
+pub(super) fn real_file(path: &str) -> Source {
+    source(path, &std::fs::read_to_string(crate::published::path(path)).unwrap())
 }
 
 /// Asserts the values of some keys in a scope.
@@ -212,19 +205,15 @@ pub(super) fn round_trip(
     edited
 }
 
-/// Runs a program in a folder with these files, and asserts that it succeeds. It is skipped where
-/// the program is missing.
+/// Runs a program in a folder with these files, and asserts that it succeeds.
 #[track_caller]
 pub(super) fn assert_accepted(command: &[&str], files: &[Source]) {
     let folder = tempfile::tempdir().unwrap();
     for file in files {
         std::fs::write(folder.path().join(&file.name), &file.text).unwrap();
     }
-    match Command::new(command[0]).args(&command[1..]).current_dir(folder.path()).output() {
-        Ok(output) => {
-            let errors = String::from_utf8_lossy(&output.stderr);
-            assert!(output.status.success(), "{errors}\n{}", files[0].text);
-        }
-        Err(_) => println!("skipped: {} is not installed", command[0]),
-    }
+    let output = Command::new(command[0]).args(&command[1..]).current_dir(folder.path()).output();
+    let output = output.unwrap_or_else(|error| panic!("cannot start {}: {error}", command[0]));
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{errors}\n{}", files[0].text);
 }

@@ -12,14 +12,14 @@ use hms_inputs::text_files::{read_text, unpacked_name};
 
 use super::{DatasetFileError, bare_name, import};
 
-/// Where originals are looked for by default: beside the repository.
-const DEFAULT_FOLDER: &str = "../shared/datasets";
+/// Where originals are looked for by default.
+const DEFAULT_FOLDER: &str = "./datasets";
 /// Files in the folders of originals that are not originals.
 const NO_ORIGINALS: [&str; 2] = ["canonical_ref", "slow_drive_info"];
 /// The file of labels of [`Format::Perseus`].
 const LABELS: &str = "slow_drive_info.csv";
 
-/// The folder of originals: `HMS_DATASETS`, or else `../shared/datasets`.
+/// The folder of originals: `HMS_DATASETS`, or else `./datasets`.
 pub fn folder() -> PathBuf {
     env::var_os(DATASETS_VARIABLE)
         .filter(|path| !path.is_empty())

@@ -1,7 +1,4 @@
 //! Policies of the health part on data from the field.
-//!
-//! The data are looked for in the folder that `HMS_DATASETS` names, else in `../shared/datasets`
-//! beside the workspace; a test without its data says so and passes.
 
 #![expect(
     clippy::unwrap_used,
@@ -16,15 +13,12 @@
 mod nab;
 mod perseus;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-/// The folder of a data set, if it is there.
-fn folder(name: &str) -> Option<PathBuf> {
-    let beside = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/datasets");
-    let folder = std::env::var("HMS_DATASETS").map_or_else(|_| beside(), PathBuf::from).join(name);
-    if !folder.is_dir() {
-        println!("skipped: {} is not there", folder.display());
-        return None;
-    }
-    Some(folder)
+/// The folder of a published data set.
+fn folder(name: &str) -> PathBuf {
+    let root = std::env::var("HMS_TEST_DATA").expect("HMS_TEST_DATA is set: see CONTRIBUTING.md");
+    let path = PathBuf::from(root).join("datasets").join(name);
+    assert!(path.exists(), "{} is missing", path.display());
+    path
 }

@@ -39,11 +39,16 @@ fn seasonal(seed: u64) -> Vec<f64> {
 
 /// The drift of the cumulative sums was chosen on the first, third … of the files and on seasonal
 /// series; the others judge it.
-#[test]
-fn the_default_gives_few_false_alarms_on_series_on_which_it_was_not_chosen() {
+fn usual_and_eager() -> (AnomalyConfiguration, AnomalyConfiguration) {
     let usual = AnomalyConfiguration { memory: 288, ..AnomalyConfiguration::default() };
     // Half the shift to be found, as before seasons were thought of.
     let eager = AnomalyConfiguration { cusum_drift: 1.0, ..usual };
+    (usual, eager)
+}
+
+#[test]
+fn the_default_gives_few_false_alarms_on_seasonal_series() {
+    let (usual, eager) = usual_and_eager();
     let in_seasons = |configuration: &AnomalyConfiguration| {
         let alarms = |seed| {
             let mut detector = AnomalyDetector::new(configuration);
@@ -61,7 +66,13 @@ fn the_default_gives_few_false_alarms_on_series_on_which_it_was_not_chosen() {
         "ten months of seasonal load without faults: {calm} alarms, {nervous} with half the drift"
     );
     assert!(calm * 4 < nervous, "{calm}, {nervous}");
-    let Some(folder) = super::folder("nab-aws") else { return };
+}
+
+#[test]
+#[ignore = "needs HMS_TEST_DATA"]
+fn the_default_gives_few_false_alarms_on_series_on_which_it_was_not_chosen() {
+    let (usual, eager) = usual_and_eager();
+    let folder = super::folder("nab-aws");
     let held_out: Vec<_> = series(&folder).into_iter().skip(1).step_by(2).collect();
     let (calm, nervous) = (fit(&held_out, &usual), fit(&held_out, &eager));
     println!("held out: {calm:?}, with half the drift {nervous:?}");
@@ -124,8 +135,9 @@ fn fit(series: &[Labelled], configuration: &AnomalyConfiguration) -> Fit {
 }
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn precision_and_recall_on_aws_metrics_do_not_fall() {
-    let Some(folder) = super::folder("nab-aws") else { return };
+    let folder = super::folder("nab-aws");
     let series = series(&folder);
     assert_eq!(series.len(), 17);
     assert_eq!(series.iter().map(|series| series.windows.len()).sum::<usize>(), 30);

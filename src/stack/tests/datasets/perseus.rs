@@ -61,8 +61,9 @@ fn slow(rows: &[(Instant, u32, Duration)], configuration: &CheckConfiguration) -
 }
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn the_labelled_drives_are_found_and_no_other_of_the_thirty_six_at_any_ratio_from_1_6_to_5() {
-    let Some(folder) = super::folder("perseus-failslow") else { return };
+    let folder = super::folder("perseus-failslow");
     for (host, labelled) in HOSTS {
         let rows = rows(&folder.join(format!("cluster_A_{host}.csv.gz")));
         for peer_ratio in [1.6, CheckConfiguration::default().peer_ratio, 5.0] {

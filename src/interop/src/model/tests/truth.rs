@@ -1,11 +1,8 @@
 //! The requests and the model of real traces against `TRUTH.json`, which a script computed.
-//!
-//! The files are looked for in the folder that `HMS_SYSTEMS` names, else in `../shared/systems`.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::BufReader;
-use std::path::{Path, PathBuf};
 
 use flate2::read::GzDecoder;
 use serde_json::Value;
@@ -16,12 +13,8 @@ use crate::traces::{self, Spans};
 
 /// Checks every file of a folder, and returns the model of each with its truth.
 fn check_folder(name: &str) -> Vec<(Model, Value)> {
-    let beside = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/systems");
-    let folder = std::env::var("HMS_SYSTEMS").map_or_else(|_| beside(), PathBuf::from).join(name);
-    let Ok(truth) = fs::read_to_string(folder.join("TRUTH.json")) else {
-        println!("skipped: {} is not there", folder.display());
-        return Vec::new();
-    };
+    let folder = crate::published::path(name);
+    let truth = fs::read_to_string(folder.join("TRUTH.json")).unwrap();
     let truth: Value = serde_json::from_str(&truth).unwrap();
     let check = |(name, truth): (&String, &Value)| {
         let (file, mut spans) = (File::open(folder.join(name)).unwrap(), Spans::default());
@@ -150,7 +143,7 @@ fn assert_whole(model: &Model, truth: &Value) {
 }
 
 #[test]
-#[ignore = "long"]
+#[ignore = "needs HMS_TEST_DATA"]
 fn span_tables_of_online_boutique_agree_with_the_truth() {
     for (model, truth) in check_folder("traces-csv-online-boutique") {
         assert_whole(&model, &truth);
@@ -158,7 +151,7 @@ fn span_tables_of_online_boutique_agree_with_the_truth() {
 }
 
 #[test]
-#[ignore = "long"]
+#[ignore = "needs HMS_TEST_DATA"]
 fn jaeger_traces_of_the_media_service_agree_with_the_truth() {
     for (model, truth) in check_folder("traces-jaeger-media") {
         assert_whole(&model, &truth);
@@ -166,7 +159,7 @@ fn jaeger_traces_of_the_media_service_agree_with_the_truth() {
 }
 
 #[test]
-#[ignore = "long"]
+#[ignore = "needs HMS_TEST_DATA"]
 fn otlp_traces_of_the_demo_agree_with_the_truth() {
     for (model, truth) in check_folder("traces-otlp-otel-demo") {
         assert_calls(&model, &truth, 0.01);
@@ -176,6 +169,7 @@ fn otlp_traces_of_the_demo_agree_with_the_truth() {
 }
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn zipkin_traces_agree_with_the_truth() {
     for (model, truth) in check_folder("traces-zipkin") {
         assert_eq!(model.window, None);

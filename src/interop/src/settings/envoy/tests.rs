@@ -123,9 +123,10 @@ fn a_time_that_envoy_rejects_gets_its_line() {
 }
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn real_configurations_come_back_from_a_patch_in_their_own_spelling() {
     for folder in ["envoy-examples", "envoy-health-checks", "envoy-esp"] {
-        let Some(files) = real_files(&[folder]) else { return };
+        let files = real_files(&[folder]);
         let found = settings::read(&files).unwrap();
         let calls: Vec<_> = found.services.iter().map(|service| (None, &*service.name)).collect();
         let trip = patch_real(System::Envoy, &files, &calls);

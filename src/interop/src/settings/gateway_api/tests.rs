@@ -69,8 +69,9 @@ fn what_a_route_cannot_say_is_named() {
 }
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn real_routes_come_back_from_a_patch() {
-    let Some(files) = real_files(&["gateway-api"]) else { return };
+    let files = real_files(&["gateway-api"]);
     let calls = ["timeout-svc", "infra-backend-v1", "infra-backend-v3"].map(|name| (None, name));
     let trip = patch_real(System::GatewayApi, &files, &calls);
     assert_eq!(trip.export.files.len(), 3);

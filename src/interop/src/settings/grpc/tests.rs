@@ -35,12 +35,7 @@ const CONFIG: &str = r#"{
 /// Exits with 1 unless grpcio takes each config. A channel with a bad one fails every call with
 /// INVALID_ARGUMENT; with a good one, the call finds that the socket does not exist.
 const GRPCIO: &str = r#"
-import glob, sys
-try:
-    import grpc
-except ImportError:
-    print("skipped: grpcio is not installed")
-    sys.exit(0)
+import glob, grpc
 def is_taken(config):
     with grpc.insecure_channel("unix:absent.sock", [("grpc.service_config", config)]) as channel:
         try:
@@ -81,10 +76,9 @@ fn the_most_specific_entry_applies_alone() {
 }
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn a_policy_of_googleapis_without_a_limit_gets_five_attempts() {
-    let Some(file) = real_file("grpc-service-config/spanner_grpc_service_config.json") else {
-        return;
-    };
+    let file = real_file("grpc-service-config/spanner_grpc_service_config.json");
     let found = import(&[file]);
     let expected = [("deadline", millis(30_000)), ("retry.attempts", Integer(5))];
     assert_values(&found.settings, &method("Spanner", "Read").scope(), &expected);
@@ -106,7 +100,18 @@ fn mistakes_name_their_line_and_no_value() {
 }
 
 #[test]
-fn every_setting_returns_from_a_patch_or_fragment_that_grpcio_accepts() {
+fn every_setting_returns_from_a_patch_or_fragment() {
+    export_every_setting();
+}
+
+#[test]
+#[ignore = "needs HMS_PYTHON"]
+fn grpcio_accepts_the_exports() {
+    let python = std::env::var("HMS_PYTHON").expect("HMS_PYTHON is set: see CONTRIBUTING.md");
+    assert_accepted(&[&python, "-c", GRPCIO], &export_every_setting());
+}
+
+fn export_every_setting() -> Vec<Source> {
     let attempts = ("retry.attempts", Integer(3));
     let cases: &[&[(&str, Value)]] = &[
         &[("deadline", millis(750))],
@@ -114,7 +119,7 @@ fn every_setting_returns_from_a_patch_or_fragment_that_grpcio_accepts() {
         &[attempts.clone(), ("retry.pause", millis(60)), ("retry.pause_max", millis(600))],
         &[attempts, ("retry.errors", ON), ("retry.factor", Real(1.5))],
     ];
-    let mut results = vec![source("check.py", GRPCIO)];
+    let mut results = Vec::new();
     for values in cases {
         for (files, operation) in [(&config()[..], "Get"), (&config(), "Add"), (&[], "Get")] {
             let calls = [method("Cart", operation), method("Cart", "List"), method("Ads", "Get")];
@@ -124,7 +129,7 @@ fn every_setting_returns_from_a_patch_or_fragment_that_grpcio_accepts() {
     }
     let values = [("balancing.choice", choice("round_robin"))];
     results.extend(round_trip(System::Grpc, &[], &[call("shop", "Cart")], &values));
-    assert_accepted(&["python3", "check.py"], &results);
+    results
 }
 
 #[test]

@@ -56,6 +56,14 @@ fn assert_valid(files: &[Source]) {
 }
 
 #[test]
+#[ignore = "needs haproxy"]
+fn haproxy_accepts_the_exports() {
+    export_every_setting(assert_valid);
+    export_an_awkward_name(assert_valid);
+    export_a_retry_of_one_operation(assert_valid);
+}
+
+#[test]
 fn a_backend_inherits_from_named_defaults_and_default_server() {
     let found = import(&file());
     let services = found.services.iter().map(|it| (it.name.as_str(), it.replicas, it.is_entry));
@@ -93,8 +101,9 @@ fn a_new_defaults_section_resets_everything() {
 }
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn the_file_of_patroni_is_read() {
-    let Some(file) = real_file("haproxy-patroni/haproxy.cfg") else { return };
+    let file = real_file("haproxy-patroni/haproxy.cfg");
     let found = import(&[file]);
     assert_eq!(Vec::from_iter(found.services.iter().map(|it| it.replicas)), [Some(2)]);
     let expected = [
@@ -126,7 +135,11 @@ fn mistakes_name_their_line_and_no_value() {
 }
 
 #[test]
-fn every_setting_of_a_search_returns_from_a_patch_or_fragment_that_haproxy_accepts() {
+fn every_setting_of_a_search_returns_from_a_patch_or_fragment() {
+    export_every_setting(|_| {});
+}
+
+fn export_every_setting(validate: fn(&[Source])) {
     let checks = ("active_check.enabled", ON);
     let limits = ("connections.enabled", ON);
     let cases: &[&[(&str, Value)]] = &[
@@ -154,7 +167,7 @@ fn every_setting_of_a_search_returns_from_a_patch_or_fragment_that_haproxy_accep
             [(&file()[..], "api", "plain"), (&file(), "plain", "db"), (&[], "api", "db")]
         {
             let calls = [call("users", to), call("users", other)];
-            assert_valid(&round_trip(System::Haproxy, files, &calls, values));
+            validate(&round_trip(System::Haproxy, files, &calls, values));
         }
     }
 }
@@ -203,12 +216,16 @@ fn an_export_reports_rounding_side_effects_and_what_it_cannot_write() {
 
 #[test]
 fn the_name_of_a_service_cannot_add_a_line() {
+    export_an_awkward_name(|_| {});
+}
+
+fn export_an_awkward_name(validate: fn(&[Source])) {
     let calls = [call("users", "a\n    retries 9 #"), call("users", "a-----retries-9--")];
     let all = changes(&Scope::ALL_CALLS, &[("timeout", millis(100))]);
     let files = patched(&[], &export(System::Haproxy, &[], &calls, &all));
     assert!(!files[0].text.contains("retries 9"));
     assert_eq!(import(&files).services.len(), 2);
-    assert_valid(&files);
+    validate(&files);
 }
 
 #[test]
@@ -281,6 +298,10 @@ fn a_rule_exempts_the_operations_that_it_matches() {
 
 #[test]
 fn a_retry_of_one_operation_spares_the_others() {
+    export_a_retry_of_one_operation(|_| {});
+}
+
+fn export_a_retry_of_one_operation(validate: fn(&[Source])) {
     for (read, other, text) in [
         ("GET /cart", "POST /cart", "unless METH_GET\n"),
         ("GET /cart", "GET /stock", "acl retried_get path /cart\n"),
@@ -294,7 +315,7 @@ fn a_retry_of_one_operation_spares_the_others() {
             assert_eq!(switches(&found.settings, &calls, "retry.errors"), [true, false]);
             assert!(edited[0].text.split("allow").next().unwrap().contains(text), "{edited:?}");
             assert_eq!(edited[0].text.contains("wait-for-body"), !read.starts_with("GET"));
-            assert_valid(&edited);
+            validate(&edited);
         }
     }
 }

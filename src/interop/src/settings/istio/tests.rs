@@ -273,6 +273,7 @@ fn replicas_change_together_with_the_mesh() {
 }
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn real_meshes_come_back_from_a_patch() {
     let calls: [&[_]; 3] = [
         &[(None, "frontend"), (Some("frontend"), "cartservice")],
@@ -282,7 +283,7 @@ fn real_meshes_come_back_from_a_patch() {
     for (folder, calls) in
         ["k8s-online-boutique", "istio-bookinfo", "istio-tutorial"].iter().zip(calls)
     {
-        let Some(files) = real_files(&[folder]) else { return };
+        let files = real_files(&[folder]);
         assert_eq!(patch_real(System::Istio, &files, calls).rejected(), [""; 0], "{folder}");
     }
 }

@@ -183,6 +183,7 @@ fn what_a_workload_cannot_have_is_named() {
 }
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn real_manifests_give_their_services() {
     let service = |found: &SystemSettings, name: &str| {
         let is_named = |service: &&DeclaredService| {
@@ -190,16 +191,16 @@ fn real_manifests_give_their_services() {
         };
         found.services.iter().find(is_named).unwrap_or_else(|| panic!("{name}")).clone()
     };
-    let read = |folder| Some(settings::read(&real_files(&[folder])?).unwrap());
-    let Some(boutique) = read("k8s-online-boutique") else { return };
+    let read = |folder| settings::read(&real_files(&[folder])).unwrap();
+    let boutique = read("k8s-online-boutique");
     assert_eq!((boutique.services.len(), service(&boutique, "frontend").calls.len()), (12, 7));
     assert_eq!(service(&boutique, "cartservice").calls, ["redis-cart"]);
     assert!(service(&boutique, "frontend").is_entry);
-    let Some(socks) = read("k8s-sock-shop") else { return };
+    let socks = read("k8s-sock-shop");
     assert_eq!(service(&socks, "orders").autoscaler.map(|autoscaler| autoscaler.max), Some(10));
     assert!(has_note(&socks, "the autoscaler cart,"));
-    let Some(demo) = read("k8s-otel-demo") else { return };
+    let demo = read("k8s-otel-demo");
     assert!(service(&demo, "frontendproxy").calls.contains(&service(&demo, "frontend").name));
-    let Some(books) = read("istio-bookinfo") else { return };
+    let books = read("istio-bookinfo");
     assert_eq!((books.services.len(), service(&books, "reviews").replicas), (4, Some(3)));
 }

@@ -55,6 +55,13 @@ fn assert_valid(files: &[Source]) {
 }
 
 #[test]
+#[ignore = "needs nginx"]
+fn nginx_accepts_the_exports() {
+    export_every_setting(assert_valid);
+    export_for_several_workers(assert_valid);
+}
+
+#[test]
 fn a_location_inherits_from_server_and_http_also_across_files() {
     let main = "http {\n proxy_read_timeout 5; proxy_connect_timeout 2s;\n include other/*;\n}";
     let found = import(&[site()[0].clone(), source("main.conf", main)]);
@@ -104,8 +111,9 @@ fn files_that_include_each_other_are_rejected() {
 }
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn the_file_of_mattermost_is_read() {
-    let Some(file) = real_file("nginx-mattermost/default.conf") else { return };
+    let file = real_file("nginx-mattermost/default.conf");
     let found = import(&[file]);
     assert_eq!(found.services[0].aliases, ["mattermost"]);
     let expected = [("timeout", millis(600_000)), ("connect_timeout", millis(60_000))];
@@ -131,7 +139,11 @@ fn mistakes_name_their_line_and_no_value() {
 }
 
 #[test]
-fn every_setting_of_a_search_returns_from_a_patch_or_fragment_that_nginx_accepts() {
+fn every_setting_of_a_search_returns_from_a_patch_or_fragment() {
+    export_every_setting(|_| {});
+}
+
+fn export_every_setting(validate: fn(&[Source])) {
     let ejects = ("passive_check.enabled", ON);
     let cases: &[&[(&str, Value)]] = &[
         &[("timeout", millis(750)), ("connect_timeout", millis(50))],
@@ -151,7 +163,7 @@ fn every_setting_of_a_search_returns_from_a_patch_or_fragment_that_nginx_accepts
             [(&site()[..], "api", "plain"), (&site(), "plain", "api"), (&[], "api", "b")]
         {
             let calls = [call("users", to), call("users", other)];
-            assert_valid(&round_trip(System::Nginx, files, &calls, values));
+            validate(&round_trip(System::Nginx, files, &calls, values));
         }
     }
 }
@@ -230,6 +242,10 @@ fn grpc_pass_retries_neither_statuses_nor_calls_that_were_sent() {
 
 #[test]
 fn several_workers_get_a_zone_unless_it_tightens_a_limit() {
+    export_for_several_workers(|_| {});
+}
+
+fn export_for_several_workers(validate: fn(&[Source])) {
     let values = [("passive_check.max_fails", Integer(5))];
     let wanted = ["api", "plain"].map(|to| changes(&Scope::calls_to(to), &values)).concat();
     let calls = [call("users", "api"), call("users", "plain")];
@@ -241,7 +257,7 @@ fn several_workers_get_a_zone_unless_it_tightens_a_limit() {
         let export = export(System::Nginx, &files, &calls, &wanted);
         assert_eq!(export.files[0].after.matches("zone ").count(), zones);
         assert_eq!(has_remark(&export, "None is added"), zones == 1);
-        assert_valid(&patched(&files, &export));
+        validate(&patched(&files, &export));
     }
 }
 

@@ -82,9 +82,10 @@ fn times_are_read_as_spring_reads_them() {
 }
 
 #[test]
+#[ignore = "needs HMS_TEST_DATA"]
 fn the_files_of_real_applications_are_read() {
-    let Some(demo) = real_file("resilience4j-demo/application.yml") else { return };
-    let Some(cart) = real_file("resilience4j-yas/cart-application.properties") else { return };
+    let demo = real_file("resilience4j-demo/application.yml");
+    let cart = real_file("resilience4j-yas/cart-application.properties");
     let found = import(&[demo, cart]);
     let expected = [
         ("timeout", millis(2_000)),

@@ -1,7 +1,6 @@
 //! A small system, and the round trip of import, export and import for tests.
 
 use std::fs;
-use std::path::{Path, PathBuf};
 
 use hms_machine::Duration;
 use hms_machine::protocol::{ErrorStatus, Wire, method_and_path};
@@ -292,17 +291,11 @@ pub(in crate::settings) fn callee_catalog() -> Vec<Vec<(&'static str, Value)>> {
     ]
 }
 
-/// The files of settings in folders of real systems, which are looked for in the folder that
-/// `HMS_SYSTEMS` names, else in `../shared/systems`.
-pub(in crate::settings) fn real_files(folders: &[&str]) -> Option<Vec<Source>> {
-    let beside = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/systems");
-    let root = std::env::var("HMS_SYSTEMS").map_or_else(|_| beside(), PathBuf::from);
+/// The files of settings in folders of real systems.
+pub(in crate::settings) fn real_files(folders: &[&str]) -> Vec<Source> {
     let mut files = Vec::new();
     for folder in folders {
-        let Ok(entries) = fs::read_dir(root.join(folder)) else {
-            println!("skipped: {} is not there", root.join(folder).display());
-            return None;
-        };
+        let entries = fs::read_dir(crate::published::path(folder)).unwrap();
         for entry in entries.map(Result::unwrap) {
             let name = format!("{folder}/{}", entry.file_name().display());
             files.push(file(&name, &fs::read_to_string(entry.path()).unwrap()));
@@ -311,7 +304,7 @@ pub(in crate::settings) fn real_files(folders: &[&str]) -> Option<Vec<Source>> {
     // The schemas beside the examples are large, and have no settings.
     files.retain(|file| settings::recognize(file) && !file.text.contains("openAPIV3Schema"));
     files.sort_by(|one, other| one.name.cmp(&other.name));
-    Some(files)
+    files
 }
 
 /// Changes many settings of the calls to some services in real files, with the checks of [`patch`].
