@@ -18,10 +18,25 @@ def row(pairs: pl.DataFrame) -> str:
     """The row of one case, from its runs beside those of the default."""
     mean, low, high = interval(pairs)
     worse, better = (pairs["more"] > 0).sum(), (pairs["more"] < 0).sum()
-    verdict = "helps" if low > 0 else "**harms**" if high < 0 else "inconclusive" if worse or better else "no effect"
+    verdict = (
+        "helps"
+        if low > 0
+        else "**harms**"
+        if high < 0
+        else "inconclusive"
+        if worse or better
+        else "no effect"
+    )
     most = max(pairs.sort("scenario").partition_by("scenario"), key=lambda runs: interval(runs)[0])
     where = f"`{most['scenario'][0]}`" if verdict == "helps" else ""
-    cells = [pairs["case"][0], f"{round(mean):,}", f"{round(low):,} to {round(high):,}", f"{worse}, {better}", verdict, where]
+    cells = [
+        pairs["case"][0],
+        f"{round(mean):,}",
+        f"{round(low):,} to {round(high):,}",
+        f"{worse}, {better}",
+        verdict,
+        where,
+    ]
     return f"| {' | '.join(cells)} |"
 
 
@@ -29,11 +44,17 @@ def main(folder: Path) -> None:
     """Prints a row for each case, the most useful first."""
     runs = pl.read_parquet(folder / "runs.parquet")
     is_default = pl.col("case") == "default"
-    pairs = runs.filter(~is_default).join(runs.filter(is_default), on=["scenario", "seed"], suffix="_default")
+    pairs = runs.filter(~is_default).join(
+        runs.filter(is_default), on=["scenario", "seed"], suffix="_default"
+    )
     pairs = pairs.with_columns(more=1e6 * (pl.col("client_loss") - pl.col("client_loss_default")))
-    print("| without | more failures per million | 95 % interval | runs worse, better | effect | most in |")
+    print(
+        "| without | more failures per million | 95 % interval | runs worse, better | effect | most in |"
+    )
     print("|---|---|---|---|---|---|")
-    for case in sorted(pairs.sort("case").partition_by("case"), key=lambda case: -interval(case)[0]):
+    for case in sorted(
+        pairs.sort("case").partition_by("case"), key=lambda case: -interval(case)[0]
+    ):
         print(row(case))
 
 
