@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use hms_inputs::shell::quoted;
 use hms_results::replay::{Change, ReplayError, ReplayReport, Rerun, replay};
-use hms_results::{Build, Results, ResultsError};
+use hms_results::{Build, ResultsError};
 use hms_sim::kernel::RunError;
 use serde_json::{Value, json};
 
@@ -72,9 +72,10 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
 }
 
-/// Lines that say how to get the program which made a run; empty if it is this one.
+/// Lines that say how to get the program which made a run; empty if it is this one, or if the
+/// folder was changed.
 fn install_advice(folder: &Path) -> String {
-    let Ok(results) = Results::open(folder) else { return String::new() };
+    let Ok(results) = hms_results::read(folder) else { return String::new() };
     let maker = results.manifest().build();
     let here = build();
     if maker.version == here.version && (maker.commit.is_none() || maker.commit == here.commit) {
