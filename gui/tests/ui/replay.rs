@@ -155,10 +155,9 @@ fn a_run_of_an_earlier_release_is_recomputed_beside_the_stored_one_and_can_be_fo
     let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/stored/results-02af012d.tar.gz");
     let tar = std::process::Command::new("tar").args(["-xzf", archive]).current_dir(&path).status();
     assert!(tar.unwrap().success());
-    let mut bench = bench();
+    let (_results, mut bench) = crate::bench::new_user();
     bench.state_mut().want(Command::Open(path.join("run")));
     crate::bench::settle(&mut bench);
-    bench.state_mut().want(Command::Go(hms_gui::view::page::Page::Simulate));
     bench.state_mut().want(Command::Seek(at(6_000)));
     bench.run_steps(4);
     crate::bench::click(&mut bench, "Replay to see the traffic");
