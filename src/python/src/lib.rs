@@ -23,7 +23,7 @@ mod workers;
 mod _native {
     #[pymodule_export]
     use crate::{
-        campaigns::{evolve, sweep},
+        campaigns::{confirm, evolve, sweep},
         command::{clean_up, command, simulator_version},
         episode::Episode,
         export::export_settings,

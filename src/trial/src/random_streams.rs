@@ -169,7 +169,7 @@ mod tests {
     fn every_purpose_of_simulator_and_stack_is_listed() {
         let here = PathBuf::from(env!("CARGO_MANIFEST_DIR"));
         let mut drawn = named(&here.join("../../sim/src"));
-        drawn.extend(named(&here.join("../stack/src")));
+        drawn.extend(named(&here.join("../../src/stack/src")));
         let known: Vec<&str> =
             RANDOM_STREAMS.iter().map(|stream| stream.name).chain(SAME_FOR_EVERY_STACK).collect();
         let listed: BTreeSet<String> = known.iter().map(|name| (*name).to_owned()).collect();

@@ -30,9 +30,12 @@ const NOTHING_FAILS: &str = "warning: no request fails with the baseline on the 
 
 const EXAMPLES: &str = "\
 Examples:
+  hms evolve self-healing                             evolves the whole stack for a quick recovery
   hms evolve retry-storm                              from the stack that the scenario names
   hms evolve my.toml --from istio                     from a built-in system, or from your own stack file
   hms evolve my.toml --from istio --dry-run           the settings that it may change
+  hms evolve my.toml --from full --genes health,supervisor --objective time_to_restore --objective false_alarms
+  hms evolve results/NAME-evolved --point 2           confirms another point of that Pareto front
   hms run my.toml --stack results/NAME-evolved        run the result
   hms evolve my-campaign.toml                         a campaign: parameters of the whole stack, several objectives
 
@@ -47,12 +50,14 @@ With --minutes, the search ends early enough to compare its winner with the base
 
 Exit codes: 0 ok, 1 a file is damaged or nothing was chosen, 2 a file or flag is wrong, or nothing fails, 5 too few minutes, 130 interrupted.
 --json prints one object. For a scenario:
-  scenario, baseline, objective, verdict (confirmed, confirmed_with_warnings, inconclusive, worse, nothing_found), warnings, notes,
+  scenario, baseline, objective, verdict (confirmed, confirmed_with_warnings, inconclusive, too_small, worse, nothing_found), warnings, notes,
   improvement and error_rate_improvement: { estimate, low, high } (by what share it is lower than the baseline's, on held-out seeds), p,
   changes: [{ scope, setting, baseline, value, share, text, native }] (times in seconds),
   conditions: [{ condition, seeds, baseline, optimized, violated }],
   stress: { tried, cases: [{ faults, baseline, optimized, p, is_worse, was_added }] } (error rates),
-  ended, generations, trials, trials_run, out, wall_seconds
+  objectives: [{ objective, baseline, optimized, improvement, p, finding }] (the keys above are about the first),
+  front: [{ point, values, chosen, changes }], front_baseline (on validation seeds), left_out, misses_slos, next_steps, request,
+  ended, generations, candidates, trials, trials_run, out, wall_seconds
 For a campaign:
   campaign, out, hash, ended (null: the time was up), generations, evaluations, trials, trials_saved,
   trials_without_racing, trials_run, trials_known, wall_seconds,
@@ -79,6 +84,26 @@ pub(crate) struct Arguments {
     seed: Option<u64>,
     #[arg(long = "set", value_name = "PATH=VALUE", value_parser = assignment, help = SET_HELP)]
     overrides: Vec<(String, String)>,
+    /// What to improve: error_rate, time_to_restore, time_to_detect, false_alarms,
+    /// latency_all_p99, replica_seconds, or any other objective of a run. Repeat it for a Pareto
+    /// front. Default: the scenario's `objectives`, or else its SLOs or the error rate.
+    #[arg(long, value_name = "NAME")]
+    objective: Vec<String>,
+    /// What may change: components or settings, such as health,supervisor,placement, or all.
+    /// --dry-run lists the default.
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    genes: Vec<String>,
+    /// The algorithm: guided (the default), nsga2, nsga3, spea2, cma-es, random and others.
+    #[arg(long, value_name = "NAME")]
+    algorithm: Option<String>,
+    /// With the folder of a finished search in place of SCENARIO: confirms this point of its
+    /// Pareto front, and makes it the result that is run and exported.
+    #[arg(long, value_name = "N", conflicts_with_all = [
+        "from", "seed", "overrides", "objective", "genes", "algorithm", "trials", "no_stress",
+        "allow_duplicate_writes", "warm_start", "out", "resume", "fresh", "minutes", "analyze",
+        "baselines", "dry_run", "pilot",
+    ])]
+    point: Option<usize>,
     /// Trial budget of a scenario's search, not counting the trials that stress, choose and confirm
     /// its winner; default: 600 to 2400, by the number of settings.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
@@ -162,6 +187,9 @@ impl Arguments {
             ("--seed", self.seed.is_some()),
             ("--set", !self.overrides.is_empty()),
             ("--trials", self.trials.is_some()),
+            ("--objective", !self.objective.is_empty()),
+            ("--genes", !self.genes.is_empty()),
+            ("--algorithm", self.algorithm.is_some()),
         ];
         let features = [
             ("--no-stress", self.no_stress),
@@ -260,6 +288,9 @@ impl From<campaign::Error> for Failure {
 
 /// Reads the campaign, searches, and compares the results on held-out seeds.
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    if arguments.point.is_some() {
+        return scenario::pick(arguments);
+    }
     let prefer_scenario = arguments.reject_flags_of_scenarios().is_err();
     if let Some(file) = built_in::scenario_to_optimize(&arguments.campaign, prefer_scenario)? {
         return scenario::run(arguments, &file);

@@ -190,8 +190,12 @@ pub fn export(
         setting: describe(&one.setting),
         reason: one.reason.clone(),
     };
+    let of_stack = recommendation.parameters.iter().map(|setting| Omission {
+        setting: setting.clone(),
+        reason: "only HMS's own stack has it; use best/recommended.toml there".to_owned(),
+    });
     let omitted: Vec<Omission> =
-        withheld.iter().chain(&written.unsupported).map(omission).collect();
+        withheld.iter().chain(&written.unsupported).map(omission).chain(of_stack).collect();
     if written.files.is_empty() {
         return Err(Error::NothingToWrite { system: options.system, omitted });
     }
@@ -209,7 +213,9 @@ pub fn export(
         let headline = format!("As they can be written, they would repeat the writes to {writes}.");
         return Err(Error::Worse { headlines: vec![headline], omitted });
     }
-    let is_verdict_valid = effect.is_as_recommended && !recommendation.is_outdated;
+    let is_verdict_valid = effect.is_as_recommended
+        && recommendation.parameters.is_empty()
+        && !recommendation.is_outdated;
     let verdict = if is_verdict_valid {
         recommendation.verdict.clone()
     } else {

@@ -81,7 +81,7 @@ mod tests {
     use hms_results::Build;
 
     use super::*;
-    use crate::tuning::{TuningError, TuningOptions, TuningProblem, tune};
+    use crate::tuning::{Request, TuningError, TuningOptions, TuningProblem, tune};
     use crate::{Opening, fixture};
 
     /// Workers in this process, which fail after a number of jobs.
@@ -104,9 +104,9 @@ mod tests {
     #[test]
     fn a_search_whose_workers_die_resumes_and_ends_as_on_one_machine() {
         let scenario = fixture::SCENARIO.replace("[[service]]", "[[service]]\nerrors = 0.3");
-        let mut problem =
-            TuningProblem::new(&fixture::inputs_of(&scenario, 1), "default", Some(1)).unwrap();
-        problem.stress = false;
+        let request = Request { trials: Some(1), no_stress: true, ..Request::default() };
+        let problem =
+            TuningProblem::new(&fixture::inputs_of(&scenario, 1), "default", &request).unwrap();
         let folder = tempfile::tempdir().unwrap();
         let search = |name: &str, opening, workers: Option<&dyn Workers>| {
             let options = TuningOptions {

@@ -15,13 +15,16 @@ use hms_results::Build;
 use hms_stack::{Configuration, Value};
 use hms_study::cache::{Cache, ProgramId};
 use hms_study::trials::Step;
-use hms_trial::settings::{Scope, render_overrides};
+use hms_trial::settings::Scope;
 use hms_trial::{Detail, parse_stack};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use super::assignments::{self, Assignment};
 use super::conditions::Condition;
-use super::figures::{Figures, Objective};
+use super::criteria::Criteria;
+use super::figures::Figures;
+use super::objective::Objective;
 use super::problem::{METHOD, TuningError, TuningProblem};
 use super::rating::Sample;
 use super::report::RESULT_FILE;
@@ -38,9 +41,11 @@ pub(super) const RECOMMENDATION_FILE: &str = "recommendation.json";
 #[derive(Serialize, Deserialize)]
 pub(super) struct Stored {
     pub(super) verdict: Verdict,
-    /// The winner's `[[override]]` tables.
+    /// The winner's changes as a stack file has them.
     pub(super) changes: String,
-    objective: Objective,
+    pub(super) objective: Objective,
+    #[serde(default)]
+    other_objectives: Vec<Objective>,
     seed: u64,
     scenario: String,
     /// The files that the scenario refers to, by name.
@@ -50,7 +55,7 @@ pub(super) struct Stored {
     #[serde(default)]
     method: u32,
     #[serde(default)]
-    allows_duplicates: bool,
+    pub(super) allows_duplicates: bool,
 }
 
 /// What the held-out seeds say about some changes, in sentences.
@@ -73,13 +78,15 @@ pub struct Recommendation {
     pub inputs: Inputs,
     /// The overrides that come after those of the baseline.
     pub changes: Vec<(Scope, &'static str, Value)>,
+    /// The changed parameters of the whole stack, which no real system has.
+    pub parameters: Vec<String>,
     /// The verdict of the search.
     pub verdict: Verdict,
     /// Whether that verdict comes from another model, and has to be measured again.
     pub is_outdated: bool,
     /// Whether the user has allowed changes that execute more writes twice.
     pub allows_duplicates: bool,
-    objective: Objective,
+    criteria: Criteria,
     folder: PathBuf,
 }
 
@@ -126,14 +133,37 @@ pub enum NoRecommendation {
     },
 }
 
+impl NoRecommendation {
+    /// Checks that a folder holds a finished search.
+    pub(super) fn check(folder: &Path) -> Result<(), NoRecommendation> {
+        if !folder.join(SCENARIO_SEARCH).is_file() {
+            let what = if !folder.exists() {
+                "does not exist"
+            } else if !folder.is_dir() {
+                "is a file"
+            } else if folder.join(CELLS).is_file() {
+                "holds the search of a campaign, which is not limited to one system's settings"
+            } else {
+                "holds no search"
+            };
+            return Err(NoRecommendation::OtherKind { folder: folder.to_owned(), what });
+        }
+        if !folder.join(RESULT_FILE).is_file() {
+            return Err(NoRecommendation::Unfinished(folder.to_owned()));
+        }
+        Ok(())
+    }
+}
+
 impl Stored {
     pub(super) fn new(
         problem: &TuningProblem,
         result: &TuningResult,
-        changes: &[(Scope, &'static str, Value)],
+        changes: &[Assignment],
     ) -> Stored {
         let inputs = problem.inputs();
         let files = inputs.files().iter().map(|file| (file.name.clone(), file.content.clone()));
+        let mut objectives = result.confirmation.outcomes.iter().map(|one| one.objective.clone());
         Stored {
             verdict: Verdict {
                 finding: result.confirmation.finding,
@@ -141,14 +171,15 @@ impl Stored {
                 headlines: result.headlines(),
                 conclusion: result.conclusion(),
             },
-            changes: render_overrides(changes),
-            objective: result.objective,
+            changes: assignments::render(changes),
+            objective: objectives.next().expect("a search has an objective"),
+            other_objectives: objectives.collect(),
             seed: problem.seed.0,
             scenario: inputs.scenario_text().to_owned(),
             files: files.collect(),
             baseline: inputs.stack_text().to_owned(),
             method: METHOD,
-            allows_duplicates: problem.space.allows_duplicates,
+            allows_duplicates: problem.criteria.allows_duplicates,
         }
     }
 
@@ -177,40 +208,30 @@ impl Recommendation {
     /// # Errors
     /// [`NoRecommendation`].
     pub fn read(folder: &Path) -> Result<Recommendation, NoRecommendation> {
-        if !folder.join(SCENARIO_SEARCH).is_file() {
-            let what = if !folder.exists() {
-                "does not exist"
-            } else if !folder.is_dir() {
-                "is a file"
-            } else if folder.join(CELLS).is_file() {
-                "holds the search of a campaign, which is not limited to one system's settings"
-            } else {
-                "holds no search"
-            };
-            return Err(NoRecommendation::OtherKind { folder: folder.to_owned(), what });
-        }
-        if !folder.join(RESULT_FILE).is_file() {
-            return Err(NoRecommendation::Unfinished(folder.to_owned()));
-        }
-        let (Stored { verdict, changes, objective, method, allows_duplicates, .. }, inputs) =
-            Stored::read(folder)?;
+        NoRecommendation::check(folder)?;
+        let (stored, inputs) = Stored::read(folder)?;
+        let objectives = [vec![stored.objective], stored.other_objectives].concat();
+        let Stored { verdict, changes, method, allows_duplicates, .. } = stored;
         if !verdict.finding.is_confirmed() {
             let (folder, conclusion) = (folder.to_owned(), verdict.conclusion);
             return Err(NoRecommendation::NotConfirmed { folder, conclusion });
         }
         let path = folder.join(RECOMMENDATION_FILE);
         let unreadable = |cause: String| NoRecommendation::Unreadable { path, cause };
-        let stack = parse_stack(&changes)
+        let tables = changes.find("[[override]]").unwrap_or(changes.len());
+        let parameters = changes[..tables].trim().lines().map(str::to_owned).collect();
+        let stack = parse_stack(&changes[tables..])
             .map_err(|_| unreadable("its changes are not valid overrides".to_owned()))?;
         let settings = stack.overrides.settings();
         let changes = settings.map(|(scope, name, value)| (scope.clone(), name, value)).collect();
         Ok(Recommendation {
+            criteria: Criteria::new(&inputs, objectives, allows_duplicates),
             inputs,
             changes,
+            parameters,
             verdict,
             is_outdated: method != METHOD,
             allows_duplicates,
-            objective,
             folder: folder.to_owned(),
         })
     }
@@ -250,31 +271,24 @@ impl Recommendation {
             for (side, inputs) in [(Side::Baseline, baseline), (Side::Changed, changed)] {
                 let runs: Vec<Inputs> = seeds.iter().map(|seed| inputs.with_seed(*seed)).collect();
                 let readings = evaluator.read(&runs).map_err(|Stopped| EvolveError::Interrupted)?;
-                let figures =
-                    readings.into_iter().map(|one| one.map(|one| Figures::of(one.objectives())));
+                let figures = readings.into_iter().map(|one| self.criteria.figures(&one?));
                 known.insert((side, condition), figures.collect());
             }
         }
         let figures =
             |side, (condition, _): (Condition, &[Seed])| known[&(side, condition)].clone();
-        let confirmation = verdict::compare(
-            &figures,
-            self.objective,
-            sample,
-            self.inputs.seed(),
-            self.allows_duplicates,
-        )
-        .map_err(TuningError::TrialFailed)?;
-        Ok(Verdict::of(&confirmation, self.objective))
+        let confirmation = verdict::compare(&figures, &self.criteria, sample, self.inputs.seed())
+            .map_err(TuningError::TrialFailed)?;
+        Ok(Verdict::of(&confirmation))
     }
 }
 
 impl Verdict {
-    fn of(confirmation: &Confirmation, objective: Objective) -> Verdict {
+    fn of(confirmation: &Confirmation) -> Verdict {
         Verdict {
             finding: confirmation.finding,
             warnings: confirmation.warnings(),
-            headlines: confirmation.headlines(objective),
+            headlines: confirmation.headlines(),
             conclusion: confirmation.conclusion(0),
         }
     }

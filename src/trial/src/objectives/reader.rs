@@ -7,7 +7,7 @@ use hms_scenario::model::Scenario;
 use hms_sim::world::{BUCKET, Recorder, ServiceTally, Totals, TraceKind, TraceRow};
 
 use crate::checkers::Findings;
-use crate::incidents::{Incident, Outage};
+use crate::incidents::{Incident, Outage, RestoreSummary};
 use crate::overdue::{AllRequests, latencies};
 use crate::slos;
 
@@ -84,6 +84,10 @@ impl<'a> Reader<'a> {
         let node_seconds = self.node_seconds(Instant::ZERO);
         match name {
             "client_loss" => ratio(ended - succeeded - degraded, ended),
+            "sent_loss" => {
+                let sent = ended - self.all.omitted as f64;
+                ratio(sent - succeeded - degraded, sent)
+            }
             "duplicate_writes" => ratio(self.recorder.duplicate_writes? as f64, ended),
             "client_outage" => self.client_outage(),
             "client_outage_p50" => self.client_outages(0.5),
@@ -102,6 +106,7 @@ impl<'a> Reader<'a> {
             "latency_p90" => latency(&self.succeeded, 0.9),
             "latency_p95" => latency(&self.succeeded, 0.95),
             "latency_p99" => latency(&self.succeeded, 0.99),
+            "latency_all_p50" => latency(&self.all.latencies, 0.5),
             "latency_all_p90" => latency(&self.all.latencies, 0.9),
             "latency_all_p95" => latency(&self.all.latencies, 0.95),
             "latency_all_p99" => latency(&self.all.latencies, 0.99),
@@ -177,6 +182,14 @@ impl<'a> Reader<'a> {
         match name {
             "service_recovery_p50" => self.times(Incident::service_recovery_or_worst, 0.5),
             "service_recovery_p95" => self.times(Incident::service_recovery_or_worst, 0.95),
+            "restore_mean" => Some(self.restore()?.mean),
+            "restore_p95" => Some(self.restore()?.p95),
+            "restore_censored" => self.share(|incident| incident.restoration.is_censored),
+            "detection_mean" => {
+                let times =
+                    self.judged.iter().filter_map(|incident| incident.restoration.detection);
+                ratio(times.clone().map(Duration::as_secs_f64).sum(), times.count() as f64)
+            }
             "restored" => self.restored(),
             "first_attempt" => recoveries.first_attempt,
             "recoveries" => Some(recoveries.started as f64),
@@ -264,6 +277,10 @@ impl<'a> Reader<'a> {
             .chain(of_all)
             .reduce(f64::max)
             .or_else(|| (!self.judged.is_empty()).then_some(0.0))
+    }
+
+    fn restore(&self) -> Option<RestoreSummary> {
+        RestoreSummary::of(self.judged.iter().map(|incident| &incident.restoration))
     }
 
     fn restored(&self) -> Option<f64> {
