@@ -3,5 +3,6 @@
 mod any_text;
 mod committed;
 mod exports;
+mod headerless;
 mod shared_data;
 mod synth;

@@ -294,7 +294,7 @@ fn dry_run(plan: &TuningProblem, as_json: bool) -> Result<(), Failure> {
             };
             let _ = writeln!(
                 text,
-                "  {:<32} now {:<16} range {range} ({})",
+                "  {:<41} now {:<16} range {range} ({})",
                 gene.setting.label,
                 gene.text(gene.baseline),
                 gene.setting.name

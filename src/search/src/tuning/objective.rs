@@ -121,6 +121,8 @@ impl Objective {
     pub(super) fn least_unit(&self) -> f64 {
         match self.unit() {
             Some(unit @ (Unit::Ratio | Unit::Seconds)) => 0.1 * noticeable(unit),
+            // About one alarm in a run of half a minute on six hosts.
+            Some(Unit::PerNodeHour) => 20.0,
             Some(unit) => noticeable(unit),
             None => f64::EPSILON,
         }
