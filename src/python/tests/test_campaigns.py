@@ -66,7 +66,7 @@ def test_wrong_input_is_explained() -> None:
         hms.sweep("plan", "out")
 
 
-def test_a_scenario_is_searched_as_with_the_flags_and_a_point_of_its_front_is_confirmed():
+def test_a_scenario_is_searched_as_with_the_flags_and_a_point_of_its_front_is_confirmed() -> None:
     objectives = ["time_to_restore", "replica_seconds"]
     found = hms.evolve("small.toml", "python", stack="istio", objectives=objectives, genes="probes,replicas", trials=60, seed=3)
     flags = "--from istio --objective time_to_restore --objective replica_seconds --genes probes,replicas --trials 60 --seed 3"

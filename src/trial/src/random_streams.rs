@@ -93,10 +93,6 @@ pub const RANDOM_STREAMS: [RandomStream; 40] = [
 ];
 
 #[cfg(test)]
-#[expect(
-    clippy::disallowed_methods,
-    reason = "a test reads the sources whose purposes it collects"
-)]
 mod tests {
     use std::collections::BTreeSet;
     use std::fs;
