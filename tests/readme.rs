@@ -34,7 +34,7 @@ fn the_commands_of_the_readme_work_in_their_order_and_twice() {
     let readme =
         fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("README.md")).unwrap();
     let lines = lines(&readme);
-    assert!(lines.len() > 7 && lines[0] == ["evolve", "retry-storm"], "{lines:?}");
+    assert!(lines.len() > 7 && lines[0] == ["evolve", "self-healing"], "{lines:?}");
     let folder = tempfile::tempdir().unwrap();
     for turn in ["first", "second"] {
         for line in &lines {

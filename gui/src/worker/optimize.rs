@@ -23,6 +23,7 @@ const CHOOSING: &str = "Choosing the winner on new seeds, and removing needless 
 const CONFIRMING: &str = "Confirming the gain on seeds that the search never used…";
 
 /// What to optimize.
+#[expect(clippy::large_enum_variant, reason = "a search has one, which is moved once")]
 pub enum Task {
     /// The model, in its default folder. A search that is there continues.
     Model {
