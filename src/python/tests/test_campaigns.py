@@ -71,7 +71,7 @@ def test_a_scenario_is_searched_as_with_the_flags_and_a_point_of_its_front_is_co
     found = hms.evolve("small.toml", "python", stack="istio", objectives=objectives, genes="probes,replicas", trials=60, seed=3)
     flags = "--from istio --objective time_to_restore --objective replica_seconds --genes probes,replicas --trials 60 --seed 3"
     command(f"evolve small.toml {flags} --out command")
-    assert len(found.table("front")) > 0
+    assert len(found.table("history")) > 16
     hms.confirm("python", 1)
     command("evolve command --point 1")
     assert Path("python/answer.json").read_text() == Path("command/answer.json").read_text()

@@ -85,7 +85,7 @@ pub fn pick(pick: &Pick, options: &TuningOptions<'_>) -> Result<TuningResult, Tu
                 findings.objectives.iter().map(|one| one.objective.clone()).collect(),
             );
         }
-        let scoring = run.scoring(problem.last_phase())?;
+        let mut scoring = run.scoring(problem.last_phase())?;
         let seeds = first_seeds(
             &SeedPlan::new(problem.seed).validation,
             problem.settings.validation_seeds().0,
@@ -95,8 +95,22 @@ pub fn pick(pick: &Pick, options: &TuningOptions<'_>) -> Result<TuningResult, Tu
         candidates.dedup();
         let finalists = rate(&mut run.trials, &scoring, &candidates, sample)
             .map_err(|Stopped| EvolveError::Interrupted)?;
+        // A winner has met this attack during its search, before that of the verdict.
+        if problem.stress {
+            let seeds =
+                first_seeds(&SeedPlan::new(problem.seed).search, problem.settings.search_seeds());
+            let (found, _) =
+                attack::find_weaknesses(&mut run.trials, &problem, &candidates[0], &seeds, 0)
+                    .map_err(|Stopped| EvolveError::Interrupted)?;
+            scoring.add_weaknesses(found, 0.0);
+        }
         run.conclude(Choice { scoring, finalists, front, effort: findings.effort })
-    })?;
+    });
+    // There is nothing to resume.
+    if let Err(TuningError::Folder(EvolveError::Stopped { .. })) = result {
+        return Err(EvolveError::Interrupted.into());
+    }
+    let result = result?;
     // The figures of a campaign's generations are not measured again.
     Ok(TuningResult { study: None, ..result })
 }

@@ -27,7 +27,7 @@ pub struct Point {
     pub changes: Vec<StoredChange>,
 }
 
-/// The front on the validation seeds, the winner first. If `winner` is the baseline, the point
+/// The front on the validation seeds, the winner first. If `winner` is infeasible or no gain, the point
 /// with the best score takes its place.
 pub(super) fn validate(
     trials: &mut Trials<'_>,
@@ -40,7 +40,7 @@ pub(super) fn validate(
     let losses = |changes: &Changes| trials.mean(changes, batch).map(|one| one.all_losses());
     let beats = |one: &Changes, other: &Changes| matches!((losses(one), losses(other)), (Ok(one), Ok(other)) if covers(&one, &other));
     ranked.retain(|one| one.is_feasible() && !beats(BASELINE, &one.changes));
-    if !winner.changes.is_empty() || ranked.is_empty() {
+    if ranked.is_empty() || (winner.is_feasible() && !beats(BASELINE, &winner.changes)) {
         ranked.insert(0, winner);
     }
     // Of two that can be ordered, the one with the better score stays: the other is worse, or its

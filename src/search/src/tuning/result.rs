@@ -23,7 +23,7 @@ use super::recovery::Recovery;
 use super::request::Request;
 use super::search::SearchEnd;
 use super::space::Gene;
-use super::verdict::{Comparison, Confirmation, Finding, GAIN_MIN, Outcome, repeats_writes};
+use super::verdict::{Comparison, Confirmation, Finding, Outcome, repeats_writes};
 use crate::report::summary::Changed;
 use crate::study::Study;
 use crate::units::{percent, time_text};
@@ -312,9 +312,7 @@ impl Confirmation {
                 )
             }
             Finding::TooSmall => format!(
-                "The gain is too small to matter: less than {} on {seeds} held-out seeds. Keep your \
-                 settings.",
-                percent(GAIN_MIN)
+                "The gain on {seeds} held-out seeds is too small to matter. Keep your settings."
             ),
             Finding::Worse if repeats_writes(&self.comparisons) => {
                 "Worse: the changes execute more writes twice. Keep your settings.".to_owned()

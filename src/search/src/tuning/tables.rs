@@ -134,8 +134,11 @@ pub(super) fn write_finalists(
         ),
         switches(
             "front",
-            "It meets all constraints in all conditions.",
-            finalists.iter().map(Rated::is_feasible),
+            "It meets all constraints in all conditions; in a campaign, it is also on the front.",
+            finalists.iter().enumerate().map(|(row, one)| {
+                let is_point = row == 0 || problem.objectives().len() > 1;
+                one.is_feasible() && (is_point || problem.campaign().is_none())
+            }),
         ),
     ];
     let figures = |one: &Rated| trials.mean(&one.changes, (Condition::Scenario, seeds)).ok();

@@ -24,7 +24,7 @@ pub(super) const HELD_OUT_SEEDS: (usize, usize) = (40, 8);
 /// Random sign flips behind a p-value.
 pub(super) const FLIPS: usize = 9_999;
 /// A smaller share is not worth a change, however sure it is.
-pub(super) const GAIN_MIN: f64 = 0.02;
+const GAIN_MIN: f64 = 0.02;
 
 /// What the held-out seeds say about the winner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -147,7 +147,11 @@ pub(super) fn compare(
         let violated = Constraint::ALL
             .into_iter()
             .filter(|limit| {
-                !criteria.trades(*limit) && limit.violation(&baseline, &optimized) > 0.0
+                // A campaign's own limits hold in its scenarios, and excuse no harm to users elsewhere.
+                let guards_users = condition != Condition::Scenario
+                    && matches!(limit, Constraint::ErrorRate | Constraint::FullResponses);
+                (guards_users || !criteria.trades(*limit))
+                    && limit.violation(&baseline, &optimized) > 0.0
             })
             .collect();
         comparisons.push(Comparison {
