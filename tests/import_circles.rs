@@ -33,7 +33,8 @@ fn crates() -> Vec<(String, PathBuf)> {
         let target = of("lib")
             .or_else(|| of("cdylib"))
             .or_else(|| of("bin"))
-            .expect("a crate is a library or a program");
+            .or_else(|| targets.iter().find(|target| target["name"] == "libraries"))
+            .expect("a crate is a library, a program or their tests");
         PathBuf::from(target["src_path"].as_str().unwrap())
     };
     let packages = metadata["packages"].as_array().unwrap();

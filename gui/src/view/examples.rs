@@ -70,7 +70,7 @@ pub const EXAMPLES: [Example; 5] = [
         name: "shop",
         trouble: "catalogue",
         objectives: &[],
-        trials: None,
+        trials: Some(200),
     },
 ];
 

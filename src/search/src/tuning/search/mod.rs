@@ -249,7 +249,9 @@ impl<'a> Search<'a> {
 
     /// Whether the last generation has found no candidate that was not tried before.
     pub(super) fn is_exhausted(&self) -> bool {
-        matches!(&self.steps[..], [.., before, last] if before.candidates == last.candidates)
+        // Each objective gets a turn first.
+        let before = self.steps.iter().nth_back(self.scoring.weights.len());
+        before.zip(self.steps.last()).is_some_and(|(one, last)| one.candidates == last.candidates)
     }
 
     /// `is_early`: less than half of the trials are used.

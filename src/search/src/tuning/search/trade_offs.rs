@@ -3,11 +3,16 @@
 
 use super::Search;
 use crate::evaluation::Stopped;
+use crate::tuning::conditions::Condition;
+use crate::tuning::rating::rate;
+use crate::tuning::scoring::Scoring;
 use crate::tuning::space::Changes;
-use crate::tuning::trials::Trials;
+use crate::tuning::trials::{BASELINE, Trials};
 
 /// The weights that one objective gets in turn. The others share the rest.
 const EMPHASES: [f64; 2] = [0.99, 0.8];
+/// The lead, as a share of the baseline's loss, for which a dismissed candidate runs all seeds.
+const LEAD_MIN: f64 = 0.1;
 
 /// One weighted sum of the objectives.
 pub(super) struct TradeOff {
@@ -54,10 +59,36 @@ impl Search<'_> {
         if at == self.trade_off {
             return Ok(());
         }
+        let earlier = self.scoring.clone();
         self.trade_off = at;
         self.scoring.weights.clone_from(&self.trade_offs[at].weights);
         self.blamed = None;
-        self.rate_population(trials)
+        self.rate_population(trials)?;
+        let Some(changes) = self.overlooked(trials, &earlier) else { return Ok(()) };
+        let rated = rate(trials, &self.scoring, &[changes], self.full_sample())?;
+        self.select_population(rated);
+        self.strategy.go_on_from(&self.population);
+        Ok(())
+    }
+
+    /// The candidate that is furthest ahead of the leader on the few seeds that it has run, but
+    /// behind under the `earlier` weights. No algorithm would propose it again.
+    fn overlooked(&self, trials: &Trials<'_>, earlier: &Scoring) -> Option<Changes> {
+        let (all, leader) = (self.full_sample().scenario, &self.population[0].changes);
+        let lead = |changes: &Changes| {
+            let seeds = trials.seeds_run(changes, all);
+            let seeds = (1..all.len()).contains(&seeds.len()).then_some(&seeds[..])?;
+            let mean = |one| trials.mean(one, (Condition::Scenario, seeds)).ok();
+            let (baseline, own, other) = (mean(BASELINE)?, mean(changes)?, mean(leader)?);
+            let [now, before] = [&self.scoring, earlier].map(|scoring| {
+                scoring.score(&baseline, &own, changes.len())
+                    - scoring.score(&baseline, &other, leader.len())
+            });
+            let is_feasible = self.scoring.criteria.violation(&baseline, &own) == 0.0;
+            (is_feasible && now > LEAD_MIN && before <= 0.0).then_some(now)
+        };
+        let leads = self.history.iter().filter_map(|one| Some((lead(&one.changes)?, &one.changes)));
+        leads.max_by(|one, other| one.0.total_cmp(&other.0)).map(|(_, changes)| changes.clone())
     }
 
     /// Notes how the generation went for the present sum.
