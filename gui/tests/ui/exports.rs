@@ -117,7 +117,7 @@ fn from_recovery() {
     let (_guard, mut bench, path) = saving(Panel::Recovery);
     save_plot(
         &mut bench,
-        "Cumulative distribution: time to detect: first effect to detection",
+        "Cumulative distribution: time to restore service: fault to normal service",
         "Save as SVG…",
     );
     save_plot(&mut bench, "CPU time of the stack by component", "Save as PNG…");
