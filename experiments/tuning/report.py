@@ -65,11 +65,11 @@ def table(results: Results, budget: int) -> str:
     for scenario in SCENARIOS:
         rivals = [results[scenario, method, budget] for method in RIVALS]
         half, full = (results[scenario, "hms", trials] for trials in (budget // 2, budget))
-        if half and any(rivals):
-            best = min(filter(None, rivals), key=fmean)
+        if half:
+            best = min(filter(None, rivals), key=fmean, default=None)
             baseline = f"{fmean(results[scenario, 'hms', 0]):.1f}"
             cells = map(cell, [*rivals, half, full])
-            rows.append([f"`{scenario}`", baseline, *cells, ratio(half, best)])
+            rows.append([f"`{scenario}`", baseline, *cells, ratio(half, best) if best else "–"])
     return "\n".join(f"| {' | '.join(row)} |" for row in rows)
 
 
