@@ -109,7 +109,7 @@ fn the_guided_strategy_and_one_for_vectors_both_shorten_the_outage_of_a_crash() 
 fn two_objectives_give_a_front_of_which_any_point_can_be_confirmed() {
     let bench = bench();
     let search = |jobs: u8| {
-        let more = "--objective replica_seconds --genes placement,replicas --trials 200";
+        let more = "--objective replica_seconds --genes health,placement,replicas --trials 200";
         hms(&bench, &format!("{SHORT} {more} --jobs {jobs} --out on-{jobs}")).json()
     };
     let read = |file: &str| fs::read(bench.path(file)).unwrap();

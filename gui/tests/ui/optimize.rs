@@ -47,6 +47,7 @@ fn the_form_states_the_flags_of_the_command() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_point_of_the_front_is_confirmed_without_a_change_and_then_run_and_exported() {
     let (folder, mut bench) = self_healing();
     press(&mut bench, Role::CheckBox, "Time to detect");

@@ -7,9 +7,10 @@
 //!
 //! | folder | job |
 //! |---|---|
-//! | `tuning` | the search: genes, race, choice, verdict, result and its files |
+//! | `tuning` | a complete search in a folder, its result and its files |
+//! | `search` | its steps: generations, race, choice and verdict |
 //! | `campaign` | reads a campaign's file and makes a [`SearchCampaign`] of it |
-//! | `genes` | the ranges of a campaign's parameters, and their unit cube for [`problem`] |
+//! | `genes` | the settings on a scenario's calls and services; a campaign's ranges, and their unit cube for [`problem`] |
 //! | `evaluation` | runs configurations, keeps every trial, and rates the results by the [`Goals`] |
 //! | `analysis` | for campaigns: the winner against presets, what caused its gain, the pilot |
 //! | `report` | the sections that these add to the report, and the verdict as data |
@@ -20,12 +21,14 @@
 //! and on nothing else: not on threads, interruptions or the content of the cache. No configuration
 //! runs twice on the same seed. Held-out seeds cannot be read before the choice is final.
 
+mod alterations;
 pub mod analysis;
 mod campaign;
 mod evaluation;
 mod genes;
 pub mod problem;
 pub mod report;
+mod search;
 mod storage;
 pub mod stress;
 mod study;
@@ -54,6 +57,6 @@ pub use genes::{Genes, Range};
 pub use hms_inputs::effects::idle;
 pub use hms_study::cache::Cache;
 pub use storage::tables::{FRONT, GENERATIONS, HISTORY};
-pub use storage::{EvolveError, Opening};
-pub use study::{BASE_STACK, BEST, RECOMMENDED, REPORT, SO_FAR, Study};
+pub use storage::{BASE_STACK, EvolveError, Opening};
+pub use study::{BEST, RECOMMENDED, REPORT, SO_FAR, Study};
 pub use tuning::{Progress, Settings};

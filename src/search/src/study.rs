@@ -14,8 +14,6 @@ pub const BEST: &str = "best";
 pub const RECOMMENDED: &str = "recommended";
 /// Name in it of the best configuration of a search that has not ended.
 pub const SO_FAR: &str = "so-far";
-/// File of the baseline, from which candidates take everything that is not a gene.
-pub const BASE_STACK: &str = "base.toml";
 
 /// The name of a campaign's winner, in that folder and among its contenders.
 pub(crate) const KNEE: &str = "knee";

@@ -7,7 +7,6 @@
 
 mod component;
 pub mod effects;
-mod field;
 pub mod parameters;
 mod row;
 mod symptom;
@@ -15,7 +14,6 @@ mod table;
 #[cfg(test)]
 mod tests;
 mod unit;
-mod values;
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -25,11 +23,11 @@ use hms_stack::overrides::SCENARIO_SETTINGS;
 pub use hms_stack::{Tunable, Value};
 
 pub use component::Group;
-pub use field::{Encoding, Field, Part};
+pub use row::field::{Encoding, Field, Part};
+pub use row::values::Values;
 pub use row::{Level, Setting};
 pub use symptom::{Healing, Symptom};
 pub use unit::{Unit, value_text};
-pub use values::Values;
 
 pub(crate) const ON: Value = Value::Switch(true);
 pub(crate) const OFF: Value = Value::Switch(false);

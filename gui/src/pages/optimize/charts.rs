@@ -8,6 +8,7 @@ use egui::{
 
 use crate::command::Command;
 use crate::theme::{Colors, Size, bold, regular};
+use crate::view::optimization::Click;
 use crate::view::optimization::{Dot, Optimization, Plane, axis, label};
 use crate::view::panel::Panel;
 use crate::widgets::card::{note, small, title};
@@ -108,7 +109,10 @@ pub(super) fn front_ui(
     let painter = ui.painter();
     let mut offer = |response: &Response, dot: &Dot| {
         if response.clicked() {
-            commands.push(dot.command.clone());
+            commands.push(match dot.click.clone() {
+                Click::Run(is_finalist, row) => Command::RunCandidate { is_finalist, row },
+                Click::Confirm(pick) => Command::Confirm(pick),
+            });
         }
         if response.hovered() || response.has_focus() {
             painter.circle_stroke(scatter.position(dot.at), 8.5, Stroke::new(1.5, colors.text));

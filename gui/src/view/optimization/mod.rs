@@ -15,7 +15,7 @@ use hms_search::tuning::folder::{self, History, StoredResult};
 
 pub use outcome::{Line, Outcome, Table};
 pub use plan::{Plan, Progress};
-pub use plane::{Dot, Plane};
+pub use plane::{Click, Dot, Plane};
 
 use super::search::{Course, Search, Spread, Winner, title};
 use crate::figures::with_unit;

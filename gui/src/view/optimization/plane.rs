@@ -3,7 +3,6 @@
 use hms_search::tuning::folder::StoredResult;
 use hms_search::tuning::{Pick, Point};
 
-use crate::command::Command;
 use crate::view::search::{Course, POINTS_MAX, Search, front};
 
 /// A candidate that can be clicked.
@@ -15,8 +14,17 @@ pub struct Dot {
     pub changes: String,
     /// What a click does, in words.
     pub action: String,
-    /// The same as a command.
-    pub command: Command,
+    /// The same as data.
+    pub click: Click,
+}
+
+/// What a click on a candidate does.
+#[derive(Clone, Debug)]
+pub enum Click {
+    /// Simulates a row of the finalists, or else of the history.
+    Run(bool, usize),
+    /// Confirms a point of the front.
+    Confirm(Pick),
 }
 
 /// An objective against another figure.
@@ -57,7 +65,7 @@ impl Plane {
                 at,
                 changes: columns.text("text").map_or_else(String::new, |all| all[row].clone()),
                 action: format!("Run {} {row}", if is_finalist { "finalist" } else { "candidate" }),
-                command: Command::RunCandidate { is_finalist, row },
+                click: Click::Run(is_finalist, row),
             })
         };
         let rows = search.history.rows;
@@ -95,7 +103,7 @@ impl Plane {
                     at: at(&point.values)?,
                     changes: changes.join("\n"),
                     action: format!("Confirm point {}", point.point),
-                    command: Command::Confirm(pick),
+                    click: Click::Confirm(pick),
                 })
             };
             plane.front = findings.front.iter().filter_map(dot).collect();

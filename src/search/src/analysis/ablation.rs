@@ -12,7 +12,6 @@ use hms_stack::Configuration;
 
 use super::testbed::TestBed;
 use crate::evaluation::Stopped;
-use crate::report::summary::Changed;
 
 /// Seeds of the path at most.
 pub(crate) const SEEDS_MAX: usize = 20;
@@ -66,6 +65,17 @@ pub(crate) fn ablate(
     };
     let steps = (0..path.len()).map(&mut step).collect();
     Ok(AblationPath { start: figures(0), steps, seeds })
+}
+
+/// A parameter that the winner has otherwise than the baseline.
+#[derive(Clone, Debug, Default, PartialEq, serde::Serialize, serde::Deserialize)]
+pub struct Changed {
+    /// Its name.
+    pub name: String,
+    /// The baseline's value.
+    pub from: String,
+    /// The winner's.
+    pub to: String,
 }
 
 #[cfg(test)]

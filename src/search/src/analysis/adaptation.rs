@@ -12,7 +12,7 @@ use hms_stack::Configuration;
 
 use crate::campaign::SearchCampaign;
 use crate::evaluation::{Evaluator, Stopped};
-use crate::tuning::{Progress, control_search};
+use crate::search::stated::{Progress, control_search};
 
 /// The distance from the optimum at which it counts as reached.
 pub(crate) const NEAR: f64 = 0.05;

@@ -15,23 +15,13 @@ use hms_study::trials::Measured;
 use crate::analysis::contenders::pairs;
 use crate::campaign::SearchCampaign;
 use crate::campaign::file::AlgorithmName;
+use crate::campaign::settings::Baselines;
 use crate::evaluation::{Evaluator, Stopped};
-use crate::tuning::{Progress, control_search, improvement};
+use crate::search::stated::{Progress, control_search};
+use crate::search::verdict::improvement;
 
 /// Name of the search that flips switches one by one.
 pub const SWITCHES: &str = "switches one by one";
-
-/// Which reference methods are run beside a search.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Baselines {
-    /// None.
-    Nothing,
-    /// Random search, and flipping switches one by one.
-    #[default]
-    Plain,
-    /// Latin hypercubes as well.
-    All,
-}
 
 /// A reference method, compared with the winner.
 #[derive(Clone, Debug)]

@@ -16,13 +16,11 @@ use hms_study::presets::DEFAULT;
 use hms_study::trials::Measured;
 
 use crate::campaign::SearchCampaign;
+use crate::campaign::settings::PAIRS_MIN;
 use crate::evaluation::goals::Goals;
 use crate::evaluation::{Evaluator, Stopped};
-use crate::tuning::{Outcome, paired_test};
+use crate::search::verdict::{Outcome, paired_test};
 
-/// Fewer pairs never give p ≤ 0.05: with all differences of one sign, the two-sided sign-flip test
-/// gives 2 / 2^n (before any correction).
-pub(crate) const PAIRS_MIN: usize = 6;
 /// Name among the contenders of a baseline that is not the default stack.
 pub const BASE: &str = "base";
 
@@ -228,7 +226,7 @@ mod tests {
     use hms_evolve::noise::objective::Aggregate;
 
     use super::*;
-    use crate::tuning::improvement;
+    use crate::search::verdict::improvement;
 
     /// Paired losses whose candidate is better by `share`, plus noise that the pair does not share.
     fn experiment(share: f64, rng: &mut Rng) -> Vec<(f64, f64)> {

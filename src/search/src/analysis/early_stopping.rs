@@ -25,9 +25,11 @@ use hms_study::trials::Step;
 
 use crate::analysis::contenders::pairs;
 use crate::campaign::SearchCampaign;
+use crate::campaign::settings::StoppingRule;
 use crate::evaluation::{Evaluator, Stopped};
+use crate::search::stated::{Progress, control_search};
+use crate::search::verdict::improvement;
 use crate::storage::EvolveError;
-use crate::tuning::{Progress, StoppingRule, control_search, improvement};
 
 /// A search that was run both ways from one master seed.
 #[derive(Clone, Debug)]

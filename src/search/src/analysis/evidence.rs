@@ -7,10 +7,11 @@ use hms_machine::Seed;
 use hms_stack::Configuration;
 use hms_study::trials::Measured;
 
-use crate::analysis::contenders::{Contender, PAIRS_MIN, chance_of_proof, pairs};
+use super::contenders::{Contender, chance_of_proof, pairs};
+use crate::campaign::settings::PAIRS_MIN;
 use crate::evaluation::goals::{Goals, Target};
 use crate::evaluation::{Evaluator, Stopped};
-use crate::tuning::improvement;
+use crate::search::verdict::improvement;
 
 /// A baseline on one scenario, compared with the winner.
 #[derive(Clone, Debug)]

@@ -11,10 +11,11 @@ use hms_evolve::Rng;
 use hms_evolve::proof::bootstrap::Interval;
 use hms_machine::Seed;
 
-use crate::analysis::contenders::{Contender, PAIRS_MIN};
+use super::contenders::Contender;
+use crate::campaign::settings::PAIRS_MIN;
 use crate::evaluation::NamedScenario;
 use crate::evaluation::goals::Goals;
-use crate::tuning::improvement;
+use crate::search::verdict::improvement;
 
 /// Prefix of the names of faults from a swarm, before their kind.
 const SWARM: &str = "swarm/";

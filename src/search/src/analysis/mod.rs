@@ -11,7 +11,6 @@
 
 pub(crate) mod ablation;
 pub(crate) mod adaptation;
-pub(crate) mod alterations;
 pub(crate) mod baselines;
 pub(crate) mod confirmation;
 pub(crate) mod contenders;
@@ -27,9 +26,10 @@ pub(crate) mod sensitivity;
 pub(crate) mod testbed;
 pub(crate) mod variance;
 
+pub use crate::campaign::settings::Baselines;
 pub use ablation::{AblationPath, AblationStep};
 pub use adaptation::Adaptation;
-pub use baselines::{Baseline, Baselines, SWITCHES};
+pub use baselines::{Baseline, SWITCHES};
 pub use confirmation::{Confirmation, UNCONFIRMED_FROM};
 pub use evidence::{DefaultComparison, OnScenario};
 pub use fault_kinds::FaultKindResult;
@@ -48,9 +48,9 @@ use hms_trial::RandomStream;
 
 use super::campaign::SearchCampaign;
 use super::evaluation::{Evaluator, Stopped};
-use super::report::summary::Changed;
-use super::tuning::Progress;
-use alterations::Alteration;
+use crate::alterations::Alteration;
+use crate::analysis::ablation::Changed;
+use crate::search::stated::Progress;
 use contenders::{Contender, HeldOutVerdict};
 use testbed::TestBed;
 

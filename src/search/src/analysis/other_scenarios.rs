@@ -8,15 +8,12 @@ use hms_study::objectives::{loss, place};
 use hms_study::trials::Measured;
 use hms_trial::DEFINITIONS;
 
-use super::alterations::Alteration;
+use crate::alterations::{Alteration, SCENARIOS};
 use crate::evaluation::goals::CLIENTS;
 use crate::evaluation::{Evaluator, NamedScenario, Stopped};
 
 /// Seeds in each of these scenarios.
 pub(crate) const SEEDS: usize = 6;
-/// If a campaign has no more scenarios than this, all are altered in every way; otherwise each way
-/// is applied to this many.
-pub(crate) const SCENARIOS: usize = 2;
 /// A configuration collapses where its error rate is this many times that of the baseline,
 const TIMES: f64 = 2.0;
 /// and by this share of their requests more.

@@ -99,8 +99,8 @@ pub(crate) mod fixture {
     use hms_trial::DEFINITIONS;
 
     use super::*;
+    use crate::analysis::ablation::Changed;
     use crate::evaluation::goals::Target;
-    use crate::report::summary::Changed;
 
     /// Genes of the tests.
     pub(crate) const NAMES: [&str; 3] = ["health.heartbeat", "retry.attempts", "health.min_std"];

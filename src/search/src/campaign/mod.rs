@@ -6,10 +6,12 @@
 mod evaluators;
 pub(crate) mod file;
 mod frozen;
+pub(crate) mod objective;
 pub(crate) mod objectives;
 mod phases;
 mod reader;
 pub(crate) mod risk_measures;
+pub(crate) mod settings;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -30,7 +32,9 @@ use toml::Spanned;
 use super::evaluation::goals::{DUPLICATES, Goals};
 use super::evaluation::{Combination, NamedScenario};
 use super::genes::{Genes, REACH};
-use super::tuning::{Gene, Settings, Space, StoppingRule, Wanted};
+use crate::campaign::settings::{Settings, StoppingRule};
+use crate::genes::space::{Gene, Space};
+use crate::genes::wanted::Wanted;
 use file::File;
 use reader::Reader;
 

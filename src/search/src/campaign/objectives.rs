@@ -10,10 +10,11 @@ use hms_trial::{DEFINITIONS, Unit};
 use toml::Spanned;
 
 use super::file::File;
+use super::objective::Objective;
 use super::reader::Reader;
 use super::risk_measures;
 use crate::evaluation::goals::{CLIENTS, Constraint, DUPLICATES, Goals, STANDING, Target};
-use crate::tuning::{self, Objective};
+use crate::evaluation::limits;
 
 /// Name of the weighted sum among objectives.
 pub(crate) const COST: &str = "cost";
@@ -120,7 +121,7 @@ impl Reader<'_> {
         let bounds: Vec<(&str, f64)> =
             STANDING.into_iter().chain([(CLIENTS, 0.0), (DUPLICATES, 0.0)]).collect();
         let mut all: Vec<&str> = bounds.iter().map(|(name, _)| *name).collect();
-        let shared = tuning::Constraint::ALL.map(|one| one.columns()[0]);
+        let shared = limits::Constraint::ALL.map(|one| one.columns()[0]);
         all.extend(shared.into_iter().filter(|name| bounds.iter().all(|bound| bound.0 != *name)));
         for (position, name) in file.unconstrained.iter().enumerate() {
             if !all.contains(&name.get_ref().as_str()) {

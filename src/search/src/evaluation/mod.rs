@@ -8,8 +8,10 @@
 //! Results do not depend on the number of threads or on the content of the cache. A trial that
 //! fails (a panic, too many events, or too many pending events) is an `Err` in its cell.
 
+pub(crate) mod figures;
 pub(crate) mod goals;
 mod idle;
+pub(crate) mod limits;
 pub(crate) mod reading;
 pub(crate) mod remote;
 mod violations;

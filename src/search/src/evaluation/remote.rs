@@ -81,8 +81,10 @@ mod tests {
     use hms_results::Build;
 
     use super::*;
+    use crate::search::problem::{TuningError, TuningProblem};
+    use crate::search::request::Request;
     use crate::tests::{Bench, CAMPAIGN};
-    use crate::tuning::{Request, TuningError, TuningOptions, TuningProblem, tune};
+    use crate::tuning::{TuningOptions, tune};
     use crate::{Opening, fixture};
 
     /// Workers in this process, which fail after a number of jobs.

@@ -11,7 +11,10 @@
 //! heartbeat of 123.456789 ms has no use, and configurations that are practically equal are
 //! measured only once.
 
+pub(crate) mod assignments;
 mod conflicts;
+pub(crate) mod space;
+pub(crate) mod wanted;
 
 use hms_evolve::genome::Record;
 use hms_evolve::genome::record::{

@@ -5,7 +5,8 @@
 
 use hms_study::presets::DEFAULT;
 
-use super::summary::{AblationRow, Changed, Gain, Measure, Rated, Summary};
+use super::summary::{AblationRow, Gain, Measure, Rated, Summary};
+use crate::analysis::ablation::Changed;
 use crate::analysis::contenders::BASE;
 
 /// Heading of the columns with gains, which only that release wrote.

@@ -15,9 +15,9 @@ use crate::analysis::{
     random_streams, robustness, sensitivity,
 };
 use crate::campaign::SearchCampaign;
+use crate::search::verdict::improvement;
 use crate::study::Study;
 use crate::tests::{Bench, CAMPAIGN};
-use crate::tuning::improvement;
 
 fn campaign() -> SearchCampaign {
     let (genes, goals) = fixture::genes_and_goals();

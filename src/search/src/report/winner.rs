@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 
 use hms_results::markdown::code;
 
-use super::summary::Changed;
 use super::{ABLATION, ROWS, SEEDS_NAMED, columns, share};
+use crate::analysis::ablation::Changed;
 use crate::analysis::robustness::{DRIFT, worst};
 use crate::analysis::{Analysis, Drifted, start};
 use crate::campaign::SearchCampaign;

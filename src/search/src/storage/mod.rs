@@ -11,6 +11,7 @@
 //! front.parquet  history.parquet  generations.parquet  best/*.toml  report.md  verdict.json
 //! ```
 
+pub(crate) mod no_recommendation;
 pub(crate) mod tables;
 
 use std::fs;
@@ -23,6 +24,8 @@ use hms_results::{ResultsError, check_writable};
 use thiserror::Error;
 
 const CAMPAIGN: &str = "campaign.toml";
+/// File of the baseline, from which candidates take everything that is not a gene.
+pub const BASE_STACK: &str = "base.toml";
 /// What identifies a search.
 pub(crate) const SCENARIO_SEARCH: &str = "search.toml";
 /// The state of a campaign of an earlier release.

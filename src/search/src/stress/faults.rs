@@ -9,7 +9,7 @@ use hms_machine::format::compact;
 use hms_scenario::model::Scenario;
 use toml::{Table, Value};
 
-use crate::analysis::alterations::{scale_load, table};
+use crate::alterations::{scale_load, table};
 use crate::units::{percent, time_text};
 
 /// Strength and duration are multiples of the budget's divided by this.

@@ -10,10 +10,12 @@ use hms_study::trials::Step;
 
 use super::{Bench, CAMPAIGN};
 use crate::report::summary::{SUMMARY, Summary};
+use crate::search::generations::SearchEnd;
+use crate::search::problem::{TuningError, TuningProblem};
+use crate::tuning::RESULT_FILE;
+use crate::tuning::TuningResult;
 use crate::tuning::folder::{History, StoredResult};
-use crate::tuning::{
-    RESULT_FILE, SearchEnd, TuningError, TuningOptions, TuningProblem, TuningResult, tune,
-};
+use crate::tuning::{TuningOptions, tune};
 use crate::{Baselines, EvolveError, FRONT, GENERATIONS, HISTORY, Opening, REPORT, SearchCampaign};
 
 /// A search and its verdict, stopped after `stop_after` trials.

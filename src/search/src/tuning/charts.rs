@@ -3,9 +3,9 @@
 use hms_results::plots::{Bars, Chart, ChartCurve, Format, Tone, draw_bars, draw_chart};
 
 use super::folder::History;
-use super::objective::Objective;
-use super::recovery::{Faults, Recovery};
 use super::result::TuningResult;
+use crate::campaign::objective::Objective;
+use crate::search::recovery::{Faults, Recovery};
 
 /// The file and the title of each plot that a search can have.
 pub(super) const PLOTS: [(&str, &str); 5] = [

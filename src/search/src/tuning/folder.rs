@@ -7,20 +7,22 @@ use std::path::Path;
 use hms_evolve::proof::bootstrap::Interval;
 use hms_inputs::Inputs;
 use hms_results::Columns;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
-pub use super::assignments::with_overrides;
-use super::attack::StressTest;
-use super::front::Point;
-use super::objective::Objective;
-use super::recommendation::{NoRecommendation, Stored, Verdict};
-use super::recovery::{RECOVERY_FILE, Recovery};
+use super::recommendation::{Stored, Verdict};
 use super::report::RESULT_FILE;
-use super::request::Request;
 use super::result::{Effort, relative, share_text};
-use super::verdict::{Comparison, Outcome};
+use crate::campaign::objective::Objective;
 use crate::evaluation::goals::RELATIVE_UNIT;
+pub use crate::genes::assignments::with_overrides;
+use crate::search::attack::StressTest;
+use crate::search::front::Point;
+pub use crate::search::front::StoredChange;
+use crate::search::recovery::{RECOVERY_FILE, Recovery};
+use crate::search::request::Request;
+use crate::search::verdict::{Comparison, Outcome};
 use crate::storage::SCENARIO_SEARCH;
+use crate::storage::no_recommendation::NoRecommendation;
 use crate::storage::tables::{GENERATIONS, HISTORY};
 
 /// A candidate that a search has tried. Its figures are means over the seeds that it ran.
@@ -74,26 +76,6 @@ pub struct History {
     pub generations: Vec<Generation>,
     /// The baseline, then all others whose trials ended.
     pub candidates: Vec<Candidate>,
-}
-
-/// A change of a stored result.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct StoredChange {
-    /// Where it applies, such as `checkout → orders-db`.
-    pub place: String,
-    /// The name of the setting.
-    pub label: String,
-    /// The baseline's value, for people to read.
-    pub before: String,
-    /// The new value.
-    pub after: String,
-    /// The whole change in words.
-    pub text: String,
-    /// Its share of the gain, from 0 to 1.
-    pub share: f64,
-    /// The line for the configuration of the user's own system.
-    pub native: Option<String>,
 }
 
 impl StoredChange {

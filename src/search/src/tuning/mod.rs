@@ -3,15 +3,9 @@
 //!
 //! | module | job |
 //! |---|---|
-//! | `space` | the settings of [`hms_settings`] on the calls and services of a scenario: the genes |
-//! | `conditions` | the scenario without faults, with a few errors, and at higher load |
-//! | `figures`, `criteria`, `scoring`, `trials`, `rating` | what is measured, the constraints and prices, and the ranking of candidates |
-//! | `blame`, `variation`, `search` | the evolutionary search, on search seeds |
-//! | `attack` | other faults under which the leader is worse than the baseline |
-//! | `choice`, `front` | the winner, its fewest changes and the Pareto front, on validation seeds |
-//! | `conclusion`, `verdict`, `recovery` | the comparison with the baseline, on held-out seeds |
-//! | `request`, `objective`, `settings`, `problem`, `run` | the inputs, and a complete search in a folder |
-//! | `campaign` | a campaign as such a problem, and what it adds to result and tables |
+//! | `conclusion` | the comparison with the baseline, on held-out seeds |
+//! | `run` | a complete search in a folder |
+//! | `campaign` | what a campaign adds to result and tables |
 //! | `result`, `report`, `charts`, `tables` | the result in words, and its files |
 //! | `folder` | the history and the result, read back for display |
 //! | `recommendation` | the result for an export, and the verdict on what that writes |
@@ -21,62 +15,39 @@
 //! a warm start and the program. It does not depend on threads, workers or
 //! interruptions. Only a time limit makes it depend on the machine.
 
-mod assignments;
-mod attack;
-mod blame;
 mod campaign;
 mod charts;
-mod choice;
 mod conclusion;
-mod conditions;
-mod criteria;
-mod figures;
 pub mod folder;
-mod front;
-mod objective;
-mod problem;
-mod rating;
 mod recommendation;
-mod recovery;
 mod report;
-mod request;
 mod result;
 mod run;
-mod scoring;
-mod search;
-mod settings;
-mod space;
+mod summary;
 mod tables;
 mod testbed;
-mod trials;
-mod variation;
-mod verdict;
 
+pub use crate::campaign::objective::Objective;
+pub use crate::evaluation::figures::{Figures, Healing};
+pub use crate::evaluation::limits::Constraint;
+pub use crate::genes::space::Gene;
+pub use crate::search::attack::{StressCase, StressTest};
+pub use crate::search::conditions::Condition;
+pub use crate::search::front::Point;
+pub use crate::search::generations::SearchEnd;
+pub use crate::search::problem::{TuningError, TuningProblem};
+pub use crate::search::recovery::{Faults, Recovery};
+pub use crate::search::request::{Request, algorithms};
+pub use crate::search::verdict::{Comparison, Confirmation, Finding, Outcome};
+pub use crate::storage::no_recommendation::NoRecommendation;
+pub use crate::tuning::recommendation::{Recommendation, Verdict};
 pub use crate::units::{percent, time_text};
-pub use attack::{StressCase, StressTest};
 pub use conclusion::{Pick, pick};
-pub use conditions::Condition;
-pub use criteria::Constraint;
-pub use figures::{Figures, Healing};
-pub use front::Point;
 pub use hms_settings::Setting;
-pub use objective::Objective;
-pub use problem::{TuningError, TuningProblem};
-pub use recommendation::{NoRecommendation, Recommendation, Verdict};
-pub use recovery::{Faults, Recovery};
 pub use report::{CANDIDATE, RESULT_FILE, WORST_FAULTS};
-pub use request::{Request, algorithms};
 pub use result::{Change, Effort, Row, TuningResult};
 pub use run::{Phase, TuningOptions, TuningProgress, tune};
-pub use search::SearchEnd;
-pub use space::Gene;
 pub use testbed::{Genome, Testbed};
-pub use verdict::{Comparison, Confirmation, Finding, Outcome};
 
-pub use campaign::Progress;
-pub use settings::Settings;
-
-pub(crate) use campaign::{Wanted, control_search};
-pub(crate) use settings::StoppingRule;
-pub(crate) use space::Space;
-pub(crate) use verdict::{improvement, paired_test};
+pub use crate::campaign::settings::Settings;
+pub use crate::search::stated::Progress;

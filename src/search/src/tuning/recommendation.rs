@@ -8,7 +8,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use hms_evolve::noise::seeds::{Decision, SeedPlan};
-use hms_inputs::shell::quoted;
 use hms_inputs::{Inputs, SideFile, Texts};
 use hms_machine::Seed;
 use hms_results::Build;
@@ -18,21 +17,24 @@ use hms_study::trials::Step;
 use hms_trial::settings::Scope;
 use hms_trial::{Detail, parse_stack};
 use serde::{Deserialize, Serialize};
-use thiserror::Error;
 
-use super::assignments::{self, Assignment};
-use super::conditions::Condition;
-use super::criteria::Criteria;
-use super::figures::Figures;
-use super::objective::Objective;
-use super::problem::{METHOD, TuningError, TuningProblem};
-use super::rating::Sample;
 use super::report::RESULT_FILE;
 use super::result::TuningResult;
-use super::run::first_seeds;
-use super::verdict::{self, Confirmation, Finding, HELD_OUT_SEEDS, Side};
+use crate::campaign::objective::Objective;
+use crate::campaign::settings::HELD_OUT_SEEDS;
 use crate::campaign::{Frozen, SearchCampaign};
+use crate::evaluation::figures::Figures;
 use crate::evaluation::{Combination, Evaluator, NamedScenario, Stopped};
+use crate::genes::assignments;
+use crate::genes::assignments::Assignment;
+use crate::search::conditions::Condition;
+use crate::search::criteria::Criteria;
+use crate::search::problem::{METHOD, TuningError, TuningProblem};
+use crate::search::rating::Sample;
+use crate::search::trials::first_seeds;
+use crate::search::verdict;
+use crate::search::verdict::{Confirmation, Finding, Side};
+use crate::storage::no_recommendation::NoRecommendation;
 use crate::storage::{CELLS, EvolveError, Folder, SCENARIO_SEARCH};
 
 /// The file that holds a [`Stored`].
@@ -92,49 +94,6 @@ pub struct Recommendation {
     criteria: Criteria,
     campaign: Option<SearchCampaign>,
     folder: PathBuf,
-}
-
-/// Why a folder has no recommendation.
-#[derive(Debug, Error)]
-pub enum NoRecommendation {
-    /// It is not the folder of `hms evolve SCENARIO`.
-    #[error(
-        "{} {what}\n  fix: name the folder that `hms evolve SCENARIO` has written, such as \
-         results/NAME-evolved",
-        folder.display()
-    )]
-    OtherKind {
-        /// The folder.
-        folder: PathBuf,
-        /// What it is, as the rest of a sentence.
-        what: &'static str,
-    },
-    /// The search has no verdict yet.
-    #[error(
-        "the search in {} has not ended\n  fix: repeat its `hms evolve` command with --out {} \
-         --resume",
-        .0.display(), quoted(.0)
-    )]
-    Unfinished(PathBuf),
-    /// The search recommends the baseline.
-    #[error("the search in {} has no confirmed change to export\n{conclusion}", folder.display())]
-    NotConfirmed {
-        /// The folder.
-        folder: PathBuf,
-        /// The conclusion of the search.
-        conclusion: String,
-    },
-    /// The folder is damaged, or from a version without export.
-    #[error(
-        "{}: {cause}\n  fix: repeat the search's `hms evolve` command with --fresh",
-        path.display()
-    )]
-    Unreadable {
-        /// The file.
-        path: PathBuf,
-        /// What is wrong with it.
-        cause: String,
-    },
 }
 
 impl NoRecommendation {

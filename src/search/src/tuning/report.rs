@@ -7,21 +7,23 @@ use std::path::{Path, PathBuf};
 use hms_inputs::files::{self, FileError};
 use hms_results::markdown::{code, plain};
 
-use super::assignments::{self, Assignment};
-use super::attack::StressTest;
 use super::charts::{self, PLOTS};
 use super::folder::History;
-use super::front::POINTS_MAX;
-use super::problem::TuningProblem;
 use super::recommendation::{RECOMMENDATION_FILE, Stored};
-use super::recovery::RECOVERY_FILE;
 use super::result::{Row, TuningResult};
-use super::space::Changes;
+use crate::genes::assignments;
+use crate::genes::assignments::Assignment;
+use crate::genes::space::Changes;
 use crate::report::summary::{SUMMARY, Summary};
+use crate::search::attack::StressTest;
+use crate::search::front::POINTS_MAX;
+use crate::search::problem::TuningProblem;
+use crate::search::recovery::RECOVERY_FILE;
+use crate::storage::BASE_STACK;
 use crate::storage::tables::{FRONT, GENERATIONS, HISTORY};
 use crate::stress::faults::Faults;
 use crate::stress::files::write_scenario;
-use crate::study::{BASE_STACK, BEST, RECOMMENDED, REPORT, SO_FAR};
+use crate::study::{BEST, RECOMMENDED, REPORT, SO_FAR};
 
 /// The file with the result as data.
 pub const RESULT_FILE: &str = "answer.json";

@@ -12,19 +12,18 @@ use hms_trial::settings::Scope;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::attack::StressTest;
-use super::conditions::Condition;
-use super::criteria::Constraint;
-use super::figures::Figures;
-use super::folder::StoredChange;
-use super::front::Point;
-use super::objective::Objective;
-use super::recovery::Recovery;
-use super::request::Request;
-use super::search::SearchEnd;
-use super::space::Gene;
-use super::verdict::{Comparison, Confirmation, Finding, Outcome, repeats_writes};
-use crate::report::summary::Changed;
+use crate::analysis::ablation::Changed;
+use crate::campaign::objective::Objective;
+use crate::evaluation::figures::Figures;
+use crate::evaluation::limits::Constraint;
+use crate::genes::space::Gene;
+use crate::search::attack::StressTest;
+use crate::search::conditions::Condition;
+use crate::search::front::{Point, StoredChange};
+use crate::search::generations::SearchEnd;
+use crate::search::recovery::Recovery;
+use crate::search::request::Request;
+use crate::search::verdict::{Comparison, Confirmation, Finding, Outcome, repeats_writes};
 use crate::study::Study;
 use crate::units::{percent, time_text};
 
@@ -553,6 +552,9 @@ fn whole(value: f64) -> String {
 pub(super) fn relative(improvement: Option<Interval>) -> String {
     let Some(Interval { estimate, low, high }) = improvement else { return String::new() };
     let signed = |improvement: f64| {
+        if improvement == 0.0 {
+            return "0".to_owned();
+        }
         // Rounding must neither promise that all errors are gone nor hide a small change.
         let is_near_an_end = (0.99..1.0).contains(&improvement) || improvement.abs() < 0.01;
         let text = if is_near_an_end {

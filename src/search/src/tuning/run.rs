@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use hms_evolve::noise::seeds::{Decision, Role, SeedPlan, Seeds};
+use hms_evolve::noise::seeds::{Decision, SeedPlan};
 use hms_inputs::Inputs;
 use hms_machine::Seed;
 use hms_results::Build;
@@ -12,22 +12,24 @@ use hms_scenario::model::{Slo, SloGoal, SloScope};
 use hms_study::cache::{Cache, ProgramId};
 use hms_study::trials::Step;
 
-use super::choice;
 use super::conclusion::Choice;
-use super::conditions::Condition;
-use super::figures::Figures;
-use super::objective::Objective;
-use super::problem::{TuningError, TuningProblem};
-use super::rating::{FAULT_SEEDS, Rated, Sample};
 use super::result::{Effort, TuningResult};
-use super::scoring::Scoring;
-use super::search::course::Course;
-use super::search::{SEARCH_SEEDS, Search, SearchEnd};
-use super::space::Changes;
-use super::trials::{BASELINE, Trials};
-use super::{attack, front, report, tables};
+use super::{report, tables};
+use crate::campaign::objective::Objective;
+use crate::campaign::settings::{FAULT_SEEDS, SEARCH_SEEDS};
+use crate::evaluation::figures::Figures;
 use crate::evaluation::remote::Workers;
 use crate::evaluation::{Evaluator, NamedScenario, Stopped};
+use crate::genes::space::Changes;
+use crate::search::choice;
+use crate::search::conditions::Condition;
+use crate::search::generations::course::Course;
+use crate::search::generations::{Search, SearchEnd};
+use crate::search::problem::{TuningError, TuningProblem};
+use crate::search::rating::{Rated, Sample};
+use crate::search::scoring::Scoring;
+use crate::search::trials::{BASELINE, Trials, first_seeds};
+use crate::search::{attack, front};
 use crate::storage::{CELLS, EvolveError, Folder, Opening};
 use crate::stress::faults::Faults;
 
@@ -198,10 +200,6 @@ fn last_runs_of_baseline(problem: &TuningProblem) -> Vec<Inputs> {
 
 fn check_workers(evaluator: &Evaluator<'_>) -> Result<(), TuningError> {
     evaluator.workers_error().map_or(Ok(()), |why| Err(TuningError::Workers(why.to_owned())))
-}
-
-pub(super) fn first_seeds<R: Role>(seeds: &Seeds<R>, count: usize) -> Vec<Seed> {
-    (0..count as u64).map(|index| seeds.get(index)).collect()
 }
 
 /// The scenario's SLOs if the baseline misses them and they are within reach, else the error rate;

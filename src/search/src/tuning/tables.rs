@@ -9,18 +9,18 @@ use hms_results::{About, ResultsError, Role};
 use hms_stack::Value;
 use polars::prelude::Column;
 
-use super::assignments;
 use super::campaign::columns as stated;
 use super::conclusion::stored_changes;
-use super::conditions::Condition;
-use super::criteria::Criteria;
-use super::figures::Figures;
-use super::front::Point;
-use super::problem::TuningProblem;
-use super::rating::Rated;
-use super::search::course::Course;
-use super::space::Changes;
-use super::trials::Trials;
+use crate::evaluation::figures::Figures;
+use crate::genes::assignments;
+use crate::genes::space::Changes;
+use crate::search::conditions::Condition;
+use crate::search::criteria::Criteria;
+use crate::search::front::Point;
+use crate::search::generations::course::Course;
+use crate::search::problem::TuningProblem;
+use crate::search::rating::Rated;
+use crate::search::trials::Trials;
 use crate::storage::tables::{
     Columns, FRONT, GENERATIONS, HISTORY, as_role, counts, numbers, switches, texts, write,
 };

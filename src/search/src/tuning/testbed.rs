@@ -8,19 +8,20 @@ use hms_evolve::noise::seeds::SeedPlan;
 use hms_machine::Seed;
 use hms_study::cache::Cache;
 
-use super::attack::{self, StressCase};
-use super::conditions::Condition;
-use super::figures::Figures;
-use super::front;
-use super::objective::Objective;
-use super::problem::TuningProblem;
-use super::rating::{Sample, rate};
 use super::result::Change;
-use super::run::first_seeds;
-use super::scoring::Scoring;
-use super::search::{SEARCH_SEEDS, SEARCH_SEEDS_MAX, Search};
-use super::trials::{BASELINE, Trials};
+use crate::campaign::objective::Objective;
+use crate::campaign::settings::{SEARCH_SEEDS, SEARCH_SEEDS_MAX};
+use crate::evaluation::figures::Figures;
 use crate::evaluation::{Combination, Evaluator, NamedScenario};
+use crate::search::attack;
+use crate::search::attack::StressCase;
+use crate::search::conditions::Condition;
+use crate::search::front;
+use crate::search::generations::Search;
+use crate::search::problem::TuningProblem;
+use crate::search::rating::{Sample, rate};
+use crate::search::scoring::Scoring;
+use crate::search::trials::{BASELINE, Trials, first_seeds};
 
 /// Fresh seeds of the scenario, and of each other condition, on which a result is judged.
 const JUDGING_SEEDS: (u64, usize) = (24, 2);

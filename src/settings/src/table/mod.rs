@@ -19,7 +19,9 @@ mod limits;
 mod recovery;
 mod retries;
 
-use crate::Setting;
+use std::sync::LazyLock;
+
+use crate::{Field, Part, Setting};
 
 pub(crate) fn rows() -> impl Iterator<Item = &'static Setting> {
     [
@@ -48,5 +50,26 @@ mod words {
 
     pub(super) const fn millis(millis: u64) -> Value {
         Value::Duration(hms_machine::Duration::from_millis(millis))
+    }
+}
+
+impl Part {
+    /// Its fields, in the order in which an export writes them.
+    pub fn fields(self) -> impl Iterator<Item = &'static Field> {
+        static FIELDS: LazyLock<Vec<Field>> = LazyLock::new(|| {
+            let mut fields: Vec<Field> = rows().flat_map(Setting::keyed_fields).collect();
+            fields.sort_by_key(|field| field.position);
+            fields
+        });
+        FIELDS.iter().filter(move |field| field.part == self)
+    }
+
+    /// Its field for a setting.
+    ///
+    /// # Panics
+    /// If the table has none.
+    pub fn field(self, key: &str) -> &'static Field {
+        let field = self.fields().find(|field| field.key == key);
+        field.unwrap_or_else(|| panic!("{self:?} has no field for `{key}`"))
     }
 }

@@ -12,11 +12,11 @@ use hms_inputs::parameters::parameters;
 use hms_results::Role;
 
 use crate::campaign::SearchCampaign;
+use crate::genes::space::Changes;
+use crate::search::generations::course::{Course, Entry, Step};
+use crate::search::variation::CHANGES_MAX;
 use crate::storage::tables::{Columns, as_role, counts, numbers, switches, texts};
-use crate::tuning::search::course::{Course, Entry, Step};
-use crate::tuning::space::Changes;
 use crate::tuning::tables::parameter_column;
-use crate::tuning::variation::CHANGES_MAX;
 
 pub(in crate::tuning) fn of_history(campaign: &SearchCampaign, course: &Course) -> Columns {
     let all = || course.candidates.iter();

@@ -1,0 +1,526 @@
+//! The search space: which setting may take which values on which calls or services.
+//!
+//! A [`Gene`] is one setting in one scope, such as the timeout of `checkout → orders-db`. A genome
+//! is sparse: [`Changes`] holds only the genes that differ from the baseline, so that a candidate
+//! is a list that a person can apply.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use hms_inputs::Inputs;
+use hms_inputs::parameters::value_of;
+use hms_machine::protocol::{is_envoy, operation_of};
+use hms_machine::{Duration, ServiceId};
+use hms_scenario::model::{CallPolicy, Fixed, Scenario};
+use hms_settings::{Level, Setting, Values};
+use hms_stack::{Configuration, Value};
+use hms_trial::settings::{self, Scope};
+
+use super::assignments;
+use super::assignments::Assignment;
+
+/// The changes of a candidate: for each changed gene, the position of its value in
+/// [`Gene::values`].
+pub(crate) type Changes = hms_evolve::genome::ChangeList;
+
+/// One setting in one scope.
+#[derive(Clone, Debug)]
+pub struct Gene {
+    /// The calls or the service that it applies to; `None`: the whole stack.
+    pub scope: Option<Scope>,
+    /// The setting.
+    pub setting: &'static Setting,
+    /// Its value in the baseline; `None` if the baseline does not set it.
+    pub baseline: Option<Value>,
+    /// The other values that it may take, in ascending order; never empty.
+    pub values: Vec<Value>,
+    /// Positions of the services that it concerns: those that are called, or the one of the scope.
+    pub(crate) services: BTreeSet<usize>,
+    /// Whether it leaves out the writes in its scope.
+    pub reads_only: bool,
+    /// How often it is tried, relative to the other genes of its setting's weight.
+    pub(crate) weight: f64,
+    /// The switches and choices that must change for it to act.
+    pub(crate) needs: Vec<(&'static str, Value)>,
+    /// The scopes of its overrides: [`Gene::scope`], or the parts of it that the gene changes.
+    parts: Vec<Scope>,
+    /// Positions of its calls among all calls of the scenario; empty for a setting of a service.
+    calls: BTreeSet<usize>,
+}
+
+impl Gene {
+    /// The services to which it narrows a scope of all calls.
+    pub(crate) fn only_callees(&self) -> BTreeSet<&str> {
+        let is_narrowed = self.scope == Some(Scope::ALL_CALLS);
+        let keys = self.parts.iter().filter(|_| is_narrowed).flat_map(Scope::keys);
+        keys.filter(|(key, _)| *key == "to").map(|(_, callee)| callee).collect()
+    }
+
+    /// The overrides of a stack file that give the gene this value.
+    pub(crate) fn overrides(&self, value: Value) -> impl Iterator<Item = Assignment> {
+        let is_new = self.baseline.is_none();
+        let switches = if is_new { self.setting.starts_without } else { &[] };
+        let whole_stack = self.scope.is_none().then_some(None);
+        self.parts.iter().cloned().map(Some).chain(whole_stack).flat_map(move |scope| {
+            let off = switches.iter().map(|name| (*name, Value::Switch(false)));
+            self.setting
+                .assignments(value)
+                .chain(off)
+                .map(move |(name, value)| (scope.clone(), name, value))
+        })
+    }
+}
+
+/// All genes of a search.
+#[derive(Clone, Debug)]
+pub(crate) struct Space {
+    pub(crate) genes: Vec<Gene>,
+    pub(crate) scenario: Arc<Scenario>,
+    /// The scenarios of a campaign, in all of which a candidate must be valid.
+    pub(crate) others: Vec<Arc<Scenario>>,
+    baseline: Configuration,
+    calls: Vec<Call>,
+    /// Whether a candidate may execute more writes twice than the baseline.
+    pub(crate) allows_duplicates: bool,
+}
+
+/// A call of the scenario: of a load or a service, to one operation.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Call {
+    from: String,
+    to: usize,
+    operation: usize,
+    /// Whether it is not idempotent, or leads to a call that is not.
+    is_write: bool,
+}
+
+impl Space {
+    /// These settings on every call and service of the scenario.
+    pub(crate) fn new(
+        inputs: &Inputs,
+        settings: &[&'static Setting],
+        allows_duplicates: bool,
+    ) -> Space {
+        let (scenario, baseline) = (inputs.stated_scenario(), inputs.stack());
+        let calls = calls_of(scenario);
+        let mut space = Space {
+            genes: Vec::new(),
+            others: Vec::new(),
+            scenario: scenario.clone(),
+            baseline: baseline.clone(),
+            calls: calls.clone(),
+            allows_duplicates,
+        };
+        for setting in settings {
+            match setting.level {
+                Level::Stack => space.add_stack_gene(setting),
+                Level::Service => space.add_service_genes(setting),
+                Level::Callee | Level::Operation | Level::Call => {
+                    space.add_call_genes(setting, &calls)
+                }
+            }
+        }
+        space
+    }
+
+    fn add_stack_gene(&mut self, setting: &'static Setting) {
+        let gene = self.stack_gene(setting);
+        if !gene.values.is_empty() {
+            self.genes.push(gene);
+        }
+    }
+
+    /// A parameter for the whole stack, which may have no other value.
+    pub(crate) fn stack_gene(&self, setting: &'static Setting) -> Gene {
+        let baseline = value_of(&self.baseline, setting.name);
+        Gene {
+            scope: None,
+            setting,
+            baseline,
+            values: self.values(setting, baseline),
+            services: (0..self.scenario.services.len()).collect(),
+            reads_only: false,
+            weight: 1.0,
+            needs: Vec::new(),
+            parts: Vec::new(),
+            calls: BTreeSet::new(),
+        }
+    }
+
+    fn add_service_genes(&mut self, setting: &'static Setting) {
+        for (position, service) in self.scenario.services.iter().enumerate() {
+            // Somebody else runs an external service.
+            if service.external {
+                continue;
+            }
+            let scope = Scope::Service(service.name.clone());
+            let is_off = |switch: &str| {
+                settings::effective(&self.scenario, &self.baseline, &scope, switch)
+                    == Some(Value::Switch(false))
+            };
+            // No export adds a probe, since it does not know what to ask.
+            if ["probes.liveness", "probes.readiness"]
+                .into_iter()
+                .any(|probe| setting.name.starts_with(probe) && is_off(probe))
+            {
+                continue;
+            }
+            let baseline = self.value_in(&self.baseline, &scope, setting);
+            let values = self.values(setting, baseline);
+            if !values.is_empty() {
+                let (services, calls) = (BTreeSet::from([position]), BTreeSet::new());
+                self.genes.push(Gene {
+                    weight: 1.0,
+                    needs: Vec::new(),
+                    parts: vec![scope.clone()],
+                    scope: Some(scope),
+                    setting,
+                    baseline,
+                    values,
+                    services,
+                    reads_only: false,
+                    calls,
+                });
+            }
+        }
+    }
+
+    /// Adds a gene for each scope whose calls agree in the baseline, from the narrowest scope to
+    /// the widest.
+    fn add_call_genes(&mut self, setting: &'static Setting, calls: &[Call]) {
+        let present: Vec<Option<Value>> =
+            calls.iter().map(|call| self.value_on(&self.baseline, call, setting)).collect();
+        let system = hms_settings::system_of(&self.baseline, setting);
+        let can_act = |call: &Call| {
+            let scope = self.scope_of(call);
+            let wire = self.scenario.services[call.to].wire(call.operation);
+            let is_fixed = |fixed: &Fixed| match fixed {
+                Fixed::All => true,
+                Fixed::Balancing => setting.name == "balancing.choice",
+                Fixed::Retries => setting.is_retry_condition(),
+            };
+            if self.scenario.services[call.to].fixed.iter().any(is_fixed) {
+                return false;
+            }
+            // Users do not run the application's library.
+            if system == Some("resilience4j")
+                && self.scenario.loads.iter().any(|load| load.name == call.from)
+            {
+                return false;
+            }
+            // Another of the baseline's systems might apply it, but the export is for this one.
+            settings::can_act(&self.scenario, &self.baseline, &scope, setting.name)
+                && system.is_none_or(|system| wire.obstacle(system, setting.name).is_none())
+        };
+        let acting: BTreeSet<usize> =
+            (0..calls.len()).filter(|call| can_act(&calls[*call])).collect();
+        let is_read = |call: &usize| self.is_routable_read(&calls[*call], setting, system);
+        let reads: BTreeSet<usize> = acting.iter().copied().filter(is_read).collect();
+        let mut covered: BTreeSet<BTreeSet<usize>> = BTreeSet::new();
+        for (scope, all) in self.scopes(setting.level, calls, &present) {
+            if system.is_some_and(|system| !self.can_select(system, &scope, &all)) {
+                continue;
+            }
+            let members = &all & &acting;
+            let has_writes = members.iter().any(|call| calls[*call].is_write);
+            let of_reads = (has_writes && setting.decides_retries()).then(|| (&all & &reads, true));
+            for (members, reads_only) in [(members, false)].into_iter().chain(of_reads) {
+                let Some(baseline) = common_value(&members, &present) else { continue };
+                let mut gene = Gene {
+                    weight: 1.0,
+                    needs: Vec::new(),
+                    parts: self.parts_of(&scope, &all, &members, reads_only),
+                    scope: Some(scope.clone()),
+                    setting,
+                    baseline,
+                    values: Vec::new(),
+                    services: members.iter().map(|call| calls[*call].to).collect(),
+                    reads_only,
+                    calls: members,
+                };
+                gene.values = self.values_on_calls(&gene, &scope);
+                if !gene.values.is_empty() && covered.insert(gene.calls.clone()) {
+                    self.genes.push(gene);
+                }
+            }
+        }
+    }
+
+    /// The values that act on all calls of a gene, and are safe for its writes.
+    fn values_on_calls(&self, gene: &Gene, scope: &Scope) -> Vec<Value> {
+        let with = |value| assignments::apply(&self.baseline, gene.overrides(value));
+        let mut values = self.values(gene.setting, gene.baseline);
+        let Some(&other) = values.first() else { return values };
+        let calls = || gene.calls.iter().map(|call| &self.calls[*call]);
+        // A narrower override of the user's wins over a change in this scope, which would then
+        // not do what it says.
+        let changed = with(other);
+        if !calls().all(|call| self.value_on(&changed, call, gene.setting) == Some(other)) {
+            return Vec::new();
+        }
+        if gene.setting.decides_retries() && calls().any(|call| call.is_write) {
+            values.retain(|value| self.is_safe(&with(*value), scope));
+        }
+        values
+    }
+
+    /// Whether a call only reads, and can get a setting without any write of its callee.
+    fn is_routable_read(&self, call: &Call, setting: &Setting, system: Option<&str>) -> bool {
+        let mut writes = self.calls.iter().filter(|other| other.to == call.to && other.is_write);
+        writes.all(|write| {
+            system.is_none_or(|system| setting.is_per_route_in(system))
+                && !self.scenario.services[call.to].fixed.contains(&Fixed::Retries)
+                && self.can_tell_apart(system, call, write)
+        })
+    }
+
+    /// Whether a system can tell two calls to one service apart.
+    fn can_tell_apart(&self, system: Option<&str>, one: &Call, other: &Call) -> bool {
+        let callee = &self.scenario.services[one.to];
+        let knows_names = matches!(system, None | Some("grpc"));
+        self.operation_of(one) != self.operation_of(other)
+            && (knows_names
+                || callee.wire(one.operation).is_distinct_from(&callee.wire(other.operation)))
+    }
+
+    fn operation_of(&self, call: &Call) -> &str {
+        operation_of(&self.scenario.services[call.to].operations[call.operation].name)
+    }
+
+    /// Whether the files of a system can name the calls of a scope, and no others.
+    fn can_select(&self, system: &str, scope: &Scope, members: &BTreeSet<usize>) -> bool {
+        let Scope::Calls { from, operation, .. } = scope else { return true };
+        let Some(own) = members.first().map(|call| &self.calls[*call]) else { return false };
+        self.calls.iter().filter(|other| other.to == own.to).all(|other| {
+            let needs_caller = from.is_some() && other.from != own.from;
+            let needs_route =
+                operation.is_some() && self.operation_of(other) != self.operation_of(own);
+            let lacks_route = is_envoy(system) && !self.can_tell_apart(Some(system), own, other);
+            !((needs_caller && system == "envoy") || (needs_route && lacks_route))
+        })
+    }
+
+    /// The scopes that name the `members` among `all` calls of a scope.
+    fn parts_of(
+        &self,
+        scope: &Scope,
+        all: &BTreeSet<usize>,
+        members: &BTreeSet<usize>,
+        reads_only: bool,
+    ) -> Vec<Scope> {
+        let from = match scope {
+            Scope::Calls { from, .. } if members != all => from,
+            Scope::Calls { .. } | Scope::Service(_) => return vec![scope.clone()],
+        };
+        let writes = all.iter().map(|call| &self.calls[*call]).filter(|call| call.is_write);
+        let with_writes: BTreeSet<usize> = writes.map(|call| call.to).collect();
+        let part = |call: &usize| {
+            let Call { to, operation, .. } = self.calls[*call];
+            let callee = &self.scenario.services[to];
+            let operation = (reads_only && with_writes.contains(&to))
+                .then(|| callee.operations[operation].name.clone());
+            Scope::Calls { from: from.clone(), to: Some(callee.name.clone()), operation }
+        };
+        members.iter().map(part).collect::<BTreeSet<Scope>>().into_iter().collect()
+    }
+
+    /// The scopes in which a setting can be changed, each with the positions of its calls.
+    fn scopes(
+        &self,
+        level: Level,
+        calls: &[Call],
+        present: &[Option<Value>],
+    ) -> Vec<(Scope, BTreeSet<usize>)> {
+        let mut by_edge: BTreeMap<(&str, usize), BTreeSet<usize>> = BTreeMap::new();
+        let mut by_callee: BTreeMap<usize, BTreeSet<usize>> = BTreeMap::new();
+        for (position, call) in calls.iter().enumerate() {
+            by_edge.entry((&call.from, call.to)).or_default().insert(position);
+            by_callee.entry(call.to).or_default().insert(position);
+        }
+        let name = |service: usize| Some(self.scenario.services[service].name.clone());
+        let mut scopes = Vec::new();
+        if level == Level::Call {
+            for ((from, to), members) in by_edge {
+                if common_value(&members, present).is_some() {
+                    scopes.push((
+                        Scope::Calls { from: Some(from.to_owned()), to: name(to), operation: None },
+                        members,
+                    ));
+                } else {
+                    scopes.extend(
+                        members
+                            .into_iter()
+                            .map(|call| (self.scope_of(&calls[call]), BTreeSet::from([call]))),
+                    );
+                }
+            }
+        }
+        for (to, members) in by_callee {
+            if level == Level::Operation && common_value(&members, present).is_none() {
+                let mut by_operation: BTreeMap<usize, BTreeSet<usize>> = BTreeMap::new();
+                for call in &members {
+                    by_operation.entry(calls[*call].operation).or_default().insert(*call);
+                }
+                for (operation, members) in by_operation {
+                    let operation = &self.scenario.services[to].operations[operation].name;
+                    let operation = Some(operation.clone()).filter(|name| !name.is_empty());
+                    scopes.push((Scope::Calls { from: None, to: name(to), operation }, members));
+                }
+            }
+            scopes.push((Scope::Calls { from: None, to: name(to), operation: None }, members));
+        }
+        scopes.push((
+            Scope::Calls { from: None, to: None, operation: None },
+            (0..calls.len()).collect(),
+        ));
+        scopes
+    }
+
+    fn scope_of(&self, call: &Call) -> Scope {
+        let callee = &self.scenario.services[call.to];
+        let operation =
+            (callee.operations.len() > 1).then(|| callee.operations[call.operation].name.clone());
+        Scope::Calls { from: Some(call.from.clone()), to: Some(callee.name.clone()), operation }
+    }
+
+    fn value_on(&self, stack: &Configuration, call: &Call, setting: &Setting) -> Option<Value> {
+        self.value_in(stack, &self.scope_of(call), setting)
+    }
+
+    /// The value of a setting in a scope; `None` while its mechanism is off.
+    fn value_in(&self, stack: &Configuration, scope: &Scope, setting: &Setting) -> Option<Value> {
+        let effective = |name: &str| settings::effective(&self.scenario, stack, scope, name);
+        let is_on =
+            setting.switches_on.iter().all(|switch| effective(switch) == Some(Value::Switch(true)));
+        if is_on { effective(setting.name) } else { None }
+    }
+
+    /// The legal values of a setting, without that of the baseline.
+    fn values(&self, setting: &Setting, baseline: Option<Value>) -> Vec<Value> {
+        let mut values = setting.candidates(baseline);
+        if let Values::Timeouts = setting.values {
+            // No client waits for an attempt that takes longer than this.
+            let deadlines = self.scenario.loads.iter().map(|load| load.deadline);
+            let patience = deadlines.max().unwrap_or(Duration::ZERO);
+            values.retain(|value| matches!(value, Value::Duration(time) if *time <= patience));
+        }
+        values
+    }
+
+    /// The gene by which `gene` gets another setting on the same calls: that of the narrowest scope
+    /// that includes them.
+    pub(crate) fn beside(&self, gene: usize, name: &str) -> Option<usize> {
+        let own = &self.genes[gene];
+        let includes = |other: &Gene| {
+            other.calls.is_superset(&own.calls) && other.services.is_superset(&own.services)
+        };
+        let candidates =
+            (0..self.genes.len()).filter(|other| self.genes[*other].setting.name == name);
+        candidates
+            .filter(|other| includes(&self.genes[*other]))
+            .min_by_key(|other| self.genes[*other].calls.len())
+    }
+
+    /// Whether a candidate gives a setting this value on the calls of a gene.
+    pub(crate) fn holds(&self, changes: &Changes, gene: usize, name: &str, value: Value) -> bool {
+        let stack = self.apply(changes);
+        let present = match self.genes[gene].parts.first() {
+            Some(scope) => settings::effective(&self.scenario, &stack, scope, name),
+            None => value_of(&stack, name),
+        };
+        present == Some(value)
+    }
+
+    /// The share of the calls to its services that a gene covers; 1 for a setting of a service.
+    pub(crate) fn coverage(&self, gene: &Gene) -> f64 {
+        let all = self.calls.iter().filter(|call| gene.services.contains(&call.to)).count();
+        if gene.calls.is_empty() { 1.0 } else { gene.calls.len() as f64 / all as f64 }
+    }
+
+    /// Whether two candidates give every call and service the same settings, as when a change of
+    /// one call repeats that of all calls. Their trials are then the same.
+    pub(crate) fn are_equivalent(&self, one: &Changes, other: &Changes) -> bool {
+        let stacks = [self.apply(one), self.apply(other)];
+        let differs = |gene: &&usize| one.get(gene) != other.get(gene);
+        let has_no_effect = |gene: &Gene| {
+            let is_same = |call: &usize, name: &str| {
+                let scope = self.scope_of(&self.calls[*call]);
+                let [one, other] = (stacks.each_ref())
+                    .map(|stack| settings::effective(&self.scenario, stack, &scope, name));
+                one == other
+            };
+            let mut names = gene.setting.assignments(gene.values[0]).map(|(name, _)| name);
+            !gene.calls.is_empty()
+                && names.all(|name| gene.calls.iter().all(|call| is_same(call, name)))
+        };
+        one.keys().chain(other.keys()).filter(differs).all(|gene| has_no_effect(&self.genes[*gene]))
+    }
+
+    /// The baseline with these changes.
+    pub(crate) fn apply(&self, changes: &Changes) -> Configuration {
+        assignments::apply(&self.baseline, self.overrides(changes))
+    }
+
+    /// The changes as overrides of a stack file.
+    pub(crate) fn overrides(&self, changes: &Changes) -> Vec<Assignment> {
+        changes
+            .iter()
+            .flat_map(|(gene, value)| self.genes[*gene].overrides(self.genes[*gene].values[*value]))
+            .collect()
+    }
+
+    /// Whether a stack file with these changes would be accepted, and is safe for writes. Two changes
+    /// can repeat a write together although neither does alone.
+    pub(crate) fn is_valid(&self, changes: &Changes) -> bool {
+        let stack = self.apply(changes);
+        self.scenarios().all(|one| settings::check(one, &stack).is_ok())
+            && self.is_safe(&stack, &Scope::ALL_CALLS)
+    }
+
+    fn is_safe(&self, stack: &Configuration, scope: &Scope) -> bool {
+        self.allows_duplicates
+            || self
+                .scenarios()
+                .all(|one| settings::repeated_writes(one, scope, &self.baseline, stack).is_empty())
+    }
+
+    fn scenarios(&self) -> impl Iterator<Item = &Arc<Scenario>> {
+        [&self.scenario].into_iter().chain(&self.others)
+    }
+}
+
+/// For each change, the others.
+pub(crate) fn without_each(changes: &Changes) -> Vec<Changes> {
+    let without = |gene: &usize| {
+        let mut rest = changes.clone();
+        rest.remove(gene);
+        rest
+    };
+    changes.keys().map(without).collect()
+}
+
+/// The value that all these calls have; `None` if they differ.
+fn common_value(members: &BTreeSet<usize>, present: &[Option<Value>]) -> Option<Option<Value>> {
+    let first = present[*members.first()?];
+    members.iter().all(|call| present[*call] == first).then_some(first)
+}
+
+fn calls_of(scenario: &Scenario) -> Vec<Call> {
+    let (mut calls, writes) = (BTreeSet::new(), scenario.writes());
+    let mut add = |from: &str, to: usize, operation: usize, policy: &CallPolicy| {
+        let is_write =
+            !policy.idempotent || writes.contains(&(ServiceId::from_index(to), operation));
+        calls.insert(Call { from: from.to_owned(), to, operation, is_write });
+    };
+    for load in &scenario.loads {
+        load.mix
+            .iter()
+            .for_each(|part| add(&load.name, load.service.index(), part.operation, &load.policy));
+    }
+    for service in &scenario.services {
+        service.calls().for_each(|call| {
+            add(&service.name, call.service.index(), call.operation, &call.policy)
+        });
+    }
+    calls.into_iter().collect()
+}

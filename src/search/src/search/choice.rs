@@ -1,0 +1,84 @@
+//! Chooses the winner on validation seeds, removes the changes that it does not need, and measures
+//! what each remaining one gives.
+
+use super::rating::{Rated, Sample, rank, rate};
+use super::scoring::Scoring;
+use super::trials::Trials;
+use crate::evaluation::Stopped;
+use crate::genes::space::{Changes, Space, without_each};
+
+/// The best candidates of the search that compete.
+pub(crate) const FINALISTS: usize = 3;
+
+/// Chooses among the population. The winner is the baseline only if the search has found nothing
+/// else. Returns all that was rated in all conditions, the winner first.
+pub(crate) fn choose(
+    trials: &mut Trials<'_>,
+    space: &Space,
+    scoring: &Scoring,
+    population: &[Rated],
+    sample: Sample<'_>,
+) -> Result<Vec<Rated>, Stopped> {
+    let promising = population.iter().filter(|one| one.score > 0.0).take(FINALISTS);
+    let candidates: Vec<Changes> = promising.map(|one| one.changes.clone()).collect();
+    if candidates.is_empty() {
+        return rate(trials, scoring, &[Changes::new()], sample);
+    }
+    let mut finalists = rank(trials, scoring, &candidates, sample)?;
+    loop {
+        let winner = finalists[0].clone();
+        let reduced = rate(
+            trials,
+            scoring,
+            &without_each(&winner.changes),
+            Sample { others: &[], ..sample },
+        )?;
+        match simplify(trials, space, scoring, &winner, &reduced, sample)? {
+            Some(simpler) => finalists.insert(0, simpler),
+            None => return Ok(finalists),
+        }
+    }
+}
+
+/// The best of the `reduced` candidates that scores no lower than the winner, and violates no more
+/// constraints.
+fn simplify(
+    trials: &mut Trials<'_>,
+    space: &Space,
+    scoring: &Scoring,
+    winner: &Rated,
+    reduced: &[Rated],
+    sample: Sample<'_>,
+) -> Result<Option<Rated>, Stopped> {
+    let keeps_score = |one: &&Rated| {
+        one.score >= winner.score && !one.changes.is_empty() && space.is_valid(&one.changes)
+    };
+    let mut promising: Vec<&Rated> = reduced.iter().filter(keeps_score).collect();
+    promising.sort_by(|one, other| one.order(other));
+    for candidate in promising {
+        let rated =
+            rate(trials, scoring, std::slice::from_ref(&candidate.changes), sample)?.remove(0);
+        if rated.violation <= winner.violation {
+            return Ok(Some(rated));
+        }
+    }
+    Ok(None)
+}
+
+/// For each change of the winner, its share of the gain: what is lost without it, scaled so that
+/// the shares add up to 1.
+pub(crate) fn shares(
+    trials: &mut Trials<'_>,
+    scoring: &Scoring,
+    winner: &Changes,
+    sample: Sample<'_>,
+) -> Result<Vec<f64>, Stopped> {
+    let winner = rate(trials, scoring, std::slice::from_ref(winner), sample)?.remove(0);
+    let reduced = rate(trials, scoring, &without_each(&winner.changes), sample)?;
+    // No change counts for more than the whole gain. Without it, its partner may do much harm,
+    // which says nothing about the gain.
+    let losses: Vec<f64> =
+        reduced.iter().map(|one| (winner.gain - one.gain).min(winner.gain).max(0.0)).collect();
+    let total: f64 = losses.iter().sum();
+    Ok(losses.iter().map(|loss| if total > 0.0 { loss / total } else { 0.0 }).collect())
+}

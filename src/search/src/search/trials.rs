@@ -1,0 +1,276 @@
+//! Runs candidates in the scenario, in the other conditions and under other faults, and remembers
+//! their readings.
+//!
+//! **Contract.** [`Trials::count`] counts each candidate, case and seed once, whether the trial ran
+//! or came from the cache on disk. So an interrupted search repeats its decisions from the cache,
+//! and ends with the same result.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use hms_evolve::noise::seeds::{Role, Seeds};
+use hms_evolve::run::Evaluation;
+use hms_inputs::Inputs;
+use hms_machine::Seed;
+use hms_study::trials::Measured;
+
+use super::conditions::Condition;
+use super::criteria::Criteria;
+use super::problem::TuningProblem;
+use super::recovery;
+use crate::campaign::objective::Objective;
+use crate::evaluation::figures::Figures;
+use crate::evaluation::reading::Reading;
+use crate::evaluation::{Evaluator, Stopped};
+use crate::genes::space::Changes;
+use crate::stress::faults::Faults;
+
+/// The baseline as a candidate.
+pub(crate) const BASELINE: &Changes = &Changes::new();
+
+/// Some seeds of one condition.
+pub(crate) type Batch<'a> = (Condition, &'a [Seed]);
+
+/// The variant of the scenario in which a trial runs.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Case {
+    Condition(Condition),
+    /// These faults in place of the scenario's own.
+    Faults(Faults),
+}
+
+impl From<Condition> for Case {
+    fn from(condition: Condition) -> Case {
+        Case::Condition(condition)
+    }
+}
+
+impl From<&Faults> for Case {
+    fn from(faults: &Faults) -> Case {
+        Case::Faults(faults.clone())
+    }
+}
+
+/// What the trials of a seed have given in each scenario, or why one failed.
+type TrialResult = Result<(Vec<Reading>, Figures), String>;
+
+fn with_figures(criteria: &Criteria, readings: Result<Vec<Reading>, String>) -> TrialResult {
+    let readings = readings?;
+    criteria.figures(&readings).map(|figures| (readings, figures))
+}
+
+/// The trials of a search.
+pub(crate) struct Trials<'a> {
+    problem: &'a TuningProblem,
+    pub(crate) evaluator: &'a Evaluator<'a>,
+    /// The phase of a campaign whose scenarios are run.
+    pub(crate) phase: usize,
+    /// The baseline's inputs in each case, or why the scenario cannot have its faults.
+    cases: BTreeMap<Case, Result<Vec<Inputs>, String>>,
+    known: BTreeMap<(Changes, Case), BTreeMap<Seed, TrialResult>>,
+    criteria: Criteria,
+    count: u64,
+}
+
+impl<'a> Trials<'a> {
+    pub(crate) fn new(problem: &'a TuningProblem, evaluator: &'a Evaluator<'a>) -> Self {
+        Trials {
+            problem,
+            evaluator,
+            phase: 0,
+            cases: BTreeMap::new(),
+            known: BTreeMap::new(),
+            criteria: problem.criteria.clone(),
+            count: 0,
+        }
+    }
+
+    /// Turns to the scenarios of a phase, in which no earlier result counts.
+    pub(crate) fn enter(&mut self, phase: usize) -> Result<(), Stopped> {
+        self.phase = phase;
+        self.cases.clear();
+        self.known.clear();
+        if let Some(campaign) = &self.problem.campaign {
+            self.criteria.units = campaign.evaluator_in(phase, self.evaluator)?.least;
+        }
+        Ok(())
+    }
+
+    /// Counts the trials of stacks that are no candidates.
+    pub(crate) fn count_others(&mut self, trials: usize) {
+        self.count += trials as u64;
+    }
+
+    /// Sets the objectives, which may depend on the first trials of the baseline.
+    pub(crate) fn set_objectives(&mut self, objectives: Vec<Objective>) {
+        self.criteria.objectives = objectives;
+        for result in self.known.values_mut().flat_map(BTreeMap::values_mut) {
+            *result = with_figures(&self.criteria, result.clone().map(|(reading, _)| reading));
+        }
+    }
+
+    pub(crate) fn criteria(&self) -> &Criteria {
+        &self.criteria
+    }
+
+    /// Those of the seeds on which a candidate has run the scenario.
+    pub(crate) fn seeds_run(&self, changes: &Changes, seeds: &[Seed]) -> Vec<Seed> {
+        let known = self.known.get(&(changes.clone(), Condition::Scenario.into()));
+        let has_run = |seed: &Seed| known.is_some_and(|known| known.contains_key(seed));
+        seeds.iter().copied().filter(has_run).collect()
+    }
+
+    /// The times of a candidate's faults on seeds of the scenario that it has run.
+    pub(crate) fn faults(&self, changes: &Changes, seeds: &[Seed]) -> recovery::Faults {
+        let known = &self.known[&(changes.clone(), Condition::Scenario.into())];
+        let results = seeds.iter().flat_map(|seed| &known[seed]);
+        recovery::Faults::of(results.flat_map(|one| &one.0).flat_map(Reading::restorations))
+    }
+
+    /// Trials so far.
+    pub(crate) fn count(&self) -> u64 {
+        self.count
+    }
+
+    /// Runs the candidates, and the baseline, on all seeds of the cases that they have not met.
+    pub(crate) fn run<C: Clone + Into<Case>>(
+        &mut self,
+        candidates: &[Changes],
+        batches: &[(C, &[Seed])],
+    ) -> Result<(), Stopped> {
+        let mut missing: BTreeMap<(Changes, Case), BTreeSet<Seed>> = BTreeMap::new();
+        for changes in candidates.iter().chain([BASELINE]) {
+            for (case, seeds) in batches {
+                let key = (changes.clone(), case.clone().into());
+                let known = self.known.entry(key.clone()).or_default();
+                for seed in seeds.iter().filter(|seed| !known.contains_key(seed)) {
+                    missing.entry(key.clone()).or_default().insert(*seed);
+                }
+            }
+        }
+        let keys: Vec<&(Changes, Case)> = missing.keys().collect();
+        self.prepare_cases(keys.iter().map(|(_, case)| case))?;
+        let (cases, space) = (&self.cases, &self.problem.space);
+        let inputs = self.evaluator.each(&keys, |(changes, case)| {
+            let baseline = cases[case].as_ref().map_err(Clone::clone);
+            let changed = |one: &Inputs| one.with_stack(space.apply(changes));
+            Ok(baseline.map(|baseline| Vec::from_iter(baseline.iter().map(changed))))
+        })?;
+        let mut runs = Vec::new();
+        for ((key, seeds), inputs) in missing.iter().zip(&inputs) {
+            for &seed in seeds {
+                match inputs {
+                    Ok(inputs) => runs.push((self.cost(key, seed), key, inputs, seed)),
+                    Err(why) => self.store(key, seed, Err(why.clone())),
+                }
+            }
+        }
+        // The other threads would wait for a long trial that begins last.
+        runs.sort_by(|one, other| other.0.total_cmp(&one.0));
+        let seeded = runs
+            .iter()
+            .flat_map(|(_, _, inputs, seed)| inputs.iter().map(|one| one.with_seed(*seed)));
+        let mut readings = self.evaluator.read(&Vec::from_iter(seeded))?;
+        self.count += readings.len() as u64;
+        for (_, key, inputs, seed) in runs {
+            self.store(key, seed, readings.drain(..inputs.len()).collect());
+        }
+        Ok(())
+    }
+
+    fn store(&mut self, key: &(Changes, Case), seed: Seed, readings: Result<Vec<Reading>, String>) {
+        self.known
+            .entry(key.clone())
+            .or_default()
+            .insert(seed, with_figures(&self.criteria, readings));
+    }
+
+    /// Makes the baseline's inputs for those of the cases that are new.
+    fn prepare_cases<'c>(&mut self, cases: impl Iterator<Item = &'c Case>) -> Result<(), Stopped> {
+        let new: BTreeSet<&Case> = cases.filter(|case| !self.cases.contains_key(case)).collect();
+        let (new, problem) = (Vec::from_iter(new), self.problem);
+        let inputs = self.evaluator.each(&new, |case| {
+            Ok(match case {
+                Case::Condition(condition) => Ok(problem.conditions[self.phase][condition].clone()),
+                Case::Faults(faults) => problem
+                    .faults
+                    .inputs(faults, 1.0)
+                    .map(|one| vec![one])
+                    .map_err(|why| why.to_string()),
+            })
+        })?;
+        self.cases.extend(new.into_iter().cloned().zip(inputs));
+        Ok(())
+    }
+
+    /// A guess at how long a trial takes, for comparisons only. Failures cause retries, so it grows
+    /// with the candidate's error rate so far and with the baseline's on this seed. What is not
+    /// known counts as the worst.
+    fn cost(&self, (changes, case): &(Changes, Case), seed: Seed) -> f64 {
+        let own = self.readings(changes, Condition::Scenario);
+        let own = own.iter().map(|reading| reading.error_rate()).reduce(f64::max);
+        let baseline = self.known.get(&(BASELINE.clone(), case.clone()));
+        let baseline =
+            baseline.and_then(|known| Some(known.get(&seed)?.as_ref().ok()?.1.error_rate));
+        (own.unwrap_or(1.0) + 0.01) * (baseline.unwrap_or(1.0) + 0.01)
+    }
+
+    /// The figures of a candidate on seeds of a case that it has run, or why one of the trials
+    /// failed.
+    pub(crate) fn figures(
+        &self,
+        changes: &Changes,
+        (case, seeds): (impl Into<Case>, &[Seed]),
+    ) -> Result<Vec<Figures>, String> {
+        let known = &self.known[&(changes.clone(), case.into())];
+        let figures = |(_, figures): &(_, Figures)| figures.clone();
+        seeds.iter().map(|seed| known[seed].as_ref().map(figures).map_err(Clone::clone)).collect()
+    }
+
+    /// The mean of [`Trials::figures`].
+    pub(crate) fn mean(
+        &self,
+        changes: &Changes,
+        batch: (impl Into<Case>, &[Seed]),
+    ) -> Result<Figures, String> {
+        self.figures(changes, batch).map(|figures| self.criteria.over(&figures))
+    }
+
+    /// A candidate by the goals of a campaign; empty without one, or unless it has run these seeds.
+    pub(crate) fn evaluation(&self, changes: &Changes, seeds: &[Seed]) -> Evaluation {
+        let has_run = |_: &_| self.seeds_run(changes, seeds).len() == seeds.len();
+        let Some(goals) = self.criteria.stated.as_ref().filter(has_run) else {
+            return Evaluation::default();
+        };
+        goals.evaluate(&self.cells(changes, seeds))
+    }
+
+    /// See [`Figures::beside`]. A trial that has failed gives the only cell.
+    pub(crate) fn cells(&self, changes: &Changes, seeds: &[Seed]) -> Vec<Measured> {
+        match [changes, BASELINE].map(|one| self.mean(one, (Condition::Scenario, seeds))) {
+            [Ok(own), Ok(baseline)] => own.beside(&baseline),
+            [Err(why), _] | [_, Err(why)] => vec![Err(why)],
+        }
+    }
+
+    /// A candidate's readings in the first scenario of a case, on all seeds that gave one.
+    pub(crate) fn readings(&self, changes: &Changes, case: impl Into<Case>) -> Vec<&Reading> {
+        let known = self.known.get(&(changes.clone(), case.into()));
+        known
+            .into_iter()
+            .flat_map(|by_seed| by_seed.values().flatten())
+            .map(|one| &one.0[0])
+            .collect()
+    }
+
+    /// The number of seeds on which a candidate has run the scenario, and its mean figures on those
+    /// that did not fail.
+    pub(crate) fn overall(&self, changes: &Changes) -> (u64, Option<Figures>) {
+        let known = &self.known[&(changes.clone(), Condition::Scenario.into())];
+        let figures: Vec<_> = known.values().flatten().map(|one| one.1.clone()).collect();
+        (known.len() as u64, (!figures.is_empty()).then(|| self.criteria.over(&figures)))
+    }
+}
+
+pub(crate) fn first_seeds<R: Role>(seeds: &Seeds<R>, count: usize) -> Vec<Seed> {
+    (0..count as u64).map(|index| seeds.get(index)).collect()
+}

@@ -1,0 +1,49 @@
+//! Why the result in a folder cannot be used.
+
+use std::path::PathBuf;
+
+use hms_inputs::shell::quoted;
+use thiserror::Error;
+
+/// Why a folder has no recommendation.
+#[derive(Debug, Error)]
+pub enum NoRecommendation {
+    /// It is not the folder of `hms evolve SCENARIO`.
+    #[error(
+        "{} {what}\n  fix: name the folder that `hms evolve SCENARIO` has written, such as \
+         results/NAME-evolved",
+        folder.display()
+    )]
+    OtherKind {
+        /// The folder.
+        folder: PathBuf,
+        /// What it is, as the rest of a sentence.
+        what: &'static str,
+    },
+    /// The search has no verdict yet.
+    #[error(
+        "the search in {} has not ended\n  fix: repeat its `hms evolve` command with --out {} \
+         --resume",
+        .0.display(), quoted(.0)
+    )]
+    Unfinished(PathBuf),
+    /// The search recommends the baseline.
+    #[error("the search in {} has no confirmed change to export\n{conclusion}", folder.display())]
+    NotConfirmed {
+        /// The folder.
+        folder: PathBuf,
+        /// The conclusion of the search.
+        conclusion: String,
+    },
+    /// The folder is damaged, or from a version without export.
+    #[error(
+        "{}: {cause}\n  fix: repeat the search's `hms evolve` command with --fresh",
+        path.display()
+    )]
+    Unreadable {
+        /// The file.
+        path: PathBuf,
+        /// What is wrong with it.
+        cause: String,
+    },
+}
