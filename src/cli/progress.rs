@@ -3,6 +3,7 @@
 use std::cell::Cell;
 use std::io::IsTerminal;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant as WallInstant};
 
 use hms_machine::format::grouped;
@@ -11,7 +12,7 @@ use hms_trial::Progress;
 use indicatif::{HumanDuration, ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
 
 use crate::interrupt;
-use crate::output::visible;
+use crate::output::{self, visible};
 use crate::time_limit::TimeLimit;
 
 /// Steps of the bar; simulated time is shown beside it.
@@ -21,10 +22,20 @@ const REFRESH: Duration = Duration::from_millis(50);
 
 /// The style of every bar. The remaining time is capped by `--minutes`.
 fn style(time_limit: Option<TimeLimit>) -> ProgressStyle {
+    style_with_estimate(time_limit, Duration::ZERO)
+}
+
+/// The same, if the rest takes at least so long from now, whatever the pace so far.
+fn style_with_estimate(time_limit: Option<TimeLimit>, rest: Duration) -> ProgressStyle {
+    let now = WallInstant::now();
     let left = move |state: &ProgressState, text: &mut dyn std::fmt::Write| {
         let most = time_limit.and_then(|time_limit| time_limit.left()).unwrap_or(Duration::MAX);
         // The text is in memory.
-        let _ = write!(text, "{:#}", HumanDuration(state.eta().min(most)));
+        let _ = write!(
+            text,
+            "{:#}",
+            HumanDuration(state.eta().max(rest.saturating_sub(now.elapsed())).min(most))
+        );
     };
     ProgressStyle::with_template(
         "{prefix:.bold} {wide_bar:.cyan/dim} {percent:>3} %  {msg}  {left} left",
@@ -129,7 +140,12 @@ impl Drop for CampaignBar {
 }
 
 /// The bar of a search, from its first trial to its verdict.
-pub(crate) struct TuningBar(ProgressBar);
+pub(crate) struct TuningBar {
+    bar: ProgressBar,
+    time_limit: TimeLimit,
+    /// The best changes that were printed; `None` in a short search, which prints none.
+    printed: Mutex<Option<Vec<String>>>,
+}
 
 impl TuningBar {
     /// A bar labelled `label`; with `quiet`, or if stderr is not a terminal, it shows nothing.
@@ -139,29 +155,49 @@ impl TuningBar {
             if shown { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
         let bar =
             ProgressBar::with_draw_target(Some(STEPS), target).with_style(style(Some(time_limit)));
-        TuningBar(
-            bar.with_prefix(visible(label).into_owned()).with_message("running your settings"),
-        )
+        let bar =
+            bar.with_prefix(visible(label).into_owned()).with_message("running your settings");
+        TuningBar { bar, time_limit, printed: Mutex::default() }
     }
 
     /// Counts a finished trial. The bar is never full before the verdict is there.
     pub(crate) fn count(&self) {
-        if self.0.length().is_some_and(|length| self.0.position() + 1 < length) {
-            self.0.inc(1);
+        if self.bar.length().is_some_and(|length| self.bar.position() + 1 < length) {
+            self.bar.inc(1);
         }
     }
 
     /// Hides the bar while `print` writes to the terminal.
     pub(crate) fn suspend(&self, print: impl FnOnce()) {
-        self.0.suspend(print);
+        self.bar.suspend(print);
     }
 
     /// Shows what the search is doing, and how much is left.
     pub(crate) fn show(&self, progress: TuningProgress) {
-        self.0.set_length(progress.expected);
-        self.0.set_position(progress.done);
-        self.0.set_message(match progress.phase {
-            Phase::Searching { generation, text } => format!("generation {generation}, {text}"),
+        self.bar.set_length(progress.expected);
+        self.bar.set_position(progress.done);
+        if let Some(rest) = progress.time_left {
+            self.bar.set_style(style_with_estimate(Some(self.time_limit), rest));
+        }
+        let mut printed = self.printed.lock().unwrap_or_else(PoisonError::into_inner);
+        self.bar.set_message(match progress.phase {
+            Phase::Planned(estimate) => {
+                *printed = Some(Vec::new());
+                let kind = if estimate.is_long { "warning: " } else { "" };
+                return self.suspend(|| output::hint(&format!("{kind}{}", estimate.text)));
+            }
+            Phase::Searching { generation, text, changes } => {
+                if let Some(printed) =
+                    printed.as_mut().filter(|last| **last != changes && !changes.is_empty())
+                {
+                    let list = changes.join("\n  ");
+                    self.suspend(|| {
+                        output::hint(&format!("Best so far, not confirmed: {text}\n  {list}"))
+                    });
+                    *printed = changes;
+                }
+                format!("generation {generation}, {text}")
+            }
             Phase::Stressing => "trying other faults on the best candidate".to_owned(),
             Phase::Choosing => "choosing the fewest changes".to_owned(),
             Phase::Confirming => "confirming on held-out seeds".to_owned(),
@@ -172,7 +208,7 @@ impl TuningBar {
 
 impl Drop for TuningBar {
     fn drop(&mut self) {
-        self.0.finish_and_clear();
+        self.bar.finish_and_clear();
     }
 }
 

@@ -199,7 +199,8 @@ impl Watch<'_> {
         match event {
             scenario::Event::Phase(progress) => {
                 let doing = match progress.phase {
-                    Phase::Searching { generation, text } => {
+                    Phase::Planned(ref estimate) => estimate.text.as_str(),
+                    Phase::Searching { generation, text, .. } => {
                         &format!("Generation {generation}: {text}")
                     }
                     Phase::Stressing => {
@@ -209,7 +210,13 @@ impl Watch<'_> {
                     Phase::Confirming => CONFIRMING,
                     Phase::Analyzing(_) => "Analyzing the winner…",
                 };
-                self.begin(doing, Some((progress.done, progress.expected)));
+                let left = progress
+                    .time_left
+                    .map(|time| format!(" (about {} left)", hms_search::tuning::rough_time(time)));
+                self.begin(
+                    &(doing.to_owned() + &left.unwrap_or_default()),
+                    Some((progress.done, progress.expected)),
+                );
                 read();
             }
             scenario::Event::TrialEnded => self.count_trial(),

@@ -87,6 +87,11 @@ impl<M: Machine> World<M> {
         }
     }
 
+    /// Each open load makes no request after its next one.
+    pub(super) fn end_arrivals(&mut self) {
+        self.clients.iter_mut().for_each(|client| client.process = None);
+    }
+
     fn next_arrival(&mut self, load: usize, kernel: &mut Kernel) {
         let client = &mut self.clients[load];
         let Some(process) = &mut client.process else { return };

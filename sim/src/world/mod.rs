@@ -17,6 +17,7 @@ mod clients;
 mod dry_run;
 mod endings;
 mod event;
+mod extrapolation;
 mod fault_events;
 mod fencing;
 mod harm;
@@ -73,6 +74,7 @@ use crate::services::placement::Placement;
 
 pub use calls::Ending;
 pub use event::Event;
+pub use extrapolation::Mark;
 pub use harm::{BUCKET, Ended, Harm, HarmRow, Hindered, Kill, REACH};
 pub use ledger::{Audit, Ledger};
 pub use messages::{Carries, InFlight};

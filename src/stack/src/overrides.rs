@@ -67,6 +67,12 @@ impl PartialEq for Overrides {
     }
 }
 
+impl From<Vec<Override>> for Overrides {
+    fn from(tables: Vec<Override>) -> Self {
+        Overrides { tables: tables.into(), resolved: None }
+    }
+}
+
 /// The settings of every call and service of one scenario, by ids. All nodes of a run share it.
 #[derive(Clone, Debug)]
 pub struct Resolved {
@@ -308,7 +314,7 @@ impl Overrides {
                 }),
             }
         }
-        Overrides { tables: tables.into(), resolved: None }
+        tables.into()
     }
 
     /// The same with the table that nodes read.

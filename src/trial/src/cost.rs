@@ -107,6 +107,16 @@ struct Effort {
     seconds: f64,
 }
 
+/// The mean work and wait of a request of the slowest load, in s, as if all calls followed each other.
+pub(crate) fn slowest_load(scenario: &Scenario) -> f64 {
+    let efforts = efforts(scenario);
+    let seconds = |load: &Load| {
+        let own = &efforts[load.service.index()];
+        load.mix.iter().map(|part| part.share * own[part.operation].seconds).sum()
+    };
+    scenario.loads.iter().map(seconds).fold(0.0, f64::max)
+}
+
 /// The effort of a request to each operation of each service.
 fn efforts(scenario: &Scenario) -> Vec<Vec<Effort>> {
     let mut known: Vec<Option<Vec<Effort>>> = vec![None; scenario.services.len()];

@@ -19,7 +19,9 @@ pub mod planner;
 pub mod random_streams;
 mod reasons;
 mod recovery;
+pub mod scaled;
 pub mod settings;
+mod settling;
 mod slos;
 mod stack_file;
 pub mod stepping;
@@ -79,6 +81,9 @@ pub struct Trial {
     /// A random stream that gets different draws while the rest of the run stays the same; no
     /// part of scenario files.
     pub redrawn: Option<RandomStream>,
+    /// Whether requests end once the run has settled. The objectives are then extrapolated, and the
+    /// series is empty from there on.
+    pub ends_when_settled: bool,
 }
 
 /// How far a run has come, for a progress bar.
@@ -164,6 +169,7 @@ impl Trial {
             queue: QueueKind::default(),
             schedule: None,
             redrawn: None,
+            ends_when_settled: false,
         }
     }
 
@@ -238,7 +244,11 @@ impl Trial {
         let mut stack = self.stack.clone();
         stack.history.enabled &= stack.rollout.enabled;
         let mut simulation = self.simulation_with(stack);
-        simulation.run_interruptible(&limits, &mut |now, events| !show(now, events))?;
+        let should_stop = &mut |now, events| !show(now, events);
+        if self.ends_when_settled {
+            settling::run(&mut simulation, &self.scenario, &limits, should_stop)?;
+        }
+        simulation.run_interruptible(&limits, should_stop)?;
         show(simulation.now(), simulation.events());
         Ok(self.read(simulation))
     }

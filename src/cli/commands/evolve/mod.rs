@@ -90,13 +90,18 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "N", conflicts_with_all = [
         "from", "seed", "overrides", "objective", "genes", "algorithm", "trials", "no_stress",
         "allow_duplicate_writes", "warm_start", "out", "resume", "fresh", "minutes", "analyze",
-        "baselines", "dry_run", "pilot",
+        "baselines", "dry_run", "pilot", "full_size",
     ])]
     point: Option<usize>,
     /// Trial budget of a scenario's search, not counting the trials that stress, choose and confirm
-    /// its winner; default: 4500 with episodes, otherwise 600 to 2400, by the number of settings.
+    /// its winner; default: 4500 with episodes (2000 on a scaled model), otherwise 600 to 2400, by the
+    /// number of settings.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     trials: Option<u64>,
+    /// Runs every trial at full size and to its end. By default, a system with hundreds of requests a
+    /// second is searched on a scaled model, and only the verdict has the full size.
+    #[arg(long)]
+    full_size: bool,
     /// Does not look for other faults under which the changes are worse than the baseline.
     #[arg(long)]
     no_stress: bool,

@@ -70,6 +70,7 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
         genes: arguments.genes.clone(),
         algorithm: arguments.algorithm.clone(),
         trials: arguments.trials,
+        full_size: arguments.full_size,
         no_stress: arguments.no_stress,
         allow_duplicate_writes: arguments.allow_duplicate_writes,
     };

@@ -3,6 +3,7 @@
 use hms_machine::{Distribution, Duration, Instant, Priority, Ratio, ServiceId};
 
 use super::policy::CallPolicy;
+use crate::limits;
 
 /// A source of requests. It stands behind an ingress node of its own, which runs the stack and no
 /// agents.
@@ -129,6 +130,25 @@ pub enum Arrivals {
 }
 
 impl Arrivals {
+    /// Multiplies the rate, or the clients. Recorded instants stay.
+    pub fn multiply(&mut self, factor: f64) {
+        match self {
+            Arrivals::Poisson { rate }
+            | Arrivals::Regular { rate }
+            | Arrivals::Diurnal { mean: rate, .. }
+            | Arrivals::Counts { scale: rate, .. } => *rate *= factor,
+            Arrivals::Steps { steps } => steps.iter_mut().for_each(|step| step.rate *= factor),
+            Arrivals::Modulated { phases } => {
+                phases.iter_mut().for_each(|phase| phase.rate *= factor)
+            }
+            Arrivals::Closed { clients, .. } => {
+                *clients =
+                    ((f64::from(*clients) * factor).round() as u32).clamp(1, limits::REQUESTS_MAX);
+            }
+            Arrivals::Timestamps { .. } => {}
+        }
+    }
+
     /// Requests that are expected in a run of this length. Those of a closed load depend on the
     /// response time, and count as none.
     pub fn expected(&self, duration: Duration) -> f64 {

@@ -12,6 +12,7 @@ mod phases;
 mod reader;
 pub(crate) mod risk_measures;
 pub(crate) mod settings;
+pub(crate) mod sizes;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

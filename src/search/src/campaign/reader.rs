@@ -271,6 +271,7 @@ impl Reader<'_> {
             )
         });
         Settings {
+            sizes: super::sizes::Sizes::default(),
             has_episodes: false,
             scale: 1,
             algorithm: search.algorithm,

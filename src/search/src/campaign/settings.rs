@@ -4,6 +4,7 @@ use hms_evolve::algorithms::Migration;
 use hms_machine::Seed;
 
 use super::file::AlgorithmName;
+use super::sizes::Sizes;
 
 /// Fewer pairs never give p ≤ 0.05: with all differences of one sign, the two-sided sign-flip test
 /// gives 2 / 2^n (before any correction).
@@ -29,6 +30,13 @@ const SCALE_MAX: u64 = 4;
 const EPISODES: (usize, u64) = (18, 27);
 /// The assumed values that are tried at both ends of their range.
 pub(crate) const SUSPECTED_VALUES: usize = 3;
+
+/// After a search on a scaled model: the fewest held-out seeds without and with episodes, and the
+/// factor by which they may grow.
+pub(crate) const CASES_MIN: (usize, usize) = (12, 36);
+pub(crate) const CASES_GROWTH_MAX: usize = 4;
+/// Those of each other condition. One such run has as many requests as many small ones.
+const OTHER_CASES: usize = 2;
 
 /// Numbers of a search.
 #[derive(Clone, Debug)]
@@ -61,6 +69,7 @@ pub struct Settings {
     pub(crate) has_episodes: bool,
     /// The factor of all numbers of seeds.
     pub(crate) scale: usize,
+    pub(crate) sizes: Sizes,
 }
 
 /// When a candidate is stopped early.
@@ -97,6 +106,7 @@ impl Settings {
             held_out: HELD_OUT_SEEDS.0 as u64,
             has_episodes: false,
             scale: 1,
+            sizes: Sizes::default(),
         }
     }
 
@@ -160,8 +170,16 @@ impl Settings {
         )
     }
 
-    /// The same of the held-out seeds.
+    /// The held-out seeds on which the faults of the stress test are compared.
+    pub(crate) fn stress_seeds(&self) -> usize {
+        if self.sizes.are_scaled() { HELD_OUT_SEEDS.1 } else { self.held_out_seeds().1 }
+    }
+
+    /// The held-out seeds of the scenario, and of each other condition.
     pub(crate) fn held_out_seeds(&self) -> (usize, usize) {
+        if self.sizes.are_scaled() {
+            return (if self.has_episodes { CASES_MIN.1 } else { CASES_MIN.0 }, OTHER_CASES);
+        }
         let all = self.held_out as usize;
         (
             all,

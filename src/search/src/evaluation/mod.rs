@@ -15,11 +15,13 @@ mod idle;
 pub(crate) mod limits;
 pub(crate) mod reading;
 pub(crate) mod remote;
+pub(crate) mod size;
 mod violations;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
+use cpu_time::ThreadTime;
 use hms_evolve::noise::objective::Aggregate;
 use hms_inputs::Inputs;
 use hms_inputs::cost::check_memory;
@@ -36,6 +38,7 @@ use thiserror::Error;
 use idle::{Closer, Cores};
 use reading::Reading;
 use remote::Workers;
+use size::{Batches, Size};
 
 /// A scenario of a campaign.
 #[derive(Clone, Debug)]
@@ -73,6 +76,8 @@ pub struct Evaluator<'a> {
     cores: Arc<Cores>,
     /// Ids of the spare trials that the search has not read yet. They count as progress then.
     unread: Mutex<BTreeSet<String>>,
+    /// What [`Evaluator::read`] has run on this machine.
+    pub(crate) batches: Batches,
     baseline: Option<BaselineRuns>,
     /// By scenario and objective, the unit in which losses count; empty if they count as they are.
     pub(crate) least: Vec<Vec<Option<f64>>>,
@@ -120,6 +125,7 @@ impl<'a> Evaluator<'a> {
             cache,
             cores: Arc::new(Cores::new(runner.threads())),
             unread: Mutex::default(),
+            batches: Batches::default(),
             runner,
             baseline: None,
             least: Vec::new(),
@@ -155,6 +161,7 @@ impl<'a> Evaluator<'a> {
             runner: self.runner.clone(),
             cores: Arc::clone(&self.cores),
             unread: Mutex::default(),
+            batches: Batches::default(),
             baseline: None,
             least: Vec::new(),
             watch: self.watch,
@@ -346,20 +353,30 @@ impl<'a> Evaluator<'a> {
     }
 
     /// The reading of each trial, or why the trial failed; from the cache if it is there.
-    pub(crate) fn read(&self, runs: &[Inputs]) -> Result<Vec<Result<Reading, String>>, Stopped> {
-        self.each(runs, |inputs| self.read_one(inputs))
+    pub(crate) fn read(
+        &self,
+        runs: &[Inputs],
+        size: Size,
+    ) -> Result<Vec<Result<Reading, String>>, Stopped> {
+        let timed = |inputs: &Inputs| {
+            let began = ThreadTime::now();
+            Ok((self.read_one(inputs, size)?, began.elapsed().as_secs_f64()))
+        };
+        let (readings, seconds) = self.each(runs, timed)?.into_iter().unzip();
+        self.batches.add(size, seconds);
+        Ok(readings)
     }
 
-    fn read_one(&self, inputs: &Inputs) -> Result<Result<Reading, String>, Stopped> {
+    fn read_one(&self, inputs: &Inputs, size: Size) -> Result<Result<Reading, String>, Stopped> {
         let measure = || match self.workers {
-            Some(workers) => self.measure_on(workers, inputs),
+            Some(workers) => self.measure_on(workers, inputs, size),
             None => {
                 // Only after the lookup: a spare trial that this thread waits for needs the core.
                 let _core = self.cores.take();
-                Reading::measure(inputs, self.watch)
+                Reading::measure(inputs, size, self.watch)
             }
         };
-        let id = Reading::id(inputs);
+        let id = Reading::id(inputs, size);
         let measured = self.cache.get(&id, measure).ok_or(Stopped)?;
         if self.unread.lock().unwrap_or_else(PoisonError::into_inner).remove(&id) {
             (self.watch)(Step::Ended);
@@ -369,23 +386,27 @@ impl<'a> Evaluator<'a> {
 
     /// Calls `search`. Meanwhile, cores that its calls of [`Evaluator::read`] leave idle run the
     /// trials that it reads `later`, in their order. Workers run none of them early.
-    pub(crate) fn fill_idle_cores<T>(&self, later: &[Inputs], search: impl FnOnce() -> T) -> T {
+    pub(crate) fn fill_idle_cores<T>(
+        &self,
+        later: &[(Inputs, Size)],
+        search: impl FnOnce() -> T,
+    ) -> T {
         // The search itself always has work for one core, and a paused trial keeps its memory.
         let fits = |spare: &usize| {
             let jobs = self.threads() + spare;
             self.workers.is_none()
-                && later.first().is_some_and(|one| check_memory(one, jobs).is_ok())
+                && later.first().is_some_and(|(one, _)| check_memory(one, jobs).is_ok())
         };
         let spare = (1..self.threads()).rfind(fits).unwrap_or(0);
         let later = Mutex::new(later.iter());
         let next = || later.lock().unwrap_or_else(PoisonError::into_inner).next();
         let work = || {
-            while let Some(inputs) = next() {
-                let id = Reading::id(inputs);
+            while let Some(&(ref inputs, size)) = next() {
+                let id = Reading::id(inputs, size);
                 let measure = || {
                     let core = self.cores.wait_for_idle()?;
                     let watch = |_| (self.watch)(Step::Advanced(0)) && core.give_way();
-                    let measured = Reading::measure(inputs, &watch)?;
+                    let measured = Reading::measure(inputs, size, &watch)?;
                     self.unread.lock().unwrap_or_else(PoisonError::into_inner).insert(id.clone());
                     Some(measured)
                 };
@@ -404,9 +425,9 @@ impl<'a> Evaluator<'a> {
         })
     }
 
-    fn measure_on(&self, workers: &dyn Workers, inputs: &Inputs) -> Option<Measured> {
+    fn measure_on(&self, workers: &dyn Workers, inputs: &Inputs, size: Size) -> Option<Measured> {
         let go_on = || self.workers_error.get().is_none() && (self.watch)(Step::Advanced(0));
-        match remote::measure(workers, inputs, &go_on) {
+        match remote::measure(workers, inputs, size, &go_on) {
             Ok(measured) => measured.inspect(|_| _ = (self.watch)(Step::Ended)),
             Err(error) => {
                 self.workers_error.get_or_init(|| error);
@@ -417,7 +438,9 @@ impl<'a> Evaluator<'a> {
 
     /// One trial, from the cache if it is there.
     pub(crate) fn run(&self, inputs: &Inputs, seed: Seed) -> Result<Measured, Stopped> {
-        Ok(self.read_one(&inputs.with_seed(seed))?.map(|reading| reading.objectives().to_vec()))
+        Ok(self
+            .read_one(&inputs.with_seed(seed), Size::Whole)?
+            .map(|reading| reading.objectives().to_vec()))
     }
 }
 

@@ -6,7 +6,10 @@ use hms_scenario::model::Scenario;
 use hms_settings::Symptom;
 use hms_sim::world::Stage;
 use hms_study::trials::{self, Measured, Step};
+use hms_trial::scaled::Scale;
 use hms_trial::{DEFINITIONS, Outcome, Restoration};
+
+use super::size::Size;
 
 /// The last part of a run, in which [`Reading::late_goodput`] is measured.
 pub(crate) const LATE_WINDOW: Duration = Duration::from_secs(15);
@@ -39,19 +42,23 @@ impl Reading {
     }
 
     /// Its key in the cache, which differs from that of the objectives alone.
-    pub(super) fn id(inputs: &Inputs) -> String {
-        blake3::hash(format!("reading 3 of {}", inputs.run_id()).as_bytes()).to_hex()[..32].into()
+    pub(super) fn id(inputs: &Inputs, size: Size) -> String {
+        let part = if size == Size::Whole { String::new() } else { format!("/{}", size.divisor()) };
+        blake3::hash(format!("reading 3 of {}{part}", inputs.run_id()).as_bytes()).to_hex()[..32]
+            .into()
     }
 
     /// Runs a trial; `None` if `watch` stopped it.
     pub(super) fn measure(
         inputs: &Inputs,
+        size: Size,
         watch: &(dyn Fn(Step) -> bool + Sync),
     ) -> Option<Measured> {
-        trials::run_and_read(&inputs.trial(), watch, |outcome| {
-            let objectives = outcome.objectives.iter().map(|objective| objective.value);
+        let (trial, scale) = size.trial(inputs);
+        trials::run_and_read(&trial, watch, |outcome| {
+            let objectives = scale.objectives(outcome);
             let counts = count_requests(inputs.scenario(), outcome);
-            let services = of_services(inputs.scenario(), outcome).into_iter().flatten();
+            let services = of_services(inputs.scenario(), outcome, &scale).into_iter().flatten();
             let slos = outcome.slos.iter().copied();
             let faults =
                 outcome.restorations(&inputs.scenario().run).flat_map(|one| one.to_values());
@@ -133,7 +140,7 @@ fn count_requests(scenario: &Scenario, outcome: &Outcome) -> [f64; COUNTS] {
     [good, failed, measured.map(|row| row.requests.failed).sum()].map(|count| count as f64)
 }
 
-fn of_services(scenario: &Scenario, outcome: &Outcome) -> Vec<[f64; PER_SERVICE]> {
+fn of_services(scenario: &Scenario, outcome: &Outcome, scale: &Scale) -> Vec<[f64; PER_SERVICE]> {
     let reasons = &outcome.recorder.reasons;
     let mut services = vec![[0.0; PER_SERVICE]; scenario.services.len()];
     for (failed, count) in reasons.failed_requests() {
@@ -151,7 +158,8 @@ fn of_services(scenario: &Scenario, outcome: &Outcome) -> Vec<[f64; PER_SERVICE]
             }
         }
         let time = tally.spent(Stage::Queue) + tally.worker_time();
-        values[PER_SERVICE - 1] = time.as_secs_f64() / tally.requests.max(1) as f64;
+        values[PER_SERVICE - 1] =
+            scale.real_seconds(time.as_secs_f64() / tally.requests.max(1) as f64);
     }
     services
 }

@@ -10,6 +10,7 @@ use hms_trial::Detail;
 use serde::{Deserialize, Serialize};
 
 use super::reading::Reading;
+use super::size::Size;
 
 /// Machines that run trials.
 pub trait Workers: Debug + Send + Sync {
@@ -30,6 +31,8 @@ struct Job {
     files: Vec<(String, String)>,
     stack: String,
     seed: u64,
+    #[serde(default)]
+    size: Size,
     /// The key under which the search stores the result.
     id: String,
 }
@@ -46,10 +49,10 @@ pub fn run_job(job: &str) -> Result<String, String> {
     let texts = Texts { scenario: job.scenario, files, stack: job.stack };
     let inputs = Inputs::from_texts(texts, Seed(job.seed), Detail::Changes)
         .map_err(|error| error.to_string())?;
-    if Reading::id(&inputs) != job.id {
+    if Reading::id(&inputs, job.size) != job.id {
         return Err("the worker reads the inputs differently: install the same version".into());
     }
-    let measured = Reading::measure(&inputs, &|_| true).expect("nothing stops the trial");
+    let measured = Reading::measure(&inputs, job.size, &|_| true).expect("nothing stops the trial");
     let bits: Bits =
         measured.map(|values| values.into_iter().map(|value| value.map(f64::to_bits)).collect());
     serde_json::to_string(&bits).map_err(|error| error.to_string())
@@ -59,6 +62,7 @@ pub fn run_job(job: &str) -> Result<String, String> {
 pub(super) fn measure(
     workers: &dyn Workers,
     inputs: &Inputs,
+    size: Size,
     go_on: &(dyn Fn() -> bool + Sync),
 ) -> Result<Option<Measured>, String> {
     let job = Job {
@@ -66,7 +70,8 @@ pub(super) fn measure(
         files: inputs.files().iter().map(|one| (one.name.clone(), one.content.clone())).collect(),
         stack: inputs.stack_text().to_owned(),
         seed: inputs.seed().0,
-        id: Reading::id(inputs),
+        size,
+        id: Reading::id(inputs, size),
     };
     let job = serde_json::to_string(&job).expect("texts and numbers are JSON");
     let Some(result) = workers.run(&job, go_on)? else { return Ok(None) };

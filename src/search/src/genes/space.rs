@@ -25,6 +25,9 @@ pub(crate) const CALLEES_NAMED: usize = 4;
 /// In a family of systems, the [`Space::size`] of a change, and of each route that it touches. So a
 /// change of ten routes counts as one.
 const SIZE_IN_FAMILY: (f64, f64) = (0.6, 0.04);
+/// With more services than this, the routes count as a share of that many. Such a system is
+/// configured from templates.
+const SERVICES_MAX: f64 = 20.0;
 
 /// The changes of a candidate: for each changed gene, the position of its value in
 /// [`Gene::values`].
@@ -577,10 +580,8 @@ impl Space {
         let routes = |gene: &Gene| {
             if gene.scope.is_some() { gene.parts.len().max(gene.services.len()) } else { 1 }
         };
-        changes
-            .keys()
-            .map(|at| SIZE_IN_FAMILY.0 + SIZE_IN_FAMILY.1 * routes(&self.genes[*at]) as f64)
-            .sum()
+        let each = SIZE_IN_FAMILY.1 * (SERVICES_MAX / self.scenario.services.len() as f64).min(1.0);
+        changes.keys().map(|at| SIZE_IN_FAMILY.0 + each * routes(&self.genes[*at]) as f64).sum()
     }
 
     /// Whether a stack file with these changes would be accepted, and is safe for writes. Two changes

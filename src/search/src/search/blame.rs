@@ -107,6 +107,7 @@ mod tests {
 
     use super::*;
     use crate::evaluation::figures::Figures;
+    use crate::evaluation::size::Size;
     use crate::evaluation::{Combination, Evaluator, NamedScenario};
     use crate::fixture;
     use crate::search::problem::TuningProblem;
@@ -131,7 +132,8 @@ load = [{ service = "web", arrivals = "20/s" }]
         let cache = Cache::new();
         let scenarios = vec![NamedScenario { name: String::new(), inputs: inputs.clone() }];
         let evaluator = Evaluator::new(scenarios, Combination::Mean, &cache, 1, &|_| true).unwrap();
-        let reading = evaluator.read(std::slice::from_ref(&inputs)).unwrap().remove(0).unwrap();
+        let reading =
+            evaluator.read(std::slice::from_ref(&inputs), Size::Whole).unwrap().remove(0).unwrap();
         let request = Request { objectives: vec!["error_rate".into()], ..Request::default() };
         let problem = TuningProblem::new(&inputs, "default", &request).unwrap();
         let scoring = Scoring::new(problem.criteria.clone(), Figures::default());

@@ -45,7 +45,7 @@ fn benefit(
     let mut rest = winner.clone();
     rest.remove(&at);
     let fall = |one: &ByFault| (one.baseline - one.optimized) * one.cases as f64;
-    let mut helped = |seeds: &[Seed]| {
+    let helped = |trials: &mut Trials<'_>, seeds: &[Seed]| {
         let batch = (Condition::Scenario, seeds);
         trials.run(std::slice::from_ref(&rest), &[batch])?;
         let [without, with] =
@@ -55,12 +55,13 @@ fn benefit(
         kinds.sort_by(|one, other| fall(other).total_cmp(&fall(one)));
         Ok::<_, Stopped>(kinds)
     };
-    for kind in helped(validation)? {
+    for kind in helped(trials, validation)? {
         let is_of_kind = |seed: &Seed| {
             space.scenario.episode(*seed).is_some_and(|one| clause(one.kind) == kind.fault)
         };
+        let seeds = Vec::from_iter(held_out.iter().copied().filter(is_of_kind));
         if let Some(one) =
-            helped(&Vec::from_iter(held_out.iter().copied().filter(is_of_kind)))?.pop()
+            trials.at(trials.problem.settings.sizes.verdict, |trials| helped(trials, &seeds))?.pop()
         {
             let [without, with] = [one.baseline, one.optimized].map(percent);
             let others = if winner.len() > 1 { "with only the other changes" } else { "today" };

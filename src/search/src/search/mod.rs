@@ -8,6 +8,7 @@
 //! | `blame`, `variation`, `generations` | the evolutionary search, on search seeds |
 //! | `attack` | other faults under which the leader is worse than the baseline |
 //! | `choice`, `front` | the winner, its fewest changes and the Pareto front, on validation seeds |
+//! | `survivors` | after a search on a scaled model: the race at a larger size, and the number of held-out cases |
 //! | `verdict`, `recovery` | the comparison with the baseline, on held-out seeds |
 //! | `family`, `sensitivity`, `weak_points`, `evidence` | what the result adds where values and faults are assumed |
 
@@ -28,6 +29,7 @@ pub(crate) mod scoring;
 pub(crate) mod seeds;
 pub(crate) mod sensitivity;
 pub(crate) mod stated;
+pub(crate) mod survivors;
 pub(crate) mod trials;
 pub(crate) mod variation;
 pub(crate) mod verdict;

@@ -22,6 +22,7 @@ use crate::campaign::SearchCampaign;
 use crate::campaign::file::AlgorithmName;
 use crate::campaign::objective::Objective;
 use crate::campaign::settings::{Baselines, FAULT_SEEDS, SUSPECTED_VALUES, Settings};
+use crate::campaign::sizes::Sizes;
 use crate::evaluation::figures::Figures;
 use crate::genes::space::{Changes, Gene, Space};
 use crate::storage::BASE_STACK;
@@ -34,8 +35,11 @@ pub(crate) const METHOD: u32 = 4;
 /// The default number of search trials for each gene, and the least and most in all.
 const TRIALS_PER_GENE: u64 = 8;
 const TRIALS_RANGE: (u64, u64) = (600, 2_400);
-/// The same if each trial is one episode.
-const EPISODE_TRIALS: u64 = 4_500;
+/// The same if each trial is one episode: at full size, and on a scaled model, which cannot tell
+/// the last small gains.
+const EPISODE_TRIALS: (u64, u64) = (4_500, 2_000);
+/// About how often the validation seeds are run by the survivors of a scaled model.
+const SURVIVOR_ROUNDS: usize = 8;
 /// The share of asynchronous calls that may still be under way at the end of a run without any
 /// fault.
 const ASYNC_UNDER_WAY: f64 = 0.005;
@@ -170,10 +174,13 @@ impl TuningProblem {
         let by_size =
             (TRIALS_PER_GENE * space.genes.len() as u64).clamp(TRIALS_RANGE.0, TRIALS_RANGE.1);
         let has_episodes = scenario.episodes.is_some();
+        let sizes = if request.full_size { Sizes::default() } else { Sizes::of(inputs) };
+        let of_episodes = if sizes.are_scaled() { EPISODE_TRIALS.1 } else { EPISODE_TRIALS.0 };
         let search_trials =
-            request.trials.unwrap_or(if has_episodes { EPISODE_TRIALS } else { by_size });
+            request.trials.unwrap_or(if has_episodes { of_episodes } else { by_size });
         let algorithm = algorithm.unwrap_or(AlgorithmName::Guided);
-        let settings = Settings::of_scenario(inputs.seed(), algorithm, search_trials);
+        let settings =
+            Settings { sizes, ..Settings::of_scenario(inputs.seed(), algorithm, search_trials) };
         let settings = if has_episodes { settings.with_episodes() } else { settings };
         let criteria = Criteria::new(inputs, objectives, request.allow_duplicate_writes);
         let phases = [vec![inputs.clone()]];
@@ -333,7 +340,7 @@ impl TuningProblem {
         let points = if self.objectives().len() > 1 { POINTS_MAX } else { 0 };
         let choice = (FINALISTS + 1 + points) * in_all_conditions(validation)
             + REDUCED_CANDIDATES * validation.0 * scenarios;
-        let cases = if self.stress { CASES_MAX * held_out.1 } else { 0 };
+        let cases = if self.stress { CASES_MAX * self.settings.stress_seeds() } else { 0 };
         let ends = if self.criteria.family.is_some() {
             2 * SUSPECTED_VALUES * self.settings.sensitivity_seeds()
         } else {
@@ -341,9 +348,21 @@ impl TuningProblem {
         };
         let verdict = 2 * (in_all_conditions(held_out) + cases + ends) as u64;
         (
-            choice as u64,
+            choice as u64 + self.larger_trials().0,
             verdict + self.attack_trials() + (contenders * scenarios * held_out.0) as u64,
         )
+    }
+
+    /// About how many of those have the size of the survivors, and how many the full size; none
+    /// without a scaled model.
+    pub(crate) fn larger_trials(&self) -> (u64, u64) {
+        if !self.settings.sizes.are_scaled() {
+            return (0, 0);
+        }
+        let (own, others) = self.settings.held_out_seeds();
+        // A third more give the evidence for each change.
+        let verdict = 2 * (own + (Condition::ALL.len() - 1) * others) + own / 3;
+        ((SURVIVOR_ROUNDS * self.settings.validation_seeds().0) as u64, verdict as u64)
     }
 
     /// Whether a folder holds this search, complete or not.
@@ -360,6 +379,9 @@ impl TuningProblem {
         if let Some(campaign) = &self.campaign {
             let (digest, program) = (campaign.digest(), hms_study::sources::OF_TRIAL);
             text += &format!("campaign = \"{digest}\"\nsimulator = {program:?}\n");
+        }
+        if self.settings.sizes.are_scaled() {
+            text += &format!("divisor = {}\n", self.settings.sizes.search.divisor());
         }
         if !self.stress {
             text += "stress = false\n";
@@ -439,7 +461,7 @@ impl TuningProblem {
                 `error_status`.",
             );
         }
-        notes.into_iter().map(str::to_owned).collect()
+        notes.into_iter().map(str::to_owned).chain(self.settings.sizes.note()).collect()
     }
 
     /// What a search without a recommendation could not reach, and how to include it.

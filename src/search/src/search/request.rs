@@ -39,6 +39,8 @@ pub struct Request {
     pub no_stress: bool,
     /// Also recommends changes that execute more writes twice.
     pub allow_duplicate_writes: bool,
+    /// Runs every trial at full size and to its end, however large the system is.
+    pub full_size: bool,
 }
 
 /// The algorithms that suit so many objectives, the default first.
@@ -64,6 +66,7 @@ impl Request {
         for (flag, value) in objectives.chain(genes).chain(algorithm).chain(trials) {
             let _ = write!(text, " --{flag} {}", quoted(value));
         }
+        text += if self.full_size { " --full-size" } else { "" };
         text += if self.no_stress { " --no-stress" } else { "" };
         text + if self.allow_duplicate_writes { " --allow-duplicate-writes" } else { "" }
     }

@@ -20,28 +20,34 @@ const REPORTED: usize = 2;
 /// A value matters if the gains at its ends differ by this much.
 const DIFFERENCE_MIN: f64 = 0.03;
 
-/// The values on which the winner's gain depends most. It has run all these seeds, of which the
-/// held-out ones come first.
+/// The values on which the winner's gain depends most, after its verdict.
 pub(crate) fn to_measure(
     trials: &mut Trials<'_>,
     problem: &TuningProblem,
     winner: &Changes,
-    seeds: &[Seed],
+    [validation, held_out]: [&[Seed]; 2],
 ) -> Result<Vec<Sensitivity>, Stopped> {
-    let [Ok(before), Ok(after)] =
-        [BASELINE, winner].map(|one| trials.figures(one, (Condition::Scenario, seeds)))
-    else {
-        return Ok(Vec::new());
+    let pairs_on = |trials: &mut Trials<'_>, seeds: &[Seed]| {
+        let batch = (Condition::Scenario, seeds);
+        trials.run(std::slice::from_ref(winner), &[batch])?;
+        let [before, after] =
+            [BASELINE, winner].map(|one| trials.figures(one, batch).unwrap_or_default());
+        Ok(error_rates([&before, &after]))
     };
+    let seeds = [held_out, validation].concat();
+    let of_verdict =
+        trials.at(problem.settings.sizes.verdict, |trials| pairs_on(trials, held_out))?;
+    let pairs = pairs_on(trials, &seeds)?;
+    if pairs.is_empty() {
+        return Ok(Vec::new());
+    }
     let scenario = problem.inputs().stated_scenario();
     let drawn = Vec::from_iter(seeds.iter().map(|seed| scenario.assumptions(*seed)));
-    let held_out = ..problem.settings.held_out_seeds().0;
-    let pairs = error_rates([&before, &after]);
-    let mut found = Vec::from_iter(of_episodes(problem, &seeds[held_out], &pairs[held_out]));
+    let mut found = Vec::from_iter(of_episodes(problem, held_out, &of_verdict));
     let seeds = &seeds[..problem.settings.sensitivity_seeds()];
     // The gain in these few cases differs from the verdict's, so the ends are scaled to that.
     let left = |pairs| 1.0 - gain(pairs).unwrap_or(0.0);
-    let (in_all, in_few) = (left(&pairs[held_out]), left(&pairs[..seeds.len()]));
+    let (in_all, in_few) = (left(&of_verdict[..]), left(&pairs[..seeds.len()]));
     let scaled = |gain: f64| if in_few > 0.0 { 1.0 - (1.0 - gain) * in_all / in_few } else { gain };
     for suspect in suspects(&drawn, &pairs) {
         let mut values = Vec::from_iter(drawn.iter().map(|all| &all[suspect]));

@@ -20,6 +20,7 @@ use crate::campaign::objective::Objective;
 use crate::evaluation::figures::Figures;
 use crate::evaluation::harm;
 use crate::evaluation::reading::Reading;
+use crate::evaluation::size::Size;
 use crate::evaluation::{Evaluator, Stopped};
 use crate::genes::space::Changes;
 use crate::stress::faults::Faults;
@@ -50,6 +51,12 @@ impl From<&Faults> for Case {
     }
 }
 
+/// A candidate in a case at a size.
+type Key = (Changes, Case, Size);
+
+/// A trial in which a candidate has collapsed while the baseline recovered.
+pub(crate) type Hazard = (Size, Case, Seed);
+
 /// What the trials of a seed have given in each scenario, or why one failed.
 type TrialResult = Result<(Vec<Reading>, Figures), String>;
 
@@ -64,9 +71,11 @@ pub(crate) struct Trials<'a> {
     pub(crate) evaluator: &'a Evaluator<'a>,
     /// The phase of a campaign whose scenarios are run.
     pub(crate) phase: usize,
+    /// The size at which trials are run and looked up.
+    size: Size,
     /// The baseline's inputs in each case, or why the scenario cannot have its faults.
     cases: BTreeMap<Case, Result<Vec<Inputs>, String>>,
-    known: BTreeMap<(Changes, Case), BTreeMap<Seed, TrialResult>>,
+    known: BTreeMap<Key, BTreeMap<Seed, TrialResult>>,
     criteria: Criteria,
     count: u64,
 }
@@ -77,6 +86,7 @@ impl<'a> Trials<'a> {
             problem,
             evaluator,
             phase: 0,
+            size: problem.settings.sizes.search,
             cases: BTreeMap::new(),
             known: BTreeMap::new(),
             criteria: problem.criteria.clone(),
@@ -95,6 +105,23 @@ impl<'a> Trials<'a> {
         Ok(())
     }
 
+    /// Does some work at another size.
+    pub(crate) fn at<T>(&mut self, size: Size, work: impl FnOnce(&mut Self) -> T) -> T {
+        let before = std::mem::replace(&mut self.size, size);
+        let result = work(self);
+        self.size = before;
+        result
+    }
+
+    /// Goes on at another size.
+    pub(crate) fn resize(&mut self, size: Size) {
+        self.size = size;
+    }
+
+    fn key(&self, changes: &Changes, case: impl Into<Case>) -> Key {
+        (changes.clone(), case.into(), self.size)
+    }
+
     /// Counts the trials of stacks that are no candidates.
     pub(crate) fn count_others(&mut self, trials: usize) {
         self.count += trials as u64;
@@ -108,7 +135,7 @@ impl<'a> Trials<'a> {
         figure: fn(&Reading) -> f64,
     ) -> Result<Option<[f64; 2]>, Stopped> {
         let runs = sides.iter().flat_map(|side| seeds.iter().map(|seed| side.with_seed(*seed)));
-        let readings = self.evaluator.read(&Vec::from_iter(runs))?;
+        let readings = self.evaluator.read(&Vec::from_iter(runs), self.size)?;
         self.count_others(readings.len());
         let Ok(readings) = readings.into_iter().collect::<Result<Vec<_>, _>>() else {
             return Ok(None);
@@ -117,16 +144,16 @@ impl<'a> Trials<'a> {
         Ok(Some(<[_; 2]>::from(readings.split_at(seeds.len())).map(mean)))
     }
 
-    /// All trials so far in which a candidate has collapsed while the baseline recovered.
-    pub(crate) fn collapses(&self, changes: &Changes) -> Vec<(Case, Seed)> {
+    /// All hazards of a candidate so far, at any size.
+    pub(crate) fn collapses(&self, changes: &Changes) -> Vec<Hazard> {
         let mut found = Vec::new();
-        for ((_, case), own) in self.known.iter().filter(|((one, _), _)| one == changes) {
-            let baseline = &self.known[&(BASELINE.clone(), case.clone())];
+        for ((_, case, size), own) in self.known.iter().filter(|((one, ..), _)| one == changes) {
+            let baseline = &self.known[&(BASELINE.clone(), case.clone(), *size)];
             for (seed, own) in own {
                 if let (Some(Ok((_, baseline))), Ok((_, own))) = (baseline.get(seed), own)
                     && harm::collapses(baseline, own) > 0
                 {
-                    found.push((case.clone(), *seed));
+                    found.push((*size, case.clone(), *seed));
                 }
             }
         }
@@ -137,11 +164,14 @@ impl<'a> Trials<'a> {
     pub(crate) fn collapses_in(
         &mut self,
         changes: &Changes,
-        hazards: &[(Case, Seed)],
+        hazards: &[Hazard],
     ) -> Result<usize, Stopped> {
-        self.run_each(
-            hazards.iter().map(|(case, seed)| (changes, case.clone(), std::slice::from_ref(seed))),
-        )?;
+        for some in hazards.chunk_by(|one, other| one.0 == other.0) {
+            let runs = some
+                .iter()
+                .map(|(_, case, seed)| (changes, case.clone(), std::slice::from_ref(seed)));
+            self.at(some[0].0, |trials| trials.run_each(runs))?;
+        }
         Ok(self.collapses(changes).len())
     }
 
@@ -159,14 +189,14 @@ impl<'a> Trials<'a> {
 
     /// Those of the seeds on which a candidate has run the scenario.
     pub(crate) fn seeds_run(&self, changes: &Changes, seeds: &[Seed]) -> Vec<Seed> {
-        let known = self.known.get(&(changes.clone(), Condition::Scenario.into()));
+        let known = self.known.get(&self.key(changes, Condition::Scenario));
         let has_run = |seed: &Seed| known.is_some_and(|known| known.contains_key(seed));
         seeds.iter().copied().filter(has_run).collect()
     }
 
     /// The times of a candidate's faults on seeds of the scenario that it has run.
     pub(crate) fn faults(&self, changes: &Changes, seeds: &[Seed]) -> recovery::Faults {
-        let known = &self.known[&(changes.clone(), Condition::Scenario.into())];
+        let known = &self.known[&self.key(changes, Condition::Scenario)];
         let results = seeds.iter().flat_map(|seed| &known[seed]);
         recovery::Faults::of(results.flat_map(|one| &one.0).flat_map(Reading::restorations))
     }
@@ -193,18 +223,18 @@ impl<'a> Trials<'a> {
         &mut self,
         runs: impl Iterator<Item = (&'r Changes, Case, &'r [Seed])>,
     ) -> Result<(), Stopped> {
-        let mut missing: BTreeMap<(Changes, Case), BTreeSet<Seed>> = BTreeMap::new();
+        let mut missing: BTreeMap<Key, BTreeSet<Seed>> = BTreeMap::new();
         for (changes, case, seeds) in runs {
-            let key = (changes.clone(), case);
+            let key = self.key(changes, case);
             let known = self.known.entry(key.clone()).or_default();
             for seed in seeds.iter().filter(|seed| !known.contains_key(seed)) {
                 missing.entry(key.clone()).or_default().insert(*seed);
             }
         }
-        let keys: Vec<&(Changes, Case)> = missing.keys().collect();
-        self.prepare_cases(keys.iter().map(|(_, case)| case))?;
+        let keys: Vec<&Key> = missing.keys().collect();
+        self.prepare_cases(keys.iter().map(|(_, case, _)| case))?;
         let (cases, space) = (&self.cases, &self.problem.space);
-        let inputs = self.evaluator.each(&keys, |(changes, case)| {
+        let inputs = self.evaluator.each(&keys, |(changes, case, _)| {
             let baseline = cases[case].as_ref().map_err(Clone::clone);
             let changed = |one: &Inputs| one.with_stack(space.apply(changes));
             Ok(baseline.map(|baseline| Vec::from_iter(baseline.iter().map(changed))))
@@ -223,7 +253,7 @@ impl<'a> Trials<'a> {
         let seeded = runs
             .iter()
             .flat_map(|(_, _, inputs, seed)| inputs.iter().map(|one| one.with_seed(*seed)));
-        let mut readings = self.evaluator.read(&Vec::from_iter(seeded))?;
+        let mut readings = self.evaluator.read(&Vec::from_iter(seeded), self.size)?;
         self.count += readings.len() as u64;
         for (_, key, inputs, seed) in runs {
             self.store(key, seed, readings.drain(..inputs.len()).collect());
@@ -231,7 +261,7 @@ impl<'a> Trials<'a> {
         Ok(())
     }
 
-    fn store(&mut self, key: &(Changes, Case), seed: Seed, readings: Result<Vec<Reading>, String>) {
+    fn store(&mut self, key: &Key, seed: Seed, readings: Result<Vec<Reading>, String>) {
         self.known
             .entry(key.clone())
             .or_default()
@@ -259,10 +289,10 @@ impl<'a> Trials<'a> {
     /// A guess at how long a trial takes, for comparisons only. Failures cause retries, so it grows
     /// with the candidate's error rate so far and with the baseline's on this seed. What is not
     /// known counts as the worst.
-    fn cost(&self, (changes, case): &(Changes, Case), seed: Seed) -> f64 {
+    fn cost(&self, (changes, case, _): &Key, seed: Seed) -> f64 {
         let own = self.readings(changes, Condition::Scenario);
         let own = own.iter().map(|reading| reading.error_rate()).reduce(f64::max);
-        let baseline = self.known.get(&(BASELINE.clone(), case.clone()));
+        let baseline = self.known.get(&self.key(BASELINE, case.clone()));
         let baseline =
             baseline.and_then(|known| Some(known.get(&seed)?.as_ref().ok()?.1.error_rate));
         (own.unwrap_or(1.0) + 0.01) * (baseline.unwrap_or(1.0) + 0.01)
@@ -275,7 +305,7 @@ impl<'a> Trials<'a> {
         changes: &Changes,
         (case, seeds): (impl Into<Case>, &[Seed]),
     ) -> Result<Vec<Figures>, String> {
-        let known = &self.known[&(changes.clone(), case.into())];
+        let known = &self.known[&self.key(changes, case)];
         let figures = |(_, figures): &(_, Figures)| figures.clone();
         seeds.iter().map(|seed| known[seed].as_ref().map(figures).map_err(Clone::clone)).collect()
     }
@@ -308,13 +338,13 @@ impl<'a> Trials<'a> {
 
     /// A candidate's reading on a seed of the first scenario.
     pub(crate) fn reading(&self, changes: &Changes, seed: Seed) -> Option<&Reading> {
-        let known = self.known.get(&(changes.clone(), Condition::Scenario.into()))?;
+        let known = self.known.get(&self.key(changes, Condition::Scenario))?;
         known.get(&seed)?.as_ref().ok()?.0.first()
     }
 
     /// A candidate's readings in the first scenario of a case, on all seeds that gave one.
     pub(crate) fn readings(&self, changes: &Changes, case: impl Into<Case>) -> Vec<&Reading> {
-        let known = self.known.get(&(changes.clone(), case.into()));
+        let known = self.known.get(&self.key(changes, case));
         known
             .into_iter()
             .flat_map(|by_seed| by_seed.values().flatten())
@@ -325,7 +355,7 @@ impl<'a> Trials<'a> {
     /// The number of seeds on which a candidate has run the scenario, and its mean figures on those
     /// that did not fail.
     pub(crate) fn overall(&self, changes: &Changes) -> (u64, Option<Figures>) {
-        let known = &self.known[&(changes.clone(), Condition::Scenario.into())];
+        let known = &self.known[&self.key(changes, Condition::Scenario)];
         let figures: Vec<_> = known.values().flatten().map(|one| one.1.clone()).collect();
         (known.len() as u64, (!figures.is_empty()).then(|| self.criteria.over(&figures)))
     }

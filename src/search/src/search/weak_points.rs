@@ -42,11 +42,14 @@ pub(crate) fn find(
             let Ok(inputs) = problem.faults.inputs(&[crash], 1.0) else { continue };
             let changed = settings::with_setting(stack, &scope, setting, Value::Integer(value));
             let sides = [inputs.clone(), inputs.with_stack(changed)];
-            let means = trials.compare_others(&sides, seeds, Reading::all_failed_requests)?;
-            let Some([before, after]) = means.filter(|[before, after]| before - after >= 1.0)
-            else {
+            let size = problem.settings.sizes.search;
+            let means = trials.at(size, |trials| {
+                trials.compare_others(&sides, seeds, Reading::all_failed_requests)
+            })?;
+            let Some(means) = means.filter(|[before, after]| before - after >= 1.0) else {
                 continue;
             };
+            let [before, after] = means.map(|count| count * f64::from(size.divisor()));
             let service = service.name.clone();
             let text = format!(
                 "{service} has {weakness}: a crash fails {before:.0} requests, and {after:.0} {cured}."

@@ -10,6 +10,7 @@ use super::faults::{FaultSpace, Faults};
 use super::problem::StressError;
 use crate::evaluation::Evaluator;
 use crate::evaluation::reading::Reading;
+use crate::evaluation::size::Size;
 
 /// A run has collapsed if it ends with less than this share of the usual successful requests.
 const GOODPUT_MIN: f64 = 0.5;
@@ -77,7 +78,8 @@ impl<'a> Probe<'a> {
     ) -> Result<Self, StressError> {
         let inputs = space.inputs(&[], 1.0)?;
         let runs: Vec<Inputs> = seeds.iter().map(|seed| inputs.with_seed(*seed)).collect();
-        let readings: Result<Vec<Reading>, String> = evaluator.read(&runs)?.into_iter().collect();
+        let readings: Result<Vec<Reading>, String> =
+            evaluator.read(&runs, Size::Whole)?.into_iter().collect();
         let readings = readings
             .map_err(|why| StressError::Failed(format!("a run without faults fails: {why}")))?;
         let slos = &inputs.scenario().slos;
@@ -124,7 +126,7 @@ impl<'a> Probe<'a> {
         for (faults, seed) in trials {
             runs.push(self.space.inputs(faults, load)?.with_seed(*seed));
         }
-        let readings = self.evaluator.read(&runs)?.into_iter().zip(trials);
+        let readings = self.evaluator.read(&runs, Size::Whole)?.into_iter().zip(trials);
         Ok(readings.map(|(one, (_, seed))| Some(self.judge(&one.ok()?, *seed, load))).collect())
     }
 

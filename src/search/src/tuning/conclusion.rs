@@ -12,6 +12,7 @@ use super::recommendation::Stored;
 use super::result::{Change, Effort, TuningResult};
 use super::run::{Phase, Run, TuningOptions, run_in, stopped_in};
 use super::{report, tables};
+use crate::campaign::settings::{CASES_GROWTH_MAX, CASES_MIN};
 use crate::evaluation::Stopped;
 use crate::genes::space::Changes;
 use crate::search::attack;
@@ -19,13 +20,14 @@ use crate::search::attack::{CASES_MAX, StressCase, StressTest};
 use crate::search::choice;
 use crate::search::conditions::Condition;
 use crate::search::front::{Point, StoredChange};
+use crate::search::generations::SearchEnd;
 use crate::search::problem::{TuningError, TuningProblem};
 use crate::search::rating::{Rated, Sample, rate};
 use crate::search::recovery::Recovery;
 use crate::search::scoring::Scoring;
 use crate::search::trials::BASELINE;
 use crate::search::verdict::{self, Confirmation, Finding};
-use crate::search::{evidence, sensitivity, weak_points};
+use crate::search::{evidence, sensitivity, survivors, weak_points};
 use crate::storage::no_recommendation::NoRecommendation;
 use crate::storage::{EvolveError, Folder};
 use crate::stress::faults::Faults;
@@ -101,15 +103,20 @@ pub fn pick(pick: &Pick, options: &TuningOptions<'_>) -> Result<TuningResult, Tu
         let sample = problem.settings.validation_sample(&seeds);
         let mut candidates = [&[winner], &front[..]].concat();
         candidates.dedup();
+        let sizes = problem.settings.sizes;
+        run.trials.resize(sizes.survivors);
         let finalists = rate(&mut run.trials, &scoring, &candidates, sample)
             .map_err(|Stopped| EvolveError::Interrupted)?;
         // A winner has met this attack during its search, before that of the verdict.
         if problem.stress {
             let seeds =
                 problem.seeds(&SeedPlan::new(problem.seed).search, problem.settings.search_seeds());
-            let (found, _) =
-                attack::find_weaknesses(&mut run.trials, &problem, &candidates[0], &seeds, 0)
-                    .map_err(|Stopped| EvolveError::Interrupted)?;
+            let (found, _) = run
+                .trials
+                .at(sizes.search, |trials| {
+                    attack::find_weaknesses(trials, &problem, &candidates[0], &seeds, 0)
+                })
+                .map_err(|Stopped| EvolveError::Interrupted)?;
             scoring.add_weaknesses(found, 0.0);
         }
         run.conclude(Choice {
@@ -186,10 +193,13 @@ impl Run<'_> {
                     !genes()
                         .any(|gene| gene.setting.name == one.setting && gene.place() == one.service)
                 });
-                let seeds = [&held_out[..], &validation].concat();
-                family.to_measure =
-                    sensitivity::to_measure(&mut self.trials, problem, winner, &seeds)
-                        .map_err(stopped)?;
+                let seeds = [&validation[..], &held_out];
+                family.to_measure = self
+                    .trials
+                    .at(problem.settings.sizes.search, |trials| {
+                        sensitivity::to_measure(trials, problem, winner, seeds)
+                    })
+                    .map_err(stopped)?;
             }
         }
 
@@ -243,10 +253,10 @@ impl Run<'_> {
             left_out: stored_changes(problem, &left_out),
             front: points,
             front_baseline: self.values(BASELINE, &validation).unwrap_or_default(),
-            recovery: Recovery {
-                baseline: self.trials.faults(BASELINE, &held_out),
-                optimized: self.trials.faults(winner, &held_out),
-            },
+            recovery: self.trials.at(problem.settings.sizes.verdict, |trials| Recovery {
+                baseline: trials.faults(BASELINE, &held_out),
+                optimized: trials.faults(winner, &held_out),
+            }),
             confirmation,
             stress,
             effort,
@@ -276,7 +286,7 @@ impl Run<'_> {
                 choice.front[0].clone_from(&rest.changes);
                 choice.finalists.insert(0, rest);
             }
-            let mut verdict = self.judge(choice, round)?;
+            let mut verdict = self.judge(choice, validation, round)?;
             round += 1;
             if verdict.0.collapses == 0 || !may_drop || round == VERDICTS_MAX {
                 if let Some(family) = &mut verdict.0.family {
@@ -295,17 +305,31 @@ impl Run<'_> {
     /// Runs the winner on the held-out seeds of a round, and attacks it if they confirm it.
     fn judge(
         &mut self,
-        choice: &Choice,
+        choice: &mut Choice,
+        validation: &[Seed],
         round: usize,
     ) -> Result<(Confirmation, Option<StressTest>), TuningError> {
         let Run { problem, folder, .. } = *self;
         let seeds = SeedPlan::new(problem.seed);
         let decision = Decision::final_choice(&choice.finalists[0].changes, seeds.validation);
         let (winner, held_out) = seeds.held_out.open(decision);
-        let count = problem.settings.held_out_seeds().0;
-        let held_out = problem.seeds(&held_out, (round + 1) * count);
-        let sample = problem.settings.held_out_sample(&held_out[round * count..]);
-        let confirmation = verdict::confirm(&mut self.trials, winner, sample, problem.seed);
+        let sizes = problem.settings.sizes;
+        let mut count = problem.settings.held_out_seeds().0;
+        let mut first = round * count;
+        if sizes.are_scaled() {
+            let scoring = self.gains_of(&choice.scoring, winner, validation);
+            let needed = survivors::cases_needed(&self.trials, &scoring, winner, validation);
+            count = needed.min(self.cases_in_time().max(CASES_MIN.0));
+            first *= CASES_GROWTH_MAX;
+            if count < needed {
+                choice.effort.ended = SearchEnd::Time;
+            }
+        }
+        let held_out = problem.seeds(&held_out, first + count);
+        let sample = problem.settings.held_out_sample(&held_out[first..]);
+        let confirmation = self
+            .trials
+            .at(sizes.verdict, |trials| verdict::confirm(trials, winner, sample, problem.seed));
         let mut confirmation = confirmation
             .map_err(|Stopped| stopped_in(folder))?
             .map_err(TuningError::TrialFailed)?;
@@ -314,7 +338,8 @@ impl Run<'_> {
             let added =
                 choice.scoring.weaknesses.iter().map(|(faults, _)| faults.clone()).collect();
             let search_seeds = problem.seeds(&seeds.search, problem.settings.search_seeds());
-            stress = Some(self.stress_test(winner, added, &search_seeds, sample.others)?);
+            let few = &sample.scenario[..problem.settings.stress_seeds()];
+            stress = Some(self.stress_test(winner, added, &search_seeds, few)?);
         }
         confirmation.collapses = self.trials.collapses(winner).len();
         if confirmation.collapses > 0 {
@@ -361,7 +386,9 @@ impl Run<'_> {
     ) -> Result<StressTest, EvolveError> {
         let Run { problem, folder, .. } = *self;
         let stopped = |Stopped| stopped_in(folder);
-        let found = attack::find_weaknesses(&mut self.trials, problem, winner, search_seeds, 1);
+        let found = self.trials.at(problem.settings.sizes.search, |trials| {
+            attack::find_weaknesses(trials, problem, winner, search_seeds, 1)
+        });
         let (found, tried) = found.map_err(stopped)?;
         let mut faults: Vec<Faults> = Vec::new();
         let worst = found.into_iter().take(CASES_MAX - 1).map(|(one, _)| one);

@@ -4,7 +4,7 @@
 //! | module | job |
 //! |---|---|
 //! | `conclusion` | the comparison with the baseline, on held-out seeds |
-//! | `run` | a complete search in a folder |
+//! | `run`, `pace` | a complete search in a folder, and how long it takes |
 //! | `campaign` | what a campaign adds to result and tables |
 //! | `result`, `report`, `charts`, `tables` | the result in words, and its files |
 //! | `folder` | the history and the result, read back for display |
@@ -19,6 +19,7 @@ mod campaign;
 mod charts;
 mod conclusion;
 pub mod folder;
+mod pace;
 mod recommendation;
 mod report;
 mod result;
@@ -44,6 +45,7 @@ pub use crate::tuning::recommendation::{Recommendation, Verdict};
 pub use crate::units::{percent, time_text};
 pub use conclusion::{Pick, pick};
 pub use hms_settings::Setting;
+pub use pace::{Estimate, rough_time};
 pub use report::{CANDIDATE, RESULT_FILE, WORST_FAULTS};
 pub use result::{Change, Effort, Row, TuningResult};
 pub use run::{Phase, TuningOptions, TuningProgress, tune};

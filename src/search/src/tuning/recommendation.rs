@@ -24,6 +24,7 @@ use crate::campaign::objective::Objective;
 use crate::campaign::settings::HELD_OUT_SEEDS;
 use crate::campaign::{Frozen, SearchCampaign};
 use crate::evaluation::figures::Figures;
+use crate::evaluation::size::Size;
 use crate::evaluation::{Combination, Evaluator, NamedScenario, Stopped};
 use crate::genes::assignments;
 use crate::genes::assignments::Assignment;
@@ -61,9 +62,12 @@ pub(super) struct Stored {
     pub(super) allows_duplicates: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     campaign: Option<Frozen>,
-    /// Of a family of systems: the held-out seeds, and how many of them the other conditions ran.
+    /// Of a family or a large system: the held-out seeds, and how many of them the other conditions ran.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     held_out: Option<(Vec<u64>, usize)>,
+    /// How much of each of their trials was simulated.
+    #[serde(default)]
+    size: Size,
 }
 
 /// What the held-out seeds say about some changes, in sentences.
@@ -97,6 +101,7 @@ pub struct Recommendation {
     criteria: Criteria,
     campaign: Option<SearchCampaign>,
     held_out: Option<(Vec<u64>, usize)>,
+    size: Size,
     folder: PathBuf,
 }
 
@@ -148,10 +153,12 @@ impl Stored {
             method: METHOD,
             allows_duplicates: problem.criteria.allows_duplicates,
             campaign: problem.campaign().map(Frozen::of),
-            held_out: result.confirmation.family.is_some().then(|| {
-                let seeds = result.confirmation.seeds.iter().map(|seed| seed.0);
-                (seeds.collect(), problem.settings.held_out_seeds().1)
-            }),
+            size: problem.settings.sizes.verdict,
+            held_out: (result.confirmation.family.is_some() || problem.settings.sizes.are_scaled())
+                .then(|| {
+                    let seeds = result.confirmation.seeds.iter().map(|seed| seed.0);
+                    (seeds.collect(), problem.settings.held_out_seeds().1)
+                }),
         }
     }
 
@@ -195,7 +202,7 @@ impl Recommendation {
         let (mut stored, inputs) = Stored::read(folder)?;
         let campaign = stored.take_campaign(&inputs, folder)?;
         let objectives = [vec![stored.objective], stored.other_objectives].concat();
-        let Stored { verdict, changes, method, allows_duplicates, held_out, .. } = stored;
+        let Stored { verdict, changes, method, allows_duplicates, held_out, size, .. } = stored;
         if !verdict.finding.is_confirmed() {
             let (folder, conclusion) = (folder.to_owned(), verdict.conclusion);
             return Err(NoRecommendation::NotConfirmed { folder, conclusion });
@@ -218,6 +225,7 @@ impl Recommendation {
             changes,
             parameters,
             held_out,
+            size,
             verdict,
             is_outdated: method != METHOD,
             allows_duplicates,
@@ -278,7 +286,8 @@ impl Recommendation {
                     Vec::from_iter(variants.iter().map(|one| one.with_stack(stack.clone())));
                 let runs =
                     seeds.iter().flat_map(|seed| inputs.iter().map(|one| one.with_seed(*seed)));
-                let readings = evaluator.read(&Vec::from_iter(runs)).map_err(interrupted)?;
+                let readings =
+                    evaluator.read(&Vec::from_iter(runs), self.size).map_err(interrupted)?;
                 let figures = readings.chunks(inputs.len()).map(|of_seed| {
                     criteria.figures(&of_seed.iter().cloned().collect::<Result<Vec<_>, _>>()?)
                 });

@@ -12,13 +12,15 @@ use hms_scenario::model::{Slo, SloGoal, SloScope};
 use hms_study::cache::{Cache, ProgramId};
 use hms_study::trials::Step;
 
-use super::conclusion::Choice;
+use super::conclusion::{Choice, stored_changes};
+use super::pace::{Estimate, Pace};
 use super::result::{Effort, TuningResult};
 use super::{report, tables};
 use crate::campaign::objective::Objective;
 use crate::campaign::settings::{FAULT_SEEDS, SEARCH_SEEDS};
 use crate::evaluation::figures::Figures;
 use crate::evaluation::remote::Workers;
+use crate::evaluation::size::Size;
 use crate::evaluation::{Evaluator, NamedScenario, Stopped};
 use crate::genes::space::Changes;
 use crate::search::choice;
@@ -26,10 +28,10 @@ use crate::search::conditions::Condition;
 use crate::search::generations::course::Course;
 use crate::search::generations::{Search, SearchEnd};
 use crate::search::problem::{TuningError, TuningProblem};
-use crate::search::rating::{Rated, Sample};
+use crate::search::rating::{Rated, Sample, rate};
 use crate::search::scoring::Scoring;
 use crate::search::trials::{BASELINE, Trials};
-use crate::search::{attack, front};
+use crate::search::{attack, front, survivors};
 use crate::storage::{CELLS, EvolveError, Folder, Opening};
 use crate::stress::faults::Faults;
 
@@ -40,6 +42,10 @@ const ERROR_RATE_MIN: f64 = 1e-5;
 const ERROR_BUDGETS_MAX: f64 = 10.0;
 /// With a time limit, the search leaves this many times the expected time of choice and verdict.
 const TIME_RESERVE: f64 = 1.5;
+/// On a scaled model the generations get this share of it at least. The verdict then takes fewer cases.
+const SEARCH_TIME_MIN: f64 = 0.2;
+/// The file with the times of a scaled search's trials.
+const BATCHES: &str = "batches.csv";
 
 /// The most weaknesses that one attack adds to the search.
 const WEAKNESSES_PER_ATTACK: usize = 2;
@@ -67,12 +73,16 @@ pub struct TuningOptions<'a> {
 /// What a search is doing.
 #[derive(Clone, Debug)]
 pub enum Phase {
+    /// It has timed a trial, and is about to begin. A short search leaves this out.
+    Planned(Estimate),
     /// It runs the offspring of a generation.
     Searching {
         /// Number of the generation, from 1.
         generation: usize,
         /// The first objective of the baseline and of the best candidate so far, in words.
         text: String,
+        /// The changes of that candidate.
+        changes: Vec<String>,
     },
     /// It looks for other faults under which the best candidate is worse than the baseline.
     Stressing,
@@ -93,6 +103,8 @@ pub struct TuningProgress {
     pub done: u64,
     /// About how many there will be in all.
     pub expected: u64,
+    /// About how long the rest takes, if the last trials are larger than those so far.
+    pub time_left: Option<Duration>,
     /// Whether the error rate is an objective, but the baseline fails no request. Only the first
     /// generation says so.
     pub nothing_fails: bool,
@@ -107,6 +119,7 @@ pub fn tune(
     options: &TuningOptions<'_>,
 ) -> Result<TuningResult, TuningError> {
     let began = Instant::now();
+    let pace = announce(problem, options);
     // Before a folder is made, which would hold nothing.
     if problem.campaign.is_none() {
         refuse_if_nothing_fails(problem, options)?;
@@ -120,6 +133,7 @@ pub fn tune(
     let watch = &|step| watch(step) && !is_late();
     let result = run_in(&folder, problem, &TuningOptions { watch, ..*options }, |run| {
         run.began = began;
+        run.pace = pace.filter(|_| problem.settings.sizes.are_scaled());
         run.complete()
     });
     match result {
@@ -128,6 +142,22 @@ pub fn tune(
         }
         result => result,
     }
+}
+
+/// Says how long a search will take, unless it is short.
+fn announce(problem: &TuningProblem, options: &TuningOptions<'_>) -> Option<Pace> {
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    let threads = if options.jobs == 0 { cores } else { options.jobs.min(cores) };
+    let workers = options.workers.map_or(threads, Workers::slots);
+    let pace = Pace::measure(problem, workers)?;
+    (options.show)(TuningProgress {
+        phase: Phase::Planned(pace.estimate(problem, workers, options.time)),
+        done: 0,
+        expected: problem.expected_trials(),
+        time_left: None,
+        nothing_fails: false,
+    });
+    Some(pace)
 }
 
 /// Does some work with the trials of a folder, and writes its result there.
@@ -145,6 +175,7 @@ pub(super) fn run_in(
         options,
         folder: &folder.path,
         began: Instant::now(),
+        pace: None,
         trials: Trials::new(problem, &evaluator),
         course: Course::default(),
     };
@@ -158,6 +189,11 @@ pub(super) fn run_in(
     let mut result = TuningResult { trials_run, ..result? };
     if let Some(study) = &mut result.study {
         study.trials_known = trials_known;
+    }
+    if problem.settings.sizes.are_scaled() && options.workers.is_none() {
+        let times = evaluator.batches.to_csv();
+        hms_inputs::files::replace(&folder.path.join(BATCHES), times.as_bytes())
+            .map_err(EvolveError::from)?;
     }
     report::write(&folder.path, problem, &result).map_err(EvolveError::from)?;
     Ok(result)
@@ -177,21 +213,21 @@ fn evaluator<'a>(
 }
 
 /// The baseline's trials on the validation and held-out seeds, which every search ends with.
-fn last_runs_of_baseline(problem: &TuningProblem) -> Vec<Inputs> {
+fn last_runs_of_baseline(problem: &TuningProblem) -> Vec<(Inputs, Size)> {
     let seeds = SeedPlan::new(problem.seed);
     let validation = problem.seeds(&seeds.validation, problem.settings.validation_seeds().0);
     // The baseline is fixed from the start, and only the verdict reads these trials.
     let (_, held_out) = seeds.held_out.open(Decision::final_choice(BASELINE, seeds.validation));
     let held_out = problem.seeds(&held_out, problem.settings.held_out_seeds().0);
     let mut runs = Vec::new();
-    for sample in [
-        problem.settings.validation_sample(&validation),
-        problem.settings.held_out_sample(&held_out),
+    for (sample, size) in [
+        (problem.settings.validation_sample(&validation), problem.settings.sizes.survivors),
+        (problem.settings.held_out_sample(&held_out), problem.settings.sizes.verdict),
     ] {
         for (condition, seeds) in sample.batches() {
             for inputs in &problem.conditions[problem.last_phase()][&condition] {
                 let inputs = inputs.with_stack(problem.space.apply(BASELINE));
-                runs.extend(seeds.iter().map(|seed| inputs.with_seed(*seed)));
+                runs.extend(seeds.iter().map(|seed| (inputs.with_seed(*seed), size)));
             }
         }
     }
@@ -282,6 +318,8 @@ pub(super) struct Run<'a> {
     options: &'a TuningOptions<'a>,
     pub(super) folder: &'a Path,
     began: Instant,
+    /// Only of a search on a scaled model.
+    pace: Option<Pace>,
     pub(super) trials: Trials<'a>,
     /// The search as its tables have it.
     pub(super) course: Course,
@@ -316,6 +354,16 @@ impl<'a> Run<'a> {
             finalists =
                 front::validate(&mut self.trials, &search, winner, sample).map_err(stopped)?;
             points = finalists.len();
+        }
+        if problem.settings.sizes.are_scaled() {
+            self.trials.resize(problem.settings.sizes.survivors);
+            let raced = if problem.objectives().len() > 1 {
+                let all = Vec::from_iter(finalists.into_iter().map(|one| one.changes));
+                rate(&mut self.trials, &search.scoring, &all, sample)
+            } else {
+                survivors::race(&mut self.trials, &search.scoring, &finalists, sample)
+            };
+            finalists = raced.map_err(stopped)?;
         }
         let front = finalists[..points].iter().map(|one| one.changes.clone()).collect();
         let (generations, candidates) = (search.generation(), self.course.candidates.len() - 1);
@@ -489,9 +537,22 @@ impl<'a> Run<'a> {
     fn is_time_up(&self, more: u64) -> bool {
         let (choice, verdict) = self.problem.trials_after_search();
         let spent = self.began.elapsed();
+        if let Some((pace, time)) = self.pace.zip(self.options.time) {
+            let rest = pace.time_of(self.problem, more + choice + verdict).as_secs_f64();
+            return spent >= time.mul_f64(SEARCH_TIME_MIN)
+                && TIME_RESERVE * rest >= time.saturating_sub(spent).as_secs_f64();
+        }
         // They are expected to take as long as the trials so far.
         let share = (more + choice + verdict) as f64 / self.trials.count() as f64;
         self.options.time.is_some_and(|time| spent + spent.mul_f64(TIME_RESERVE * share) >= time)
+    }
+
+    /// The held-out cases for which the time limit leaves room. Each takes two trials, and about one
+    /// more for the rest of the verdict.
+    pub(super) fn cases_in_time(&self) -> usize {
+        self.pace.zip(self.options.time).map_or(usize::MAX, |(pace, time)| {
+            pace.verdict_trials_in(time.saturating_sub(self.began.elapsed())) / 3
+        })
     }
 
     fn trials_left(&self) -> u64 {
@@ -512,23 +573,20 @@ impl<'a> Run<'a> {
             && counts_errors
             && unit.error_rate == 0.0
             && self.problem.last_phase() == 0;
-        let done = self.trials.count();
-        let phase = Phase::Searching { generation, text };
-        (self.options.show)(TuningProgress {
-            phase,
-            done,
-            expected: done + self.trials_left(),
-            nothing_fails,
-        });
+        let changes =
+            stored_changes(self.problem, &last.leader).into_iter().map(|one| one.text).collect();
+        let progress =
+            self.progress(Phase::Searching { generation, text, changes }, self.trials_left());
+        (self.options.show)(TuningProgress { nothing_fails, ..progress });
     }
 
     pub(super) fn show(&self, phase: Phase, left: u64) {
+        (self.options.show)(self.progress(phase, left));
+    }
+
+    fn progress(&self, phase: Phase, left: u64) -> TuningProgress {
         let done = self.trials.count();
-        (self.options.show)(TuningProgress {
-            phase,
-            done,
-            expected: done + left,
-            nothing_fails: false,
-        });
+        let time_left = self.pace.map(|pace| pace.time_of(self.problem, left));
+        TuningProgress { phase, done, expected: done + left, time_left, nothing_fails: false }
     }
 }

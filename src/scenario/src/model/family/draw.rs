@@ -4,8 +4,7 @@ use hms_machine::{Distribution, Duration, Purpose, Seed, Streams};
 
 use super::queue::{Queue, least};
 use super::{Assumption, Family, LoadRanges, ServiceRanges, between, times};
-use crate::limits;
-use crate::model::{Abandoned, Arrivals, Load, Scenario, Service};
+use crate::model::{Abandoned, Load, Scenario, Service};
 use crate::quantity::Time;
 
 const VALUE: Purpose = Purpose::named("family/value");
@@ -140,7 +139,7 @@ impl Draws {
             let position = position_of(peak, ranges.peak, f64::from);
             self.note("peak", "the peak load of", format!("{peak:?}"), position);
         }
-        scale(&mut load.arrivals, peak);
+        load.arrivals.multiply(peak);
         peak
     }
 
@@ -219,21 +218,4 @@ fn nanos(time: Duration) -> f64 {
 fn position_of<T>(value: T, ends: [T; 2], scale: impl Fn(T) -> f64) -> f64 {
     let [low, high] = ends.map(&scale);
     (scale(value) - low) / (high - low)
-}
-
-fn scale(arrivals: &mut Arrivals, factor: f64) {
-    match arrivals {
-        Arrivals::Poisson { rate }
-        | Arrivals::Regular { rate }
-        | Arrivals::Diurnal { mean: rate, .. }
-        | Arrivals::Counts { scale: rate, .. } => *rate *= factor,
-        Arrivals::Steps { steps } => steps.iter_mut().for_each(|step| step.rate *= factor),
-        Arrivals::Modulated { phases } => phases.iter_mut().for_each(|phase| phase.rate *= factor),
-        Arrivals::Closed { clients, .. } => {
-            *clients =
-                ((f64::from(*clients) * factor).round() as u32).clamp(1, limits::REQUESTS_MAX);
-        }
-        // Such a load has no `peak`.
-        Arrivals::Timestamps { .. } => {}
-    }
 }

@@ -113,6 +113,11 @@ impl Scenario {
             || self.family.loads.iter().any(has_range)
     }
 
+    /// The requests per second to each service, if no call fails.
+    pub fn request_rates(&self) -> Vec<f64> {
+        times::operation_rates(self).iter().map(|own| own.iter().sum()).collect()
+    }
+
     /// The episode of a seed, if the scenario has episodes.
     pub fn episode(&self, seed: Seed) -> Option<Episode> {
         Some(self.episodes.as_ref()?.draw(self, seed))

@@ -1,0 +1,61 @@
+//! The sizes at which a search of a large system runs its steps.
+
+use hms_inputs::Inputs;
+use hms_inputs::cost::estimate;
+use hms_trial::scaled::greatest_divisor;
+
+use crate::evaluation::size::Size;
+
+/// A system is large from so many events in a run, which take about a quarter of a second.
+const EVENTS_MIN: f64 = 5e5;
+/// A smaller step saves too little for what it distorts.
+const DIVISOR_MIN: u32 = 4;
+/// The survivors meet at most so many times the requests of the generations.
+const GROWTH_MAX: u32 = 5;
+
+/// The size of each step. By default all are whole.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) struct Sizes {
+    /// Of the generations, the attacks and the choice.
+    pub(crate) search: Size,
+    /// Of the race of the survivors.
+    pub(crate) survivors: Size,
+    /// Of the verdict, which has all requests.
+    pub(crate) verdict: Size,
+}
+
+impl Sizes {
+    pub(crate) fn of(inputs: &Inputs) -> Sizes {
+        let divisor = greatest_divisor(inputs.stated_scenario());
+        // HMS's own stack infers health from many requests, and its heartbeats do not shrink.
+        let stack = inputs.stack();
+        if stack.systems.is_empty()
+            || stack.health.enabled
+            || divisor < DIVISOR_MIN
+            || estimate(inputs).events < EVENTS_MIN
+        {
+            return Sizes::default();
+        }
+        Sizes {
+            search: Size::OneIn(divisor),
+            survivors: Size::OneIn(divisor.isqrt().max(divisor.div_ceil(GROWTH_MAX))),
+            verdict: Size::OneIn(1),
+        }
+    }
+
+    pub(crate) fn are_scaled(self) -> bool {
+        self != Sizes::default()
+    }
+
+    /// What a reader of the result must know.
+    pub(crate) fn note(self) -> Option<String> {
+        self.are_scaled().then(|| {
+            format!(
+                "The verdict and its table are from the full size. All else, also the stress test, is \
+                 from scaled models with 1/{} and 1/{} of the requests; --full-size does without them.",
+                self.search.divisor(),
+                self.survivors.divisor()
+            )
+        })
+    }
+}

@@ -1,0 +1,134 @@
+//! How long a search will take, from the first moments of a trial at each size. Only a time limit
+//! lets that change a result.
+
+use std::time::{Duration, Instant};
+
+use hms_inputs::cost::estimate;
+
+use crate::evaluation::size::Size;
+use crate::search::problem::TuningProblem;
+
+/// A search with fewer events takes about a minute at most, and is not timed.
+const EVENTS_MIN: f64 = 2e8;
+/// The longest time for which a trial is watched.
+const PILOT: Duration = Duration::from_millis(700);
+/// About the share of a run that passes until it has settled.
+const UNTIL_SETTLED: f64 = 0.6;
+const LONG: Duration = Duration::from_secs(3_600);
+
+/// The seconds by which one more trial delays the search: in the generations, in the race of the
+/// survivors, and in the verdict.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Pace([f64; 3]);
+
+/// How long a search will take.
+#[derive(Clone, Debug)]
+pub struct Estimate {
+    /// In a sentence; if it is long, with the ways to shorten it.
+    pub text: String,
+    /// Whether it is over an hour.
+    pub is_long: bool,
+}
+
+impl Pace {
+    /// `None` for a short search.
+    pub(super) fn measure(problem: &TuningProblem, workers: usize) -> Option<Pace> {
+        let sizes = problem.settings.sizes;
+        let events = estimate(problem.inputs()).events * problem.expected_trials() as f64;
+        let time = |size| seconds_of_run(problem, size) / workers as f64;
+        if sizes.are_scaled() {
+            Some(Pace(
+                [sizes.search, sizes.survivors, sizes.verdict]
+                    .map(|size| UNTIL_SETTLED * time(size)),
+            ))
+        } else {
+            (events >= EVENTS_MIN).then(|| Pace([time(Size::Whole); 3]))
+        }
+    }
+
+    /// The time of the last so many trials of the search, which end with the larger sizes.
+    pub(super) fn time_of(self, problem: &TuningProblem, trials: u64) -> Duration {
+        let (survivors, verdict) = problem.larger_trials();
+        let counts = [
+            trials.saturating_sub(survivors + verdict),
+            survivors.min(trials.saturating_sub(verdict)),
+            verdict,
+        ];
+        let seconds = counts.into_iter().zip(self.0).map(|(count, each)| count as f64 * each).sum();
+        Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX)
+    }
+
+    /// The trials of a verdict that fit into this time.
+    pub(super) fn verdict_trials_in(self, time: Duration) -> usize {
+        (time.as_secs_f64() / self.0[2]) as usize
+    }
+
+    pub(super) fn estimate(
+        self,
+        problem: &TuningProblem,
+        workers: usize,
+        limit: Option<Duration>,
+    ) -> Estimate {
+        let whole = self.time_of(problem, problem.expected_trials());
+        // A campaign stops at its limit. Any other search still chooses and confirms.
+        let (choice, verdict) = problem.trials_after_search();
+        let least = match (&problem.campaign, problem.settings.sizes.are_scaled()) {
+            (Some(_), _) => Duration::ZERO,
+            (None, true) => self.time_of(problem, choice + verdict) / 2,
+            (None, false) => self.time_of(problem, choice + verdict),
+        };
+        let time = limit.map_or(whole, |limit| whole.min(limit.max(least)));
+        let cores = hms_machine::format::counted(workers, "core");
+        let mut text = format!("This search takes about {} on {cores}.", rough_time(time));
+        let is_long = time > LONG;
+        if is_long {
+            let ways = [
+                (problem.request.full_size, "leave out --full-size"),
+                (limit.is_none(), "set --minutes"),
+                (problem.campaign.is_none(), "lower --trials"),
+                (problem.stress, "use --no-stress"),
+            ];
+            let ways = Vec::from_iter(
+                ways.into_iter()
+                    .filter(|way| way.0)
+                    .map(|way| way.1)
+                    .chain(["shorten `run.duration`"]),
+            );
+            text += &format!(
+                " To end sooner, {}, or use more cores (--jobs, --engine ray).",
+                ways.join(", ")
+            );
+        }
+        Estimate { text, is_long }
+    }
+}
+
+/// A time in whole minutes, hours or days.
+pub fn rough_time(time: Duration) -> String {
+    let minutes = time.as_secs_f64() / 60.0;
+    let (count, unit) = match minutes {
+        ..120.0 => (minutes, "minute"),
+        120.0..2_880.0 => (minutes / 60.0, "hour"),
+        _ => (minutes / 1_440.0, "day"),
+    };
+    hms_machine::format::counted(count.round().max(1.0) as usize, unit)
+}
+
+/// The wall time of a run of the baseline to its end.
+fn seconds_of_run(problem: &TuningProblem, size: Size) -> f64 {
+    let began = Instant::now();
+    let (mut trial, _) = size.trial(problem.inputs());
+    trial.ends_when_settled = false;
+    let mut setup = None;
+    let mut share = 1.0;
+    // The search itself reports a trial that fails.
+    let _ = trial.run_watched(&mut |progress| {
+        if progress.now.as_nanos() == 0 {
+            return true;
+        }
+        share = progress.now.as_secs_f64() / progress.end.as_secs_f64();
+        began.elapsed() < *setup.get_or_insert_with(|| began.elapsed()) + PILOT
+    });
+    let setup = setup.unwrap_or_default().as_secs_f64();
+    setup + (began.elapsed().as_secs_f64() - setup) / share
+}

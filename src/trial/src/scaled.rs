@@ -1,0 +1,240 @@
+//! A model with fewer requests and the same utilization, on which candidates can be screened.
+//!
+//! The rate is divided in two ways. Requests are *stretched*: they take longer, and so do timeouts,
+//! which keeps every queue as it is (Pan et al., "SHRiNK", 2005). That ends where a request would no
+//! longer be short beside a fault or a probe, whose times stay. The rest is *thinned*: there are
+//! fewer workers, cores and connections.
+//!
+//! Counts of errors take longer to reach than at full size, and few workers queue more than many.
+//! So the model ranks candidates, and confirms none.
+
+use std::sync::Arc;
+
+use hms_machine::{Bytes, Distribution, Duration};
+use hms_scenario::model::{Arrivals, CallPolicy, FaultKind, Network, Scenario, Service, SloGoal};
+use hms_stack::overrides::Overrides;
+use hms_stack::{Configuration, Value, document};
+
+use crate::{Outcome, Trial, cost, effective_stack};
+
+/// Requests per second that remain at least: of all users, and of the median service.
+const RATES_MIN: (f64, f64) = (20.0, 3.0);
+/// A stretched request takes at most this share of its user's patience, and of the run, if all its
+/// calls followed each other.
+const LATENCY_MAX: (f64, f64) = (0.04, 0.007);
+/// A queue keeps room for so many calls that arrive together.
+const QUEUE_MIN: u32 = 12;
+
+/// The settings that are times of a request, and those that count requests in progress.
+const TIMES: [&str; 9] = [
+    "timeout",
+    "deadline",
+    "retry.pause",
+    "retry.pause_max",
+    "hedge.fixed",
+    "breaker.slow_call",
+    "connections.queue_timeout",
+    "shedding.target",
+    "shedding.interval",
+];
+const LIMITS: [&str; 8] = [
+    "connections.per_replica",
+    "connections.per_service",
+    "connections.queue",
+    "bulkhead.caller",
+    "bulkhead.agent",
+    "concurrency.initial",
+    "concurrency.limit_min",
+    "rate_limit.burst",
+];
+
+/// The most by which the request rate of a scenario can be divided; 1 if it has parts that do not
+/// scale: journals, closed loads, or recorded instants.
+pub fn greatest_divisor(scenario: &Scenario) -> u32 {
+    let is_fixed = |arrivals: &Arrivals| {
+        matches!(arrivals, Arrivals::Closed { .. } | Arrivals::Timestamps { .. })
+    };
+    let mut rates = scenario.request_rates();
+    rates.retain(|rate| *rate > 0.0);
+    if rates.is_empty()
+        || scenario.loads.iter().any(|load| is_fixed(&load.arrivals))
+        || scenario.services.iter().any(|service| service.journal.is_some())
+    {
+        return 1;
+    }
+    rates.sort_by(f64::total_cmp);
+    let run = scenario.run.duration;
+    let requests: f64 = scenario.loads.iter().map(|load| load.arrivals.expected(run)).sum();
+    let by_users = requests / run.as_secs_f64() / RATES_MIN.0;
+    by_users.min(rates[rates.len() / 2] / RATES_MIN.1).max(1.0) as u32
+}
+
+/// How a scenario is made smaller.
+#[derive(Clone, Copy, Debug)]
+pub struct Scale {
+    divisor: f64,
+    /// The factor on the times of a request; at most `divisor`.
+    stretch: f64,
+    /// In s. Times from this one on are not stretched.
+    patience: f64,
+}
+
+impl Scale {
+    /// The scale that divides the request rate of a scenario, as its file states it.
+    pub fn new(scenario: &Scenario, divisor: u32) -> Scale {
+        let deadlines = scenario.loads.iter().map(|load| load.deadline);
+        let patience = deadlines.min().unwrap_or(scenario.run.duration).as_secs_f64();
+        let longest =
+            (LATENCY_MAX.0 * patience).min(LATENCY_MAX.1 * scenario.run.duration.as_secs_f64());
+        let divisor = f64::from(divisor.max(1));
+        let stretch = (longest / cost::slowest_load(scenario).max(1e-6)).clamp(1.0, divisor);
+        Scale { divisor, stretch, patience }
+    }
+
+    /// The same case at this scale.
+    pub fn apply(&self, trial: Trial) -> Trial {
+        if self.divisor == 1.0 {
+            return trial;
+        }
+        let mut scenario = Arc::unwrap_or_clone(trial.scenario);
+        for (rate, service) in scenario.request_rates().into_iter().zip(&mut scenario.services) {
+            self.service(service, rate);
+        }
+        for load in &mut scenario.loads {
+            load.arrivals.multiply(1.0 / self.divisor);
+            let of_parts = load.mix.iter_mut().filter_map(|part| part.policy.as_mut());
+            of_parts.chain([&mut load.policy]).for_each(|policy| self.policy(policy));
+        }
+        for host in &mut scenario.cluster.hosts {
+            host.cores = self.limit(host.cores);
+        }
+        let Network { host, rack, zone, region, wan, .. } = &mut scenario.network;
+        for path in [host, rack, zone, region, wan] {
+            self.stretch_all(&mut path.latency);
+        }
+        for fault in &mut scenario.faults {
+            if let FaultKind::Delay { delay, .. } | FaultKind::SlowNic { delay } = &mut fault.kind {
+                self.stretch_all(delay);
+            } else if let FaultKind::Herd { requests } = &mut fault.kind {
+                *requests = (f64::from(*requests) / self.divisor).ceil() as u32;
+            }
+        }
+        for slo in &mut scenario.slos {
+            if let SloGoal::Latency { most, .. } = &mut slo.goal {
+                *most = self.time(*most);
+            }
+        }
+        let stack = effective_stack(&scenario, self.stack(&trial.stack));
+        Trial { scenario: Arc::new(scenario), stack, ..trial }
+    }
+
+    /// The objectives of an outcome at this scale, with the latencies and the goodput that they
+    /// stand for.
+    pub fn objectives<'a>(
+        &'a self,
+        outcome: &'a Outcome,
+    ) -> impl Iterator<Item = Option<f64>> + 'a {
+        outcome.objectives.iter().map(|objective| {
+            objective.value.map(|value| match objective.definition.name {
+                "goodput" => value * self.divisor,
+                name if name.starts_with("latency_") => self.real_seconds(value),
+                _ => value,
+            })
+        })
+    }
+
+    /// The time of a request that so many seconds stand for.
+    pub fn real_seconds(&self, seconds: f64) -> f64 {
+        seconds / (self.stretch - (self.stretch - 1.0) * (seconds / self.patience).min(1.0))
+    }
+
+    /// The factor on a time: the full stretch for a short one, and less and less up to the users'
+    /// patience. So timeouts keep their order, and stay shorter than faults.
+    fn factor(&self, seconds: f64) -> f64 {
+        self.stretch / (1.0 + (self.stretch - 1.0) * (seconds / self.patience).min(1.0))
+    }
+
+    fn time(&self, time: Duration) -> Duration {
+        time.mul_f64(self.factor(time.as_secs_f64()))
+    }
+
+    fn stretch_all(&self, times: &mut Distribution) {
+        if let Ok(stretched) = times.scaled(self.factor(times.mean() / 1e9)) {
+            *times = stretched;
+        }
+    }
+
+    fn thinning(&self) -> f64 {
+        self.divisor / self.stretch
+    }
+
+    fn limit(&self, limit: u32) -> u32 {
+        (f64::from(limit) / self.thinning()).ceil() as u32
+    }
+
+    fn service(&self, service: &mut Service, rate: f64) {
+        // By Little's law, a number of places stands for the time in which arrivals fill them.
+        let each = rate / f64::from(service.stated_replicas());
+        let places = |count: u32| {
+            let count = f64::from(count);
+            (count * self.factor(count / each) / self.divisor).round() as u32
+        };
+        service.workers = places(service.workers).max(1);
+        service.queue = places(service.queue).max(service.queue.min(QUEUE_MIN));
+        service.cpu_limit = service.cpu_limit.map(|cores| cores / self.thinning());
+        if let Some(autoscaler) = &mut service.autoscaler {
+            autoscaler.cpu_request /= self.thinning();
+        }
+        let times = |bytes: Bytes, factor: f64| Bytes((bytes.0 as f64 * factor) as u64);
+        service.memory.per_request = times(service.memory.per_request, self.thinning());
+        service.memory.growth = times(service.memory.growth, self.divisor);
+        if let Some(bursts) = &mut service.bursts {
+            self.stretch_all(&mut bursts.wait);
+        }
+        if let Some(sidecar) = &mut service.server.deployment.sidecar {
+            let limits = sidecar.requests.iter_mut().chain(&mut sidecar.connections);
+            limits.chain([&mut sidecar.pending]).for_each(|limit| *limit = self.limit(*limit));
+        }
+        for operation in &mut service.operations {
+            operation
+                .wait
+                .iter_mut()
+                .chain([&mut operation.work])
+                .for_each(|times| self.stretch_all(times));
+            operation.calls.iter_mut().for_each(|call| self.policy(&mut call.policy));
+        }
+    }
+
+    fn policy(&self, policy: &mut CallPolicy) {
+        let pauses =
+            policy.backoff.iter_mut().flat_map(|backoff| [&mut backoff.base, &mut backoff.max]);
+        let limits = policy.deadline.iter_mut().chain(&mut policy.connect_timeout);
+        limits.chain(pauses).chain([&mut policy.timeout]).for_each(|time| *time = self.time(*time));
+    }
+
+    fn stack(&self, stack: &Configuration) -> Configuration {
+        let scaled = |name: &str, value: Value| match value {
+            Value::Duration(time) if TIMES.contains(&name) => {
+                Some(Value::Duration(self.time(time)))
+            }
+            Value::Integer(limit) if LIMITS.contains(&name) => {
+                Some(Value::Integer(self.limit(limit)))
+            }
+            Value::Integer(rate) if name == "rate_limit.rate" => {
+                Some(Value::Integer((f64::from(rate) / self.divisor).ceil() as u32))
+            }
+            _ => None,
+        };
+        let parameters = document::parameters(stack).into_iter();
+        let settings =
+            parameters.filter_map(|(one, value)| Some((one.name, scaled(one.name, value)?)));
+        let mut tables = stack.overrides.tables().to_vec();
+        for (name, value) in tables.iter_mut().flat_map(|table| &mut table.settings) {
+            *value = scaled(name, *value).unwrap_or(*value);
+        }
+        Configuration {
+            overrides: Overrides::from(tables),
+            ..stack.with_settings(&settings.collect())
+        }
+    }
+}

@@ -1,0 +1,108 @@
+//! Ends the requests of a run once it has settled, and counts the rest of the run as more of the same.
+//!
+//! A run has settled if its faults are over, and for a while all replicas were ready, no backlog was
+//! left, and no more requests failed than before the faults. The stack goes on to the end without
+//! requests. A collapse is not cut short: a restart may still end it.
+
+use hms_machine::{Duration, Instant};
+use hms_scenario::model::{Arrivals, CallMode, Scenario, Service, SloGoal, SloScope};
+use hms_sim::kernel::{Limits, RunError};
+use hms_sim::world::{Mark, Requests};
+
+use crate::{ClusterSimulation, stepping};
+
+/// The time between two looks, and the shortest calm.
+const STEP: Duration = Duration::from_secs(1);
+const CALM_MIN: Duration = Duration::from_secs(3);
+/// The requests of a calm that follows a fault and has no failure, and of any other. The latter
+/// must measure a rate.
+const REQUESTS_MIN: (u64, u64) = (100, 5_000);
+/// There is a backlog if the requests in progress exceed those before the faults by this factor, and
+/// this number.
+const BACKLOG: (f64, f64) = (1.5, 5.0);
+
+/// What a run was like before its faults.
+#[derive(Default)]
+struct Usual {
+    requests: Requests,
+    open: u64,
+}
+
+impl Usual {
+    /// Whether so many failures are within three standard deviations of the usual rate.
+    fn explains(&self, requests: &Requests) -> bool {
+        let rate = bad(&self.requests) / self.requests.ended().max(1) as f64;
+        let expected = rate * requests.ended() as f64;
+        bad(requests) <= expected + 3.0 * expected.sqrt()
+    }
+}
+
+fn bad(requests: &Requests) -> f64 {
+    (requests.failed + requests.degraded) as f64
+}
+
+/// Whether only faults change the scenario over time, clients see every backlog, and all SLOs can be
+/// extrapolated.
+fn is_stationary(scenario: &Scenario) -> bool {
+    let is_steady = |service: &Service| {
+        service.memory.growth.0 == 0
+            && service.journal.is_none()
+            && service.calls().all(|call| call.mode != CallMode::Async)
+            && service.autoscaler.is_none_or(|one| one.down_window >= scenario.run.duration)
+    };
+    scenario.services.iter().all(is_steady)
+        && (scenario.loads.iter()).all(|load| {
+            load.poison.is_zero()
+                && matches!(load.arrivals, Arrivals::Poisson { .. } | Arrivals::Regular { .. })
+        })
+        && !(scenario.slos.iter())
+            .any(|slo| matches!(slo.goal, SloGoal::SuccessRate { of: SloScope::Service(_), .. }))
+}
+
+/// Runs a simulation until it has settled, if it does before `limits.until`, and ends its loads there.
+pub(crate) fn run(
+    simulation: &mut ClusterSimulation,
+    scenario: &Scenario,
+    limits: &Limits,
+    should_stop: &mut dyn FnMut(Instant, u64) -> bool,
+) -> Result<(), RunError> {
+    let faults = &simulation.model.schedule.faults;
+    let has_faults = !faults.is_empty();
+    let measured = Instant::ZERO + scenario.run.warmup;
+    let over = faults
+        .iter()
+        .try_fold(measured.max(Instant::ZERO + CALM_MIN), |last, fault| Some(last.max(fault.end?)));
+    let Some(over) = over.filter(|_| is_stationary(scenario)) else { return Ok(()) };
+    let first = faults.iter().map(|fault| fault.start).min().unwrap_or(over);
+    let replicas: u32 = scenario.services.iter().map(|service| service.replicas).sum();
+    let mut usual = Usual::default();
+    let mut calm: Option<Mark> = None;
+    let mut now = Instant::ZERO;
+    while now + STEP + CALM_MIN < limits.until {
+        now = now + STEP;
+        stepping::run_interruptible(simulation, &Limits { until: now, ..*limits }, should_stop)?;
+        let recorder = &simulation.model.recorder;
+        let total = recorder.total;
+        if now <= first {
+            usual = Usual { requests: total, open: usual.open.max(total.open()) };
+        }
+        let is_whole = recorder.series.last().is_some_and(|row| row.agents_ready >= replicas);
+        if now < over
+            || !is_whole
+            || total.open() as f64 > BACKLOG.0 * usual.open as f64 + BACKLOG.1
+        {
+            calm = None;
+            continue;
+        }
+        calm.take_if(|mark| !usual.explains(&total.since(&mark.total)));
+        let mark = calm.get_or_insert_with(|| recorder.mark(now));
+        let has_few = has_faults && bad(&usual.requests) == 0.0;
+        let needed = if has_few { REQUESTS_MIN.0 } else { REQUESTS_MIN.1 };
+        if now - mark.at >= CALM_MIN && total.since(&mark.total).ended() >= needed {
+            let times = (limits.until - now).as_secs_f64() / (now - mark.at).as_secs_f64();
+            simulation.model.extrapolate(mark, times);
+            break;
+        }
+    }
+    Ok(())
+}
