@@ -107,14 +107,14 @@ struct Effort {
     seconds: f64,
 }
 
-/// The mean work and wait of a request of the slowest load, in s, as if all calls followed each other.
-pub(crate) fn slowest_load(scenario: &Scenario) -> f64 {
+/// The mean work and wait of a request of each load, in s, as if all calls followed each other.
+pub(crate) fn seconds_of_loads(scenario: &Scenario) -> Vec<f64> {
     let efforts = efforts(scenario);
     let seconds = |load: &Load| {
         let own = &efforts[load.service.index()];
         load.mix.iter().map(|part| part.share * own[part.operation].seconds).sum()
     };
-    scenario.loads.iter().map(seconds).fold(0.0, f64::max)
+    scenario.loads.iter().map(seconds).collect()
 }
 
 /// The effort of a request to each operation of each service.

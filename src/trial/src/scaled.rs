@@ -17,8 +17,11 @@ use hms_stack::{Configuration, Value, document};
 
 use crate::{Outcome, Trial, cost, effective_stack};
 
-/// Requests per second that remain at least: of all users, and of the median service.
-const RATES_MIN: (f64, f64) = (20.0, 3.0);
+/// Requests per second that remain at least: of all users, and of the service of the median call.
+const RATES_MIN: (f64, f64) = (20.0, 4.0);
+/// Thinning comes first while a replica at the entry keeps so many requests in progress, since only
+/// then do requests that hang fill the workers as fast as at full size.
+const IN_PROGRESS_MIN: f64 = 6.0;
 /// A stretched request takes at most this share of its user's patience, and of the run, if all its
 /// calls followed each other.
 const LATENCY_MAX: (f64, f64) = (0.04, 0.007);
@@ -55,9 +58,7 @@ pub fn greatest_divisor(scenario: &Scenario) -> u32 {
         matches!(arrivals, Arrivals::Closed { .. } | Arrivals::Timestamps { .. })
     };
     let mut rates = scenario.request_rates();
-    rates.retain(|rate| *rate > 0.0);
-    if rates.is_empty()
-        || scenario.loads.iter().any(|load| is_fixed(&load.arrivals))
+    if scenario.loads.iter().any(|load| is_fixed(&load.arrivals))
         || scenario.services.iter().any(|service| service.journal.is_some())
     {
         return 1;
@@ -66,7 +67,12 @@ pub fn greatest_divisor(scenario: &Scenario) -> u32 {
     let run = scenario.run.duration;
     let requests: f64 = scenario.loads.iter().map(|load| load.arrivals.expected(run)).sum();
     let by_users = requests / run.as_secs_f64() / RATES_MIN.0;
-    by_users.min(rates[rates.len() / 2] / RATES_MIN.1).max(1.0) as u32
+    let mut half = rates.iter().sum::<f64>() / 2.0;
+    let median = rates.into_iter().find(|rate| {
+        half -= rate;
+        half <= 0.0
+    });
+    by_users.min(median.unwrap_or(0.0) / RATES_MIN.1).max(1.0) as u32
 }
 
 /// How a scenario is made smaller.
@@ -87,7 +93,16 @@ impl Scale {
         let longest =
             (LATENCY_MAX.0 * patience).min(LATENCY_MAX.1 * scenario.run.duration.as_secs_f64());
         let divisor = f64::from(divisor.max(1));
-        let stretch = (longest / cost::slowest_load(scenario).max(1e-6)).clamp(1.0, divisor);
+        let rates = scenario.request_rates();
+        let mut stretch = divisor;
+        for (load, seconds) in scenario.loads.iter().zip(cost::seconds_of_loads(scenario)) {
+            let entry = load.service.index();
+            let in_progress = rates[entry] * seconds / f64::from(scenario.services[entry].replicas);
+            stretch = stretch
+                .min(longest / seconds)
+                .min(divisor * IN_PROGRESS_MIN / in_progress)
+                .max(1.0);
+        }
         Scale { divisor, stretch, patience }
     }
 

@@ -116,7 +116,8 @@ impl Settings {
         let scale = (self.trials.unwrap_or(0) / TRIALS_PER_SCALE).clamp(1, SCALE_MAX);
         Settings {
             seeds: (scale, scale * self.seeds.1),
-            validation: scale * EPISODES.1,
+            // On a scaled model, only the choice sees a larger size.
+            validation: scale.max(if self.sizes.are_scaled() { 2 } else { 1 }) * EPISODES.1,
             held_out: scale * self.held_out,
             has_episodes: true,
             scale: scale as usize,

@@ -113,6 +113,10 @@ pub(crate) fn find_weaknesses(
     sites.sort_by_key(|site| !site.service().is_none_or(is_changed));
     let rng = Rng::new(problem.seed.derive("evolve/attack", 0), stream);
     let mut exploration = Exploration::new(space, &sites, problem.attack_size(), rng);
+    // Where time matters, three rounds fill more workers than many.
+    if problem.settings.sizes.are_scaled() {
+        exploration.batch = problem.attack_size().div_ceil(3);
+    }
     // The seed depends on the faults alone, so that later attacks find the baseline's trials.
     let seed_of = |faults: &Faults| {
         let position = space.sites.iter().position(|site| *site == faults[0].site);

@@ -9,7 +9,7 @@ use super::family::{ByFault, by_fault, clause, error_rates};
 use super::trials::{BASELINE, Trials};
 use crate::evaluation::Stopped;
 use crate::genes::attempts::{adds_attempts, most_attempts};
-use crate::genes::space::{CALLEES_NAMED, Changes, Gene, Space};
+use crate::genes::space::{CALLEES_NAMED, Changes, Gene, Space, without_each};
 use crate::genes::traced;
 use crate::units::{percent, time_text};
 
@@ -44,24 +44,10 @@ fn benefit(
 ) -> Result<Option<String>, Stopped> {
     let mut rest = winner.clone();
     rest.remove(&at);
-    let fall = |one: &ByFault| (one.baseline - one.optimized) * one.cases as f64;
-    let helped = |trials: &mut Trials<'_>, seeds: &[Seed]| {
-        let batch = (Condition::Scenario, seeds);
-        trials.run(std::slice::from_ref(&rest), &[batch])?;
-        let [without, with] =
-            [&rest, winner].map(|one| trials.figures(one, batch).unwrap_or_default());
-        let mut kinds = by_fault(&space.scenario, seeds, &error_rates([&without, &with]));
-        kinds.retain(|one| fall(one) > 0.0);
-        kinds.sort_by(|one, other| fall(other).total_cmp(&fall(one)));
-        Ok::<_, Stopped>(kinds)
-    };
-    for kind in helped(trials, validation)? {
-        let is_of_kind = |seed: &Seed| {
-            space.scenario.episode(*seed).is_some_and(|one| clause(one.kind) == kind.fault)
-        };
-        let seeds = Vec::from_iter(held_out.iter().copied().filter(is_of_kind));
-        if let Some(one) =
-            trials.at(trials.problem.settings.sizes.verdict, |trials| helped(trials, &seeds))?.pop()
+    for kind in helped(trials, [&rest, winner], validation)? {
+        let seeds = seeds_of(space, &kind, held_out);
+        let size = trials.problem.settings.sizes.verdict;
+        if let Some(one) = trials.at(size, |trials| helped(trials, [&rest, winner], &seeds))?.pop()
         {
             let [without, with] = [one.baseline, one.optimized].map(percent);
             let others = if winner.len() > 1 { "with only the other changes" } else { "today" };
@@ -73,6 +59,46 @@ fn benefit(
     }
     let doubt = "The held-out cases do not confirm that this change cuts errors.";
     Ok(space.scenario.episodes.is_some().then(|| doubt.to_owned()))
+}
+
+/// The winner without each change, with the held-out seeds that [`of_change`] runs it on first.
+pub(crate) fn first_runs(
+    trials: &mut Trials<'_>,
+    winner: &Changes,
+    [validation, held_out]: [&[Seed]; 2],
+) -> Result<Vec<(Changes, Vec<Seed>)>, Stopped> {
+    let mut runs = Vec::new();
+    for rest in without_each(winner) {
+        if let Some(kind) = helped(trials, [&rest, winner], validation)?.first() {
+            runs.push((rest, seeds_of(&trials.problem.space, kind, held_out)));
+        }
+    }
+    Ok(runs)
+}
+
+/// The kinds of episode in which the winner has visibly fewer errors than the rest of its changes,
+/// the greatest gain first.
+fn helped(
+    trials: &mut Trials<'_>,
+    [rest, winner]: [&Changes; 2],
+    seeds: &[Seed],
+) -> Result<Vec<ByFault>, Stopped> {
+    let fall = |one: &ByFault| (one.baseline - one.optimized) * one.cases as f64;
+    let batch = (Condition::Scenario, seeds);
+    trials.run(std::slice::from_ref(rest), &[batch])?;
+    let [without, with] = [rest, winner].map(|one| trials.figures(one, batch).unwrap_or_default());
+    let mut kinds =
+        by_fault(&trials.problem.space.scenario, seeds, &error_rates([&without, &with]));
+    kinds.retain(|one| fall(one) > 0.0 && percent(one.baseline) != percent(one.optimized));
+    kinds.sort_by(|one, other| fall(other).total_cmp(&fall(one)));
+    Ok(kinds)
+}
+
+fn seeds_of(space: &Space, kind: &ByFault, seeds: &[Seed]) -> Vec<Seed> {
+    let is_of_kind = |seed: &Seed| {
+        space.scenario.episode(*seed).is_some_and(|one| clause(one.kind) == kind.fault)
+    };
+    seeds.iter().copied().filter(is_of_kind).collect()
 }
 
 fn cut_calls(space: &Space, gene: &Gene, value: Value) -> Option<String> {

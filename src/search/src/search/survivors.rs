@@ -9,7 +9,7 @@ use hms_machine::Seed;
 use hms_stack::Value;
 use hms_study::paired_comparison::LEVEL;
 
-use super::choice::FINALISTS;
+use super::choice::{FINALISTS, choose};
 use super::conditions::Condition;
 use super::rating::{Rated, Sample, rank};
 use super::scoring::Scoring;
@@ -17,16 +17,14 @@ use super::trials::{BASELINE, Trials};
 use super::variation::{next_values, other_values};
 use crate::campaign::settings::CASES_GROWTH_MAX;
 use crate::evaluation::Stopped;
-use crate::genes::space::{Changes, without_each};
+use crate::genes::space::Changes;
 
-/// The rivals of the winner that run all validation seeds. The others run a third.
-const RIVALS: usize = 2;
 /// Of so many verdicts that are drawn from the validation seeds, so many must be significant.
 const POWER: (usize, usize) = (40, 36);
 const FLIPS: usize = 399;
 
-/// Races the finalists, and the winner without each change and with other counts and limits, since
-/// these do not scale. The best comes first.
+/// Chooses anew among the winner and its best rivals on a third of the seeds: the other finalists,
+/// and the winner with other counts and limits, since these do not scale.
 pub(crate) fn race(
     trials: &mut Trials<'_>,
     scoring: &Scoring,
@@ -42,17 +40,12 @@ pub(crate) fn race(
     };
     let neighbors = [next_values(space, winner), other_values(space, winner)].concat();
     let mut rivals = BTreeSet::from_iter(neighbors.into_iter().filter(has_other_count));
-    rivals.extend(without_each(winner));
     rivals.extend(finalists.iter().take(FINALISTS).map(|one| one.changes.clone()));
     rivals.retain(|one| !one.is_empty() && one != winner && space.is_valid(one));
     let first = Sample::new(&sample.scenario[..sample.scenario.len().div_ceil(3)], &[]);
-    let best = rank(trials, scoring, &Vec::from_iter(rivals), first)?.into_iter().take(RIVALS);
-    rank(
-        trials,
-        scoring,
-        &Vec::from_iter(best.map(|one| one.changes).chain([winner.clone()])),
-        sample,
-    )
+    let mut ranked = rank(trials, scoring, &Vec::from_iter(rivals), first)?;
+    ranked.insert(0, finalists[0].clone());
+    choose(trials, space, scoring, &ranked, sample)
 }
 
 /// The held-out cases that would confirm the gain of these seeds nine times in ten. It is fixed

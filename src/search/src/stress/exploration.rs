@@ -7,7 +7,7 @@ use hms_evolve::Rng;
 
 use super::faults::{Fault, FaultSpace, Faults, LEVELS, Site, with_fault};
 
-/// Faults that are tried at a time.
+/// Faults that are tried at a time by default.
 const BATCH: usize = 8;
 /// The most severe faults, which are mutated.
 const PARENTS: usize = 4;
@@ -21,6 +21,8 @@ pub(crate) struct Exploration<'a> {
     sites: Vec<Site>,
     /// Faults that may still be proposed.
     left: usize,
+    /// Faults that are tried at a time.
+    pub(crate) batch: usize,
     proposed: BTreeSet<Faults>,
     /// Sets of sites that are not proposed together any more.
     settled: Vec<Vec<Site>>,
@@ -37,6 +39,7 @@ impl<'a> Exploration<'a> {
             space,
             sites,
             left: count,
+            batch: BATCH,
             proposed: BTreeSet::new(),
             settled: Vec::new(),
             rated: Vec::new(),
@@ -48,7 +51,7 @@ impl<'a> Exploration<'a> {
     pub(crate) fn ask(&mut self) -> Vec<Faults> {
         let mut batch = Vec::new();
         for _ in 0..DRAWS_MAX {
-            if batch.len() == BATCH.min(self.left) {
+            if batch.len() == self.batch.min(self.left) {
                 break;
             }
             let faults = match self.sites.pop() {

@@ -327,6 +327,10 @@ impl Run<'_> {
         }
         let held_out = problem.seeds(&held_out, first + count);
         let sample = problem.settings.held_out_sample(&held_out[first..]);
+        if sizes.are_scaled() {
+            self.run_at_full_size(winner, sample, validation)
+                .map_err(|Stopped| stopped_in(folder))?;
+        }
         let confirmation = self
             .trials
             .at(sizes.verdict, |trials| verdict::confirm(trials, winner, sample, problem.seed));
@@ -350,6 +354,25 @@ impl Run<'_> {
             confirmation.finding = Finding::ConfirmedWithWarnings;
         }
         Ok((confirmation, stress))
+    }
+
+    /// Runs the trials of the verdict and of its evidence in one batch, since each batch takes as
+    /// long as its longest trial.
+    fn run_at_full_size(
+        &mut self,
+        winner: &Changes,
+        sample: Sample<'_>,
+        validation: &[Seed],
+    ) -> Result<(), Stopped> {
+        let parts = evidence::first_runs(&mut self.trials, winner, [validation, sample.scenario])?;
+        let of_parts =
+            parts.iter().map(|(rest, seeds)| (rest, Condition::Scenario.into(), &seeds[..]));
+        let of_both = (sample.batches().into_iter()).flat_map(|(condition, seeds)| {
+            [BASELINE, winner].map(|one| (one, condition.into(), seeds))
+        });
+        self.trials.at(self.problem.settings.sizes.verdict, |trials| {
+            trials.run_each(of_both.chain(of_parts))
+        })
     }
 
     /// The scoring without the objectives in which a candidate gains nothing.
