@@ -115,3 +115,54 @@ fn a_change_that_helps_in_every_episode_is_dropped_if_other_faults_make_it_colla
     let answer = bench.hms(&search).json();
     assert_eq!(answer["verdict"], "nothing_found", "{answer:#}");
 }
+
+const LARGE: &str = r#"version = 1
+name = "large"
+stack = "istio"
+run = { duration = "63s", warmup = "3s", running = true }
+cluster = { nodes = 3 }
+load = [{ service = "api", arrivals = "1700/s", timeout = "10s" }]
+service = [{ name = "api", replicas = 3, workers = 20, work = "10us", wait = "10ms" }]
+
+[[fault]]
+kind = "gray"
+at = "4s"
+for = "3s"
+errors = 0.6
+target = { service = "api", replica = "random" }
+"#;
+
+#[test]
+fn a_large_system_is_searched_on_a_scaled_model_and_judged_at_full_size() {
+    let bench = Bench::new();
+    bench.write("large.toml", LARGE);
+    let evolve = [
+        "evolve",
+        "large.toml",
+        "--trials",
+        "150",
+        "--genes",
+        "outlier",
+        "--out",
+        "found",
+        "--json",
+    ];
+    let first = bench.hms(&[&evolve[..], &["--jobs", "2"]].concat());
+    assert!(
+        first.stderr.contains("This search takes about") && first.stderr.contains("Best so far")
+    );
+    let result = first.json();
+    assert!(result["verdict"].to_string().contains("confirmed"), "{result}");
+    assert!(result["notes"].to_string().contains("1/85 and 1/17 of the requests"), "{result}");
+    // A few errors before an ejection are one in 10,000 requests only at full size.
+    let after = result["conditions"][0]["optimized"]["error_rate"].as_f64().unwrap();
+    assert!(after < 5e-4, "{after}");
+    let mut again = bench.hms(&[&evolve[..], &["--jobs", "1", "--resume"]].concat()).json();
+    assert_eq!(again["trials_run"], 0);
+    for key in ["trials_run", "wall_seconds"] {
+        again[key] = result[key].clone();
+    }
+    assert_eq!(result, again);
+    let picked = bench.hms(&["evolve", "found", "--point", "1", "--json"]).json();
+    assert_eq!(picked["conditions"], result["conditions"]);
+}

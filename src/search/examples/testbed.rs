@@ -32,7 +32,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         Paths { scenario: Path::new(scenario), stack: Some(Path::new(stack)), overrides: &[] };
     let inputs = Inputs::load(&paths, Seed(seed.parse()?), Detail::Changes)?;
     let (objectives, trials) = (objectives.to_vec(), Some(trials.parse()?));
-    let request = tuning::Request { objectives, trials, ..Default::default() };
+    let request = tuning::Request { objectives, trials, full_size: true, ..Default::default() };
     let problem = TuningProblem::new(&inputs, stack, &request)?;
     println!("{}", problem.genes().iter().map(describe).collect::<Value>());
     Testbed::with(&problem, serve)?

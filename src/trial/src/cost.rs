@@ -107,14 +107,12 @@ struct Effort {
     seconds: f64,
 }
 
-/// The mean work and wait of a request of each load, in s, as if all calls followed each other.
-pub(crate) fn seconds_of_loads(scenario: &Scenario) -> Vec<f64> {
-    let efforts = efforts(scenario);
-    let seconds = |load: &Load| {
-        let own = &efforts[load.service.index()];
-        load.mix.iter().map(|part| part.share * own[part.operation].seconds).sum()
+/// The workers of each service that are busy on average, as if all calls followed each other.
+pub(crate) fn busy_workers(scenario: &Scenario) -> Vec<f64> {
+    let busy = |(rates, efforts): (Vec<f64>, Vec<Effort>)| {
+        rates.iter().zip(efforts).map(|(rate, effort)| rate * effort.seconds).sum()
     };
-    scenario.loads.iter().map(seconds).collect()
+    scenario.request_rates().into_iter().zip(efforts(scenario)).map(busy).collect()
 }
 
 /// The effort of a request to each operation of each service.

@@ -55,6 +55,7 @@ pub use overdue::omitted_requests;
 pub use random_streams::RandomStream;
 pub use reasons::{ReasonRow, Subject};
 pub use recovery::Recovery;
+pub use settling::is_stationary;
 pub use stack_file::{
     FindParent, SYSTEMS, StackError, StackFiles, StackText, parse_stack, render_changes,
     render_stack,

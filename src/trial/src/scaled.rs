@@ -25,22 +25,26 @@ const IN_PROGRESS_MIN: f64 = 6.0;
 /// A stretched request takes at most this share of its user's patience, and of the run, if all its
 /// calls followed each other.
 const LATENCY_MAX: (f64, f64) = (0.04, 0.007);
+/// Workers and cores that are this busy are not thinned to less than one.
+const BOTTLENECK: f64 = 0.3;
 /// A queue keeps room for so many calls that arrive together.
 const QUEUE_MIN: u32 = 12;
 
 /// The settings that are times of a request, and those that count requests in progress.
-const TIMES: [&str; 9] = [
+const TIMES: [&str; 11] = [
     "timeout",
     "deadline",
     "retry.pause",
     "retry.pause_max",
+    "retry.pause_alone",
+    "concurrency.aimd_timeout",
     "hedge.fixed",
     "breaker.slow_call",
     "connections.queue_timeout",
     "shedding.target",
     "shedding.interval",
 ];
-const LIMITS: [&str; 8] = [
+const LIMITS: [&str; 10] = [
     "connections.per_replica",
     "connections.per_service",
     "connections.queue",
@@ -48,6 +52,8 @@ const LIMITS: [&str; 8] = [
     "bulkhead.agent",
     "concurrency.initial",
     "concurrency.limit_min",
+    "concurrency.limit_max",
+    "retry_budget.retries_least",
     "rate_limit.burst",
 ];
 
@@ -57,7 +63,7 @@ pub fn greatest_divisor(scenario: &Scenario) -> u32 {
     let is_fixed = |arrivals: &Arrivals| {
         matches!(arrivals, Arrivals::Closed { .. } | Arrivals::Timestamps { .. })
     };
-    let mut rates = scenario.request_rates();
+    let mut rates = rates_of(scenario);
     if scenario.loads.iter().any(|load| is_fixed(&load.arrivals))
         || scenario.services.iter().any(|service| service.journal.is_some())
     {
@@ -72,7 +78,56 @@ pub fn greatest_divisor(scenario: &Scenario) -> u32 {
         half -= rate;
         half <= 0.0
     });
-    by_users.min(median.unwrap_or(0.0) / RATES_MIN.1).max(1.0) as u32
+    let bounds = Bounds::of(scenario);
+    by_users.min(bounds.stretch * bounds.thinning).min(median.unwrap_or(0.0) / RATES_MIN.1).max(1.0)
+        as u32
+}
+
+fn rates_of(scenario: &Scenario) -> Vec<f64> {
+    scenario.request_rates().iter().map(|own| own.iter().sum()).collect()
+}
+
+/// How far a scenario can be stretched and thinned. All factors are at least 1.
+struct Bounds {
+    stretch: f64,
+    thinning: f64,
+    /// The thinning that comes before any stretch.
+    first_thinning: f64,
+    /// Of the least patient users, in s.
+    patience: f64,
+}
+
+impl Bounds {
+    fn of(scenario: &Scenario) -> Bounds {
+        let Scenario { services, loads, cluster, run, .. } = scenario;
+        let least =
+            |factors: &mut dyn Iterator<Item = f64>| factors.fold(f64::INFINITY, f64::min).max(1.0);
+        let patience =
+            loads.iter().map(|load| load.deadline).min().unwrap_or(run.duration).as_secs_f64();
+        let longest = (LATENCY_MAX.0 * patience).min(LATENCY_MAX.1 * run.duration.as_secs_f64());
+        let rates = rates_of(scenario);
+        let busy = cost::busy_workers(scenario);
+        let busy_in_one = |at: usize| busy[at] / f64::from(services[at].replicas);
+        let operations = services.iter().flat_map(|service| &service.operations);
+        let work = operations
+            .zip(scenario.request_rates().concat())
+            .map(|(one, rate)| rate * one.work.mean() / 1e9);
+        let busy_cores = work.sum::<f64>() / cluster.hosts.len() as f64;
+        let workers =
+            services.iter().enumerate().map(|(at, one)| (busy_in_one(at), f64::from(one.workers)));
+        let cores =
+            cluster.hosts.iter().map(|host| (busy_cores / host.speed, f64::from(host.cores)));
+        let bottlenecks = workers.chain(cores).filter(|(busy, all)| *busy >= BOTTLENECK * all);
+        let thinning = least(&mut bottlenecks.map(|(_, all)| all));
+        let entries = || loads.iter().map(|load| load.service.index());
+        Bounds {
+            stretch: least(&mut entries().map(|at| longest * rates[at] / busy[at])),
+            thinning,
+            first_thinning: least(&mut entries().map(|at| busy_in_one(at) / IN_PROGRESS_MIN))
+                .min(thinning),
+            patience,
+        }
+    }
 }
 
 /// How a scenario is made smaller.
@@ -88,22 +143,9 @@ pub struct Scale {
 impl Scale {
     /// The scale that divides the request rate of a scenario, as its file states it.
     pub fn new(scenario: &Scenario, divisor: u32) -> Scale {
-        let deadlines = scenario.loads.iter().map(|load| load.deadline);
-        let patience = deadlines.min().unwrap_or(scenario.run.duration).as_secs_f64();
-        let longest =
-            (LATENCY_MAX.0 * patience).min(LATENCY_MAX.1 * scenario.run.duration.as_secs_f64());
+        let Bounds { stretch, first_thinning, patience, .. } = Bounds::of(scenario);
         let divisor = f64::from(divisor.max(1));
-        let rates = scenario.request_rates();
-        let mut stretch = divisor;
-        for (load, seconds) in scenario.loads.iter().zip(cost::seconds_of_loads(scenario)) {
-            let entry = load.service.index();
-            let in_progress = rates[entry] * seconds / f64::from(scenario.services[entry].replicas);
-            stretch = stretch
-                .min(longest / seconds)
-                .min(divisor * IN_PROGRESS_MIN / in_progress)
-                .max(1.0);
-        }
-        Scale { divisor, stretch, patience }
+        Scale { divisor, stretch: (divisor / first_thinning).clamp(1.0, stretch), patience }
     }
 
     /// The same case at this scale.
@@ -112,7 +154,7 @@ impl Scale {
             return trial;
         }
         let mut scenario = Arc::unwrap_or_clone(trial.scenario);
-        for (rate, service) in scenario.request_rates().into_iter().zip(&mut scenario.services) {
+        for (rate, service) in rates_of(&scenario).into_iter().zip(&mut scenario.services) {
             self.service(service, rate);
         }
         for load in &mut scenario.loads {

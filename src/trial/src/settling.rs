@@ -2,7 +2,8 @@
 //!
 //! A run has settled if its faults are over, and for a while all replicas were ready, no backlog was
 //! left, and no more requests failed than before the faults. The stack goes on to the end without
-//! requests. A collapse is not cut short: a restart may still end it.
+//! requests. A collapse is not cut short: a restart may still end it. Nor is a run without faults,
+//! which may be slowly overloaded.
 
 use hms_machine::{Duration, Instant};
 use hms_scenario::model::{Arrivals, CallMode, Scenario, Service, SloGoal, SloScope};
@@ -14,8 +15,10 @@ use crate::{ClusterSimulation, stepping};
 /// The time between two looks, and the shortest calm.
 const STEP: Duration = Duration::from_secs(1);
 const CALM_MIN: Duration = Duration::from_secs(3);
-/// The requests of a calm that follows a fault and has no failure, and of any other. The latter
-/// must measure a rate.
+/// The end of a run shows a collapse, so it is simulated wholly or not at all.
+const REST_MIN: Duration = Duration::from_secs(15);
+/// The requests of a calm if none failed before the faults, and otherwise. The latter must measure
+/// a rate.
 const REQUESTS_MIN: (u64, u64) = (100, 5_000);
 /// There is a backlog if the requests in progress exceed those before the faults by this factor, and
 /// this number.
@@ -43,7 +46,7 @@ fn bad(requests: &Requests) -> f64 {
 
 /// Whether only faults change the scenario over time, clients see every backlog, and all SLOs can be
 /// extrapolated.
-fn is_stationary(scenario: &Scenario) -> bool {
+pub fn is_stationary(scenario: &Scenario) -> bool {
     let is_steady = |service: &Service| {
         service.memory.growth.0 == 0
             && service.journal.is_none()
@@ -67,18 +70,17 @@ pub(crate) fn run(
     should_stop: &mut dyn FnMut(Instant, u64) -> bool,
 ) -> Result<(), RunError> {
     let faults = &simulation.model.schedule.faults;
-    let has_faults = !faults.is_empty();
     let measured = Instant::ZERO + scenario.run.warmup;
     let over = faults
         .iter()
         .try_fold(measured.max(Instant::ZERO + CALM_MIN), |last, fault| Some(last.max(fault.end?)));
     let Some(over) = over.filter(|_| is_stationary(scenario)) else { return Ok(()) };
-    let first = faults.iter().map(|fault| fault.start).min().unwrap_or(over);
+    let Some(first) = faults.iter().map(|fault| fault.start).min() else { return Ok(()) };
     let replicas: u32 = scenario.services.iter().map(|service| service.replicas).sum();
     let mut usual = Usual::default();
     let mut calm: Option<Mark> = None;
     let mut now = Instant::ZERO;
-    while now + STEP + CALM_MIN < limits.until {
+    while now + STEP + REST_MIN <= limits.until {
         now = now + STEP;
         stepping::run_interruptible(simulation, &Limits { until: now, ..*limits }, should_stop)?;
         let recorder = &simulation.model.recorder;
@@ -96,7 +98,7 @@ pub(crate) fn run(
         }
         calm.take_if(|mark| !usual.explains(&total.since(&mark.total)));
         let mark = calm.get_or_insert_with(|| recorder.mark(now));
-        let has_few = has_faults && bad(&usual.requests) == 0.0;
+        let has_few = bad(&usual.requests) == 0.0;
         let needed = if has_few { REQUESTS_MIN.0 } else { REQUESTS_MIN.1 };
         if now - mark.at >= CALM_MIN && total.since(&mark.total).ended() >= needed {
             let times = (limits.until - now).as_secs_f64() / (now - mark.at).as_secs_f64();

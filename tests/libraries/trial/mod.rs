@@ -4,6 +4,7 @@ mod committed;
 mod detection;
 mod papers;
 mod real_systems;
+mod scaled;
 mod scenarios;
 mod stack_files;
 mod systems;

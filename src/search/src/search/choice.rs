@@ -21,10 +21,21 @@ pub(crate) fn choose(
 ) -> Result<Vec<Rated>, Stopped> {
     let promising = population.iter().filter(|one| one.score > 0.0).take(FINALISTS);
     let candidates: Vec<Changes> = promising.map(|one| one.changes.clone()).collect();
+    among(trials, space, scoring, &candidates, sample)
+}
+
+/// The same among these candidates.
+pub(crate) fn among(
+    trials: &mut Trials<'_>,
+    space: &Space,
+    scoring: &Scoring,
+    candidates: &[Changes],
+    sample: Sample<'_>,
+) -> Result<Vec<Rated>, Stopped> {
     if candidates.is_empty() {
         return rate(trials, scoring, &[Changes::new()], sample);
     }
-    let mut finalists = rank(trials, scoring, &candidates, sample)?;
+    let mut finalists = rank(trials, scoring, candidates, sample)?;
     loop {
         let winner = finalists[0].clone();
         let reduced = rate(
@@ -94,7 +105,7 @@ pub(crate) fn drop_collapsing(
     let (mut kept, mut hazards) = (None::<Rated>, Vec::new());
     loop {
         let changes = kept.as_ref().map_or(winner, |one| &one.changes);
-        let found = trials.collapses(changes);
+        let found = trials.real_collapses(changes)?;
         if found.is_empty() {
             return Ok(kept);
         }
@@ -103,7 +114,9 @@ pub(crate) fn drop_collapsing(
         reduced.retain(|one| trials.problem.space.is_valid(one));
         let mut best = (usize::MAX, Changes::new());
         for one in rank(trials, scoring, &reduced, Sample { others: &[], ..sample })? {
-            let collapses = trials.collapses_in(&one.changes, &hazards)?;
+            let collapses = trials.at(trials.problem.settings.sizes.verdict, |trials| {
+                trials.collapses_in(&one.changes, &hazards)
+            })?;
             if collapses < best.0 {
                 best = (collapses, one.changes);
             }

@@ -174,7 +174,10 @@ impl TuningProblem {
         let by_size =
             (TRIALS_PER_GENE * space.genes.len() as u64).clamp(TRIALS_RANGE.0, TRIALS_RANGE.1);
         let has_episodes = scenario.episodes.is_some();
-        let sizes = if request.full_size { Sizes::default() } else { Sizes::of(inputs) };
+        // That objective is read off the whole course of a run.
+        let needs_whole = objectives.iter().any(|one| one.column() == "goodput_kept");
+        let sizes =
+            if request.full_size || needs_whole { Sizes::default() } else { Sizes::of(inputs) };
         let of_episodes = if sizes.are_scaled() { EPISODE_TRIALS.1 } else { EPISODE_TRIALS.0 };
         let search_trials =
             request.trials.unwrap_or(if has_episodes { of_episodes } else { by_size });
@@ -525,7 +528,17 @@ impl TuningProblem {
         let other = detects.then(|| {
             "\nTo detect its faults sooner all the same, use --objective time_to_detect.".to_owned()
         });
-        self.baseline_note().into_iter().chain([advice]).chain(other).collect::<Vec<_>>().join("\n")
+        let scaled =
+            self.settings.sizes.are_scaled().then(|| {
+                "\nThat holds on a scaled model. --full-size tries all requests.".to_owned()
+            });
+        self.baseline_note()
+            .into_iter()
+            .chain([advice])
+            .chain(other)
+            .chain(scaled)
+            .collect::<Vec<_>>()
+            .join("\n")
     }
 
     fn advice_on_faults(&self) -> String {

@@ -9,8 +9,9 @@ use hms_machine::Seed;
 use hms_stack::Value;
 use hms_study::paired_comparison::LEVEL;
 
-use super::choice::{FINALISTS, choose};
+use super::choice::{FINALISTS, among};
 use super::conditions::Condition;
+use super::generations::Search;
 use super::rating::{Rated, Sample, rank};
 use super::scoring::Scoring;
 use super::trials::{BASELINE, Trials};
@@ -24,14 +25,15 @@ const POWER: (usize, usize) = (40, 36);
 const FLIPS: usize = 399;
 
 /// Chooses anew among the winner and its best rivals on a third of the seeds: the other finalists,
-/// and the winner with other counts and limits, since these do not scale.
+/// the earlier leaders, and the winner with other counts and limits, since these do not scale.
 pub(crate) fn race(
     trials: &mut Trials<'_>,
-    scoring: &Scoring,
+    search: &Search<'_>,
     finalists: &[Rated],
     sample: Sample<'_>,
 ) -> Result<Vec<Rated>, Stopped> {
     let space = &trials.problem.space;
+    let scoring = &search.scoring;
     let winner = &finalists[0].changes;
     let has_other_count = |one: &Changes| {
         one.iter().any(|(gene, value)| {
@@ -41,11 +43,20 @@ pub(crate) fn race(
     let neighbors = [next_values(space, winner), other_values(space, winner)].concat();
     let mut rivals = BTreeSet::from_iter(neighbors.into_iter().filter(has_other_count));
     rivals.extend(finalists.iter().take(FINALISTS).map(|one| one.changes.clone()));
+    // The scaled model may have stopped one for harm that only it shows.
+    let mut leaders = Vec::from_iter(search.steps.iter().map(|step| step.leader.clone()));
+    leaders.dedup();
+    rivals.extend(leaders.iter().skip(1).step_by(leaders.len().div_ceil(FINALISTS)).cloned());
     rivals.retain(|one| !one.is_empty() && one != winner && space.is_valid(one));
     let first = Sample::new(&sample.scenario[..sample.scenario.len().div_ceil(3)], &[]);
-    let mut ranked = rank(trials, scoring, &Vec::from_iter(rivals), first)?;
-    ranked.insert(0, finalists[0].clone());
-    choose(trials, space, scoring, &ranked, sample)
+    let ranked = rank(trials, scoring, &Vec::from_iter(rivals), first)?;
+    let all = [winner.clone()].into_iter().chain(ranked.into_iter().map(|one| one.changes));
+    let best = Vec::from_iter(all.filter(|one| !one.is_empty()).take(FINALISTS));
+    let chosen = among(trials, space, scoring, &best, sample)?;
+    if winner.is_empty() && (chosen[0].score <= 0.0 || !chosen[0].is_feasible()) {
+        return among(trials, space, scoring, &[], sample);
+    }
+    Ok(chosen)
 }
 
 /// The held-out cases that would confirm the gain of these seeds nine times in ten. It is fixed

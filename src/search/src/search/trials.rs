@@ -54,8 +54,8 @@ impl From<&Faults> for Case {
 /// A candidate in a case at a size.
 type Key = (Changes, Case, Size);
 
-/// A trial in which a candidate has collapsed while the baseline recovered.
-pub(crate) type Hazard = (Size, Case, Seed);
+/// The most collapses on scaled models that are run again at full size.
+const REPLAYS_MAX: usize = 4;
 
 /// What the trials of a seed have given in each scenario, or why one failed.
 type TrialResult = Result<(Vec<Reading>, Figures), String>;
@@ -144,8 +144,30 @@ impl<'a> Trials<'a> {
         Ok(Some(<[_; 2]>::from(readings.split_at(seeds.len())).map(mean)))
     }
 
-    /// All hazards of a candidate so far, at any size.
-    pub(crate) fn collapses(&self, changes: &Changes) -> Vec<Hazard> {
+    /// All trials so far in which a candidate has collapsed while the baseline recovered.
+    pub(crate) fn collapses(&self, changes: &Changes) -> Vec<(Case, Seed)> {
+        let all = self.collapses_by_size(changes).into_iter();
+        all.filter(|(size, _)| *size == self.size).map(|(_, hazard)| hazard).collect()
+    }
+
+    /// The same at the size of the verdict, which first repeats those of the scaled models.
+    pub(crate) fn real_collapses(
+        &mut self,
+        changes: &Changes,
+    ) -> Result<Vec<(Case, Seed)>, Stopped> {
+        let mut suspected = self.collapses_by_size(changes);
+        suspected.sort_by_key(|(size, _)| *size);
+        let batches = suspected
+            .iter()
+            .take(REPLAYS_MAX)
+            .map(|(_, (case, seed))| (case.clone(), std::slice::from_ref(seed)));
+        self.at(self.problem.settings.sizes.verdict, |trials| {
+            trials.run(std::slice::from_ref(changes), &Vec::from_iter(batches))?;
+            Ok(trials.collapses(changes))
+        })
+    }
+
+    fn collapses_by_size(&self, changes: &Changes) -> Vec<(Size, (Case, Seed))> {
         let mut found = Vec::new();
         for ((_, case, size), own) in self.known.iter().filter(|((one, ..), _)| one == changes) {
             let baseline = &self.known[&(BASELINE.clone(), case.clone(), *size)];
@@ -153,7 +175,7 @@ impl<'a> Trials<'a> {
                 if let (Some(Ok((_, baseline))), Ok((_, own))) = (baseline.get(seed), own)
                     && harm::collapses(baseline, own) > 0
                 {
-                    found.push((*size, case.clone(), *seed));
+                    found.push((*size, (case.clone(), *seed)));
                 }
             }
         }
@@ -164,14 +186,11 @@ impl<'a> Trials<'a> {
     pub(crate) fn collapses_in(
         &mut self,
         changes: &Changes,
-        hazards: &[Hazard],
+        hazards: &[(Case, Seed)],
     ) -> Result<usize, Stopped> {
-        for some in hazards.chunk_by(|one, other| one.0 == other.0) {
-            let runs = some
-                .iter()
-                .map(|(_, case, seed)| (changes, case.clone(), std::slice::from_ref(seed)));
-            self.at(some[0].0, |trials| trials.run_each(runs))?;
-        }
+        self.run_each(
+            hazards.iter().map(|(case, seed)| (changes, case.clone(), std::slice::from_ref(seed))),
+        )?;
         Ok(self.collapses(changes).len())
     }
 

@@ -13,7 +13,9 @@ use super::result::{Change, Effort, TuningResult};
 use super::run::{Phase, Run, TuningOptions, run_in, stopped_in};
 use super::{report, tables};
 use crate::campaign::settings::{CASES_GROWTH_MAX, CASES_MIN};
+use crate::campaign::sizes::Sizes;
 use crate::evaluation::Stopped;
+use crate::evaluation::size::Size;
 use crate::genes::space::Changes;
 use crate::search::attack;
 use crate::search::attack::{CASES_MAX, StressCase, StressTest};
@@ -66,9 +68,16 @@ pub fn pick(pick: &Pick, options: &TuningOptions<'_>) -> Result<TuningResult, Tu
     let folder = Folder::if_free(path).ok_or(EvolveError::Busy { folder: path.to_owned() })?;
     let stored = StoredResult::read(path)?.ok_or(NoRecommendation::Unfinished(path.to_owned()))?;
     let findings = &stored.findings;
-    let problem = match Stored::read(path)?.0.take_campaign(&stored.inputs, path)? {
+    let (mut inputs, _) = Stored::read(path)?;
+    let problem = match inputs.take_campaign(&stored.inputs, path)? {
         Some(campaign) => TuningProblem::of_campaign(&campaign, !findings.request.no_stress)?,
-        None => TuningProblem::new(&stored.inputs, &findings.baseline, &findings.request)?,
+        None => {
+            let mut request = findings.request.clone();
+            // Earlier releases had no other size.
+            request.full_size |=
+                inputs.size == Size::Whole && Sizes::of(&stored.inputs).are_scaled();
+            TuningProblem::new(&stored.inputs, &findings.baseline, &request)?
+        }
     };
     let wrong = |cause: String| TuningError::Request(format!("{}: {cause}", path.display()));
     let is_picked = |one: &Point| pick.point.map_or(one.chosen, |number| number == one.point);
@@ -345,7 +354,8 @@ impl Run<'_> {
             let few = &sample.scenario[..problem.settings.stress_seeds()];
             stress = Some(self.stress_test(winner, added, &search_seeds, few)?);
         }
-        confirmation.collapses = self.trials.collapses(winner).len();
+        confirmation.collapses =
+            self.trials.real_collapses(winner).map_err(|Stopped| stopped_in(folder))?.len();
         if confirmation.collapses > 0 {
             confirmation.finding = Finding::Worse;
         } else if confirmation.family.is_some()
@@ -364,6 +374,9 @@ impl Run<'_> {
         sample: Sample<'_>,
         validation: &[Seed],
     ) -> Result<(), Stopped> {
+        // The verdict has few cases at the higher load, so a scaled model looks for collapses there.
+        let more = (Condition::HigherLoad, &sample.scenario[..CASES_MIN.0]);
+        self.trials.run(std::slice::from_ref(winner), &[more])?;
         let parts = evidence::first_runs(&mut self.trials, winner, [validation, sample.scenario])?;
         let of_parts =
             parts.iter().map(|(rest, seeds)| (rest, Condition::Scenario.into(), &seeds[..]));

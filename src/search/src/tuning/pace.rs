@@ -37,9 +37,13 @@ impl Pace {
         let events = estimate(problem.inputs()).events * problem.expected_trials() as f64;
         let time = |size| seconds_of_run(problem, size) / workers as f64;
         if sizes.are_scaled() {
+            let share = if hms_trial::is_stationary(problem.inputs().scenario()) {
+                UNTIL_SETTLED
+            } else {
+                1.0
+            };
             Some(Pace(
-                [sizes.search, sizes.survivors, sizes.verdict]
-                    .map(|size| UNTIL_SETTLED * time(size)),
+                [sizes.search, sizes.survivors, sizes.verdict].map(|size| share * time(size)),
             ))
         } else {
             (events >= EVENTS_MIN).then(|| Pace([time(Size::Whole); 3]))
@@ -131,4 +135,29 @@ fn seconds_of_run(problem: &TuningProblem, size: Size) -> f64 {
     });
     let setup = setup.unwrap_or_default().as_secs_f64();
     setup + (began.elapsed().as_secs_f64() - setup) / share
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fixture;
+    use crate::search::request::Request;
+
+    #[test]
+    fn a_search_of_over_an_hour_says_how_to_shorten_it_unless_a_limit_does() {
+        let request = Request { full_size: true, trials: Some(10_000), ..Request::default() };
+        let problem = TuningProblem::new(&fixture::inputs(1), "default", &request).unwrap();
+        let long = Pace([1.0; 3]).estimate(&problem, 2, None);
+        assert!(long.is_long && long.text.contains("about 4 hours on 2 cores"), "{}", long.text);
+        assert!(long.text.contains("leave out --full-size, set --minutes"), "{}", long.text);
+        let limit = Some(Duration::from_secs(1_800));
+        assert_eq!(
+            Pace([1.0; 3]).estimate(&problem, 1, limit).text,
+            "This search takes about 30 minutes on 1 core."
+        );
+        assert!(
+            Pace([60.0; 3]).estimate(&problem, 1, limit).is_long,
+            "no limit shortens this verdict"
+        );
+    }
 }

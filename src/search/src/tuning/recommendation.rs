@@ -67,7 +67,7 @@ pub(super) struct Stored {
     held_out: Option<(Vec<u64>, usize)>,
     /// How much of each of their trials was simulated.
     #[serde(default)]
-    size: Size,
+    pub(super) size: Size,
 }
 
 /// What the held-out seeds say about some changes, in sentences.

@@ -28,7 +28,7 @@ use crate::search::conditions::Condition;
 use crate::search::generations::course::Course;
 use crate::search::generations::{Search, SearchEnd};
 use crate::search::problem::{TuningError, TuningProblem};
-use crate::search::rating::{Rated, Sample, rate};
+use crate::search::rating::{Rated, Sample, rank};
 use crate::search::scoring::Scoring;
 use crate::search::trials::{BASELINE, Trials};
 use crate::search::{attack, front, survivors};
@@ -190,7 +190,8 @@ pub(super) fn run_in(
     if let Some(study) = &mut result.study {
         study.trials_known = trials_known;
     }
-    if problem.settings.sizes.are_scaled() && options.workers.is_none() {
+    if problem.settings.sizes.are_scaled() && options.workers.is_none() && trials_run > trials_known
+    {
         let times = evaluator.batches.to_csv();
         hms_inputs::files::replace(&folder.path.join(BATCHES), times.as_bytes())
             .map_err(EvolveError::from)?;
@@ -359,11 +360,12 @@ impl<'a> Run<'a> {
             self.trials.resize(problem.settings.sizes.survivors);
             let raced = if problem.objectives().len() > 1 {
                 let all = Vec::from_iter(finalists.into_iter().map(|one| one.changes));
-                rate(&mut self.trials, &search.scoring, &all, sample)
+                rank(&mut self.trials, &search.scoring, &all, sample)
             } else {
-                survivors::race(&mut self.trials, &search.scoring, &finalists, sample)
+                survivors::race(&mut self.trials, &search, &finalists, sample)
             };
             finalists = raced.map_err(stopped)?;
+            points = finalists.iter().filter(|one| one.is_feasible()).count().clamp(1, points);
         }
         let front = finalists[..points].iter().map(|one| one.changes.clone()).collect();
         let (generations, candidates) = (search.generation(), self.course.candidates.len() - 1);

@@ -113,9 +113,9 @@ impl Scenario {
             || self.family.loads.iter().any(has_range)
     }
 
-    /// The requests per second to each service, if no call fails.
-    pub fn request_rates(&self) -> Vec<f64> {
-        times::operation_rates(self).iter().map(|own| own.iter().sum()).collect()
+    /// The requests per second to each operation of each service, if no call fails.
+    pub fn request_rates(&self) -> Vec<Vec<f64>> {
+        times::operation_rates(self)
     }
 
     /// The episode of a seed, if the scenario has episodes.

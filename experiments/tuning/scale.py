@@ -1,0 +1,119 @@
+"""Measures `hms evolve` on large systems; see docs/performance.md.
+
+Each step leaves its result in the folder, and is not repeated.
+"""
+
+from __future__ import annotations
+
+import argparse
+import csv
+import heapq
+import json
+import os
+import subprocess
+from collections.abc import Callable
+from itertools import groupby
+from pathlib import Path
+from typing import Any
+
+import large_systems
+
+#: The share of all requests that the traces stand for: 2,370 and 263 a second.
+SAMPLING, SMALL_SAMPLING = 0.01, 0.09
+#: The search trials of both sides at the small size.
+SMALL_TRIALS = 600
+#: The first seed of the fresh cases, and their number at full and at the small size.
+FRESH, CASES, SMALL_CASES = 9001, 24, 100
+#: A case whose error rate rises by more than this is harmed.
+RISE_MAX = 0.03
+WORKERS = 64
+
+
+def measured(file: Path, command: list[str]) -> dict[str, Any]:
+    """The JSON that a command prints, with its CPU seconds and its peak memory in MiB."""
+    if not file.exists():
+        with subprocess.Popen([*command, "--json"], stdout=subprocess.PIPE) as process:
+            assert process.stdout
+            answer = json.load(process.stdout)
+            usage = os.wait4(process.pid, 0)[2]
+        answer.update(cpu=usage.ru_utime + usage.ru_stime, memory=usage.ru_maxrss / 1024)
+        file.write_text(json.dumps(answer))
+    return dict(json.loads(file.read_text()))
+
+
+def speedup(batches: Path) -> float:
+    """What the batches allow, if each trial goes to the next free worker."""
+    total = span = 0.0
+    for _, rows in groupby(csv.DictReader(batches.read_text().splitlines()), lambda r: r["batch"]):
+        ends = [0.0] * WORKERS
+        for row in rows:
+            heapq.heapreplace(ends, ends[0] + float(row["cpu_seconds"]))
+        total, span = total + sum(ends), span + max(ends)
+    return total / span
+
+
+def fresh(hms: str, scenario: Path, stack: Path, cases: int) -> tuple[list[float], float]:
+    """The error rate of each fresh case, run whole at full size, and the CPU seconds of one."""
+    folder = stack.with_name(f"{stack.name}-fresh")
+    folder.mkdir(exist_ok=True)
+    runs = []
+    for seed in range(FRESH, FRESH + cases):
+        flags = ["--stack", str(stack), "--seed", str(seed), "--out", str(folder / str(seed))]
+        runs.append(measured(folder / f"{seed}.json", [hms, "run", str(scenario), *flags]))
+    rates = [run["objectives"]["client_loss"]["value"] for run in runs]
+    return rates, sum(run["cpu"] for run in runs) / cases
+
+
+def row(hms: str, scenario: Path, side: str, flags: list[str], cases: int) -> str:
+    """Searches, and judges the recommendation on fresh cases."""
+    out = scenario.with_name(f"{scenario.stem}-{side}")
+    command = [hms, "evolve", str(scenario), "--jobs", "1", "--out", str(out), *flags]
+    search = measured(out.with_suffix(".json"), command)
+    before, run = fresh(hms, scenario, scenario.with_suffix(".stack.toml"), cases)
+    is_confirmed = search["verdict"].startswith("confirmed")
+    after = fresh(hms, scenario, out, cases)[0] if is_confirmed else before
+    harmed = sum(new - old > RISE_MAX for old, new in zip(before, after, strict=True))
+    cells = [
+        out.name,
+        f"{search['cpu'] / 60:.1f}",
+        f"{search['cpu'] / run:.0f}",
+        f"{search['memory']:.0f}",
+        f"{speedup(out / 'batches.csv'):.0f}" if side == "fast" else "",
+        search["verdict"],
+        f"{100 * sum(before) / cases:.2f} → {100 * sum(after) / cases:.2f}",
+        f"{harmed} of {cases}",
+    ]
+    return f"| {' | '.join(cells)} |"
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("traces", type=Path, help="load-25.json.gz of the media service")
+    parser.add_argument("folder", type=Path)
+    parser.add_argument("systems", nargs="*", help="default: all")
+    parser.add_argument("--hms", default="hms")
+    parser.add_argument("--seed", default="21")
+    given = parser.parse_args()
+    source = (given.hms, given.traces)
+    systems: dict[str, Callable[[Path], None]] = {
+        "media": lambda file: large_systems.media(*source, SAMPLING, file),
+        "bottleneck": lambda file: large_systems.bottleneck(*source, SAMPLING, file),
+        "generated": lambda file: large_systems.generated(5_000, file),
+        "media-small": lambda file: large_systems.media(*source, SMALL_SAMPLING, file),
+        "bottleneck-small": lambda file: large_systems.bottleneck(*source, SMALL_SAMPLING, file),
+    }
+    given.folder.mkdir(parents=True, exist_ok=True)
+    print("| search | CPU min | full-size runs | MiB | speed-up | verdict | errors, % | harmed |")
+    for name in given.systems or systems:
+        scenario = given.folder / f"{name}.toml"
+        if not scenario.exists():
+            systems[name](scenario)
+        flags, cases = ["--seed", given.seed], CASES
+        if name.endswith("small"):
+            flags, cases = [*flags, "--trials", str(SMALL_TRIALS)], SMALL_CASES
+            print(row(given.hms, scenario, "plain", [*flags, "--full-size"], cases), flush=True)
+        print(row(given.hms, scenario, "fast", flags, cases), flush=True)
+
+
+if __name__ == "__main__":
+    main()
