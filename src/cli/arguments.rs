@@ -9,8 +9,8 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use crate::commands::{
     advise, bench, bundle, check, compare, completions, conformance, dataset, doctor, evolve,
-    export, gui, import, init, live, merge, metrics, plan, plot, presets, query, replay, run,
-    schema, scorecard, status, stress, submit, swarm, sweep,
+    export, gui, import, init, live, merge, metrics, plan, plot, presets, query, replay, review,
+    run, schema, scorecard, status, stress, submit, swarm, sweep,
 };
 use crate::version::VERSION;
 
@@ -23,7 +23,7 @@ const STYLES: Styles = Styles::styled()
 /// The commands in the order of `hms --help`, the main path first. Developer rigs are hidden, and
 /// in no group.
 const GROUPS: [(&str, &[&str]); 6] = [
-    ("Main commands", &["init", "import", "run", "evolve", "compare", "export", "gui"]),
+    ("Main commands", &["init", "import", "run", "review", "evolve", "compare", "export", "gui"]),
     ("Evaluate settings", &["stress", "sweep", "presets", "scorecard", "advise"]),
     ("Inspect results", &["plot", "metrics", "query", "replay"]),
     ("Use real measurements", &["live", "calibrate", "dataset"]),
@@ -91,6 +91,7 @@ pub(crate) enum Command {
     Init(init::Arguments),
     Import(import::Arguments),
     Run(run::Arguments),
+    Review(review::Arguments),
     Sweep(sweep::Arguments),
     Evolve(evolve::Arguments),
     Stress(stress::Arguments),

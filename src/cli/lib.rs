@@ -61,6 +61,7 @@ pub fn main(words: Vec<OsString>, host: Option<Host>) -> u8 {
         Command::Run(arguments) => commands::run::run(&arguments),
         Command::Sweep(arguments) => commands::sweep::run(&arguments),
         Command::Evolve(arguments) => commands::evolve::run(&arguments),
+        Command::Review(arguments) => commands::review::run(&arguments),
         Command::Stress(arguments) => commands::stress::run(&arguments),
         Command::Scorecard(arguments) => commands::scorecard::run(&arguments),
         Command::Compare(arguments) => commands::compare::run(&arguments),

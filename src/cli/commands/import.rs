@@ -27,7 +27,7 @@ Files are recognized by their content, also if packed by gzip, zstd, xz or zip:
   settings   Kubernetes, Istio, Gateway API, Envoy, HAProxy, nginx, resilience4j, gRPC service config
 Traces or settings alone give a scenario that runs. Traces should show a calm period with 1,000 requests or more.
 
-Your settings become the baseline NAME.stack.toml, which the scenario names. Values that no file states are marked `assumed`.
+Your settings become the baseline NAME.stack.toml, which the scenario names. NAME.import.lock is for `hms review`. Values that no file states are marked `assumed`.
 
 --json prints one object:
   scenario, stack, services, measured, read, assumed, ignored: [{ text, file, line }],

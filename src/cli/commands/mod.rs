@@ -22,6 +22,7 @@ pub(crate) mod plot;
 pub(crate) mod presets;
 pub(crate) mod query;
 pub(crate) mod replay;
+pub(crate) mod review;
 pub(crate) mod run;
 pub(crate) mod schema;
 pub(crate) mod scorecard;

@@ -48,8 +48,11 @@ The time to restore service (`restored in`) runs from the start of a fault until
 pub(crate) struct Arguments {
     #[command(flatten)]
     inputs: InputArguments,
+    /// Runs the model with the settings in these files or folders, as `hms review` does.
+    #[arg(long, value_name = "PATH", num_args = 1.., value_hint = clap::ValueHint::AnyPath)]
+    with: Vec<PathBuf>,
     /// Runs trial N (from 0) of a plan, which is given in place of SCENARIO.
-    #[arg(long, value_name = "N", conflicts_with_all = ["stack", "seed", "overrides"])]
+    #[arg(long, value_name = "N", conflicts_with_all = ["stack", "seed", "overrides", "with"])]
     trial: Option<usize>,
     /// Folder for the results; default: a new one in results/.
     #[arg(long, value_name = "DIR", value_parser = folders::not_latest(), value_hint = clap::ValueHint::DirPath)]
@@ -103,6 +106,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         None => load(&arguments.inputs, arguments.trace.into())?,
     };
     interrupt::listen()?;
+    let file = &arguments.inputs.scenario;
+    let inputs =
+        hms_lab::review::with_files(inputs, file, &arguments.with, &interrupt::is_requested)?;
     let outcome = simulate(&inputs, arguments)?;
     // The summary is printed even if the results could not be written.
     if arguments.json {

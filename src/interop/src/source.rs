@@ -32,7 +32,7 @@ impl Source {
 }
 
 /// A file, and a line of it if it has lines.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub struct Place {
     /// The path of the file.
     pub file: String,

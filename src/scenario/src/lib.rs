@@ -22,7 +22,7 @@ mod resolve;
 mod schema;
 mod shape;
 
-pub use overrides::{apply_overrides, line_of};
+pub use overrides::{apply_overrides, line_of, value_of};
 pub use problem::{Problem, render_all};
 pub use reference::reference;
 pub use schema::{schema, schema_of};

@@ -51,6 +51,7 @@ pub use analysis::early_stopping::{
 pub use analysis::pilot::{Advice, CLAIM, Pilot, pilot};
 pub use campaign::{CampaignError, CampaignPhase, SearchCampaign, load, reference, schema};
 pub use evaluation::goals::{Constraint, Goals, Target};
+pub use evaluation::harm::is_collapse;
 pub use evaluation::remote::{Workers, run_job};
 pub use evaluation::{Combination, Evaluator, NamedScenario, Stopped};
 pub use genes::{Genes, Range};

@@ -94,6 +94,12 @@ pub fn against(
     found
 }
 
+/// The one-sided p-value, without correction, that the mean of paired differences is above 0.
+pub fn p_above(differences: &[f64]) -> f64 {
+    let half = sign_flip(differences, FLIPS, &mut Rng::new(DRAWS, 0)) / 2.0;
+    if differences.iter().sum::<f64>() > 0.0 { half } else { 1.0 - half }
+}
+
 /// On how many pairs a difference of this size would be significant: its distance from zero, in
 /// standard errors, grows with the square root of their number.
 fn pairs_needed(compared: &Compared, comparisons: usize) -> Option<u64> {

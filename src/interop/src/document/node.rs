@@ -79,6 +79,11 @@ impl<'a> Node<'a> {
         self.document.usage.borrow_mut().raise(self.id.0, Mark::All);
     }
 
+    /// Whether a reader has asked for its key, and has not passed over it as a whole.
+    pub fn is_read(self) -> bool {
+        self.mark() == Mark::Key
+    }
+
     /// The topmost values below it that are not used, after their parents' keys and theirs.
     pub fn unused(self) -> Vec<(&'a str, &'a str, Node<'a>)> {
         if self.mark() == Mark::All {

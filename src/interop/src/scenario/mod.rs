@@ -8,6 +8,7 @@ mod narrow;
 mod plan;
 mod ranges;
 mod stack;
+pub mod stated;
 #[cfg(test)]
 mod tests;
 mod text;

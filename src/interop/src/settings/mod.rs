@@ -4,6 +4,7 @@ mod cluster_proxies;
 mod directives;
 mod envoy;
 mod export;
+mod fields;
 mod gateway_api;
 mod grpc;
 mod haproxy;
@@ -32,6 +33,7 @@ use hms_machine::protocol::{Protocol, Wire};
 use hms_machine::{Bytes, Duration};
 
 pub use self::export::{Call, Export, Request, Service, Unsupported, value_in};
+pub use self::fields::{Field, Object};
 use self::kubernetes::Manifests;
 pub(crate) use self::kubernetes::WORKLOADS;
 pub(crate) use self::links::is_main;
@@ -100,6 +102,23 @@ pub fn read_for(
     sources: &[Source],
     operations: Vec<KnownOperation>,
 ) -> Result<SystemSettings, BadInput> {
+    Ok(read_all(sources, operations)?.0)
+}
+
+/// As [`read_for`], with everything that the files state, whether or not it was read.
+pub(crate) fn read_with_objects(
+    sources: &[Source],
+    operations: Vec<KnownOperation>,
+) -> Result<(SystemSettings, Vec<Object>), BadInput> {
+    let (found, manifests) = read_all(sources, operations)?;
+    let objects = fields::objects(sources, &manifests, &found)?;
+    Ok((found, objects))
+}
+
+fn read_all(
+    sources: &[Source],
+    operations: Vec<KnownOperation>,
+) -> Result<(SystemSettings, Manifests), BadInput> {
     let mut found = SystemSettings { operations, ..SystemSettings::default() };
     let manifests = Vec::from_iter(sources.iter().filter(|source| kubernetes::recognize(source)));
     let manifests = Manifests::parse(&manifests)?;
@@ -131,7 +150,7 @@ pub fn read_for(
             service.gateways = service.gateways.filter(|pods| *pods > 0);
         }
     }
-    Ok(found)
+    Ok((found, manifests))
 }
 
 /// Writes changes in the terms of a system.

@@ -6,6 +6,7 @@ mod environments;
 pub(crate) mod files;
 mod fixed;
 pub(crate) mod layout;
+pub(crate) mod lock;
 mod parquet;
 pub(crate) mod parts;
 pub(crate) mod render;
@@ -26,6 +27,7 @@ use hms_trial::Detail;
 use serde_json::{Value, json};
 
 use self::files::Found;
+use self::lock::Lock;
 use self::selection::Selection;
 use crate::model_check::{self, ModelCheck};
 use crate::{Stop, cost};
@@ -174,6 +176,7 @@ pub fn import(paths: &[PathBuf], options: &Options, stop: Stop<'_>) -> Result<Ou
     for path in [&options.out, &stack] {
         check_free(path, options.force)?;
     }
+    check_free(&Lock::path(&options.out), true)?;
     let mut found = Found::read(paths)?;
     let command = &|paths: &str| options.command(paths);
     let request =
@@ -211,7 +214,14 @@ pub fn import(paths: &[PathBuf], options: &Options, stop: Stop<'_>) -> Result<Ou
     if stop() {
         return Err(Error::Interrupted);
     }
+    let stated = scenario::stated::read(inputs.stated_scenario(), &found.settings)?;
+    let lock = json!(Lock::new(stated, &options.namespaces)).to_string() + "\n";
     write(&texts, &options.out, &stack)?;
+    if found.settings.is_empty() {
+        single_files::remove(&Lock::path(&options.out))?;
+    } else {
+        single_files::replace(&Lock::path(&options.out), lock.as_bytes())?;
+    }
     notes.extend(texts.notes);
     notes.sort_by_key(|note| note.kind);
     let settings_files = selection.paths();

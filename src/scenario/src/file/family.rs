@@ -65,6 +65,14 @@ pub struct TracedService {
     /// service's `work`, or the low end of its range.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub work: Option<Time>,
+    /// The CPU limit during the traces, if the service has another one now; 0 for none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0))]
+    pub cpu_limit: Option<f64>,
+    /// The workers during the traces, if the service has another number now.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1))]
+    pub workers: Option<u32>,
 }
 
 /// What calm traces showed of an operation. It has no effect on a run.

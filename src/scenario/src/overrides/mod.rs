@@ -60,13 +60,22 @@ pub fn apply_overrides(text: &str, overrides: &[(String, String)]) -> Result<Str
 
 /// The line, from 1, of the value that a path names; `None` if the text does not state it.
 pub fn line_of(text: &str, path: &str) -> Option<usize> {
+    Some(text.get(..span_of(text, path)?.start)?.matches('\n').count() + 1)
+}
+
+/// The value that a path names, as it is written; `None` if the text does not state it.
+pub fn value_of<'a>(text: &'a str, path: &str) -> Option<&'a str> {
+    text.get(span_of(text, path)?)
+}
+
+fn span_of(text: &str, path: &str) -> Option<std::ops::Range<usize>> {
     let document = toml_edit::Document::parse(text).ok()?;
     let place = taking_out::place(document.as_item(), steps(path).ok()?, path).ok()?;
     let item = place.iter().try_fold(document.as_item(), |item, step| match step {
         Step::Key(key) => item.get(key.as_str()),
         Step::Index(index) => item.get(*index),
     })?;
-    Some(text.get(..item.span()?.start)?.matches('\n').count() + 1)
+    item.span()
 }
 
 fn steps(path: &str) -> Result<Vec<Step>, Box<Problem>> {

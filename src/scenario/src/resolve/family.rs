@@ -183,7 +183,8 @@ impl Resolver<'_> {
             return;
         }
         let own_time = stated_for + wait / share;
-        let cores = service.cpu_limit.unwrap_or(f64::INFINITY) * f64::from(traced.replicas);
+        let cores =
+            service.traced_cpu_limit().unwrap_or(f64::INFINITY) * f64::from(traced.replicas);
         let affordable = 1e9 * cores / (share * traced.rate);
         let show = |nanos: f64| format::duration(Duration::from_nanos_f64(nanos));
         let cause = if most > own_time {
@@ -202,7 +203,7 @@ impl Resolver<'_> {
     }
 
     fn check_workers(&mut self, service: &model::Service, ranges: &ServiceRanges, calm: &Queue) {
-        let workers = ranges.workers.map_or(service.workers, |[low, _]| low);
+        let workers = ranges.workers.map_or(service.traced_workers(), |[low, _]| low);
         let needed = calm.fewest_possible_workers();
         if workers >= needed {
             return;

@@ -350,8 +350,8 @@ fn needed(service: &file::Service, place: &Place) -> Vec<(String, Place)> {
 }
 
 fn traced_of(traced: file::TracedService) -> model::TracedService {
-    let file::TracedService { rate, replicas, peak, work: _ } = traced;
-    model::TracedService { rate: rate.0, replicas, peak }
+    let file::TracedService { rate, replicas, peak, work: _, cpu_limit, workers } = traced;
+    model::TracedService { rate: rate.0, replicas, peak, cpu_limit, workers }
 }
 
 fn journal_of(journal: file::Journal) -> model::Journal {

@@ -9,10 +9,16 @@ const RECOVERED: f64 = 0.1;
 /// By chance, the error rates of two stacks differ in one case by about this factor, and this much.
 const CHANCE: (f64, f64) = (1.1, 0.015);
 
+/// Whether a candidate has collapsed and the baseline has not, by the error rates of their last
+/// requests.
+pub fn is_collapse(baseline: f64, candidate: f64) -> bool {
+    baseline < RECOVERED && candidate > COLLAPSED
+}
+
 /// The number of cases in which a candidate collapses while the baseline recovers.
 pub(crate) fn collapses(baseline: &Figures, candidate: &Figures) -> usize {
     let pairs = baseline.cases.iter().zip(&candidate.cases);
-    pairs.filter(|(before, after)| before.late < RECOVERED && after.late > COLLAPSED).count()
+    pairs.filter(|(before, after)| is_collapse(before.late, after.late)).count()
 }
 
 /// The mean rise of the error rate, where a case that gains or stays counts as 0.

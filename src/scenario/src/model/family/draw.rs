@@ -42,8 +42,8 @@ pub(super) fn values(stated: &Scenario, seed: Seed) -> (Scenario, Vec<Assumption
         draws.workers(ranges, service, at_peak);
         draws.behaviour(ranges, service);
         if let Some(at_peak @ AtPeak { calm, .. }) = at_peak {
-            slowdowns[ranges.service] = at_peak.slowdown(service.workers);
-            let queueing = calm.latency - calm.held(service.workers);
+            slowdowns[ranges.service] = at_peak.slowdown(service.traced_workers());
+            let queueing = calm.latency - calm.held(service.traced_workers());
             if queueing > QUEUEING_MIN * calm.latency {
                 times::take_out_queueing(service, &calm, queueing);
             }
@@ -148,7 +148,9 @@ impl Draws {
     fn work(&mut self, ranges: &ServiceRanges, service: &mut Service, peak: f64) -> Option<Queue> {
         let Some(ends) = ranges.work else { return ranges.calm };
         let mut work = between(ends.map(nanos), self.busyness("work"));
-        if let (Some(calm), Some(cores), true) = (ranges.calm, service.cpu_limit, peak > 1.0) {
+        if let (Some(calm), Some(cores), true) =
+            (ranges.calm, service.traced_cpu_limit(), peak > 1.0)
+        {
             work = work.min(1e9 * PEAK_UTILIZATION_MAX * cores / (peak * calm.rate));
         }
         let work = self.time("work", "the CPU time of a request to", ends, work);

@@ -109,7 +109,8 @@ impl Episodes {
         kind == EpisodeKind::Surge || !self.targets(kind).is_empty()
     }
 
-    fn targets(&self, kind: EpisodeKind) -> &[ServiceId] {
+    /// The services that a kind can affect.
+    pub fn targets(&self, kind: EpisodeKind) -> &[ServiceId] {
         use EpisodeKind as Kind;
         match kind {
             Kind::Down | Kind::Hang | Kind::Gray | Kind::SlowReplica => &self.own,

@@ -15,7 +15,7 @@ use hms_machine::{Duration, Seed, ServiceId};
 pub use episodes::{Episode, EpisodeKind, Episodes};
 pub use queue::Queue;
 
-use super::{Abandoned, Scenario};
+use super::{Abandoned, Scenario, Service};
 
 /// What calm traces showed of a service.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -26,6 +26,23 @@ pub struct TracedService {
     pub replicas: u32,
     /// Most requests in progress at once in the whole service, as its callers saw them.
     pub peak: u32,
+    /// The CPU limit at that time, if it was another one; 0 for none.
+    pub cpu_limit: Option<f64>,
+    /// The workers at that time, if their number was another one.
+    pub workers: Option<u32>,
+}
+
+impl Service {
+    /// The CPU limit during the traces. Draws depend on it, and not on a later one.
+    pub fn traced_cpu_limit(&self) -> Option<f64> {
+        let stated = self.traced.and_then(|traced| traced.cpu_limit);
+        stated.or(self.cpu_limit).filter(|cores| *cores > 0.0)
+    }
+
+    /// The workers during the traces, likewise.
+    pub fn traced_workers(&self) -> u32 {
+        self.traced.and_then(|traced| traced.workers).unwrap_or(self.workers)
+    }
 }
 
 /// What calm traces showed of an operation.

@@ -113,7 +113,7 @@ pub(crate) fn calm_queues(services: &[Service], shares: &[Vec<f64>]) -> Vec<Opti
 }
 
 fn limited_work(service: &Service, shares: &[f64]) -> [f64; 2] {
-    let Some(cores) = service.cpu_limit else { return [0.0; 2] };
+    let Some(cores) = service.traced_cpu_limit() else { return [0.0; 2] };
     let unit = 1e9 * cores;
     let mut moments = [0.0; 2];
     for (Operation { work, .. }, share) in service.operations.iter().zip(shares) {

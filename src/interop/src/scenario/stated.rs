@@ -1,0 +1,160 @@
+//! What files of settings say about a scenario that exists already.
+//!
+//! The files are imported for the scenario's services and calls, and what that import marks as
+//! `read` is kept. So whatever the import learns to read arrives here too.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use hms_machine::protocol::METHODS;
+use hms_scenario::model::{self as stated, Scenario};
+
+use super::join::{Joined, declared_names};
+use super::plan::Plan;
+use super::write::Writer;
+use super::{Notes, Options, narrow, stack, text, wire};
+use crate::error::BadInput;
+use crate::model::{
+    Access, Bins, Call, Figures, Load, Mode, Model, Operation, Role, Service, Target,
+};
+use crate::settings::names::Names;
+use crate::settings::{self, Object, Scope};
+use crate::source::{Place, Source};
+
+/// Keys with their values as TOML, by the name of a service or load.
+pub type Values = BTreeMap<String, BTreeMap<String, String>>;
+
+/// The settings of some files, in the names of a scenario.
+#[derive(Clone, Debug)]
+pub struct Stated {
+    /// The keys of services.
+    pub services: Values,
+    /// The keys of loads.
+    pub loads: Values,
+    /// The text of the stack.
+    pub stack: String,
+    /// Where the files state the settings of that stack.
+    pub places: Vec<(Scope, String, Place)>,
+    /// All that the files contain. The subjects have the scenario's names where it has them.
+    pub objects: Vec<Object>,
+    /// The services that the files declare and the scenario lacks.
+    pub foreign: Vec<String>,
+    /// Whether they declare or configure any of the scenario's services.
+    pub is_related: bool,
+}
+
+/// Reads files for a scenario.
+///
+/// # Errors
+/// As [`settings::read`].
+pub fn read(scenario: &Scenario, sources: &[Source]) -> Result<Stated, BadInput> {
+    let model = outline(scenario);
+    let (settings, mut objects) = settings::read_with_objects(sources, model.operations())?;
+    let notes = &mut Notes::default();
+    let loads = Vec::from_iter(scenario.loads.iter().map(|load| load.name.clone()));
+    let mut joined = Joined::new(&model, &loads, &settings, notes);
+    wire::drop_ineffective(&model, &loads, &settings.systems, &mut joined, notes);
+    let options = &Options::new(&scenario.name);
+    let mut plan = Plan::new(&model, &joined, &settings.systems, options, notes);
+    narrow::ranges(&mut plan, &model, &options.usage, &settings.pools, notes);
+    let writer = Writer { model: &model, plan: &plan, options, out: text::Toml::default() };
+    let written = writer.scenario(&loads, None, notes);
+
+    let services = Vec::from_iter(model.services.iter().map(|service| service.name.clone()));
+    let own = Names::new(services.iter().map(String::as_str));
+    let declared = declared_names(&settings.services);
+    let pairs = joined.declared.iter().zip(&services);
+    let known: BTreeMap<&str, &str> =
+        pairs.filter_map(|(declared, name)| Some((&*(*declared)?.name, &**name))).collect();
+    let find =
+        |name: &str| declared.find(name).and_then(|it| known.get(it).copied()).or(own.find(name));
+    for object in &mut objects {
+        let renamed = object.subjects.iter().map(|name| find(name).unwrap_or(name).to_owned());
+        object.subjects = renamed.collect();
+    }
+    let mut places = Vec::new();
+    for (scope, settings) in &joined.scopes {
+        let placed = settings.values().filter_map(|it| Some((&it.key, it.place.clone()?)));
+        places.extend(placed.map(|(key, place)| (scope.clone(), key.clone(), place)));
+    }
+    let named = settings.services.iter().map(|service| &service.name).chain(&settings.routed);
+    let (related, foreign): (BTreeSet<_>, BTreeSet<_>) = named.partition(|it| find(it).is_some());
+    Ok(Stated {
+        services: read_values(&written, "[[service]]", &services),
+        loads: read_values(&written, "[[load]]", &loads),
+        stack: stack::write(&settings, &joined, notes),
+        is_related: !related.is_empty() || (foreign.is_empty() && !places.is_empty()),
+        foreign: foreign.into_iter().cloned().collect(),
+        places,
+        objects,
+    })
+}
+
+/// The values marked `read` in the tables with this header, which have these names.
+fn read_values(written: &str, header: &str, names: &[String]) -> Values {
+    let header = format!("\n{header}\n");
+    let of_line = |line: &str| {
+        let (key, rest) = line.split_once(" = ")?;
+        let (value, source) = rest.split_once("  # ")?;
+        // A protocol on which the files and the scenario agree is marked as traced.
+        let is_read = key != "name" && (source.starts_with("read") || key == "protocol");
+        is_read.then(|| (key.to_owned(), value.to_owned()))
+    };
+    let of_table = |table: &str| {
+        table.lines().take_while(|line| !line.is_empty()).filter_map(of_line).collect()
+    };
+    names.iter().cloned().zip(written.split(&header).skip(1).map(of_table)).collect()
+}
+
+/// The services, operations and calls of a scenario, without any times.
+fn outline(scenario: &Scenario) -> Model {
+    let calls = scenario.services.iter().flat_map(stated::Service::calls);
+    let called = BTreeSet::from_iter(calls.map(|call| call.service.index()));
+    let service = |(index, own): (usize, &stated::Service)| Service {
+        name: own.name.clone(),
+        role: match (own.external, called.contains(&index)) {
+            (false, _) => Role::Server,
+            (true, true) => Role::Untraced,
+            (true, false) => Role::Client,
+        },
+        protocol: own.server.protocol,
+        error_status: own.server.error_status,
+        replicas: None,
+        figures: Figures::default(),
+        peak: 0,
+        time_inside: 0.0,
+        operations: own.operations.iter().map(operation).collect(),
+        bursts: None,
+        throttling: None,
+    };
+    let load = |own: &stated::Load| Load {
+        service: own.service.index(),
+        figures: Figures::default(),
+        mix: own.mix.iter().map(|part| (part.operation, 1)).collect(),
+    };
+    Model {
+        services: scenario.services.iter().enumerate().map(service).collect(),
+        loads: scenario.loads.iter().map(load).collect(),
+        ..Model::default()
+    }
+}
+
+fn operation(own: &stated::Operation) -> Operation {
+    let call = |call: &stated::Call| Call {
+        target: Target { service: call.service.index(), operation: call.operation },
+        count: call.count,
+        chance: call.chance.get(),
+        stage: call.stage,
+        mode: Mode::Required,
+    };
+    Operation {
+        name: own.name.clone(),
+        requests: 0,
+        slowest: Vec::new(),
+        method: METHODS.into_iter().find(|method| own.method.as_deref() == Some(method)),
+        path: own.path.clone(),
+        access: Access::NoEvidence,
+        own_time: Bins(Default::default()),
+        errors: 0.0,
+        calls: own.calls.iter().map(call).collect(),
+    }
+}

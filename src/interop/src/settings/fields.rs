@@ -1,0 +1,128 @@
+//! Everything that files state, field by field, so that two versions of them can be compared.
+//!
+//! Comments, formatting, the order of keys and the division of manifests into files do not count.
+
+use std::collections::BTreeSet;
+
+use super::kubernetes::{self, Manifests};
+use super::{System, SystemSettings, names, system_of};
+use crate::document::Node;
+use crate::error::BadInput;
+use crate::source::{Place, Source};
+
+/// Readers look into these for names and protocols, and do not model what else they do.
+const OPAQUE: [&str; 9] =
+    ["annotations", "args", "command", "data", "env", "envFrom", "image", "labels", "requests"];
+/// Lists whose order means nothing, and whose items have names.
+const NAMED: [&str; 5] = ["containers", "env", "ports", "volumeMounts", "volumes"];
+/// These say which object it is, or are written by the cluster.
+const SKIPPED: [&str; 5] = ["apiVersion", "kind", "metadata.name", "metadata.namespace", "status"];
+/// Everything below a path of this length is one field.
+const PATH_LENGTH_MAX: usize = 120;
+
+/// An object of Kubernetes, or a file of another system.
+#[derive(Clone, Debug)]
+pub struct Object {
+    /// Such as `Deployment cart`, or `nginx`.
+    pub name: String,
+    /// Where it begins.
+    pub place: Place,
+    /// The services that it may be about; empty for a file, which may be about all.
+    pub subjects: BTreeSet<String>,
+    /// What it states.
+    pub fields: Vec<Field>,
+}
+
+/// A value of an object, or a line of a file.
+#[derive(Clone, Debug)]
+pub struct Field {
+    /// Its keys, or the first word of the line.
+    pub path: String,
+    /// It may be a secret, so it must reach no output.
+    pub value: String,
+    /// From 1.
+    pub line: Option<usize>,
+    /// Whether the model takes it into account.
+    pub is_modelled: bool,
+}
+
+/// Call it after all readers.
+pub(super) fn objects(
+    sources: &[Source],
+    manifests: &Manifests,
+    found: &SystemSettings,
+) -> Result<Vec<Object>, BadInput> {
+    let mut objects = Vec::new();
+    for stated in manifests.objects()? {
+        let namespace = stated.namespace.map(|name| format!("{name}/")).unwrap_or_default();
+        let mut object = Object {
+            name: format!("{} {namespace}{}", stated.kind, stated.name),
+            place: stated.node.place(),
+            subjects: BTreeSet::from([stated.name.to_owned()]),
+            fields: Vec::new(),
+        };
+        object.add(stated.node, "", true);
+        objects.push(object);
+    }
+    let read = BTreeSet::from_iter(found.settings.iter().filter_map(|it| it.place.as_ref()));
+    let others = sources.iter().filter(|source| !kubernetes::recognize(source));
+    objects.extend(others.map(|source| of_file(source, &read)));
+    Ok(objects)
+}
+
+impl Object {
+    fn add(&mut self, node: Node<'_>, path: &str, is_modelled: bool) {
+        if SKIPPED.contains(&path) {
+            return;
+        }
+        let is_leaf = node.entries().next().is_none() && node.items().next().is_none();
+        if is_leaf || path.len() > PATH_LENGTH_MAX {
+            let is_target = ["host", "Ref"].iter().any(|part| path.contains(part));
+            if is_modelled && is_target {
+                self.subjects.extend(node.as_str().map(|host| names::short(host).to_owned()));
+            }
+            let value = node.as_str().map_or_else(|| format!("{:?}", node.data()), str::to_owned);
+            let line = node.place().line;
+            return self.fields.push(Field { path: path.to_owned(), value, line, is_modelled });
+        }
+        let dot = if path.is_empty() { "" } else { "." };
+        for (key, value) in node.entries() {
+            // The conditions of a route are read as a whole.
+            let is_read = value.is_read() || key.starts_with("match") || path.contains(".match");
+            let is_modelled = is_modelled && is_read && !OPAQUE.contains(&key);
+            self.add(value, &format!("{path}{dot}{key:.PATH_LENGTH_MAX$}"), is_modelled);
+        }
+        let has_names = NAMED.iter().any(|list| path.ends_with(list));
+        for (index, item) in node.items().enumerate() {
+            let name = item.entries().find(|(key, _)| has_names && *key == "name");
+            let path = match name.and_then(|(_, name)| name.as_str()) {
+                Some(name) => format!("{path}[{name:.PATH_LENGTH_MAX$}]"),
+                None => format!("{path}[{index}]"),
+            };
+            self.add(item, &path, is_modelled);
+        }
+    }
+}
+
+fn of_file(source: &Source, read: &BTreeSet<&Place>) -> Object {
+    let place = |line| Place { file: source.name.clone(), line };
+    let mut fields = Vec::new();
+    for (text, line) in source.text.lines().zip(1..) {
+        let words = Vec::from_iter(text.split_whitespace().take_while(|it| !it.starts_with('#')));
+        let value = words.join(" ");
+        let mut keys = value.split([' ', ':', '=', '"', '{', ';']);
+        let Some(key) = keys.find(|key| key.starts_with(char::is_alphabetic)) else { continue };
+        // A word that stands alone may be part of a secret.
+        let has_value = words.len() > 1 || value.contains([':', ';', '.']);
+        let is_item = value.starts_with('-') && !value.contains(": ");
+        let path = if has_value && !is_item {
+            format!("{key:.PATH_LENGTH_MAX$}")
+        } else {
+            "a value".to_owned()
+        };
+        let is_modelled = key == "server" || read.contains(&place(Some(line)));
+        fields.push(Field { path, value, line: Some(line), is_modelled });
+    }
+    let name = system_of(source).map_or("properties", System::name).to_owned();
+    Object { name, place: place(None), subjects: BTreeSet::new(), fields }
+}

@@ -1,0 +1,159 @@
+//! A review as a table, as Markdown and as JSON.
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+
+use hms_interop::source::Place;
+use hms_results::markdown::{code, plain};
+
+use super::result::{Cell, Fault, Finding, Kind, Remark, Review};
+
+/// The most changes or remarks that a report lists. JSON has them all.
+const REMARKS_SHOWN: usize = 20;
+
+impl Cell {
+    /// Its error rate in percent, without the unit: `4.2`, or `4.2 → 38`.
+    pub fn text(&self) -> String {
+        let number = |share: f64| match 100.0 * share {
+            percent @ 0.05..9.95 => format!("{percent:.1}"),
+            percent => format!("{percent:.0}"),
+        };
+        match self.after {
+            Some(after) if self.differs => format!("{} → {}", number(self.before), number(after)),
+            Some(_) | None => number(self.before),
+        }
+    }
+
+    fn marked(&self) -> String {
+        self.text() + if self.is_harmed { " ▲" } else { "" }
+    }
+}
+
+impl Finding {
+    /// Its sentence, after what it is about.
+    pub fn title(&self) -> String {
+        match self.kind {
+            Kind::New => format!("New: {}", self.sentence),
+            Kind::Better => format!("Better: {}", self.sentence),
+            Kind::Risk => self.sentence.clone(),
+        }
+    }
+}
+
+impl Review {
+    /// The object of `hms review --json`.
+    pub fn to_json(&self) -> serde_json::Value {
+        serde_json::json!(self)
+    }
+
+    /// The kinds of fault that affect a single service.
+    pub fn columns(&self) -> Vec<Fault> {
+        let of_services = self.cells.iter().filter(|cell| cell.service.is_some());
+        Vec::from_iter(BTreeSet::from_iter(of_services.map(|cell| cell.fault)))
+    }
+
+    /// What the figures of the matrix are, and those of the whole system.
+    pub fn caption(&self) -> String {
+        let whole = self.cells.iter().filter(|cell| cell.service.is_none());
+        let whole =
+            Vec::from_iter(whole.map(|cell| format!("{} {}", cell.fault.title(), cell.marked())));
+        let marks =
+            if self.changes.is_empty() { "" } else { ", before → after; ▲ is confirmed harm" };
+        format!(
+            "Users' error rate in % over a run with one fault{marks}.\nWhole system: {}.",
+            whole.join("; ")
+        )
+    }
+
+    /// The headings of the matrix, and a row for each service.
+    pub fn table(&self) -> Vec<Vec<String>> {
+        let columns = self.columns();
+        let headings = ["service"].into_iter().chain(columns.iter().map(|fault| fault.title()));
+        let mut rows = vec![headings.map(str::to_owned).collect()];
+        for cells in self.cells.chunk_by(|one, next| one.service == next.service) {
+            let Some(service) = cells[0].service.clone() else { continue };
+            let text = |fault: &Fault| {
+                cells
+                    .iter()
+                    .find(|cell| cell.fault == *fault)
+                    .map_or_else(|| "–".to_owned(), Cell::marked)
+            };
+            rows.push([service].into_iter().chain(columns.iter().map(text)).collect());
+        }
+        rows
+    }
+
+    /// What was not judged and what was changed, each under its heading if there is any.
+    pub fn lists(&self) -> Vec<(&'static str, Vec<Remark>)> {
+        let changes = |is_accepted| {
+            let own = self.changes.iter().filter(|change| change.is_accepted == is_accepted);
+            own.map(|it| Remark { text: it.text.clone(), place: it.place.clone() }).collect()
+        };
+        let mut lists = vec![
+            ("Not judged", self.not_judged.clone()),
+            ("Simulated changes", changes(false)),
+            ("Accepted", changes(true)),
+        ];
+        lists.retain(|(_, remarks)| !remarks.is_empty());
+        for (_, remarks) in lists.iter_mut().filter(|(_, remarks)| remarks.len() > REMARKS_SHOWN) {
+            let more = remarks.split_off(REMARKS_SHOWN).len();
+            remarks
+                .push(Remark { text: format!("and {more} more, which --json lists"), place: None });
+        }
+        lists
+    }
+
+    /// A comment for a pull request.
+    pub fn to_markdown(&self) -> String {
+        let placed = |text: &str, place: &Option<Place>| match place {
+            Some(place) => format!("{} ({})", prose(text), code(&place.to_string())),
+            None => prose(text),
+        };
+        let mut text = format!(
+            "### HMS review of {}\n\n**{}**\n",
+            prose(&self.scenario),
+            prose(&self.headline)
+        );
+        for (finding, number) in self.findings.iter().zip(1..) {
+            let _ = writeln!(
+                text,
+                "\n{number}. **{}** {}",
+                prose(&finding.title()),
+                prose(&finding.cost)
+            );
+            let details = [
+                finding.why.as_deref().map(prose),
+                finding.setting.as_ref().map(|setting| placed(setting, &finding.place)),
+                Some(format!("Replay: {}", code(&finding.replay))),
+                finding.accept.as_ref().map(|id| format!("If it is intended: `--accept {id}`")),
+            ];
+            for detail in details.into_iter().flatten() {
+                let _ = writeln!(text, "   - {detail}");
+            }
+        }
+        for (heading, remarks) in self.lists() {
+            let _ = writeln!(text, "\n**{heading}**\n");
+            for remark in remarks {
+                let _ = writeln!(text, "- {}", placed(&remark.text, &remark.place));
+            }
+        }
+        if self.cells.is_empty() {
+            return text;
+        }
+        let _ = writeln!(text, "\n<details><summary>All faults</summary>\n\n{}\n", self.caption());
+        for (index, row) in self.table().iter().enumerate() {
+            let _ = writeln!(text, "| {} | {} |", prose(&row[0]), row[1..].join(" | "));
+            if index == 0 {
+                let _ = writeln!(text, "|---|{}", "--:|".repeat(row.len() - 1));
+            }
+        }
+        text + "\n</details>\n"
+    }
+}
+
+/// Plain text in which a word joiner also keeps a name from becoming a mention or a link.
+fn prose(text: &str) -> String {
+    ["@", "#", ":/", "www"]
+        .iter()
+        .fold(plain(text), |text, mark| text.replace(mark, &format!("{mark}\u{2060}")))
+}

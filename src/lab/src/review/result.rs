@@ -1,0 +1,228 @@
+//! What a review has found.
+
+use hms_interop::source::Place;
+use hms_machine::Seed;
+use hms_scenario::model::EpisodeKind;
+use serde::{Serialize, Serializer};
+
+/// The most items that a sentence lists.
+const ITEMS_SHOWN: usize = 4;
+
+/// The result of a review. Its fields are the keys of `hms review --json`.
+#[derive(Clone, Debug, Serialize)]
+pub struct Review {
+    /// The name of the scenario.
+    pub scenario: String,
+    /// What it comes to.
+    pub verdict: Verdict,
+    /// That in a sentence or two.
+    pub headline: String,
+    /// The most serious first.
+    pub findings: Vec<Finding>,
+    /// What the files change in the model.
+    pub changes: Vec<Change>,
+    /// The changes that the model does not have, or that acted in no case.
+    pub not_judged: Vec<Remark>,
+    /// The matrix: first the cells of the whole system, then those of each service.
+    pub cells: Vec<Cell>,
+    /// The runs that were simulated.
+    pub trials: usize,
+}
+
+/// What a review comes to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Verdict {
+    /// No files were given: it is a map of today's risks.
+    Risks,
+    /// The files say what they said at the import, apart from accepted changes.
+    Unchanged,
+    /// All changes acted, and none did significant harm.
+    NoHarmFound,
+    /// No harm was found, but some change could not be judged.
+    NotJudged,
+    /// A change does significant harm.
+    Harm,
+}
+
+/// A column of the matrix.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Fault {
+    /// No fault at all.
+    None,
+    /// The faults that the scenario states.
+    Stated,
+    /// An episode.
+    Episode(EpisodeKind),
+}
+
+impl Fault {
+    /// Its name in JSON: `none`, `stated`, or a key of `[episodes]`.
+    pub fn name(self) -> &'static str {
+        match self {
+            Fault::None => "none",
+            Fault::Stated => "stated",
+            Fault::Episode(kind) => kind.name(),
+        }
+    }
+
+    /// Its heading.
+    pub fn title(self) -> &'static str {
+        self.words().0
+    }
+
+    /// Such as `when a replica of cart hangs`.
+    pub fn condition(self, service: Option<&str>) -> String {
+        self.words().1.replace('_', service.unwrap_or_default())
+    }
+
+    fn words(self) -> (&'static str, &'static str) {
+        match self {
+            Fault::None => ("no fault", "without any fault"),
+            Fault::Stated => ("stated faults", "under the scenario's own faults"),
+            Fault::Episode(kind) => match kind {
+                EpisodeKind::Down => ("replica down", "when a replica of _ is down"),
+                EpisodeKind::Hang => ("replica hangs", "when a replica of _ hangs"),
+                EpisodeKind::Gray => ("replica fails", "when a replica of _ returns errors"),
+                EpisodeKind::SlowReplica => ("replica slow", "when a replica of _ is slow"),
+                EpisodeKind::SlowService => ("all slow", "when _ is slow"),
+                EpisodeKind::Errors => ("calls fail", "when some calls to _ fail"),
+                EpisodeKind::Stuck => ("calls stuck", "when some calls to _ get stuck"),
+                EpisodeKind::Surge => ("load surge", "when the load surges"),
+                EpisodeKind::Pair => ("two faults", "when two faults overlap"),
+            },
+        }
+    }
+}
+
+impl Serialize for Fault {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.name())
+    }
+}
+
+/// A way in which users suffer, the most serious first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Harm {
+    /// The share of the cases in which most requests still fail at the end.
+    Collapse,
+    /// The error rate.
+    Errors,
+    /// The share of the requests for which a write is executed twice.
+    DuplicateWrites,
+    /// The 95th percentile of the latency, in seconds.
+    Latency,
+    /// The replicas that are not ready minutes after the fault.
+    LostReplicas,
+}
+
+/// One kind of fault at one service.
+#[derive(Clone, Debug, Serialize)]
+pub struct Cell {
+    /// `None` for the whole system.
+    pub service: Option<String>,
+    /// The kind.
+    pub fault: Fault,
+    /// The number of its cases.
+    pub cases: usize,
+    /// The mean error rate of their runs.
+    pub before: f64,
+    /// The same with the change.
+    pub after: Option<f64>,
+    /// Whether the two differ by enough to matter. With few cases, that can be chance.
+    pub differs: bool,
+    /// Whether harm of any kind is significant here.
+    pub is_harmed: bool,
+    /// Its most telling case.
+    #[serde(skip)]
+    pub example: Example,
+}
+
+/// One case.
+#[derive(Clone, Debug)]
+pub struct Example {
+    /// The seed that draws it.
+    pub seed: Seed,
+    /// What happens, as a clause.
+    pub text: String,
+    /// When its fault begins and ends, in seconds.
+    pub fault: Option<[f64; 2]>,
+    /// Seconds and error rate: of the baseline, and then of the change.
+    pub curves: Vec<Vec<[f64; 2]>>,
+}
+
+/// What a finding is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Kind {
+    /// Significant harm by the change.
+    New,
+    /// A significant gain by the change.
+    Better,
+    /// Harm with today's settings.
+    Risk,
+}
+
+/// Something that the user should know.
+#[derive(Clone, Debug, Serialize)]
+pub struct Finding {
+    /// What it is about.
+    pub kind: Kind,
+    /// The figure of `before` and `after`.
+    pub harm: Harm,
+    /// The position of its cell.
+    pub cell: usize,
+    /// What happens, and when.
+    pub sentence: String,
+    /// What it costs users, in a sentence.
+    pub cost: String,
+    /// The mean with today's settings.
+    pub before: f64,
+    /// The mean with the change, or with the remedy of a risk.
+    pub after: Option<f64>,
+    /// The mechanism in the replayed case.
+    pub why: Option<String>,
+    /// The change that causes it, or the remedy of a risk.
+    pub setting: Option<String>,
+    /// Where that setting is.
+    pub place: Option<Place>,
+    /// The command that runs its most telling case.
+    pub replay: String,
+    /// The error rate that this command shows.
+    pub replay_error_rate: f64,
+    /// The id with which new harm is accepted.
+    pub accept: Option<String>,
+}
+
+/// The new values of one mechanism of one service.
+#[derive(Clone, Debug, Serialize)]
+pub struct Change {
+    /// It depends on the new values, so that accepting it accepts no others.
+    pub id: String,
+    /// Such as `cart: replicas 3 → 1`.
+    pub text: String,
+    /// Where the files state it.
+    pub place: Option<Place>,
+    /// Whether it counts as a part of the baseline.
+    pub is_accepted: bool,
+}
+
+/// A sentence about a place.
+#[derive(Clone, Debug, Serialize)]
+pub struct Remark {
+    /// The sentence.
+    pub text: String,
+    /// The place.
+    pub place: Option<Place>,
+}
+
+/// The first few items, and how many more there are.
+pub(super) fn listed(items: impl IntoIterator<Item = impl ToString>) -> String {
+    let mut items = items.into_iter().map(|item| item.to_string().replace(char::is_control, " "));
+    let shown = Vec::from_iter(items.by_ref().take(ITEMS_SHOWN)).join(", ");
+    match items.count() {
+        0 => shown,
+        more => format!("{shown} and {more} more"),
+    }
+}
