@@ -52,6 +52,12 @@ pub enum Command {
     KeepEdits,
     /// Draw another run behind the shown one, or none.
     Overlay(Option<RunId>),
+    /// Show the risks of the model in place of its run, or the run again.
+    ShowRisks(bool),
+    /// Review the model with the settings in these files; without any, as it is.
+    Review(Vec<PathBuf>),
+    /// Stop that.
+    CancelReview,
     /// Change what the search of the model is asked for.
     Ask(Request),
     /// Run the search of the open campaign or else of the model, or continue it.
@@ -210,4 +216,6 @@ pub enum Kind {
     ImportFolder,
     /// The files that an export patches.
     Patch,
+    /// A folder with changed settings.
+    Review,
 }

@@ -24,6 +24,7 @@ mod platforms;
 mod presets;
 mod replay;
 mod repositories;
+mod review;
 mod run;
 mod scorecard;
 mod seeds;

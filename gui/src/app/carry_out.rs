@@ -98,6 +98,11 @@ impl App {
                 self.view.patch_files = files;
                 self.export(None);
             }
+            Command::ShowRisks(is_shown) => self.view.risks.is_shown = is_shown,
+            Command::Review(files) => self.reset_review(files),
+            Command::CancelReview => {
+                self.view.risks.job.into_iter().for_each(|job| self.workers.stop(job))
+            }
             Command::SavePatch => self.save_patch(),
             Command::Pick(kind) => pick(&mut self.workers, kind),
             Command::Open(path) => self.open(&path),

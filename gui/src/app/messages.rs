@@ -83,6 +83,13 @@ impl App {
                 }
             }
             Report::Optimized(job, optimization) => self.optimized(job, optimization),
+            Report::Reviewing(job, share) if view.risks.job == Some(job) => {
+                view.risks.share = share
+            }
+            Report::Reviewed(job, outcome) if view.risks.job == Some(job) => {
+                view.risks.outcome = Some(*outcome)
+            }
+            Report::Reviewing(..) | Report::Reviewed(..) => {}
             Report::Exported(request, outcome) => {
                 if let Some(exported) =
                     view.exported.as_mut().filter(|known| known.request == request)
@@ -116,6 +123,7 @@ impl App {
         let view = &mut self.view;
         view.optimizing.take_if(|progress| progress.job == job);
         self.search_jobs.retain(|known| *known != job);
+        view.risks.job.take_if(|known| *known == job);
         view.querying.take_if(|known| *known == job);
         view.jobs.retain(|(known, _)| *known != job);
         self.writings.remove(&job);

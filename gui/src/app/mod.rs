@@ -11,6 +11,7 @@ mod frame;
 mod futures;
 mod messages;
 mod model;
+mod risks;
 mod steps;
 mod travel;
 mod trials;

@@ -50,7 +50,8 @@ impl App {
     }
 
     fn forget_model(&mut self) {
-        for job in [self.planning.take(), self.exporting.take()].into_iter().flatten() {
+        let review = std::mem::take(&mut self.view.risks).job;
+        for job in [self.planning.take(), self.exporting.take(), review].into_iter().flatten() {
             self.workers.stop(job);
         }
         // What the search still reports belongs to the last model, and stays in its folder.
@@ -92,8 +93,8 @@ impl App {
         drafts.touch();
     }
 
-    /// Opens the files of HMS among some paths. The others are imported, or else patched if the
-    /// page is that of the export.
+    /// Opens the files of HMS among some paths. The others are imported, or else patched or
+    /// reviewed if the export or the risks are shown.
     pub(super) fn drop_files(&mut self, paths: Vec<PathBuf>) {
         let is_own = |path: &PathBuf| {
             path.extension().is_some_and(|ending| ending == "toml")
@@ -111,6 +112,9 @@ impl App {
         }
         if self.view.page == Page::Export {
             return self.carry_out(Command::PatchFiles(others));
+        }
+        if self.view.page == Page::Simulate && self.view.risks.is_shown {
+            return self.reset_review(others);
         }
         // On the model of an import, more files add to it.
         let earlier = self.import_request.clone().filter(|_| self.view.page == Page::Model);

@@ -25,6 +25,7 @@ impl App {
     pub(super) fn go(&mut self, page: Page) {
         let view = &mut self.view;
         view.page = page;
+        view.risks.is_shown = false;
         view.has_model |= page != Page::Start;
         view.messages.retain(|message| message.wrong);
         match page {
@@ -40,6 +41,7 @@ impl App {
 
     /// Starts what has waited for the check of the drafts.
     pub(super) fn advance_steps(&mut self) {
+        self.advance_review();
         let drafts = &self.view.drafts;
         if drafts.checked != Some(drafts.revision) {
             return;

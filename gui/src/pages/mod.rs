@@ -5,6 +5,7 @@ pub mod bar;
 mod export;
 mod model;
 mod optimize;
+mod risks;
 mod settings;
 mod simulate;
 mod start;

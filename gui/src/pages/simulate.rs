@@ -2,6 +2,7 @@
 
 use egui::{Align, ComboBox, DragValue, Layout, Rect, RichText, ScrollArea, Ui, UiBuilder, vec2};
 
+use super::risks::RisksView;
 use super::settings::{ANOTHER_EPISODE, Settings, episode_sentence, inject_menu, start_of_fault};
 use super::{headline, notice, progress_bar, side_width};
 use crate::command::Command;
@@ -29,10 +30,16 @@ pub(super) struct SimulatePage {
     camera: Camera,
     state: StateCache,
     settings: Settings,
+    risks: RisksView,
 }
 
 impl SimulatePage {
     pub(super) fn ui(&mut self, ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Command>) {
+        if view.risks.is_shown {
+            return self.risks.ui(ui, area, view, commands, |ui, commands| {
+                tabs_ui(ui, &mut self.shows_hosts, view, commands)
+            });
+        }
         let Some(run) = view.run() else { return without_run_ui(ui, area, view, commands) };
         let area = headline(ui, area, view.sentence().unwrap_or_default());
         let charts_height = (0.335 * area.height()).clamp(200.0, 460.0);
@@ -60,11 +67,7 @@ impl SimulatePage {
 
     fn map_ui(&mut self, ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) {
         ui.horizontal(|ui| {
-            for (name, shows_hosts) in [("Services", false), ("Hosts", true)] {
-                if tab(ui, name, self.shows_hosts == shows_hosts).clicked() {
-                    self.shows_hosts = shows_hosts;
-                }
-            }
+            tabs_ui(ui, &mut self.shows_hosts, view, commands);
             ui.with_layout(Layout::right_to_left(Align::Center), |ui| match view.restoring {
                 _ if self.shows_hosts => _ = ui.label(small("Click a host to break it.")),
                 _ if run.flow.get().is_some() => {
@@ -156,6 +159,18 @@ impl SimulatePage {
                 commands.push(Command::Go(Page::Simulate));
             }
         });
+    }
+}
+
+fn tabs_ui(ui: &mut Ui, shows_hosts: &mut bool, view: &View, commands: &mut Vec<Command>) {
+    for (name, is_hosts) in [("Services", false), ("Hosts", true)] {
+        if tab(ui, name, !view.risks.is_shown && *shows_hosts == is_hosts).clicked() {
+            *shows_hosts = is_hosts;
+            commands.push(Command::ShowRisks(false));
+        }
+    }
+    if tab(ui, "Risks", view.risks.is_shown).clicked() {
+        commands.push(Command::ShowRisks(true));
     }
 }
 

@@ -23,6 +23,7 @@ pub mod panel;
 pub mod player;
 pub mod pyramid;
 pub mod recent;
+pub mod risks;
 pub mod run;
 pub mod scenario_form;
 pub mod search;
@@ -84,6 +85,8 @@ pub struct View {
     pub is_paused: bool,
     /// Its results so far, or those that were opened.
     pub optimization: Option<Arc<Optimization>>,
+    /// The review of the model.
+    pub risks: risks::Risks,
     /// The user's files that an export patches.
     pub patch_files: Vec<PathBuf>,
     /// The export that was asked for last.

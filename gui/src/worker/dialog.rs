@@ -18,6 +18,7 @@ pub fn pick(workers: &mut Workers, kind: Kind) {
         Kind::Campaign => "Open an optimization campaign",
         Kind::Results => "Open a results folder",
         Kind::Import | Kind::ImportFolder => "Import traces, manifests or proxy settings",
+        Kind::Review => "Choose the folder with the changed settings",
         Kind::Patch => "Choose the files to patch",
     });
     let path = |file: FileHandle| file.path().to_owned();
@@ -34,6 +35,9 @@ pub fn pick(workers: &mut Workers, kind: Kind) {
         Kind::Import => ask(workers, dialog.pick_files(), move |files| import(paths(files))),
         Kind::ImportFolder => {
             ask(workers, dialog.pick_folder(), move |folder| import(vec![path(folder)]))
+        }
+        Kind::Review => {
+            ask(workers, dialog.pick_folder(), move |folder| Command::Review(vec![path(folder)]))
         }
         Kind::Patch => {
             ask(workers, dialog.pick_files(), move |files| Command::PatchFiles(paths(files)))

@@ -1,9 +1,11 @@
-//! Imports the user's files and exports a patch, as `hms import` and `hms export` do.
+//! Imports and reviews the user's files and exports a patch, as the commands do.
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
 
-use hms_lab::{export, import};
+use hms_inputs::Inputs;
+use hms_lab::{export, import, review};
 use hms_machine::format::counted;
 use hms_results::Build;
 
@@ -78,4 +80,19 @@ pub fn export(desk: &Desk, request: ExportRequest) {
         outcome => outcome.map_err(|error| error.to_string()),
     };
     desk.report(Report::Exported(request, Box::new(outcome)));
+}
+
+/// Reviews a model.
+pub fn review(desk: &Desk, model: &Inputs, options: &review::Options) {
+    let expected = review::expected_trials(model) as f32;
+    let trials = AtomicU64::new(0);
+    let count = || {
+        let share = trials.fetch_add(1, Ordering::Relaxed) as f32 / expected;
+        desk.report(Report::Reviewing(desk.job, share.min(0.98)));
+    };
+    let outcome = match review::review(model, options, &count, &|| desk.control.stops()) {
+        Err(review::Error::Interrupted) => return,
+        outcome => outcome.map_err(|error| error.to_string()),
+    };
+    desk.report(Report::Reviewed(desk.job, Box::new(outcome)));
 }

@@ -35,7 +35,7 @@ use crate::view::run::{Moment, RunView};
 use crate::view::{RunId, Scorecard};
 
 pub use dialog::{pick, save_as};
-pub use exchange::{export, import};
+pub use exchange::{export, import, review};
 pub use folder::{
     holds_results, keep, look_near, measure, open, replace, write_file, write_sheet, write_table,
 };
@@ -98,6 +98,10 @@ pub enum Report {
     Optimizing(Progress),
     /// Its folder was read, by this job.
     Optimized(u64, Arc<Optimization>),
+    /// This job has done about this share of a review.
+    Reviewing(u64, f32),
+    /// It has ended the review.
+    Reviewed(u64, Box<Result<hms_lab::review::Review, String>>),
     /// An export has ended.
     Exported(ExportRequest, Box<Result<hms_lab::export::Outcome, String>>),
     /// Files or folders were chosen in a dialog, for this command.

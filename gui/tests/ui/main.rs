@@ -24,6 +24,7 @@ mod paths;
 mod pictures;
 mod recovery;
 mod replay;
+mod risks;
 mod scenario_form;
 mod themes;
 mod window;

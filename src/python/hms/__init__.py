@@ -18,6 +18,7 @@ from hms.errors import ConflictError, HmsError, IncompleteError, InputError
 from hms.exports import Export, export
 from hms.optimizer import Candidate, Optimizer, Score, hypervolume
 from hms.problem import Problem
+from hms.reviews import Review, review
 from hms.runs import Picture, Run, run
 from hms.systems import Import, ModelCheck, check, import_system
 from hms.tables import Results, Table
@@ -39,6 +40,7 @@ __all__ = [
     "Plan",
     "Problem",
     "Results",
+    "Review",
     "Run",
     "Score",
     "SliceReport",
@@ -50,6 +52,7 @@ __all__ = [
     "hypervolume",
     "import_system",
     "plan",
+    "review",
     "run",
     "simulator_version",
     "statistics",

@@ -15,6 +15,15 @@ def export_settings(
 def sweep(campaign: Location, out: Location, jobs: int) -> str | None: ...
 def evolve(named: Location, out: Location, jobs: int, asked: dict[str, object]) -> None: ...
 def confirm(folder: Location, point: int, jobs: int) -> None: ...
+def review(
+    scenario: Location,
+    stack: Location | None,
+    overrides: list[tuple[str, str]],
+    seed: int,
+    files: list[Location],
+    accept: list[str],
+    jobs: int,
+) -> tuple[str, str]: ...
 def import_system(
     files: list[Location],
     out: Location,

@@ -12,6 +12,7 @@ mod import;
 mod optimizer;
 mod plan;
 mod problem;
+mod review;
 mod run;
 mod signals;
 mod statistics;
@@ -31,6 +32,7 @@ mod _native {
         optimizer::{Optimizer, hypervolume},
         plan::{Plan, PlanFolder},
         problem::Problem,
+        review::review,
         run::{Inputs, Run},
         statistics::{
             bootstrap_interval, effect_size, enough, holm, paired_test, quantile_interval,

@@ -20,7 +20,7 @@ pub(crate) struct Inputs(pub(crate) hms_inputs::Inputs);
 #[pymethods]
 impl Inputs {
     #[new]
-    fn new(
+    pub(crate) fn new(
         scenario: PathBuf,
         stack: Option<PathBuf>,
         overrides: Vec<(String, String)>,

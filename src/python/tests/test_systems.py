@@ -41,3 +41,17 @@ def test_a_check_finds_the_service_that_has_become_slower() -> None:
     assert Path("check.png").read_bytes()[1:4] == b"PNG"
     with pytest.raises(hms.InputError, match="no such file"):
         hms.check(scenario, against=["missing.csv"])
+
+
+def test_a_review_finds_the_line_of_a_harmful_change_until_it_is_accepted() -> None:
+    settings = "backend web\n  mode http\n  timeout server 5s\n  server one 127.0.0.1:9001\n"
+    Path("haproxy.cfg").write_text(settings)
+    hms.import_system("haproxy.cfg", out="my.toml")
+    Path("haproxy.cfg").write_text(settings.replace("5s", "10ms"))
+    review = hms.review("my.toml", "haproxy.cfg")
+    assert review.verdict == "harm"
+    assert "haproxy.cfg:3" in review.markdown
+    ids = [change["id"] for change in review.changes]
+    assert hms.review("my.toml", "haproxy.cfg", accept=ids).verdict == "unchanged"
+    with pytest.raises(hms.InputError, match="missing"):
+        hms.review("my.toml", "missing")

@@ -27,6 +27,8 @@ use hms_machine::format::counted;
 use hms_study::runner::Runner;
 use hms_study::trials::Step;
 
+pub use hms_interop::source::Place;
+
 pub use self::error::Error;
 use self::judgement::Judgement;
 use self::matrix::Matrix;

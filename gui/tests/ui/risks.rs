@@ -1,0 +1,75 @@
+//! The view Risks: today's risks, and a change that is dropped on it.
+
+use std::fs;
+
+use egui_kittest::kittest::Queryable;
+use hms_gui::command::Command;
+use hms_gui::view::page::Page;
+
+use crate::bench::{Bench, click, new_user, settle, until};
+use crate::dropped::drop_on;
+use crate::paths::compare_picture;
+
+/// Services that call each other in a chain, each with its replicas.
+fn manifests(services: &[(&str, u32)]) -> String {
+    let mut text = String::new();
+    for (index, (name, replicas)) in services.iter().enumerate() {
+        let next = services.get(index + 1).map_or("localhost", |(name, _)| name);
+        text += &format!(
+            "---\napiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: {name}}}\nspec:\n  \
+             replicas: {replicas}\n  template:\n    metadata: {{labels: {{app: {name}}}}}\n    \
+             spec: {{containers: [{{name: app, env: [{{name: NEXT_URL, value: 'http://{next}:80'}}]}}]}}\n\
+             ---\napiVersion: v1\nkind: Service\nmetadata: {{name: {name}}}\n\
+             spec: {{selector: {{app: {name}}}, ports: [{{port: 80}}]}}\n"
+        );
+    }
+    text
+}
+
+fn reviewed(bench: &mut Bench, files: usize) {
+    until(bench, "the review", |app| {
+        app.view.risks.with.len() == files && app.view.risks.outcome.is_some()
+    });
+    settle(bench);
+}
+
+/// Imports one version, looks at its risks, and drops the other.
+fn review(before: &[(&str, u32)], after: &[(&str, u32)]) -> (tempfile::TempDir, Bench) {
+    let (folder, mut bench) = new_user();
+    let files = [folder.path().join("shop.yaml")];
+    fs::write(&files[0], manifests(before)).expect("the folder exists");
+    settle(&mut bench);
+    drop_on(&mut bench, &files);
+    settle(&mut bench);
+    bench.state_mut().want(Command::Go(Page::Simulate));
+    settle(&mut bench);
+    click(&mut bench, "Risks");
+    reviewed(&mut bench, 0);
+    bench.get_by_label_contains("The greatest risk: ");
+    fs::write(&files[0], manifests(after)).expect("the folder exists");
+    drop_on(&mut bench, &files);
+    reviewed(&mut bench, 1);
+    (folder, bench)
+}
+
+#[test]
+fn files_that_are_dropped_on_the_risks_are_reviewed_and_leave_the_model_alone() {
+    let (_folder, mut bench) = review(&[("web", 3)], &[("web", 1)]);
+    bench.get_by_label_contains("The change does harm: ");
+    assert!(bench.query_all_by_label("shop.yaml:6").next().is_some());
+    let model = bench.state().view.drafts.ready().expect("it is checked");
+    assert_eq!(model.scenario().services[0].replicas, 3);
+    click(&mut bench, "Services");
+    settle(&mut bench);
+    assert!(bench.query_by_label("Findings").is_none());
+}
+
+#[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
+fn picture_of_a_review() {
+    let (_folder, mut bench) = review(
+        &[("frontend", 2), ("checkout", 3), ("orders", 3)],
+        &[("frontend", 4), ("checkout", 3), ("orders", 1)],
+    );
+    compare_picture(&mut bench, "risks");
+}

@@ -1,0 +1,175 @@
+//! `hms review`: the risks of a model, and changes of its files.
+
+use serde_json::Value;
+
+use super::Bench;
+
+const MANIFESTS: &str = "\
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  replicas: 3
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      containers:
+      - name: app
+        image: web:1
+        env: [{name: PASSWORD, value: hunter2}]
+        readinessProbe: {httpGet: {path: /, port: 80}}
+        resources:
+          limits:
+            cpu: 500m
+---
+apiVersion: v1
+kind: Service
+metadata: {name: web}
+spec: {selector: {app: web}, ports: [{name: http, port: 80}]}
+---
+apiVersion: networking.istio.io/v1
+kind: VirtualService
+metadata: {name: web}
+spec:
+  hosts: [web]
+  http:
+  - route: [{destination: {host: web}}]
+    timeout: 5s
+    retries: {attempts: 2, retryOn: connect-failure}
+";
+
+/// A model of 10 requests a second that take 20 ms.
+fn imported(manifests: &str) -> Bench {
+    let bench = Bench::new();
+    let span = |number: u64| {
+        format!("{number},1,,web,POST /pay,{},20\n", 1_700_000_000_000 + 100 * number)
+    };
+    let spans = String::from_iter((1..=120).map(span));
+    bench.write(
+        "spans.csv",
+        &format!("trace_id,span_id,parent_id,service,name,start_ms,duration_ms\n{spans}"),
+    );
+    bench.write("k8s.yaml", manifests);
+    bench.hms(&["import", "spans.csv", "k8s.yaml", "--out", "my.toml"]).ok();
+    bench
+}
+
+#[track_caller]
+fn review(bench: &Bench, manifests: &str, more: &[&str], verdict: &str) -> Value {
+    bench.write("k8s.yaml", manifests);
+    let ended = bench.hms(&[&["review", "my.toml", "--with", "k8s.yaml", "--json"], more].concat());
+    ended.fails(if verdict == "harm" { 7 } else { 0 }, &[]);
+    let review: Value = serde_json::from_str(&ended.stdout).unwrap();
+    assert_eq!(review["verdict"], verdict, "{}", review["not_judged"]);
+    review
+}
+
+#[track_caller]
+fn assert_replays(bench: &Bench, finding: &Value) {
+    let command = finding["replay"].as_str().unwrap().replace('\'', "") + " --json";
+    let run = bench.hms(&Vec::from_iter(command.split(' ').skip(1))).json();
+    assert_eq!(run["objectives"]["client_loss"]["value"], finding["replay_error_rate"]);
+    assert!(finding["replay_error_rate"].as_f64().unwrap() > 0.0);
+}
+
+#[test]
+fn harm_is_blamed_on_its_line_replays_and_is_accepted_only_with_that_value() {
+    let bench = imported(MANIFESTS);
+    let changed =
+        MANIFESTS.replace("timeout: 5s", "timeout: 30ms").replace("replicas: 3", "replicas: 4");
+    let finding = &review(&bench, &changed, &[], "harm")["findings"][0];
+    assert_eq!(finding["place"], serde_json::json!({ "file": "k8s.yaml", "line": 30 }));
+    assert_replays(&bench, finding);
+    let accept = ["--accept", finding["accept"].as_str().unwrap()];
+    review(&bench, &changed, &accept, "no_harm_found");
+    review(&bench, &changed.replace("30ms", "10ms"), &accept, "harm");
+}
+
+#[test]
+fn retries_that_repeat_writes_are_harm_and_so_is_their_removal() {
+    let retrying = MANIFESTS.replace("retryOn: connect-failure", "retryOn: 5xx, perTryTimeout: 1s");
+    let bench = imported(MANIFESTS);
+    let added = review(&bench, &retrying, &["--jobs", "1"], "harm");
+    assert_eq!(added["findings"][0]["harm"], "duplicate_writes");
+    assert_eq!(added["findings"][1]["kind"], "better");
+    assert_eq!(added, review(&bench, &retrying, &["--jobs", "3"], "harm"));
+    let without = MANIFESTS.split("    retries").next().unwrap();
+    assert_eq!(review(&imported(&retrying), without, &[], "harm")["findings"][0]["harm"], "errors");
+}
+
+#[test]
+fn edits_of_the_model_stay_and_a_new_limit_draws_the_same_work() {
+    let bench = imported(MANIFESTS);
+    let read = |name: &str| std::fs::read_to_string(bench.path(name)).unwrap();
+    bench.write("my.toml", &read("my.toml").replacen("replicas = 3", "replicas = 6", 1));
+    assert_eq!(review(&bench, &format!("# moved\n{MANIFESTS}"), &[], "unchanged")["trials"], 0);
+    bench.write("k8s.yaml", &MANIFESTS.replace("500m", "5m"));
+    let file = bench.path("my.toml");
+    let paths = hms_inputs::Paths { scenario: &file, stack: None, overrides: &[] };
+    let model =
+        hms_inputs::Inputs::load(&paths, hms_machine::Seed(2), hms_trial::Detail::Changes).unwrap();
+    let changed =
+        hms_lab::review::with_files(model.clone(), &file, &[bench.path("k8s.yaml")], &|| false)
+            .unwrap();
+    let [before, after] =
+        [model, changed].map(|inputs| inputs.trial().scenario.services[0].clone());
+    assert_eq!((after.replicas, after.cpu_limit), (6, Some(0.005)));
+    assert_eq!((before.workers, before.operations), (after.workers, after.operations));
+    assert!(!read("my.import.lock").contains("hunter2"));
+}
+
+#[test]
+fn what_is_not_modelled_or_never_acts_is_not_called_safe() {
+    let bench = imported(MANIFESTS);
+    let changed = MANIFESTS
+        .replace("web:1", "web:2")
+        .replace("hunter2", "hunter3")
+        .replace("replicas: 3", "replicas: 4\n  turbo: true");
+    let left = review(&bench, &changed, &[], "not_judged")["not_judged"].to_string();
+    assert!(["image", "env[PASSWORD]", "turbo"].iter().all(|it| left.contains(it)), "{left}");
+    assert!(!left.contains("replicas") && !left.contains("hunter"), "{left}");
+    let only_errors = ["--set", "episodes={errors=1}"];
+    let idle = review(&bench, &MANIFESTS.replace("5s", "4s"), &only_errors, "not_judged");
+    assert!(idle["not_judged"].to_string().contains("made no difference"));
+}
+
+#[test]
+fn files_of_another_system_and_missing_parts_are_rejected() {
+    let bench = imported(MANIFESTS);
+    for (text, cause) in [
+        (MANIFESTS.replace("web", "bank"), "another system"),
+        (MANIFESTS.replace("replicas: 3", "replicas: 0"), "no replicas of web"),
+        (MANIFESTS.rsplit_once("---").unwrap().0.to_owned(), "no settings of istio"),
+    ] {
+        bench.write("k8s.yaml", &text);
+        bench
+            .hms(&["review", "my.toml", "--with", "k8s.yaml"])
+            .fails(2, &["k8s.yaml", cause, "fix:"]);
+    }
+    bench.write("my.import.lock", "{");
+    bench.hms(&["review", "my.toml"]).fails(2, &["my.import.lock", "damaged"]);
+}
+
+#[test]
+fn a_scenario_without_episodes_gets_a_map_in_which_names_stay_text() {
+    let bench = Bench::new();
+    bench.write(
+        "my.toml",
+        "version = 1\nname = 'own'\nstack = 'kubernetes'\nrun = { duration = '20s', warmup = '1s', running = true }\n\
+         cluster.nodes = 3\n[[service]]\nname = '<b>|@all'\nreplicas = 1\nwork = '1ms'\n\
+         [[load]]\nservice = '<b>|@all'\narrivals = '10/s'\n",
+    );
+    let map = bench.hms(&["review", "my.toml", "--json"]).json();
+    assert_eq!(
+        (&map["cells"][0]["fault"], &map["cells"][0]["before"]),
+        (&"none".into(), &0.0.into())
+    );
+    let mut findings = map["findings"].as_array().unwrap().iter();
+    let single = findings.find(|it| it["setting"].to_string().contains("replicas 1 → 2")).unwrap();
+    assert_eq!(single["place"]["line"], 8);
+    assert_replays(&bench, single);
+    let markdown = bench.hms(&["review", "my.toml", "--markdown"]).stdout;
+    assert!(
+        markdown.contains(r"\<b\>\|") && !markdown.contains("<b>") && !markdown.contains("@all")
+    );
+}
