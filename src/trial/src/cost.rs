@@ -107,6 +107,14 @@ struct Effort {
     seconds: f64,
 }
 
+/// The workers of each service that are busy on average, as if all calls followed each other.
+pub(crate) fn busy_workers(scenario: &Scenario) -> Vec<f64> {
+    let busy = |(rates, efforts): (Vec<f64>, Vec<Effort>)| {
+        rates.iter().zip(efforts).map(|(rate, effort)| rate * effort.seconds).sum()
+    };
+    scenario.request_rates().into_iter().zip(efforts(scenario)).map(busy).collect()
+}
+
 /// The effort of a request to each operation of each service.
 fn efforts(scenario: &Scenario) -> Vec<Vec<Effort>> {
     let mut known: Vec<Option<Vec<Effort>>> = vec![None; scenario.services.len()];
