@@ -19,6 +19,7 @@ mod interrupt;
 mod live;
 mod measurements;
 mod metrics;
+mod outages;
 mod plans;
 mod platforms;
 mod presets;

@@ -134,8 +134,14 @@ pub fn look_near(desk: &Desk, near: &Path, built_in: Option<&Path>) {
             Err(error) => desk.say(true, format!("The presets cannot be read: {error}")),
         }
         folders.extend(
-            ["scenarios", "scenarios/rollouts", "scenarios/coordination", "campaigns"]
-                .map(|name| stacks.with_file_name(name)),
+            [
+                "scenarios",
+                "scenarios/outages",
+                "scenarios/rollouts",
+                "scenarios/coordination",
+                "campaigns",
+            ]
+            .map(|name| stacks.with_file_name(name)),
         );
     }
     let (mut scenarios, mut campaigns) = (Vec::new(), Vec::new());

@@ -216,6 +216,16 @@ impl<Note: Copy + Default> CallMachine<Note> {
         &self.spec
     }
 
+    /// The replica of the attempt that ended last.
+    pub(crate) fn last_replica(&self) -> Option<AgentId> {
+        self.previous
+    }
+
+    /// Sets [`CallSite::connected`] for the next attempt.
+    pub(crate) fn set_connected(&mut self, replica: Option<AgentId>) {
+        self.spec.site.connected = replica;
+    }
+
     /// What the node is told with an input about the call.
     pub fn site(&self, now: Instant, streams: &Streams) -> CallSite {
         let mut site = self.spec.site;

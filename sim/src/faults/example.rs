@@ -131,6 +131,7 @@ pub(crate) fn service(name: &str, replicas: u32) -> Service {
         cache: Ratio::ZERO,
         default_answer: false,
         traced: None,
+        look_aside: None,
         bursts: None,
         cpu_limit: None,
         external: false,

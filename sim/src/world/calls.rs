@@ -292,6 +292,9 @@ impl<M: Machine> World<M> {
 
     /// Begins an attempt: asks the caller's node where to go.
     fn ask_for_route(&mut self, key: CallKey, kernel: &mut Kernel) {
+        if self.connections.are_used {
+            self.find_connection(key, kernel.now());
+        }
         let call = &mut self.calls[key];
         let local_deadline = self.nodes[call.node.index()]
             .clock
@@ -325,6 +328,9 @@ impl<M: Machine> World<M> {
         call.lost = true;
         if let Some(tally) = self.tally_of(key) {
             tally.take_back(Stage::Backoff, not_waited);
+        }
+        if self.connections.are_used {
+            self.keep_connection(key, &attempt);
         }
         self.send_attempt(key, attempt, kernel);
     }

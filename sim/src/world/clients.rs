@@ -182,6 +182,9 @@ impl<M: Machine> World<M> {
     ) {
         let now = kernel.now();
         self.recorder.request_ended(load, started, now, ending, blame, client != NOBODY);
+        if ending != Ending::Succeeded {
+            self.note_saturation(now);
+        }
         if let Some(made) = self.clients[load].made.get(client as usize) {
             let think =
                 closed::think(&self.scenario.loads[load], load, client, *made, &self.streams);

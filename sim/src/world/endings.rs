@@ -2,6 +2,7 @@
 
 use hms_machine::{Machine, Reason};
 
+use super::caches::CachedRead;
 use super::calls::{Caller, Ending};
 use super::event::CallKey;
 use super::reasons::{Blame, Stage};
@@ -56,6 +57,11 @@ impl<M: Machine> World<M> {
                     ending,
                     waits,
                 );
+                let ending = if waits && self.jobs[job].read != CachedRead::Idle {
+                    self.continue_read(job, &call, ending, kernel.now())
+                } else {
+                    ending
+                };
                 // A request does without an optional call that has failed.
                 let ending = if call.optional && ending == Ending::Failed {
                     Ending::Degraded

@@ -5,9 +5,10 @@ use hms_machine::{
     Bytes, CallOutcome, Component, Duration, Exit, Instant, Machine, NodeId, Priority, Purpose,
     Reason,
 };
-use hms_scenario::model::{Abandoned, Call, CallMode, Sync};
+use hms_scenario::model::{Abandoned, CacheStep, Call, CallMode, Sync};
 
 use super::agents::Instance;
+use super::caches::CachedRead;
 use super::calls::{Caller, Ending, NewCall, child_trace, downstream_trace};
 use super::event::{CallKey, DiskTag, Event, InstanceId, JobKey, Request, Task};
 use super::fencing::Token;
@@ -82,6 +83,7 @@ pub(crate) struct Job {
     /// Calls made so far: numbers the children's trace ids.
     children: u64,
     outstanding: u32,
+    pub(super) read: CachedRead,
     /// Its calls are being started. One that ends at once must not start the next ones itself.
     is_calling: bool,
     /// One of its calls has failed.
@@ -148,6 +150,7 @@ impl Job {
             next_call: (0, 0),
             children: 0,
             outstanding: 0,
+            read: CachedRead::Idle,
             is_calling: false,
             failed: false,
             lost: false,
@@ -375,13 +378,22 @@ impl<M: Machine> World<M> {
             }
             stage = call.stage;
             let wanted = made < call.count
-                && (made > 0 || self.streams.chance(CALLS, job.content, index as u64, call.chance));
+                && if call.cache_step == Some(CacheStep::Fill) {
+                    job.read != CachedRead::Idle
+                } else {
+                    made > 0 || self.streams.chance(CALLS, job.content, index as u64, call.chance)
+                };
             if wanted {
+                if call.cache_step == Some(CacheStep::Lookup) {
+                    job.read = CachedRead::Asking;
+                }
                 job.next_call = (index, made + 1);
                 let instance = &self.instances[job.instance.index()];
                 let new_call = job.make_call(key, instance, call, kernel.now());
                 self.start_call(new_call, kernel);
             } else {
+                // The ids of later calls must not depend on a hit, which a stack can influence.
+                job.children += u64::from(made == 0 && call.cache_step == Some(CacheStep::Fill));
                 job.next_call = (index + 1, 0);
             }
         }

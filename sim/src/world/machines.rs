@@ -333,6 +333,7 @@ impl<M: Machine> World<M> {
     #[cold]
     fn record_stack_event(&mut self, node: NodeId, record: Record, kernel: &Kernel) {
         let now = kernel.now();
+        self.note_failed_check(record, now);
         let justified = match record {
             Record::Suspected(peer) => {
                 self.nodes[node.index()].suspicions += 1;

@@ -12,8 +12,10 @@
 mod agent_faults;
 mod agents;
 mod blame;
+mod caches;
 mod calls;
 mod clients;
+mod connections;
 mod dry_run;
 mod endings;
 mod event;
@@ -48,6 +50,7 @@ mod stalls;
 mod startup;
 mod state;
 mod state_replicas;
+mod symptoms;
 mod traffic;
 mod writes;
 
@@ -86,6 +89,7 @@ pub use request_log::{Flow, RequestLog, RequestRow};
 pub use sampling::Gauges;
 pub use scaling::ScalingRow;
 pub use stalls::Stalls;
+pub use symptoms::{Blocked, CheckFailure, FailedCheck, Lookups, Saturation, Symptoms};
 pub use traffic::{CallCounts, ServiceCounts, Traffic, TrafficRow};
 
 use agents::{Agent, Instance, InstancePlace};
@@ -153,6 +157,8 @@ pub struct World<M: Machine> {
     startup: Startup,
     fences: fencing::Fences,
     writes: writes::Writes,
+    caches: caches::Caches,
+    connections: connections::Connections,
     planner: Option<Planner<M::Configuration>>,
     /// Number of hosts that are paused.
     paused: usize,
@@ -202,6 +208,8 @@ impl<M: Machine> World<M> {
             jobs: SlotMap::with_key(),
             fences: fencing::Fences::default(),
             writes: writes::Writes::new(&scenario),
+            caches: caches::Caches::default(),
+            connections: connections::Connections::new(&scenario),
             delayed: SlotMap::with_key(),
             blocks: SlotMap::with_key(),
             lost: SlotMap::with_key(),

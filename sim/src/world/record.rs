@@ -14,6 +14,7 @@ use super::reasons::{Blame, Reasons};
 use super::request_log::{Flow, RequestLog};
 use super::scaling::ScalingRow;
 use super::stalls::{Stalls, Waited};
+use super::symptoms::Symptoms;
 use super::traffic::Traffic;
 use crate::faults::FaultId;
 
@@ -265,6 +266,13 @@ pub struct LoadRecord {
     waits: Stalls,
 }
 
+impl LoadRecord {
+    /// The mean latency without faults; zero if no request has succeeded.
+    pub fn usual_latency(&self) -> Duration {
+        self.stalls.usual().max(self.waits.usual())
+    }
+}
+
 /// Everything that is kept of a run.
 #[derive(Clone, Debug)]
 pub struct Recorder {
@@ -294,6 +302,8 @@ pub struct Recorder {
     pub request_log: RequestLog,
     /// Why calls and requests failed, and how time was spent.
     pub reasons: Reasons,
+    /// The state of services while requests failed.
+    pub symptoms: Symptoms,
     /// Calls between services over time; recorded only if it is set before the run.
     pub traffic: Option<Box<Traffic>>,
     /// What has happened since the start, warm-up included.
@@ -386,6 +396,7 @@ impl Recorder {
             metrics_bytes: 0,
             request_log: RequestLog::default(),
             reasons: Reasons::new(Instant::ZERO + warmup),
+            symptoms: Symptoms::default(),
             traffic: None,
             total: Requests::default(),
             shed: 0,

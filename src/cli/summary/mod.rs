@@ -84,6 +84,9 @@ fn summary(scenario: &Scenario, outcome: &Outcome, about: &str, view: View) -> S
         let _ = writeln!(text, "{}", paint(Style::Dim, &scenario.description));
     }
     case::write(&mut text, scenario, outcome.seed, view);
+    if let Some(diagnosis) = outcome.diagnosis(scenario) {
+        text += &crate::output::wrapped("Why:", &diagnosis.sentence);
+    }
     if let Some(restore) = RestoreSummary::of(outcome.restorations(&scenario.run)) {
         text += &restore_lines(&restore);
     }

@@ -279,6 +279,8 @@ fn simulated_keys(service: &Service) -> Vec<&'static str> {
             service.server.protocol == Some(Protocol::Grpc) && service.server.abandoned.is_none(),
         ),
         ("health", service.server.health.is_some_and(|health| health != Health::Thread)),
+        ("look_aside", service.look_aside.is_some()),
+        ("max_connection_age", service.server.max_connection_age.is_some()),
         ("bursts", service.bursts.is_some()),
         ("cpu_limit", service.cpu_limit.is_some()),
         ("external", service.external),

@@ -68,6 +68,8 @@ pub struct CallSite {
     /// After an attempt that has timed out: whether the caller gave up by a timer that the stack,
     /// being a proxy, does not have.
     pub caller_left: bool,
+    /// The replica to which the caller has a long connection. The attempt can go to no other.
+    pub connected: Option<AgentId>,
 }
 
 impl CallSite {
@@ -85,6 +87,7 @@ impl CallSite {
             planned_left: Duration::MAX,
             gateway: 0,
             caller_left: false,
+            connected: None,
         }
     }
 }

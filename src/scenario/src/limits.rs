@@ -15,6 +15,8 @@ pub(crate) const CORES_MAX: u32 = 65_536;
 /// Most calls to a service by one request, which may make them all at once, and most retries of a
 /// call.
 pub(crate) const CALLS_MAX: u32 = 10_000;
+/// Keys of a cache. Only those that a run stores take memory.
+pub(crate) const CACHE_KEYS_MAX: u32 = 1_000_000_000;
 /// Most bits that flip at once.
 pub(crate) const BITS_MAX: u32 = 100_000;
 /// Most signals per second of an alert storm on one host. They are not events, so `run.events_max`

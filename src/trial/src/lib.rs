@@ -8,6 +8,7 @@
 pub mod canary;
 pub mod checkers;
 mod cost;
+mod diagnosis;
 #[cfg(test)]
 mod fixture;
 mod graph;
@@ -40,6 +41,7 @@ use timeline::Timeline;
 
 pub use checkers::Findings;
 pub use cost::Cost;
+pub use diagnosis::{Diagnosis, Mechanism};
 pub use hms_machine::statistics::quantile;
 pub use hms_sim::kernel::{QueueKind, TraceHash};
 pub use hms_sim::world::{Detail, LoadRecord, Requests, SeriesRow, TraceKind, TraceRow};

@@ -49,7 +49,7 @@ const fn count(name: &'static str) -> RandomStream {
 
 /// All streams: first those of a request, in the order of its path, then those of hosts and of the
 /// stack's own work.
-pub const RANDOM_STREAMS: [RandomStream; 40] = [
+pub const RANDOM_STREAMS: [RandomStream; 43] = [
     call("stack/route"),
     call("stack/leave"),
     call("stack/breaker"),
@@ -58,6 +58,9 @@ pub const RANDOM_STREAMS: [RandomStream; 40] = [
     call("call/outage"),
     call("call/backoff"),
     call("call/cache"),
+    call("cache/key"),
+    call("cache/warm"),
+    call("call/connection-age"),
     call("network/request"),
     call("network/reply"),
     call("call/injection"),

@@ -8,7 +8,7 @@ use hms_machine::Instant;
 use hms_results::reasons::{self, NamedReason};
 use hms_scenario::model::{Flaw, Scenario};
 use hms_trial::checkers::changes::Changes;
-use hms_trial::{Outage, OutageCause, Outcome, Subject, quantile};
+use hms_trial::{Diagnosis, Outage, OutageCause, Outcome, Subject, quantile};
 use serde_json::{Map, Value, json};
 
 /// The object of `hms run --json`, which `hms live` extends. `out` is the folder of the results.
@@ -42,10 +42,16 @@ pub fn to_json(inputs: &Inputs, outcome: &Outcome, wall: Duration, out: Option<&
         "objectives": objectives,
         "operation": hms_results::operation::Operation::of(scenario, outcome),
         "outages": outcome.outages.iter().map(outage).collect::<Value>(),
+        "diagnosis": outcome.diagnosis(scenario).as_ref().map(diagnosis),
         "lost": failed_requests(scenario, outcome),
         "changes": changes(scenario, outcome),
         "slos": slos.collect::<Vec<Value>>(),
     })
+}
+
+fn diagnosis(diagnosis: &Diagnosis) -> Value {
+    let Diagnosis { mechanism, service, sentence } = diagnosis;
+    json!({ "mechanism": mechanism.name(), "service": service, "sentence": sentence })
 }
 
 fn outage(outage: &Outage) -> Value {

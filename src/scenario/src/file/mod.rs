@@ -31,7 +31,9 @@ pub use network::{Loss, LossTable, Matrix, MatrixTable, Network, Path, Reorder, 
 pub use push::{Flaw, PushValues};
 pub use references::Reference;
 pub use server::{Abandoned, Fixed, Health, Protocol};
-pub use service::{Autoscaler, Backoff, Bursts, Call, FanOut, Journal, Memory, Operation, Service};
+pub use service::{
+    Autoscaler, Backoff, Bursts, Call, FanOut, Journal, LookAside, Memory, Operation, Service,
+};
 pub use slo::Slo;
 pub use swarm::{Swarm, SwarmKind, SwarmKinds};
 

@@ -86,6 +86,9 @@ pub struct Service {
     /// as degraded.
     #[serde(default)]
     pub default_answer: bool,
+    /// Makes it a look-aside cache, whose misses lead to the calls with `on_miss`. Default: none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub look_aside: Option<LookAside>,
     /// Periods in which a replica is slow without a fault, as by garbage collection or a noisy
     /// neighbour. Default: none.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -114,6 +117,10 @@ pub struct Service {
     /// Default: `http1`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub protocol: Option<Protocol>,
+    /// gRPC behind kube-proxy alone: a calling replica chooses a replica anew after this time
+    /// ± 10 %. 0: for each request. Default: never, or 0 if `traced` has several replicas.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_connection_age: Option<Time>,
     /// Status of its errors: 500 or 503, and in gRPC `unknown`, `internal` or `unavailable`.
     /// Default: 500 or `unknown`, as after an uncaught exception.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -213,6 +220,18 @@ impl Operation {
     }
 }
 
+/// The entries of a cache. It is warm when the run begins, and a replica that starts later is empty.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "look_aside")]
+pub struct LookAside {
+    /// Number of keys, which are equally popular and divided among the replicas.
+    #[schemars(range(min = 1, max = limits::CACHE_KEYS_MAX))]
+    pub keys: u32,
+    /// An entry expires this long after it was stored.
+    pub ttl: Time,
+}
+
 /// Periods in which a replica is slow. Each replica has its own, and they are the same for every
 /// stack.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -248,6 +267,10 @@ pub struct Call {
     /// how the call ends.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub r#async: bool,
+    /// Whether it is made only if the call above it, to a `look_aside` cache, misses or fails. Its
+    /// response fills the cache.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub on_miss: bool,
     /// Number of such calls that a request makes.
     #[serde(default = "defaults::call_count")]
     #[schemars(range(min = 1, max = limits::CALLS_MAX))]

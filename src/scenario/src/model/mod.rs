@@ -4,6 +4,7 @@
 //! stack under test. Only [`crate::parse`] makes it, so the simulator uses its values without
 //! checking them again. Distributions of time are over nanoseconds.
 
+mod cache;
 mod cluster;
 pub(crate) mod family;
 mod fault;
@@ -17,6 +18,7 @@ mod slo;
 mod writes;
 
 pub use crate::file::{Abandoned, Fixed, Flaw, Health, SwarmKind};
+pub use cache::{CacheStep, LookAside};
 pub use cluster::{Clock, Cluster, Disk, Host, HostChange, Rack, Zone};
 pub use family::{
     Assumption, Episode, EpisodeKind, Episodes, Family, Queue, TracedCalls, TracedService,

@@ -1,5 +1,6 @@
 //! How the program of a service behaves, and what a stack puts around it.
 
+use hms_machine::Duration;
 use hms_machine::protocol::{ErrorStatus, Protocol};
 
 use crate::file::{Abandoned, Health};
@@ -9,6 +10,8 @@ use crate::file::{Abandoned, Health};
 pub struct Server {
     /// What it speaks.
     pub protocol: Option<Protocol>,
+    /// After this time, with jitter, it asks a gRPC client to connect anew.
+    pub max_connection_age: Option<Duration>,
     /// The status of its errors.
     pub error_status: Option<ErrorStatus>,
     /// What it does when a caller has given up.
@@ -39,6 +42,8 @@ pub struct Deployment {
     pub abandoned: Abandoned,
     /// The default of [`Server::health`].
     pub health: Health,
+    /// Whether each calling replica sends all its requests over one connection to one replica.
+    pub has_long_connections: bool,
     /// The proxy in front of each replica.
     pub sidecar: Option<Sidecar>,
     /// Whether its calls go through one proxy for all callers, at the first load's ingress.
@@ -50,6 +55,7 @@ impl Default for Deployment {
         Deployment {
             abandoned: Abandoned::Deadline,
             health: Health::Thread,
+            has_long_connections: false,
             sidecar: None,
             shares_proxy: false,
         }

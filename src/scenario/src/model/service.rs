@@ -3,6 +3,7 @@
 use hms_machine::protocol::Wire;
 use hms_machine::{Bytes, Distribution, Duration, NodeId, Ratio, ServiceId};
 
+use super::cache::{CacheStep, LookAside};
 use super::family::{TracedCalls, TracedService};
 use super::policy::CallPolicy;
 use super::server::Server;
@@ -41,6 +42,8 @@ pub struct Service {
     pub cache: Ratio,
     /// Whether callers can live with a fixed response in place of the service's own.
     pub default_answer: bool,
+    /// Its entries, if it is a cache.
+    pub look_aside: Option<LookAside>,
     /// Periods in which a replica is slow without a fault.
     pub bursts: Option<Bursts>,
     /// Cores that one replica may use; `None`: all of its host.
@@ -197,6 +200,8 @@ pub struct Call {
     pub stage: Option<u32>,
     /// How the request depends on it.
     pub mode: CallMode,
+    /// Its part in a cached read.
+    pub cache_step: Option<CacheStep>,
     /// How many such calls a request makes.
     pub count: u32,
     /// Probability that a request makes them.
@@ -213,6 +218,7 @@ impl Call {
             operation: 0,
             stage: None,
             mode: CallMode::Required,
+            cache_step: None,
             count: 1,
             chance: Ratio::ONE,
             policy,

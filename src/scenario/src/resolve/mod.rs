@@ -6,6 +6,7 @@
 
 mod arrivals;
 mod autoscaler;
+mod cache;
 mod cluster;
 mod distribution;
 mod family;
@@ -123,6 +124,7 @@ pub(crate) fn resolve(
         slos,
     };
     if resolver.report.is_empty() {
+        cache::complete(&mut scenario);
         resolver.family(&mut scenario, service_ranges, episodes);
     }
     let Resolver { report, read, .. } = resolver;

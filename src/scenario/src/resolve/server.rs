@@ -20,9 +20,13 @@ impl Resolver<'_> {
         for (index, operation) in service.operation.iter().enumerate() {
             self.check_method_and_path(operation, spoken, &place.key("operation").index(index));
         }
+        if service.max_connection_age.is_some() && spoken != Protocol::Grpc {
+            self.reject_key("max_connection_age", spoken, place);
+        }
         let status = service.error_status.as_ref();
         model::Server {
             protocol,
+            max_connection_age: service.max_connection_age.map(|age| age.0),
             error_status: status.and_then(|status| self.error_status(status, spoken, place)),
             abandoned: service.abandoned.as_ref().and_then(super::family::first),
             health: service.health,

@@ -23,6 +23,7 @@ impl Resolver<'_> {
         cluster: &model::Cluster,
         place: &Place,
     ) -> Vec<model::Service> {
+        self.check_caches(&services, place);
         let names = self.services.clone();
         self.unique(
             "services",
@@ -132,6 +133,7 @@ impl Resolver<'_> {
             errors,
             cache,
             default_answer,
+            look_aside,
             bursts,
             cpu_limit,
             external,
@@ -139,6 +141,7 @@ impl Resolver<'_> {
             lease,
             fencing,
             protocol: _,
+            max_connection_age: _,
             error_status: _,
             abandoned: _,
             health: _,
@@ -224,6 +227,7 @@ impl Resolver<'_> {
             reply: self.message(reply, &place.key("reply")),
             cache: cache.0,
             default_answer,
+            look_aside: look_aside.map(|cache| self.look_aside(&cache, &place.key("look_aside"))),
             bursts: bursts.map(|bursts| self.bursts(bursts, &place.key("bursts"))),
             cpu_limit,
             external,
@@ -304,6 +308,7 @@ impl Resolver<'_> {
             stage,
             optional,
             r#async,
+            on_miss,
             count,
             chance,
             timeout,
@@ -321,7 +326,17 @@ impl Resolver<'_> {
         let service = self.service_id(&service, &place.key("service"))?;
         let operation = self.called_operation(service, operation.as_deref(), place);
         self.inherit_idempotence(&mut policy, service, operation, place);
-        Some(model::Call { service, operation, stage, mode, count, chance: chance.0, policy })
+        let cache_step = on_miss.then_some(model::CacheStep::Fill);
+        Some(model::Call {
+            service,
+            operation,
+            stage,
+            mode,
+            cache_step,
+            count,
+            chance: chance.0,
+            policy,
+        })
     }
 }
 

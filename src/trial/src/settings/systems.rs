@@ -116,12 +116,25 @@ pub(super) fn deployment(stack: &Configuration, service: &Service) -> Deployment
     Deployment {
         abandoned,
         health: if has_own_probes { Health::Thread } else { Health::Workers },
+        has_long_connections: has_long_connections(stack, service),
         sidecar: sidecar(stack, service),
         shares_proxy: !stack.systems.is_empty()
             && stack.systems.iter().all(is_load_balancer)
             && !stack.balancing.per_caller
             && !has_own_probes,
     }
+}
+
+/// kube-proxy balances connections. Other proxies, and gRPC's own balancers, balance requests.
+fn has_long_connections(stack: &Configuration, service: &Service) -> bool {
+    // The traced latencies are those of replicas that share the load.
+    let was_balanced = service.traced.is_some_and(|traced| traced.replicas > 1);
+    service.server.protocol == Some(Protocol::Grpc)
+        && !service.external
+        && service.lease.is_none()
+        && service.server.max_connection_age.map_or(!was_balanced, |age| !age.is_zero())
+        && stack.systems.iter().any(|system| system == "kubernetes")
+        && of_calls(stack).all(|system| system == "resilience4j")
 }
 
 fn sidecar(stack: &Configuration, service: &Service) -> Option<Sidecar> {

@@ -132,3 +132,23 @@ fn a_lease_has_a_range_and_needs_a_service_that_the_stack_runs() {
     check(&service("lease = '0s'"), &["service[3].lease", "from 100ms to 1h"]);
     check(&service("lease = '2s'\nexternal = true"), &["service[3].lease", "or `external`"]);
 }
+
+#[test]
+fn a_cached_read_is_a_lookup_and_one_call_after_it() {
+    let cache = "[[service]]\nname = 'memo'\nlook_aside = { keys = 9, ttl = '1s' }\n";
+    let read = |keys: &str| {
+        let calls = format!("call = [{{ service = 'memo' }}, {{ service = 'store', {keys} }}]");
+        format!("{cache}{}", service(&calls))
+    };
+    check(cache, &["`look_aside` has no effect"]);
+    check(&service("call = [{ service = 'store', on_miss = true }]"), &["needs a call to a cache"]);
+    check(&read("on_miss = true, stage = 1"), &["call[1].on_miss", "one after the other"]);
+    check(&read("on_miss = true, chance = 0.1"), &["`chance` has no effect"]);
+    check(&read("on_miss = true").replace("'1s'", "'0s'"), &["look_aside.ttl", "above zero"]);
+    check(&read("on_miss = true").replace('9', "0"), &["look_aside.keys"]);
+}
+
+#[test]
+fn only_grpc_has_a_maximum_connection_age() {
+    check(&service("max_connection_age = '1s'"), &["has no effect: the service speaks http1"]);
+}

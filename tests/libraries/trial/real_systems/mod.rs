@@ -1,6 +1,9 @@
 //! The stacks of whole real systems in whole scenarios: they do what those systems do, and nothing
 //! of HMS's own.
 
+mod caches;
+mod connections;
+mod diagnosis;
 mod haproxy_table;
 mod kubernetes;
 mod mesh_table;
@@ -44,13 +47,15 @@ fn stack(name: &str, changes: &str) -> Configuration {
     }
 }
 
-fn run(scenario: &str, stack: Configuration, seed: u64) -> Outcome {
+fn trial(scenario: &str, stack: Configuration, seed: u64) -> Trial {
     let document = hms_scenario::parse(scenario, &|_| Err("none".to_owned()));
     let document = document
         .unwrap_or_else(|problems| panic!("{}", problems[0].render("scenario.toml", scenario)));
     Trial::new(Arc::new(document.scenario), stack, Seed(seed))
-        .run()
-        .expect("the run ends by itself")
+}
+
+fn run(scenario: &str, stack: Configuration, seed: u64) -> Outcome {
+    trial(scenario, stack, seed).run().expect("the run ends by itself")
 }
 
 /// One service with three replicas on three hosts and 20 requests a second, measured from 10 s on,

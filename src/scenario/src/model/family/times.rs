@@ -3,7 +3,7 @@
 use hms_machine::{Distribution, Draw, Interpolation, Purpose, Seed, Streams, Weighted};
 
 use super::Queue;
-use crate::model::{Bursts, CallMode, Operation, Scenario, Service};
+use crate::model::{Bursts, CallMode, Load, Operation, Scenario, Service};
 
 /// Latencies are added up and compared as so many samples: no formula gives the slowest of
 /// parallel calls.
@@ -36,27 +36,36 @@ pub(crate) fn callees_first(services: &[Service]) -> Vec<usize> {
 
 /// The share of each operation in the requests to its service; all 0 if no load reaches that.
 pub(crate) fn operation_shares(scenario: &Scenario) -> Vec<Vec<f64>> {
+    let mut shares = operation_rates(scenario, |load| {
+        scenario.services[load.service.index()].traced.map_or(1.0, |traced| traced.rate)
+    });
+    for own in &mut shares {
+        let total = own.iter().sum::<f64>().max(f64::MIN_POSITIVE);
+        own.iter_mut().for_each(|share| *share /= total);
+    }
+    shares
+}
+
+/// Requests per second at each operation. `closed` gives the rate of a load that states none.
+pub(crate) fn operation_rates(scenario: &Scenario, closed: impl Fn(&Load) -> f64) -> Vec<Vec<f64>> {
     let Scenario { services, loads, run, .. } = scenario;
-    let mut shares: Vec<_> = services.iter().map(|own| vec![0.0; own.operations.len()]).collect();
+    let mut rates: Vec<_> = services.iter().map(|own| vec![0.0; own.operations.len()]).collect();
     for load in loads {
-        let traced = services[load.service.index()].traced.map(|traced| traced.rate);
         let open = load.arrivals.expected(run.duration) / run.duration.as_secs_f64();
-        let rate = if open > 0.0 { open } else { traced.unwrap_or(1.0) };
+        let rate = if open > 0.0 { open } else { closed(load) };
         for part in &load.mix {
-            shares[load.service.index()][part.operation] += rate * part.share;
+            rates[load.service.index()][part.operation] += rate * part.share;
         }
     }
     for caller in callees_first(services).into_iter().rev() {
         for (index, operation) in services[caller].operations.iter().enumerate() {
             for call in &operation.calls {
-                let rate = shares[caller][index] * f64::from(call.count) * call.chance.get();
-                shares[call.service.index()][call.operation] += rate;
+                let rate = rates[caller][index] * f64::from(call.count) * call.chance.get();
+                rates[call.service.index()][call.operation] += rate;
             }
         }
-        let total = shares[caller].iter().sum::<f64>().max(f64::MIN_POSITIVE);
-        shares[caller].iter_mut().for_each(|share| *share /= total);
     }
-    shares
+    rates
 }
 
 /// The services that a request waits for, each with the mean number of times.

@@ -285,6 +285,7 @@ impl Calls {
         let placement = Placement {
             not_in: open.not_in.take(),
             paid: open.paid.take(),
+            connected: cx.call_site().and_then(|site| site.connected),
             ..Placement::of(&call)
         };
         if self.must_queue(placement, view, cx.now) {

@@ -188,6 +188,7 @@ impl Calls {
         let all = view.directory.services[service.index()].agents.len();
         except.is_empty()
             && placement.not_in.is_none()
+            && placement.connected.is_none()
             && view.configuration.balancing.takes_any(placement.previous)
             && view.peers.count(service, Standing::Ready) as usize == all
             && !view.peers.failed_links.avoids_any()
@@ -214,10 +215,14 @@ impl Calls {
         for (position, agent) in
             view.directory.services[placement.service.index()].agents.iter().enumerate()
         {
+            if placement.connected.is_some_and(|connected| connected != *agent) {
+                continue;
+            }
             let key = BreakerKey { service: placement.service, agent: Some(*agent) };
             let behind_open = !all_closed
                 && self.breakers.phase(&view.configuration.breaker, key, now) == BreakerPhase::Open;
-            let (standing, reach) = if balancing.discovery {
+            // A connection outlasts its endpoint.
+            let (standing, reach) = if balancing.discovery && placement.connected.is_none() {
                 view.standing_for_calls(*agent)
             } else {
                 (Standing::Ready, Reach::Steady)
@@ -312,6 +317,8 @@ pub(super) struct Placement {
     /// The call, if its earlier attempts limit where this one may go.
     pub(super) call: Option<CallId>,
     pub(super) previous: Option<AgentId>,
+    /// See [`hms_machine::CallSite::connected`].
+    pub(super) connected: Option<AgentId>,
     pub(super) not_in: Option<u32>,
     pub(super) paid: Option<Attempt>,
     /// Whether open breakers are ignored.
@@ -326,6 +333,7 @@ impl Placement {
             ordinal,
             call: None,
             previous: None,
+            connected: None,
             not_in: None,
             paid: None,
             regardless: false,

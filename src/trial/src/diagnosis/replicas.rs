@@ -1,0 +1,137 @@
+//! Mechanisms that take replicas away.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use hms_machine::format::{clock, counted, duration};
+use hms_machine::{AgentId, Exit, Instant, Record, ServiceId};
+use hms_sim::world::{CheckFailure, Symptoms, TraceKind};
+
+use super::overload::held_clause;
+use super::{Evidence, Mechanism, Suspect, is_shortage};
+
+/// A period in which a replica did not serve.
+struct Absence {
+    replica: AgentId,
+    during: Range<Instant>,
+    loss: Loss,
+}
+
+/// What took a replica away.
+#[derive(Clone, Copy)]
+enum Loss {
+    Check { failure: CheckFailure, restarts: bool },
+    Memory,
+    Node,
+}
+
+impl Loss {
+    fn mechanism(self) -> Mechanism {
+        match self {
+            Loss::Check { failure: CheckFailure::Busy(_), .. } => Mechanism::BusyChecks,
+            Loss::Check { failure: CheckFailure::Dependency(_), .. } => Mechanism::DeepReadiness,
+            Loss::Memory => Mechanism::MemoryKills,
+            Loss::Node => Mechanism::LostNode,
+        }
+    }
+}
+
+pub(super) fn suspects(evidence: &Evidence<'_>) -> Vec<Suspect> {
+    let mut groups: BTreeMap<_, Vec<Absence>> = BTreeMap::new();
+    for absence in absences(evidence) {
+        if evidence.outages.overlap(&absence.during) {
+            let service = evidence.places.agents[absence.replica.index()].service;
+            groups.entry((absence.loss.mechanism(), service)).or_default().push(absence);
+        }
+    }
+    // Callers take a moment to learn that a replica is back.
+    let felt = |absence: &Absence| absence.during.start..absence.during.end + Symptoms::INTERVAL;
+    groups
+        .into_iter()
+        .map(|((mechanism, service), absences)| Suspect {
+            mechanism,
+            service,
+            periods: absences.iter().map(felt).collect(),
+            causes: is_shortage,
+            sentence: describe(evidence, service, &absences),
+        })
+        .collect()
+}
+
+fn absences(evidence: &Evidence<'_>) -> Vec<Absence> {
+    let recorder = &evidence.outcome.recorder;
+    let mut losses = Vec::new();
+    let mut served = BTreeSet::new();
+    let mut passed = BTreeSet::new();
+    let mut last_crash = None;
+    for row in &recorder.trace {
+        if let TraceKind::NodeDown(node) = row.kind {
+            last_crash = Some((node, row.seq));
+        } else if let TraceKind::AgentServed { agent, .. } = row.kind {
+            served.insert((agent, row.at));
+        } else if let TraceKind::Stack { record: Record::AgentHealthy(agent), .. } = row.kind {
+            passed.insert((agent, row.at));
+        } else if let TraceKind::AgentDown { agent, node, exit, .. } = row.kind {
+            if exit == Exit::OutOfMemory {
+                losses.push((agent, row.at, Loss::Memory));
+            } else if last_crash == Some((node, row.seq)) {
+                losses.push((agent, row.at, Loss::Node));
+            }
+        }
+    }
+    losses.extend(recorder.symptoms.failed_checks.iter().map(|check| {
+        (check.replica, check.at, Loss::Check { failure: check.failure, restarts: check.restarts })
+    }));
+    let end = Instant::ZERO + evidence.scenario.run.duration;
+    let absence = |(replica, at, loss)| {
+        let next = |events: &BTreeSet<(AgentId, Instant)>| {
+            events.range((replica, at)..=(replica, Instant::MAX)).next().map_or(end, |(_, at)| *at)
+        };
+        let back = match loss {
+            Loss::Check { restarts: false, .. } => next(&served).min(next(&passed)),
+            Loss::Check { restarts: true, .. } | Loss::Memory | Loss::Node => next(&served),
+        };
+        Absence { replica, during: at..back, loss }
+    };
+    losses.into_iter().map(absence).collect()
+}
+
+/// The sentence for the absences of one mechanism; there is at least one.
+fn describe(evidence: &Evidence<'_>, service: ServiceId, absences: &[Absence]) -> String {
+    let name = evidence.name(service);
+    let first = &absences[0];
+    let at = clock(first.during.start);
+    let affected: BTreeSet<_> = absences.iter().map(|absence| absence.replica).collect();
+    let replicas = counted(affected.len(), "replica");
+    match first.loss {
+        Loss::Check { failure: CheckFailure::Busy(ahead), .. } => {
+            let restarts =
+                |absence: &Absence| matches!(absence.loss, Loss::Check { restarts: true, .. });
+            let restarts = match absences.iter().filter(|absence| restarts(absence)).count() {
+                0 => String::new(),
+                count => format!(", with {}", counted(count, "restart")),
+            };
+            format!(
+                "Health checks took out {} of {name}{}{restarts}: at {at} a check failed at one \
+                 that had {} and no free worker.",
+                counted(affected.len(), "busy replica"),
+                held_clause(evidence, service, first.during.start),
+                counted(ahead, "request")
+            )
+        }
+        Loss::Check { failure: CheckFailure::Dependency(dependency), .. } => format!(
+            "Readiness checks that ask {} took out {} of {name}, from {at} on.",
+            evidence.name(dependency),
+            counted(affected.len(), "working replica")
+        ),
+        Loss::Memory => format!(
+            "{replicas} of {name} ran out of memory{}: {}, from {at} on.",
+            held_clause(evidence, service, first.during.start),
+            counted(absences.len(), "kill")
+        ),
+        Loss::Node => format!(
+            "Node failures took {replicas} of {name} down: the one lost at {at} served nothing for {}.",
+            duration(first.during.end.saturating_since(first.during.start))
+        ),
+    }
+}
