@@ -7,8 +7,9 @@ use std::path::{Path, PathBuf};
 
 /// Folders of the repository whose files are part of the program, in the order in which they are
 /// listed. A new file in them needs no entry anywhere.
-const BUILT_IN: [&str; 13] = [
+const BUILT_IN: [&str; 14] = [
     "experiments/scenarios",
+    "experiments/scenarios/outages",
     "experiments/scenarios/papers",
     "experiments/scenarios/coordination",
     "experiments/scenarios/rollouts",

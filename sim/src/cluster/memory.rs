@@ -4,6 +4,7 @@
 //! that each request leaves behind for ever, and what a leak adds with time. When the agents use
 //! more than there is, the largest agent is killed, as Linux's out-of-memory killer does with equal
 //! `oom_score_adj` (`mm/oom_kill.c`: the badness of a process is essentially its resident size).
+//! An agent that uses more than its own limit is killed too, as in a control group.
 //! There is no swap and no page cache, and the node's own software takes no part.
 //!
 //! Units. Bytes; leaks in bytes per second of true time. What leaked is kept in 10^-9 bytes, so it
@@ -12,8 +13,8 @@
 //!
 //! Contract. Usage changes by the calls, and by leaks as time passes. After every call the caller
 //! asks [`Memory::oom_victim`], stops the victim until there is none, and re-arms one timer at
-//! [`Memory::next_exhaustion`]. All calls take constant time, except [`Memory::oom_victim`] when
-//! more is used than there is.
+//! [`Memory::next_exhaustion`]. All calls take constant time, unless more is used than there is, or
+//! an agent with a limit leaks or exceeds it.
 
 use hms_machine::{Bytes, Instant};
 use hms_scenario::model;
@@ -35,6 +36,8 @@ pub struct Memory {
     plain: u128,
     /// What all of them have leaked.
     leaked: Leak,
+    /// False only if no agent [`Usage::may_exceed_limit`].
+    watches_limits: bool,
 }
 
 /// What one process occupies.
@@ -44,6 +47,8 @@ struct Usage {
     growth: u128,
     /// Without the leak, bytes.
     plain: u128,
+    /// `u64::MAX` for none.
+    limit: u64,
     live: u64,
     leaked: Leak,
 }
@@ -70,6 +75,26 @@ impl Leak {
         if self.amount == 0 && self.rate == 0 { 0 } else { self.amount(now) / BILLION }
     }
 
+    /// The first instant, not before `now`, at which it and `plain` bytes exceed `capacity`.
+    #[inline]
+    fn exceeds(&self, plain: u128, capacity: u64, now: Instant) -> Option<Instant> {
+        let Some(room) = u128::from(capacity).checked_sub(plain) else {
+            return Some(now);
+        };
+        if self.amount == 0 && self.rate == 0 {
+            return None;
+        }
+        let missing = ((room + 1) * BILLION).saturating_sub(self.amount(now));
+        if missing == 0 {
+            return Some(now);
+        }
+        if self.rate == 0 {
+            return None;
+        }
+        let wait = u64::try_from(missing.div_ceil(self.rate)).ok()?;
+        now.as_nanos().checked_add(wait).map(Instant::from_nanos)
+    }
+
     fn settle(&mut self, now: Instant) {
         self.amount = self.amount(now);
         self.since = now.as_nanos();
@@ -84,6 +109,7 @@ impl Memory {
             agents: vec![None; agents],
             plain: 0,
             leaked: Leak::default(),
+            watches_limits: false,
         }
     }
 
@@ -104,10 +130,12 @@ impl Memory {
             per_request: u128::from(profile.per_request.0),
             growth: u128::from(profile.growth.0),
             plain: u128::from(profile.base.0),
+            limit: profile.limit.map_or(u64::MAX, |limit| limit.0),
             live: 0,
             leaked: Leak { since: now.as_nanos(), ..Leak::default() },
         });
         self.plain += u128::from(profile.base.0);
+        self.watches_limits |= profile.limit.is_some_and(|limit| limit < profile.base);
     }
 
     /// The process of an agent ends, and all that it occupied is free. Does nothing when it does
@@ -118,6 +146,8 @@ impl Memory {
             self.leaked.settle(now);
             self.leaked.amount -= agent.leaked.amount(now);
             self.leaked.rate -= agent.leaked.rate;
+            self.watches_limits =
+                self.watches_limits && self.agents.iter().flatten().any(Usage::may_exceed_limit);
         }
     }
 
@@ -138,6 +168,7 @@ impl Memory {
         agent.live += 1;
         agent.plain += agent.per_request;
         self.plain += agent.per_request;
+        self.watches_limits |= agent.plain > agent.limit.into();
     }
 
     /// A request has left an agent, whatever the result, and its growth stays behind.
@@ -150,6 +181,7 @@ impl Memory {
         agent.live = agent.live.checked_sub(1).expect("a request ended that had not begun");
         agent.plain = agent.plain - agent.per_request + agent.growth;
         self.plain = self.plain - agent.per_request + agent.growth;
+        self.watches_limits |= agent.plain > agent.limit.into();
     }
 
     /// From now on an agent leaks `rate` bytes per second, 0 for none. What has leaked stays until
@@ -164,6 +196,7 @@ impl Memory {
         self.leaked.settle(now);
         self.leaked.rate = self.leaked.rate - agent.leaked.rate + u128::from(rate.0);
         agent.leaked.rate = u128::from(rate.0);
+        self.watches_limits |= agent.may_exceed_limit();
     }
 
     /// What all agents occupy, which may exceed the capacity.
@@ -183,9 +216,15 @@ impl Memory {
         Bytes(self.capacity)
     }
 
-    /// The agent to be killed while more is used than there is: the one that occupies most, of
-    /// equal ones the first.
+    /// The agent to be killed: one beyond its limit, or while more is used than there is the one
+    /// that occupies most, of equal ones the first.
     pub fn oom_victim(&self, now: Instant) -> Option<AgentSlot> {
+        if self.watches_limits
+            && let Some((at, slot)) = self.first_beyond_limit(now)
+            && at == now
+        {
+            return Some(slot);
+        }
         if self.used(now).0 <= self.capacity {
             return None;
         }
@@ -199,28 +238,32 @@ impl Memory {
         largest.map(|(_, slot)| AgentSlot(slot))
     }
 
-    /// The first instant, not before `now`, at which more is used than there is if everything stays
+    /// The first instant, not before `now`, at which an agent is to be killed if everything stays
     /// as it is; `None` if leaks do not bring it about before the end of time.
     pub fn next_exhaustion(&self, now: Instant) -> Option<Instant> {
-        let Some(room) = u128::from(self.capacity).checked_sub(self.plain) else {
-            return Some(now);
-        };
-        if self.leaked.amount == 0 && self.leaked.rate == 0 {
-            return None;
+        let of_host = self.leaked.exceeds(self.plain, self.capacity, now);
+        if !self.watches_limits {
+            return of_host;
         }
-        let missing = ((room + 1) * BILLION).saturating_sub(self.leaked.amount(now));
-        if missing == 0 {
-            return Some(now);
-        }
-        if self.leaked.rate == 0 {
-            return None;
-        }
-        let wait = u64::try_from(missing.div_ceil(self.leaked.rate)).ok()?;
-        now.as_nanos().checked_add(wait).map(Instant::from_nanos)
+        of_host.into_iter().chain(self.first_beyond_limit(now).map(|(at, _)| at)).min()
+    }
+
+    #[cold]
+    fn first_beyond_limit(&self, now: Instant) -> Option<(Instant, AgentSlot)> {
+        let times = self.agents.iter().enumerate().filter_map(|(slot, agent)| {
+            let Usage { leaked, plain, limit, .. } = agent.as_ref()?;
+            Some((leaked.exceeds(*plain, *limit, now)?, AgentSlot(slot)))
+        });
+        times.min()
     }
 }
 
 impl Usage {
+    fn may_exceed_limit(&self) -> bool {
+        let leaks = self.leaked.rate > 0 || self.leaked.amount > 0;
+        self.plain > self.limit.into() || (leaks && self.limit < u64::MAX)
+    }
+
     /// In 10^-9 bytes.
     fn exact(&self, now: Instant) -> u128 {
         self.plain * BILLION + self.leaked.amount(now)
@@ -247,7 +290,7 @@ mod tests {
     }
 
     fn profile(base: u64) -> model::Memory {
-        model::Memory { base: Bytes(base), per_request: Bytes(10), growth: Bytes(1) }
+        model::Memory { base: Bytes(base), per_request: Bytes(10), growth: Bytes(1), limit: None }
     }
 
     /// Two agents of 100 and 200 bytes on a host of 1000.

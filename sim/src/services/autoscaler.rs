@@ -1,7 +1,7 @@
 //! The decisions of Kubernetes' horizontal autoscaler for a target of CPU utilization.
 //!
-//! Sources: `replica_calculator.go` and `horizontal.go` in `pkg/controller/podautoscaler`, with the
-//! default `behavior` of `autoscaling/v2`.
+//! Sources: `replica_calculator.go` and `horizontal.go` in `pkg/controller/podautoscaler`, without a
+//! `behavior` or with its default policies.
 
 use std::collections::VecDeque;
 
@@ -10,9 +10,11 @@ use hms_scenario::model::Autoscaler;
 
 /// Nothing changes while the use is this close to the target, as a share of it.
 const TOLERANCE: f64 = 0.1;
-/// Within this time the replicas may double, or grow by [`UP_REPLICAS`] if that is more.
+/// With a `behavior`, within this time the replicas may double, or grow by [`UP_REPLICAS`] if that is more.
 const UP_PERIOD: Duration = Duration::from_secs(15);
 const UP_REPLICAS: u32 = 4;
+/// Without one, a step may double the replicas, or raise them to this (`calculateScaleUpLimit`).
+const UP_TO: u32 = 4;
 
 /// What the controller knows of a replica.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -55,6 +57,10 @@ impl Controller {
         let least = within(up_window).fold(needed, u32::min);
         let most = within(down_window).fold(needed, u32::max);
         self.needed.push_back((now, needed));
+        if !self.settings.has_behavior {
+            // `stabilizeRecommendation` takes the highest of the window in both directions.
+            return most.min(UP_TO.max(2 * current)).min(max).max(self.min);
+        }
 
         self.earlier.retain(|(at, _)| now - *at < UP_PERIOD);
         let base = self.earlier.front().map_or(current, |(_, count)| *count);
@@ -108,6 +114,7 @@ mod tests {
         metrics_delay: Duration::ZERO,
         up_window: Duration::ZERO,
         down_window: Duration::ZERO,
+        has_behavior: true,
     };
 
     fn at(seconds: u64) -> Instant {

@@ -2,3 +2,4 @@
 
 pub(crate) mod autoscaler;
 pub mod placement;
+pub(crate) mod rolling_update;

@@ -19,6 +19,7 @@ use super::calls::{Caller, NewCall, child_trace};
 use super::event::{DiskTag, Event, InstanceId, JobKey, Task};
 use super::ledger::Ledger;
 use super::offers::Offers;
+use super::probes::DeepCheck;
 use super::releases::Loaded;
 use super::replication::ReplicationProgress;
 use super::requests::Tally;
@@ -106,6 +107,8 @@ pub(crate) struct Instance {
     pub(super) has_stuck_probe: bool,
     /// Probes that wait for a worker, and since when.
     pub(super) checks: VecDeque<(hms_machine::Probe, Instant)>,
+    /// Readiness probes that wait for dependencies.
+    pub(super) deep_check: DeepCheck,
     /// Everything accepted and still without a response.
     pub(super) accepted: Vec<JobKey>,
     /// What is on the host's disk.
@@ -178,6 +181,7 @@ impl Instance {
             stuck: Vec::new(),
             has_stuck_probe: false,
             checks: VecDeque::new(),
+            deep_check: DeepCheck::default(),
             accepted: Vec::new(),
             state: StateFile::new(entry, snapshot),
             built: Term::default(),
@@ -291,7 +295,8 @@ impl<M: Machine> World<M> {
             .max_by_key(|id| self.instances[id.index()].start)
             .expect("every agent has a place");
         let was_started = self.agents[agent.index()].starts > 0;
-        let is_wanted = was_started && self.exists(agent);
+        let is_wanted =
+            was_started && self.exists(agent) && !self.is_deleted(agent, self.node_of(last));
         if !is_starting && is_wanted && self.machine(self.node_of(last)).is_some() {
             self.start_process(last, StateSource::Local, kernel);
         }
@@ -320,7 +325,7 @@ impl<M: Machine> World<M> {
         let place = self.place(id);
         let service = &scenario.services[place.service.index()];
         let now = kernel.now();
-        let loaded = self.load_release(place.node, now);
+        let loaded = self.load_release(place, now);
         let agent = &mut self.agents[place.agent.index()];
         let instance = &mut self.instances[id.index()];
         if instance.process != Process::Down {
@@ -375,9 +380,20 @@ impl<M: Machine> World<M> {
             return self.become_ready(id, kernel);
         }
         agent.process = Process::Asking { missing: needs.len() as u32, failed: false };
-        let life = agent.life;
+        self.ping(id, needs, NEEDS_TIMEOUT, kernel);
+    }
+
+    /// Asks one replica of each service; [`World::on_dependency_reply`] follows for each.
+    pub(super) fn ping(
+        &mut self,
+        id: InstanceId,
+        needs: &[ServiceId],
+        timeout: Duration,
+        kernel: &mut Kernel,
+    ) {
+        let life = self.instances[id.index()].life;
         let node = self.node_of(id);
-        let policy = CallPolicy::new(NEEDS_TIMEOUT);
+        let policy = CallPolicy::new(timeout);
         for need in needs {
             let start = self.instances[id.index()].start;
             let agent = self.place(id).agent;
@@ -415,7 +431,9 @@ impl<M: Machine> World<M> {
         if agent.life != life {
             return;
         }
-        let Process::Asking { missing, failed } = &mut agent.process else { return };
+        let Process::Asking { missing, failed } = &mut agent.process else {
+            return self.on_readiness_reply(id, ok, kernel);
+        };
         *missing -= 1;
         if !ok {
             *failed = true;
@@ -510,6 +528,7 @@ impl<M: Machine> World<M> {
         instance.stuck.clear();
         instance.has_stuck_probe = false;
         instance.checks.clear();
+        instance.deep_check = DeepCheck::default();
         instance.busy = 0;
         // A stuck process is gone with its life; what lives in the software or its data comes back
         // with the next one.

@@ -32,7 +32,7 @@ pub(crate) enum Caller {
     Job(JobKey),
     /// A process that has made an asynchronous call. No request waits for it.
     Async { instance: InstanceId, life: u32 },
-    /// An agent that starts and needs another service.
+    /// An agent that starts, or is probed for readiness, and needs another service.
     Startup { instance: InstanceId, life: u32 },
 }
 

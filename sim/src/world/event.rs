@@ -93,6 +93,12 @@ pub enum Event {
     MeasureUsage(u32),
     /// The autoscaler at this position decides.
     Scale(u32),
+    /// The control plane begins to replace pods of a service, for a push or a fault of hosts.
+    Replace(ServiceId, FaultId),
+    /// A round of the control plane for a service.
+    Reconcile(ServiceId),
+    /// Callers learn of the new pod of a replica.
+    Publish(AgentId, NodeId),
     /// A round of the operator's tools.
     Operator,
     /// A row of the series is due.
@@ -125,6 +131,9 @@ impl Event {
             Event::DelayOver(request) => (21, request.data().as_ffi()),
             Event::MeasureUsage(scaler) => (22, u64::from(scaler)),
             Event::Scale(scaler) => (23, u64::from(scaler)),
+            Event::Replace(service, fault) => (24, u64::from(service.0) | u64::from(fault.0) << 32),
+            Event::Reconcile(service) => (25, u64::from(service.0)),
+            Event::Publish(agent, node) => (26, u64::from(agent.0) | u64::from(node.0) << 32),
             Event::Operator => (19, 0),
             Event::Sample => (15, 0),
             Event::HostChange(change) => (18, u64::from(change)),

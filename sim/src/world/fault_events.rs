@@ -36,6 +36,7 @@ impl<M: Machine> World<M> {
 
     fn inject_fault(&mut self, fault: &ScheduledFault, kernel: &mut Kernel) {
         let id = fault.id;
+        let replaces_pods = self.plan_replacements(id, kernel);
         match &fault.kind {
             FaultKind::Crash { disk_lost } => {
                 for node in self.nodes_of(fault) {
@@ -116,6 +117,7 @@ impl<M: Machine> World<M> {
                 let Victims::Service(service) = fault.victims else { unreachable_victims(fault) };
                 self.outages[service.index()].push((id, *severity));
             }
+            FaultKind::Change(_) if replaces_pods => {}
             FaultKind::Change(change) => self.begin_change_fault(id, change, kernel),
             FaultKind::Poison { share } => {
                 let Victims::Load(load) = fault.victims else { unreachable_victims(fault) };
@@ -410,7 +412,7 @@ impl<M: Machine> World<M> {
         }
     }
 
-    fn nodes_of(&self, fault: &ScheduledFault) -> Vec<NodeId> {
+    pub(super) fn nodes_of(&self, fault: &ScheduledFault) -> Vec<NodeId> {
         match &fault.victims {
             Victims::Nodes(nodes) => nodes.clone(),
             Victims::Agents(agents) => {

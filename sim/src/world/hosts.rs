@@ -429,6 +429,9 @@ impl<M: Machine> World<M> {
             | Event::HostChange(_)
             | Event::MeasureUsage(_)
             | Event::Scale(_)
+            | Event::Replace(..)
+            | Event::Reconcile(_)
+            | Event::Publish(..)
             | Event::Operator
             | Event::Sample => None,
         };

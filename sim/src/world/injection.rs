@@ -87,8 +87,9 @@ impl<M: Machine> World<M> {
     /// fails it.
     fn injected(&self, request: &Request) -> (Duration, bool) {
         let (mut total, mut fails) = (Duration::ZERO, false);
-        let applies = |only: &Option<usize>| {
-            !request.ping && only.is_none_or(|only| only == request.operation as usize)
+        let applies = |only: &Option<usize>| match only {
+            Some(only) => !request.ping && *only == request.operation as usize,
+            None => !request.ping || self.is_of_deep_check(request),
         };
         for id in &self.agents[request.agent.index()].faults.injections {
             let fault = self.schedule.get(*id);

@@ -30,6 +30,7 @@ mod messages;
 mod offers;
 mod operator;
 mod outages;
+mod pods;
 mod probes;
 mod readings;
 mod reasons;
@@ -77,6 +78,7 @@ pub use harm::{BUCKET, Ended, Harm, HarmRow, Hindered, Kill, REACH};
 pub use ledger::{Audit, Ledger};
 pub use messages::{Carries, InFlight};
 pub use operator::{NoticeRow, Planner};
+pub use pods::{Deletion, DeletionRow, UpdateRow};
 pub use reasons::{Blame, FailedRequests, Reasons, ServiceTally, Stage};
 pub use record::{
     ConsensusRow, Detail, LoadRecord, Recorder, Requests, SeriesRow, Totals, TraceKind, TraceRow,
@@ -150,6 +152,7 @@ pub struct World<M: Machine> {
     notices: Vec<Notice>,
     operator: Operator,
     scalers: Vec<Scaler>,
+    control_plane: pods::ControlPlane,
     startup: Startup,
     fences: fencing::Fences,
     writes: writes::Writes,
@@ -211,6 +214,7 @@ impl<M: Machine> World<M> {
             notices: Vec::new(),
             operator: Operator::default(),
             scalers: Scaler::all(&scenario, &placement),
+            control_plane: pods::ControlPlane::default(),
             startup: Startup::new(
                 placement.by_service.iter().map(Vec::len).sum(),
                 scenario.run.warmup,
@@ -232,6 +236,7 @@ impl<M: Machine> World<M> {
 
     fn set_up(&mut self, kernel: &mut Kernel) {
         self.recorder.duplicate_writes = self.scenario.has_writes().then_some(0);
+        self.prepare_control_plane();
         self.nodes.reserve_exact(self.directory.nodes.len());
         for index in 0..self.directory.nodes.len() {
             let node = NodeId::from_index(index);
@@ -422,6 +427,9 @@ impl<M: Machine> Model for World<M> {
             Event::HostChange(change) => self.change_host(change as usize, kernel),
             Event::MeasureUsage(scaler) => self.measure_usage(scaler, kernel),
             Event::Scale(scaler) => self.scale(scaler, kernel),
+            Event::Replace(service, fault) => self.begin_replacing(service, fault, kernel),
+            Event::Reconcile(service) => self.reconcile(service, kernel),
+            Event::Publish(agent, node) => self.publish_pod(agent, node, kernel),
             Event::Sample => self.sample(kernel),
         }
     }

@@ -4,6 +4,7 @@
 //! the service has a thread for them or they only connect ([`Health`]). A stuck process responds to
 //! neither, but its host still accepts connections.
 //! Readiness is asked over a connection, which waits and is answered when the process runs again.
+//! It passes only if the `readiness_needs` of the service respond as well.
 //! A probe of work is a synthetic request that has the work and wait of the service's first
 //! operation. It goes through the agent's own queue, workers and processor, fails and hangs like
 //! any other, and leaves no trace: it calls no other service, writes nothing and belongs to no
@@ -16,13 +17,22 @@ use hms_machine::{
 use hms_scenario::model::Health;
 
 use super::agents::Process;
-use super::calls::child_trace;
+use super::calls::{Caller, child_trace};
 use super::event::{CallKey, InstanceId, JobKey, Request};
 use super::jobs::{Job, Origin};
 use super::{Kernel, World};
 
 /// Probes that wait at one replica, at most. The senders of older ones have long given up.
 const WAITING_MAX: usize = 1_024;
+
+/// The questions of a replica to its `readiness_needs`. Probes that come meanwhile share them.
+#[derive(Clone, Debug, Default)]
+pub(super) struct DeepCheck {
+    /// When each waiting probe arrived.
+    probes: Vec<Instant>,
+    missing: usize,
+    has_failed: bool,
+}
 
 impl<M: Machine> World<M> {
     #[inline(never)]
@@ -147,7 +157,46 @@ impl<M: Machine> World<M> {
         elapsed: Duration,
         kernel: &mut Kernel,
     ) {
+        let service = &self.scenario.services[self.place(id).service.index()];
+        if ok
+            && probe == Probe::Readiness
+            && !service.readiness_needs.is_empty()
+            && let Some(timeout) = service.server.deployment.readiness_timeout
+        {
+            let check = &mut self.instances[id.index()].deep_check;
+            check.probes.push(Instant::from_nanos(kernel.now().as_nanos() - elapsed.as_nanos()));
+            if check.missing == 0 {
+                check.missing = service.readiness_needs.len();
+                self.ping(id, &service.readiness_needs.clone(), timeout, kernel);
+            }
+            return;
+        }
         self.report(id, AgentEvent::Probed { probe, ok, elapsed }, kernel);
+    }
+
+    /// One of the `readiness_needs` has responded, or not.
+    pub(super) fn on_readiness_reply(&mut self, id: InstanceId, ok: bool, kernel: &mut Kernel) {
+        let check = &mut self.instances[id.index()].deep_check;
+        check.missing -= 1;
+        check.has_failed |= !ok;
+        if check.missing > 0 {
+            return;
+        }
+        let DeepCheck { probes, has_failed, .. } = std::mem::take(check);
+        for arrived in probes {
+            let elapsed = kernel.now() - arrived;
+            self.report(
+                id,
+                AgentEvent::Probed { probe: Probe::Readiness, ok: !has_failed, elapsed },
+                kernel,
+            );
+        }
+    }
+
+    /// Whether a request is a question of a [`DeepCheck`].
+    pub(super) fn is_of_deep_check(&self, request: &Request) -> bool {
+        let caller = self.calls.get(request.call).map(|call| call.caller);
+        matches!(caller, Some(Caller::Startup { instance, .. }) if self.instances[instance.index()].ready())
     }
 }
 

@@ -10,6 +10,7 @@ use hms_machine::{
 use super::calls::Ending;
 use super::harm::{BUCKET, Harm};
 use super::operator::NoticeRow;
+use super::pods::{DeletionRow, UpdateRow};
 use super::reasons::{Blame, Reasons};
 use super::request_log::{Flow, RequestLog};
 use super::scaling::ScalingRow;
@@ -276,6 +277,10 @@ pub struct Recorder {
     pub notices: Vec<NoticeRow>,
     /// Replicas that autoscalers have added and removed, in order.
     pub scalings: Vec<ScalingRow>,
+    /// The releases that the control plane of a real system has made, in order.
+    pub updates: Vec<UpdateRow>,
+    /// The pods that it has deleted, in order.
+    pub deletions: Vec<DeletionRow>,
     /// Rows of the series, in order.
     pub series: Vec<SeriesRow>,
     /// Per load.
@@ -377,6 +382,8 @@ impl Recorder {
             consensus: Vec::new(),
             notices: Vec::new(),
             scalings: Vec::new(),
+            updates: Vec::new(),
+            deletions: Vec::new(),
             series: Vec::new(),
             loads: (0..loads).map(|_| load()).collect(),
             stack_cpu_by: [Duration::ZERO; COMPONENTS],

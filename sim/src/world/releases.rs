@@ -5,7 +5,7 @@ use hms_machine::{Instant, Machine, Message, NodeId, Ratio};
 use hms_scenario::model::{Flaw, Push};
 
 use super::World;
-use super::agents::Process;
+use super::agents::{InstancePlace, Process};
 use super::event::InstanceId;
 use crate::faults::{FaultId, Victims};
 
@@ -25,9 +25,10 @@ impl<M: Machine> World<M> {
         running.map(|instance| (instance.place.node, instance.loaded.release))
     }
 
-    /// What a process loads that starts on this node now.
-    pub(super) fn load_release(&self, node: NodeId, now: Instant) -> Loaded {
-        let release = self.machine(node).map_or(0, M::release);
+    /// What a process loads that starts now.
+    pub(super) fn load_release(&self, place: InstancePlace, now: Instant) -> Loaded {
+        let of_pod = self.control_plane.release_on(place.agent, place.node);
+        let release = of_pod.unwrap_or_else(|| self.machine(place.node).map_or(0, M::release));
         Loaded { release, since: (release > 0).then_some(now) }
     }
 
@@ -37,7 +38,8 @@ impl<M: Machine> World<M> {
 
     fn push_of(&self, id: InstanceId) -> Option<(FaultId, &Push)> {
         let fault = FaultId(self.instances[id.index()].loaded.release.checked_sub(1)?);
-        Some((fault, self.push_at(fault)?))
+        let push = self.push_at(fault)?;
+        push.service.is_none_or(|only| only == self.place(id).service).then_some((fault, push))
     }
 
     /// The push that keeps a process from starting.

@@ -102,11 +102,14 @@ impl<M: Machine> World<M> {
         if after == before {
             return;
         }
-        let changed = scaler.slots[before.min(after)..before.max(after)].iter();
+        let changed = scaler.slots[before.min(after)..before.max(after)].to_vec();
         let row = |agent: &AgentId| ScalingRow { at, agent: *agent, exists: after > before };
-        self.recorder.scalings.extend(changed.map(row));
+        self.recorder.scalings.extend(changed.iter().map(row));
         Arc::make_mut(&mut self.directory).services[service].agents =
             scaler.slots[..after].to_vec();
+        for agent in changed {
+            self.reset_pods(agent, kernel);
+        }
         self.redeploy(kernel);
     }
 

@@ -21,13 +21,14 @@ const SHOWN_BRIEF: usize = 4;
 
 /// Writes the history, and with details the figures, if anything was pushed or planned.
 pub(super) fn write(text: &mut String, scenario: &Scenario, outcome: &Outcome, view: View) {
+    let listed = if view == View::Brief { SHOWN_BRIEF } else { SHOWN };
+    write_releases(text, scenario, outcome, listed);
     let Some(changes) =
         outcome.findings.changes.as_ref().filter(|changes| !changes.history.is_empty())
     else {
         return;
     };
     let _ = writeln!(text, "{}", paint(Style::Strong, "Configuration changes"));
-    let listed = if view == View::Brief { SHOWN_BRIEF } else { SHOWN };
     for change in changes.history.iter().take(listed) {
         write_state(text, change);
         if view == View::Details {
@@ -40,6 +41,26 @@ pub(super) fn write(text: &mut String, scenario: &Scenario, outcome: &Outcome, v
     text.push('\n');
     if view == View::Details {
         write_figures(text, scenario, changes);
+    }
+}
+
+/// Writes how the releases under a real system have ended, the unfinished ones first.
+fn write_releases(text: &mut String, scenario: &Scenario, outcome: &Outcome, listed: usize) {
+    let mut updates = outcome.recorder.updates.clone();
+    updates.sort_by_key(|update| update.ended.is_some());
+    for update in updates.iter().take(listed) {
+        let result = match update.ended {
+            Some(at) => format!("replaced all pods in {}", format::duration(at - update.began)),
+            None => "had not finished at the end of the run".to_owned(),
+        };
+        let service = scenario.services[update.service.index()].name.escape_debug();
+        let _ = writeln!(text, "The release of {service} {result}.");
+    }
+    if updates.len() > listed {
+        let _ = writeln!(text, " … and {} more", updates.len() - listed);
+    }
+    if !updates.is_empty() {
+        text.push('\n');
     }
 }
 

@@ -19,6 +19,7 @@ pub fn warnings(scenario: &Scenario) -> Vec<String> {
     let deployment = Deployment::new(drawn.as_ref().unwrap_or(scenario));
     let mut found = deployment.timeouts();
     found.extend(deployment.memory());
+    found.extend(deployment.pods());
     found.extend(deployment.capacity());
     found
 }
@@ -232,6 +233,28 @@ impl<'a> Deployment<'a> {
                     );
                 }
             }
+        }
+        found
+    }
+
+    fn pods(&self) -> Vec<String> {
+        let Scenario { services, cluster, faults, .. } = self.scenario;
+        let mut found = Vec::new();
+        for service in services {
+            if let Some(limit) = service.memory.limit.filter(|limit| *limit < service.memory.base) {
+                found.push(format!(
+                    "a replica of `{}` needs {}, but its limit is {limit}: it is killed as soon as \
+                     it starts. Raise `memory.limit`, or lower `memory.base`",
+                    service.name, service.memory.base
+                ));
+            }
+        }
+        if cluster.hosts.len() == 1 && faults.iter().any(|fault| fault.kind.push().is_some()) {
+            found.push(
+                "with one host, a release stops each replica before it starts the new one. \
+                 Add a host to see a surge"
+                    .to_owned(),
+            );
         }
         found
     }

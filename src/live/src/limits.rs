@@ -210,7 +210,13 @@ fn unsupported(scenario: &Scenario) -> Vec<String> {
             others.join(", ")
         ));
     }
-    for kind in [EpisodeKind::Down, EpisodeKind::Errors, EpisodeKind::Stuck, EpisodeKind::Pair] {
+    for kind in [
+        EpisodeKind::Down,
+        EpisodeKind::Errors,
+        EpisodeKind::Stuck,
+        EpisodeKind::Pair,
+        EpisodeKind::Release,
+    ] {
         if episodes.as_ref().is_some_and(|episodes| episodes.rate(kind) > 0.0) {
             reasons.push(format!("episodes.{}: this is only simulated; leave it out", kind.name()));
         }
@@ -285,6 +291,8 @@ fn simulated_keys(service: &Service) -> Vec<&'static str> {
         ("lease", service.lease.is_some()),
         ("fencing", service.fencing),
         ("autoscaler", service.autoscaler.is_some()),
+        ("readiness_needs", !service.readiness_needs.is_empty()),
+        ("memory.limit", service.memory.limit.is_some()),
     ];
     keys.into_iter().filter_map(|(key, is_used)| is_used.then_some(key)).collect()
 }

@@ -23,6 +23,8 @@ pub struct Directory {
     hosts: usize,
     absent_at_first: BTreeSet<NodeId>,
     changes: BTreeMap<NodeId, Registration>,
+    pods: BTreeMap<AgentId, Vec<NodeId>>,
+    pods_move: bool,
 }
 
 /// Whether a host belongs to the cluster.
@@ -126,6 +128,8 @@ impl Directory {
             hosts,
             absent_at_first: BTreeSet::new(),
             changes: BTreeMap::new(),
+            pods: BTreeMap::new(),
+            pods_move: false,
         }
     }
 
@@ -218,6 +222,35 @@ impl Directory {
     pub fn change(&mut self, node: NodeId, membership: Membership) {
         let version = self.changes.get(&node).map_or(1, |change| change.version + 1);
         self.changes.insert(node, Registration { version, membership });
+    }
+
+    /// The hosts that are to run a process, for each agent that a control plane has begun to
+    /// replace: none while it waits, and two during a surge.
+    pub fn pods(&self) -> &BTreeMap<AgentId, Vec<NodeId>> {
+        &self.pods
+    }
+
+    /// See [`Directory::pods`].
+    pub fn pods_mut(&mut self) -> &mut BTreeMap<AgentId, Vec<NodeId>> {
+        &mut self.pods
+    }
+
+    /// Whether a control plane may start a process on any host.
+    pub fn pods_move(&self) -> bool {
+        self.pods_move
+    }
+
+    /// Makes [`Directory::pods_move`] true.
+    pub fn let_pods_move(&mut self) {
+        self.pods_move = true;
+    }
+
+    /// The calls to an agent go to this host from now on.
+    pub fn relocate(&mut self, agent: AgentId, to: NodeId) {
+        let from = std::mem::replace(&mut self.agents[agent.index()].node, to);
+        self.by_node[from.index()].retain(|other| *other != agent);
+        let there = &mut self.by_node[to.index()];
+        there.insert(there.partition_point(|other| *other < agent), agent);
     }
 
     /// Number of nodes that are not ingress nodes, absent ones included.

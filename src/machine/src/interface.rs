@@ -40,9 +40,14 @@ pub trait Machine: Clone {
     /// that is no longer needed does no harm.
     fn deadline(&self) -> Option<Instant>;
 
-    /// The operator has added, drained or removed a host ([`Directory::changes`]), or an
-    /// autoscaler a replica. [`Machine::deadline`] is asked again afterwards.
+    /// The operator has added, drained or removed a host ([`Directory::changes`]), or a control
+    /// plane a replica or a [pod](Directory::pods). [`Machine::deadline`] is asked again afterwards.
     fn redeploy(&mut self, _directory: &Arc<Directory>, _now: Instant) {}
+
+    /// Whether the probes of a local agent report it as ready; `None` if it has none.
+    fn readiness(&self, _agent: AgentId) -> Option<bool> {
+        None
+    }
 
     /// The cluster has been set up, and measurement is about to begin. The machine forgets the
     /// calls that failed because replicas were not ready yet: the run is to show a cluster that has

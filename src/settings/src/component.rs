@@ -13,7 +13,7 @@ pub enum Group {
     Coordination,
     /// What acts on single calls.
     Calls,
-    /// The number of replicas.
+    /// The number and the size of replicas.
     Replicas,
     /// What records, reports, and changes the configuration.
     Other,
@@ -31,6 +31,7 @@ const COMPONENTS: &[(&str, &str, Group)] = &[
     ("probes", "Probes", Group::Detection),
     ("endpoints", "Endpoints", Group::Detection),
     ("supervisor", "Supervisor", Group::Recovery),
+    ("deployment", "Rolling updates", Group::Recovery),
     ("ladder", "Recovery ladder", Group::Recovery),
     ("guard", "Recovery guard", Group::Recovery),
     ("placement", "Placement", Group::Recovery),
@@ -57,6 +58,8 @@ const COMPONENTS: &[(&str, &str, Group)] = &[
     ("concurrency", "Concurrency limit", Group::Calls),
     ("shedding", "Load shedding", Group::Calls),
     ("replicas", "Replicas", Group::Replicas),
+    ("autoscaler", "Autoscaler", Group::Replicas),
+    ("memory", "Memory limit", Group::Replicas),
     ("rollout", "Rollouts", Group::Other),
     ("optimizer", "Adaptive configuration", Group::Other),
     ("metrics", "Metrics", Group::Other),

@@ -1,6 +1,6 @@
 //! The table of settings, from which genes, advice, import, export and forms derive.
 //!
-//! A *setting* is a parameter of the stack, or `timeout`, `deadline`, `connect_timeout` or
+//! A *setting* is a parameter of the stack, or a value of a scenario such as `timeout` or
 //! `replicas`. The code that acts on it declares its type, range and default, as a [`Tunable`]. Its
 //! row in `table` says the rest: label, unit, candidate values, what it cures, and its [`Field`] in
 //! each real system.

@@ -78,7 +78,18 @@ fn every_component_that_heals_has_one_to_six_genes_while_it_is_on() {
     }
     assert_eq!(
         without,
-        ["deadline", "connect_timeout", "origin", "metrics", "history", "aggregation", "alerts"]
+        [
+            "deployment",
+            "deadline",
+            "connect_timeout",
+            "origin",
+            "autoscaler",
+            "memory",
+            "metrics",
+            "history",
+            "aggregation",
+            "alerts"
+        ]
     );
     assert!(settings_of(&stack(&all_switched(OFF))).is_empty());
 }

@@ -27,6 +27,7 @@ use crate::overload::{
 use crate::overrides::{Assign, Overrides, Settings};
 use crate::rollout::RolloutConfiguration;
 use crate::supervisor::SupervisorConfiguration;
+use crate::supervisor::deployment::DeploymentConfiguration;
 use crate::supervisor::guard::GuardConfiguration;
 use crate::supervisor::ladder::LadderConfiguration;
 use crate::supervisor::placement::PlacementConfiguration;
@@ -135,6 +136,8 @@ components! {
     passive_check: PassiveCheckConfiguration,
     /// Connection limits with a queue in the caller.
     connections: ConnectionConfiguration,
+    /// Rolling updates and evictions, as in Kubernetes.
+    deployment: DeploymentConfiguration,
 }
 
 impl Configuration {
@@ -160,6 +163,11 @@ impl Configuration {
     /// Probes for the replicas of one service.
     pub(crate) fn probes_of(&self, service: ServiceId) -> ProbeConfiguration {
         self.overrides.for_service(service, self.probes, ProbeConfiguration::walk)
+    }
+
+    /// How the pods of one service are replaced.
+    pub(crate) fn deployment_of(&self, service: ServiceId) -> DeploymentConfiguration {
+        self.overrides.for_service(service, self.deployment, DeploymentConfiguration::walk)
     }
 
     /// Load shedding for the replicas of one service.
@@ -206,6 +214,7 @@ impl Configuration {
         conflicts.extend(self.concurrency.conflicts());
         conflicts.extend(self.shedding.conflicts());
         conflicts.extend(self.endpoints.conflicts());
+        conflicts.extend(self.deployment.conflicts());
         conflicts
     }
 }
@@ -257,7 +266,7 @@ mod tests {
             .collect();
         components.dedup();
         // Parts of other components: they act only where those do.
-        let parts = ["swim", "prediction", "balancing"];
+        let parts = ["swim", "prediction", "balancing", "deployment"];
         for component in components.iter().filter(|component| !parts.contains(component)) {
             assert!(names.contains(&format!("{component}.enabled").as_str()), "{component}");
         }

@@ -170,9 +170,64 @@ pub const REPLICAS: Tunable = Tunable::integer(
     1,
 );
 
+/// Most replicas of an autoscaler.
+pub const AUTOSCALER_MAX: Tunable = Tunable::integer(
+    "autoscaler.max",
+    "Most replicas of a service with an autoscaler.",
+    1,
+    10_000,
+    10,
+);
+
+/// The CPU use that an autoscaler aims for.
+pub const CPU_TARGET: Tunable = Tunable::real(
+    "autoscaler.cpu_target",
+    "CPU use to aim for, as a multiple of the request. Lower: more replicas.",
+    0.01,
+    10.0,
+    0.8,
+);
+
+/// Stabilization window for adding replicas.
+pub const UP_WINDOW: Tunable = Tunable::duration(
+    "autoscaler.up_window",
+    "Replicas are added only if they were needed for this long.",
+    secs(0),
+    hours(1),
+    secs(0),
+);
+
+/// Stabilization window for removing replicas.
+pub const DOWN_WINDOW: Tunable = Tunable::duration(
+    "autoscaler.down_window",
+    "Replicas are removed only if they were not needed for this long.",
+    secs(0),
+    hours(1),
+    secs(300),
+);
+
+/// The memory limit of a replica.
+pub const MEMORY_LIMIT: Tunable = Tunable::integer(
+    "memory.limit_mib",
+    "A replica that uses more MiB of memory is killed.",
+    1,
+    1 << 24,
+    512,
+);
+
 /// The settings that belong to the scenario and that an override can replace. They have no value
 /// for a whole stack.
-pub const SCENARIO_SETTINGS: [Tunable; 4] = [TIMEOUT, DEADLINE, CONNECT_TIMEOUT, REPLICAS];
+pub const SCENARIO_SETTINGS: [Tunable; 9] = [
+    TIMEOUT,
+    DEADLINE,
+    CONNECT_TIMEOUT,
+    REPLICAS,
+    AUTOSCALER_MAX,
+    CPU_TARGET,
+    UP_WINDOW,
+    DOWN_WINDOW,
+    MEMORY_LIMIT,
+];
 
 /// Components and parameters that a caller applies to each call.
 const OF_CALLS: &[&str] = &[
@@ -200,7 +255,11 @@ const OF_CALLS: &[&str] = &[
 /// Components and parameters that a node applies to each of its replicas.
 const OF_SERVICES: &[&str] = &[
     "replicas",
+    "autoscaler",
+    "memory",
+    "deployment",
     "probes",
+    "supervisor.shutdown",
     "supervisor.probe_every",
     "supervisor.probe_failures",
     "supervisor.start_timeout",

@@ -26,6 +26,7 @@ pub mod stepping;
 mod timeline;
 mod undetected;
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use hms_machine::{Instant, NodeId, Seed};
@@ -144,7 +145,15 @@ pub struct Outcome {
 /// The stack with those components on that the scenario's pushes and leases, or other components, need, and
 /// with its overrides resolved.
 pub fn effective_stack(scenario: &Scenario, mut stack: Configuration) -> Configuration {
-    stack.rollout.enabled |= scenario.faults.iter().any(|fault| fault.kind.push().is_some());
+    let has_push = scenario.faults.iter().any(|fault| fault.kind.push().is_some());
+    if has_push && !stack.rollout.enabled && !settings::replaces_pods(scenario, &stack) {
+        stack.rollout.enabled = true;
+        // A real system neither tries a change first nor takes it back.
+        if settings::is_real(&stack) && !stack.optimizer.enabled {
+            stack.rollout.rehearsal = false;
+            stack.rollout.staged = false;
+        }
+    }
     stack.coordination.enabled |= scenario.services.iter().any(|service| service.lease.is_some());
     settings::resolve(scenario, stack.with_prerequisites())
 }
@@ -300,6 +309,7 @@ impl Trial {
         let in_force: Vec<_> = history
             .iter()
             .filter_map(|change| Some((change.name.as_str(), change.in_force()?)))
+            .chain(releases_in_force(&schedule, &recorder, end))
             .collect();
         let (incidents, outages) = incidents::join(&incidents::Evidence {
             scenario,
@@ -328,6 +338,7 @@ impl Trial {
             incidents: &incidents,
             changes: history,
             scalings: &recorder.scalings,
+            deletions: &recorder.deletions,
         };
         let separated = |hosts, from, until| {
             checkers::consensus::separated(scenario, &schedule, hosts, from, until)
@@ -352,7 +363,7 @@ impl Trial {
             recoveries: checkers::recoveries::check(&recoveries),
             state: checkers::state::check(trace),
             cascades: checkers::cascades::check(&evidence),
-            leadership: checkers::leadership::check(trace, &timeline),
+            leadership: checkers::leadership::check(trace, &timeline, &recorder.deletions),
             consensus: self.stack.coordination.enabled.then(|| {
                 checkers::consensus::check(&recorder.consensus, trace, &timeline, &separated)
             }),
@@ -380,6 +391,20 @@ impl Trial {
             objectives,
         }
     }
+}
+
+/// The name of each push that has replaced pods, and when it could fail requests.
+fn releases_in_force<'a>(
+    schedule: &'a Schedule,
+    recorder: &'a Recorder,
+    end: Instant,
+) -> impl Iterator<Item = (&'a str, Range<Instant>)> {
+    recorder.updates.chunk_by(|one, next| one.fault == next.fault).map(move |rows| {
+        let fault = schedule.get(rows[0].fault);
+        let is_good = fault.kind.push().is_some_and(|push| push.flaw.is_none());
+        let done = rows.iter().map(|row| row.ended.unwrap_or(end)).fold(fault.start, Instant::max);
+        (fault.name.as_str(), fault.start..if is_good { done } else { end })
+    })
 }
 
 impl Outcome {

@@ -98,6 +98,7 @@ fn label(key: &str) -> &str {
         "stuck" => "Some calls get stuck",
         "surge" => "The load surges",
         "pair" => "Two faults overlap",
+        "release" => "A service is updated",
         other => other,
     }
 }

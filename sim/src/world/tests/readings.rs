@@ -82,7 +82,7 @@ fn a_reading_counts_what_disk_and_agents_have_done() {
     scenario.services[0].replicas = 1;
     scenario.services[0].operations[0].errors = ratio(0.5);
     scenario.services[0].memory =
-        Memory { base: Bytes(1_000), per_request: Bytes::ZERO, growth: Bytes::ZERO };
+        Memory { base: Bytes(1_000), per_request: Bytes::ZERO, growth: Bytes::ZERO, limit: None };
     scenario.services[0].journal = Some(every_request());
     scenario.cluster.hosts[0].disk.write = always_secs(0.001);
     scenario.cluster.hosts[0].disk.fsync = always_secs(0.002);

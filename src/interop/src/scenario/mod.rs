@@ -143,7 +143,8 @@ pub fn import(
     let closed =
         options.clients.map(|clients| close_loads(model, &plan.rates, clients)).transpose()?;
     let write = |plan: &Plan<'_>, notes: &mut Notes| {
-        let writer = Writer { model, plan, options, out: text::Toml::default() };
+        let has_workloads = settings.systems.contains(&crate::settings::System::Kubernetes);
+        let writer = Writer { model, plan, options, has_workloads, out: text::Toml::default() };
         writer.scenario(&loads, closed.as_deref(), notes)
     };
     // Whoever reads the final text reports why it is no valid scenario.

@@ -53,7 +53,7 @@ fn write_autoscaler(
     cpu_request: Option<f64>,
     plan: &ServicePlan<'_>,
 ) -> Result<(), &'static str> {
-    let Autoscaler { min: _, max, cpu_target, up_window, down_window } = *autoscaler;
+    let Autoscaler { min: _, max, cpu_target, up_window, down_window, has_behavior } = *autoscaler;
     let cores = cpu_request.filter(|cores| *cores > 0.0).ok_or("its pods request no CPU")?;
     let is_in_range = max <= 100_000
         && (0.01..=10.0).contains(&cpu_target)
@@ -64,9 +64,20 @@ fn write_autoscaler(
     out.set_with("autoscaler.max", max.max(plan.replicas), "read; `work` decides when it scales");
     out.set_with("autoscaler.cpu_request", format!("{:?}", cores.max(0.001)), "read");
     out.set_with("autoscaler.cpu_target", format!("{cpu_target:?}"), "read");
-    out.set_with("autoscaler.up_window", text::duration(up_window), "read");
-    out.set_with("autoscaler.down_window", text::duration(down_window), "read");
+    if has_behavior {
+        out.set_with("autoscaler.up_window", text::duration(up_window), "read");
+        out.set_with("autoscaler.down_window", text::duration(down_window), "read");
+    }
     Ok(())
+}
+
+/// Writes a memory limit, and what a replica is taken to use of it.
+fn write_memory(out: &mut Toml, limit: Bytes, request: Option<Bytes>) {
+    let size = |bytes: u64| format!("\"{} MiB\"", bytes.div_ceil(1 << 20));
+    // A request near the limit says nothing about the use, and would leave no room for any load.
+    let base = request.unwrap_or(limit).0.min(limit.0 / 2);
+    out.set_with("memory.limit", size(limit.0), "read");
+    out.set_with("memory.base", size(base), "assumed, and so is the default of `per_request`");
 }
 
 /// Writes what a proxy sees of a service.
@@ -135,6 +146,8 @@ pub(super) struct Writer<'a> {
     pub(super) model: &'a Model,
     pub(super) plan: &'a Plan<'a>,
     pub(super) options: &'a Options,
+    /// Whether manifests show how a release replaces pods.
+    pub(super) has_workloads: bool,
     pub(super) out: Toml,
 }
 
@@ -158,7 +171,9 @@ impl Writer<'_> {
             let comment = "Each seed draws one fault, at any service. These are relative rates.";
             self.out.table("[episodes]", comment);
             for kind in EpisodeKind::ALL {
-                self.out.set_with(kind.name(), 1, "assumed");
+                if kind != EpisodeKind::Release || self.has_workloads {
+                    self.out.set_with(kind.name(), 1, "assumed");
+                }
             }
             notes.assumed("all kinds of fault are equally likely, at every service (`episodes`)");
         }
@@ -319,9 +334,22 @@ impl Writer<'_> {
             out.set_with("cpu_limit", number(cores), "assumed: change it only with `work`");
         }
         if let Some(declared) = plan.declared {
-            if let Some(limit) = declared.memory_limit {
-                let size = format!("\"{} MiB\"", limit.0.div_ceil(1 << 20));
-                out.set_with("memory.base", size, "read: its limit");
+            // Nothing would restart an external service.
+            if let Some(limit) = declared.memory_limit.filter(|_| !plan.is_external) {
+                write_memory(out, limit, declared.memory_request);
+            }
+            let needs = Vec::from_iter(declared.readiness_needs.iter().filter_map(|name| {
+                let is_named =
+                    |other: &ServicePlan<'_>| other.declared.is_some_and(|it| it.name == *name);
+                let found = self.plan.services.iter().position(is_named)?;
+                (found != position).then(|| quoted(&self.model.services[found].name))
+            }));
+            if !needs.is_empty() {
+                out.set_with(
+                    "readiness_needs",
+                    format!("[{}]", needs.join(", ")),
+                    "read: its probe seems to ask these",
+                );
             }
             if let Some(autoscaler) = &declared.autoscaler
                 && let Err(why) = write_autoscaler(out, autoscaler, declared.cpu_request, plan)

@@ -353,6 +353,10 @@ pub struct DeclaredService {
     pub cpu_request: Option<f64>,
     /// Memory for each replica.
     pub memory_limit: Option<Bytes>,
+    /// Memory that each replica requests.
+    pub memory_request: Option<Bytes>,
+    /// Services that its readiness probe seems to ask.
+    pub readiness_needs: Vec<String>,
     /// Its horizontal autoscaler.
     pub autoscaler: Option<Autoscaler>,
     /// Services that its configuration names as addresses. They count if there are no traces.
@@ -392,6 +396,8 @@ pub struct Autoscaler {
     pub up_window: Duration,
     /// `behavior.scaleDown.stabilizationWindowSeconds`.
     pub down_window: Duration,
+    /// Whether it states a `behavior`, which changes its steps.
+    pub has_behavior: bool,
 }
 
 /// What files of settings say together.

@@ -210,6 +210,7 @@ pub(crate) fn agent_memory() -> Memory {
         base: Size(Bytes::from_mib(256)),
         per_request: Size(Bytes::from_kib(64)),
         growth: Size(Bytes::ZERO),
+        limit: None,
     }
 }
 

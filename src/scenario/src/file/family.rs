@@ -79,7 +79,8 @@ pub struct TracedCalls {
 }
 
 /// Each seed draws one episode: a kind of fault, its service, strength and length. The values are
-/// relative rates. A kind that is 0 or not stated is left out; an empty table has all kinds.
+/// relative rates. A kind that is 0 or not stated is left out; an empty table has all kinds but
+/// `release`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "episodes")]
@@ -102,4 +103,7 @@ pub struct Episodes {
     pub surge: Option<f64>,
     /// Two of the other kinds overlap.
     pub pair: Option<f64>,
+    /// A service is updated to a good version.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub release: Option<f64>,
 }

@@ -316,8 +316,9 @@ fault_kinds! {
         #[serde(default = "defaults::poison")]
         share: Share,
     }
-    /// The operator pushes a change of configuration, after earlier pushes have ended. It switches
-    /// `rollout` and `coordination` of the stack on. This fault has no duration.
+    /// The operator pushes a change of configuration, after earlier pushes have ended. Under the stack
+    /// of a real system, a release is a rolling update that begins at once; its `target` may be one
+    /// service. Any other push switches `rollout` and `coordination` on. This fault has no duration.
     Push = "push" {
         /// What is wrong with it. Default: nothing.
         flaw: Option<Flaw>,

@@ -64,6 +64,10 @@ pub struct Service {
     /// Names of services. A replica becomes ready only when a replica of each of them responds.
     #[serde(default)]
     pub needs: Vec<String>,
+    /// Names of services that each readiness probe and health check asks. It fails unless a replica
+    /// of each responds.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub readiness_needs: Vec<String>,
     /// Memory that a replica occupies on its host.
     #[serde(default)]
     pub memory: Memory,
@@ -137,6 +141,8 @@ pub struct Service {
 }
 
 /// The horizontal autoscaler of Kubernetes, with a target for CPU use. It acts under every stack.
+/// A step goes up to twice the replicas, or to 4. A stated window stands for a `behavior`, with
+/// which replicas may double or grow by 4 in 15 s.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "autoscaler")]
@@ -156,13 +162,11 @@ pub struct Autoscaler {
     #[serde(default = "defaults::metrics_delay")]
     pub metrics_delay: Time,
     /// Replicas are added only up to the lowest number that was needed within this time; at most
-    /// 1 h (`scaleUp.stabilizationWindowSeconds`).
-    #[serde(default = "defaults::up_window")]
-    pub up_window: Time,
+    /// 1 h (`scaleUp.stabilizationWindowSeconds`). Default: 0 s.
+    pub up_window: Option<Time>,
     /// Replicas are removed only down to the highest number that was needed within this time; at
-    /// most 1 h (`scaleDown.stabilizationWindowSeconds`).
-    #[serde(default = "defaults::down_window")]
-    pub down_window: Time,
+    /// most 1 h (`scaleDown.stabilizationWindowSeconds`). Default: 5 min.
+    pub down_window: Option<Time>,
 }
 
 /// A kind of request to a service, such as a page or an RPC method. All operations share the
@@ -323,6 +327,9 @@ pub struct Memory {
     pub per_request: Size,
     /// Memory that is not freed after each request: a permanent leak.
     pub growth: Size,
+    /// A replica that uses more is killed, whatever its host has free. Default: no limit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub limit: Option<Size>,
 }
 
 impl Default for Memory {

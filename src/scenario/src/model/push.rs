@@ -1,7 +1,7 @@
 //! Pushes of configuration, and faults of the way that they take.
 
 use hms_machine::change::Document;
-use hms_machine::{Duration, Ratio};
+use hms_machine::{Duration, Ratio, ServiceId};
 
 use crate::file::Flaw;
 
@@ -29,6 +29,32 @@ pub struct Push {
     pub errors: Ratio,
     /// Time from the start of a process until these two begin.
     pub after: Duration,
+    /// The only service that gets the release; `None`: all do.
+    pub service: Option<ServiceId>,
+}
+
+impl Push {
+    /// A release without a flaw.
+    pub fn good_release(service: Option<ServiceId>) -> Push {
+        Push {
+            flaw: None,
+            set: Document::new(),
+            restore: None,
+            factor: 1.0,
+            errors: Ratio::ZERO,
+            after: Duration::ZERO,
+            service,
+        }
+    }
+
+    /// Whether it is a new version of services, and needs no configuration store.
+    pub fn is_release(&self) -> bool {
+        let is_of_program = matches!(
+            self.flaw,
+            None | Some(Flaw::Toxic | Flaw::CrashOnLoad | Flaw::SlowPoison | Flaw::SchemaSkew)
+        );
+        is_of_program && self.set.is_empty() && self.restore.is_none()
+    }
 }
 
 impl ChangeFault {

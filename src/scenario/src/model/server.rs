@@ -1,5 +1,6 @@
 //! How the program of a service behaves, and what a stack puts around it.
 
+use hms_machine::Duration;
 use hms_machine::protocol::{ErrorStatus, Protocol};
 
 use crate::file::{Abandoned, Health};
@@ -43,6 +44,39 @@ pub struct Deployment {
     pub sidecar: Option<Sidecar>,
     /// Whether its calls go through one proxy for all callers, at the first load's ingress.
     pub shares_proxy: bool,
+    /// How a release replaces its pods; `None`: HMS's own rollout does that.
+    pub strategy: Option<Strategy>,
+    /// From the loss of a host until its pods are replaced; `None`: they are left to the stack.
+    pub eviction: Option<Duration>,
+    /// From the readiness of a new pod until callers use it.
+    pub endpoint_delay: Duration,
+    /// How long a readiness probe waits for `readiness_needs`; `None`: it does not ask them.
+    pub readiness_timeout: Option<Duration>,
+}
+
+/// How a release replaces the pods of a service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Strategy {
+    /// Some at a time.
+    RollingUpdate {
+        /// Pods beyond the number of replicas; a percentage is rounded up.
+        max_surge: Amount,
+        /// Replicas without a ready pod; a percentage is rounded down.
+        max_unavailable: Amount,
+    },
+    /// All old pods end before the first new one starts.
+    Recreate,
+    /// Each pod ends, and starts again on its host, before the next.
+    StatefulSet,
+}
+
+/// A number of pods.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Amount {
+    /// So many.
+    Pods(u32),
+    /// A percentage of the replicas.
+    Percent(u32),
 }
 
 impl Default for Deployment {
@@ -52,6 +86,10 @@ impl Default for Deployment {
             health: Health::Thread,
             sidecar: None,
             shares_proxy: false,
+            strategy: None,
+            eviction: None,
+            endpoint_delay: Duration::ZERO,
+            readiness_timeout: Some(Duration::from_secs(1)),
         }
     }
 }

@@ -29,6 +29,8 @@ pub struct Service {
     pub startup: Distribution,
     /// Services of which one replica must respond before an agent becomes ready.
     pub needs: Vec<ServiceId>,
+    /// Services that each readiness probe asks; not this one.
+    pub readiness_needs: Vec<ServiceId>,
     /// What an agent occupies.
     pub memory: Memory,
     /// Durable state, if any.
@@ -80,6 +82,8 @@ pub struct Autoscaler {
     pub up_window: Duration,
     /// Stabilization window for removing replicas.
     pub down_window: Duration,
+    /// Whether it has a `behavior`, with which Kubernetes limits its steps in another way.
+    pub has_behavior: bool,
 }
 
 impl Service {
@@ -240,6 +244,8 @@ pub struct Memory {
     pub per_request: Bytes,
     /// Kept after each request for ever: a leak by design; default none.
     pub growth: Bytes,
+    /// An agent that occupies more is killed.
+    pub limit: Option<Bytes>,
 }
 
 /// State built from a journal on the host's disk.

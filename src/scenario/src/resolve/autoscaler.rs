@@ -3,6 +3,7 @@
 use hms_machine::Duration;
 
 use super::Resolver;
+use crate::file::defaults;
 use crate::place::Place;
 use crate::problem::Problem;
 use crate::quantity::Time;
@@ -76,8 +77,17 @@ impl Resolver<'_> {
             cpu_target,
             period: time(period, PERIOD_MIN, "period"),
             metrics_delay: time(metrics_delay, Duration::ZERO, "metrics_delay"),
-            up_window: time(up_window, Duration::ZERO, "up_window"),
-            down_window: time(down_window, Duration::ZERO, "down_window"),
+            has_behavior: up_window.or(down_window).is_some(),
+            up_window: time(
+                up_window.unwrap_or_else(defaults::up_window),
+                Duration::ZERO,
+                "up_window",
+            ),
+            down_window: time(
+                down_window.unwrap_or_else(defaults::down_window),
+                Duration::ZERO,
+                "down_window",
+            ),
         })
     }
 }

@@ -238,10 +238,14 @@ impl Resolver<'_> {
             stuck,
             surge,
             pair,
+            release,
         } = *stated;
-        let rates = [down, hang, gray, slow_replica, slow_service, errors, stuck, surge, pair];
+        let rates =
+            [down, hang, gray, slow_replica, slow_service, errors, stuck, surge, pair, release];
         let unstated = if rates.iter().all(Option::is_none) { 1.0 } else { 0.0 };
-        let rates = rates.map(|rate| rate.unwrap_or(unstated));
+        let mut rates = rates.map(|rate| rate.unwrap_or(unstated));
+        // A release is no fault, so it has to be asked for.
+        rates[EpisodeKind::Release as usize] = release.unwrap_or(0.0);
         for (kind, rate) in EpisodeKind::ALL.into_iter().zip(rates) {
             let expected = format!("a relative rate from 0 to {RATE_MAX:e}");
             self.require(

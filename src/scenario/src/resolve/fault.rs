@@ -74,11 +74,7 @@ impl Resolver<'_> {
         let is_for_all = kind
             .push()
             .is_some_and(|push| !matches!(push.flaw, Some(Flaw::Partial | Flaw::SchemaSkew)));
-        if is_for_all && target.is_some() {
-            let problem = Problem::new("", "this push goes to all nodes")
-                .expected("the flaw `partial` or `schema_skew`");
-            self.blame(&place.key("target"), problem.help("remove `target`"));
-        }
+        let has_target = target.is_some();
         let target = match (&trace, target) {
             (_, None) if is_for_all || kind == FaultKind::Change(ChangeFault::StoreCutOff) => {
                 model::Target::Cluster
@@ -89,6 +85,12 @@ impl Resolver<'_> {
             }
             (_, target) => self.target(target, scope, kind_name, services, place),
         };
+        if is_for_all
+            && has_target
+            && let FaultKind::Change(ChangeFault::Push(push)) = &mut kind
+        {
+            self.narrow_push(push, &target, services, &place.key("target"));
+        }
         if let FaultKind::Delay { operation: index, .. }
         | FaultKind::Errors { operation: index, .. } = &mut kind
             && let model::Target::Service(service)

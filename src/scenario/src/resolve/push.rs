@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::Resolver;
 use crate::file::{Flaw, PushValues};
-use crate::model::Push;
+use crate::model::{Push, Service, Target};
 use crate::place::Place;
 use crate::problem::Problem;
 use crate::quantity::{Share, Time, read_time};
@@ -86,7 +86,36 @@ impl Resolver<'_> {
             &place.key("factor"),
         );
         let after = after.map_or(if is_slow { AFTER } else { Duration::ZERO }, |time| time.0);
-        Push { flaw, set, restore, factor, errors: errors.map_or(usual, |share| share.0), after }
+        Push {
+            flaw,
+            set,
+            restore,
+            factor,
+            errors: errors.map_or(usual, |share| share.0),
+            after,
+            service: None,
+        }
+    }
+
+    /// Makes a push for all nodes the release of the service that is its target.
+    pub(super) fn narrow_push(
+        &mut self,
+        push: &mut Push,
+        target: &Target,
+        services: &[Service],
+        place: &Place,
+    ) {
+        if let Target::Service(service) = *target
+            && push.is_release()
+            && !services[service.index()].external
+        {
+            push.service = Some(service);
+            return;
+        }
+        let problem = Problem::new("", "this push goes to all nodes").expected(
+            "the flaw `partial` or `schema_skew`, or a release of a service that is not external",
+        );
+        self.blame(place, problem.help("remove `target`"));
     }
 
     fn setting(&mut self, name: String, value: Value, set: &mut Document, place: &Place) {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use hms_machine::{Bytes, Duration};
+use hms_machine::{Bytes, Duration, ServiceId};
 
 use super::Resolver;
 use super::family::{most, shortest};
@@ -125,6 +125,7 @@ impl Resolver<'_> {
             fan_out,
             startup,
             needs,
+            readiness_needs,
             memory,
             journal,
             request,
@@ -193,17 +194,10 @@ impl Resolver<'_> {
                 &place.key("cpu_limit"),
             );
         }
-        let needs_place = place.key("needs");
-        self.unique(
-            "needs",
-            needs.iter().enumerate().map(|(index, name)| (name.as_str(), needs_place.index(index))),
-        );
-        let needs = needs
-            .iter()
-            .enumerate()
-            .filter_map(|(index, name)| self.service_id(name, &needs_place.index(index)))
-            .collect();
-        let file::Memory { base, per_request, growth } = memory;
+        if let Some(own) = readiness_needs.iter().position(|needed| *needed == name) {
+            let problem = Problem::new("", "a service that asks itself never becomes ready");
+            self.blame(&place.key("readiness_needs").index(own), problem.help("remove the name"));
+        }
         model::Service {
             name,
             replicas,
@@ -213,8 +207,9 @@ impl Resolver<'_> {
             queue: most(&queue),
             operations,
             startup: self.distribution(shortest(startup), &place.key("startup")),
-            needs,
-            memory: model::Memory { base: base.0, per_request: per_request.0, growth: growth.0 },
+            needs: self.needs(&needs, &place.key("needs")),
+            readiness_needs: self.needs(&readiness_needs, &place.key("readiness_needs")),
+            memory: memory_of(&memory),
             journal: journal
                 .inspect(|journal| {
                     _ = self.message(journal.entry, &place.key("journal").key("entry"))
@@ -234,6 +229,13 @@ impl Resolver<'_> {
             fixed,
             traced: traced.map(traced_of),
         }
+    }
+
+    fn needs(&mut self, names: &[String], place: &Place) -> Vec<ServiceId> {
+        let placed =
+            || names.iter().enumerate().map(|(index, name)| (name.as_str(), place.index(index)));
+        self.unique("needs", placed());
+        placed().filter_map(|(name, place)| self.service_id(name, &place)).collect()
     }
 
     fn lease(&mut self, lease: Time, external: bool, place: &Place) -> Duration {
@@ -352,6 +354,12 @@ fn needed(service: &file::Service, place: &Place) -> Vec<(String, Place)> {
 fn traced_of(traced: file::TracedService) -> model::TracedService {
     let file::TracedService { rate, replicas, peak, work: _ } = traced;
     model::TracedService { rate: rate.0, replicas, peak }
+}
+
+fn memory_of(memory: &file::Memory) -> model::Memory {
+    let file::Memory { base, per_request, growth, limit } = *memory;
+    let limit = limit.map(|limit| limit.0);
+    model::Memory { base: base.0, per_request: per_request.0, growth: growth.0, limit }
 }
 
 fn journal_of(journal: file::Journal) -> model::Journal {

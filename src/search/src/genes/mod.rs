@@ -17,6 +17,7 @@ mod conflicts;
 pub(crate) mod space;
 pub(crate) mod traced;
 pub(crate) mod wanted;
+mod workloads;
 
 use hms_evolve::genome::Record;
 use hms_evolve::genome::record::{

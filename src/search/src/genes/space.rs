@@ -18,6 +18,7 @@ use hms_stack::{Configuration, Value};
 use hms_trial::settings::{self, Scope};
 
 use super::assignments::Assignment;
+use super::workloads::Workload;
 use super::{assignments, attempts, traced};
 
 /// The most services that the place of a change names. Its stack file has them all.
@@ -168,19 +169,11 @@ impl Space {
                 continue;
             }
             let scope = Scope::Service(service.name.clone());
-            let is_off = |switch: &str| {
-                settings::effective(&self.scenario, &self.baseline, &scope, switch)
-                    == Some(Value::Switch(false))
-            };
-            // No export adds a probe, since it does not know what to ask.
-            if ["probes.liveness", "probes.readiness"]
-                .into_iter()
-                .any(|probe| setting.name.starts_with(probe) && is_off(probe))
-            {
-                continue;
-            }
             let baseline = self.value_in(&self.baseline, &scope, setting);
-            let values = self.values(setting, baseline);
+            let mut values = self.values(setting, baseline);
+            let workload =
+                Workload::new(&self.scenario, &self.baseline, ServiceId::from_index(position));
+            values.retain(|value| workload.can_matter(setting.name, baseline, *value));
             if !values.is_empty() {
                 let (services, calls) = (BTreeSet::from([position]), BTreeSet::new());
                 self.genes.push(Gene {

@@ -179,6 +179,7 @@ pub(super) fn clause(kind: EpisodeKind) -> &'static str {
         EpisodeKind::Stuck => "some calls get stuck",
         EpisodeKind::Surge => "the load surges",
         EpisodeKind::Pair => "two faults overlap",
+        EpisodeKind::Release => "a service is updated",
     }
 }
 

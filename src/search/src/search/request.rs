@@ -146,7 +146,7 @@ impl Request {
             && (inputs.scenario().episodes.is_none()
                 || objectives.iter().any(|one| one.key() == "replica_seconds"));
         space.genes.retain(|gene| match self.genes.as_slice() {
-            [] => adds_replicas || gene.setting.name != "replicas",
+            [] => adds_replicas || gene.setting.group() != hms_settings::Group::Replicas,
             named => named.iter().any(|name| names(name, gene.setting)),
         });
         let left_out = all.difference(&components(&space)).copied().collect();

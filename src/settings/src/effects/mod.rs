@@ -11,7 +11,7 @@ pub const OF_BACKOFF: [&str; 4] =
 
 /// Parameters that matter only while a number is above a value: the parameters, the number, and
 /// that value.
-const ABOVE: [(&[&str], &str, f64); 7] = [
+const ABOVE: [(&[&str], &str, f64); 8] = [
     (&OF_BACKOFF, "retry.attempts", 1.0),
     (&["active_check.error_limit"], "active_check.observe", 0.0),
     (
@@ -38,6 +38,16 @@ const ABOVE: [(&[&str], &str, f64); 7] = [
             "probes.readiness_success_threshold",
         ],
         "probes.readiness",
+        0.0,
+    ),
+    (
+        &[
+            "probes.startup_period_seconds",
+            "probes.startup_timeout_seconds",
+            "probes.startup_initial_delay_seconds",
+            "probes.startup_failure_threshold",
+        ],
+        "probes.startup",
         0.0,
     ),
     (&["shedding.margin"], "shedding.by_deadline", 0.0),

@@ -5,8 +5,10 @@ use crate::{Level, ON, Setting, Value};
 /// The part of a system's files from which the path of a field starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Part {
-    /// A workload of Kubernetes, or its container.
+    /// A workload of Kubernetes, its pod or its container.
     Deployment,
+    /// The `spec` of a HorizontalPodAutoscaler.
+    Autoscaler,
     /// An HTTP route of Istio.
     VirtualService,
     /// A traffic policy of Istio.
@@ -56,6 +58,8 @@ pub enum Encoding {
     CountOrNever,
     /// A time whose 0 means no limit.
     Time,
+    /// A time as a whole number of seconds.
+    Seconds,
     /// A share from 0 to 100.
     Percent,
     /// The same without a fraction.
@@ -100,6 +104,7 @@ impl Part {
     fn names(self) -> (&'static str, &'static str) {
         match self {
             Part::Deployment => ("kubernetes", "Deployment: "),
+            Part::Autoscaler => ("kubernetes", "HorizontalPodAutoscaler: "),
             Part::VirtualService => ("istio", "VirtualService: "),
             Part::DestinationRule => ("istio", "DestinationRule: "),
             Part::HttpRoute => ("gateway-api", "HTTPRoute: "),
@@ -124,7 +129,7 @@ impl Part {
     pub(crate) fn level(self) -> Level {
         use Part::*;
         match self {
-            Deployment => Level::Service,
+            Deployment | Autoscaler => Level::Service,
             VirtualService | EnvoyRoute | EnvoyRetries | Resilience4j => Level::Call,
             GrpcMethod => Level::Operation,
             DestinationRule | HttpRoute | EnvoyCluster | EnvoyThresholds | EnvoyCheck
@@ -212,6 +217,9 @@ impl Field {
 
     fn text(&self, value: Value) -> String {
         match value {
+            Value::Duration(time) if self.encoding == Encoding::Seconds => {
+                format!("{:.0}", time.as_secs_f64())
+            }
             // Protobuf's JSON form has only seconds. The others also read `ms`, and none `min`.
             Value::Duration(time) => match time.as_millis_f64().round() as u64 {
                 millis if self.part.system() == "envoy" || millis.is_multiple_of(1_000) => {

@@ -169,10 +169,10 @@ impl Setting {
 
     /// The row as each system has it in which a search may change it.
     pub(crate) fn in_systems(&self) -> impl Iterator<Item = Setting> {
-        let has_values = !matches!(self.values, Values::Around);
-        self.keyed_fields().filter(move |_| has_values).filter_map(|field| {
+        let rows = self.keyed_fields().filter_map(|field| {
             Some(field.gene?(Setting { level: field.part.level(), native: Some(field), ..*self }))
-        })
+        });
+        rows.filter(|row| !matches!(row.values, Values::Around))
     }
 
     pub(crate) fn keyed_fields(&self) -> impl Iterator<Item = Field> {

@@ -18,6 +18,7 @@ mod detection;
 mod limits;
 mod recovery;
 mod retries;
+mod workloads;
 
 use std::sync::LazyLock;
 
@@ -29,6 +30,7 @@ pub(crate) fn rows() -> impl Iterator<Item = &'static Setting> {
         balancing::ROWS,
         limits::ROWS,
         recovery::ROWS,
+        workloads::ROWS,
         detection::ROWS,
         coordination::ROWS,
     ]

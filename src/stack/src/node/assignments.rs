@@ -7,7 +7,7 @@
 //! is commutative, associative and idempotent, so copies agree once they have met, in any order.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use hms_machine::{AgentId, Bytes, Directory, Membership, NodeId};
@@ -169,6 +169,19 @@ impl Assignments {
     /// Whether an agent exists and is to run on `node`.
     pub(crate) fn is_on(&self, agent: AgentId, node: NodeId) -> bool {
         self.node_of(agent) == node && exists(&self.directory, agent)
+    }
+
+    /// Whether `node` is to have a process of an agent. While a pod is replaced, that need not be
+    /// the node to which calls go.
+    pub(crate) fn runs_on(&self, agent: AgentId, node: NodeId) -> bool {
+        let pods = self.directory.pods().get(&agent);
+        pods.map_or_else(|| self.is_on(agent, node), |hosts| hosts.contains(&node))
+    }
+
+    /// The agents of which `node` is to have a process, in order.
+    pub(crate) fn processes_of(&self, node: NodeId) -> BTreeSet<AgentId> {
+        let candidates = self.slots_of(node).iter().chain(self.directory.pods().keys());
+        candidates.copied().filter(|agent| self.runs_on(*agent, node)).collect()
     }
 
     /// Replicas were added or removed.

@@ -216,6 +216,11 @@ impl Callers {
         self.groups.iter_mut().for_each(|group| group.calls.redeploy(directory, now));
     }
 
+    /// A replica has a new pod.
+    pub(crate) fn replace(&mut self, agent: AgentId, directory: &Directory) {
+        self.groups.iter_mut().for_each(|group| group.calls.replace(agent, directory));
+    }
+
     /// The start of the cluster is over.
     pub(crate) fn cluster_started(&mut self) {
         self.groups.iter_mut().for_each(|group| group.calls.cluster_started());

@@ -28,7 +28,8 @@ impl Node {
             return;
         };
         // A host that may get a replica has to know the endpoints by then.
-        let has_replicas = |node: NodeId| !assignments.slots_of(node).is_empty();
+        let has_replicas =
+            |node: NodeId| !assignments.slots_of(node).is_empty() || directory.pods_move();
         // Only replicas and clients make calls.
         let calls = |node: &NodeId| directory.nodes[node.index()].edge || has_replicas(*node);
         if let Some((report, ready)) = endpoints.report(cx.now)

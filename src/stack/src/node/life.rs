@@ -162,7 +162,7 @@ impl Node {
         // replaced, and the state of the agents is lost with it.
         let lost = !self.life.remembered && known > 0;
         let replicates = self.configuration.state.replicates();
-        let agents = self.assignments.agents_of(self.id).into_owned().into_iter().map(|agent| {
+        let agents = self.assignments.processes_of(self.id).into_iter().map(|agent| {
             // An agent that was moved here may not have received its state before this node went
             // down: the disk then has no state of it, or an old one.
             let moved = replicates && self.assignments.epoch_of(agent) > 0;

@@ -249,8 +249,13 @@ impl Machine for Node {
         if !directory.changes().is_empty() {
             self.reconcile_at = Some(now);
         }
+        self.note_pods(&before, now);
         self.note_scaling(&before, now);
         self.update_deadlines();
+    }
+
+    fn readiness(&self, agent: AgentId) -> Option<bool> {
+        self.recovery.readiness(agent)
     }
 
     fn cluster_started(&mut self) {
@@ -702,7 +707,7 @@ impl Node {
         // The agent was moved away and back before its process here had stopped.
         let has_exited = matches!(event, AgentEvent::Exited(_));
         let has_started_agents = self.life.wait_until.is_none();
-        if has_exited && has_started_agents && self.assignments.is_on(agent, self.id) {
+        if has_exited && has_started_agents && self.assignments.runs_on(agent, self.id) {
             let source = if self.is_stateful(agent) {
                 self.state_replicas_of(agent)
             } else {

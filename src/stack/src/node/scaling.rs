@@ -4,6 +4,8 @@
 //! lists those that exist: always its first ones, so that no replica changes its position. Callers
 //! stop using a removed replica at once, and its node stops it a moment later. Neither is a failure
 //! or a recovery.
+//!
+//! A release or an eviction keeps the slot, and changes its [pods](Directory::pods).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -72,6 +74,39 @@ impl Node {
         }
     }
 
+    /// Takes note of the pods that were created, deleted and published since the deployment `before`.
+    pub(super) fn note_pods(&mut self, before: &Directory, now: Instant) {
+        let directory = Arc::clone(&self.directory);
+        for (&agent, hosts) in directory.pods() {
+            let runs_here = hosts.contains(&self.id);
+            if runs_here != self.assignments.runs_on(agent, self.id) {
+                self.scaling.due = Some(now);
+                if runs_here {
+                    self.scaling.removed.entry(agent).and_modify(|at| *at = now);
+                    self.scaling.added.insert(agent);
+                } else {
+                    self.recovery.drain(agent);
+                    let (hook, _) = self.termination(agent);
+                    self.scaling.removed.insert(agent, now.saturating_add(hook));
+                }
+            }
+            let host = directory.agents[agent.index()].node;
+            if host != before.agents[agent.index()].node {
+                self.peers.local(agent, !self.peers.suspects(host), false);
+                self.calls.replace(agent, &directory);
+            }
+        }
+        if directory.pods_move() {
+            self.assignments.redeploy(&directory);
+        }
+    }
+
+    fn termination(&self, agent: AgentId) -> (Duration, Duration) {
+        let service = self.directory.agents[agent.index()].service;
+        let grace_period = self.configuration.supervisor_of(service).shutdown;
+        self.configuration.deployment_of(service).termination(grace_period)
+    }
+
     /// Stops the removed replicas that are due, and starts the added ones.
     pub(super) fn on_scaling_timeout(&mut self, cx: &mut Cx<'_>) {
         if self.scaling.due.is_none_or(|due| due > cx.now) {
@@ -84,12 +119,17 @@ impl Node {
             } else {
                 self.stop_leaving_agent(agent, cx);
                 self.dismiss(agent, cx);
+                if self.directory.pods().contains_key(&agent) {
+                    // Its hook has used a part of the grace period.
+                    let (_, rest) = self.termination(agent);
+                    cx.stop(agent, rest);
+                }
             }
         }
         self.scaling.due = self.scaling.removed.values().min().copied();
         let added: Vec<_> = std::mem::take(&mut self.scaling.added)
             .into_iter()
-            .filter(|agent| self.assignments.node_of(*agent) == self.id)
+            .filter(|agent| self.assignments.runs_on(*agent, self.id))
             .map(|agent| (agent, StateSource::Local))
             .collect();
         // A node that is still booting starts them with all its others.

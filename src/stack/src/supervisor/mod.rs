@@ -8,6 +8,7 @@
 //! | [`tree`] | which children of a supervisor start and stop when one of them ends, and when the supervisor itself gives up (OTP) |
 //! | [`lifecycle`] | in which state one agent is, and when it is probed, stopped, started |
 //! | [`probes`] | when a replica is probed as in Kubernetes, and whether it is ready or has to be killed |
+//! | [`deployment`] | when a pod that Kubernetes has deleted is stopped and killed |
 //! | [`backoff`] | how long to wait before a restart |
 //! | [`ladder`] | which recovery to try for a cause, and which after it |
 //! | [`guard`], [`starts`] | whether a recovery may go on now, and which starts may |
@@ -17,6 +18,7 @@
 //! | [`leadership`] | which node decides for the cluster |
 
 pub mod backoff;
+pub mod deployment;
 pub mod guard;
 pub mod ladder;
 pub mod leadership;

@@ -1,8 +1,9 @@
-//! Liveness and readiness probes of one replica, as the kubelet of Kubernetes makes them.
+//! Startup, liveness and readiness probes of one replica, as the kubelet of Kubernetes makes them.
 //!
 //! Each kind of probe has its own period, timeout, initial delay and thresholds, in whole seconds.
 //! A probe fails if the process does not listen yet or does not respond in time. It does not see
-//! errors of real requests, but may wait behind them.
+//! errors of real requests, but may wait behind them. Until a startup probe has passed, it takes
+//! the place of the liveness probe, and the replica is not ready (`prober/worker.go`).
 //!
 //! A run shows a cluster that has been up for a long time. So when the cluster is set up, a replica
 //! is not probed before it listens, and it is ready from then on. Initial delays and thresholds
@@ -50,6 +51,20 @@ parameters! {
         readiness_success_threshold: u32 = integer(1, 100, 1),
             "Passed readiness probes in a row after which the replica gets calls again \
              (`successThreshold`).";
+        readiness_dependencies: bool = switch(true),
+            "The readiness probe asks the `readiness_needs` of its service; off: it checks only \
+             the replica.";
+        startup: bool = switch(false),
+            "Holds the other probes back until a new process has responded (`startupProbe`).";
+        startup_period_seconds: u32 = integer(1, 600, 10),
+            "Seconds between two startup probes (`periodSeconds`).";
+        startup_timeout_seconds: u32 = integer(1, 600, 1),
+            "Seconds after which an unanswered startup probe has failed (`timeoutSeconds`).";
+        startup_initial_delay_seconds: u32 = integer(0, 3_600, 0),
+            "Seconds from the start of a process to its first startup probe \
+             (`initialDelaySeconds`).";
+        startup_failure_threshold: u32 = integer(1, 10_000, 3),
+            "Failed startup probes after which the replica is restarted (`failureThreshold`).";
     }
 }
 
@@ -63,8 +78,29 @@ struct Rule {
 }
 
 impl ProbeConfiguration {
-    fn rule(&self, probe: Probe) -> Rule {
-        let (enabled, seconds) = if probe == Probe::Liveness {
+    /// A start that takes longer may be killed; `None` if no probe kills.
+    pub fn time_to_start(&self) -> Option<Duration> {
+        let rule = self.rule(Probe::Liveness, self.startup);
+        let periods = rule.period.saturating_mul((self.kill_threshold(self.startup) - 1).into());
+        rule.enabled.then(|| rule.initial_delay.saturating_add(periods))
+    }
+
+    fn kill_threshold(&self, is_starting: bool) -> u32 {
+        if is_starting { self.startup_failure_threshold } else { self.liveness_failure_threshold }
+    }
+
+    /// `is_starting`: a startup probe has still to pass.
+    fn rule(&self, probe: Probe, is_starting: bool) -> Rule {
+        let (enabled, seconds) = if probe == Probe::Liveness && is_starting {
+            (
+                true,
+                [
+                    self.startup_period_seconds,
+                    self.startup_timeout_seconds,
+                    self.startup_initial_delay_seconds,
+                ],
+            )
+        } else if probe == Probe::Liveness {
             (
                 self.liveness,
                 [
@@ -75,7 +111,7 @@ impl ProbeConfiguration {
             )
         } else {
             (
-                self.readiness,
+                self.readiness && !is_starting,
                 [
                     self.readiness_period_seconds,
                     self.readiness_timeout_seconds,
@@ -96,6 +132,8 @@ pub struct Probes {
     liveness: Prober,
     readiness: Prober,
     ready: bool,
+    /// When the process was started, until its startup probe has passed.
+    starting_since: Option<Instant>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -154,7 +192,9 @@ impl Probes {
         now: Instant,
     ) -> Self {
         let prober = |probe, phase| {
-            Prober::first_at(now.saturating_add(configuration.rule(probe).period.mul_f64(phase)))
+            Prober::first_at(
+                now.saturating_add(configuration.rule(probe, false).period.mul_f64(phase)),
+            )
         };
         Probes {
             configuration,
@@ -162,6 +202,7 @@ impl Probes {
             liveness: prober(Probe::Liveness, phases[0]),
             readiness: prober(Probe::Readiness, phases[1]),
             ready: false,
+            starting_since: None,
         }
     }
 
@@ -176,9 +217,14 @@ impl Probes {
             return;
         }
         self.process = Process::Starting;
-        self.ready = !self.configuration.readiness;
+        self.starting_since = self.configuration.startup.then_some(now);
+        self.ready = self.needs_no_probe();
+        if self.configuration.startup {
+            // The tick of a long liveness period may be many startup periods away.
+            self.liveness.tick = now;
+        }
         for probe in [Probe::Liveness, Probe::Readiness] {
-            self.begin(probe, now.saturating_add(self.configuration.rule(probe).initial_delay));
+            self.begin(probe, now.saturating_add(self.rule(probe).initial_delay));
         }
     }
 
@@ -190,7 +236,7 @@ impl Probes {
             self.begin(Probe::Readiness, now);
         }
         // Something else than the supervisor may have started it.
-        self.ready |= !self.configuration.readiness;
+        self.ready |= self.needs_no_probe();
         self.process = Process::Listening;
     }
 
@@ -204,15 +250,24 @@ impl Probes {
 
     /// Whether a response that took this long is that of an earlier probe, which has timed out.
     pub fn is_late(&self, probe: Probe, elapsed: Duration) -> bool {
-        elapsed > self.configuration.rule(probe).timeout
+        elapsed > self.rule(probe).timeout
     }
 
     /// The process has responded to a probe. A response after the timeout is ignored.
-    pub fn handle_response(&mut self, probe: Probe, ok: bool) -> Option<ProbeAction> {
+    pub fn handle_response(&mut self, probe: Probe, ok: bool, now: Instant) -> Option<ProbeAction> {
         if probe == Probe::Work {
             return None;
         }
         self.prober(probe).pending.take()?;
+        if ok && let Some(started) = self.starting_since.take() {
+            // Initial delays count from the start of the process.
+            for probe in [Probe::Liveness, Probe::Readiness] {
+                let first = started.saturating_add(self.rule(probe).initial_delay).max(now);
+                *self.prober(probe) = Prober::first_at(first);
+            }
+            self.ready = self.needs_no_probe();
+            return self.ready.then_some(ProbeAction::Ready);
+        }
         self.count(probe, ok)
     }
 
@@ -230,7 +285,7 @@ impl Probes {
         if self.due(probe)? > now {
             return None;
         }
-        let rule = self.configuration.rule(probe);
+        let rule = self.rule(probe);
         let listens = self.process == Process::Listening;
         let prober = self.prober(probe);
         if prober.pending.take().is_some() {
@@ -254,7 +309,7 @@ impl Probes {
         };
         let Prober { passed, failed, .. } = *prober;
         if probe == Probe::Liveness {
-            return (failed == self.configuration.liveness_failure_threshold)
+            return (failed == self.configuration.kill_threshold(self.starting_since.is_some()))
                 .then_some(ProbeAction::Kill);
         }
         if self.ready && failed >= self.configuration.readiness_failure_threshold {
@@ -271,14 +326,21 @@ impl Probes {
     fn due(&self, probe: Probe) -> Option<Instant> {
         let has_process = matches!(self.process, Process::Starting | Process::Listening);
         let prober = if probe == Probe::Liveness { &self.liveness } else { &self.readiness };
-        (has_process && self.configuration.rule(probe).enabled)
-            .then(|| prober.pending.unwrap_or(prober.tick))
+        (has_process && self.rule(probe).enabled).then(|| prober.pending.unwrap_or(prober.tick))
     }
 
     fn begin(&mut self, probe: Probe, earliest: Instant) {
-        let period = self.configuration.rule(probe).period;
+        let period = self.rule(probe).period;
         let prober = self.prober(probe);
         *prober = Prober::first_at(prober.tick_from(earliest, period));
+    }
+
+    fn rule(&self, probe: Probe) -> Rule {
+        self.configuration.rule(probe, self.starting_since.is_some())
+    }
+
+    fn needs_no_probe(&self) -> bool {
+        !self.configuration.readiness && self.starting_since.is_none()
     }
 
     fn prober(&mut self, probe: Probe) -> &mut Prober {
@@ -301,7 +363,7 @@ mod tests {
         while let Some(now) = probes.deadline().filter(|due| *due <= at(end)) {
             for action in probes.on_timeout(now).into_iter().flatten() {
                 let verdict = match action {
-                    ProbeAction::Send(probe) if answers => probes.handle_response(probe, true),
+                    ProbeAction::Send(probe) if answers => probes.handle_response(probe, true, now),
                     ProbeAction::Send(_) => None,
                     ProbeAction::Kill | ProbeAction::Unready | ProbeAction::Ready => Some(action),
                 };

@@ -5,7 +5,7 @@
 //! more than one ready process.
 
 use hms_machine::{Instant, NodeId, Record};
-use hms_sim::world::{TraceKind, TraceRow};
+use hms_sim::world::{DeletionRow, TraceKind, TraceRow};
 
 use crate::timeline::{Stretch, Timeline};
 
@@ -25,10 +25,21 @@ pub struct Leadership {
 }
 
 /// Reads the figures off a trace.
-pub(crate) fn check(trace: &[TraceRow], timeline: &Timeline) -> Leadership {
+pub(crate) fn check(
+    trace: &[TraceRow],
+    timeline: &Timeline,
+    deletions: &[DeletionRow],
+) -> Leadership {
+    // The old and the new pod of a replica overlap on purpose.
+    let unplanned = timeline
+        .twice
+        .iter()
+        .enumerate()
+        .filter(|(agent, _)| deletions.iter().all(|pod| pod.agent.index() != *agent));
+    let twice = Vec::from_iter(unplanned.flat_map(|(_, stretches)| stretches));
     let mut found = Leadership {
-        twice: timeline.twice.iter().map(Vec::len).sum(),
-        twice_seconds: timeline.twice.iter().flatten().map(|stretch| stretch.seconds()).sum(),
+        twice: twice.len(),
+        twice_seconds: twice.iter().map(|stretch| stretch.seconds()).sum(),
         ..Leadership::default()
     };
     let mut leaders: Vec<NodeId> = Vec::new();
@@ -71,7 +82,7 @@ mod tests {
 
     fn found(trace: Vec<TraceRow>) -> Leadership {
         let made = made("", trace, &Harm::default());
-        check(&made.trace, &made.timeline)
+        check(&made.trace, &made.timeline, &[])
     }
 
     #[test]

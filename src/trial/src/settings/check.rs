@@ -63,6 +63,7 @@ pub(crate) fn mistakes(scenario: &Scenario, stack: &Configuration) -> Vec<Mistak
         }
         found.extend(against_protocol(&calls, stack, table));
         found.extend(of_external_service(scenario, table));
+        found.extend(without_autoscaler(scenario, table));
     }
     // Only valid values can be merged.
     if !found.is_empty() {
@@ -254,6 +255,14 @@ fn of_external_service(scenario: &Scenario, table: &Override) -> Option<Mistake>
         key,
         problem.help(format!("remove it; the calls to it are set with `to = \"{name}\"`")),
     ))
+}
+
+fn without_autoscaler(scenario: &Scenario, table: &Override) -> Option<Mistake> {
+    let Scope::Service(name) = &table.scope else { return None };
+    let key = table.settings.keys().find(|key| key.starts_with("autoscaler."))?;
+    scenario.services.iter().find(|own| own.name == *name && own.autoscaler.is_none())?;
+    let problem = Problem::new("", format!("`{key}` cannot act: `{name}` has no autoscaler"));
+    Some(Mistake::new(&table.scope, key, problem.help("remove it, or add one in the scenario")))
 }
 
 fn conflicts_of_call(call: &StatedCall<'_>, stack: &Configuration) -> Vec<Mistake> {

@@ -1,12 +1,13 @@
 //! Settings per call and per service: what applies in a scenario under a stack, and how to change
 //! it.
 //!
-//! A *setting* is a parameter of the stack, or one of `timeout`, `deadline`, `connect_timeout` and
+//! A *setting* is a parameter of the stack, or one of [`SCENARIO_SETTINGS`], such as `timeout` and
 //! `replicas`, which a scenario states and an override replaces.
 
 mod calls;
 mod check;
 mod systems;
+mod workloads;
 mod writes;
 
 use std::fmt::Write as _;
@@ -22,10 +23,11 @@ use crate::literal::literal;
 pub use check::check;
 pub(crate) use check::{Mistake, mistakes, out_of_scope};
 pub use hms_stack::overrides::{Override, Overrides, Scope};
+pub(crate) use workloads::is_real;
+pub use workloads::replaces_pods;
 pub use writes::repeated_writes;
 
-/// The declaration of a setting: any parameter of the stack, or `timeout`, `deadline`,
-/// `connect_timeout` or `replicas`.
+/// The declaration of a setting: any parameter of the stack, or one of [`SCENARIO_SETTINGS`].
 pub fn tunable(name: &str) -> Option<Tunable> {
     let of_stack =
         document::parameters(&Configuration::default()).into_iter().map(|(tunable, _)| tunable);
@@ -63,11 +65,7 @@ pub fn effective(
         Scope::Service(service) => {
             let service = scenario.services.iter().find(|known| known.name == *service)?;
             let set = stack.overrides.of_service(&service.name).get(name).copied();
-            set.or(if name == REPLICAS.name {
-                Some(Value::Integer(service.replicas))
-            } else {
-                parameter(stack, name)
-            })
+            set.or_else(|| workloads::stated(service, name)).or_else(|| parameter(stack, name))
         }
     }
 }
@@ -124,17 +122,19 @@ pub fn render_tables(tables: &[Override]) -> String {
 /// and with the defaults of its servers under that stack.
 /// Applying them twice changes nothing more. What [`check`] refuses is left out.
 pub fn effective_scenario(scenario: &Arc<Scenario>, stack: &Configuration) -> Arc<Scenario> {
-    let is_deployed =
-        |service: &Service| service.server.deployment == systems::deployment(stack, service);
+    let is_deployed = |service: &Service| {
+        service.server.deployment == systems::deployment(scenario, stack, service)
+    };
     if is_uniform(scenario, stack) && scenario.services.iter().all(is_deployed) {
         return Arc::clone(scenario);
     }
     let mut changed = Scenario::clone(scenario);
     calls::apply(scenario, stack, &mut changed);
     for (index, service) in changed.services.iter_mut().enumerate() {
-        service.server.deployment = systems::deployment(stack, service);
-        if let Some(Value::Integer(replicas)) =
-            stack.overrides.of_service(&service.name).get(REPLICAS.name)
+        service.server.deployment = systems::deployment(scenario, stack, service);
+        let own = stack.overrides.of_service(&service.name);
+        workloads::apply(service, &own);
+        if let Some(Value::Integer(replicas)) = own.get(REPLICAS.name)
             && REPLICAS.admits(Value::Integer(*replicas))
             && check::replicas_named(scenario, index).is_none_or(|(least, _)| *replicas >= least)
         {
@@ -159,7 +159,7 @@ pub fn resolve(scenario: &Scenario, stack: Configuration) -> Configuration {
     }
     for (index, service) in scenario.services.iter().enumerate() {
         let mut settings = stack.overrides.of_service(&service.name);
-        settings.remove(REPLICAS.name);
+        settings.retain(|name, _| SCENARIO_SETTINGS.iter().all(|tunable| tunable.name != *name));
         resolved.set_service(ServiceId::from_index(index), settings);
     }
     Configuration { overrides: stack.overrides.resolved(resolved), ..stack }

@@ -4,7 +4,7 @@
 //! earlier release has stored with all its values.
 
 use hms_machine::protocol::{ErrorStatus, Protocol, Wire, is_envoy};
-use hms_scenario::model::{Abandoned, Deployment, Health, Service, Sidecar};
+use hms_scenario::model::{Abandoned, Deployment, Health, Scenario, Service, Sidecar};
 use hms_stack::overrides::{CallNames, Settings};
 use hms_stack::{Configuration, Value};
 
@@ -98,7 +98,11 @@ pub(super) fn add_consequences(stack: &Configuration, wire: &Wire, settings: &mu
 }
 
 /// How a service runs under a stack.
-pub(super) fn deployment(stack: &Configuration, service: &Service) -> Deployment {
+pub(super) fn deployment(
+    scenario: &Scenario,
+    stack: &Configuration,
+    service: &Service,
+) -> Deployment {
     let own = stack.overrides.of_service(&service.name);
     // Shedding is the part of HMS's own stack that runs in the server and knows deadlines.
     let abandoned = if is_on(&own, "shedding.enabled", stack.shedding.enabled) {
@@ -121,6 +125,7 @@ pub(super) fn deployment(stack: &Configuration, service: &Service) -> Deployment
             && stack.systems.iter().all(is_load_balancer)
             && !stack.balancing.per_caller
             && !has_own_probes,
+        ..super::workloads::deployment(scenario, stack, service, &own)
     }
 }
 

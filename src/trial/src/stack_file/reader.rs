@@ -74,6 +74,10 @@ impl Reader<'_> {
         self.problems.push(problem.located(self.text, Some(span)));
     }
 
+    fn settings(&self) -> impl Iterator<Item = Tunable> {
+        self.tunables.iter().copied().chain(SCENARIO_SETTINGS)
+    }
+
     fn components(&self) -> Vec<&'static str> {
         self.tunables.iter().map(|tunable| split(tunable.name).0).collect()
     }
@@ -91,7 +95,7 @@ impl Reader<'_> {
                 _ if components.contains(&name) => {
                     self.read_component(name, value, &mut stated.parameters)
                 }
-                _ if SCENARIO_SETTINGS.iter().any(|tunable| tunable.name == name) => {
+                _ if is_of_scenario(name) => {
                     let problem =
                         Problem::new(name, format!("`{name}` is not a stack-wide parameter"));
                     self.report(problem.help("write it into an [[override]] table"), key.span());
@@ -175,13 +179,12 @@ impl Reader<'_> {
         for (key, value) in table {
             let name = key.get_ref().as_ref();
             let path = format!("{component}.{name}");
-            if let Some(tunable) =
-                self.tunables.iter().find(|tunable| tunable.name == path).copied()
-            {
+            let tunable = self.settings().find(|tunable| tunable.name == path);
+            if let Some(tunable) = tunable {
                 self.read_parameter(&tunable, value, found);
                 continue;
             }
-            let parameters = self.tunables.iter().map(|tunable| split(tunable.name));
+            let parameters = self.settings().filter_map(|tunable| tunable.name.split_once('.'));
             let valid: Vec<&str> = parameters
                 .filter(|(of, _)| *of == component)
                 .map(|(_, parameter)| parameter)
@@ -236,11 +239,7 @@ impl Reader<'_> {
         for (key, value) in table {
             let name = key.get_ref().as_ref();
             // A dotted name in quotes is one key.
-            let tunable = SCENARIO_SETTINGS
-                .iter()
-                .chain(&self.tunables)
-                .find(|tunable| tunable.name == name)
-                .copied();
+            let tunable = self.settings().find(|tunable| tunable.name == name);
             if let Some(key) = SCOPE_KEYS.into_iter().find(|key| *key == name) {
                 match value.get_ref() {
                     DeValue::String(text) => {
@@ -253,7 +252,7 @@ impl Reader<'_> {
                 }
             } else if let Some(tunable) = tunable {
                 self.read_parameter(&tunable, value, &mut settings);
-            } else if components.contains(&name) {
+            } else if components.contains(&name) || is_of_scenario(name) {
                 self.read_component(name, value, &mut settings);
             } else {
                 self.report(unknown_in_override(name, &components), key.span());
@@ -321,6 +320,11 @@ impl Reader<'_> {
             value.span(),
         );
     }
+}
+
+/// Whether a key is one of [`SCENARIO_SETTINGS`], or a table of them.
+fn is_of_scenario(key: &str) -> bool {
+    SCENARIO_SETTINGS.iter().any(|tunable| tunable.name.split('.').next() == Some(key))
 }
 
 fn unknown_in_override(name: &str, components: &[&'static str]) -> Problem {

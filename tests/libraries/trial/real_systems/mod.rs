@@ -4,6 +4,7 @@
 mod haproxy_table;
 mod kubernetes;
 mod mesh_table;
+mod pods;
 mod proxies;
 mod servers;
 mod start;

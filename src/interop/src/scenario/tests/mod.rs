@@ -234,8 +234,14 @@ fn the_slos_leave_room_for_the_traced_figures() {
 fn an_autoscaler_is_written_if_its_pods_request_cpu() {
     let with_request = |cpu_request| {
         let (up_window, down_window) = (Duration::ZERO, Duration::from_secs(60));
-        let autoscaler =
-            crate::settings::Autoscaler { min: 2, max: 6, cpu_target: 0.7, up_window, down_window };
+        let autoscaler = crate::settings::Autoscaler {
+            min: 2,
+            max: 6,
+            cpu_target: 0.7,
+            up_window,
+            down_window,
+            has_behavior: true,
+        };
         let web = DeclaredService {
             autoscaler: Some(autoscaler),
             cpu_request,

@@ -1,9 +1,11 @@
-//! Writes replicas and probes into workloads, and adds objects to manifests.
+//! Writes the settings of services into workloads, and adds objects to manifests.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::directory::Workload;
-use super::workloads::{self, PROBES};
+use super::edits::{self, Owner, Refusal};
+use super::lifecycle::{self, DEFAULT_GRACE, EVICTION, GRACE, PRE_STOP};
+use super::workloads::{self, HANDLERS, PROBES, STARTUP};
 use super::{Manifests, Object, kustomize, recognize};
 use crate::document::{Data, Document, Id};
 use crate::error::BadInput;
@@ -113,7 +115,7 @@ impl Editor {
         (file, document.set(root, &["spec"], spec))
     }
 
-    /// Writes the changes of replicas and probes, and returns the export with all changed files.
+    /// Writes the changes of services, and returns the export with all changed files.
     pub(in crate::settings) fn finish(
         mut self,
         request: &Request<'_>,
@@ -132,26 +134,47 @@ impl Editor {
             let directory = &self.manifests.directory;
             let app = directory.find(service).and_then(|name| directory.apps.get(name));
             let workloads = app.map(|app| app.workloads.clone()).unwrap_or_default();
+            let mut refused = BTreeMap::new();
             let written = if request.files.is_empty() {
-                write_patch(&mut patches, service, &wanted, &mut export)
+                let has_startup = request.before(&Scope::Service(service.to_owned()), STARTUP)
+                    == Some(&Value::Switch(true));
+                // A patch does not know what a probe could ask.
+                let known = wanted.only(|key| {
+                    key != edits::DEPENDENCIES
+                        && (has_startup || !wanted.is_on(STARTUP) || !key.starts_with(STARTUP))
+                });
+                refused.insert(edits::DEPENDENCIES, "it needs your manifests; add --patch");
+                write_patch(&mut patches, service, &known, &mut export)
             } else {
-                write_workloads(&mut self.manifests.documents, &workloads, &wanted, &mut export)?
+                write_workloads(
+                    &mut self.manifests.documents,
+                    &workloads,
+                    &wanted,
+                    &mut refused,
+                    &mut export,
+                )?
             };
             for (key, change) in changes {
                 if written.get(key) == Some(&change.value) {
                     export.applied.push(change.clone());
+                    let row = edits::find(key).and_then(|_| hms_settings::setting(key));
+                    if let Some(note) = row.and_then(|row| row.note) {
+                        export.remark(format!("{key}: {note}"));
+                    }
                 } else if !request.files.is_empty() && workloads.is_empty() {
                     export.reject(
                         change,
                         "the files have no Deployment or StatefulSet of this service",
                     );
+                } else if let Some(reason) = refused.get(key) {
+                    export.reject(change, *reason);
                 } else if PROBES.iter().any(|probe| probe.has(key)) {
                     export.reject(
                         change,
                         "the container has no such probe; add one that suits the program",
                     );
                 } else {
-                    export.reject(change, "a workload cannot be given this setting");
+                    export.reject(change, edits::NO_FIELD);
                 }
             }
         }
@@ -172,6 +195,7 @@ fn write_workloads(
     documents: &mut [Document],
     workloads: &[Workload],
     changes: &Policy,
+    refused: &mut BTreeMap<&str, Refusal>,
     export: &mut Export,
 ) -> Result<Policy, BadInput> {
     let mut running = Vec::new();
@@ -185,6 +209,9 @@ fn write_workloads(
     // An import reads the first workload, so its values are kept.
     for (workload, _) in running.iter().rev() {
         let document = &mut documents[workload.template.0];
+        if changes.is_on(STARTUP) {
+            add_startup_probe(document, workload.container);
+        }
         let current = workloads::read_probes(document.node(workload.container), &mut Vec::new())?;
         let target = current.with(changes);
         for probe in PROBES.iter().filter(|probe| current.is_on(probe.switch)) {
@@ -198,6 +225,28 @@ fn write_workloads(
         }
         written = workloads::read_probes(document.node(workload.container), &mut Vec::new())?;
     }
+    for (key, value) in changes.iter() {
+        let Some((field, owner)) = edits::find(key) else { continue };
+        for (workload, _) in &running {
+            let stated = lifecycle::read(workload, documents, &mut Vec::new())?;
+            let grace = stated.with(changes).time(GRACE).unwrap_or(DEFAULT_GRACE).as_secs_f64();
+            let place = match (key, value) {
+                (PRE_STOP, Value::Integer(sleep)) if f64::from(*sleep) > grace => {
+                    Err("the sleep is longer than `terminationGracePeriodSeconds`; raise that")
+                }
+                ("autoscaler.max", _) if running.len() > 1 => {
+                    Err("the service has several workloads; divide the number among them")
+                }
+                _ => place_of(workload, owner).ok_or("a workload of the service has no autoscaler"),
+            };
+            match place.and_then(|(file, at)| edits::write(&mut documents[file], at, field, value))
+            {
+                Ok(()) => written.set(key, value.clone()),
+                Err(reason) => _ = refused.insert(field.key, reason),
+            }
+        }
+    }
+    refused.keys().for_each(|key| written.unset(key));
     if let Some(Value::Integer(wanted)) = changes.get("replicas")
         && !running.is_empty()
     {
@@ -210,6 +259,26 @@ fn write_workloads(
         written.set("replicas", Value::Integer(counts.iter().sum()));
     }
     Ok(written)
+}
+
+fn place_of(workload: &Workload, owner: Owner) -> Option<(usize, Id)> {
+    match owner {
+        Owner::Workload => Some((workload.file, workload.id)),
+        Owner::Template => Some(workload.template),
+        Owner::Container => Some((workload.template.0, workload.container)),
+        Owner::Autoscaler => workload.autoscaler,
+    }
+}
+
+/// Gives a container without a startup probe one that asks what its liveness probe asks.
+fn add_startup_probe(document: &mut Document, container: Id) {
+    let node = document.node(container);
+    let handler = |kind| Some((kind, node.at(&["livenessProbe", kind])?.data()));
+    if node.get("startupProbe").is_none()
+        && let Some((kind, data)) = HANDLERS.into_iter().find_map(handler)
+    {
+        document.set(container, &["startupProbe", kind], data);
+    }
 }
 
 /// Adds replicas to the smallest workloads or takes them from the largest, leaving each one.
@@ -250,7 +319,7 @@ fn write_replicas(
     Ok(())
 }
 
-/// Writes a strategic merge patch of a Deployment, and returns the values that it has.
+/// Writes strategic merge patches of a Deployment and its autoscaler, and returns their values.
 fn write_patch(
     patches: &mut Document,
     service: &str,
@@ -258,20 +327,38 @@ fn write_patch(
     export: &mut Export,
 ) -> Policy {
     let is_field = |key: &str| PROBES.iter().any(|probe| probe.has(key) && probe.switch != key);
-    let written = changes.only(|key| key == "replicas" || is_field(key));
+    let mut written = changes.only(|key| {
+        key == "replicas"
+            || is_field(key)
+            || edits::find(key).is_some()
+            || (key == STARTUP && changes.is_on(key))
+    });
     if written.is_empty() {
         return written;
     }
+    let owner_of = |key: &str| match edits::find(key) {
+        Some((_, owner)) => owner,
+        None if key == "replicas" => Owner::Workload,
+        None => Owner::Container,
+    };
+    let owners = Vec::from_iter(written.iter().map(|(key, _)| owner_of(key)));
     let name = Data::map([("name", dns_label(service).into())]);
-    let root = patches.push(Data::map([
-        ("apiVersion", "apps/v1".into()),
-        ("kind", "Deployment".into()),
-        ("metadata", name.clone()),
-    ]));
-    if let Some(Value::Integer(replicas)) = written.get("replicas") {
+    let mut object = |version: &str, kind: &str| {
+        patches.push(Data::map([
+            ("apiVersion", version.into()),
+            ("kind", kind.into()),
+            ("metadata", name.clone()),
+        ]))
+    };
+    let root =
+        owners.iter().any(|it| *it != Owner::Autoscaler).then(|| object("apps/v1", "Deployment"));
+    let autoscaler = owners
+        .contains(&Owner::Autoscaler)
+        .then(|| object("autoscaling/v2", "HorizontalPodAutoscaler"));
+    if let (Some(root), Some(Value::Integer(replicas))) = (root, written.get("replicas")) {
         patches.set(root, &["spec", "replicas"], *replicas);
     }
-    if written.iter().any(|(key, _)| is_field(key)) {
+    let container = root.filter(|_| owners.contains(&Owner::Container)).map(|root| {
         let containers = patches.set(root, &["spec", "template", "spec", "containers"], Data::Null);
         let container = patches.insert(containers, 0, name);
         for probe in PROBES.iter() {
@@ -282,6 +369,23 @@ fn write_patch(
                 &Policy::default(),
                 &written,
             );
+        }
+        container
+    });
+    for (key, value) in changes.iter() {
+        let Some((field, owner)) = edits::find(key) else { continue };
+        let at = match owner {
+            Owner::Workload | Owner::Template => root,
+            Owner::Container => container,
+            Owner::Autoscaler => autoscaler,
+        };
+        if at.is_none_or(|at| edits::write(patches, at, field, value).is_err()) {
+            written.unset(key);
+        } else if matches!(key, EVICTION | "autoscaler.cpu_target") {
+            export.remark(format!(
+                "A patch replaces all `{}`; add your others to it.",
+                field.path[0]
+            ));
         }
     }
     export.remark(format!(

@@ -4,10 +4,12 @@
 
 mod addresses;
 mod directory;
+mod edits;
 mod entries;
 mod environment;
 mod export;
 mod kustomize;
+mod lifecycle;
 mod namespaces;
 mod objects;
 mod pods;
@@ -20,7 +22,6 @@ mod workloads;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hms_machine::Duration;
 use hms_machine::protocol::Protocol;
 
 use self::addresses::Addresses;
@@ -36,15 +37,12 @@ pub(crate) use self::objects::WORKLOADS;
 pub(super) use self::unused::report as report_unused;
 pub(super) use self::virtual_services::{HttpRoute, http_routes};
 pub(super) use self::workloads::default_probes;
-use super::routing::{Known, Policy, Rules, counted, ignore, note};
-use super::{DeclaredService, KnownOperation, Scope, System, SystemSettings, Value};
+use super::routing::{Known, Rules, counted, ignore, note};
+use super::{DeclaredService, KnownOperation, Scope, System, SystemSettings};
 use crate::document::{Document, Node, mentions_key};
 use crate::error::BadInput;
 use crate::note::{Note, NoteKind};
 use crate::source::Source;
-
-/// `terminationGracePeriodSeconds`.
-const DEFAULT_GRACE_SECONDS: u32 = 30;
 
 /// Parsed manifests, and the services in them.
 pub(super) struct Manifests {
@@ -151,8 +149,7 @@ pub(super) fn read(manifests: &Manifests, found: &mut SystemSettings) -> Result<
         }
     }
     environment::read_pools(manifests, &objects, found);
-    let templates = pods::templates(&objects, &mut found.notes);
-    let workloads = Vec::from_iter(templates.iter().map(|(_, template)| template));
+    let workloads = pods::templates(&objects, &mut found.notes);
     if !workloads.is_empty() {
         found.systems.push(System::Kubernetes);
         let text = format!(
@@ -160,7 +157,6 @@ pub(super) fn read(manifests: &Manifests, found: &mut SystemSettings) -> Result<
             counted(workloads.len(), "workload")
         );
         found.notes.push(Note { kind: NoteKind::Read, text, place: None });
-        read_grace_period(&workloads, found)?;
     }
     found.notes.extend(manifests.addresses.notes(!found.operations.is_empty()));
     found.notes.extend(note_sidecars(manifests));
@@ -213,12 +209,13 @@ fn read_service(
     let checks_only_connect = workloads::probes_only_connect(container, notes);
     let probes = workloads::read_probes(container, notes)?;
     // A probe of any kind is modelled. Only what it asks for, such as its path, is left unused.
-    for probe in ["readinessProbe", "livenessProbe"] {
-        for kind in ["exec", "grpc", "httpGet", "tcpSocket"] {
+    for probe in workloads::PROBES.iter().filter_map(|probe| probe.block) {
+        for kind in workloads::HANDLERS {
             container.at(&[probe, kind]);
         }
     }
-    found.settings.extend(probes.settings(&Scope::Service(name.to_owned()), &default_probes()));
+    let policy = probes.with(&lifecycle::read(first, documents, notes)?);
+    found.settings.extend(policy.settings(&Scope::Service(name.to_owned()), &default_probes()));
     if running.len() > 1 {
         running[1..].iter().for_each(|(_, container, _)| container.mark_all());
         let name = name.escape_debug();
@@ -262,36 +259,10 @@ fn read_service(
         cpu_limit: resources.cpu_limit,
         cpu_request: resources.cpu_request,
         memory_limit: resources.memory_limit,
+        memory_request: resources.memory_request,
+        readiness_needs: lifecycle::readiness_needs(container, &calls, manifests, notes),
         autoscaler: autoscaler.map(|first| super::Autoscaler { min: least, max: most, ..first }),
         calls: calls.into_iter().collect(),
         is_entry: entry.is_some(),
     }))
-}
-
-/// A stack has one grace period, so it gets the one that most workloads have.
-fn read_grace_period(
-    workloads: &[&Object<'_>],
-    found: &mut SystemSettings,
-) -> Result<(), BadInput> {
-    let mut by_seconds: BTreeMap<u32, Vec<Node<'_>>> = BTreeMap::new();
-    for workload in workloads {
-        let path = ["spec", "template", "spec", "terminationGracePeriodSeconds"];
-        let stated = workload.node.find(&path)?;
-        let seconds = stated.map_or(Ok(DEFAULT_GRACE_SECONDS), Node::count)?;
-        by_seconds.entry(seconds).or_default().push(stated.unwrap_or(workload.node));
-    }
-    let Some((seconds, nodes)) = by_seconds.iter().max_by_key(|(_, nodes)| nodes.len()) else {
-        return Ok(());
-    };
-    if by_seconds.len() > 1 {
-        let text = format!("all workloads have the most common grace period, {seconds} s");
-        found.notes.push(note(NoteKind::Assumed, text, nodes[0]));
-    }
-    if *seconds != DEFAULT_GRACE_SECONDS {
-        let mut policy = Policy::default();
-        let grace = Value::Duration(Duration::from_secs((*seconds).into()));
-        policy.state("supervisor.shutdown", grace, nodes[0], &mut found.notes);
-        found.settings.extend(policy.settings(&Scope::Stack, &Policy::default()));
-    }
-    Ok(())
 }

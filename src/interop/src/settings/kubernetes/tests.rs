@@ -1,8 +1,8 @@
-use hms_machine::Bytes;
+use hms_machine::{Bytes, Duration};
 
 use super::*;
 use crate::settings::routing::testing::*;
-use crate::settings::{self, Autoscaler};
+use crate::settings::{self, Autoscaler, Value};
 
 const VERSIONS: &str = "
 apiVersion: v1
@@ -66,7 +66,16 @@ fn the_workloads_behind_a_service_are_one_service_and_no_value_is_copied() {
         cpu_limit: Some(0.25),
         cpu_request: Some(0.25),
         memory_limit: Some(Bytes::from_mib(1_536)),
-        autoscaler: Some(Autoscaler { min: 4, max: 4, cpu_target: 0.5, up_window, down_window }),
+        autoscaler: Some(Autoscaler {
+            min: 4,
+            max: 4,
+            cpu_target: 0.5,
+            up_window,
+            down_window,
+            has_behavior: true,
+        }),
+        memory_request: None,
+        readiness_needs: Vec::new(),
         calls: vec!["db".to_owned()],
         is_entry: true,
     };
@@ -152,7 +161,7 @@ fn wrong_values_get_their_line() {
 #[test]
 fn every_setting_of_a_search_comes_back_from_a_patch_and_is_in_a_fragment() {
     let keys = workloads::PROBES.iter().flat_map(|probe| &probe.fields).map(|field| field.key);
-    for key in keys.chain(["replicas"]) {
+    for key in keys.filter(|key| !key.starts_with(workloads::STARTUP)).chain(["replicas"]) {
         let wanted = of_cart(&[(key, Value::Integer(5))]);
         let trip = patch(System::Kubernetes, &[shop()], &wanted);
         assert_eq!(trip.export.applied, wanted);
@@ -204,4 +213,115 @@ fn real_manifests_give_their_services() {
     // The last route to `reviews` leads to two of its three versions.
     let books = read("istio-bookinfo");
     assert_eq!((books.services.len(), service(&books, "reviews").replicas), (4, Some(2)));
+}
+
+const LIFECYCLE: &str = "apiVersion: apps/v1
+kind: Deployment
+metadata: {name: cart}
+spec:
+  strategy:
+    type: RollingUpdate
+    rollingUpdate: {maxSurge: 50%, maxUnavailable: 1}
+  template:
+    spec:
+      terminationGracePeriodSeconds: 20
+      tolerations: [{operator: Exists}]
+      containers:
+      - name: cart
+        env: [{name: DB, value: 'postgres://db:5432/cart'}]
+        resources: {limits: {cpu: 1, memory: 300Mi}}
+        lifecycle: {preStop: {exec: {command: [/bin/sh, -c, sleep 3]}}}
+        livenessProbe: {httpGet: {path: /live, port: 80}}
+        readinessProbe: {httpGet: {path: /actuator/health, port: 80}}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: db}
+spec: {template: {spec: {containers: [{name: db, image: postgres}]}}}
+---
+apiVersion: autoscaling/v2
+kind: HorizontalPodAutoscaler
+metadata: {name: cart}
+spec:
+  scaleTargetRef: {kind: Deployment, name: cart}
+  maxReplicas: 4
+";
+
+#[test]
+fn the_lifecycle_of_each_workload_is_read() {
+    let found = settings::read(&[file("a.yaml", LIFECYCLE)]).unwrap();
+    let of = |service: &str, key| stated(&found, &Scope::Service(service.to_owned()), key);
+    for (key, count) in [
+        ("deployment.max_surge_percent", 50),
+        ("deployment.max_unavailable_percent", 0),
+        ("deployment.max_unavailable_pods", 1),
+        ("deployment.pre_stop_seconds", 3),
+        ("deployment.eviction_seconds", 31_536_000),
+    ] {
+        assert_eq!(of("cart", key), Some(Value::Integer(count)), "{key}");
+    }
+    assert_eq!(of("cart", "supervisor.shutdown"), Some(Value::Duration(Duration::from_secs(20))));
+    assert_eq!(of("db", "supervisor.shutdown"), None);
+    assert_eq!(of("db", "deployment.strategy"), Some(Value::Choice("stateful_set".to_owned())));
+    assert_eq!(found.services[0].readiness_needs, ["db"]);
+    for (old, new, cause) in [
+        ("50%", "half", "percentage"),
+        ("50%, maxUnavailable: 1", "0%, maxUnavailable: 0", "both 0"),
+        ("type: RollingUpdate", "type: Rolling", "Recreate"),
+    ] {
+        let error = settings::read(&[file("a.yaml", &LIFECYCLE.replace(old, new))]).unwrap_err();
+        assert!(error.cause.contains(cause) && error.place.line.is_some(), "{error}");
+    }
+}
+
+#[test]
+fn changes_of_the_lifecycle_come_back_from_a_patch() {
+    let wanted = of_cart(&[
+        ("deployment.max_surge_percent", Value::Integer(100)),
+        ("deployment.max_unavailable_pods", Value::Integer(0)),
+        ("deployment.pre_stop_seconds", Value::Integer(25)),
+        ("deployment.eviction_seconds", Value::Integer(30)),
+        ("supervisor.shutdown", Value::Duration(Duration::from_secs(60))),
+        ("probes.startup", ON),
+        ("probes.startup_failure_threshold", Value::Integer(30)),
+    ]);
+    let files = [file("a.yaml", LIFECYCLE)];
+    let trip = patch(System::Kubernetes, &files, &wanted);
+    assert_eq!(trip.export.applied, wanted);
+    assert!(trip.changed_lines().contains("/live") && !trip.files[0].text.contains("exec"));
+    assert_eq!(fragment(System::Kubernetes, &files, &wanted).rejected().len(), 2);
+}
+
+#[test]
+fn changes_of_autoscaler_memory_and_readiness_come_back_from_a_patch() {
+    let down_window = Duration::from_secs(600);
+    let wanted = of_cart(&[
+        ("autoscaler.max", Value::Integer(8)),
+        ("autoscaler.cpu_target", Value::Real(0.5)),
+        ("autoscaler.down_window", Value::Duration(down_window)),
+        ("memory.limit_mib", Value::Integer(512)),
+        ("probes.readiness_dependencies", OFF),
+    ]);
+    let files = [file("a.yaml", LIFECYCLE)];
+    let trip = settings::routing::testing::export(System::Kubernetes, &[], &files, &wanted, &[]);
+    assert_eq!(trip.export.applied, wanted);
+    let cart = settings::read(&trip.files).unwrap().services.remove(0);
+    let scaler = cart.autoscaler.unwrap();
+    assert_eq!((scaler.max, scaler.cpu_target, scaler.down_window), (8, 0.5, down_window));
+    assert_eq!((cart.memory_limit, cart.readiness_needs.len()), (Some(Bytes::from_mib(512)), 0));
+    let lines = fragment(System::Kubernetes, &files, &wanted).changed_lines();
+    assert!(
+        lines.contains("stabilizationWindowSeconds: 600\n") && lines.contains("512Mi"),
+        "{lines}"
+    );
+}
+
+#[test]
+fn a_hook_that_does_more_than_sleep_is_kept_and_no_sleep_outlasts_the_grace_period() {
+    for (hook, seconds, reason) in [("drain; sleep 3", 5, "another"), ("sleep 3", 25, "longer")] {
+        let files = [file("a.yaml", &LIFECYCLE.replace("sleep 3", hook))];
+        let wanted = of_cart(&[("deployment.pre_stop_seconds", Value::Integer(seconds))]);
+        let trip = patch(System::Kubernetes, &files, &wanted);
+        assert!(trip.export.files.is_empty() && trip.rejected()[0].contains(reason));
+    }
 }

@@ -17,19 +17,25 @@ use crate::settings::{Autoscaler, REPLICAS_MAX, Value};
 const DEFAULT_CPU_TARGET: f64 = 0.8;
 const DEFAULT_DOWN_WINDOW_SECONDS: u32 = 300;
 
+/// The switch of the only probe that the stack `kubernetes` lacks.
+pub(super) const STARTUP: &str = "probes.startup";
+/// The ways in which a probe can ask.
+pub(super) const HANDLERS: [&str; 4] = ["exec", "grpc", "httpGet", "tcpSocket"];
+
 /// The probes of a container.
-pub(super) static PROBES: LazyLock<[Section; 2]> = LazyLock::new(|| {
+pub(super) static PROBES: LazyLock<[Section; 3]> = LazyLock::new(|| {
     [
         Section::of_block(Deployment, "probes.liveness", "livenessProbe"),
         Section::of_block(Deployment, "probes.readiness", "readinessProbe"),
+        Section::of_block(Deployment, STARTUP, "startupProbe"),
     ]
 });
 
-/// The probes of the stack `kubernetes`: both, with the defaults of their fields.
+/// The probes of the stack `kubernetes`, with the defaults of their fields.
 pub(in crate::settings) fn default_probes() -> Policy {
     let mut policy = Policy::default();
     for probe in PROBES.iter() {
-        policy.set(probe.switch, Value::Switch(true));
+        policy.set(probe.switch, Value::Switch(probe.switch != STARTUP));
         for field in &probe.fields {
             let default = hms_settings::tunable(field.key).map(|tunable| tunable.default);
             if let Some(hms_settings::Value::Integer(default)) = default {
@@ -44,23 +50,22 @@ pub(super) fn read_probes(container: Node<'_>, notes: &mut Vec<Note>) -> Result<
     let mut policy = default_probes();
     for probe in PROBES.iter() {
         match probe.block.and_then(|block| container.get(block)) {
+            _ if probe.switch == STARTUP => {
+                Dialect::Kubernetes.read_section(container, probe, &mut policy, notes)?
+            }
             Some(_) => {
                 Dialect::Kubernetes.read(container, &probe.fields, &mut policy, notes)?;
             }
             None => policy.state(probe.switch, Value::Switch(false), container, notes),
         }
     }
-    if let Some(startup) = container.get("startupProbe") {
-        let text =
-            "`startupProbe` is not modelled, so liveness probes begin without waiting for it";
-        notes.push(ignore(text, startup));
-    }
     Ok(policy)
 }
 
 /// Whether the probes of a container only open a connection.
 pub(super) fn probes_only_connect(container: Node<'_>, notes: &mut Vec<Note>) -> bool {
-    let probes = PROBES.iter().filter_map(|probe| container.get(probe.block?));
+    let lasting = PROBES.iter().filter(|probe| probe.switch != STARTUP);
+    let probes = lasting.filter_map(|probe| container.get(probe.block?));
     let (connecting, others): (Vec<_>, Vec<_>) =
         probes.partition(|probe| probe.get("tcpSocket").is_some());
     let Some(probe) = connecting.first() else { return false };
@@ -212,7 +217,8 @@ pub(super) fn read_autoscaler(
     };
     let up_window = window("scaleUp", 0)?;
     let down_window = window("scaleDown", DEFAULT_DOWN_WINDOW_SECONDS)?;
-    Ok(Some(Autoscaler { min, max, cpu_target, up_window, down_window }))
+    let has_behavior = node.at(&["spec", "behavior"]).is_some();
+    Ok(Some(Autoscaler { min, max, cpu_target, up_window, down_window, has_behavior }))
 }
 
 /// What a container may use.
@@ -220,6 +226,7 @@ pub(super) struct Resources {
     pub(super) cpu_limit: Option<f64>,
     pub(super) cpu_request: Option<f64>,
     pub(super) memory_limit: Option<Bytes>,
+    pub(super) memory_request: Option<Bytes>,
 }
 
 pub(super) fn read_resources(container: Node<'_>) -> Result<Resources, BadInput> {
@@ -232,6 +239,7 @@ pub(super) fn read_resources(container: Node<'_>) -> Result<Resources, BadInput>
         cpu_limit,
         // A container with a limit and no request is given the limit.
         cpu_request: amount("requests", "cpu")?.or(cpu_limit),
+        memory_request: amount("requests", "memory")?.map(|bytes| Bytes(bytes.ceil() as u64)),
         memory_limit: amount("limits", "memory")?.map(|bytes| Bytes(bytes.ceil() as u64)),
     })
 }

@@ -125,6 +125,7 @@ impl Dialect {
                 Encoding::Count | Encoding::CountOrUnset | Encoding::CountOrNever => {
                     Value::Integer(node.count()?)
                 }
+                Encoding::Seconds => Value::Duration(Duration::from_secs(node.count()?.into())),
                 Encoding::Time if self.read_time(node)?.is_zero() => {
                     policy.unset(field.key);
                     continue;
@@ -249,13 +250,14 @@ impl Dialect {
     }
 
     /// The nearest value that a field takes.
-    fn data(self, encoding: Encoding, value: &Value) -> Option<Data> {
+    pub(in crate::settings) fn data(self, encoding: Encoding, value: &Value) -> Option<Data> {
         Some(match (encoding, value) {
             (
                 Encoding::Count | Encoding::CountOrUnset | Encoding::CountOrNever,
                 Value::Integer(count),
             ) => (*count).into(),
             (Encoding::Switch, Value::Switch(is_on)) => (*is_on).into(),
+            (Encoding::Seconds, Value::Duration(time)) => time.as_secs_f64().ceil().into(),
             (Encoding::Time, Value::Duration(time)) => self.time(*time).into(),
             (Encoding::Percent, Value::Real(share)) => ((share * 1e6).round() / 1e4).into(),
             (Encoding::WholePercent | Encoding::WholePercentOrUnset, Value::Real(share)) => {

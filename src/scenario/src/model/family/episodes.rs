@@ -3,7 +3,7 @@
 use hms_machine::{Distribution, Duration, Instant, Purpose, Ratio, Seed, ServiceId, Streams};
 
 use super::between;
-use crate::model::{Fault, FaultKind, Scenario, Start, Target};
+use crate::model::{ChangeFault, Fault, FaultKind, Push, Scenario, Start, Target};
 
 const KIND: Purpose = Purpose::named("episode/kind");
 const SERVICE: Purpose = Purpose::named("episode/service");
@@ -38,11 +38,13 @@ pub enum EpisodeKind {
     Surge,
     /// Two of the others overlap.
     Pair,
+    /// A service is updated to a good version.
+    Release,
 }
 
 impl EpisodeKind {
     /// All kinds, in their order.
-    pub const ALL: [EpisodeKind; 9] = [
+    pub const ALL: [EpisodeKind; 10] = [
         Self::Down,
         Self::Hang,
         Self::Gray,
@@ -52,6 +54,7 @@ impl EpisodeKind {
         Self::Stuck,
         Self::Surge,
         Self::Pair,
+        Self::Release,
     ];
 
     /// Its key in `[episodes]`.
@@ -66,6 +69,7 @@ impl EpisodeKind {
             Self::Stuck => "stuck",
             Self::Surge => "surge",
             Self::Pair => "pair",
+            Self::Release => "release",
         }
     }
 }
@@ -74,7 +78,7 @@ impl EpisodeKind {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Episodes {
     /// In the order of [`EpisodeKind::ALL`]. At least one kind with a target is above 0.
-    pub(crate) rates: [f64; 9],
+    pub(crate) rates: [f64; 10],
     /// The services that get calls, and those of them that are not external.
     pub(crate) called: Vec<ServiceId>,
     pub(crate) own: Vec<ServiceId>,
@@ -114,7 +118,8 @@ impl Episodes {
         match kind {
             Kind::Down | Kind::Hang | Kind::Gray | Kind::SlowReplica => &self.own,
             Kind::SlowService | Kind::Errors | Kind::Stuck | Kind::Pair => &self.called,
-            Kind::Surge => &[],
+            Kind::Release if self.rates[kind as usize] > 0.0 => &self.own,
+            Kind::Surge | Kind::Release => &[],
         }
     }
 
@@ -160,10 +165,13 @@ impl Episodes {
         let uniform = |purpose| streams.draw(purpose, part, 0).uniform();
         let service = streams.draw(SERVICE, part, 0).pick(self.targets(kind)).copied();
         let name = service.map_or("", |service| &scenario.services[service.index()].name);
-        let (effect, clause) = self.effect(kind, name, uniform(STRENGTH));
         let measured = scenario.run.duration.saturating_sub(scenario.run.warmup);
         let delay = measured.mul_f64(between(STARTS, uniform(START)));
         let start = Instant::ZERO + scenario.run.warmup + delay;
+        if kind == Kind::Release {
+            return release(scenario, service.expect("the kind has a target"), start);
+        }
+        let (effect, clause) = self.effect(kind, name, uniform(STRENGTH));
         let lengths = if kind == Kind::SlowService { SLOW_SERVICE_LENGTHS } else { LENGTHS };
         let seconds = measured.as_secs_f64() * between(lengths, uniform(LENGTH));
         let seconds: f64 = format!("{seconds:.1e}").parse().unwrap_or(seconds);
@@ -230,9 +238,26 @@ impl Episodes {
                 let factor = times([1.5, 3.0]);
                 (FaultKind::Surge { factor }, format!("the load is {factor} times as high"))
             }
-            EpisodeKind::Pair => unreachable!("a pair consists of other kinds"),
+            EpisodeKind::Pair | EpisodeKind::Release => unreachable!("these have no strength"),
         }
     }
+}
+
+/// How long a release takes depends on the stack, so it counts to the end of the run.
+fn release(scenario: &Scenario, service: ServiceId, start: Instant) -> Episode {
+    let kind = EpisodeKind::Release;
+    let fault = Fault {
+        name: kind.name().to_owned(),
+        kind: FaultKind::Change(ChangeFault::Push(Push::good_release(Some(service)))),
+        target: Target::Service(service),
+        start: Start::At(vec![start]),
+        until: None,
+        duration: None,
+        group: None,
+    };
+    let text = format!("{} gets a new version", scenario.services[service.index()].name);
+    let end = Instant::ZERO + scenario.run.duration;
+    Episode { kind, service: Some(service), text, start, end, faults: vec![fault] }
 }
 
 fn constant(time: Duration) -> Distribution {

@@ -113,6 +113,14 @@ impl Scenario {
             || self.family.loads.iter().any(has_range)
     }
 
+    /// How long a slow start of a service takes: the high end of its range, or else its p99.
+    pub fn slow_startup(&self, service: ServiceId) -> Duration {
+        let ranges = self.family.services.iter().find(|own| own.service == service.index());
+        let stated =
+            Duration::from_nanos_f64(self.services[service.index()].startup.quantile(0.99));
+        ranges.and_then(|own| own.startup).map_or(stated, |[_, high]| high)
+    }
+
     /// The episode of a seed, if the scenario has episodes.
     pub fn episode(&self, seed: Seed) -> Option<Episode> {
         Some(self.episodes.as_ref()?.draw(self, seed))

@@ -219,6 +219,13 @@ impl Outliers {
         });
     }
 
+    /// Another endpoint has taken this position.
+    pub fn replace(&mut self, position: usize) {
+        if self.replicas.remove(&position).is_some_and(|old| old.state != State::Serving) {
+            self.out -= 1;
+        }
+    }
+
     /// Whether the replica may get a call now: in service, or due for a probe.
     pub fn eligible(&self, replica: usize, now: Instant) -> bool {
         // Fast path: most of the time no replica is ejected, and this runs for every replica at

@@ -261,6 +261,16 @@ impl Calls {
         self.schedule_checks();
     }
 
+    /// A replica has a new pod, which is not ejected for the failures of the old one.
+    pub(crate) fn replace(&mut self, agent: AgentId, directory: &Directory) {
+        let service = directory.agents[agent.index()].service;
+        if let Some(callee) = self.callees.get_mut(service)
+            && let Ok(position) = directory.services[service.index()].agents.binary_search(&agent)
+        {
+            callee.outliers.replace(position);
+        }
+    }
+
     /// The start of the cluster is over. Its failures are forgotten before the next call is placed.
     pub(crate) fn cluster_started(&mut self) {
         self.forgets_start = true;

@@ -282,7 +282,7 @@ impl Recovery {
         let Some(supervised) = self.supervised.get_mut(&agent) else { return };
         supervised.lifecycle.relocated();
         if supervised.lifecycle.stop(Then::Ended) == Advice::Stop {
-            cx.stop(agent, situation.configuration.supervisor.shutdown);
+            cx.stop(agent, situation.configuration.supervisor_of(supervised.service).shutdown);
         }
         supervised.attempt = None;
         supervised.held = None;

@@ -26,6 +26,11 @@ pub(super) fn probes_for(
 }
 
 impl Recovery {
+    /// Whether the probes of a replica report it as ready; `None` if it has none.
+    pub(crate) fn readiness(&self, agent: AgentId) -> Option<bool> {
+        Some(self.supervised.get(&agent)?.probes.as_ref()?.is_ready())
+    }
+
     /// When the next probe of any replica is due or times out.
     pub(super) fn probes_deadline(&self) -> Option<Instant> {
         self.supervised
@@ -67,7 +72,7 @@ impl Recovery {
             AgentEvent::Exited(_) => probes.exited(),
             AgentEvent::Probed { probe, elapsed, .. } if probes.is_late(probe, elapsed) => {}
             AgentEvent::Probed { probe, ok, .. } => {
-                if let Some(action) = probes.handle_response(probe, ok) {
+                if let Some(action) = probes.handle_response(probe, ok, cx.now) {
                     self.act_on_probe(agent, action, situation, cx);
                 }
             }

@@ -36,7 +36,7 @@ use hms_scenario::model::Scenario;
 use hms_sim::faults::FaultId;
 use hms_sim::services::placement::Placement;
 use hms_sim::world::{
-    BUCKET, HarmRow, Kill, RequestLog, RequestRow, ScalingRow, TraceKind, TraceRow,
+    BUCKET, DeletionRow, HarmRow, Kill, RequestLog, RequestRow, ScalingRow, TraceKind, TraceRow,
 };
 
 use super::changes::Change;
@@ -106,6 +106,7 @@ pub(crate) struct Evidence<'a> {
     pub(crate) incidents: &'a [Incident],
     pub(crate) changes: &'a [Change],
     pub(crate) scalings: &'a [ScalingRow],
+    pub(crate) deletions: &'a [DeletionRow],
 }
 
 /// Finds all cascades, in order of time.
@@ -166,7 +167,11 @@ fn collateral(evidence: &Evidence<'_>) -> Vec<Cascade> {
                 ready[agent.index()].retain(|known| *known != node);
                 // While a change is under way, agents are stopped for it or because of its harm.
                 let is_planned = evidence.changes.iter().any(|change| change.acts_at(row.at))
-                    || was_removed(evidence, agent, row.at);
+                    || was_removed(evidence, agent, row.at)
+                    || evidence
+                        .deletions
+                        .iter()
+                        .any(|pod| (pod.agent, pod.node) == (agent, node) && pod.at <= row.at);
                 let needless =
                     exit == Exit::Stopped && took && !is_planned && ready[agent.index()].is_empty();
                 if fault.is_some() || !(needless || exit == Exit::OutOfMemory) {

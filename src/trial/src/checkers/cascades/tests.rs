@@ -29,6 +29,7 @@ fn found(given: Given<'_>) -> Vec<Cascade> {
         incidents: &made.incidents,
         changes: &[],
         scalings: &[],
+        deletions: &[],
     })
 }
 

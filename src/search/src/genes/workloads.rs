@@ -1,0 +1,114 @@
+//! Which values of a service's settings a scenario lets matter. Each other one would cost trials,
+//! or look free only because no run shows its price.
+
+use hms_inputs::parameters::number;
+use hms_machine::{Duration, ServiceId};
+use hms_scenario::model::{EpisodeKind, FaultKind, Scenario, Service};
+use hms_stack::supervisor::deployment::UpdateStrategy;
+use hms_stack::{Configuration, Value};
+use hms_trial::settings::replaces_pods;
+
+/// Memory has no price in any objective, so a limit rises at most by this factor.
+const MEMORY_FACTOR_MAX: f64 = 4.0;
+
+/// A service under the baseline.
+pub(super) struct Workload<'a> {
+    scenario: &'a Scenario,
+    id: ServiceId,
+    service: &'a Service,
+    /// With the overrides of the service.
+    stack: Configuration,
+}
+
+impl<'a> Workload<'a> {
+    pub(super) fn new(scenario: &'a Scenario, baseline: &Configuration, id: ServiceId) -> Self {
+        let service = &scenario.services[id.index()];
+        let stack = baseline.with_settings(&baseline.overrides.of_service(&service.name));
+        Workload { scenario, id, service, stack }
+    }
+
+    /// Whether a search should try `value` in place of `baseline`.
+    pub(super) fn can_matter(&self, name: &str, baseline: Option<Value>, value: Value) -> bool {
+        let Configuration { deployment, probes, supervisor, endpoints, .. } = &self.stack;
+        let old = baseline.and_then(number).unwrap_or(0.0);
+        let new = number(value).unwrap_or(0.0);
+        let is_stateful = deployment.strategy == UpdateStrategy::StatefulSet
+            || self.service.journal.is_some()
+            || self.service.lease.is_some();
+        let has_strategy = self.is_released() && !is_stateful;
+        // A rolling update that keeps all replicas has nothing to gain from other limits.
+        let loses_pods = has_strategy
+            && deployment.strategy == UpdateStrategy::RollingUpdate
+            && (deployment.max_unavailable_pods > 0
+                || deployment.max_unavailable_percent * self.service.most_replicas() >= 100
+                || deployment.max_surge_percent + deployment.max_surge_pods == 0);
+        match name {
+            // Kubernetes rejects a sleep beyond the grace period.
+            "deployment.pre_stop_seconds" => {
+                self.is_released() && new > old && new <= supervisor.shutdown.as_secs_f64()
+            }
+            "supervisor.shutdown" => self.is_released() && new > old && self.may_cut_requests(),
+            "deployment.strategy" => has_strategy,
+            "deployment.max_surge_percent" => loses_pods && deployment.max_surge_pods == 0,
+            "deployment.max_surge_pods" => loses_pods && old > 0.0,
+            "deployment.max_unavailable_percent" => {
+                loses_pods && deployment.max_unavailable_pods == 0 && new < old
+            }
+            "deployment.max_unavailable_pods" => {
+                loses_pods && new < old && (new > 0.0 || deployment.max_unavailable_percent == 0)
+            }
+            "deployment.eviction_seconds" => {
+                !is_stateful
+                    && self.loses_a_host_for(endpoints.node_grace + Duration::from_secs_f64(new))
+            }
+            "probes.startup_failure_threshold" => {
+                new > old
+                    && probes
+                        .time_to_start()
+                        .is_some_and(|time| time < self.scenario.slow_startup(self.id))
+            }
+            "probes.readiness_dependencies" => {
+                probes.readiness && new < old && !self.service.readiness_needs.is_empty()
+            }
+            "memory.limit_mib" => new > old && new <= MEMORY_FACTOR_MAX * old && self.may_fill(old),
+            _ if name.starts_with("autoscaler.") => self.service.autoscaler.is_some(),
+            // No export adds these probes, since it does not know what to ask.
+            _ if name.starts_with("probes.liveness") => probes.liveness,
+            _ if name.starts_with("probes.readiness") => probes.readiness,
+            _ => true,
+        }
+    }
+
+    fn is_released(&self) -> bool {
+        let Scenario { faults, episodes, .. } = self.scenario;
+        let mut pushes = faults.iter().filter_map(|fault| fault.kind.push());
+        replaces_pods(self.scenario, &self.stack)
+            && (pushes.any(|push| push.service.is_none_or(|only| only == self.id))
+                || episodes.as_ref().is_some_and(|all| all.rate(EpisodeKind::Release) > 0.0))
+    }
+
+    /// Whether a pod may be killed while users still wait for it.
+    fn may_cut_requests(&self) -> bool {
+        let (_, rest) = self.stack.deployment.termination(self.stack.supervisor.shutdown);
+        self.scenario.loads.iter().any(|load| load.deadline > rest)
+    }
+
+    fn loses_a_host_for(&self, time: Duration) -> bool {
+        time < self.scenario.run.duration
+            && self.scenario.faults.iter().any(|fault| {
+                matches!(fault.kind, FaultKind::Crash { .. } | FaultKind::Pause)
+                    && fault
+                        .duration
+                        .as_ref()
+                        .is_none_or(|length| Duration::from_nanos_f64(length.quantile(0.99)) > time)
+            })
+    }
+
+    /// Whether the requests that a replica can hold exceed so many MiB. No limit cures a leak.
+    fn may_fill(&self, mebibytes: f64) -> bool {
+        let Service { memory, workers, queue, .. } = self.service;
+        let requests = f64::from(*workers) + f64::from(*queue);
+        memory.base.0 as f64 + requests * memory.per_request.0 as f64
+            > mebibytes * f64::from(1 << 20)
+    }
+}
