@@ -7,6 +7,7 @@ mod diagnosis;
 mod haproxy_table;
 mod kubernetes;
 mod mesh_table;
+mod pods;
 mod proxies;
 mod servers;
 mod start;
