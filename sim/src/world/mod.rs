@@ -12,8 +12,10 @@
 mod agent_faults;
 mod agents;
 mod blame;
+mod caches;
 mod calls;
 mod clients;
+mod connections;
 mod dry_run;
 mod endings;
 mod event;
@@ -31,6 +33,7 @@ mod messages;
 mod offers;
 mod operator;
 mod outages;
+mod pods;
 mod probes;
 mod readings;
 mod reasons;
@@ -49,6 +52,7 @@ mod stalls;
 mod startup;
 mod state;
 mod state_replicas;
+mod symptoms;
 mod traffic;
 mod writes;
 
@@ -79,6 +83,7 @@ pub use harm::{BUCKET, Ended, Harm, HarmRow, Hindered, Kill, REACH};
 pub use ledger::{Audit, Ledger};
 pub use messages::{Carries, InFlight};
 pub use operator::{NoticeRow, Planner};
+pub use pods::{Deletion, DeletionRow, UpdateRow};
 pub use reasons::{Blame, FailedRequests, Reasons, ServiceTally, Stage};
 pub use record::{
     ConsensusRow, Detail, LoadRecord, Recorder, Requests, SeriesRow, Totals, TraceKind, TraceRow,
@@ -88,6 +93,7 @@ pub use request_log::{Flow, RequestLog, RequestRow};
 pub use sampling::Gauges;
 pub use scaling::ScalingRow;
 pub use stalls::Stalls;
+pub use symptoms::{Blocked, CheckFailure, FailedCheck, Lookups, Saturation, Symptoms};
 pub use traffic::{CallCounts, ServiceCounts, Traffic, TrafficRow};
 
 use agents::{Agent, Instance, InstancePlace};
@@ -152,9 +158,12 @@ pub struct World<M: Machine> {
     notices: Vec<Notice>,
     operator: Operator,
     scalers: Vec<Scaler>,
+    control_plane: pods::ControlPlane,
     startup: Startup,
     fences: fencing::Fences,
     writes: writes::Writes,
+    caches: caches::Caches,
+    connections: connections::Connections,
     planner: Option<Planner<M::Configuration>>,
     /// Number of hosts that are paused.
     paused: usize,
@@ -204,6 +213,8 @@ impl<M: Machine> World<M> {
             jobs: SlotMap::with_key(),
             fences: fencing::Fences::default(),
             writes: writes::Writes::new(&scenario),
+            caches: caches::Caches::default(),
+            connections: connections::Connections::new(&scenario),
             delayed: SlotMap::with_key(),
             blocks: SlotMap::with_key(),
             lost: SlotMap::with_key(),
@@ -213,6 +224,7 @@ impl<M: Machine> World<M> {
             notices: Vec::new(),
             operator: Operator::default(),
             scalers: Scaler::all(&scenario, &placement),
+            control_plane: pods::ControlPlane::default(),
             startup: Startup::new(
                 placement.by_service.iter().map(Vec::len).sum(),
                 scenario.run.warmup,
@@ -234,6 +246,7 @@ impl<M: Machine> World<M> {
 
     fn set_up(&mut self, kernel: &mut Kernel) {
         self.recorder.duplicate_writes = self.scenario.has_writes().then_some(0);
+        self.prepare_control_plane();
         self.nodes.reserve_exact(self.directory.nodes.len());
         for index in 0..self.directory.nodes.len() {
             let node = NodeId::from_index(index);
@@ -424,6 +437,9 @@ impl<M: Machine> Model for World<M> {
             Event::HostChange(change) => self.change_host(change as usize, kernel),
             Event::MeasureUsage(scaler) => self.measure_usage(scaler, kernel),
             Event::Scale(scaler) => self.scale(scaler, kernel),
+            Event::Replace(service, fault) => self.begin_replacing(service, fault, kernel),
+            Event::Reconcile(service) => self.reconcile(service, kernel),
+            Event::Publish(agent, node) => self.publish_pod(agent, node, kernel),
             Event::Sample => self.sample(kernel),
         }
     }

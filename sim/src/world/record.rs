@@ -10,10 +10,12 @@ use hms_machine::{
 use super::calls::Ending;
 use super::harm::{BUCKET, Harm};
 use super::operator::NoticeRow;
+use super::pods::{DeletionRow, UpdateRow};
 use super::reasons::{Blame, Reasons};
 use super::request_log::{Flow, RequestLog};
 use super::scaling::ScalingRow;
 use super::stalls::{Stalls, Waited};
+use super::symptoms::Symptoms;
 use super::traffic::Traffic;
 use crate::faults::FaultId;
 
@@ -265,6 +267,13 @@ pub struct LoadRecord {
     waits: Stalls,
 }
 
+impl LoadRecord {
+    /// The mean latency without faults; zero if no request has succeeded.
+    pub fn usual_latency(&self) -> Duration {
+        self.stalls.usual().max(self.waits.usual())
+    }
+}
+
 /// Everything that is kept of a run.
 #[derive(Clone, Debug)]
 pub struct Recorder {
@@ -276,6 +285,10 @@ pub struct Recorder {
     pub notices: Vec<NoticeRow>,
     /// Replicas that autoscalers have added and removed, in order.
     pub scalings: Vec<ScalingRow>,
+    /// The releases that the control plane of a real system has made, in order.
+    pub updates: Vec<UpdateRow>,
+    /// The pods that it has deleted, in order.
+    pub deletions: Vec<DeletionRow>,
     /// Rows of the series, in order.
     pub series: Vec<SeriesRow>,
     /// Per load.
@@ -294,6 +307,8 @@ pub struct Recorder {
     pub request_log: RequestLog,
     /// Why calls and requests failed, and how time was spent.
     pub reasons: Reasons,
+    /// The state of services while requests failed.
+    pub symptoms: Symptoms,
     /// Calls between services over time; recorded only if it is set before the run.
     pub traffic: Option<Box<Traffic>>,
     /// What has happened since the start, warm-up included.
@@ -377,6 +392,8 @@ impl Recorder {
             consensus: Vec::new(),
             notices: Vec::new(),
             scalings: Vec::new(),
+            updates: Vec::new(),
+            deletions: Vec::new(),
             series: Vec::new(),
             loads: (0..loads).map(|_| load()).collect(),
             stack_cpu_by: [Duration::ZERO; COMPONENTS],
@@ -386,6 +403,7 @@ impl Recorder {
             metrics_bytes: 0,
             request_log: RequestLog::default(),
             reasons: Reasons::new(Instant::ZERO + warmup),
+            symptoms: Symptoms::default(),
             traffic: None,
             total: Requests::default(),
             shed: 0,

@@ -4,6 +4,7 @@
 //! stack under test. Only [`crate::parse`] makes it, so the simulator uses its values without
 //! checking them again. Distributions of time are over nanoseconds.
 
+mod cache;
 mod cluster;
 pub(crate) mod family;
 mod fault;
@@ -17,6 +18,7 @@ mod slo;
 mod writes;
 
 pub use crate::file::{Abandoned, Fixed, Flaw, Health, SwarmKind};
+pub use cache::{CacheStep, LookAside};
 pub use cluster::{Clock, Cluster, Disk, Host, HostChange, Rack, Zone};
 pub use family::{
     Assumption, Episode, EpisodeKind, Episodes, Family, Queue, TracedCalls, TracedService,
@@ -29,7 +31,7 @@ pub use load::{Arrivals, Load, MixPart, Phase, RateStep};
 pub use network::{LatencyMatrix, Loss, Network, Path, Reorder};
 pub use policy::{Backoff, CallPolicy, Proxy};
 pub use push::{ChangeFault, Push};
-pub use server::{Deployment, Server, Sidecar};
+pub use server::{Amount, Deployment, Server, Sidecar, Strategy};
 pub use service::{
     Autoscaler, Bursts, Call, CallMode, Journal, Memory, Operation, Placement, Service, Sync,
 };

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use hms_machine::{Bytes, Duration};
+use hms_machine::{Bytes, Duration, ServiceId};
 
 use super::Resolver;
 use super::family::{most, shortest};
@@ -23,6 +23,7 @@ impl Resolver<'_> {
         cluster: &model::Cluster,
         place: &Place,
     ) -> Vec<model::Service> {
+        self.check_caches(&services, place);
         let names = self.services.clone();
         self.unique(
             "services",
@@ -125,6 +126,7 @@ impl Resolver<'_> {
             fan_out,
             startup,
             needs,
+            readiness_needs,
             memory,
             journal,
             request,
@@ -132,6 +134,7 @@ impl Resolver<'_> {
             errors,
             cache,
             default_answer,
+            look_aside,
             bursts,
             cpu_limit,
             external,
@@ -139,6 +142,7 @@ impl Resolver<'_> {
             lease,
             fencing,
             protocol: _,
+            max_connection_age: _,
             error_status: _,
             abandoned: _,
             health: _,
@@ -193,17 +197,10 @@ impl Resolver<'_> {
                 &place.key("cpu_limit"),
             );
         }
-        let needs_place = place.key("needs");
-        self.unique(
-            "needs",
-            needs.iter().enumerate().map(|(index, name)| (name.as_str(), needs_place.index(index))),
-        );
-        let needs = needs
-            .iter()
-            .enumerate()
-            .filter_map(|(index, name)| self.service_id(name, &needs_place.index(index)))
-            .collect();
-        let file::Memory { base, per_request, growth } = memory;
+        if let Some(own) = readiness_needs.iter().position(|needed| *needed == name) {
+            let problem = Problem::new("", "a service that asks itself never becomes ready");
+            self.blame(&place.key("readiness_needs").index(own), problem.help("remove the name"));
+        }
         model::Service {
             name,
             replicas,
@@ -213,8 +210,9 @@ impl Resolver<'_> {
             queue: most(&queue),
             operations,
             startup: self.distribution(shortest(startup), &place.key("startup")),
-            needs,
-            memory: model::Memory { base: base.0, per_request: per_request.0, growth: growth.0 },
+            needs: self.needs(&needs, &place.key("needs")),
+            readiness_needs: self.needs(&readiness_needs, &place.key("readiness_needs")),
+            memory: memory_of(&memory),
             journal: journal
                 .inspect(|journal| {
                     _ = self.message(journal.entry, &place.key("journal").key("entry"))
@@ -224,6 +222,7 @@ impl Resolver<'_> {
             reply: self.message(reply, &place.key("reply")),
             cache: cache.0,
             default_answer,
+            look_aside: look_aside.map(|cache| self.look_aside(&cache, &place.key("look_aside"))),
             bursts: bursts.map(|bursts| self.bursts(bursts, &place.key("bursts"))),
             cpu_limit,
             external,
@@ -234,6 +233,13 @@ impl Resolver<'_> {
             fixed,
             traced: traced.map(traced_of),
         }
+    }
+
+    fn needs(&mut self, names: &[String], place: &Place) -> Vec<ServiceId> {
+        let placed =
+            || names.iter().enumerate().map(|(index, name)| (name.as_str(), place.index(index)));
+        self.unique("needs", placed());
+        placed().filter_map(|(name, place)| self.service_id(name, &place)).collect()
     }
 
     fn lease(&mut self, lease: Time, external: bool, place: &Place) -> Duration {
@@ -304,6 +310,7 @@ impl Resolver<'_> {
             stage,
             optional,
             r#async,
+            on_miss,
             count,
             chance,
             timeout,
@@ -321,7 +328,17 @@ impl Resolver<'_> {
         let service = self.service_id(&service, &place.key("service"))?;
         let operation = self.called_operation(service, operation.as_deref(), place);
         self.inherit_idempotence(&mut policy, service, operation, place);
-        Some(model::Call { service, operation, stage, mode, count, chance: chance.0, policy })
+        let cache_step = on_miss.then_some(model::CacheStep::Fill);
+        Some(model::Call {
+            service,
+            operation,
+            stage,
+            mode,
+            cache_step,
+            count,
+            chance: chance.0,
+            policy,
+        })
     }
 }
 
@@ -352,6 +369,12 @@ fn needed(service: &file::Service, place: &Place) -> Vec<(String, Place)> {
 fn traced_of(traced: file::TracedService) -> model::TracedService {
     let file::TracedService { rate, replicas, peak, work: _, cpu_limit, workers } = traced;
     model::TracedService { rate: rate.0, replicas, peak, cpu_limit, workers }
+}
+
+fn memory_of(memory: &file::Memory) -> model::Memory {
+    let file::Memory { base, per_request, growth, limit } = *memory;
+    let limit = limit.map(|limit| limit.0);
+    model::Memory { base: base.0, per_request: per_request.0, growth: growth.0, limit }
 }
 
 fn journal_of(journal: file::Journal) -> model::Journal {

@@ -132,7 +132,17 @@ impl Scenario {
 
     /// The requests per second to each operation of each service, if no call fails.
     pub fn request_rates(&self) -> Vec<Vec<f64>> {
-        times::operation_rates(self)
+        times::operation_rates(self, |load| {
+            self.services[load.service.index()].traced.map_or(1.0, |traced| traced.rate)
+        })
+    }
+
+    /// How long a slow start of a service takes: the high end of its range, or else its p99.
+    pub fn slow_startup(&self, service: ServiceId) -> Duration {
+        let ranges = self.family.services.iter().find(|own| own.service == service.index());
+        let stated =
+            Duration::from_nanos_f64(self.services[service.index()].startup.quantile(0.99));
+        ranges.and_then(|own| own.startup).map_or(stated, |[_, high]| high)
     }
 
     /// The episode of a seed, if the scenario has episodes.
