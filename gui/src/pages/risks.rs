@@ -248,7 +248,7 @@ fn cell_ui(ui: &mut Ui, rect: Rect, cell: &Cell, is_selected: bool) -> bool {
     };
     let size = if rect.width() < 105.0 { Size::Small } else { Size::Body };
     let font = if cell.differs || cell.is_harmed { bold(size) } else { regular(size) };
-    let text = format!("{} %{}", cell.text(), if cell.is_harmed { " ▲" } else { "" });
+    let text = format!("{} %", cell.text());
     let patch = Button::new(RichText::new(text).font(font).color(colors.text))
         .truncate()
         .fill(colors.ground.lerp_to_gamma(color, share))
@@ -256,7 +256,14 @@ fn cell_ui(ui: &mut Ui, rect: Rect, cell: &Cell, is_selected: bool) -> bool {
     let cases = hms_machine::format::counted(cell.cases, "case");
     let help =
         format!("{} % {}: {cases}", cell.text(), cell.fault.condition(cell.service.as_deref()));
-    ui.place(rect, patch).on_hover_text(help).clicked()
+    let response = ui.place(rect, patch).on_hover_text(help);
+    // Confirmed harm does not depend on color alone.
+    if cell.is_harmed {
+        let corners = [vec2(-8.0, 3.0), vec2(-4.0, 10.0), vec2(-12.0, 10.0)];
+        let corners = corners.map(|corner| rect.right_top() + corner).to_vec();
+        ui.painter().add(Shape::convex_polygon(corners, colors.text, Stroke::NONE));
+    }
+    response.clicked()
 }
 
 /// The error rate over the time of a cell's most telling case.

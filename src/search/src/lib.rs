@@ -49,6 +49,7 @@ pub use analysis::early_stopping::{
     compare_early_stopping,
 };
 pub use analysis::pilot::{Advice, CLAIM, Pilot, pilot};
+pub use campaign::sizes::screening_divisor;
 pub use campaign::{CampaignError, CampaignPhase, SearchCampaign, load, reference, schema};
 pub use evaluation::goals::{Constraint, Goals, Target};
 pub use evaluation::harm::is_collapse;

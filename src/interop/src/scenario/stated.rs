@@ -56,7 +56,13 @@ pub fn read(scenario: &Scenario, sources: &[Source]) -> Result<Stated, BadInput>
     let options = &Options::new(&scenario.name);
     let mut plan = Plan::new(&model, &joined, &settings.systems, options, notes);
     narrow::ranges(&mut plan, &model, &options.usage, &settings.pools, notes);
-    let writer = Writer { model: &model, plan: &plan, options, out: text::Toml::default() };
+    let writer = Writer {
+        model: &model,
+        plan: &plan,
+        options,
+        has_workloads: false,
+        out: text::Toml::default(),
+    };
     let written = writer.scenario(&loads, None, notes);
 
     let services = Vec::from_iter(model.services.iter().map(|service| service.name.clone()));

@@ -16,7 +16,7 @@ const OPAQUE: [&str; 9] =
 /// Lists whose order means nothing, and whose items have names.
 const NAMED: [&str; 5] = ["containers", "env", "ports", "volumeMounts", "volumes"];
 /// These say which object it is, or are written by the cluster.
-const SKIPPED: [&str; 5] = ["apiVersion", "kind", "metadata.name", "metadata.namespace", "status"];
+const SKIPPED: [&str; 4] = ["kind", "metadata.name", "metadata.namespace", "status"];
 /// Everything below a path of this length is one field.
 const PATH_LENGTH_MAX: usize = 120;
 
@@ -72,7 +72,7 @@ pub(super) fn objects(
 
 impl Object {
     fn add(&mut self, node: Node<'_>, path: &str, is_modelled: bool) {
-        if SKIPPED.contains(&path) {
+        if SKIPPED.contains(&path) || path.ends_with("apiVersion") {
             return;
         }
         let is_leaf = node.entries().next().is_none() && node.items().next().is_none();

@@ -6,8 +6,9 @@ use std::sync::Arc;
 use hms_inputs::{InputError, Inputs, Texts};
 use hms_interop::source::Place;
 use hms_scenario::{apply_overrides, value_of};
+use hms_stack::overrides::REPLICAS;
 use hms_stack::{Configuration, Value, document};
-use hms_trial::settings::{Overrides, Scope, effective, tunable};
+use hms_trial::settings::{Overrides, Scope, effective};
 
 use crate::import::lock::Lock;
 
@@ -123,27 +124,19 @@ pub(super) fn of_scenario(model: &Inputs, old: &Lock, new: &Lock) -> Vec<Edit> {
     let mut edits = Vec::new();
     for (table, service, sides) in services.chain(loads) {
         let scope = Scope::Service(service.name.clone());
-        let number = |key: &str| {
-            sides[1]?.get(key)?.trim_matches(|sign: char| !sign.is_ascii_digit()).parse().ok()
-        };
+        let number = |key: &str| sides[1]?.get(key)?.parse().ok();
         for key in BTreeSet::from_iter(sides.into_iter().flatten().flat_map(BTreeMap::keys)) {
             let [before, after] = sides.map(|values| Some(values?.get(key)?.as_str()));
             if before == after || (after.is_none() && KEPT.contains(&key.as_str())) {
                 continue;
             }
-            // As overrides, these leave the other replicas where they are, and may be too low.
-            let as_override = match key.as_str() {
-                "replicas"
-                    if number("autoscaler.max").is_none_or(|max| max >= service.replicas) =>
-                {
-                    tunable(key)
-                }
-                "memory.limit" => tunable("memory.limit_mib"),
-                _ => None,
-            };
-            if let Some((known, number)) = as_override.zip(number(key)) {
+            // An override leaves the replicas of other services on their hosts.
+            if key == REPLICAS.name
+                && let Some(count) = number(key)
+                && number("autoscaler.max").is_none_or(|max| max >= service.replicas)
+            {
                 let edit =
-                    Edit::setting(model, scope.clone(), known.name, Some(Value::Integer(number)));
+                    Edit::setting(model, scope.clone(), REPLICAS.name, Some(Value::Integer(count)));
                 edits.extend((edit.values[0] != edit.values[1]).then_some(edit));
                 continue;
             }

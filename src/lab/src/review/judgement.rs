@@ -15,13 +15,17 @@ use super::matrix::{Matrix, Side, ranked};
 use super::proposal::Group;
 use super::result::{Cell, Fault, Finding, Harm, Kind, Remark};
 
-/// The first cases of a cell at a changed service, and of one of the whole system. Others get one.
-const CASES_NEAR: usize = 3;
-const CASES_WHOLE: usize = 5;
-/// With more changed services than this, each gets a case less.
+/// The first cases of a cell: of the whole system, at a changed service, and at another one.
+const CASES_WHOLE: usize = 10;
+const CASES_NEAR: usize = 6;
+const CASES_FAR: usize = 2;
+/// With more changed services than this, they get no more cases than others, and the
+/// closer looks decide.
 const SERVICES_FEW: usize = 3;
 /// The closer looks: so many cells get so many cases.
-const ROUNDS: [(usize, usize); 2] = [(10, 3), (5, 7)];
+const ROUNDS: [(usize, usize); 2] = [(10, 5), (5, 10)];
+/// A cell with less weight than this gets no closer look.
+const WEIGHT_MIN: f64 = 0.1;
 /// The most suspicions that are tested.
 const TESTS: usize = 4;
 /// The new cases after which a test is read, each with the size below which it is given up before.
@@ -72,6 +76,10 @@ impl<'m, 'a> Judgement<'m, 'a> {
         let mut doubts = Vec::new();
         for (cell, harm) in self.suspicions() {
             // Once the verdict is clear, only clear harm is worth more cases.
+            let is_costly = self.matrix.sites[cell].is_long || self.matrix.is_large();
+            if is_costly && harmed.iter().any(|(known, _)| *known == harm) {
+                continue;
+            }
             let looks = if harmed.is_empty() { &LOOKS[..] } else { &LOOKS[..1] };
             match self.test(self.sides, cell, harm, looks)? {
                 Test::Significant => _ = harmed.insert((harm, cell)),
@@ -99,7 +107,7 @@ impl<'m, 'a> Judgement<'m, 'a> {
             if !self.acts(group)? {
                 let change = &self.groups[group].change;
                 let text = format!(
-                    "{} made no difference in the cases tried, so they do not test it.",
+                    "{}. It made no difference in the cases tried, so they do not test it.",
                     change.text
                 );
                 not_judged.push(Remark { text, place: change.place.clone() });
@@ -141,6 +149,7 @@ impl<'m, 'a> Judgement<'m, 'a> {
             Vec::from_iter(self.open.iter().map(|at| self.groups[*at].edits[0].service()));
         services.dedup();
         let is_wide = services.len() > SERVICES_FEW || services.contains(&None);
+        let is_large = self.matrix.is_large();
         let mut wanted = Vec::new();
         for cell in self.cells() {
             let near = self.open.iter().filter(|group| self.is_near(**group, cell));
@@ -149,11 +158,15 @@ impl<'m, 'a> Judgement<'m, 'a> {
             let is = |kind| site.fault == Fault::Episode(kind);
             site.is_long = (topics.contains(&"probes")
                 && (is(EpisodeKind::Hang) || is(EpisodeKind::Down)))
-                || (topics.contains(&"autoscaler") && is(EpisodeKind::Surge));
+                || (topics.contains(&"autoscaler") && is(EpisodeKind::Surge))
+// In a short run, a quicker release would replace more pods, and seem worse.
+|| (!topics.is_empty() && is(EpisodeKind::Release));
             let cases = match site.service {
+                None if is_large && site.divisor == 1 => CASES_FAR,
                 None => CASES_WHOLE,
-                Some(_) if topics.is_empty() => 1,
-                Some(_) => CASES_NEAR - usize::from(is_wide),
+                Some(_) if topics.is_empty() || is_wide => CASES_FAR,
+                Some(_) if site.is_long => CASES_NEAR / 2,
+                Some(_) => CASES_NEAR,
             };
             wanted.push((cell, cases));
         }
@@ -165,7 +178,7 @@ impl<'m, 'a> Judgement<'m, 'a> {
                     .into_iter()
                     .fold(0.0, f64::max)
             };
-            let cells = ranked(self.cells().filter(|cell| worst(cell) > 0.0), worst);
+            let cells = ranked(self.cells().filter(|cell| worst(cell) > WEIGHT_MIN), worst);
             self.matrix
                 .run(&self.sides, cells.into_iter().take(count).map(|cell| (cell, cases)))?;
         }
@@ -197,11 +210,13 @@ impl<'m, 'a> Judgement<'m, 'a> {
         harm: Harm,
         looks: &[(usize, f64)],
     ) -> Result<Test, Error> {
-        let seen = self.cases(cell);
+        let mut seen = None;
         for (more, least) in looks {
             if self.matrix.size(sides, cell, harm) < *least {
                 return Ok(Test::Small);
             }
+            self.matrix.use_full_size(cell);
+            let seen = *seen.get_or_insert(self.cases(cell));
             self.matrix.run(&sides, [(cell, seen + more)])?;
             let [before, after] = sides.map(|side| &self.matrix.samples(side, cell)[seen..]);
             let is_significant =

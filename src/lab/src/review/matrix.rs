@@ -13,6 +13,7 @@ use hms_machine::{Duration, Seed, ServiceId};
 use hms_scenario::model::{EpisodeKind, Scenario};
 use hms_study::runner::Runner;
 use hms_study::trials::{self, Step};
+use hms_trial::scaled::Scale;
 
 use super::edits::{self, Edit};
 use super::error::Error;
@@ -21,7 +22,7 @@ use super::sample::Sample;
 
 /// The measured time of an episode in a scenario that has none of its own.
 const SHORT: Duration = Duration::from_secs(60);
-/// Probes and autoscalers take up to a minute to act. In so long a run, faults outlast that.
+/// Probes, autoscalers and releases take about a minute. In so long a run, they have the time.
 const LONG: Duration = Duration::from_secs(240);
 /// The seeds of reviews with different `--seed` begin so far apart.
 const SEED_STRIDE: u64 = 100_000;
@@ -39,6 +40,8 @@ pub(super) struct Site {
     pub(super) fault: Fault,
     /// Set it before the first trial.
     pub(super) is_long: bool,
+    /// Of the request rate, while the cell of a large model is only screened.
+    pub(super) divisor: u32,
     seeds: Vec<Seed>,
 }
 
@@ -54,6 +57,7 @@ pub(super) struct Matrix<'a> {
     scenarios: BTreeMap<Sets, Inputs>,
     inputs: BTreeMap<(Side, Sets), Inputs>,
     samples: BTreeMap<(Side, usize), Vec<Sample>>,
+    pub(super) trials: usize,
     runner: Runner,
     watch: &'a (dyn Fn(Step) -> bool + Sync),
 }
@@ -64,7 +68,9 @@ fn sets(model: &Inputs, fault: Fault, is_long: bool) -> Sets {
     let mut sets = Sets::new();
     let mut set = |path: &str, value: &str| sets.push((path.to_owned(), value.to_owned()));
     if let Fault::Episode(_) = fault {
-        let rate = |kind| episodes.as_ref().map_or(1.0, |own| own.rate(kind));
+        let has_pods = model.stack().probes.enabled;
+        let usual = |kind| f64::from(kind != EpisodeKind::Release || has_pods);
+        let rate = |kind| episodes.as_ref().map_or(usual(kind), |own| own.rate(kind));
         let kinds = Vec::from_iter(EpisodeKind::ALL.into_iter().filter(|kind| rate(*kind) > 0.0));
         // A rare kind needs as many cases as any other.
         if episodes.is_none() || kinds.iter().any(|kind| rate(*kind) != rate(kinds[0])) {
@@ -117,10 +123,13 @@ impl<'a> Matrix<'a> {
             }
         }
         keys.sort_by_key(|(fault, service)| (*service, *fault));
+        let divisor = hms_search::screening_divisor(&inputs);
         let site = |&(fault, service): &(Fault, Option<ServiceId>)| Site {
             service: service.map(|id| own.services[id.index()].name.clone()),
             fault,
             is_long: false,
+            // Limits do not scale exactly, and one that is too low shows here.
+            divisor: if fault == Fault::None { 1 } else { divisor },
             seeds: Vec::new(),
         };
         Ok(Matrix {
@@ -133,6 +142,7 @@ impl<'a> Matrix<'a> {
             scenarios: BTreeMap::from([(sets, inputs)]),
             inputs: BTreeMap::new(),
             samples: BTreeMap::new(),
+            trials: 0,
             runner,
             watch,
         })
@@ -203,7 +213,8 @@ impl<'a> Matrix<'a> {
             }
         }
         let samples = self.runner.try_map(&open, |(_, cell, inputs, seed)| {
-            let trial = inputs.with_seed(*seed).trial();
+            let scale = Scale::new(self.model.stated_scenario(), self.sites[*cell].divisor);
+            let trial = scale.apply(inputs.with_seed(*seed).trial());
             let mut sample = None;
             let ended = trials::run_and_read(&trial, self.watch, |outcome| {
                 sample = Some(Sample::of(&trial.scenario, outcome, self.sites[*cell].is_long));
@@ -212,6 +223,7 @@ impl<'a> Matrix<'a> {
             ended.transpose().map_err(Error::Trial)?;
             sample.ok_or(Error::Interrupted)
         })?;
+        self.trials += open.len();
         for ((side, cell, ..), sample) in open.into_iter().zip(samples) {
             self.samples.entry((side, cell)).or_default().push(sample);
         }
@@ -223,8 +235,19 @@ impl<'a> Matrix<'a> {
         self.samples.get(&(side, cell)).map_or(&[], Vec::as_slice)
     }
 
-    pub(super) fn trials(&self) -> usize {
-        self.samples.values().map(Vec::len).sum()
+    /// Whether cells are screened with fewer requests.
+    pub(super) fn is_large(&self) -> bool {
+        self.sites.iter().any(|site| site.divisor > 1)
+    }
+
+    /// Ends the screening of a cell: it begins again, with new cases and all requests.
+    pub(super) fn use_full_size(&mut self, cell: usize) {
+        let site = &mut self.sites[cell];
+        if site.divisor > 1 {
+            site.divisor = 1;
+            site.seeds.clear();
+            self.samples.retain(|(_, own), _| *own != cell);
+        }
     }
 
     /// As [`Harm::size`], over the cases that both sides have met.
@@ -271,6 +294,7 @@ impl<'a> Matrix<'a> {
             after: sides.get(1).map(mean),
             differs: matches!(*sides, [one, other] if is_worse([one, other]) || is_worse([other, one])),
             is_harmed: false,
+            is_scaled: self.sites[cell].divisor > 1,
             example: Example {
                 seed: seeds[case],
                 fault: episode.as_ref().map(|it| [it.start, it.end].map(|at| at.as_secs_f64())),

@@ -72,7 +72,7 @@ impl Options {
 
 /// About how many trials a review takes, for a progress bar.
 pub fn expected_trials(model: &Inputs) -> u64 {
-    250 + 18 * model.scenario().services.len() as u64
+    350 + 30 * model.scenario().services.len() as u64
 }
 
 /// The model in the file `scenario`, with the settings in some files.
@@ -150,7 +150,7 @@ pub fn review(
         changes: groups.into_iter().map(|group| group.change).collect(),
         not_judged,
         cells,
-        trials: matrix.trials(),
+        trials: matrix.trials,
     })
 }
 

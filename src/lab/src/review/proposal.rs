@@ -78,6 +78,7 @@ impl Proposal {
             edit.values[1] = edit.values[1].take().or(now.map(|value| value.to_string()));
         }
         let mut not_modelled = not_modelled(&differences, &edits);
+        not_modelled.extend(edits.iter().filter_map(|edit| assumed_work(model, &changed, edit)));
         if !has_lock {
             let text = "No NAME.import.lock is beside the model, so the values of these files replace \
                 its own, and changes that HMS does not model go unnoticed. `hms import` writes one.";
@@ -220,7 +221,16 @@ fn not_modelled(differences: &[Difference<'_>], edits: &[Edit]) -> Vec<Remark> {
             || edits.iter().any(|edit| edit.service().is_none_or(|name| object.is_about(name)));
         // In flow style, other fields share the line of a setting.
         let is_alone = || object.fields.iter().filter(|it| it.line == field.line).count() == 1;
-        if (field.is_modelled && has_edit)
+        // What a probe asks for comes and goes with the probe.
+        let is_of_probe = |edit: &Edit| {
+            edit.service().is_some_and(|name| object.is_about(name))
+                && edit
+                    .key
+                    .strip_prefix("probes.")
+                    .is_some_and(|kind| field.path.contains(&format!(".{kind}Probe.")))
+        };
+        if edits.iter().any(is_of_probe)
+            || (field.is_modelled && has_edit)
             || (own.any(|it| it.field.path == field.path) && is_alone())
         {
             continue;
@@ -234,6 +244,20 @@ fn not_modelled(differences: &[Difference<'_>], edits: &[Edit]) -> Vec<Remark> {
         place: Some(place.clone()),
     };
     left.into_iter().map(remark).collect()
+}
+
+/// A lower CPU limit does harm only where the CPU is needed, which traces seldom show.
+fn assumed_work(model: &Inputs, changed: &Inputs, edit: &Edit) -> Option<Remark> {
+    let name = edit.service().filter(|_| edit.key == "cpu_limit")?;
+    let index = model.scenario().services.iter().position(|service| service.name == name)?;
+    let [before, after] =
+        [model, changed].map(|it| it.scenario().services[index].cpu_limit.unwrap_or(f64::INFINITY));
+    let text = model.scenario_text();
+    let line = hms_scenario::line_of(text, &format!("service[{index}].work"))?;
+    (after < before && text.lines().nth(line - 1)?.contains("# assumed")).then(|| Remark {
+        text: format!("The CPU time of {name} is only assumed, so its lower limit may do more harm. Import its CPU metrics."),
+        place: edit.place.clone(),
+    })
 }
 
 fn groups(edits: Vec<Edit>) -> Vec<Group> {

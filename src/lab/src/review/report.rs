@@ -59,8 +59,14 @@ impl Review {
             Vec::from_iter(whole.map(|cell| format!("{} {}", cell.fault.title(), cell.marked())));
         let marks =
             if self.changes.is_empty() { "" } else { ", before → after; ▲ is confirmed harm" };
+        let is_scaled = self.cells.iter().any(|cell| cell.is_scaled);
+        let size = if is_scaled {
+            "\nMost cells ran with fewer requests; findings are from the full size."
+        } else {
+            ""
+        };
         format!(
-            "Users' error rate in % over a run with one fault{marks}.\nWhole system: {}.",
+            "Users' error rate in % over a run with one fault{marks}.{size}\nWhole system: {}.",
             whole.join("; ")
         )
     }

@@ -89,6 +89,7 @@ impl Fault {
                 EpisodeKind::Errors => ("calls fail", "when some calls to _ fail"),
                 EpisodeKind::Stuck => ("calls stuck", "when some calls to _ get stuck"),
                 EpisodeKind::Surge => ("load surge", "when the load surges"),
+                EpisodeKind::Release => ("new version", "when _ gets a new version"),
                 EpisodeKind::Pair => ("two faults", "when two faults overlap"),
             },
         }
@@ -134,6 +135,8 @@ pub struct Cell {
     pub differs: bool,
     /// Whether harm of any kind is significant here.
     pub is_harmed: bool,
+    /// Whether its cases ran with fewer requests. Those of a finding never do.
+    pub is_scaled: bool,
     /// Its most telling case.
     #[serde(skip)]
     pub example: Example,

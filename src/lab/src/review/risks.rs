@@ -17,7 +17,7 @@ use super::result::{Cell, Fault, Finding, Harm, Kind, listed};
 use crate::import::lock::Lock;
 
 /// So many of the worst cells get so many cases.
-const ROUNDS: [(usize, usize); 3] = [(usize::MAX, 2), (24, 4), (8, CASES)];
+const ROUNDS: [(usize, usize); 3] = [(usize::MAX, 4), (24, 6), (8, CASES)];
 /// The cases of a finding, and those on which all remedies are tried.
 const CASES: usize = 8;
 const CASES_TRIED: usize = 3;
@@ -62,6 +62,7 @@ pub(super) fn map(
             if findings.len() == first + count || is_told || size(matrix, cell) < 1.0 {
                 continue;
             }
+            matrix.use_full_size(cell);
             matrix.run(&[today], [(cell, CASES)])?;
             if size(matrix, cell) >= 1.0 {
                 let (finding, remedy) = finding(matrix, today, cell, harm, run)?;

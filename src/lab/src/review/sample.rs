@@ -2,7 +2,7 @@
 
 use hms_machine::Instant;
 use hms_machine::format::compact;
-use hms_scenario::model::Scenario;
+use hms_scenario::model::{EpisodeKind, Scenario};
 use hms_search::is_collapse;
 use hms_search::tuning::{percent, time_text};
 use hms_trial::{Outcome, SeriesRow};
@@ -63,7 +63,7 @@ impl Sample {
             latencies: [value("latency_p95"), value("latency_all_p95")],
             lost_replicas: if has_settled { replicas.saturating_sub(ready).into() } else { 0.0 },
             curve: rows.chunks(rows.len().div_ceil(POINTS).max(1)).map(point).collect(),
-            mechanism: None,
+            mechanism: outcome.diagnosis(scenario).map(|diagnosis| diagnosis.sentence),
             failed_at: most_frequent_first(&reasons)
                 .first()
                 .map(|row| (row.service.clone(), row.reason.replace("time-out", "timeout"))),
@@ -92,7 +92,7 @@ fn error_rate(rows: &[SeriesRow], more_good: u64) -> f64 {
 impl Fault {
     /// Whether it is part of normal operation, in which less harm is tolerated.
     pub(super) fn is_everyday(self) -> bool {
-        self == Fault::None
+        matches!(self, Fault::None | Fault::Episode(EpisodeKind::Release))
     }
 }
 

@@ -24,6 +24,11 @@ pub(crate) struct Sizes {
     pub(crate) verdict: Size,
 }
 
+/// By how much the request rate of a model is divided where cases are only screened.
+pub fn screening_divisor(inputs: &Inputs) -> u32 {
+    Sizes::of(inputs).search.divisor()
+}
+
 impl Sizes {
     pub(crate) fn of(inputs: &Inputs) -> Sizes {
         let divisor = greatest_divisor(inputs.stated_scenario());
