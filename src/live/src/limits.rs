@@ -210,7 +210,13 @@ fn unsupported(scenario: &Scenario) -> Vec<String> {
             others.join(", ")
         ));
     }
-    for kind in [EpisodeKind::Down, EpisodeKind::Errors, EpisodeKind::Stuck, EpisodeKind::Pair] {
+    for kind in [
+        EpisodeKind::Down,
+        EpisodeKind::Errors,
+        EpisodeKind::Stuck,
+        EpisodeKind::Pair,
+        EpisodeKind::Release,
+    ] {
         if episodes.as_ref().is_some_and(|episodes| episodes.rate(kind) > 0.0) {
             reasons.push(format!("episodes.{}: this is only simulated; leave it out", kind.name()));
         }
@@ -279,12 +285,16 @@ fn simulated_keys(service: &Service) -> Vec<&'static str> {
             service.server.protocol == Some(Protocol::Grpc) && service.server.abandoned.is_none(),
         ),
         ("health", service.server.health.is_some_and(|health| health != Health::Thread)),
+        ("look_aside", service.look_aside.is_some()),
+        ("max_connection_age", service.server.max_connection_age.is_some()),
         ("bursts", service.bursts.is_some()),
         ("cpu_limit", service.cpu_limit.is_some()),
         ("external", service.external),
         ("lease", service.lease.is_some()),
         ("fencing", service.fencing),
         ("autoscaler", service.autoscaler.is_some()),
+        ("readiness_needs", !service.readiness_needs.is_empty()),
+        ("memory.limit", service.memory.limit.is_some()),
     ];
     keys.into_iter().filter_map(|(key, is_used)| is_used.then_some(key)).collect()
 }

@@ -65,6 +65,14 @@ pub struct TracedService {
     /// service's `work`, or the low end of its range.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub work: Option<Time>,
+    /// The CPU limit during the traces, if the service has another one now; 0 for none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0))]
+    pub cpu_limit: Option<f64>,
+    /// The workers during the traces, if the service has another number now.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1))]
+    pub workers: Option<u32>,
 }
 
 /// What calm traces showed of an operation. It has no effect on a run.
@@ -79,7 +87,8 @@ pub struct TracedCalls {
 }
 
 /// Each seed draws one episode: a kind of fault, its service, strength and length. The values are
-/// relative rates. A kind that is 0 or not stated is left out; an empty table has all kinds.
+/// relative rates. A kind that is 0 or not stated is left out; an empty table has all kinds but
+/// `release`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "episodes")]
@@ -102,4 +111,7 @@ pub struct Episodes {
     pub surge: Option<f64>,
     /// Two of the other kinds overlap.
     pub pair: Option<f64>,
+    /// A service is updated to a good version.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub release: Option<f64>,
 }

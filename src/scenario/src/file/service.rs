@@ -64,6 +64,10 @@ pub struct Service {
     /// Names of services. A replica becomes ready only when a replica of each of them responds.
     #[serde(default)]
     pub needs: Vec<String>,
+    /// Names of services that each readiness probe and health check asks. It fails unless a replica
+    /// of each responds.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub readiness_needs: Vec<String>,
     /// Memory that a replica occupies on its host.
     #[serde(default)]
     pub memory: Memory,
@@ -86,6 +90,9 @@ pub struct Service {
     /// as degraded.
     #[serde(default)]
     pub default_answer: bool,
+    /// Makes it a look-aside cache, whose misses lead to the calls with `on_miss`. Default: none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub look_aside: Option<LookAside>,
     /// Periods in which a replica is slow without a fault, as by garbage collection or a noisy
     /// neighbour. Default: none.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -114,6 +121,10 @@ pub struct Service {
     /// Default: `http1`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub protocol: Option<Protocol>,
+    /// gRPC behind kube-proxy alone: a calling replica chooses a replica anew after this time
+    /// ± 10 %. 0: for each request. Default: never, or 0 if `traced` has several replicas.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_connection_age: Option<Time>,
     /// Status of its errors: 500 or 503, and in gRPC `unknown`, `internal` or `unavailable`.
     /// Default: 500 or `unknown`, as after an uncaught exception.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -137,6 +148,8 @@ pub struct Service {
 }
 
 /// The horizontal autoscaler of Kubernetes, with a target for CPU use. It acts under every stack.
+/// A step goes up to twice the replicas, or to 4. A stated window stands for a `behavior`, with
+/// which replicas may double or grow by 4 in 15 s.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "autoscaler")]
@@ -156,13 +169,11 @@ pub struct Autoscaler {
     #[serde(default = "defaults::metrics_delay")]
     pub metrics_delay: Time,
     /// Replicas are added only up to the lowest number that was needed within this time; at most
-    /// 1 h (`scaleUp.stabilizationWindowSeconds`).
-    #[serde(default = "defaults::up_window")]
-    pub up_window: Time,
+    /// 1 h (`scaleUp.stabilizationWindowSeconds`). Default: 0 s.
+    pub up_window: Option<Time>,
     /// Replicas are removed only down to the highest number that was needed within this time; at
-    /// most 1 h (`scaleDown.stabilizationWindowSeconds`).
-    #[serde(default = "defaults::down_window")]
-    pub down_window: Time,
+    /// most 1 h (`scaleDown.stabilizationWindowSeconds`). Default: 5 min.
+    pub down_window: Option<Time>,
 }
 
 /// A kind of request to a service, such as a page or an RPC method. All operations share the
@@ -213,6 +224,18 @@ impl Operation {
     }
 }
 
+/// The entries of a cache. It is warm when the run begins, and a replica that starts later is empty.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "look_aside")]
+pub struct LookAside {
+    /// Number of keys, which are equally popular and divided among the replicas.
+    #[schemars(range(min = 1, max = limits::CACHE_KEYS_MAX))]
+    pub keys: u32,
+    /// An entry expires this long after it was stored.
+    pub ttl: Time,
+}
+
 /// Periods in which a replica is slow. Each replica has its own, and they are the same for every
 /// stack.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -248,6 +271,10 @@ pub struct Call {
     /// how the call ends.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub r#async: bool,
+    /// Whether it is made only if the call above it, to a `look_aside` cache, misses or fails. Its
+    /// response fills the cache.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub on_miss: bool,
     /// Number of such calls that a request makes.
     #[serde(default = "defaults::call_count")]
     #[schemars(range(min = 1, max = limits::CALLS_MAX))]
@@ -323,6 +350,9 @@ pub struct Memory {
     pub per_request: Size,
     /// Memory that is not freed after each request: a permanent leak.
     pub growth: Size,
+    /// A replica that uses more is killed, whatever its host has free. Default: no limit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub limit: Option<Size>,
 }
 
 impl Default for Memory {

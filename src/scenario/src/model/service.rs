@@ -3,6 +3,7 @@
 use hms_machine::protocol::Wire;
 use hms_machine::{Bytes, Distribution, Duration, NodeId, Ratio, ServiceId};
 
+use super::cache::{CacheStep, LookAside};
 use super::family::{TracedCalls, TracedService};
 use super::policy::CallPolicy;
 use super::server::Server;
@@ -29,6 +30,8 @@ pub struct Service {
     pub startup: Distribution,
     /// Services of which one replica must respond before an agent becomes ready.
     pub needs: Vec<ServiceId>,
+    /// Services that each readiness probe asks; not this one.
+    pub readiness_needs: Vec<ServiceId>,
     /// What an agent occupies.
     pub memory: Memory,
     /// Durable state, if any.
@@ -41,6 +44,8 @@ pub struct Service {
     pub cache: Ratio,
     /// Whether callers can live with a fixed response in place of the service's own.
     pub default_answer: bool,
+    /// Its entries, if it is a cache.
+    pub look_aside: Option<LookAside>,
     /// Periods in which a replica is slow without a fault.
     pub bursts: Option<Bursts>,
     /// Cores that one replica may use; `None`: all of its host.
@@ -80,6 +85,8 @@ pub struct Autoscaler {
     pub up_window: Duration,
     /// Stabilization window for removing replicas.
     pub down_window: Duration,
+    /// Whether it has a `behavior`, with which Kubernetes limits its steps in another way.
+    pub has_behavior: bool,
 }
 
 impl Service {
@@ -197,6 +204,8 @@ pub struct Call {
     pub stage: Option<u32>,
     /// How the request depends on it.
     pub mode: CallMode,
+    /// Its part in a cached read.
+    pub cache_step: Option<CacheStep>,
     /// How many such calls a request makes.
     pub count: u32,
     /// Probability that a request makes them.
@@ -213,6 +222,7 @@ impl Call {
             operation: 0,
             stage: None,
             mode: CallMode::Required,
+            cache_step: None,
             count: 1,
             chance: Ratio::ONE,
             policy,
@@ -240,6 +250,8 @@ pub struct Memory {
     pub per_request: Bytes,
     /// Kept after each request for ever: a leak by design; default none.
     pub growth: Bytes,
+    /// An agent that occupies more is killed.
+    pub limit: Option<Bytes>,
 }
 
 /// State built from a journal on the host's disk.

@@ -183,7 +183,8 @@ impl Resolver<'_> {
             return;
         }
         let own_time = stated_for + wait / share;
-        let cores = service.cpu_limit.unwrap_or(f64::INFINITY) * f64::from(traced.replicas);
+        let cores =
+            service.traced_cpu_limit().unwrap_or(f64::INFINITY) * f64::from(traced.replicas);
         let affordable = 1e9 * cores / (share * traced.rate);
         let show = |nanos: f64| format::duration(Duration::from_nanos_f64(nanos));
         let cause = if most > own_time {
@@ -202,7 +203,7 @@ impl Resolver<'_> {
     }
 
     fn check_workers(&mut self, service: &model::Service, ranges: &ServiceRanges, calm: &Queue) {
-        let workers = ranges.workers.map_or(service.workers, |[low, _]| low);
+        let workers = ranges.workers.map_or(service.traced_workers(), |[low, _]| low);
         let needed = calm.fewest_possible_workers();
         if workers >= needed {
             return;
@@ -238,10 +239,14 @@ impl Resolver<'_> {
             stuck,
             surge,
             pair,
+            release,
         } = *stated;
-        let rates = [down, hang, gray, slow_replica, slow_service, errors, stuck, surge, pair];
+        let rates =
+            [down, hang, gray, slow_replica, slow_service, errors, stuck, surge, pair, release];
         let unstated = if rates.iter().all(Option::is_none) { 1.0 } else { 0.0 };
-        let rates = rates.map(|rate| rate.unwrap_or(unstated));
+        let mut rates = rates.map(|rate| rate.unwrap_or(unstated));
+        // A release is no fault, so it has to be asked for.
+        rates[EpisodeKind::Release as usize] = release.unwrap_or(0.0);
         for (kind, rate) in EpisodeKind::ALL.into_iter().zip(rates) {
             let expected = format!("a relative rate from 0 to {RATE_MAX:e}");
             self.require(

@@ -4,7 +4,7 @@
 //! earlier release has stored with all its values.
 
 use hms_machine::protocol::{ErrorStatus, Protocol, Wire, is_envoy};
-use hms_scenario::model::{Abandoned, Deployment, Health, Service, Sidecar};
+use hms_scenario::model::{Abandoned, Deployment, Health, Scenario, Service, Sidecar};
 use hms_stack::overrides::{CallNames, Settings};
 use hms_stack::{Configuration, Value};
 
@@ -98,7 +98,11 @@ pub(super) fn add_consequences(stack: &Configuration, wire: &Wire, settings: &mu
 }
 
 /// How a service runs under a stack.
-pub(super) fn deployment(stack: &Configuration, service: &Service) -> Deployment {
+pub(super) fn deployment(
+    scenario: &Scenario,
+    stack: &Configuration,
+    service: &Service,
+) -> Deployment {
     let own = stack.overrides.of_service(&service.name);
     // Shedding is the part of HMS's own stack that runs in the server and knows deadlines.
     let abandoned = if is_on(&own, "shedding.enabled", stack.shedding.enabled) {
@@ -116,12 +120,26 @@ pub(super) fn deployment(stack: &Configuration, service: &Service) -> Deployment
     Deployment {
         abandoned,
         health: if has_own_probes { Health::Thread } else { Health::Workers },
+        has_long_connections: has_long_connections(stack, service),
         sidecar: sidecar(stack, service),
         shares_proxy: !stack.systems.is_empty()
             && stack.systems.iter().all(is_load_balancer)
             && !stack.balancing.per_caller
             && !has_own_probes,
+        ..super::workloads::deployment(scenario, stack, service, &own)
     }
+}
+
+/// kube-proxy balances connections. Other proxies, and gRPC's own balancers, balance requests.
+fn has_long_connections(stack: &Configuration, service: &Service) -> bool {
+    // The traced latencies are those of replicas that share the load.
+    let was_balanced = service.traced.is_some_and(|traced| traced.replicas > 1);
+    service.server.protocol == Some(Protocol::Grpc)
+        && !service.external
+        && service.lease.is_none()
+        && service.server.max_connection_age.map_or(!was_balanced, |age| !age.is_zero())
+        && stack.systems.iter().any(|system| system == "kubernetes")
+        && of_calls(stack).all(|system| system == "resilience4j")
 }
 
 fn sidecar(stack: &Configuration, service: &Service) -> Option<Sidecar> {

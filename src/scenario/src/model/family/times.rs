@@ -3,7 +3,7 @@
 use hms_machine::{Distribution, Draw, Interpolation, Purpose, Seed, Streams, Weighted};
 
 use super::Queue;
-use crate::model::{Bursts, CallMode, Operation, Scenario, Service};
+use crate::model::{Bursts, CallMode, Load, Operation, Scenario, Service};
 
 /// Latencies are added up and compared as so many samples: no formula gives the slowest of
 /// parallel calls.
@@ -36,7 +36,7 @@ pub(crate) fn callees_first(services: &[Service]) -> Vec<usize> {
 
 /// The share of each operation in the requests to its service; all 0 if no load reaches that.
 pub(crate) fn operation_shares(scenario: &Scenario) -> Vec<Vec<f64>> {
-    let mut shares = operation_rates(scenario);
+    let mut shares = scenario.request_rates();
     for own in &mut shares {
         let total = own.iter().sum::<f64>().max(f64::MIN_POSITIVE);
         own.iter_mut().for_each(|share| *share /= total);
@@ -44,14 +44,13 @@ pub(crate) fn operation_shares(scenario: &Scenario) -> Vec<Vec<f64>> {
     shares
 }
 
-/// The requests per second to each operation.
-pub(super) fn operation_rates(scenario: &Scenario) -> Vec<Vec<f64>> {
+/// Requests per second at each operation. `closed` gives the rate of a load that states none.
+pub(crate) fn operation_rates(scenario: &Scenario, closed: impl Fn(&Load) -> f64) -> Vec<Vec<f64>> {
     let Scenario { services, loads, run, .. } = scenario;
     let mut rates: Vec<_> = services.iter().map(|own| vec![0.0; own.operations.len()]).collect();
     for load in loads {
-        let traced = services[load.service.index()].traced.map(|traced| traced.rate);
         let open = load.arrivals.expected(run.duration) / run.duration.as_secs_f64();
-        let rate = if open > 0.0 { open } else { traced.unwrap_or(1.0) };
+        let rate = if open > 0.0 { open } else { closed(load) };
         for part in &load.mix {
             rates[load.service.index()][part.operation] += rate * part.share;
         }
@@ -121,7 +120,7 @@ pub(crate) fn calm_queues(services: &[Service], shares: &[Vec<f64>]) -> Vec<Opti
 }
 
 fn limited_work(service: &Service, shares: &[f64]) -> [f64; 2] {
-    let Some(cores) = service.cpu_limit else { return [0.0; 2] };
+    let Some(cores) = service.traced_cpu_limit() else { return [0.0; 2] };
     let unit = 1e9 * cores;
     let mut moments = [0.0; 2];
     for (Operation { work, .. }, share) in service.operations.iter().zip(shares) {
