@@ -84,7 +84,9 @@ impl<M: Machine> World<M> {
                 );
             }
             Caller::Startup { instance, life } => {
-                self.on_dependency_reply(instance, life, ending == Ending::Succeeded, kernel)
+                let has_response = ending == Ending::Succeeded;
+                self.recorder.symptoms.note_ping(instance, call.service(), has_response);
+                self.on_dependency_reply(instance, life, has_response, kernel)
             }
         }
     }

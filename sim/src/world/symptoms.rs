@@ -12,7 +12,7 @@ use slotmap::SecondaryMap;
 
 use super::agents::Instance;
 use super::calls::Caller;
-use super::event::JobKey;
+use super::event::{InstanceId, JobKey};
 use super::{Recorder, World};
 
 /// The symptoms of a run. Each list is in order of time.
@@ -25,11 +25,21 @@ pub struct Symptoms {
     /// The lookups at each cache.
     pub lookups: BTreeMap<ServiceId, Vec<Lookups>>,
     next_look: Instant,
+    /// Dependencies that did not respond when a process last asked whether they are there.
+    missing: BTreeSet<(InstanceId, ServiceId)>,
 }
 
 impl Symptoms {
     /// The resolution of the records.
     pub const INTERVAL: Duration = Duration::from_secs(1);
+
+    pub(super) fn note_ping(&mut self, from: InstanceId, to: ServiceId, has_response: bool) {
+        if has_response {
+            self.missing.remove(&(from, to));
+        } else {
+            self.missing.insert((from, to));
+        }
+    }
 }
 
 /// The replicas of a service that have no free worker.
@@ -198,22 +208,39 @@ impl<M: Machine> World<M> {
         else {
             return;
         };
-        let mut processes =
-            self.agents[agent.index()].instances.iter().map(|id| &self.instances[id.index()]);
-        let Some(process) = processes.find(|process| self.is_working(process)) else { return };
+        let mut ids = self.agents[agent.index()].instances.iter();
+        let Some(&id) = ids.find(|id| self.is_working(&self.instances[id.index()])) else { return };
+        let process = &self.instances[id.index()];
         let health = self.scenario.services[process.place.service.index()].server.when_checked();
-        let failure = if health == Health::Workers && self.is_saturated(process) {
+        let restarts = matches!(record, Record::AgentFailed { .. });
+        let failure = if !restarts && let Some(service) = self.missing_dependency(id) {
+            CheckFailure::Dependency(service)
+        } else if health == Health::Workers && self.is_saturated(process) {
             CheckFailure::Busy(process.accepted.len())
         } else {
             return;
         };
-        let restarts = matches!(record, Record::AgentFailed { .. });
         self.recorder.symptoms.failed_checks.push(FailedCheck {
             at,
             replica: agent,
             restarts,
             failure,
         });
+    }
+
+    /// The dependency that keeps the readiness check of a process waiting, or has failed it.
+    fn missing_dependency(&self, id: InstanceId) -> Option<ServiceId> {
+        let is_awaited = |service| {
+            self.calls.values().any(|call| {
+                matches!(call.caller, Caller::Startup { instance, .. } if instance == id)
+                    && call.service() == service
+            })
+        };
+        let needs = &self.scenario.services[self.place(id).service.index()].readiness_needs;
+        needs
+            .iter()
+            .copied()
+            .find(|need| self.recorder.symptoms.missing.contains(&(id, *need)) || is_awaited(*need))
     }
 
     fn is_working(&self, process: &Instance) -> bool {

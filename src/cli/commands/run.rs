@@ -38,6 +38,7 @@ The time to restore service (`restored in`) runs from the start of a fault until
   objectives: { name: { value (null where the run gives nothing to measure), unit } },
   operation: { utilization, utilization_peak, faults_per_hour, outages_per_hour, degraded_time, loss_peak },
   outages: [{ start_s, end_s (null if it never ended), length_s, requests, failed, causes: [{ kind, name, at_s }] }],
+  diagnosis: { mechanism, service, sentence } (null unless a known mechanism explains the outages),
   lost: [{ requests, load, service, reason, substituted, not_retried, component, parameter }] (failed requests),
   changes: { history, blame, adaptations, outages, per_hour, applied_p99 } (null where the configuration is fixed),
   slos: [{ name, limit, value, kept }] (kept: the SLO is met; times in seconds)";

@@ -151,7 +151,7 @@ impl Saturated<'_> {
     fn shrinking_autoscaler(&self) -> Option<Suspect> {
         let Evidence { outcome, places, outages, .. } = self.evidence;
         let mut replicas = places.by_service[self.service.index()].len();
-        // The most replicas from which it has shrunk during an outage.
+        // The most replicas from which it has shrunk while requests failed.
         let mut before = 0;
         let mut steps = Vec::new();
         for row in &outcome.recorder.scalings {
@@ -159,7 +159,9 @@ impl Saturated<'_> {
                 continue;
             }
             if !row.exists {
-                before = if outages.overlap(&(row.at..row.at)) { before.max(replicas) } else { 0 };
+                let was_needed =
+                    outages.overlap(&(row.at..row.at)) || near(self.rows, row.at).is_some();
+                before = if was_needed { before.max(replicas) } else { 0 };
             }
             replicas = if row.exists { replicas + 1 } else { replicas - 1 };
             steps.push((row.at, before, replicas));
@@ -186,11 +188,15 @@ impl Saturated<'_> {
 pub(super) fn held_clause(evidence: &Evidence<'_>, service: ServiceId, at: Instant) -> String {
     let blocked = || {
         let rows = evidence.outcome.recorder.symptoms.saturation.get(&service)?;
-        let near = Symptoms::INTERVAL.saturating_mul(2);
-        let row = rows.iter().find(|row| row.at + near >= at && row.at <= at + near)?;
-        held_by(evidence, row)
+        held_by(evidence, near(rows, at)?)
     };
     blocked().map_or_else(String::new, |blocked| {
         format!(" while its workers waited for {}", evidence.name(blocked.on))
     })
+}
+
+/// A record from around an instant.
+fn near(rows: &[Saturation], at: Instant) -> Option<&Saturation> {
+    let margin = Symptoms::INTERVAL.saturating_mul(2);
+    rows.get(rows.partition_point(|row| row.at + margin < at)).filter(|row| row.at <= at + margin)
 }

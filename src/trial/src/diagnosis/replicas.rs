@@ -4,11 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use hms_machine::format::{clock, counted, duration};
-use hms_machine::{AgentId, Exit, Instant, Record, ServiceId};
-use hms_sim::world::{CheckFailure, Symptoms, TraceKind};
+use hms_machine::{AgentId, Duration, Exit, Instant, Reason, Record, ServiceId};
+use hms_sim::world::{CheckFailure, Deletion, TraceKind};
 
 use super::overload::held_clause;
-use super::{Evidence, Mechanism, Suspect, is_shortage};
+use super::{Evidence, Mechanism, Periods, Suspect, is_shortage};
+use crate::Outcome;
+
+/// Callers have learnt of a change of replicas after this time; kube-proxy takes about a second.
+const ENDPOINTS_SETTLE: Duration = Duration::from_secs(2);
 
 /// A period in which a replica did not serve.
 struct Absence {
@@ -44,8 +48,7 @@ pub(super) fn suspects(evidence: &Evidence<'_>) -> Vec<Suspect> {
             groups.entry((absence.loss.mechanism(), service)).or_default().push(absence);
         }
     }
-    // Callers take a moment to learn that a replica is back.
-    let felt = |absence: &Absence| absence.during.start..absence.during.end + Symptoms::INTERVAL;
+    let felt = |absence: &Absence| absence.during.start..absence.during.end + ENDPOINTS_SETTLE;
     groups
         .into_iter()
         .map(|((mechanism, service), absences)| Suspect {
@@ -55,7 +58,53 @@ pub(super) fn suspects(evidence: &Evidence<'_>) -> Vec<Suspect> {
             causes: is_shortage,
             sentence: describe(evidence, service, &absences),
         })
+        .chain(releases(evidence))
         .collect()
+}
+
+/// One suspect for the good releases of each service, and one for its faulty ones.
+fn releases(evidence: &Evidence<'_>) -> Vec<Suspect> {
+    let Outcome { recorder, schedule, .. } = evidence.outcome;
+    let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for (index, update) in recorder.updates.iter().enumerate() {
+        let is_faulty =
+            schedule.get(update.fault).kind.push().is_some_and(|push| push.flaw.is_some());
+        // A faulty version does harm until the next one has replaced it.
+        let mut later = recorder.updates[index + 1..].iter();
+        let last = if is_faulty {
+            later.find(|next| next.service == update.service)
+        } else {
+            Some(update)
+        };
+        let end = last.and_then(|last| last.ended).map_or(Instant::MAX, |at| at + ENDPOINTS_SETTLE);
+        groups.entry((update.service, is_faulty)).or_default().push(update.began..end);
+    }
+    let suspect = |((service, is_faulty), periods)| {
+        let periods = Periods::from_iter(periods);
+        let stopped = Vec::from_iter(recorder.deletions.iter().filter(|row| {
+            row.cause == Deletion::Release
+                && evidence.places.agents[row.agent.index()].service == service
+                && periods.overlap(&(row.at..row.at))
+        }));
+        let at = clock(stopped.first()?.at);
+        let pods = counted(stopped.len(), "pod");
+        let name = evidence.name(service);
+        let (causes, sentence): (fn(Reason) -> bool, _) = if is_faulty {
+            (
+                |reason| is_shortage(reason) || reason == Reason::Error,
+                format!("A faulty release replaced {pods} of {name}, from {at} on."),
+            )
+        } else {
+            (
+                is_shortage,
+                format!(
+                    "A release stopped {pods} of {name} before others had taken over the calls, from {at} on."
+                ),
+            )
+        };
+        Some(Suspect { mechanism: Mechanism::RollingUpdate, service, periods, causes, sentence })
+    };
+    groups.into_iter().filter_map(suspect).collect()
 }
 
 fn absences(evidence: &Evidence<'_>) -> Vec<Absence> {
