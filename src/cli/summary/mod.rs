@@ -85,7 +85,9 @@ fn summary(scenario: &Scenario, outcome: &Outcome, about: &str, view: View) -> S
     }
     case::write(&mut text, scenario, outcome.seed, view);
     if let Some(diagnosis) = outcome.diagnosis(scenario) {
-        text += &crate::output::wrapped("Why:", &diagnosis.sentence);
+        // No line may break between a number and its percent sign.
+        let sentence = diagnosis.sentence.replace(" %", "\u{a0}%");
+        text += &crate::output::wrapped("Why:", &sentence).replace("\u{a0}%", " %");
     }
     if let Some(restore) = RestoreSummary::of(outcome.restorations(&scenario.run)) {
         text += &restore_lines(&restore);
