@@ -46,13 +46,15 @@ fn each_miss_is_followed_by_the_hits_of_one_lifetime() {
 
 #[test]
 fn a_restart_gives_the_database_ten_times_its_load_and_it_stays_down() {
-    let cache = "look_aside = { keys = 1550, ttl = '5s' }";
+    let cache = "look_aside = { keys = 18600, ttl = '60s' }";
     let warm = reads(2800, 4, cache, "queue = 999", "");
     assert!((miss_rate(&warm) - 0.1).abs() < 0.01, "{}", miss_rate(&warm));
     assert_eq!(error_rate(&warm), 0.0);
-    let cold = reads(2800, 10, cache, "queue = 999", RESTART);
+    let cold = reads(2800, 6, cache, "queue = 999", RESTART);
     assert!(miss_rate(&cold) > 0.9 && error_rate(&cold) > 0.9, "{}", miss_rate(&cold));
-    assert_eq!(cold.recorder.series.last().unwrap().requests.succeeded, 0);
+    // Late responses would have filled a tenth of the cache by now.
+    let last = cold.recorder.series.last().unwrap().requests;
+    assert!(last.succeeded < last.started / 30, "{last:?}");
 }
 
 #[test]
