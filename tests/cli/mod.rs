@@ -34,6 +34,7 @@ mod stress;
 mod surface;
 mod swarm;
 mod tuning;
+mod workloads;
 mod writes;
 
 use std::path::{Path, PathBuf};
