@@ -48,7 +48,7 @@ impl<'a> Workload<'a> {
                 self.is_released() && new > old && new <= supervisor.shutdown.as_secs_f64()
             }
             "supervisor.shutdown" => self.is_released() && new > old && self.may_cut_requests(),
-            "deployment.strategy" => has_strategy,
+            "deployment.strategy" => has_strategy && value != Value::Choice("recreate"),
             "deployment.max_surge_percent" => loses_pods && deployment.max_surge_pods == 0,
             "deployment.max_surge_pods" => loses_pods && old > 0.0,
             "deployment.max_unavailable_percent" => {

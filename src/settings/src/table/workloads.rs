@@ -21,10 +21,15 @@ pub(super) static ROWS: &[Setting] = &[
         .with(|row| {
             row.label("grace period").values(Millis(&[10_000, 30_000, 60_000])).weight(0.05)
         })]),
-    row("deployment.strategy", "update strategy", Service, Choices(&["rolling_update"]))
-        .note("Two versions then run at once, which the program and its volumes must allow.")
-        .cures(SHORTAGE)
-        .fields(&[Deployment.at(&["strategy", "type"], Choice(STRATEGIES))]),
+    row(
+        "deployment.strategy",
+        "update strategy",
+        Service,
+        Choices(&["rolling_update", "recreate"]),
+    )
+    .note("Two versions then run at once, which the program and its volumes must allow.")
+    .cures(SHORTAGE)
+    .fields(&[Deployment.at(&["strategy", "type"], Choice(STRATEGIES))]),
     row("deployment.max_surge_percent", "max surge in percent", Service, Counts(&[25, 50, 100]))
         .weight(0.1)
         .cures(SHORTAGE)

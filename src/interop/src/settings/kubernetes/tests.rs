@@ -237,7 +237,9 @@ spec:
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: db}
-spec: {template: {spec: {containers: [{name: db, image: postgres}]}}}
+spec: {template: {metadata: {labels: {app: db}}, spec: {containers: [{name: db, image: postgres}]}}}
+---
+{apiVersion: v1, kind: Service, metadata: {name: db}, spec: {selector: {app: db}}}
 ---
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
