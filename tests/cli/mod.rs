@@ -35,6 +35,7 @@ mod stress;
 mod surface;
 mod swarm;
 mod tuning;
+mod workloads;
 mod writes;
 
 use std::path::{Path, PathBuf};
