@@ -27,7 +27,7 @@ pub(super) enum Owner {
     Autoscaler,
 }
 
-/// The field and the owner of a setting that [`write`] knows.
+/// The field and the owner of a setting that [`write()`] knows.
 pub(super) fn find(key: &str) -> Option<(&'static Field, Owner)> {
     let field =
         Part::Deployment.fields().chain(Part::Autoscaler.fields()).find(|it| it.key == key)?;
