@@ -245,6 +245,9 @@ impl Scale {
         let times = |bytes: Bytes, factor: f64| Bytes((bytes.0 as f64 * factor) as u64);
         service.memory.per_request = times(service.memory.per_request, self.thinning());
         service.memory.growth = times(service.memory.growth, self.divisor);
+        if let Some(cache) = &mut service.look_aside {
+            cache.keys = (f64::from(cache.keys) / self.divisor).ceil() as u32;
+        }
         if let Some(bursts) = &mut service.bursts {
             self.stretch_all(&mut bursts.wait);
         }

@@ -50,6 +50,7 @@ pub fn is_stationary(scenario: &Scenario) -> bool {
     let is_steady = |service: &Service| {
         service.memory.growth.0 == 0
             && service.journal.is_none()
+            && service.look_aside.is_none()
             && service.calls().all(|call| call.mode != CallMode::Async)
             && service.autoscaler.is_none_or(|one| one.down_window >= scenario.run.duration)
     };
