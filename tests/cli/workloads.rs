@@ -24,6 +24,7 @@ fn a_search_of_imported_manifests_cures_their_releases() {
     hms(&bench, "import web.yaml --out my.toml").ok();
     let scenario = read(&bench, "my.toml");
     assert!(scenario.contains("release = 1") && scenario.contains("memory.limit = \"1024 MiB\""));
+    assert!(!hms(&bench, "evolve my.toml --dry-run --json").ok().contains("deployment.strategy"));
     let releases = "--set episodes={release=1} --set load[0].arrivals=5/s";
     hms(
         &bench,

@@ -1,8 +1,8 @@
 //! Look-aside caches: a request asks the cache, asks the database after a miss or a failure, and
 //! stores the response if it has received one.
 //!
-//! A lookup asks for one of the keys of the replica that it reaches, which loads the replicas as
-//! sharding would. Storing takes no time, and concurrent misses of a key are not merged.
+//! Each key belongs to one replica, and misses while that is down or hangs, whichever replica the
+//! call reaches. Storing takes no time, and concurrent misses of a key are not merged.
 
 use std::collections::BTreeMap;
 
@@ -57,12 +57,10 @@ impl<M: Machine> World<M> {
         let has_response = ending == Ending::Succeeded;
         match std::mem::replace(&mut self.jobs[job].read, CachedRead::Idle) {
             CachedRead::Asking => {
-                let next = match call.machine.last_replica() {
-                    Some(replica) if has_response => {
-                        self.look_up(replica, call.machine.spec().content, now)
-                    }
-                    Some(_) | None => CachedRead::Bypassing,
-                };
+                let content = call.machine.spec().content;
+                let owner = (call.machine.last_replica())
+                    .and_then(|reached| self.responding_owner(reached, has_response, content));
+                let next = owner.map_or(CachedRead::Bypassing, |it| self.look_up(it, content, now));
                 self.recorder.count_lookup(call.service(), next == CachedRead::Idle, now);
                 self.jobs[job].read = next;
                 return Ending::Succeeded;
@@ -76,6 +74,36 @@ impl<M: Machine> World<M> {
             CachedRead::Filling { .. } | CachedRead::Bypassing | CachedRead::Idle => {}
         }
         ending
+    }
+
+    /// The replica that has the key of a lookup, unless it gives no response.
+    fn responding_owner(
+        &self,
+        reached: AgentId,
+        has_response: bool,
+        content: u64,
+    ) -> Option<AgentId> {
+        let service = self.service_of(reached).index();
+        let agents = &self.directory.services[service].agents;
+        let shards = &agents[..agents.len().min(self.scenario.services[service].replicas as usize)];
+        // A replica that an autoscaler has added has entries of its own.
+        if !shards.contains(&reached) {
+            return has_response.then_some(reached);
+        }
+        let owner = shards[self.streams.draw(KEY, content, 1).below(shards.len() as u64) as usize];
+        let runs = |agent: AgentId| {
+            self.agents[agent.index()].instances.iter().any(|id| {
+                let process = &self.instances[id.index()];
+                process.ready() && !process.hangs() && self.works(self.node_of(*id))
+            })
+        };
+        // A lost replica costs its keys, so the calls that fail at it must not count again.
+        let responds = if owner == reached {
+            has_response
+        } else {
+            runs(owner) && (has_response || !runs(reached))
+        };
+        responds.then_some(owner)
     }
 
     fn look_up(&mut self, replica: AgentId, content: u64, now: Instant) -> CachedRead {

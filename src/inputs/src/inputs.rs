@@ -382,6 +382,8 @@ fn inputs_digest(scenario: &str, files: &[SideFile], stack: &str) -> blake3::Has
         hms_scenario::file::Scenario { description: String::new(), stack: None, ..scenario };
     let stated = fill_in_retries(&mut scenario);
     let overruled = fill_in_idempotence(&mut scenario);
+    let autoscalers = scenario.service.iter_mut().filter_map(|service| service.autoscaler.as_mut());
+    let behaviors = Vec::from_iter(autoscalers.map(|one| u8::from(one.fill_in_windows())));
     let mut hasher = blake3::Hasher::new();
     let mut add = |part: &[u8]| {
         hasher.update(&(part.len() as u64).to_le_bytes());
@@ -400,6 +402,11 @@ fn inputs_digest(scenario: &str, files: &[SideFile], stack: &str) -> blake3::Has
     // The stacks of releases in which a method made no write lack this parameter.
     if overruled.contains(&1) && stack.contains("\nnon_idempotent = ") {
         add(&overruled);
+    }
+    // Likewise for those in which a stated window meant no `behavior`.
+    if behaviors.contains(&1) && stack.contains("\npre_stop_seconds = ") {
+        add(b"behavior");
+        add(&behaviors);
     }
     hasher.finalize()
 }
@@ -470,6 +477,20 @@ mod tests {
         assert_ne!(id(""), id("retries = 0"));
         assert_ne!(id(""), id("backoff = {}"));
         assert_eq!(id(""), id("idempotent = true"));
+    }
+
+    #[test]
+    fn a_stated_default_window_is_another_run_except_with_the_stack_of_an_earlier_release() {
+        let [omitted, stated] = ["", ", up_window = '0s', down_window = '300s'"].map(|keys| {
+            let text = format!(
+                "version = 1\ncluster.nodes = 2\nload = [{{ service = 'api', arrivals = '1/s' }}]\n\
+                 [[service]]\nname = 'api'\n\
+                 autoscaler = {{ max = 2, cpu_request = 1.0, cpu_target = 0.5{keys} }}"
+            );
+            fixture::inputs_of(&text, 1)
+        });
+        assert_ne!(omitted.run_id(), stated.run_id());
+        assert_eq!(omitted.stored_run_id("", ""), stated.stored_run_id("", ""));
     }
 
     #[test]

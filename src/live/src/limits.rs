@@ -286,7 +286,7 @@ fn simulated_keys(service: &Service) -> Vec<&'static str> {
         ),
         ("health", service.server.health.is_some_and(|health| health != Health::Thread)),
         ("look_aside", service.look_aside.is_some()),
-        ("max_connection_age", service.server.max_connection_age.is_some()),
+        ("max_connection_age", service.server.max_connection_age.is_some_and(|age| !age.is_zero())),
         ("bursts", service.bursts.is_some()),
         ("cpu_limit", service.cpu_limit.is_some()),
         ("external", service.external),

@@ -100,6 +100,25 @@ fn write_server(out: &mut Toml, service: &Service, plan: &ServicePlan<'_>) {
     if plan.declared.is_some_and(|declared| declared.checks_only_connect) {
         out.set_with("health", quoted("connect"), "read");
     }
+    if let Some(source) = why_balanced(service, plan) {
+        out.set_with("max_connection_age", quoted("0s"), source);
+    }
+}
+
+/// Why the callers of a gRPC service do not stay with one replica.
+fn why_balanced(service: &Service, plan: &ServicePlan<'_>) -> Option<&'static str> {
+    match service.replicas {
+        _ if plan.wire.protocol != Some(Protocol::Grpc) || plan.is_external => None,
+        Some(2..) => Some("assumed: the traces show calls to several pods"),
+        _ if plan.declared.is_some_and(|declared| declared.is_headless) => {
+            Some("assumed: the callers of a headless Service balance each request")
+        }
+        // Its ranges are fitted to replicas that share the load.
+        None if plan.calm.is_some() && plan.replicas > 1 => {
+            Some("assumed: the traces name no pods; remove it if callers stay with one")
+        }
+        _ => None,
+    }
 }
 
 /// Writes the method and the path, where the protocol has them and the name does not give them.

@@ -389,6 +389,8 @@ pub struct DeclaredService {
     pub protocol: Option<Protocol>,
     /// Whether its health checks only open a connection.
     pub checks_only_connect: bool,
+    /// Whether its name resolves to its pods, so that calls pass no kube-proxy.
+    pub is_headless: bool,
 }
 
 /// An operation that traces or a scenario show, by their names.

@@ -122,7 +122,7 @@ pub struct Service {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub protocol: Option<Protocol>,
     /// gRPC behind kube-proxy alone: a calling replica chooses a replica anew after this time
-    /// ± 10 %. 0: for each request. Default: never, or 0 if `traced` has several replicas.
+    /// ± 10 %. 0: for each request. Default: never.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_connection_age: Option<Time>,
     /// Status of its errors: 500 or 503, and in gRPC `unknown`, `internal` or `unavailable`.
@@ -174,6 +174,16 @@ pub struct Autoscaler {
     /// Replicas are removed only down to the highest number that was needed within this time; at
     /// most 1 h (`scaleDown.stabilizationWindowSeconds`). Default: 5 min.
     pub down_window: Option<Time>,
+}
+
+impl Autoscaler {
+    /// Writes out the windows that are not stated. Returns whether any was.
+    pub fn fill_in_windows(&mut self) -> bool {
+        let has_behavior = self.up_window.or(self.down_window).is_some();
+        self.up_window.get_or_insert_with(defaults::up_window);
+        self.down_window.get_or_insert_with(defaults::down_window);
+        has_behavior
+    }
 }
 
 /// A kind of request to a service, such as a page or an RPC method. All operations share the

@@ -20,7 +20,9 @@ impl Resolver<'_> {
         for (index, operation) in service.operation.iter().enumerate() {
             self.check_method_and_path(operation, spoken, &place.key("operation").index(index));
         }
-        if service.max_connection_age.is_some() && spoken != Protocol::Grpc {
+        if service.max_connection_age.is_some_and(|age| !age.0.is_zero())
+            && spoken != Protocol::Grpc
+        {
             self.reject_key("max_connection_age", spoken, place);
         }
         let status = service.error_status.as_ref();

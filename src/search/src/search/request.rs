@@ -142,6 +142,11 @@ impl Request {
                 Vec::from_iter(all).join(", ")
             ));
         }
+        // `Recreate` has reasons that no run shows, such as a volume that only one pod can mount.
+        space.genes.retain(|gene| {
+            gene.setting.name != "deployment.strategy"
+                || self.genes.iter().any(|name| name != ALL && names(name, gene.setting))
+        });
         let adds_replicas = objectives.is_empty()
             || objectives.iter().any(|one| WITH_REPLICAS.contains(&one.key()));
         // Under episodes, a single replica is a weak point, which the result lists apart.

@@ -132,12 +132,10 @@ pub(super) fn deployment(
 
 /// kube-proxy balances connections. Other proxies, and gRPC's own balancers, balance requests.
 fn has_long_connections(stack: &Configuration, service: &Service) -> bool {
-    // The traced latencies are those of replicas that share the load.
-    let was_balanced = service.traced.is_some_and(|traced| traced.replicas > 1);
     service.server.protocol == Some(Protocol::Grpc)
         && !service.external
         && service.lease.is_none()
-        && service.server.max_connection_age.map_or(!was_balanced, |age| !age.is_zero())
+        && service.server.max_connection_age.is_none_or(|age| !age.is_zero())
         && stack.systems.iter().any(|system| system == "kubernetes")
         && of_calls(stack).all(|system| system == "resilience4j")
 }

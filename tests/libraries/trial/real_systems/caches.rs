@@ -70,3 +70,14 @@ fn without_the_cache_the_database_gives_full_responses() {
     let requests = outcome.recorder.loads[0].requests;
     assert!(miss_rate(&outcome) > 0.99 && requests.succeeded == requests.ended(), "{requests:?}");
 }
+
+#[test]
+fn the_keys_of_a_lost_replica_miss_wherever_the_calls_go() {
+    let cache = "replicas = 3, look_aside = { keys = 30, ttl = '1h' }";
+    let down = "{ kind = 'replica_down', at = '1s', target = { service = 'cache', replica = 0 } }";
+    // The endpoint of the replica is removed in the first run, and not yet in the second.
+    for (rate, seconds, fault) in [(100, 20, down), (600, 1, &down.replace("1s", "4s"))] {
+        let misses = miss_rate(&reads(rate, seconds, cache, "queue = 99", fault));
+        assert!((misses - 1.0 / 3.0).abs() < 0.05, "{fault}: {misses}");
+    }
+}

@@ -176,3 +176,17 @@ fn a_known_operation_stands_for_all_its_kinds() {
     let stack = imported(Some(&model), &settings, &Options::new("my")).1;
     assert_eq!(column(&stack["override"], "operation"), ["/v1.0/a/b#1", "/v1.0/a/b#2"]);
 }
+
+#[test]
+fn traced_pods_and_headless_services_decide_whether_grpc_calls_are_balanced() {
+    let mut model = chains(200, &[&["api|server|Get|rpc.system=grpc"]]);
+    for (pods, is_headless, age) in
+        [(Some(1), false, "-"), (Some(1), true, "0s"), (Some(3), false, "0s"), (None, false, "0s")]
+    {
+        model.services[0].replicas = pods;
+        let api = DeclaredService { is_headless, ..declared("api", 3, &[]) };
+        let settings = settings(System::Kubernetes, vec![api], Vec::new());
+        let (scenario, ..) = imported(Some(&model), &settings, &Options::new("my"));
+        assert_eq!(column(&scenario["service"], "max_connection_age"), [age], "{pods:?}");
+    }
+}

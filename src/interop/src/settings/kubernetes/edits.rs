@@ -96,7 +96,7 @@ fn write_sleep(
     {
         let names = lifecycle::words(hook).into_iter().filter_map(|word| word.rsplit('/').next());
         if !matches!(Vec::from_iter(names)[..], ["sleep", _] | [_, "-c", "sleep", _]) {
-            return Err("the container has another `preStop` hook; add the sleep to it");
+            return Err("the container has another `preStop` hook; begin it with the sleep");
         }
         document.remove(container, &["lifecycle", "preStop", "exec"]);
     }
@@ -123,8 +123,8 @@ fn write_toleration(document: &mut Document, template: Id, seconds: Data) {
     document.set(toleration, &["tolerationSeconds"], seconds);
 }
 
-/// Points a readiness probe at Spring Boot's own readiness state, or at the path of the liveness
-/// probe.
+/// Points a readiness probe at the path of the liveness probe, which is known to respond, or else
+/// at Spring Boot's own readiness state.
 fn write_own_readiness(document: &mut Document, container: Id) -> Result<(), Refusal> {
     let [(path, port), (other_path, other_port)] =
         ["readinessProbe", "livenessProbe"].map(|probe| {
@@ -132,8 +132,12 @@ fn write_own_readiness(document: &mut Document, container: Id) -> Result<(), Ref
             (text("path"), text("port"))
         });
     let own = match (path, other_path) {
+        (Some(path), Some(other))
+            if path != other && port == other_port && !other.ends_with(SPRING_HEALTH) =>
+        {
+            other.to_owned()
+        }
         (Some(path), _) if path.ends_with(SPRING_HEALTH) => format!("{path}/readiness"),
-        (Some(path), Some(other)) if path != other && port == other_port => other.to_owned(),
         _ => return Err("the files show no path that checks only the pod; change the program"),
     };
     document.set(container, &["readinessProbe", "httpGet", "path"], own);

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::directory::Workload;
 use super::edits::{self, Owner, Refusal};
-use super::lifecycle::{self, DEFAULT_GRACE, EVICTION, GRACE, PRE_STOP};
+use super::lifecycle::{self, DEFAULT_GRACE, EVICTION, GRACE, PRE_STOP, STRATEGY};
 use super::workloads::{self, HANDLERS, PROBES, STARTUP};
 use super::{Manifests, Object, kustomize, recognize};
-use crate::document::{Data, Document, Id};
+use crate::document::{Data, Document, Id, Node};
 use crate::error::BadInput;
 use crate::settings::names::Names;
 use crate::settings::routing::{Dialect, Policy};
@@ -15,6 +15,7 @@ use crate::settings::{Export, Request, Scope, Setting, System, Value};
 use crate::source::Source;
 
 const PATCH_FILE: &str = "hms-kubernetes-patch.yaml";
+const STARTUP_TIMEOUT: &str = "probes.startup_timeout_seconds";
 
 pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadInput> {
     let mut export = Export::default();
@@ -138,12 +139,12 @@ impl Editor {
             let written = if request.files.is_empty() {
                 let has_startup = request.before(&Scope::Service(service.to_owned()), STARTUP)
                     == Some(&Value::Switch(true));
+                refused = refused_in_patch(request, service, &wanted);
                 // A patch does not know what a probe could ask.
                 let known = wanted.only(|key| {
-                    key != edits::DEPENDENCIES
+                    !refused.contains_key(key)
                         && (has_startup || !wanted.is_on(STARTUP) || !key.starts_with(STARTUP))
                 });
-                refused.insert(edits::DEPENDENCIES, "it needs your manifests; add --patch");
                 write_patch(&mut patches, service, &known, &mut export)
             } else {
                 write_workloads(
@@ -154,6 +155,15 @@ impl Editor {
                     &mut export,
                 )?
             };
+            // A new startup probe brings its timeout along.
+            if let (Some(probe), Some(timeout)) =
+                (changes.get(STARTUP), written.get(STARTUP_TIMEOUT))
+                && !changes.contains_key(STARTUP_TIMEOUT)
+                && request.before(&probe.scope, STARTUP_TIMEOUT).is_some_and(|old| old != timeout)
+            {
+                let (key, value) = (STARTUP_TIMEOUT.to_owned(), timeout.clone());
+                export.applied.push(Setting { key, value, ..(*probe).clone() });
+            }
             for (key, change) in changes {
                 if written.get(key) == Some(&change.value) {
                     export.applied.push(change.clone());
@@ -229,16 +239,26 @@ fn write_workloads(
         let Some((field, owner)) = edits::find(key) else { continue };
         for (workload, _) in &running {
             let stated = lifecycle::read(workload, documents, &mut Vec::new())?;
-            let grace = stated.with(changes).time(GRACE).unwrap_or(DEFAULT_GRACE).as_secs_f64();
-            let place = match (key, value) {
-                (PRE_STOP, Value::Integer(sleep)) if f64::from(*sleep) > grace => {
-                    Err("the sleep is longer than `terminationGracePeriodSeconds`; raise that")
+            // The sleep is written first, so a new grace period has to suit only the stated one.
+            let stated = stated.with(&changes.only(|key| key == GRACE));
+            let least = match (changes.get("replicas"), workload.autoscaler) {
+                (Some(Value::Integer(replicas)), _) => *replicas,
+                (_, Some((file, id))) => workloads::replica_range(documents[file].node(id))?.0,
+                (_, None) => 1,
+            };
+            let has_claim = (workload.pod_list(documents, "volumes").iter())
+                .any(|volume| volume.get("persistentVolumeClaim").is_some());
+            let place = match key {
+                _ if has_claim && owner == Owner::Workload && !is_recreate(value) => {
+                    Err("the pod has a `persistentVolumeClaim`, which a new pod may be unable to \
+                     share with the old one")
                 }
-                ("autoscaler.max", _) if running.len() > 1 => {
+                "autoscaler.max" if running.len() > 1 => {
                     Err("the service has several workloads; divide the number among them")
                 }
                 _ => place_of(workload, owner).ok_or("a workload of the service has no autoscaler"),
             };
+            let place = check_limits(key, value, &stated, least).and(place);
             match place.and_then(|(file, at)| edits::write(&mut documents[file], at, field, value))
             {
                 Ok(()) => written.set(key, value.clone()),
@@ -247,6 +267,12 @@ fn write_workloads(
         }
     }
     refused.keys().for_each(|key| written.unset(key));
+    if written.get(edits::DEPENDENCIES).is_some() {
+        export.remark(
+            "Check that the new readiness path responds without a login and asks no dependency. \
+             `/actuator/health/readiness` needs Spring Boot 2.3 or later, with its probes enabled.",
+        );
+    }
     if let Some(Value::Integer(wanted)) = changes.get("replicas")
         && !running.is_empty()
     {
@@ -261,6 +287,47 @@ fn write_workloads(
     Ok(written)
 }
 
+/// Refuses what the API rejects beside the `others` of a workload and its `least` replicas.
+fn check_limits(key: &str, value: &Value, others: &Policy, least: u32) -> Result<(), Refusal> {
+    let grace = others.time(GRACE).unwrap_or(DEFAULT_GRACE).as_secs_f64();
+    match (key, value, others.get(PRE_STOP)) {
+        (PRE_STOP, Value::Integer(sleep), _) if f64::from(*sleep) > grace => {
+            Err("the sleep is longer than `terminationGracePeriodSeconds`; raise that")
+        }
+        (GRACE, _, Some(Value::Integer(sleep))) if f64::from(*sleep) > grace => {
+            Err("the grace period is shorter than the `preStop` sleep; shorten that")
+        }
+        ("autoscaler.max", Value::Integer(max), _) if *max < least => {
+            Err("it is below `minReplicas`; lower that")
+        }
+        _ => Ok(()),
+    }
+}
+
+/// The changes of a service that cannot be written without its manifests, or not at all.
+fn refused_in_patch<'a>(
+    request: &Request<'_>,
+    service: &str,
+    changes: &'a Policy,
+) -> BTreeMap<&'a str, Refusal> {
+    let scope = Scope::Service(service.to_owned());
+    let after = |key| Some((key, request.after(&scope, key)?.clone()));
+    let others = Policy::of([GRACE, PRE_STOP].into_iter().filter_map(after));
+    let least = match changes.get("replicas") {
+        Some(Value::Integer(replicas)) => *replicas,
+        _ => request.services.iter().find(|it| it.name == service).map_or(1, |it| it.replicas),
+    };
+    changes
+        .iter()
+        .filter_map(|(key, value)| Some((key, check_limits(key, value, &others, least).err()?)))
+        .chain([(edits::DEPENDENCIES, "it needs your manifests; add --patch")])
+        .collect()
+}
+
+fn is_recreate(value: &Value) -> bool {
+    matches!(value, Value::Choice(name) if name == "recreate")
+}
+
 fn place_of(workload: &Workload, owner: Owner) -> Option<(usize, Id)> {
     match owner {
         Owner::Workload => Some((workload.file, workload.id)),
@@ -270,14 +337,19 @@ fn place_of(workload: &Workload, owner: Owner) -> Option<(usize, Id)> {
     }
 }
 
-/// Gives a container without a startup probe one that asks what its liveness probe asks.
+/// Gives a container without a startup probe one that asks what its liveness probe asks, and
+/// waits as long.
 fn add_startup_probe(document: &mut Document, container: Id) {
     let node = document.node(container);
     let handler = |kind| Some((kind, node.at(&["livenessProbe", kind])?.data()));
     if node.get("startupProbe").is_none()
         && let Some((kind, data)) = HANDLERS.into_iter().find_map(handler)
     {
+        let timeout = node.at(&["livenessProbe", "timeoutSeconds"]).map(Node::data);
         document.set(container, &["startupProbe", kind], data);
+        if let Some(timeout) = timeout {
+            document.set(container, &["startupProbe", "timeoutSeconds"], timeout);
+        }
     }
 }
 
@@ -379,8 +451,22 @@ fn write_patch(
             Owner::Container => container,
             Owner::Autoscaler => autoscaler,
         };
-        if at.is_none_or(|at| edits::write(patches, at, field, value).is_err()) {
+        let Some(at) = at.filter(|at| edits::write(patches, *at, field, value).is_ok()) else {
             written.unset(key);
+            continue;
+        };
+        // A merge keeps all that is not null, also what the API rejects beside the new value.
+        if key == PRE_STOP {
+            for handler in ["exec", "httpGet"] {
+                patches.set(at, &["lifecycle", "preStop", handler], Data::Null);
+            }
+            export.remark(
+                "The sleep replaces a `preStop` hook. To keep yours, begin it with the sleep.",
+            );
+        } else if key == STRATEGY && is_recreate(value) {
+            patches.set(at, &["spec", "strategy", "rollingUpdate"], Data::Null);
+        } else if owner == Owner::Workload {
+            export.remark("Keep the `strategy` of a pod that has a ReadWriteOnce volume.");
         } else if matches!(key, EVICTION | "autoscaler.cpu_target") {
             export.remark(format!(
                 "A patch replaces all `{}`; add your others to it.",

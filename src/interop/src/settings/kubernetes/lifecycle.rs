@@ -55,7 +55,7 @@ pub(super) fn read(
         match stated.or_else(|| sleep_of(&words(hook))) {
             Some(seconds) => policy.state(PRE_STOP, Value::Integer(seconds), hook, notes),
             None => {
-                notes.push(ignore("a `preStop` hook that does not show how long it takes", hook))
+                notes.push(ignore("a `preStop` hook that does not begin with a fixed sleep", hook))
             }
         }
     }
@@ -70,6 +70,14 @@ fn read_strategy(
     let kind = workload.get("kind").and_then(Node::as_str);
     if kind == Some("StatefulSet") {
         policy.state(STRATEGY, Value::Choice("stateful_set".to_owned()), workload, notes);
+        let stated = |path: &[&str]| workload.at(&["spec", "updateStrategy"])?.at(path);
+        let on_delete = stated(&["type"]).filter(|it| it.as_str() == Some("OnDelete"));
+        let partition =
+            stated(&["rollingUpdate", "partition"]).filter(|it| it.as_str() != Some("0"));
+        if let Some(at) = on_delete.or(partition) {
+            notes
+                .push(ignore("this `updateStrategy`; a release replaces all pods, one by one", at));
+        }
         return Ok(());
     }
     let Some(strategy) = workload.find(&["spec", "strategy"])? else { return Ok(()) };
@@ -131,12 +139,16 @@ pub(super) fn words(handler: Node<'_>) -> Vec<&str> {
         .collect()
 }
 
-/// The seconds of the first `sleep` of a command without a loop.
+/// The seconds of the `sleep` with which a command begins. After anything else, the program may
+/// have stopped serving.
 fn sleep_of(words: &[&str]) -> Option<u32> {
-    if words.contains(&"do") {
-        return None;
-    }
-    let time = words.windows(2).find(|pair| pair[0].rsplit('/').next() == Some("sleep"))?[1];
+    let mut names = words.iter().filter_map(|word| word.rsplit('/').next());
+    let only_launches = |name: &str| {
+        name.starts_with('-')
+            || matches!(name, "sh" | "ash" | "bash" | "dash" | "busybox" | "env" | "exec")
+    };
+    names.find(|name| !only_launches(name)).filter(|name| *name == "sleep")?;
+    let time = names.next()?;
     let (digits, unit) =
         time.strip_suffix('m').map_or((time.trim_end_matches('s'), 1.0), |it| (it, 60.0));
     Some((digits.parse::<f64>().ok()? * unit) as u32)

@@ -1,6 +1,7 @@
 use hms_machine::{Bytes, Duration};
 
 use super::*;
+use crate::settings::harness::choice;
 use crate::settings::routing::testing::*;
 use crate::settings::{self, Autoscaler, Value};
 
@@ -60,6 +61,7 @@ fn the_workloads_behind_a_service_are_one_service_and_no_value_is_copied() {
         gateways: Some(0),
         protocol: None,
         checks_only_connect: false,
+        is_headless: false,
         name: "cart".to_owned(),
         aliases: vec!["cart-v1".to_owned(), "cart-v2".to_owned()],
         replicas: Some(4),
@@ -325,5 +327,91 @@ fn a_hook_that_does_more_than_sleep_is_kept_and_no_sleep_outlasts_the_grace_peri
         let wanted = of_cart(&[("deployment.pre_stop_seconds", Value::Integer(seconds))]);
         let trip = patch(System::Kubernetes, &files, &wanted);
         assert!(trip.export.files.is_empty() && trip.rejected()[0].contains(reason));
+    }
+}
+
+fn lifecycle_with(old: &str, new: &str) -> [Source; 1] {
+    assert!(LIFECYCLE.contains(old), "{old}");
+    [file("a.yaml", &LIFECYCLE.replace(old, new))]
+}
+
+#[test]
+fn pods_with_a_volume_claim_are_not_made_to_overlap() {
+    let claim = "volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]";
+    let files = lifecycle_with("tolerations: [{operator: Exists}]", claim);
+    for change in [
+        ("deployment.strategy", choice("rolling_update")),
+        ("deployment.max_surge_percent", Value::Integer(25)),
+        ("deployment.max_unavailable_pods", Value::Integer(0)),
+    ] {
+        let trip = patch(System::Kubernetes, &files, &of_cart(&[change]));
+        assert!(trip.export.files.is_empty() && trip.rejected()[0].contains("VolumeClaim"));
+    }
+}
+
+#[test]
+fn a_new_startup_probe_waits_as_long_as_the_liveness_probe() {
+    let files = lifecycle_with("livenessProbe: {", "livenessProbe: {timeoutSeconds: 7, ");
+    let trip = patch(System::Kubernetes, &files, &of_cart(&[("probes.startup", ON)]));
+    assert_eq!(trip.files[0].text.matches("timeoutSeconds: 7").count(), 2);
+}
+
+#[test]
+fn readiness_takes_the_liveness_path_if_that_differs() {
+    let wanted = of_cart(&[("probes.readiness_dependencies", OFF)]);
+    for (liveness, readiness) in [("/live", "/live"), ("/actuator/health", "/health/readiness")] {
+        let files = lifecycle_with("/live", liveness);
+        let trip =
+            settings::routing::testing::export(System::Kubernetes, &[], &files, &wanted, &[]);
+        assert!(trip.changed_lines().contains(readiness), "{}", trip.changed_lines());
+        assert!(trip.export.remarks.concat().contains("without a login"));
+    }
+}
+
+#[test]
+fn a_fragment_deletes_what_its_values_exclude() {
+    let wanted = of_cart(&[
+        ("deployment.strategy", choice("recreate")),
+        ("deployment.pre_stop_seconds", Value::Integer(5)),
+    ]);
+    let lines = fragment(System::Kubernetes, &[file("a.yaml", LIFECYCLE)], &wanted).changed_lines();
+    assert!(lines.contains("exec: null") && lines.contains("rollingUpdate: null"), "{lines}");
+}
+
+#[test]
+fn values_that_the_api_rejects_are_not_written() {
+    let files = lifecycle_with("maxReplicas: 4", "maxReplicas: 4\n  minReplicas: 3");
+    let grace = of_cart(&[("supervisor.shutdown", Value::Duration(Duration::from_secs(2)))]);
+    let max = of_cart(&[("autoscaler.max", Value::Integer(2))]);
+    for (trip, reason) in [
+        (patch(System::Kubernetes, &files, &grace), "shorter"),
+        (fragment(System::Kubernetes, &files, &grace), "shorter"),
+        (patch(System::Kubernetes, &files, &max), "minReplicas"),
+    ] {
+        assert!(trip.export.files.is_empty() && trip.rejected()[0].contains(reason));
+    }
+}
+
+#[test]
+fn only_a_leading_sleep_counts() {
+    for (hook, sleep) in [("sleep 15; nginx -s quit", Some(15)), ("nginx -s quit; sleep 15", None)]
+    {
+        let found = settings::read(&lifecycle_with("sleep 3", hook)).unwrap();
+        let read = stated(&found, &Scope::Service("cart".to_owned()), lifecycle::PRE_STOP);
+        assert_eq!(read, sleep.map(Value::Integer));
+        assert_eq!(has_note(&found, "does not begin with"), sleep.is_none());
+    }
+}
+
+#[test]
+fn a_stateful_set_that_holds_pods_back_gets_a_note() {
+    for (strategy, is_noted) in [
+        ("type: OnDelete", true),
+        ("rollingUpdate: {partition: 1}", true),
+        ("type: RollingUpdate, rollingUpdate: {partition: 0}", false),
+    ] {
+        let spec = format!("{{updateStrategy: {{{strategy}}}, template:");
+        let found = settings::read(&lifecycle_with("{template:", &spec)).unwrap();
+        assert_eq!(has_note(&found, "replaces all pods"), is_noted, "{strategy}");
     }
 }
