@@ -148,6 +148,8 @@ fn files_of_another_system_and_missing_parts_are_rejected() {
     }
     bench.write("my.import.lock", "{");
     bench.hms(&["review", "my.toml"]).fails(2, &["my.import.lock", "damaged"]);
+    std::fs::remove_file(bench.path("my.import.lock")).unwrap();
+    bench.hms(&["review", "my.toml", "--with", "k8s.yaml"]).fails(2, &["import.lock", "missing"]);
 }
 
 #[test]

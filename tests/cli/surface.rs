@@ -11,8 +11,8 @@ fn help_shows_the_main_path_first_then_groups_and_a_tour() {
         text.split("Options:").next().unwrap().lines().filter(|line| line.starts_with("  "));
     let commands: Vec<&str> = listed.filter_map(|line| line.split_whitespace().next()).collect();
     assert_eq!(
-        commands[..7],
-        ["init", "import", "run", "evolve", "compare", "export", "gui"],
+        commands[..8],
+        ["init", "import", "run", "review", "evolve", "compare", "export", "gui"],
         "{text}"
     );
     for command in ["presets", "advise", "check", "replay", "doctor"] {

@@ -98,7 +98,7 @@ impl<'m, 'a> Judgement<'m, 'a> {
         }
         let reversed = [self.sides[1], self.sides[0]];
         let best = ranked(self.cells(), |cell| self.weight(reversed, *cell, Harm::Errors))[0];
-        if !harmed.iter().any(|(_, cell)| *cell == best)
+        if !harmed.contains(&(Harm::Collapse, best))
             && self.test(reversed, best, Harm::Errors, &LOOKS[..1])? == Test::Significant
         {
             findings.push(self.finding(Kind::Better, best, Harm::Errors, run)?);
@@ -188,6 +188,12 @@ impl<'m, 'a> Judgement<'m, 'a> {
     /// The strongest of each harm, and then the next strongest.
     fn suspicions(&self) -> Vec<(usize, Harm)> {
         let size = |cell, harm| self.matrix.size(self.sides, cell, harm);
+        // No fault adds anything to a system that is down without one.
+        let [before, after] =
+            self.sides.map(|side| Harm::Errors.mean(self.matrix.samples(side, 0)));
+        if hms_search::is_collapse(before, after) {
+            return vec![(0, Harm::Errors)];
+        }
         let all = self.cells().flat_map(|cell| Harm::ALL.map(|harm| (cell, harm)));
         let all = all.filter(|&(cell, harm)| size(cell, harm) >= LOOKS[0].1);
         // Harm without any fault shows in every cell, and is the simplest account of them all.

@@ -53,6 +53,13 @@ impl Proposal {
     ) -> Result<Proposal, Error> {
         let lock = Lock::find(file, model)?;
         let has_lock = lock.is_some();
+        // Every edit of an imported value would count as a change of the files.
+        let text = model.scenario_text();
+        if !has_lock && text.contains("Written by `hms import`") && text.contains("  # read") {
+            let cause = "the file NAME.import.lock, which says what the import read, is missing";
+            let fix = "put it beside the model, or import the unchanged files again";
+            return Err(bad(&file.display().to_string(), cause, fix).into());
+        }
         let old = lock.unwrap_or_default();
         let new = read_files(model, file, paths, &old, stop)?;
         let stack = parse_stack(&new.stack)?;
@@ -61,7 +68,7 @@ impl Proposal {
             check_is_complete(&paths[0], [(&old, &old_stack), (&new, &stack)])?;
             old_stack
         } else {
-            stack_to_replace(model, &stack)
+            stack_to_replace(model, &stack, &new.stack)?
         };
         let differences = if has_lock { differences(&old, &new) } else { Vec::new() };
         // An edited model, or another version of HMS, may read the same files in another way.
@@ -107,7 +114,7 @@ fn read_files(
     // Many systems have a `frontend`.
     let shared = new.services.values().filter(|keys| keys.contains_key("replicas")).count();
     let is_chance = shared < stated.foreign.len()
-        && 2 * shared < new.services.len()
+        && (2 * shared < new.services.len() || !old.objects.is_empty())
         && 2 * new.objects.iter().filter(|it| is_known(it)).count() < new.objects.len();
     if is_unchanged || (stated.is_related && !is_chance) {
         return Ok(new);
@@ -150,14 +157,20 @@ fn check_is_complete(path: &Path, sides: [(&Lock, &Configuration); 2]) -> Result
     Err(bad(&path.display().to_string(), &cause, fix).into())
 }
 
-/// Without a lock: the part of the model's stack that the files are taken to replace.
-fn stack_to_replace(model: &Inputs, new: &Configuration) -> Configuration {
+/// Without a lock: what the stack of the files, with this text, is taken to replace. That is the
+/// defaults of their systems, or the model's own parameters if it lacks one of these systems.
+fn stack_to_replace(
+    model: &Inputs,
+    new: &Configuration,
+    text: &str,
+) -> Result<Configuration, Error> {
     let own = model.stack();
-    if own.systems == new.systems {
-        return own.clone();
+    if new.systems.iter().all(|system| own.systems.contains(system)) {
+        let is_head =
+            |line: &&str| ["version ", "extends ", "system "].iter().any(|it| line.starts_with(it));
+        return parse_stack(&Vec::from_iter(text.lines().filter(is_head)).join("\n"));
     }
-    let is_part = new.systems.iter().all(|system| own.systems.contains(system));
-    Configuration { overrides: Overrides::default(), ..(if is_part { new } else { own }).clone() }
+    Ok(Configuration { overrides: Overrides::default(), ..own.clone() })
 }
 
 /// The lines of a proxy's file mean something else in another section.

@@ -163,6 +163,7 @@ fn remedies(model: &Inputs, service: &str) -> Vec<Vec<Edit>> {
     if stack.probes.enabled {
         steps.push((&own, vec![("probes.readiness_period_seconds", Integer(2))]));
         steps.push((&own, vec![("probes.readiness_initial_delay_seconds", Integer(0))]));
+        steps.push((&own, vec![("deployment.pre_stop_seconds", Integer(5))]));
         steps.push((&own, vec![("probes.liveness", Switch(false))]));
     }
     if stack.systems.is_empty() || stack.systems.iter().any(|system| is_envoy(system)) {

@@ -139,7 +139,10 @@ impl Harm {
     /// The least mean rise that matters, from a baseline with this mean.
     pub(super) fn threshold(self, fault: Fault, before: f64) -> f64 {
         match self {
-            Harm::Errors if fault.is_everyday() => EVERYDAY_ERRORS.max(RISE * before),
+            // A release that already loses a few requests loses some more with any other pace.
+            Harm::Errors if fault.is_everyday() => {
+                before.clamp(EVERYDAY_ERRORS, FAULT_ERRORS).max(RISE * before)
+            }
             Harm::Errors => FAULT_ERRORS.max(RISE * before.min(1.0 - before)),
             Harm::DuplicateWrites => DUPLICATES.max(RISE * before),
             Harm::Latency if fault == Fault::None => EVERYDAY_SLOWDOWN.ln(),
