@@ -64,7 +64,8 @@ impl RisksView {
         let mut map = card(ui, upper, "matrix");
         map.horizontal(|ui| {
             tabs(ui, commands);
-            let change = if review.changes.is_empty() { "" } else { ", before → after" };
+            let change =
+                if review.changes.is_empty() { "" } else { ", before → after; * longer run" };
             note(ui, &format!("users' errors over a run with each fault{change}"));
         });
         self.selected = matrix_ui(&mut map, review, selected).or(self.selected);
@@ -248,7 +249,7 @@ fn cell_ui(ui: &mut Ui, rect: Rect, cell: &Cell, is_selected: bool) -> bool {
     };
     let size = if rect.width() < 105.0 { Size::Small } else { Size::Body };
     let font = if cell.differs || cell.is_harmed { bold(size) } else { regular(size) };
-    let text = format!("{} %", cell.text());
+    let text = format!("{} %{}", cell.text(), if cell.is_long { "*" } else { "" });
     let patch = Button::new(RichText::new(text).font(font).color(colors.text))
         .truncate()
         .fill(colors.ground.lerp_to_gamma(color, share))

@@ -27,7 +27,7 @@ files are of another system; 1 a trial failed; 130 interrupted.
   findings: [{ kind (new, better, risk), harm (collapse, errors, duplicate_writes, latency, lost_replicas), cell,
     sentence, cost, before, after, why, setting, place, replay, replay_error_rate, accept }],
   changes: [{ id, text, place, is_accepted }], not_judged: [{ text, place }],
-  cells: [{ service, fault, cases, before, after (error rates), differs, is_harmed, is_scaled }]";
+  cells: [{ service, fault, cases, before, after (error rates), differs, is_harmed, is_scaled, is_long }]";
 
 /// Maps which faults hurt users, and judges a change of your settings.
 #[derive(Debug, clap::Args)]

@@ -342,7 +342,7 @@ impl<'m, 'a> Judgement<'m, 'a> {
 
     /// One finding for each change and harm. Harm that needs no fault comes first.
     fn most_serious(&self, findings: Vec<Finding>) -> Vec<Finding> {
-        let mut findings = ranked(findings, |it| self.matrix.size(self.sides, it.cell, it.harm));
+        let mut findings = ranked(findings, |it| it.after.unwrap_or_default() - it.before);
         findings.sort_by_key(|it| (self.matrix.sites[it.cell].fault != Fault::None, it.harm));
         let mut seen = BTreeSet::new();
         findings.retain(|it| seen.insert((it.accept.clone(), it.harm)));

@@ -294,6 +294,7 @@ impl<'a> Matrix<'a> {
             after: sides.get(1).map(mean),
             differs: matches!(*sides, [one, other] if is_worse([one, other]) || is_worse([other, one])),
             is_harmed: false,
+            is_long: self.sites[cell].is_long,
             is_scaled: self.sites[cell].divisor > 1,
             example: Example {
                 seed: seeds[case],

@@ -234,15 +234,11 @@ fn not_modelled(differences: &[Difference<'_>], edits: &[Edit]) -> Vec<Remark> {
             || edits.iter().any(|edit| edit.service().is_none_or(|name| object.is_about(name)));
         // In flow style, other fields share the line of a setting.
         let is_alone = || object.fields.iter().filter(|it| it.line == field.line).count() == 1;
-        // What a probe asks for comes and goes with the probe.
-        let is_of_probe = |edit: &Edit| {
+        let is_of_block = |edit: &Edit| {
             edit.service().is_some_and(|name| object.is_about(name))
-                && edit
-                    .key
-                    .strip_prefix("probes.")
-                    .is_some_and(|kind| field.path.contains(&format!(".{kind}Probe.")))
+                && block_of(&edit.key).is_some_and(|block| field.path.contains(block))
         };
-        if edits.iter().any(is_of_probe)
+        if edits.iter().any(is_of_block)
             || (field.is_modelled && has_edit)
             || (own.any(|it| it.field.path == field.path) && is_alone())
         {
@@ -257,6 +253,18 @@ fn not_modelled(differences: &[Difference<'_>], edits: &[Edit]) -> Vec<Remark> {
         place: Some(place.clone()),
     };
     left.into_iter().map(remark).collect()
+}
+
+/// The block of a manifest for which a setting stands as a whole.
+fn block_of(key: &str) -> Option<&'static str> {
+    match key {
+        "probes.liveness" => Some(".livenessProbe."),
+        "probes.readiness" => Some(".readinessProbe."),
+        "probes.startup" => Some(".startupProbe."),
+        "deployment.pre_stop_seconds" => Some(".preStop."),
+        "deployment.strategy" => Some("spec.strategy."),
+        _ => key.starts_with("deployment.max_").then_some("spec.strategy."),
+    }
 }
 
 /// A lower CPU limit does harm only where the CPU is needed, which traces seldom show.

@@ -25,7 +25,7 @@ impl Cell {
     }
 
     fn marked(&self) -> String {
-        self.text() + if self.is_harmed { " ▲" } else { "" }
+        self.text() + if self.is_long { "*" } else { "" } + if self.is_harmed { " ▲" } else { "" }
     }
 }
 
@@ -57,8 +57,11 @@ impl Review {
         let whole = self.cells.iter().filter(|cell| cell.service.is_none());
         let whole =
             Vec::from_iter(whole.map(|cell| format!("{} {}", cell.fault.title(), cell.marked())));
-        let marks =
-            if self.changes.is_empty() { "" } else { ", before → after; ▲ is confirmed harm" };
+        let marks = if self.changes.is_empty() {
+            ""
+        } else {
+            ", before → after; ▲ confirmed harm, * longer run"
+        };
         let is_scaled = self.cells.iter().any(|cell| cell.is_scaled);
         let size = if is_scaled {
             "\nMost cells ran with fewer requests; findings are from the full size."
@@ -146,7 +149,11 @@ impl Review {
         if self.cells.is_empty() {
             return text;
         }
-        let _ = writeln!(text, "\n<details><summary>All faults</summary>\n\n{}\n", self.caption());
+        let _ = writeln!(
+            text,
+            "\n<details><summary>All faults</summary>\n\n{}\n",
+            plain(&self.caption())
+        );
         for (index, row) in self.table().iter().enumerate() {
             let _ = writeln!(text, "| {} | {} |", prose(&row[0]), row[1..].join(" | "));
             if index == 0 {

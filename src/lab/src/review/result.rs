@@ -137,6 +137,8 @@ pub struct Cell {
     pub is_harmed: bool,
     /// Whether its cases ran with fewer requests. Those of a finding never do.
     pub is_scaled: bool,
+    /// Whether its runs were made longer, so that its rates do not compare with those of others.
+    pub is_long: bool,
     /// Its most telling case.
     #[serde(skip)]
     pub example: Example,
