@@ -122,7 +122,7 @@ stack = "istio"
 run = { duration = "63s", warmup = "3s", running = true }
 cluster = { nodes = 3 }
 load = [{ service = "api", arrivals = "1700/s", timeout = "10s" }]
-service = [{ name = "api", replicas = 3, workers = 20, work = "10us", wait = "10ms" }]
+service = [{ name = "api", replicas = 3, workers = 100, work = "10us", wait = "50ms" }]
 
 [[fault]]
 kind = "gray"

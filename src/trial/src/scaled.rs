@@ -19,9 +19,11 @@ use crate::{Outcome, Trial, cost, effective_stack};
 
 /// Requests per second that remain at least: of all users, and of the service of the median call.
 const RATES_MIN: (f64, f64) = (20.0, 4.0);
-/// Thinning comes first while a replica at the entry keeps so many requests in progress, since only
-/// then do requests that hang fill the workers as fast as at full size.
-const IN_PROGRESS_MIN: f64 = 6.0;
+/// Requests that hang fill the workers more slowly by the stretch. Beyond this one, a fault is often
+/// over before they do, and timeouts seem to gain nothing.
+const STRETCH_MAX: f64 = 7.0;
+/// The requests in progress that a replica at the entry keeps: before any stretch, and at least.
+const IN_PROGRESS_MIN: (f64, f64) = (6.0, 2.0);
 /// A stretched request takes at most this share of its user's patience, and of the run, if all its
 /// calls followed each other.
 const LATENCY_MAX: (f64, f64) = (0.04, 0.007);
@@ -120,11 +122,13 @@ impl Bounds {
         let bottlenecks = workers.chain(cores).filter(|(busy, all)| *busy >= BOTTLENECK * all);
         let thinning = least(&mut bottlenecks.map(|(_, all)| all));
         let entries = || loads.iter().map(|load| load.service.index());
+        let leaving =
+            |count: f64| least(&mut entries().map(|at| busy_in_one(at) / count)).min(thinning);
         Bounds {
-            stretch: least(&mut entries().map(|at| longest * rates[at] / busy[at])),
-            thinning,
-            first_thinning: least(&mut entries().map(|at| busy_in_one(at) / IN_PROGRESS_MIN))
-                .min(thinning),
+            stretch: least(&mut entries().map(|at| longest * rates[at] / busy[at]))
+                .min(STRETCH_MAX),
+            thinning: leaving(IN_PROGRESS_MIN.1),
+            first_thinning: leaving(IN_PROGRESS_MIN.0),
             patience,
         }
     }

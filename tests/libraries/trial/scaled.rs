@@ -43,11 +43,11 @@ fn whole_and_settled(scenario: &Arc<Scenario>) -> [Outcome; 2] {
 #[test]
 fn a_scaled_model_is_as_busy_and_a_timeout_cuts_as_much_of_it() {
     let scenario = parse(SCENARIO);
-    let scale = Scale::new(&scenario, 10);
+    let scale = Scale::new(&scenario, 7);
     let small = scale.apply(trial(&scenario, "[[override]]\ntimeout = '40ms'"));
     let outcome = small.run().unwrap();
     let tally = outcome.recorder.reasons.of(ServiceId::from_index(0)).unwrap();
-    assert!(tally.requests.abs_diff(3_900) < 200, "{}", tally.requests);
+    assert!(tally.requests.abs_diff(5_570) < 200, "{}", tally.requests);
     let busy =
         tally.worker_time().as_secs_f64() / 120.0 / f64::from(small.scenario.services[0].workers);
     assert!((busy - 0.65).abs() < 0.05, "{busy}");
@@ -61,11 +61,11 @@ fn a_scaled_model_is_as_busy_and_a_timeout_cuts_as_much_of_it() {
 #[test]
 fn a_bottleneck_keeps_a_worker_and_a_closed_load_its_size() {
     let divisor = |text: &str| greatest_divisor(&parse(text));
-    assert_eq!(divisor(SCENARIO), 32);
+    assert_eq!(divisor(SCENARIO), 22);
     // These users leave no room for a stretch.
     let hasty = SCENARIO.replace("\"10s\"", "\"200ms\"");
-    assert_eq!(divisor(&hasty), 10);
-    assert_eq!(divisor(&hasty.replace("workers = 10", "workers = 100")), 32);
+    assert_eq!(divisor(&hasty), 3);
+    assert_eq!(divisor(&hasty.replace("workers = 10", "workers = 2")), 2);
     assert_eq!(
         divisor(&SCENARIO.replace("\"650/s\"", "{ kind = 'closed', clients = 900, think = '1s' }")),
         1

@@ -43,7 +43,7 @@ impl Sizes {
         }
         Sizes {
             search: Size::OneIn(divisor),
-            survivors: Size::OneIn(divisor.isqrt().max(divisor.div_ceil(GROWTH_MAX))),
+            survivors: Size::OneIn(((divisor - 1).isqrt() + 1).max(divisor.div_ceil(GROWTH_MAX))),
             verdict: Size::OneIn(1),
         }
     }

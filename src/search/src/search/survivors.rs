@@ -15,7 +15,7 @@ use super::generations::Search;
 use super::rating::{Rated, Sample, rank};
 use super::scoring::Scoring;
 use super::trials::{BASELINE, Trials};
-use super::variation::{next_values, other_values};
+use super::variation::{next_values, other_values, with_wide_timeouts};
 use crate::campaign::settings::CASES_GROWTH_MAX;
 use crate::evaluation::Stopped;
 use crate::genes::space::Changes;
@@ -25,7 +25,7 @@ const POWER: (usize, usize) = (40, 36);
 const FLIPS: usize = 399;
 
 /// Chooses anew among the winner and its best rivals on a third of the seeds: the other finalists,
-/// the earlier leaders, and the winner with other counts and limits, since these do not scale.
+/// the earlier leaders, and the winner with other counts, limits and timeouts, since these scale badly.
 pub(crate) fn race(
     trials: &mut Trials<'_>,
     search: &Search<'_>,
@@ -42,6 +42,7 @@ pub(crate) fn race(
     };
     let neighbors = [next_values(space, winner), other_values(space, winner)].concat();
     let mut rivals = BTreeSet::from_iter(neighbors.into_iter().filter(has_other_count));
+    rivals.extend(with_wide_timeouts(space, winner));
     rivals.extend(finalists.iter().take(FINALISTS).map(|one| one.changes.clone()));
     // The scaled model may have stopped one for harm that only it shows.
     let mut leaders = Vec::from_iter(search.steps.iter().map(|step| step.leader.clone()));

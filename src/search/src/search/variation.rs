@@ -220,6 +220,19 @@ impl Guide for Variation<'_> {
     }
 }
 
+/// The parent with the widest timeout at a third and at two thirds of its values. Such timeouts free
+/// the workers that hanging calls hold, and the failures of a scaled model point to that too seldom.
+pub(crate) fn with_wide_timeouts(space: &Space, parent: &Changes) -> Vec<Changes> {
+    let timeouts =
+        space.genes.iter().enumerate().filter(|(_, gene)| gene.setting.name == "timeout");
+    let widest = timeouts.max_by_key(|(_, gene)| (gene.services.len(), !gene.reads_only));
+    let steps = widest
+        .into_iter()
+        .flat_map(|(at, gene)| [1, 2].map(|thirds| (at, thirds * gene.values.len() / 3)));
+    let children = steps.map(|step| Changes::from_iter(parent.clone().into_iter().chain([step])));
+    children.filter(|child| child.len() <= CHANGES_MAX).collect()
+}
+
 /// For each change, the parent with a value halfway to the baseline's, or to the highest if the
 /// baseline sets none.
 pub(crate) fn other_values(space: &Space, parent: &Changes) -> Vec<Changes> {

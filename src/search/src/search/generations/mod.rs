@@ -26,7 +26,7 @@ use super::problem::TuningProblem;
 use super::rating::{Rated, Sample, rate};
 use super::scoring::{HARM_PRICE, HARM_PRICES, Scoring};
 use super::trials::{BASELINE, Trials};
-use super::variation::{CHANGES_MAX, Variation, next_values, other_values};
+use super::variation::{CHANGES_MAX, Variation, next_values, other_values, with_wide_timeouts};
 use crate::evaluation::Stopped;
 use crate::genes::space::{Changes, Space, without_each};
 use crate::stress::faults::Faults;
@@ -275,6 +275,9 @@ impl<'a> Search<'a> {
             let leader = &self.population[0].changes;
             self.queued.extend(self.space.widened(leader));
             self.queued.extend(guided.guide_mut().broad_changes(leader));
+            if self.problem.settings.sizes.are_scaled() {
+                self.queued.extend(with_wide_timeouts(self.space, leader));
+            }
         }
         let mut left = self.problem.settings.population;
         let mut has_new_leader = false;
