@@ -138,7 +138,9 @@ fn files_of_another_system_and_missing_parts_are_rejected() {
     let bench = imported(MANIFESTS);
     for (text, cause) in [
         (MANIFESTS.replace("web", "bank"), "another system"),
-        (MANIFESTS.replace("replicas: 3", "replicas: 0"), "no replicas of web"),
+        (MANIFESTS.replace("replicas: 3", "replicas: 0"), "web is scaled to 0"),
+        (MANIFESTS.replace("replicas: 3", "replicas: 0"), "k8s.yaml:5"),
+        (MANIFESTS.split_once("---").unwrap().1.to_owned(), "no replicas of web"),
         (MANIFESTS.rsplit_once("---").unwrap().0.to_owned(), "no settings of istio"),
     ] {
         bench.write("k8s.yaml", &text);
@@ -174,4 +176,85 @@ fn a_scenario_without_episodes_gets_a_map_in_which_names_stay_text() {
     assert!(
         markdown.contains(r"\<b\>\|") && !markdown.contains("<b>") && !markdown.contains("@all")
     );
+}
+
+const ONE_FAULT: [&str; 2] = ["--set", "episodes={errors=1}"];
+
+#[test]
+fn an_edit_excuses_only_the_fields_of_its_object_and_topic() {
+    let changed = MANIFESTS
+        .replace("replicas: 3", "replicas: 4")
+        .replace("apps/v1", "apps/v1beta1")
+        .replace("{host: web}", "{host: web, subset: v9}")
+        .replace("- route:", "- match: [{uri: {prefix: /}}]\n    route:")
+        .replace("port: 80}}", "port: 81}}\n        livenessProbe: {tcpSocket: {port: 9999}}")
+        + "---\napiVersion: networking.istio.io/v1\nkind: DestinationRule\nmetadata: {name: rule}\n\
+           spec: {host: web, trafficPolicy: {outlierDetection: {consecutive5xxErrors: 99}}}\n";
+    let left =
+        review(&imported(MANIFESTS), &changed, &ONE_FAULT, "not_judged")["not_judged"].to_string();
+    for field in ["apiVersion", "subset", "match", "httpGet.port", "tcpSocket.port"] {
+        assert!(left.contains(field), "{field}: {left}");
+    }
+    assert!(!left.contains("DestinationRule"), "{left}");
+}
+
+#[test]
+fn moved_lines_and_entries_of_nginx_are_listed_without_secrets_or_absolute_paths() {
+    let text = "http {\nmap $http_key $ok {\nsk_live_123 1;\n}\ngeo $near {\n10.0.0.0/8 1;\n}\n\
+        upstream web {\nserver 10.0.0.1;\n}\nserver {\nlocation /admin {\ndeny all;\n}\n\
+        location / {\nproxy_pass http://web;\nproxy_read_timeout 5s;\n}\n}\n}\n";
+    let bench = Bench::new();
+    bench.write("nginx.conf", text);
+    let file = bench.path("nginx.conf").display().to_string();
+    bench.hms(&["import", &file, "--out", "model/my.toml"]).ok();
+    let lock = std::fs::read_to_string(bench.path("model/my.import.lock")).unwrap();
+    assert!(lock.contains("\"../nginx.conf") && !lock.contains(&file) && !lock.contains("sk_live"));
+    for (old, new, line) in [
+        ("123", "456", 3),
+        ("/8 1", "/8 0", 6),
+        ("deny all;\n}\nlocation / {", "}\nlocation / {\ndeny all;", 13),
+    ] {
+        bench.write("nginx.conf", &text.replace(old, new));
+        let review =
+            bench.hms(&["review", "model/my.toml", "--with", "nginx.conf", "--json"]).json();
+        assert_eq!(review["not_judged"][0]["place"]["line"], line, "{review}");
+        assert!(!review.to_string().contains("sk_live"));
+    }
+}
+
+#[test]
+fn a_folder_with_two_namespaces_is_unchanged_until_a_secret_or_an_unread_file_changes() {
+    let within =
+        |name: &str| MANIFESTS.replace("{name: web}", &format!("{{name: web, namespace: {name}}}"));
+    let secret =
+        "apiVersion: v1\nkind: Secret\nmetadata: {name: s}\nstringData: {pin: '4711', b: c}\n";
+    let bench = imported(&within("shop"));
+    bench.write("ops.yaml", &within("ops").replace("web", "grafana"));
+    bench.write("app.yaml", "timeout: 5s\n");
+    bench.write("secret.yaml", secret);
+    bench.hms(&["import", ".", "--out", "my.toml", "--force"]).ok();
+    assert!(!std::fs::read_to_string(bench.path("my.import.lock")).unwrap().contains("stringData"));
+    std::fs::remove_file(bench.path("spans.csv")).unwrap();
+    let review = || bench.hms(&["review", "my.toml", "--with", ".", "--json"]).json();
+    assert_eq!(review()["verdict"], "unchanged");
+    for (file, text) in [
+        ("app.yaml", "timeout: 1ms\n"),
+        ("deny.yaml", "apiVersion: v1\nkind: NetworkPolicy\nmetadata: {name: deny\nspec: {}\n"),
+        ("secret.yaml", &secret.replace("4711", "4712")),
+    ] {
+        bench.write(file, text);
+        assert!(review()["not_judged"].to_string().contains(file), "{file}");
+    }
+}
+
+#[test]
+fn a_change_of_the_whole_stack_shows_all_its_values() {
+    let bench = imported(MANIFESTS.rsplit_once("---").unwrap().0);
+    bench.write("k8s.yaml", MANIFESTS);
+    let ended = bench
+        .hms(&[&["review", "my.toml", "--with", "k8s.yaml", "--json"], &ONE_FAULT[..]].concat());
+    let review: Value = serde_json::from_str(&ended.stdout).unwrap();
+    let mut changes = review["changes"].as_array().unwrap().iter().map(Value::to_string);
+    let change = changes.find(|it| it.contains("all.system-")).unwrap();
+    assert!(change.contains("istio") && change.contains("retry."), "{change}");
 }

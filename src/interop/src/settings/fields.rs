@@ -17,6 +17,14 @@ const OPAQUE: [&str; 9] =
 const NAMED: [&str; 5] = ["containers", "env", "ports", "volumeMounts", "volumes"];
 /// These say which object it is, or are written by the cluster.
 const SKIPPED: [&str; 4] = ["kind", "metadata.name", "metadata.namespace", "status"];
+/// The directives of nginx that are named. Another first word may be a secret, as in a `map`.
+const DIRECTIVES: &str = "access_log add_header alias allow auth_basic auth_request \
+    client_max_body_size deny error_log error_page geo grpc_pass grpc_read_timeout gzip hash http if \
+    include ip_hash keepalive keepalive_timeout least_conn limit_conn limit_req limit_req_zone listen \
+    location map mirror proxy_buffering proxy_cache proxy_connect_timeout proxy_http_version \
+    proxy_next_upstream proxy_next_upstream_timeout proxy_next_upstream_tries proxy_pass \
+    proxy_read_timeout proxy_send_timeout proxy_set_header random resolver return rewrite root server \
+    server_name set ssl_certificate try_files upstream worker_connections worker_processes";
 /// Everything below a path of this length is one field.
 const PATH_LENGTH_MAX: usize = 120;
 
@@ -36,7 +44,7 @@ pub struct Object {
 /// A value of an object, or a line of a file.
 #[derive(Clone, Debug)]
 pub struct Field {
-    /// Its keys, or the first word of the line.
+    /// Its keys, or the first word of the line; empty for a line of brackets.
     pub path: String,
     /// It may be a secret, so it must reach no output.
     pub value: String,
@@ -62,6 +70,9 @@ pub(super) fn objects(
             fields: Vec::new(),
         };
         object.add(stated.node, "", true);
+        if stated.kind == "Secret" {
+            object.join_fields();
+        }
         objects.push(object);
     }
     let read = BTreeSet::from_iter(found.settings.iter().filter_map(|it| it.place.as_ref()));
@@ -71,8 +82,19 @@ pub(super) fn objects(
 }
 
 impl Object {
+    /// The digest of a short value by itself would nearly identify it.
+    fn join_fields(&mut self) {
+        let all = BTreeSet::from_iter(self.fields.drain(..).map(|it| (it.path, it.value)));
+        let value = all
+            .iter()
+            .flat_map(|(path, value)| [path.as_str(), "\0", value.as_str(), "\0"])
+            .collect();
+        let path = "its content".to_owned();
+        self.fields.push(Field { path, value, line: self.place.line, is_modelled: false });
+    }
+
     fn add(&mut self, node: Node<'_>, path: &str, is_modelled: bool) {
-        if SKIPPED.contains(&path) || path.ends_with("apiVersion") {
+        if SKIPPED.contains(&path) {
             return;
         }
         let is_leaf = node.entries().next().is_none() && node.items().next().is_none();
@@ -106,16 +128,26 @@ impl Object {
 
 fn of_file(source: &Source, read: &BTreeSet<&Place>) -> Object {
     let place = |line| Place { file: source.name.clone(), line };
+    let system = system_of(source);
     let mut fields = Vec::new();
     for (text, line) in source.text.lines().zip(1..) {
         let words = Vec::from_iter(text.split_whitespace().take_while(|it| !it.starts_with('#')));
         let value = words.join(" ");
+        if value.is_empty() {
+            continue;
+        }
         let mut keys = value.split([' ', ':', '=', '"', '{', ';']);
-        let Some(key) = keys.find(|key| key.starts_with(char::is_alphabetic)) else { continue };
+        let key = keys.find(|key| key.starts_with(char::is_alphabetic)).unwrap_or_default();
+        let is_name = match system {
+            Some(System::Nginx) => DIRECTIVES.split(' ').any(|known| known == key),
+            _ => !key.is_empty(),
+        };
         // A word that stands alone may be part of a secret.
         let has_value = words.len() > 1 || value.contains([':', ';', '.']);
         let is_item = value.starts_with('-') && !value.contains(": ");
-        let path = if has_value && !is_item {
+        let path = if value.chars().all(|sign| "{}[],- ".contains(sign)) {
+            String::new()
+        } else if is_name && has_value && !is_item {
             format!("{key:.PATH_LENGTH_MAX$}")
         } else {
             "a value".to_owned()
@@ -123,6 +155,6 @@ fn of_file(source: &Source, read: &BTreeSet<&Place>) -> Object {
         let is_modelled = key == "server" || read.contains(&place(Some(line)));
         fields.push(Field { path, value, line: Some(line), is_modelled });
     }
-    let name = system_of(source).map_or("properties", System::name).to_owned();
+    let name = system.map_or("properties", System::name).to_owned();
     Object { name, place: place(None), subjects: BTreeSet::new(), fields }
 }

@@ -286,6 +286,7 @@ fn read_files(
     };
     let request = selection::Request {
         paths: &options.patch,
+        has_model: true,
         namespaces: &options.namespaces,
         target: Some(options.system),
         command: &command,

@@ -45,6 +45,18 @@ pub(crate) fn canonical(path: &Path) -> PathBuf {
     path.canonicalize().unwrap_or_else(|_| path.to_owned())
 }
 
+/// The way from a folder to a file, which need not exist.
+pub(super) fn relative(file: &Path, folder: &Path) -> PathBuf {
+    let file = Path::new(".").join(file);
+    let resolve =
+        |above: &Path| Some(above.canonicalize().ok()?.join(file.strip_prefix(above).ok()?));
+    let real = file.ancestors().skip(1).find_map(resolve).unwrap_or_else(|| file.clone());
+    let folder = canonical(folder);
+    let shared = real.iter().zip(&folder).take_while(|(one, other)| one == other).count();
+    let up = PathBuf::from_iter(folder.iter().skip(shared).map(|_| ".."));
+    up.join(PathBuf::from_iter(real.iter().skip(shared)))
+}
+
 /// Whether a file is a document, a script, source code or a backup.
 pub(super) fn is_stray(file: &Path) -> bool {
     let name = file_name(file);

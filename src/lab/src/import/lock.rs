@@ -15,6 +15,7 @@ use hms_trial::settings::Scope;
 use serde::{Deserialize, Serialize};
 
 use super::files::bad;
+use super::layout::{folder_of, relative};
 
 const ENDING: &str = "import.lock";
 
@@ -28,6 +29,9 @@ pub(crate) struct Lock {
     /// By scope and key.
     places: Vec<(String, String, Place)>,
     pub(crate) objects: Vec<Object>,
+    /// The files that were not read, each with its digest.
+    #[serde(default)]
+    pub(crate) unread: Vec<(String, u16)>,
 }
 
 /// As [`settings::Object`].
@@ -43,15 +47,25 @@ pub(crate) struct Object {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Field {
     pub(crate) path: String,
-    /// So short that very many values share it, since the value may be a password.
     pub(crate) digest: u16,
     pub(crate) line: Option<usize>,
     pub(crate) is_modelled: bool,
 }
 
+/// So short that very many values share it, since the value may be a password.
+pub(crate) fn digest(value: &str) -> u16 {
+    let [first, second, ..] = *blake3::hash(value.as_bytes()).as_bytes();
+    u16::from_le_bytes([first, second])
+}
+
 impl Object {
+    /// Whether its fields are the lines of a file.
+    pub(crate) fn is_file(&self) -> bool {
+        self.subjects.is_empty()
+    }
+
     pub(crate) fn is_about(&self, service: &str) -> bool {
-        self.subjects.is_empty() || self.subjects.contains(service)
+        self.is_file() || self.subjects.contains(service)
     }
 
     pub(crate) fn place_of(&self, field: &Field) -> Place {
@@ -60,10 +74,12 @@ impl Object {
 }
 
 impl Lock {
-    pub(crate) fn new(stated: Stated, namespaces: &[String]) -> Lock {
-        let field = |settings::Field { path, value, line, is_modelled }| {
-            let [first, second, ..] = *blake3::hash(value.as_bytes()).as_bytes();
-            Field { path, digest: u16::from_le_bytes([first, second]), line, is_modelled }
+    pub(crate) fn new(stated: Stated, namespaces: &[String], unread: Vec<(PathBuf, u16)>) -> Lock {
+        let field = |settings::Field { path, value, line, is_modelled }| Field {
+            path,
+            digest: digest(&value),
+            line,
+            is_modelled,
         };
         let object = |settings::Object { name, place, subjects, fields }| Object {
             name,
@@ -88,6 +104,30 @@ impl Lock {
             stack: stated.stack,
             places: stated.places.into_iter().map(place).collect(),
             objects: stated.objects.into_iter().map(object).collect(),
+            unread: unread
+                .iter()
+                .map(|(path, digest)| (path.display().to_string(), *digest))
+                .collect(),
+        }
+    }
+
+    /// The text of its file beside a scenario. The paths in it start from that folder.
+    pub(super) fn into_text(mut self, scenario: &Path) -> String {
+        self.change_paths(|file| relative(file, folder_of(scenario)));
+        serde_json::json!(self).to_string() + "\n"
+    }
+
+    fn change_paths(&mut self, change: impl Fn(&Path) -> PathBuf) {
+        let places = self.places.iter_mut().map(|(_, _, place)| place);
+        let places = places.chain(self.objects.iter_mut().map(|object| &mut object.place));
+        let files = places.map(|it| &mut it.file).chain(self.unread.iter_mut().map(|it| &mut it.0));
+        for file in files {
+            let changed = change(Path::new(file)).display().to_string();
+            // The comments of the stack name files too.
+            if Path::new(file).is_absolute() {
+                self.stack = self.stack.replace(file.as_str(), &changed);
+            }
+            *file = changed;
         }
     }
 
@@ -110,8 +150,13 @@ impl Lock {
             bad(&path.display().to_string(), &cause, "restore it, or import the system again")
         };
         let text = hms_inputs::text_files::read_text(&path).map_err(|it| wrong(it.to_string()))?;
-        let lock = serde_json::from_str(&text);
-        lock.map(Some).map_err(|error| wrong(format!("it is damaged: {error}")))
+        let mut lock: Lock = serde_json::from_str(&text)
+            .map_err(|error| wrong(format!("it is damaged: {error}")))?;
+        lock.change_paths(|file| {
+            let file = folder_of(&path).join(file);
+            if file.is_absolute() { file } else { relative(&file, Path::new(".")) }
+        });
+        Ok(Some(lock))
     }
 
     /// Where the files state a setting of the stack.

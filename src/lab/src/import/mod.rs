@@ -179,14 +179,21 @@ pub fn import(paths: &[PathBuf], options: &Options, stop: Stop<'_>) -> Result<Ou
     check_free(&Lock::path(&options.out), true)?;
     let mut found = Found::read(paths)?;
     let command = &|paths: &str| options.command(paths);
-    let request =
-        selection::Request { paths, namespaces: &options.namespaces, target: None, command, stop };
+    let request = selection::Request {
+        paths,
+        namespaces: &options.namespaces,
+        target: None,
+        has_model: false,
+        command,
+        stop,
+    };
     let selection = Selection::make(&mut found, &request)
         .map_err(|error| if stop() { Error::Interrupted } else { error.into() })?;
     if let Some(path) = [&options.out, &stack].into_iter().find(|path| found.has_used(path)) {
         return Err(Error::Occupied(path.clone()));
     }
     let mut notes = [selection.notes.clone(), notes_on_files(&found)].concat();
+    let unread = selection.unread(&found, &options.out);
     let measured = if found.traces.is_empty() { None } else { Some(model::measure(found.spans)?) };
     let operations = measured.as_ref().map(model::Model::operations).unwrap_or_default();
     let settings = settings::read_for(&found.settings, operations)?;
@@ -215,11 +222,12 @@ pub fn import(paths: &[PathBuf], options: &Options, stop: Stop<'_>) -> Result<Ou
         return Err(Error::Interrupted);
     }
     let stated = scenario::stated::read(inputs.stated_scenario(), &found.settings)?;
-    let lock = json!(Lock::new(stated, &options.namespaces)).to_string() + "\n";
+    let lock = Lock::new(stated, &options.namespaces, unread);
     write(&texts, &options.out, &stack)?;
     if found.settings.is_empty() {
         single_files::remove(&Lock::path(&options.out))?;
     } else {
+        let lock = lock.into_text(&options.out);
         single_files::replace(&Lock::path(&options.out), lock.as_bytes())?;
     }
     notes.extend(texts.notes);

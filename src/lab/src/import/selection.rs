@@ -16,8 +16,9 @@ use hms_interop::source::Source;
 use hms_machine::format::counted;
 
 use super::environments::{self, Set};
-use super::files::{Found, Located, bad};
+use super::files::{Found, Located, bad, read_source};
 use super::layout::{self, STDIN, folder_of};
+use super::lock::digest;
 use super::parts::{self, Origin, Part};
 use super::render::Renderer;
 use crate::Stop;
@@ -32,6 +33,8 @@ pub(crate) struct Request<'a> {
     pub(crate) namespaces: &'a [String],
     /// The system of an export; `None` for an import.
     pub(crate) target: Option<System>,
+    /// Whether a scenario exists already, as for an export or a review.
+    pub(crate) has_model: bool,
     /// The user's command, with these arguments in place of its paths.
     pub(crate) command: &'a dyn Fn(&str) -> String,
     pub(crate) stop: Stop<'a>,
@@ -98,6 +101,30 @@ impl Selection {
     pub(super) fn paths(&self) -> Vec<PathBuf> {
         let paths = self.parts.iter().flat_map(|it| [&it.at.path].into_iter().chain(it.values()));
         paths.cloned().collect()
+    }
+
+    /// The files that may have settings and are in no part, each with the digest of its text.
+    pub(crate) fn unread(&self, found: &Found, scenario: &Path) -> Vec<(PathBuf, u16)> {
+        let mut read = self.paths();
+        read.push(scenario.to_owned());
+        for part in &self.parts {
+            read.extend(part.sources.iter().map(|source| PathBuf::from(&source.name)));
+            if let Origin::Overlay(overlay) = &part.origin
+                && !overlay.is_plain
+            {
+                read.extend_from_slice(&overlay.inputs);
+            }
+        }
+        let read = BTreeSet::from_iter(read.iter().map(|path| layout::canonical(path)));
+        let recognized = found.files.iter().map(|(at, _)| at.path.as_path());
+        let all = found.skipped.iter().map(Path::new).chain(recognized);
+        all.filter(|path| !layout::is_stray(path) && !read.contains(&layout::canonical(path)))
+            .filter(|path| !layout::file_name(path).ends_with(".stack.toml"))
+            .filter_map(|path| {
+                let text = read_source(path).ok()?.text.replace('\r', "");
+                Some((path.to_owned(), digest(&text)))
+            })
+            .collect()
     }
 
     /// All parts, each with its outline or its error.
@@ -245,9 +272,9 @@ impl Menu<'_> {
             let groups = namespaces::groups(outlines());
             let names = Vec::from_iter(groups.iter().flat_map(|group| &group.workloads));
             let is_ambiguous = BTreeSet::from_iter(&names).len() < names.len();
-            // Traces, or the scenario of an export, already say which services are meant.
+            // Traces, or a scenario, already say which services are meant.
             let is_decided = !self.request.namespaces.is_empty()
-                || self.request.target.is_some()
+                || self.request.has_model
                 || !self.found.traces.is_empty();
             if groups.len() < 2 || (is_decided && !is_ambiguous) {
                 let workloads = outlines().flat_map(|it| it.services.iter().cloned()).collect();

@@ -32,8 +32,10 @@ enum Action {
     Scenario(Vec<(String, String)>),
     /// Sets or removes an override.
     Override(&'static str, Option<Value>),
-    /// Takes over the systems and parameters in which the second stack differs from the first.
-    Stack(Arc<[Configuration; 2]>),
+    /// Sets a parameter of the whole stack, perhaps as a part of a change of its systems.
+    Parameter { value: Value, is_of_system: bool },
+    /// Takes over the systems of this stack.
+    Systems(Arc<Configuration>),
 }
 
 impl Edit {
@@ -66,6 +68,7 @@ impl Edit {
     /// Edits of one service and topic make sense only together.
     pub(super) fn topic(&self) -> &str {
         match self.key.split('.').next().unwrap_or_default() {
+            _ if matches!(self.action, Action::Parameter { is_of_system: true, .. }) => "system",
             "timeout" | "deadline" | "retry" => "route",
             "bulkhead" => "connections",
             component => component,
@@ -92,22 +95,23 @@ pub(super) fn of_stack(model: &Inputs, old: Configuration, new: Configuration) -
             edits.push(Edit::setting(model, scope.clone(), key, after.copied()));
         }
     }
-    let mut pairs = document::parameters(&old).into_iter().zip(document::parameters(&new));
-    let first = if old.systems == new.systems {
-        let found = pairs.find(|((_, before), (_, after))| before != after);
-        found.map(|((known, before), (_, after))| {
-            (known.name, [before, after].map(|it| it.to_string()))
-        })
-    } else {
-        Some(("system", [&old, &new].map(|stack| stack.systems.join(" + "))))
-    };
-    edits.extend(first.map(|(key, values)| Edit {
+    let of_all = |key: &str, values: [String; 2], action| Edit {
         scope: Scope::ALL_CALLS,
         key: key.to_owned(),
         values: values.map(|value| Some(value).filter(|value| !value.is_empty())),
         place: None,
-        action: Action::Stack(Arc::new([old, new])),
-    }));
+        action,
+    };
+    let pairs = document::parameters(&old).into_iter().zip(document::parameters(&new));
+    let is_of_system = old.systems != new.systems;
+    if is_of_system {
+        let values = [&old, &new].map(|stack| stack.systems.join(" + "));
+        edits.push(of_all("system", values, Action::Systems(Arc::new(new))));
+    }
+    for ((known, before), (_, value)) in pairs.filter(|(old, new)| old.1 != new.1) {
+        let values = [before, value].map(|it| it.to_string());
+        edits.push(of_all(known.name, values, Action::Parameter { value, is_of_system }));
+    }
     edits
 }
 
@@ -172,7 +176,8 @@ pub(super) fn apply<'a>(
 ) -> Result<Inputs, InputError> {
     let mut stack = model.stack().clone();
     let mut sets = Vec::new();
-    for Edit { scope, action, .. } in edits {
+    let mut parameters = Vec::new();
+    for Edit { scope, key, action, .. } in edits {
         match action {
             Action::Scenario(own) => sets.extend_from_slice(own),
             Action::Override(key, Some(value)) => {
@@ -184,14 +189,14 @@ pub(super) fn apply<'a>(
                     all.with(scope, key, value)
                 });
             }
-            Action::Stack(stacks) => {
-                let [old, new] = &**stacks;
-                stack = document::apply(&stack, &document::difference(old, new));
-                if old.systems != new.systems {
-                    stack.systems = Arc::clone(&new.systems);
-                }
+            Action::Parameter { value, .. } => {
+                parameters.push((key.clone(), document::setting(*value)))
             }
+            Action::Systems(new) => stack.systems = Arc::clone(&new.systems),
         }
+    }
+    if !parameters.is_empty() {
+        stack = document::apply(&stack, &parameters.into_iter().collect());
     }
     if sets.is_empty() && hms_trial::settings::check(model.stated_scenario(), &stack).is_ok() {
         return Ok(model.with_stack(stack));

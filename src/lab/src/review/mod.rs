@@ -9,6 +9,7 @@
 //! **Contract.** The result depends on the model, its seed and the files, and not on threads. No
 //! file is written.
 
+mod differences;
 mod edits;
 mod error;
 mod judgement;

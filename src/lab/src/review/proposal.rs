@@ -10,17 +10,18 @@ use std::path::{Path, PathBuf};
 use hms_inputs::Inputs;
 use hms_inputs::input_files::{read_stack_text, stack_text_at};
 use hms_inputs::shell::quoted;
+use hms_interop::error::BadInput;
 use hms_interop::scenario::stated;
-use hms_interop::source::Place;
 use hms_stack::Configuration;
 use hms_trial::settings::{Overrides, Scope, effective};
 
+use super::differences::{differences, locate, moved, not_modelled, unread};
 use super::edits::{self, Edit};
 use super::error::Error;
 use super::result::{Change, Remark, listed};
 use crate::Stop;
 use crate::import::files::{Found, bad};
-use crate::import::lock::{Field, Lock, Object, likeness};
+use crate::import::lock::{Lock, Object, digest};
 use crate::import::selection::{Request, Selection};
 
 /// What some files change in a model.
@@ -35,13 +36,6 @@ pub(super) struct Proposal {
 pub(super) struct Group {
     pub(super) change: Change,
     pub(super) edits: Vec<Edit>,
-}
-
-/// A field that is new, has another value, or is gone.
-struct Difference<'a> {
-    object: &'a Object,
-    field: &'a Field,
-    place: Place,
 }
 
 impl Proposal {
@@ -71,9 +65,11 @@ impl Proposal {
             stack_to_replace(model, &stack, &new.stack)?
         };
         let differences = if has_lock { differences(&old, &new) } else { Vec::new() };
+        let moved = moved([&old, &new], &differences);
+        let unread = unread([&old, &new]);
         // An edited model, or another version of HMS, may read the same files in another way.
-        if has_lock && differences.is_empty() && is_in_same_order(&old, &new) {
-            return Ok(Proposal::default());
+        if has_lock && differences.is_empty() && moved.is_none() {
+            return Ok(Proposal { groups: Vec::new(), not_modelled: Vec::from_iter(unread) });
         }
         let mut edits = edits::of_scenario(model, &old, &new);
         edits.extend(edits::of_stack(model, old_stack, stack));
@@ -84,7 +80,8 @@ impl Proposal {
             let now = effective(changed.stated_scenario(), changed.stack(), &edit.scope, &edit.key);
             edit.values[1] = edit.values[1].take().or(now.map(|value| value.to_string()));
         }
-        let mut not_modelled = not_modelled(&differences, &edits);
+        let mut not_modelled = not_modelled([&old, &new], &differences, &edits);
+        not_modelled.extend(moved.into_iter().chain(unread));
         not_modelled.extend(edits.iter().filter_map(|edit| assumed_work(model, &changed, edit)));
         if !has_lock {
             let text = "No NAME.import.lock is beside the model, so the values of these files replace \
@@ -103,12 +100,27 @@ fn read_files(
     stop: Stop<'_>,
 ) -> Result<Lock, Error> {
     let mut found = Found::read(paths)?;
-    let command = &|paths: &str| format!("hms review {} --with {paths}", quoted(file));
-    let request = Request { paths, namespaces: &old.namespaces, target: None, command, stop };
-    Selection::make(&mut found, &request)
+    let command = &|paths: &str| {
+        // Only an import chooses namespaces.
+        if paths.contains(" --namespace ") {
+            format!("hms import {paths}")
+        } else {
+            format!("hms review {} --with {paths}", quoted(file))
+        }
+    };
+    let request = Request {
+        paths,
+        namespaces: &old.namespaces,
+        target: None,
+        has_model: true,
+        command,
+        stop,
+    };
+    let selection = Selection::make(&mut found, &request)
         .map_err(|error| if stop() { Error::Interrupted } else { error.into() })?;
     let stated = stated::read(model.stated_scenario(), &found.settings)?;
-    let new = Lock::new(stated.clone(), &old.namespaces);
+    let new = Lock::new(stated.clone(), &old.namespaces, selection.unread(&found, file));
+    check_is_running(old, &new)?;
     let is_known = |object: &Object| old.objects.iter().any(|it| it.name == object.name);
     let is_unchanged = !new.objects.is_empty() && differences(old, &new).is_empty();
     // Many systems have a `frontend`.
@@ -137,12 +149,36 @@ fn parse_stack(text: &str) -> Result<Configuration, Error> {
     Ok(read_stack_text(text)?.configuration().clone())
 }
 
+fn runs(lock: &Lock, service: &str) -> bool {
+    lock.services.get(service).is_some_and(|keys| keys.contains_key("replicas"))
+}
+
+/// A model cannot have a service without replicas.
+fn check_is_running(old: &Lock, new: &Lock) -> Result<(), BadInput> {
+    let has_stopped =
+        |name: &&String| !runs(new, name) && (runs(old, name) || old.objects.is_empty());
+    for service in new.services.keys().filter(has_stopped) {
+        for object in &new.objects {
+            let mut versions =
+                old.objects.iter().filter(|it| it.name == object.name).chain([object]);
+            if let Some(field) = object.fields.iter().find(|it| it.path == "spec.replicas")
+                && field.digest == digest("0")
+                && versions.any(|it| it.is_about(service))
+            {
+                return Err(BadInput {
+                    place: object.place_of(field),
+                    cause: format!("{} is scaled to 0, so all calls to it fail", listed([service])),
+                    fix: "keep a replica; if the service is gone, import again".to_owned(),
+                });
+            }
+        }
+    }
+    Ok(())
+}
+
 /// A forgotten file would look like the removal of all its settings.
 fn check_is_complete(path: &Path, sides: [(&Lock, &Configuration); 2]) -> Result<(), Error> {
     let [(old, old_stack), (new, new_stack)] = sides;
-    let runs = |lock: &Lock, name: &str| {
-        lock.services.get(name).is_some_and(|keys| keys.contains_key("replicas"))
-    };
     let services = Vec::from_iter(new.services.keys().filter(|it| runs(old, it) && !runs(new, it)));
     let systems =
         Vec::from_iter(old_stack.systems.iter().filter(|it| !new_stack.systems.contains(it)));
@@ -171,100 +207,6 @@ fn stack_to_replace(
         return parse_stack(&Vec::from_iter(text.lines().filter(is_head)).join("\n"));
     }
     Ok(Configuration { overrides: Overrides::default(), ..own.clone() })
-}
-
-/// The lines of a proxy's file mean something else in another section.
-fn is_in_same_order(old: &Lock, new: &Lock) -> bool {
-    let lines = |lock: &Lock| {
-        let files = lock.objects.iter().filter(|object| object.place.line.is_none());
-        Vec::from_iter(files.flat_map(|file| &file.fields).map(|field| field.digest))
-    };
-    lines(old) == lines(new)
-}
-
-fn differences<'a>(old: &'a Lock, new: &'a Lock) -> Vec<Difference<'a>> {
-    let fields = |lock: &'a Lock| {
-        lock.objects.iter().flat_map(|it| it.fields.iter().map(move |field| (it, field)))
-    };
-    let key = |(object, field): (&'a Object, &'a Field)| (&object.name, &field.path, field.digest);
-    let only_in = |one, other| {
-        let mut left = BTreeMap::new();
-        fields(other).for_each(|it| *left.entry(key(it)).or_insert(0) += 1);
-        fields(one).filter(move |it| {
-            *left.entry(key(*it)).and_modify(|count| *count -= 1).or_insert(-1) < 0
-        })
-    };
-    let added = only_in(new, old).map(|(object, field)| Difference {
-        object,
-        field,
-        place: object.place_of(field),
-    });
-    let present = BTreeMap::from_iter(new.objects.iter().map(|it| (&it.name, &it.place)));
-    let removed = only_in(old, new).map(|(object, field)| {
-        let place =
-            present.get(&object.name).map_or_else(|| object.place_of(field), |it| (*it).clone());
-        Difference { object, field, place }
-    });
-    added.chain(removed).collect()
-}
-
-/// The line that states an edit, or else the difference that is most like it.
-fn locate(edit: &Edit, new: &Lock, differences: &[Difference<'_>]) -> Option<Place> {
-    new.place(&edit.scope, &edit.key).or_else(|| {
-        let own = differences
-            .iter()
-            .filter(|it| edit.service().is_none_or(|name| it.object.is_about(name)));
-        let best =
-            own.rev().max_by_key(|it| (likeness(&edit.key, &it.field.path), it.field.is_modelled));
-        best.map(|it| it.place.clone()).or_else(|| new.place_near(edit.service()?, &edit.key))
-    })
-}
-
-/// One remark for each object with differences that no edit accounts for.
-fn not_modelled(differences: &[Difference<'_>], edits: &[Edit]) -> Vec<Remark> {
-    let is_stated = |it: &&Difference<'_>| {
-        it.place == it.object.place_of(it.field)
-            && edits.iter().any(|edit| edit.place.as_ref() == Some(&it.place))
-    };
-    let stated = Vec::from_iter(differences.iter().filter(is_stated));
-    let mut left: BTreeMap<&str, (&Place, BTreeSet<String>)> = BTreeMap::new();
-    for Difference { object, field, place } in differences {
-        let mut own = stated.iter().filter(|it| it.object.name == object.name);
-        let has_edit = own.clone().next().is_some()
-            || edits.iter().any(|edit| edit.service().is_none_or(|name| object.is_about(name)));
-        // In flow style, other fields share the line of a setting.
-        let is_alone = || object.fields.iter().filter(|it| it.line == field.line).count() == 1;
-        let is_of_block = |edit: &Edit| {
-            edit.service().is_some_and(|name| object.is_about(name))
-                && block_of(&edit.key).is_some_and(|block| field.path.contains(block))
-        };
-        if edits.iter().any(is_of_block)
-            || (field.is_modelled && has_edit)
-            || (own.any(|it| it.field.path == field.path) && is_alone())
-        {
-            continue;
-        }
-        let path = field.path.trim_start_matches("spec.template.").trim_start_matches("spec.");
-        let path = path.replace("].name", "]").replace("].value", "]");
-        left.entry(&object.name).or_insert((place, BTreeSet::new())).1.insert(path);
-    }
-    let remark = |(name, (place, paths)): (&str, (&Place, BTreeSet<String>))| Remark {
-        text: format!("{name}: the model does not reflect the change of {}.", listed(paths)),
-        place: Some(place.clone()),
-    };
-    left.into_iter().map(remark).collect()
-}
-
-/// The block of a manifest for which a setting stands as a whole.
-fn block_of(key: &str) -> Option<&'static str> {
-    match key {
-        "probes.liveness" => Some(".livenessProbe."),
-        "probes.readiness" => Some(".readinessProbe."),
-        "probes.startup" => Some(".startupProbe."),
-        "deployment.pre_stop_seconds" => Some(".preStop."),
-        "deployment.strategy" => Some("spec.strategy."),
-        _ => key.starts_with("deployment.max_").then_some("spec.strategy."),
-    }
 }
 
 /// A lower CPU limit does harm only where the CPU is needed, which traces seldom show.
@@ -310,12 +252,16 @@ fn describe(name: &str, edits: &[Edit]) -> Change {
         (Scope::Calls { .. }, Some(name)) => format!("calls to {name}"),
         (Scope::Calls { .. }, None) => "all services".to_owned(),
     };
+    let texts = shown.iter().map(|it| it.text());
+    // No single line shows what is accepted with a change of the whole stack.
+    let text = if shown.iter().all(|it| it.scope == Scope::ALL_CALLS) {
+        Vec::from_iter(texts).join(", ")
+    } else {
+        listed(BTreeSet::from_iter(texts))
+    };
     Change {
         id: format!("{name}-{}", &digest[..4]),
-        text: format!(
-            "{subject}: {}",
-            listed(BTreeSet::from_iter(shown.iter().map(|it| it.text())))
-        ),
+        text: format!("{subject}: {text}"),
         place: shown.iter().find_map(|edit| edit.place.clone()),
         is_accepted: false,
     }
