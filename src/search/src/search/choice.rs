@@ -66,6 +66,17 @@ fn simplify(
     };
     let mut promising: Vec<&Rated> = reduced.iter().filter(keeps_score).collect();
     promising.sort_by(|one, other| one.order(other));
+    // A round at the larger size is costly, so all needless changes are first removed at once.
+    if trials.problem.settings.sizes.are_scaled() && promising.len() > 1 {
+        let mut needed = winner.changes.clone();
+        needed.retain(|gene, _| promising.iter().all(|one| one.changes.contains_key(gene)));
+        if space.is_valid(&needed) {
+            let rated = rate(trials, scoring, &[needed], sample)?.remove(0);
+            if keeps_score(&&rated) && rated.violation <= winner.violation {
+                return Ok(Some(rated));
+            }
+        }
+    }
     for candidate in promising {
         let rated =
             rate(trials, scoring, std::slice::from_ref(&candidate.changes), sample)?.remove(0);

@@ -34,7 +34,8 @@ pub(crate) fn validate(
     winner: Rated,
     sample: Sample<'_>,
 ) -> Result<Vec<Rated>, Stopped> {
-    let mut ranked = rank(trials, &search.scoring, &of_search(trials, search), sample)?;
+    let found = trials.at(trials.problem.settings.sizes.search, |trials| of_search(trials, search));
+    let mut ranked = rank(trials, &search.scoring, &found, sample)?;
     let batch = (Condition::Scenario, sample.scenario);
     let losses = |changes: &Changes| trials.mean(changes, batch).map(|one| one.all_losses());
     let beats = |one: &Changes, other: &Changes| matches!((losses(one), losses(other)), (Ok(one), Ok(other)) if covers(&one, &other));

@@ -39,7 +39,7 @@ const TRIALS_RANGE: (u64, u64) = (600, 2_400);
 /// the last small gains.
 const EPISODE_TRIALS: (u64, u64) = (4_500, 2_000);
 /// About how often the validation seeds are run by the survivors of a scaled model.
-const SURVIVOR_ROUNDS: usize = 10;
+const SURVIVOR_ROUNDS: usize = 12;
 /// The share of asynchronous calls that may still be under way at the end of a run without any
 /// fault.
 const ASYNC_UNDER_WAY: f64 = 0.005;

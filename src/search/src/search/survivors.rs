@@ -1,5 +1,5 @@
-//! What a search on a scaled model adds between choice and verdict: a race at a larger size, and
-//! the number of cases that the verdict needs.
+//! The choice after a search on a scaled model: it completes the leader, races the survivors at a
+//! larger size, and finds the number of cases that the verdict needs.
 
 use std::collections::BTreeSet;
 
@@ -12,10 +12,10 @@ use hms_study::paired_comparison::LEVEL;
 use super::choice::{FINALISTS, among};
 use super::conditions::Condition;
 use super::generations::Search;
-use super::rating::{Rated, Sample, rank};
-use super::scoring::Scoring;
+use super::rating::{Rated, Sample, rank, rate};
+use super::scoring::{HARM_PRICES, Scoring};
 use super::trials::{BASELINE, Trials};
-use super::variation::{next_values, other_values, with_wide_timeouts};
+use super::variation::{CHANGES_MAX, Variation, next_values, other_values, with_wide_timeouts};
 use crate::campaign::settings::CASES_GROWTH_MAX;
 use crate::evaluation::Stopped;
 use crate::genes::space::Changes;
@@ -23,18 +23,71 @@ use crate::genes::space::Changes;
 /// Of so many verdicts that are drawn from the validation seeds, so many must be significant.
 const POWER: (usize, usize) = (40, 36);
 const FLIPS: usize = 399;
+/// The most changes that complete a leader, and the cases in which each is screened.
+const ADDITIONS_MAX: usize = 4;
+const WORST_CASES: usize = 10;
 
-/// Chooses anew among the winner and its best rivals on a third of the seeds: the other finalists,
-/// the earlier leaders, and the winner with other counts, limits and timeouts, since these scale badly.
-pub(crate) fn race(
+/// Adds broad changes to the leader while they pay. A generation tries each in too few cases to be
+/// sure, and these trials are cheap. Returns every step, the last first.
+pub(crate) fn complete(
     trials: &mut Trials<'_>,
     search: &Search<'_>,
-    finalists: &[Rated],
+    sample: Sample<'_>,
+) -> Result<Vec<Changes>, Stopped> {
+    let space = &trials.problem.space;
+    let variation = Variation::new(space, None);
+    // With few requests, much of the harm in single cases is chance. The race has its full price.
+    let scoring = Scoring { harm_price: HARM_PRICES[1].1, ..search.scoring.clone() };
+    let members = search.population.iter().take(FINALISTS).map(|one| one.changes.clone());
+    let mut steps =
+        vec![rank(trials, &scoring, &Vec::from_iter(members), sample)?.remove(0).changes];
+    for _ in 0..ADDITIONS_MAX {
+        let leader = steps[0].clone();
+        let Ok(figures) = trials.figures(&leader, (Condition::Scenario, sample.scenario)) else {
+            break;
+        };
+        let mut cases =
+            Vec::from_iter(figures.iter().map(|one| scoring.loss(one)).zip(sample.scenario));
+        cases.sort_by(|one, other| other.0.total_cmp(&one.0));
+        let worst = Vec::from_iter(cases.iter().take(WORST_CASES).map(|(_, seed)| **seed));
+        let mut children = [
+            variation.broad_changes(&leader),
+            with_wide_timeouts(space, &leader),
+            space.widened(&leader),
+        ]
+        .concat();
+        children.retain(|one| one.len() <= CHANGES_MAX && *one != leader && space.is_valid(one));
+        children.push(leader.clone());
+        let mut screened = rate(trials, &scoring, &children, Sample::new(&worst, &[]))?;
+        // The constraints are on means over all cases, so the worst cases cannot judge them.
+        screened.sort_by(|one, other| other.score.total_cmp(&one.score));
+        let ahead = screened.into_iter().map(|one| one.changes).take_while(|one| *one != leader);
+        let entrants = ahead.take(FINALISTS).chain([leader.clone()]);
+        let best = rank(trials, &scoring, &Vec::from_iter(entrants), sample)?.remove(0).changes;
+        if best == steps[0] {
+            break;
+        }
+        steps.insert(0, best);
+    }
+    Ok(steps)
+}
+
+/// Chooses at the larger size between the last of the `steps` and its best rivals on a third of the
+/// seeds: earlier leaders, and itself with other counts, limits and timeouts, since these scale badly.
+pub(crate) fn choose(
+    trials: &mut Trials<'_>,
+    search: &Search<'_>,
+    steps: &[Changes],
     sample: Sample<'_>,
 ) -> Result<Vec<Rated>, Stopped> {
     let space = &trials.problem.space;
-    let scoring = &search.scoring;
-    let winner = &finalists[0].changes;
+    trials.resize(trials.problem.settings.sizes.survivors);
+    // Gains count as shares of the baseline's loss, which is another at this size.
+    let batch = (Condition::Scenario, sample.scenario);
+    trials.run(&[], &[batch])?;
+    let unit = trials.mean(BASELINE, batch).unwrap_or_else(|_| search.scoring.unit.clone());
+    let scoring = &Scoring { unit, ..search.scoring.clone() };
+    let winner = &steps[0];
     let has_other_count = |one: &Changes| {
         one.iter().any(|(gene, value)| {
             winner[gene] != *value && matches!(space.genes[*gene].values[0], Value::Integer(_))
@@ -43,7 +96,7 @@ pub(crate) fn race(
     let neighbors = [next_values(space, winner), other_values(space, winner)].concat();
     let mut rivals = BTreeSet::from_iter(neighbors.into_iter().filter(has_other_count));
     rivals.extend(with_wide_timeouts(space, winner));
-    rivals.extend(finalists.iter().take(FINALISTS).map(|one| one.changes.clone()));
+    rivals.extend(steps.iter().chain([&search.population[0].changes]).cloned());
     // The scaled model may have stopped one for harm that only it shows.
     let mut leaders = Vec::from_iter(search.steps.iter().map(|step| step.leader.clone()));
     leaders.dedup();
@@ -54,7 +107,9 @@ pub(crate) fn race(
     let all = [winner.clone()].into_iter().chain(ranked.into_iter().map(|one| one.changes));
     let best = Vec::from_iter(all.filter(|one| !one.is_empty()).take(FINALISTS));
     let chosen = among(trials, space, scoring, &best, sample)?;
-    if winner.is_empty() && (chosen[0].score <= 0.0 || !chosen[0].is_feasible()) {
+    if search.population[0].changes.is_empty()
+        && (chosen[0].score <= 0.0 || !chosen[0].is_feasible())
+    {
         return among(trials, space, scoring, &[], sample);
     }
     Ok(chosen)

@@ -28,7 +28,7 @@ use crate::search::conditions::Condition;
 use crate::search::generations::course::Course;
 use crate::search::generations::{Search, SearchEnd};
 use crate::search::problem::{TuningError, TuningProblem};
-use crate::search::rating::{Rated, Sample, rank};
+use crate::search::rating::{Rated, Sample, rate};
 use crate::search::scoring::Scoring;
 use crate::search::trials::{BASELINE, Trials};
 use crate::search::{attack, front, survivors};
@@ -337,35 +337,19 @@ impl<'a> Run<'a> {
         let mut ended = self.run_generations(&mut search)?;
         search.price_harm(&mut self.trials, 1.0).map_err(stopped)?;
         search.balance(&mut self.trials).map_err(stopped)?;
-        let leader = search.population[0].changes.clone();
-        self.harden(&mut search, &leader, &mut ended)?;
-
         let validation = problem.seeds(&seeds.validation, problem.settings.validation_seeds().0);
         let sample = problem.settings.validation_sample(&validation);
-        let mut finalists = self.choose(&search, sample)?;
-        // The choice may have removed a change that guards against faults not known so far.
-        if !problem.settings.has_episodes
-            && self.harden(&mut search, &finalists[0].changes, &mut ended)?
-        {
-            finalists = self.choose(&search, sample)?;
-        }
+        let mut finalists = if problem.settings.sizes.are_scaled() {
+            self.choose_survivor(&mut search, sample, &mut ended)?
+        } else {
+            self.harden_and_choose(&mut search, sample, &mut ended)?
+        };
         let mut points = 1;
         if problem.objectives().len() > 1 {
             let winner = finalists.swap_remove(0);
             finalists =
                 front::validate(&mut self.trials, &search, winner, sample).map_err(stopped)?;
             points = finalists.len();
-        }
-        if problem.settings.sizes.are_scaled() {
-            self.trials.resize(problem.settings.sizes.survivors);
-            let raced = if problem.objectives().len() > 1 {
-                let all = Vec::from_iter(finalists.into_iter().map(|one| one.changes));
-                rank(&mut self.trials, &search.scoring, &all, sample)
-            } else {
-                survivors::race(&mut self.trials, &search, &finalists, sample)
-            };
-            finalists = raced.map_err(stopped)?;
-            points = finalists.iter().filter(|one| one.is_feasible()).count().clamp(1, points);
         }
         let front = finalists[..points].iter().map(|one| one.changes.clone()).collect();
         let (generations, candidates) = (search.generation(), self.course.candidates.len() - 1);
@@ -468,6 +452,41 @@ impl<'a> Run<'a> {
         Ok(tables::write_search(self.folder, self.problem, self.trials.criteria(), &self.course)?)
     }
 
+    fn harden_and_choose(
+        &mut self,
+        search: &mut Search<'_>,
+        sample: Sample<'_>,
+        ended: &mut SearchEnd,
+    ) -> Result<Vec<Rated>, EvolveError> {
+        let leader = search.population[0].changes.clone();
+        self.harden(search, &leader, ended)?;
+        let finalists = self.choose(search, sample)?;
+        // The choice may have removed a change that guards against faults not known so far.
+        if !self.problem.settings.has_episodes
+            && self.harden(search, &finalists[0].changes, ended)?
+        {
+            return self.choose(search, sample);
+        }
+        Ok(finalists)
+    }
+
+    /// The same after a search on a scaled model. All later trials have a larger size.
+    fn choose_survivor(
+        &mut self,
+        search: &mut Search<'_>,
+        sample: Sample<'_>,
+        ended: &mut SearchEnd,
+    ) -> Result<Vec<Rated>, EvolveError> {
+        let Run { problem, folder, .. } = *self;
+        let stopped = |Stopped| stopped_in(folder);
+        let (choice, verdict) = problem.trials_after_search();
+        self.show(Phase::Choosing, choice + verdict);
+        let steps = survivors::complete(&mut self.trials, search, sample).map_err(stopped)?;
+        self.harden(search, &steps[0], ended)?;
+        self.show(Phase::Choosing, problem.larger_trials().0 + verdict);
+        survivors::choose(&mut self.trials, search, &steps, sample).map_err(stopped)
+    }
+
     fn choose(
         &mut self,
         search: &Search<'_>,
@@ -512,6 +531,14 @@ impl<'a> Run<'a> {
         let faults: Vec<Faults> = found.iter().map(|(faults, _)| faults.clone()).collect();
         let batches: Vec<_> = faults.iter().map(|one| (one, &seeds[..FAULT_SEEDS])).collect();
         let until = self.trials.count() + problem.repair_trials();
+        if problem.settings.sizes.are_scaled() {
+            // The race of the survivors tries the repairs.
+            let sample = Sample::new(search.member_seeds(), &[]);
+            let rated =
+                rate(&mut self.trials, &search.scoring, std::slice::from_ref(candidate), sample);
+            search.scoring.add_weaknesses(found, rated.map_err(stopped)?[0].gain);
+            return Ok(true);
+        }
         search.add_weaknesses(&mut self.trials, found).map_err(stopped)?;
         if problem.settings.has_episodes {
             search.repair(&mut self.trials, candidate, &batches).map_err(stopped)?;
