@@ -67,7 +67,7 @@ def fresh(hms: str, scenario: Path, stack: Path, cases: int) -> tuple[list[float
 def row(hms: str, scenario: Path, side: str, flags: list[str], cases: int) -> str:
     """Searches, and judges the recommendation on fresh cases."""
     out = scenario.with_name(f"{scenario.stem}-{side}")
-    command = [hms, "evolve", str(scenario), "--jobs", "1", "--out", str(out), *flags]
+    command = [hms, "evolve", str(scenario), "--out", str(out), *flags]
     search = measured(out.with_suffix(".json"), command)
     before, run = fresh(hms, scenario, scenario.with_suffix(".stack.toml"), cases)
     is_confirmed = search["verdict"].startswith("confirmed")
@@ -109,6 +109,7 @@ def main() -> None:
         if not scenario.exists():
             systems[name](scenario)
         flags, cases = ["--seed", given.seed], CASES
+        flags += ["--jobs", "2", "--minutes", "10"] if name == "media" else ["--jobs", "1"]
         if name.endswith("small"):
             flags, cases = [*flags, "--trials", str(SMALL_TRIALS)], SMALL_CASES
             print(row(given.hms, scenario, "plain", [*flags, "--full-size"], cases), flush=True)
