@@ -82,7 +82,7 @@ pub(crate) fn run(
     let mut calm: Option<Mark> = None;
     let mut now = Instant::ZERO;
     while now + STEP + REST_MIN <= limits.until {
-        now = now + STEP;
+        now += STEP;
         stepping::run_interruptible(simulation, &Limits { until: now, ..*limits }, should_stop)?;
         let recorder = &simulation.model.recorder;
         let total = recorder.total;

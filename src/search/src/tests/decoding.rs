@@ -29,14 +29,14 @@ proptest! {
 
     #[test]
     fn every_row_of_numbers_is_a_valid_configuration(
-        genome in prop::collection::vec(prop_oneof![8 => 0.0..=1.0f64, 1 => Just(f64::NAN), 1 => -1e9..1e9f64], 0..400),
+        genome in prop::collection::vec(prop_oneof![8 => 0.0..=1.0f64, 1 => Just(f64::NAN), 1 => -1e9..1e9f64], 0..500),
         wide: bool,
     ) {
         check(&all(if wide { 1e9 } else { 10.0 }).decode(&genome));
     }
 
     #[test]
-    fn any_values_that_parameters_admit_are_repaired_to_a_valid_configuration(share in prop::collection::vec(0.0..=1.0f64, 400)) {
+    fn any_values_that_parameters_admit_are_repaired_to_a_valid_configuration(share in prop::collection::vec(0.0..=1.0f64, 500)) {
         // Whole ranges, and nothing of the genes' rounding in between.
         let values: Vec<(&str, Value)> = parameters(&Configuration::default())
             .into_iter()
@@ -55,7 +55,7 @@ proptest! {
     }
 
     #[test]
-    fn decoding_what_was_encoded_changes_nothing_more(genome in prop::collection::vec(0.0..=1.0f64, 400)) {
+    fn decoding_what_was_encoded_changes_nothing_more(genome in prop::collection::vec(0.0..=1.0f64, 500)) {
         let genes = all(10.0);
         let once = genes.decode(&genome[..genes.record().genes().len()]);
         let twice = genes.decode(&genes.encode(&once));
