@@ -13,6 +13,8 @@ SIGMA = 0.5
 MEAN = math.exp(SIGMA**2 / 2)
 # Faults begin within this many seconds after the warm-up.
 FAULT_WINDOW = 30
+# The share of the systems whose requests take from half a second to a minute.
+SLOW_SHARE = 0.25
 FAULTS = [
     "crash",
     "agent_crash",
@@ -104,9 +106,14 @@ def topology(rng: random.Random, hosts: int) -> list[Service]:
 
 
 def fault(
-    rng: random.Random, start: float, services: list[Service], hosts: int, rate: float
+    rng: random.Random,
+    start: float,
+    services: list[Service],
+    hosts: int,
+    rate: float,
+    longest: float,
 ) -> Table:
-    """A fault of 1 to 30 s. The seed of a run chooses the host or replica."""
+    """A fault of 1 to `longest` seconds. The seed of a run chooses the host or replica."""
     kind, service = rng.choice(FAULTS), {"service": rng.choice(services).name}
     replica, host = {**service, "replica": "random"}, {"random_nodes": 1}
     factor, share = round(rng.uniform(1.5, 4), 1), round(rng.uniform(0.1, 0.9), 2)
@@ -128,7 +135,9 @@ def fault(
         "latency": {"target": host, "delay": time(log_uniform(rng, 0.01, 0.5))},
         "partition": {"shape": "isolate", "node": rng.randrange(hosts)},
     }
-    duration = {} if kind in ("agent_crash", "herd") else {"for": time(log_uniform(rng, 1, 30))}
+    duration = (
+        {} if kind in ("agent_crash", "herd") else {"for": time(log_uniform(rng, 1, longest))}
+    )
     return {
         "kind": kind,
         "at": time(start + rng.uniform(2, FAULT_WINDOW)),
@@ -138,7 +147,7 @@ def fault(
 
 
 def generate(number: int) -> System:
-    """Start-up from 0.1 to 60 s, load from 10 to 85 %, client timeouts from 0.1 to 30 s, and one to three faults."""
+    """Start-up from 0.1 s to 10 min, load from 10 to 85 %, requests of up to a minute, and one to three faults."""
     rng = random.Random(number)
     hosts, cores = rng.randint(3, 6), rng.randint(1, 2)
     load, rate, timeout = (
@@ -146,7 +155,7 @@ def generate(number: int) -> System:
         log_uniform(rng, 20, 100),
         log_uniform(rng, 0.1, 30),
     )
-    startup = log_uniform(rng, 0.1, 60)
+    startup = log_uniform(rng, 0.1, 600)
     services = topology(rng, hosts)
     # The busiest host has this share of its cores in use, unless the timeout has no room for that much work.
     busiest = max(
@@ -160,6 +169,13 @@ def generate(number: int) -> System:
     is_cpu_bound = room >= 1 and rng.random() < 0.7
     for service in services:
         service.own_time *= min(room, 1)
+    if rng.random() < SLOW_SHARE:
+        is_cpu_bound, rate = False, rate / 10
+        stretch = log_uniform(rng, 0.5, 60) / services[0].response_time()
+        for service in services:
+            service.own_time *= stretch
+        timeout = services[0].response_time() * log_uniform(rng, 5, 10)
+    request = services[0].response_time()
     queue = rng.choice([32, 128, 128, 1000])
 
     def attempts(callee: Service, outer: float) -> Table:
@@ -196,14 +212,21 @@ def generate(number: int) -> System:
             ],
         }
 
-    warmup = math.ceil(startup) + 12
-    arrivals = {"kind": "steps", "steps": [{"at": time(warmup - 8), "rate": f"{rate:.1f}/s"}]}
+    # The load begins early enough to fill the workers.
+    lead = 8 + math.floor(2 * request)
+    warmup = math.ceil(startup) + 4 + lead
+    # Some faults outlast a start or a request; otherwise waiting would always be right.
+    longest = max(30, 1.5 * startup, 3 * request)
+    faults = [fault(rng, warmup, services, hosts, rate, longest) for _ in range(rng.randint(1, 3))]
+    arrivals = {"kind": "steps", "steps": [{"at": time(warmup - lead), "rate": f"{rate:.1f}/s"}]}
     scenario = {
         "version": 1,
         "name": f"system-{number}",
         # The last fault, a boot and a start fit into the run.
         "run": {
-            "duration": time(warmup + FAULT_WINDOW + 50 + math.ceil(startup)),
+            "duration": time(
+                warmup + FAULT_WINDOW + 20 + math.ceil(longest + startup + 2 * request)
+            ),
             "warmup": time(warmup),
         },
         "cluster": {
@@ -220,7 +243,7 @@ def generate(number: int) -> System:
                 "retries": rng.randint(0, 2),
             }
         ],
-        "fault": [fault(rng, warmup, services, hosts, rate) for _ in range(rng.randint(1, 3))],
+        "fault": faults,
     }
     return System(scenario, startup)
 
