@@ -1,14 +1,20 @@
 //! Chooses the winner on validation seeds, removes the changes that it does not need, and measures
 //! what each remaining one gives.
 
+use hms_machine::Seed;
+
+use super::conditions::Condition;
 use super::rating::{Rated, Sample, rank, rate};
 use super::scoring::Scoring;
-use super::trials::Trials;
+use super::trials::{BASELINE, Trials};
 use crate::evaluation::Stopped;
+use crate::evaluation::figures::Figures;
 use crate::genes::space::{Changes, Space, without_each};
 
 /// The best candidates of the search that compete.
 pub(crate) const FINALISTS: usize = 3;
+/// One in so many episodes holds most of a gain.
+const GAINFUL_ONE_IN: usize = 3;
 
 /// Chooses among the population. The winner is the baseline only if the search has found nothing
 /// else. Returns all that was rated in all conditions, the winner first.
@@ -38,17 +44,83 @@ pub(crate) fn among(
     let mut finalists = rank(trials, scoring, candidates, sample)?;
     loop {
         let winner = finalists[0].clone();
-        let reduced = rate(
-            trials,
-            scoring,
-            &without_each(&winner.changes),
-            Sample { others: &[], ..sample },
-        )?;
+        let doubtful = without_doubtful(trials, scoring, &winner, sample.scenario)?;
+        let reduced = rate(trials, scoring, &doubtful, Sample { others: &[], ..sample })?;
         match simplify(trials, space, scoring, &winner, &reduced, sample)? {
             Some(simpler) => finalists.insert(0, simpler),
             None => return Ok(finalists),
         }
     }
+}
+
+/// The seeds by a figure of the baseline and a candidate, the highest first.
+pub(crate) fn cases_by(
+    trials: &mut Trials<'_>,
+    candidate: &Changes,
+    seeds: &[Seed],
+    figure: impl Fn(&Figures, &Figures) -> f64,
+) -> Result<Vec<Seed>, Stopped> {
+    let batch = (Condition::Scenario, seeds);
+    trials.run(std::slice::from_ref(candidate), &[batch])?;
+    let [Ok(before), Ok(after)] = [BASELINE, candidate].map(|one| trials.figures(one, batch))
+    else {
+        return Ok(seeds.to_vec());
+    };
+    let figures = before.iter().zip(&after).map(|(before, after)| figure(before, after));
+    let mut cases = Vec::from_iter(figures.zip(seeds));
+    cases.sort_by(|one, other| other.0.total_cmp(&one.0));
+    Ok(cases.into_iter().map(|(_, seed)| *seed).collect())
+}
+
+/// The seeds on which the winner is run without each of its changes: of a large system's episodes
+/// those in which it gains most, and otherwise all.
+pub(crate) fn gainful_cases(
+    trials: &mut Trials<'_>,
+    scoring: &Scoring,
+    winner: &Changes,
+    seeds: &[Seed],
+) -> Result<Vec<Seed>, Stopped> {
+    let settings = &trials.problem.settings;
+    if !(settings.sizes.are_scaled() && settings.has_episodes) {
+        return Ok(seeds.to_vec());
+    }
+    let mut cases = cases_by(trials, winner, seeds, |before, after| scoring.gain(before, after))?;
+    cases.truncate(seeds.len().div_ceil(GAINFUL_ONE_IN));
+    Ok(cases)
+}
+
+/// The winner without each change, except those that earn in the [`gainful_cases`] alone what all
+/// of its changes cost.
+fn without_doubtful(
+    trials: &mut Trials<'_>,
+    scoring: &Scoring,
+    winner: &Rated,
+    seeds: &[Seed],
+) -> Result<Vec<Changes>, Stopped> {
+    let reduced = without_each(&winner.changes);
+    let cases = gainful_cases(trials, scoring, &winner.changes, seeds)?;
+    if cases.len() == seeds.len() {
+        return Ok(reduced);
+    }
+    let price = (winner.gain - winner.score) * seeds.len() as f64 / cases.len() as f64;
+    let (_, losses) = losses(trials, scoring, &winner.changes, &cases)?;
+    let doubtful = reduced.into_iter().zip(losses).filter(|(_, loss)| *loss <= price);
+    Ok(doubtful.map(|(one, _)| one).collect())
+}
+
+/// The winner's gain, and how much of it is lost without each change.
+fn losses(
+    trials: &mut Trials<'_>,
+    scoring: &Scoring,
+    winner: &Changes,
+    seeds: &[Seed],
+) -> Result<(f64, Vec<f64>), Stopped> {
+    // They are no part of a gain.
+    let scoring = &Scoring { weaknesses: Vec::new(), ..scoring.clone() };
+    let sample = Sample::new(seeds, &[]);
+    let gain = rate(trials, scoring, std::slice::from_ref(winner), sample)?[0].gain;
+    let reduced = rate(trials, scoring, &without_each(winner), sample)?;
+    Ok((gain, reduced.iter().map(|one| gain - one.gain).collect()))
 }
 
 /// The best of the `reduced` candidates that scores no lower than the winner, and violates no more
@@ -93,14 +165,12 @@ pub(crate) fn shares(
     trials: &mut Trials<'_>,
     scoring: &Scoring,
     winner: &Changes,
-    sample: Sample<'_>,
+    seeds: &[Seed],
 ) -> Result<Vec<f64>, Stopped> {
-    let winner = rate(trials, scoring, std::slice::from_ref(winner), sample)?.remove(0);
-    let reduced = rate(trials, scoring, &without_each(&winner.changes), sample)?;
+    let (gain, losses) = losses(trials, scoring, winner, seeds)?;
     // No change counts for more than the whole gain. Without it, its partner may do much harm,
     // which says nothing about the gain.
-    let losses: Vec<f64> =
-        reduced.iter().map(|one| (winner.gain - one.gain).min(winner.gain).max(0.0)).collect();
+    let losses: Vec<f64> = losses.iter().map(|loss| loss.min(gain).max(0.0)).collect();
     let total: f64 = losses.iter().sum();
     Ok(losses.iter().map(|loss| if total > 0.0 { loss / total } else { 0.0 }).collect())
 }

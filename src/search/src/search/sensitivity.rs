@@ -37,8 +37,10 @@ pub(crate) fn to_measure(
     let seeds = [held_out, validation].concat();
     let of_verdict =
         trials.at(problem.settings.sizes.verdict, |trials| pairs_on(trials, held_out))?;
-    let pairs = pairs_on(trials, &seeds)?;
-    if pairs.is_empty() {
+    let of_choice =
+        trials.at(problem.settings.sizes.survivors, |trials| pairs_on(trials, validation))?;
+    let pairs = [&of_verdict[..], &of_choice].concat();
+    if pairs.len() < seeds.len() {
         return Ok(Vec::new());
     }
     let scenario = problem.inputs().stated_scenario();
@@ -46,8 +48,9 @@ pub(crate) fn to_measure(
     let mut found = Vec::from_iter(of_episodes(problem, held_out, &of_verdict));
     let seeds = &seeds[..problem.settings.sensitivity_seeds()];
     // The gain in these few cases differs from the verdict's, so the ends are scaled to that.
-    let left = |pairs| 1.0 - gain(pairs).unwrap_or(0.0);
-    let (in_all, in_few) = (left(&of_verdict[..]), left(&pairs[..seeds.len()]));
+    let left = |pairs: &[(f64, f64)]| 1.0 - gain(pairs).unwrap_or(0.0);
+    let in_all = left(&of_verdict);
+    let in_few = left(&pairs_on(trials, seeds)?);
     let scaled = |gain: f64| if in_few > 0.0 { 1.0 - (1.0 - gain) * in_all / in_few } else { gain };
     for suspect in suspects(&drawn, &pairs) {
         let mut values = Vec::from_iter(drawn.iter().map(|all| &all[suspect]));

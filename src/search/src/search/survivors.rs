@@ -9,7 +9,7 @@ use hms_machine::Seed;
 use hms_stack::Value;
 use hms_study::paired_comparison::LEVEL;
 
-use super::choice::{FINALISTS, among};
+use super::choice::{FINALISTS, among, cases_by};
 use super::conditions::Condition;
 use super::generations::Search;
 use super::rating::{Rated, Sample, rank, rate};
@@ -23,9 +23,10 @@ use crate::genes::space::Changes;
 /// Of so many verdicts that are drawn from the validation seeds, so many must be significant.
 const POWER: (usize, usize) = (40, 36);
 const FLIPS: usize = 399;
-/// The most changes that complete a leader, and the cases in which each is screened.
+/// The most changes that complete a leader.
 const ADDITIONS_MAX: usize = 4;
-const WORST_CASES: usize = 10;
+/// The cases in which a leader's rivals are screened. A few hold most of the errors that it leaves.
+const WORST_CASES: usize = 7;
 
 /// Adds broad changes to the leader while they pay. A generation tries each in too few cases to be
 /// sure, and these trials are cheap. Returns every step, the last first.
@@ -43,27 +44,14 @@ pub(crate) fn complete(
         vec![rank(trials, &scoring, &Vec::from_iter(members), sample)?.remove(0).changes];
     for _ in 0..ADDITIONS_MAX {
         let leader = steps[0].clone();
-        let Ok(figures) = trials.figures(&leader, (Condition::Scenario, sample.scenario)) else {
-            break;
-        };
-        let mut cases =
-            Vec::from_iter(figures.iter().map(|one| scoring.loss(one)).zip(sample.scenario));
-        cases.sort_by(|one, other| other.0.total_cmp(&one.0));
-        let worst = Vec::from_iter(cases.iter().take(WORST_CASES).map(|(_, seed)| **seed));
-        let mut children = [
+        let children = [
             variation.broad_changes(&leader),
             with_wide_timeouts(space, &leader),
             space.widened(&leader),
         ]
         .concat();
-        children.retain(|one| one.len() <= CHANGES_MAX && *one != leader && space.is_valid(one));
-        children.push(leader.clone());
-        let mut screened = rate(trials, &scoring, &children, Sample::new(&worst, &[]))?;
-        // The constraints are on means over all cases, so the worst cases cannot judge them.
-        screened.sort_by(|one, other| other.score.total_cmp(&one.score));
-        let ahead = screened.into_iter().map(|one| one.changes).take_while(|one| *one != leader);
-        let entrants = ahead.take(FINALISTS).chain([leader.clone()]);
-        let best = rank(trials, &scoring, &Vec::from_iter(entrants), sample)?.remove(0).changes;
+        let entrants = entrants(trials, &scoring, &leader, children, sample)?;
+        let best = rank(trials, &scoring, &entrants, sample)?.remove(0).changes;
         if best == steps[0] {
             break;
         }
@@ -72,8 +60,58 @@ pub(crate) fn complete(
     Ok(steps)
 }
 
-/// Chooses at the larger size between the last of the `steps` and its best rivals on a third of the
-/// seeds: earlier leaders, and itself with other counts, limits and timeouts, since these scale badly.
+/// The candidates that are worth all cases: the leader, and two that beat it in its worst cases.
+/// These are among its `rivals`, or combine the best of them.
+fn entrants(
+    trials: &mut Trials<'_>,
+    scoring: &Scoring,
+    leader: &Changes,
+    rivals: Vec<Changes>,
+    sample: Sample<'_>,
+) -> Result<Vec<Changes>, Stopped> {
+    let space = &trials.problem.space;
+    let is_allowed = |one: &Changes| (1..=CHANGES_MAX).contains(&one.len()) && space.is_valid(one);
+    let mut worst = cases_by(trials, leader, sample.scenario, |before, after| {
+        scoring.loss(after) + scoring.harm(before, after)
+    })?;
+    worst.truncate(WORST_CASES);
+    let worst = Sample::new(&worst, &[]);
+    let all = BTreeSet::from_iter(rivals.into_iter().filter(is_allowed).chain([leader.clone()]));
+    let mut ahead = rate(trials, scoring, &Vec::from_iter(all), worst)?;
+    let to_beat = rate(trials, scoring, std::slice::from_ref(leader), worst)?[0].score;
+    // The constraints are on means over all cases, so the worst cases cannot judge them.
+    let by_score = |one: &Rated, other: &Rated| other.score.total_cmp(&one.score);
+    ahead.retain(|one| one.score > to_beat);
+    ahead.sort_by(by_score);
+    let mut both = combinations(leader, ahead.iter().map(|one| &one.changes));
+    both.retain(|one| is_allowed(one) && ahead.iter().all(|known| known.changes != *one));
+    both.truncate(FINALISTS);
+    ahead
+        .extend(rate(trials, scoring, &both, worst)?.into_iter().filter(|one| one.score > to_beat));
+    ahead.sort_by(by_score);
+    let best = ahead.into_iter().map(|one| one.changes);
+    Ok([leader.clone()].into_iter().chain(best).take(FINALISTS).collect())
+}
+
+/// The leader with what its first rival changes, then also with what the second does, and so on.
+/// Of two values for a gene, the earlier one stays.
+fn combinations<'a>(leader: &Changes, rivals: impl Iterator<Item = &'a Changes>) -> Vec<Changes> {
+    let mut combined = leader.clone();
+    let mut all = Vec::new();
+    for rival in rivals {
+        for (gene, value) in rival {
+            if combined.get(gene) == leader.get(gene) {
+                combined.insert(*gene, *value);
+            }
+        }
+        all.push(combined.clone());
+    }
+    all.dedup();
+    all
+}
+
+/// Chooses at the larger size between the last of the `steps` and its rivals: earlier leaders, and
+/// itself with other counts, limits and timeouts, since these scale badly.
 pub(crate) fn choose(
     trials: &mut Trials<'_>,
     search: &Search<'_>,
@@ -94,18 +132,17 @@ pub(crate) fn choose(
         })
     };
     let neighbors = [next_values(space, winner), other_values(space, winner)].concat();
-    let mut rivals = BTreeSet::from_iter(neighbors.into_iter().filter(has_other_count));
+    let mut rivals = Vec::from_iter(neighbors.into_iter().filter(has_other_count));
     rivals.extend(with_wide_timeouts(space, winner));
     rivals.extend(steps.iter().chain([&search.population[0].changes]).cloned());
     // The scaled model may have stopped one for harm that only it shows.
     let mut leaders = Vec::from_iter(search.steps.iter().map(|step| step.leader.clone()));
     leaders.dedup();
     rivals.extend(leaders.iter().skip(1).step_by(leaders.len().div_ceil(FINALISTS)).cloned());
-    rivals.retain(|one| !one.is_empty() && one != winner && space.is_valid(one));
-    let first = Sample::new(&sample.scenario[..sample.scenario.len().div_ceil(3)], &[]);
-    let ranked = rank(trials, scoring, &Vec::from_iter(rivals), first)?;
-    let all = [winner.clone()].into_iter().chain(ranked.into_iter().map(|one| one.changes));
-    let best = Vec::from_iter(all.filter(|one| !one.is_empty()).take(FINALISTS));
+    // The choice tries the winner with fewer changes anyway.
+    rivals.retain(|one| one.iter().any(|(gene, value)| winner.get(gene) != Some(value)));
+    let mut best = entrants(trials, scoring, winner, rivals, sample)?;
+    best.retain(|one| !one.is_empty());
     let chosen = among(trials, space, scoring, &best, sample)?;
     if search.population[0].changes.is_empty()
         && (chosen[0].score <= 0.0 || !chosen[0].is_feasible())
@@ -149,6 +186,18 @@ fn cases_for(gains: &[f64], least: usize, rng: &mut Rng) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_combination_takes_each_gene_from_the_first_rival_that_changes_it() {
+        let leader = Changes::from([(0, 0), (1, 0)]);
+        let rivals = [
+            Changes::from([(0, 1), (1, 0)]),
+            Changes::from([(0, 2), (1, 0)]),
+            Changes::from([(0, 0), (2, 5)]),
+        ];
+        let all = [rivals[0].clone(), Changes::from([(0, 1), (1, 0), (2, 5)])];
+        assert_eq!(combinations(&leader, rivals.iter()), all);
+    }
 
     #[test]
     fn a_gain_in_few_cases_needs_more_of_them() {

@@ -189,9 +189,9 @@ impl Run<'_> {
         let is_confirmed = confirmation.finding.is_confirmed();
         // A point's shares are those of the gains for which it would be picked.
         let gains = self.gains_of(&scoring, winner, &validation);
-        let shares =
-            choice::shares(&mut self.trials, &gains, winner, Sample::new(&validation, &[]));
-        let shares = shares.map_err(stopped)?;
+        let gainful = choice::gainful_cases(&mut self.trials, &gains, winner, &validation)
+            .map_err(stopped)?;
+        let shares = choice::shares(&mut self.trials, &gains, winner, &gainful).map_err(stopped)?;
         if let Some(family) = &mut confirmation.family {
             let few = &validation[..problem.settings.validation_seeds().1];
             family.weak_points =
@@ -233,7 +233,7 @@ impl Run<'_> {
                 &mut self.trials,
                 &problem.space,
                 (winner, gene),
-                [&validation, &held_out],
+                [&gainful, &held_out],
             );
             sentences.insert(gene, found.map_err(stopped)?);
         }
@@ -337,7 +337,7 @@ impl Run<'_> {
         let held_out = problem.seeds(&held_out, first + count);
         let sample = problem.settings.held_out_sample(&held_out[first..]);
         if sizes.are_scaled() {
-            self.run_at_full_size(winner, sample, validation)
+            self.run_at_full_size(&choice.scoring, winner, sample, validation)
                 .map_err(|Stopped| stopped_in(folder))?;
         }
         let confirmation = self
@@ -370,6 +370,7 @@ impl Run<'_> {
     /// long as its longest trial.
     fn run_at_full_size(
         &mut self,
+        scoring: &Scoring,
         winner: &Changes,
         sample: Sample<'_>,
         validation: &[Seed],
@@ -377,7 +378,9 @@ impl Run<'_> {
         // The verdict has few cases at the higher load, so a scaled model looks for collapses there.
         let more = (Condition::HigherLoad, &sample.scenario[..CASES_MIN.0]);
         self.trials.run(std::slice::from_ref(winner), &[more])?;
-        let parts = evidence::first_runs(&mut self.trials, winner, [validation, sample.scenario])?;
+        let gains = self.gains_of(scoring, winner, validation);
+        let gainful = choice::gainful_cases(&mut self.trials, &gains, winner, validation)?;
+        let parts = evidence::first_runs(&mut self.trials, winner, [&gainful, sample.scenario])?;
         let of_parts =
             parts.iter().map(|(rest, seeds)| (rest, Condition::Scenario.into(), &seeds[..]));
         let of_both = (sample.batches().into_iter()).flat_map(|(condition, seeds)| {
