@@ -43,6 +43,10 @@ pub(crate) fn complete(
     let mut steps =
         vec![rank(trials, &scoring, &Vec::from_iter(members), sample)?.remove(0).changes];
     for _ in 0..ADDITIONS_MAX {
+        if steps[0].len() == CHANGES_MAX {
+            // Needless changes would leave no room for another.
+            steps[0] = among(trials, space, &scoring, &steps[..1], sample)?.remove(0).changes;
+        }
         let leader = steps[0].clone();
         let children = [
             variation.broad_changes(&leader),
@@ -60,8 +64,21 @@ pub(crate) fn complete(
     Ok(steps)
 }
 
+fn worst_cases(
+    trials: &mut Trials<'_>,
+    scoring: &Scoring,
+    leader: &Changes,
+    sample: Sample<'_>,
+) -> Result<Vec<Seed>, Stopped> {
+    let mut cases = cases_by(trials, leader, sample.scenario, |before, after| {
+        scoring.loss(after) + scoring.harm(before, after)
+    })?;
+    cases.truncate(WORST_CASES);
+    Ok(cases)
+}
+
 /// The candidates that are worth all cases: the leader, and two that beat it in its worst cases.
-/// These are among its `rivals`, or combine the best of them.
+/// These are among its `rivals`, or combine the best with another.
 fn entrants(
     trials: &mut Trials<'_>,
     scoring: &Scoring,
@@ -71,10 +88,7 @@ fn entrants(
 ) -> Result<Vec<Changes>, Stopped> {
     let space = &trials.problem.space;
     let is_allowed = |one: &Changes| (1..=CHANGES_MAX).contains(&one.len()) && space.is_valid(one);
-    let mut worst = cases_by(trials, leader, sample.scenario, |before, after| {
-        scoring.loss(after) + scoring.harm(before, after)
-    })?;
-    worst.truncate(WORST_CASES);
+    let worst = worst_cases(trials, scoring, leader, sample)?;
     let worst = Sample::new(&worst, &[]);
     let all = BTreeSet::from_iter(rivals.into_iter().filter(is_allowed).chain([leader.clone()]));
     let mut ahead = rate(trials, scoring, &Vec::from_iter(all), worst)?;
@@ -83,7 +97,8 @@ fn entrants(
     let by_score = |one: &Rated, other: &Rated| other.score.total_cmp(&one.score);
     ahead.retain(|one| one.score > to_beat);
     ahead.sort_by(by_score);
-    let mut both = combinations(leader, ahead.iter().map(|one| &one.changes));
+    let with_best = |other: &Rated| combination(leader, &ahead[0].changes, &other.changes);
+    let mut both = Vec::from_iter(ahead.iter().map(with_best));
     both.retain(|one| is_allowed(one) && ahead.iter().all(|known| known.changes != *one));
     both.truncate(FINALISTS);
     ahead
@@ -93,21 +108,10 @@ fn entrants(
     Ok([leader.clone()].into_iter().chain(best).take(FINALISTS).collect())
 }
 
-/// The leader with what its first rival changes, then also with what the second does, and so on.
-/// Of two values for a gene, the earlier one stays.
-fn combinations<'a>(leader: &Changes, rivals: impl Iterator<Item = &'a Changes>) -> Vec<Changes> {
-    let mut combined = leader.clone();
-    let mut all = Vec::new();
-    for rival in rivals {
-        for (gene, value) in rival {
-            if combined.get(gene) == leader.get(gene) {
-                combined.insert(*gene, *value);
-            }
-        }
-        all.push(combined.clone());
-    }
-    all.dedup();
-    all
+/// One rival of the leader, with what the other changes in further genes.
+fn combination(leader: &Changes, one: &Changes, other: &Changes) -> Changes {
+    let further = other.iter().filter(|(gene, _)| one.get(gene) == leader.get(gene));
+    one.iter().chain(further).map(|(gene, value)| (*gene, *value)).collect()
 }
 
 /// Chooses at the larger size between the last of the `steps` and its rivals: earlier leaders, and
@@ -131,8 +135,8 @@ pub(crate) fn choose(
             winner[gene] != *value && matches!(space.genes[*gene].values[0], Value::Integer(_))
         })
     };
-    let neighbors = [next_values(space, winner), other_values(space, winner)].concat();
-    let mut rivals = Vec::from_iter(neighbors.into_iter().filter(has_other_count));
+    let mut rivals =
+        Vec::from_iter(other_values(space, winner).into_iter().filter(has_other_count));
     rivals.extend(with_wide_timeouts(space, winner));
     rivals.extend(steps.iter().chain([&search.population[0].changes]).cloned());
     // The scaled model may have stopped one for harm that only it shows.
@@ -141,6 +145,14 @@ pub(crate) fn choose(
     rivals.extend(leaders.iter().skip(1).step_by(leaders.len().div_ceil(FINALISTS)).cloned());
     // The choice tries the winner with fewer changes anyway.
     rivals.retain(|one| one.iter().any(|(gene, value)| winner.get(gene) != Some(value)));
+    rivals.retain(|one| space.is_valid(one));
+    rivals.push(winner.clone());
+    // The one that gains most may do harm somewhere, and none with a value next to its own.
+    let worst = worst_cases(trials, scoring, winner, sample)?;
+    let rated = rate(trials, scoring, &rivals, Sample::new(&worst, &[]))?;
+    if let Some(boldest) = rated.iter().max_by(|one, other| one.gain.total_cmp(&other.gain)) {
+        rivals.extend(next_values(space, &boldest.changes));
+    }
     let mut best = entrants(trials, scoring, winner, rivals, sample)?;
     best.retain(|one| !one.is_empty());
     let chosen = among(trials, space, scoring, &best, sample)?;
@@ -190,13 +202,9 @@ mod tests {
     #[test]
     fn a_combination_takes_each_gene_from_the_first_rival_that_changes_it() {
         let leader = Changes::from([(0, 0), (1, 0)]);
-        let rivals = [
-            Changes::from([(0, 1), (1, 0)]),
-            Changes::from([(0, 2), (1, 0)]),
-            Changes::from([(0, 0), (2, 5)]),
-        ];
-        let all = [rivals[0].clone(), Changes::from([(0, 1), (1, 0), (2, 5)])];
-        assert_eq!(combinations(&leader, rivals.iter()), all);
+        let one = Changes::from([(0, 1), (1, 0)]);
+        let other = Changes::from([(0, 2), (2, 5)]);
+        assert_eq!(combination(&leader, &one, &other), Changes::from([(0, 1), (1, 0), (2, 5)]));
     }
 
     #[test]
