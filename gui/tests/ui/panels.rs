@@ -30,6 +30,10 @@ fn launch_shows_the_form_and_a_switch_in_it_changes_the_text() {
     until(&mut bench, "the check", |app| app.view.drafts.is_ready());
     bench.get_by_label("Stack: form").click();
     bench.run_steps(4);
+    assert!(bench.query_all_by_label("health.heartbeat").next().is_some());
+    assert!(bench.query_by_label("health.pause_guard").is_none());
+    bench.get_by_label("All parameters").click();
+    bench.run_steps(4);
     bench.get_by_label("health").click();
     bench.run_steps(20);
     bench.get_by_role_and_label(egui::accesskit::Role::CheckBox, "pause_guard").click_accesskit();

@@ -15,6 +15,8 @@ fn parameters_without_effect_look_idle() {
     until(&mut bench, "the check", |app| app.view.drafts.is_ready());
     bench.get_by_label("Stack: form").click();
     bench.run_steps(4);
+    bench.get_by_label("All parameters").click();
+    bench.run_steps(4);
     bench.get_by_label("retry (1 changed)").click_accesskit();
     bench.run_steps(20);
     let fields = &bench.state().view.drafts.form.fields;

@@ -2,7 +2,7 @@
 //! them.
 
 use clap::ValueEnum;
-use hms_inputs::parameters::parameters;
+use hms_inputs::parameters::{COMMON, parameters};
 use hms_stack::overrides::{SCENARIO_SETTINGS, Scope};
 use hms_stack::{Configuration, Scale, Tunable, Value as Setting};
 use hms_study::campaign;
@@ -169,8 +169,12 @@ fn properties(tunables: Vec<Tunable>) -> Map<String, Value> {
 }
 
 fn stack_reference() -> String {
-    let rows = tunables().iter().map(row).collect::<String>();
-    format!("| parameter | default | range | what it does |\n|---|---|---|---|\n{rows}")
+    let (common, others) = tunables().into_iter().partition(|one| COMMON.contains(&one.name));
+    let table = |tunables: Vec<Tunable>| {
+        let rows = tunables.iter().map(row).collect::<String>();
+        format!("| parameter | default | range | what it does |\n|---|---|---|---|\n{rows}")
+    };
+    format!("## Common parameters\n\n{}\n## Other parameters\n\n{}", table(common), table(others))
 }
 
 fn row(tunable: &Tunable) -> String {

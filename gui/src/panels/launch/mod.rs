@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use egui::{
     CollapsingHeader, ComboBox, DragValue, ProgressBar, RichText, ScrollArea, Slider, TextEdit, Ui,
 };
+use hms_inputs::parameters::COMMON;
 use hms_machine::Duration;
 use hms_machine::format::counted;
 use hms_scenario::parse_time;
@@ -48,6 +49,8 @@ pub(super) struct LaunchPanel {
     filter: String,
     /// Only parameters that differ from their defaults are shown.
     changed_only: bool,
+    /// Whether the form has every parameter, or the common ones. A search covers all.
+    shows_all: bool,
     /// A time that is being typed, and its parameter.
     typed: Option<(&'static str, String)>,
 }
@@ -112,7 +115,7 @@ impl LaunchPanel {
     }
 
     fn form(&mut self, ui: &mut Ui, drafts: &Drafts, commands: &mut Vec<Command>) {
-        ui.horizontal(|ui| {
+        ui.horizontal_wrapped(|ui| {
             let label = ui.label("Find");
             ui.add(
                 TextEdit::singleline(&mut self.filter)
@@ -121,6 +124,7 @@ impl LaunchPanel {
             )
             .labelled_by(label.id);
             ui.checkbox(&mut self.changed_only, "Changed only");
+            ui.checkbox(&mut self.shows_all, "All parameters");
         });
         if !drafts.stack.problems.is_empty() {
             let wrong = theme::text(ui.visuals(), theme::BAD);
@@ -140,6 +144,12 @@ impl LaunchPanel {
         let searched = !filter.is_empty() || self.changed_only;
         let typed = &mut self.typed;
         ScrollArea::vertical().id_salt("form").auto_shrink(false).show(ui, |ui| {
+            if !self.shows_all && !searched {
+                for field in form.fields.iter().filter(|one| COMMON.contains(&one.tunable.name)) {
+                    field_ui(ui, field.tunable.name, field, typed, commands);
+                }
+                return;
+            }
             for component in form.components() {
                 let fields: Vec<&Field> = form
                     .fields
@@ -158,7 +168,7 @@ impl LaunchPanel {
                 let open = if searched { Some(true) } else { None };
                 CollapsingHeader::new(title).id_salt(component).open(open).show(ui, |ui| {
                     for field in fields {
-                        field_ui(ui, field, typed, commands);
+                        field_ui(ui, field.parameter(), field, typed, commands);
                     }
                 });
             }
@@ -312,6 +322,7 @@ const IDLE: f32 = 0.45;
 /// A parameter: its name, a control that suits its kind, and its help.
 fn field_ui(
     ui: &mut Ui,
+    title: &str,
     field: &Field,
     typed: &mut Option<(&'static str, String)>,
     commands: &mut Vec<Command>,
@@ -322,7 +333,7 @@ fn field_ui(
             ui.multiply_opacity(IDLE);
             ui.weak("idle").on_hover_text(reason);
         }
-        let title = RichText::new(field.parameter());
+        let title = RichText::new(title);
         let title = if field.is_changed() {
             title.strong().color(theme::text(ui.visuals(), theme::ACTION))
         } else {

@@ -2,12 +2,12 @@
 
 use std::fmt::Write as _;
 
-use hms_inputs::parameters::parameters;
+use hms_inputs::parameters::{COMMON, parameters};
 use hms_stack::{Configuration, Tunable, Value};
 
 use super::Preset;
 
-/// The reference in Markdown: one table per component, from the walk over the parameters.
+/// The reference in Markdown: the common parameters, and then one table for each component.
 pub fn reference(presets: &[Preset]) -> String {
     let defaults = parameters(&Configuration::default());
     let others: Vec<(&str, Vec<Value>)> = presets
@@ -19,7 +19,14 @@ pub fn reference(presets: &[Preset]) -> String {
             )
         })
         .collect();
-    let (mut text, mut component) = (String::new(), "");
+    let mut text = String::from(
+        "\n## Common parameters\n\n| parameter | default | what it does |\n|---|---|---|\n",
+    );
+    for (tunable, default) in defaults.iter().filter(|(one, _)| COMMON.contains(&one.name)) {
+        let help = tunable.help.replace('|', "\\|");
+        let _ = writeln!(text, "| `{}` | {default} | {help} |", tunable.name);
+    }
+    let mut component = "";
     for (place, (tunable, default)) in defaults.iter().enumerate() {
         let (part, parameter) =
             tunable.name.rsplit_once('.').expect("a tunable is named component.parameter");
