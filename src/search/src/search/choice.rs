@@ -74,7 +74,7 @@ pub(crate) fn cases_by(
 
 /// The seeds on which the winner is run without each of its changes: of a large system's episodes
 /// those in which it gains most, and otherwise all.
-pub(crate) fn gainful_cases(
+fn gainful_cases(
     trials: &mut Trials<'_>,
     scoring: &Scoring,
     winner: &Changes,
@@ -87,6 +87,18 @@ pub(crate) fn gainful_cases(
     let mut cases = cases_by(trials, winner, seeds, |before, after| scoring.gain(before, after))?;
     cases.truncate(seeds.len().div_ceil(GAINFUL_ONE_IN));
     Ok(cases)
+}
+
+/// The seeds that explain the winner: the [`gainful_cases`], or all if a change gains nothing there.
+pub(crate) fn cases_for_shares(
+    trials: &mut Trials<'_>,
+    scoring: &Scoring,
+    winner: &Changes,
+    seeds: &[Seed],
+) -> Result<Vec<Seed>, Stopped> {
+    let cases = gainful_cases(trials, scoring, winner, seeds)?;
+    let (_, losses) = losses(trials, scoring, winner, &cases)?;
+    Ok(if losses.iter().all(|loss| *loss > 0.0) { cases } else { seeds.to_vec() })
 }
 
 /// The winner without each change, except those that earn in the [`gainful_cases`] alone what all

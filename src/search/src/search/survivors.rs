@@ -154,6 +154,9 @@ pub(crate) fn choose(
         rivals.extend(next_values(space, &boldest.changes));
     }
     let mut best = entrants(trials, scoring, winner, rivals, sample)?;
+    if !rate(trials, scoring, &best, sample)?.iter().any(Rated::is_feasible) {
+        best.extend_from_slice(&steps[1..]);
+    }
     best.retain(|one| !one.is_empty());
     let chosen = among(trials, space, scoring, &best, sample)?;
     if search.population[0].changes.is_empty()

@@ -189,7 +189,7 @@ impl Run<'_> {
         let is_confirmed = confirmation.finding.is_confirmed();
         // A point's shares are those of the gains for which it would be picked.
         let gains = self.gains_of(&scoring, winner, &validation);
-        let gainful = choice::gainful_cases(&mut self.trials, &gains, winner, &validation)
+        let gainful = choice::cases_for_shares(&mut self.trials, &gains, winner, &validation)
             .map_err(stopped)?;
         let shares = choice::shares(&mut self.trials, &gains, winner, &gainful).map_err(stopped)?;
         if let Some(family) = &mut confirmation.family {
@@ -379,7 +379,7 @@ impl Run<'_> {
         let more = (Condition::HigherLoad, &sample.scenario[..CASES_MIN.0]);
         self.trials.run(std::slice::from_ref(winner), &[more])?;
         let gains = self.gains_of(scoring, winner, validation);
-        let gainful = choice::gainful_cases(&mut self.trials, &gains, winner, validation)?;
+        let gainful = choice::cases_for_shares(&mut self.trials, &gains, winner, validation)?;
         let parts = evidence::first_runs(&mut self.trials, winner, [&gainful, sample.scenario])?;
         let of_parts =
             parts.iter().map(|(rest, seeds)| (rest, Condition::Scenario.into(), &seeds[..]));
