@@ -8,6 +8,7 @@
 //! effect.
 
 pub mod balancing;
+mod beliefs;
 pub mod breaker;
 mod collections;
 mod configuration;

@@ -5,8 +5,8 @@ use std::ops::{Index, IndexMut};
 
 use hms_machine::{AgentId, CallOutcome, Draw, Duration, Instant, NodeId, Reason, ServiceId};
 
-use super::failed_links::Reach;
 use crate::balancing::{ActiveChecks, Connections, Outliers, Pass, PassiveChecks};
+use crate::beliefs::failed_links::Reach;
 use crate::breaker::{self, BreakerConfiguration, BreakerKey, Chain, Origins};
 use crate::configuration::Configuration;
 use crate::overload::{

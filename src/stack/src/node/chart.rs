@@ -11,7 +11,7 @@ use hms_machine::{AgentId, Cause, Duration, Instant, Level, NodeId, Record, Whol
 
 use super::Cx;
 use super::cluster_view::ClusterView;
-use super::peers::Standing;
+use crate::beliefs::peers::Standing;
 use crate::collections::VecMap;
 use crate::configuration::Configuration;
 use crate::health::anomaly::AnomalyDetector;
@@ -289,7 +289,7 @@ impl Chart {
         for agent in (0..directory.agents.len()).map(AgentId::from_index) {
             let node = assignments.node_of(agent);
             let seen = node == own || peers.incarnation(node) > 0;
-            let is_absent = !super::scaling::exists(directory, agent);
+            let is_absent = !crate::beliefs::assignments::exists(directory, agent);
             rollup.set_absent(agent, is_absent, &mut note);
             let level = match peers.standing(agent) {
                 _ if is_absent => Level::Unknown,

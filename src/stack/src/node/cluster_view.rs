@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use hms_machine::{Directory, Instant, ServiceId};
 
-use super::assignments::Assignments;
-use super::peers::Peers;
+use crate::beliefs::assignments::Assignments;
+use crate::beliefs::peers::Peers;
 use crate::configuration::Configuration;
 
 /// A report that a service sheds requests counts for so many heartbeats.

@@ -14,10 +14,10 @@ use hms_machine::{
     Seed,
 };
 
-use super::assignments::{Assignments, Moves};
 use super::cluster::{LeaderView, Order};
 use super::message::StackMessage;
 use super::{Cx, Node};
+use crate::beliefs::assignments::{Assignments, Moves};
 use crate::breaker::BreakerPhase;
 use crate::configuration::Configuration;
 use crate::coordination::{Change, Command, Member, Output, Registry, Start};

@@ -3,9 +3,9 @@
 use hms_machine::{AgentId, Duration, Exit, Instant, ServiceId};
 
 use super::message::StackMessage;
-use super::peers::Standing;
 use super::{Cx, Node};
 use crate::Configuration;
+use crate::beliefs::peers::Standing;
 
 /// For this long, a crash counts as evidence of poison.
 const RECENT: Duration = Duration::from_secs(60);

@@ -10,10 +10,10 @@
 
 use hms_machine::{AgentId, Component, Duration, Instant, Membership, NodeId, Record};
 
-use super::assignments::{Assignments, Moves};
 use super::cluster::LeaderView;
 use super::message::StackMessage;
 use super::{Cx, Node, state};
+use crate::beliefs::assignments::{Assignments, Moves};
 use crate::coordination::{Holders, Registry};
 
 /// Time between two steps of the leader: a small part of the time that a host gets to drain.

@@ -9,9 +9,9 @@ use hms_machine::{
 };
 use hms_raft::store;
 
-use super::assignments::Moves;
-use super::failed_links::Reach;
-use super::host_load::HostLoad;
+use crate::beliefs::assignments::Moves;
+use crate::beliefs::failed_links::Reach;
+use crate::beliefs::host_load::HostLoad;
 use crate::coordination::{self, Command};
 use crate::health::swim::SwimMessage;
 use crate::metrics::Report;

@@ -13,8 +13,7 @@
 //! | [`one_way`] | finds hosts that are heard but cannot be reached |
 //! | [`failed_links`] | avoids agents that failed links may keep from serving |
 //! | [`life`], [`mod@statement`], [`message`] | boots and incarnations; the status that a node reports; messages between nodes |
-//! | [`peers`], [`assignments`] | beliefs about other nodes and their agents; where agents have been moved to |
-//! | [`cluster_view`] | references to both, for decisions |
+//! | [`cluster_view`] | references to the [beliefs](crate::beliefs), for decisions |
 //! | [`moves`] | carrying out moves: a node takes agents in, keeps them or hands them over |
 //! | [`health_checks`] | checks, trends, alerts |
 //! | [`deadlines`] | when the node wants to be woken |
@@ -46,7 +45,6 @@
 //! new one. Before it starts agents, it asks its peers for a short time which agents have been
 //! moved: an agent that was moved while the node was down must not be started twice.
 
-mod assignments;
 mod callee;
 mod callers;
 mod calls;
@@ -64,7 +62,6 @@ mod deadlines;
 mod endpoints;
 mod failed_links;
 mod health_checks;
-mod host_load;
 mod impairment;
 mod inbox;
 mod inspection;
@@ -75,7 +72,6 @@ mod message;
 mod metrics;
 mod moves;
 mod one_way;
-mod peers;
 mod reactions;
 mod recovery;
 mod requests;
@@ -98,9 +94,11 @@ use hms_machine::{
 
 use crate::Configuration;
 use crate::balancing::Endpoints;
+use crate::beliefs::assignments::Assignments;
+use crate::beliefs::host_load::HostLoad;
+use crate::beliefs::peers::{Peers, Standing};
 use crate::health::checks::Reading;
 use crate::health::swim::Facts;
-use assignments::Assignments;
 use callers::Callers;
 use changes::Changes;
 use check_responder::CheckResponder;
@@ -109,11 +107,9 @@ use cluster_view::ClusterView;
 use coordination::Coordination;
 use deadlines::Deadlines;
 use health_checks::HealthChecks;
-use host_load::HostLoad;
 use leases::Leases;
 use life::{Life, TRIAL};
 use moves::Leaving;
-use peers::{Peers, Standing};
 use recovery::{Recovery, Situation};
 use requests::Requests;
 use scaling::Scaling;

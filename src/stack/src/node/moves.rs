@@ -18,10 +18,10 @@ use std::sync::Arc;
 
 use hms_machine::{AgentId, Context, Duration, Instant, Membership, NodeId, Record, StateSource};
 
-use super::assignments::{Assignments, Moves};
 use super::message::StackMessage;
-use super::{Node, scaling, state};
+use super::{Node, state};
 use crate::Configuration;
+use crate::beliefs::assignments::{Assignments, Moves};
 use crate::health::swim::Facts;
 
 /// An order that is older than this may have been carried out on the new node already: hardly any
@@ -267,7 +267,7 @@ impl Node {
         self.follow_registry(before, cx);
         let mut came = Vec::new();
         for agent in changed {
-            if !scaling::exists(&self.directory, agent) {
+            if !crate::beliefs::assignments::exists(&self.directory, agent) {
                 continue;
             }
             let (node, epoch) = (self.assignments.node_of(agent), self.assignments.epoch_of(agent));

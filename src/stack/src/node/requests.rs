@@ -9,8 +9,8 @@ use hms_machine::{
     Request, RequestId,
 };
 
-use super::host_load::{HostLoad, LoadMeter};
 use super::message::StackMessage;
+use crate::beliefs::host_load::{HostLoad, LoadMeter};
 use crate::collections::{IdMap, VecMap};
 use crate::configuration::Configuration;
 use crate::health::checks::CheckConfiguration;

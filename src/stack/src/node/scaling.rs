@@ -19,12 +19,6 @@ use super::{Cx, Node};
 /// Kubernetes a `preStop` hook does that.
 const LINGER: Duration = Duration::from_secs(2);
 
-/// Whether the deployment has a replica in this slot.
-pub(super) fn exists(directory: &Directory, agent: AgentId) -> bool {
-    let service = directory.agents[agent.index()].service;
-    directory.services[service.index()].agents.last().is_some_and(|last| agent <= *last)
-}
-
 /// The replicas that a node still has to start or to stop.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Scaling {

@@ -6,7 +6,7 @@
 
 use hms_machine::{Directory, Duration, Instant, ServiceId};
 
-use super::peers::{Peers, Standing};
+use crate::beliefs::peers::{Peers, Standing};
 use crate::supervisor::SupervisorConfiguration;
 
 /// Within this time after its boot, a node has heard which replicas are ready.

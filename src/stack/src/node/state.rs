@@ -7,9 +7,9 @@ use hms_machine::{
     StateReplicas, StateSource,
 };
 
-use super::assignments::Assignments;
 use super::message::StackMessage;
-use super::peers::Peers;
+use crate::beliefs::assignments::Assignments;
+use crate::beliefs::peers::Peers;
 use crate::configuration::Configuration;
 use crate::coordination::{Holders, Swap};
 use crate::supervisor::placement;

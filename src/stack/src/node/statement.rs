@@ -1,11 +1,11 @@
 //! The status that a node reports: built when it is needed, and reported to the node itself and its
 //! peers when it has changed.
 
-use super::assignments::Assignments;
 use super::health_checks::HealthChecks;
 use super::recovery::Recovery;
 use super::watch::Statement;
 use super::{Cx, Node, state};
+use crate::beliefs::assignments::Assignments;
 use crate::supervisor::state::Acknowledge;
 
 impl Node {

@@ -11,8 +11,8 @@ use std::collections::BTreeMap;
 
 use hms_machine::{Instant, NodeId};
 
-use super::peers::Peers;
 use super::watch::{News, Ring};
+use crate::beliefs::peers::Peers;
 use crate::health::{Detector, HealthConfiguration};
 
 /// The leader takes a host for down when two others report it.

@@ -11,11 +11,11 @@ use hms_machine::{
     AgentId, Cause, Component, Context, Directory, Duration, Instant, NodeId, Purpose,
 };
 
-use super::host_load::HostLoad;
 use super::message::{Beat, StackMessage};
 use super::one_way::{OneWay, Step};
-use super::peers::Peers;
 use super::succession::Succession;
+use crate::beliefs::host_load::HostLoad;
+use crate::beliefs::peers::Peers;
 use crate::configuration::Configuration;
 use crate::health::links::{Arrival, FaultyNode, LinkChange, LinkFault, Links};
 use crate::health::swim::{self, Facts, Group, Output, Standing, Swim, SwimMessage, Turn};

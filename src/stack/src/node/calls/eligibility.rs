@@ -8,9 +8,9 @@ use hms_machine::{AgentId, Duration, Instant, ServiceId};
 use smallvec::SmallVec;
 
 use super::{Calls, Placement};
+use crate::beliefs::failed_links::Reach;
+use crate::beliefs::peers::Standing;
 use crate::node::cluster_view::ClusterView;
-use crate::node::failed_links::Reach;
-use crate::node::peers::Standing;
 
 /// Takes the place of `outlier.ejection` while queues grow at the other replicas.
 const EJECTION_UNDER_LOAD: Duration = Duration::from_millis(500);

@@ -30,10 +30,10 @@ use super::cluster_view::ClusterView;
 use super::comparisons::{self, Comparisons};
 use super::health_checks;
 use super::message::StackMessage;
-use super::peers::Standing;
 use crate::balancing::{
     Candidate, OutlierCause, OutlierVerdict, PeakLatency, RecentErrors, RetryTarget,
 };
+use crate::beliefs::peers::Standing;
 use crate::breaker::{
     BreakerKey, BreakerOutcome, BreakerPhase, Ended, FallbackProgress, Registry, Transition,
 };

@@ -9,12 +9,12 @@ use hms_machine::{
 use super::failures::is_essential;
 use super::{Calls, Cx, Seen, TRIP, record_transition};
 use crate::balancing::{BalancingConfiguration, Candidate, RetryTarget, Turn};
+use crate::beliefs::failed_links::Reach;
+use crate::beliefs::peers::Standing;
 use crate::breaker::{BreakerKey, BreakerPhase, BreakerScope, Permit};
 use crate::collections::VecMap;
 use crate::node::callee::{Dispatched, Gate};
 use crate::node::cluster_view::ClusterView;
-use crate::node::failed_links::Reach;
-use crate::node::peers::Standing;
 use crate::overload::Attempt;
 
 const ROUTE: Purpose = Purpose::named("stack/route");

@@ -9,9 +9,9 @@ use hms_machine::{
 };
 use proptest::prelude::*;
 
-use super::super::assignments::Assignments;
-use super::super::peers::Peers;
 use super::*;
+use crate::beliefs::assignments::Assignments;
+use crate::beliefs::peers::Peers;
 use crate::breaker::Fallback;
 use crate::configuration::Configuration;
 

@@ -16,8 +16,8 @@ use hms_machine::{
 };
 
 use super::message::StackMessage;
-use super::peers::Standing;
 use super::{Cx, Node, earlier};
+use crate::beliefs::peers::Standing;
 use crate::configuration::Configuration;
 use crate::document;
 use crate::rollout::{

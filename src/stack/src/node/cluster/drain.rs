@@ -5,9 +5,9 @@ use hms_machine::{AgentId, Instant, Membership};
 
 use super::returns::{is_seamless, may_return};
 use super::{Cluster, LeaderView, decides};
+use crate::beliefs::assignments::Assignments;
+use crate::beliefs::peers::Standing;
 use crate::coordination::Change;
-use crate::node::assignments::Assignments;
-use crate::node::peers::Standing;
 use crate::node::state;
 use crate::supervisor::placement::{self, Leaving};
 

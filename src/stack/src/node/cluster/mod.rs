@@ -18,13 +18,13 @@ use hms_machine::{
 
 pub(crate) use returns::may_return;
 
-use super::assignments::Assignments;
-use super::host_load::HostLoad;
 use super::message::StackMessage;
-use super::peers::{Peers, Standing};
 use super::reactions::is_disk_cause;
 use super::start_times::StartTimes;
 use super::state;
+use crate::beliefs::assignments::Assignments;
+use crate::beliefs::host_load::HostLoad;
+use crate::beliefs::peers::{Peers, Standing};
 use crate::configuration::Configuration;
 use crate::supervisor::guard::{Count, Guard, Outlook, Permission, Refusal, Replicas, Request};
 use crate::supervisor::leadership::{Leadership, TERM, suffice};

@@ -24,6 +24,7 @@ use std::collections::BTreeMap;
 
 use hms_machine::{AgentId, Duration, Instant, NodeId, ServiceId};
 
+pub use crate::beliefs::peers::Count;
 use crate::tunables::{Conflict, hours, mins, ms, parameters, secs};
 
 parameters! {
@@ -112,15 +113,6 @@ pub struct Replicas<'a> {
     /// Whether the agent itself still serves, healthy or degraded: then its recovery takes it down
     /// on purpose.
     pub agent_serves: bool,
-}
-
-/// A part of a number.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Count {
-    /// Believed down, or agreeing.
-    pub of_them: u32,
-    /// All.
-    pub all: u32,
 }
 
 /// The state of the cluster, as the asking node believes.

@@ -11,12 +11,19 @@ use std::sync::Arc;
 
 use hms_machine::{AgentId, Directory, Instant, Membership, NodeId, ServiceId};
 
-use super::assignments::Assignments;
+use super::assignments::{Assignments, exists};
 use super::failed_links::FailedLinks;
 use super::host_load::HostLoads;
-use super::scaling::exists;
 use crate::collections::VecMap;
-use crate::supervisor::guard::Count;
+
+/// A part of a number.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Count {
+    /// Believed down, or agreeing.
+    pub of_them: u32,
+    /// All.
+    pub all: u32,
+}
 
 /// Beliefs about all other nodes and their agents.
 #[derive(Clone, Debug)]

@@ -38,19 +38,19 @@ pub(crate) enum HostLoad {
 
 /// The last 16 requests to an agent, the latest in the lowest bit.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct LoadMeter {
+pub(crate) struct LoadMeter {
     without_worker: u16,
     without_core: u16,
     /// Until when the latest one that had to wait counts.
     busy_until: Instant,
     /// Heartbeats report until then that the agent sheds requests.
-    pub(super) sheds_until: Instant,
+    pub(crate) sheds_until: Instant,
 }
 
 impl LoadMeter {
     /// A request has arrived. If it has to wait, the host is busy `until` then.
     #[inline]
-    pub(super) fn observe(&mut self, has_free_worker: bool, cpu_load: f64, until: Instant) {
+    pub(crate) fn observe(&mut self, has_free_worker: bool, cpu_load: f64, until: Instant) {
         self.without_worker = self.without_worker << 1 | u16::from(!has_free_worker);
         self.without_core = self.without_core << 1 | u16::from(cpu_load >= 1.0);
         if (self.without_worker | self.without_core) & 1 != 0 {
@@ -59,7 +59,7 @@ impl LoadMeter {
     }
 
     /// `has_slowdown`: the agent's requests take longer than usual.
-    pub(super) fn load(&self, has_slowdown: bool, now: Instant) -> HostLoad {
+    pub(crate) fn load(&self, has_slowdown: bool, now: Instant) -> HostLoad {
         if now >= self.busy_until {
             return HostLoad::Light;
         }
@@ -86,14 +86,14 @@ pub(crate) struct HostLoads {
 
 impl HostLoads {
     #[inline]
-    pub(super) fn record(&mut self, host: NodeId, load: HostLoad, now: Instant) {
+    pub(crate) fn record(&mut self, host: NodeId, load: HostLoad, now: Instant) {
         if load > HostLoad::Busy {
             self.loads.insert(host, (load, now));
         }
     }
 
     #[inline]
-    pub(super) fn record_shedding(
+    pub(crate) fn record_shedding(
         &mut self,
         agents: &[AgentId],
         directory: &Directory,
@@ -105,7 +105,7 @@ impl HostLoads {
     }
 
     /// The services that were reported `within` this time to shed requests.
-    pub(super) fn shedding(
+    pub(crate) fn shedding(
         &self,
         within: Duration,
         now: Instant,
@@ -117,7 +117,7 @@ impl HostLoads {
     }
 
     /// A host that is only busy, or sends no heartbeats to this one, counts as lightly loaded.
-    pub(super) fn of(&self, host: NodeId, now: Instant) -> HostLoad {
+    pub(crate) fn of(&self, host: NodeId, now: Instant) -> HostLoad {
         let report =
             self.loads.get(&host).filter(|(_, at)| now.saturating_since(*at) < REPORT_HOLDS);
         report.map_or(HostLoad::Light, |(load, _)| *load)

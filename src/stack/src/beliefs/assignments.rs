@@ -12,9 +12,14 @@ use std::sync::Arc;
 
 use hms_machine::{AgentId, Bytes, Directory, Membership, NodeId};
 
-use super::scaling::exists;
 use crate::collections::VecMap;
 use crate::coordination::{Change, Registry, digest_of};
+
+/// Whether the deployment has a replica in this slot.
+pub(crate) fn exists(directory: &Directory, agent: AgentId) -> bool {
+    let service = directory.agents[agent.index()].service;
+    directory.services[service.index()].agents.last().is_some_and(|last| agent <= *last)
+}
 
 /// A move of an agent.
 #[derive(
