@@ -13,9 +13,10 @@ use crate::breaker::{BreakerConfiguration, FallbackConfiguration, OriginConfigur
 use crate::coordination::CoordinationConfiguration;
 use crate::health::alerts::AlertConfiguration;
 use crate::health::anomaly::AnomalyConfiguration;
-use crate::health::checks::CheckConfiguration;
+use crate::health::checks::{CheckConfiguration, Standard};
 use crate::health::detector::contract::ContractConfiguration;
 use crate::health::links::LinkConfiguration;
+use crate::health::monitor::Monitoring;
 use crate::health::swim::SwimConfiguration;
 use crate::health::{AggregationConfiguration, HealthConfiguration, PredictionConfiguration};
 use crate::metrics::{HistoryConfiguration, MetricsConfiguration};
@@ -141,6 +142,19 @@ components! {
 }
 
 impl Configuration {
+    /// The parameters of a node's health checks.
+    pub(crate) fn monitoring(&self) -> Monitoring {
+        Monitoring {
+            standard: Standard { checks: self.checks, prediction: self.prediction },
+            anomaly: self.anomaly,
+            history: self.history,
+            aggregation: self.aggregation,
+            alerts: self.alerts,
+            sends_liveness_probes: !self.supervisor.enabled,
+            measures_journals: self.state.enabled,
+        }
+    }
+
     /// The same with other values of some parameters. Names that are no parameters of the stack are
     /// passed over.
     ///

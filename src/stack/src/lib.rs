@@ -15,6 +15,7 @@ mod configuration;
 pub mod coordination;
 pub mod document;
 pub mod health;
+mod impairment;
 pub mod metrics;
 mod node;
 pub mod optimizer;

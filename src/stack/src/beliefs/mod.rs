@@ -4,3 +4,31 @@ pub(crate) mod assignments;
 pub(crate) mod failed_links;
 pub(crate) mod host_load;
 pub(crate) mod peers;
+
+use hms_machine::Duration;
+
+/// What real requests say about an agent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum RequestEvidence {
+    /// None has ended.
+    Nothing,
+    /// It is busy and has responded a moment ago, or all its workers are taken. A probe would only
+    /// wait behind the other requests.
+    Busy,
+    /// All requests that ended succeeded.
+    Works {
+        /// How many.
+        ok: u32,
+        /// Mean time.
+        elapsed: Duration,
+    },
+    /// Some requests failed. A service that the agent calls may be the cause.
+    Fails {
+        /// Those that succeeded.
+        ok: u32,
+        /// Those that failed.
+        failed: u32,
+        /// Whether a probe would fail or wait only for lack of capacity.
+        crowded: bool,
+    },
+}

@@ -7,10 +7,12 @@ pub mod checks;
 pub mod detector;
 mod heartbeats;
 pub mod links;
+pub(crate) mod monitor;
 mod prediction;
 pub(crate) mod sequential_test;
 pub mod swim;
 mod threshold;
+pub(crate) mod watch;
 
 pub use aggregation::{AggregationConfiguration, LevelChange, Rollup};
 pub use detector::{Detector, Heartbeat, SuspicionChange};

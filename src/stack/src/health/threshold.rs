@@ -140,14 +140,6 @@ impl Gate {
         matches!(self.state, State::Raised { good: 1.., .. })
     }
 
-    /// Since when the gate is raised.
-    pub const fn since(&self) -> Option<Instant> {
-        match self.state {
-            State::Clear { .. } => None,
-            State::Raised { since, .. } => Some(since),
-        }
-    }
-
     fn next(&self, judgement: Judgement, at: Instant) -> State {
         let Threshold { enter_count, leave_count, hold, .. } = self.threshold;
         match (self.state, judgement) {

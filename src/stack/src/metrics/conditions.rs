@@ -56,12 +56,6 @@ impl ServiceConditions {
         ratio(self.failed, self.failed + self.succeeded)
     }
 
-    /// Share of the calls that failed in every attempt. Calls in progress at the ends of the window
-    /// blur it.
-    pub fn unsuccessful_share(&self) -> Option<f64> {
-        ratio((self.calls - self.succeeded).max(0.0), self.calls)
-    }
-
     /// Mean seconds for which a request has a worker, its own calls included.
     pub fn service_time(&self) -> Option<f64> {
         ratio(self.served_seconds - self.waited_seconds, self.served)

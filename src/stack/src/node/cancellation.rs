@@ -13,9 +13,9 @@ use std::collections::BTreeMap;
 
 use hms_machine::{AgentId, Duration, Instant, Membership, NodeId};
 
-use super::health_checks::Disk;
 use super::message::StackMessage;
 use super::{Cx, Node, state};
+use crate::health::monitor::Disk;
 
 /// A fault that comes back this soon after a cancellation is taken to last.
 const CANCEL_AGAIN: Duration = Duration::from_secs(30);

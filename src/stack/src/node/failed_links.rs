@@ -114,13 +114,7 @@ impl Node {
 
     #[cold]
     fn report_unresponsive(&mut self, host: NodeId, is_unresponsive: bool, cx: &mut Cx<'_>) {
-        self.health_checks.fault_changed(
-            host,
-            Cause::NodeDown,
-            is_unresponsive,
-            &self.directory,
-            cx,
-        );
+        self.health_checks.fault_changed(host, Cause::NodeDown, is_unresponsive, cx);
         self.update_deadlines();
     }
 

@@ -7,19 +7,15 @@ use hms_machine::{Component, NodeId};
 use super::deadlines::Earliest;
 use super::message::{Beat, StackMessage};
 use super::{Cx, Node};
+use crate::health::watch::Watch;
 
 impl Node {
     /// Takes a heartbeat, and updates the deadlines that it may have moved.
     pub(super) fn on_heartbeat(&mut self, from: NodeId, beat: &Beat, cx: &mut Cx<'_>) {
-        let lost = self.watch.lost_before(from, beat);
-        let Some(news) = self.watch.handle_heartbeat(from, beat, cx) else { return };
-        self.health_checks.handle_timestamp(
-            from,
-            beat.sent,
-            &self.configuration,
-            &self.directory,
-            cx,
-        );
+        let Watch::Ring(watch) = &mut self.watch else { return };
+        let lost = watch.lost_before(from, beat);
+        let Some(news) = watch.handle_heartbeat(from, beat, cx) else { return };
+        self.health_checks.handle_timestamp(from, beat.sent, cx);
         let is_routine = news.is_empty() && !self.recovery.waits();
         if !is_routine {
             self.handle_detector_news(news, cx);
@@ -48,14 +44,9 @@ impl Node {
         match message {
             StackMessage::Heartbeat(beat) => self.on_heartbeat(from, &beat, cx),
             StackMessage::Swim { sent, message } => {
-                self.health_checks.handle_timestamp(
-                    from,
-                    sent,
-                    &self.configuration,
-                    &self.directory,
-                    cx,
-                );
-                let news = self.watch.gossip(from, &message, cx);
+                self.health_checks.handle_timestamp(from, sent, cx);
+                let Watch::Swim(_, gossip) = &mut self.watch else { return };
+                let news = gossip.handle_message(from, &message, cx);
                 self.handle_detector_news(news, cx);
             }
             StackMessage::Crashed { agent } => {
@@ -67,7 +58,8 @@ impl Node {
             }
             StackMessage::Ping => cx.send(from, StackMessage::Pong),
             StackMessage::Pong => {
-                let news = self.watch.handle_pong(from);
+                let Watch::Ring(watch) = &mut self.watch else { return };
+                let news = Vec::from_iter(watch.handle_pong(from));
                 self.handle_detector_news(news, cx);
             }
             StackMessage::Metrics(report) => self.handle_metrics_report(from, report, cx),

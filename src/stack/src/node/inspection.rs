@@ -41,6 +41,6 @@ impl Node {
 
     /// The health of services, zones and the cluster as this node believes, if it leads.
     pub fn rollup(&self) -> Option<&Rollup> {
-        self.health_checks.chart().rollup()
+        self.health_checks.rollup()
     }
 }

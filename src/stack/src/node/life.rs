@@ -6,6 +6,7 @@ use std::sync::Arc;
 use hms_machine::{Instant, Membership, NodeId, StateSource};
 
 use crate::configuration::Configuration;
+use crate::health::watch::facts_of;
 
 use super::cluster::LeaderView;
 use super::message::StackMessage;
@@ -68,6 +69,7 @@ impl Node {
     /// and `supervisor.leader_stable`.
     pub fn reconfigure(&mut self, configuration: &Arc<Configuration>) {
         self.configuration = with_contract(configuration);
+        self.health_checks.reconfigure(self.configuration.monitoring());
         self.calls.replace_configuration(&self.configuration);
         // This starts or stops the timers of a supervisor that was switched on or off.
         self.with_situation(|_, _| ());
@@ -83,14 +85,14 @@ impl Node {
             self.life.incarnation = cx.wall.as_nanos().max(1);
         }
         if self.is_ingress() {
-            self.health_checks.begin_at_ingress(&self.configuration, cx);
+            self.health_checks.begin(cx);
             self.start_heartbeats(cx);
             return;
         }
         for agent in self.assignments.agents_of(self.id).iter() {
             self.peers.local(*agent, false, false);
         }
-        self.health_checks.begin(&self.configuration, cx);
+        self.health_checks.begin(cx);
         self.begin_endpoints(cx);
         self.start_voter(cx);
         self.write_life(self.life.incarnation, cx);
@@ -191,10 +193,9 @@ impl Node {
 
     /// Begins to send heartbeats, or to take part in SWIM.
     fn start_heartbeats(&mut self, cx: &mut Cx<'_>) {
-        let statement = self.statement();
-        let agents = self.assignments.slots_of(self.id);
-        let news =
-            self.watch.begin(self.life.incarnation, &self.configuration, (&statement, agents), cx);
+        let facts = facts_of(&self.statement(), self.assignments.slots_of(self.id));
+        let Configuration { health, swim, .. } = &*self.configuration;
+        let news = self.watch.begin(self.life.incarnation, health, swim, facts, cx);
         self.handle_detector_news(news, cx);
         if !self.is_ingress() {
             let Node { cluster, configuration, directory, peers, .. } = self;

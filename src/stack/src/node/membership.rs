@@ -168,7 +168,7 @@ impl Node {
         for (node, entry) in &hosts {
             self.peers.set_membership(*node, entry.membership);
             if entry.membership == Membership::Absent {
-                self.health_checks.peer(*node, false, &self.directory, cx);
+                self.health_checks.peer(*node, false, cx);
             }
         }
         if !hosts.is_empty() && !self.is_ingress() {

@@ -10,10 +10,10 @@ use hms_machine::{
 use hms_raft::store;
 
 use crate::beliefs::assignments::Moves;
-use crate::beliefs::failed_links::Reach;
-use crate::beliefs::host_load::HostLoad;
 use crate::coordination::{self, Command};
 use crate::health::swim::SwimMessage;
+pub use crate::health::watch::Beat;
+use crate::health::watch::WatchMessage;
 use crate::metrics::Report;
 use crate::rollout::RolloutMessage;
 
@@ -200,41 +200,14 @@ pub enum StackMessage {
     },
 }
 
-/// The content of a heartbeat.
-#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub struct Beat {
-    /// The sender's incarnation; larger is later.
-    pub incarnation: u64,
-    /// Number of the heartbeat within this incarnation.
-    pub sequence: u64,
-    /// Reading of the sender's wall clock.
-    pub sent: Instant,
-    /// The sender's agents that take calls.
-    pub ready: Vec<AgentId>,
-    /// Those of them that depend on links that have failed.
-    pub(crate) cut_off: Vec<(AgentId, Reach)>,
-    /// Whether the sender reports itself as degraded.
-    pub degraded: bool,
-    /// Whether requests wait there.
-    pub(crate) load: HostLoad,
-    /// Its agents that have just shed requests.
-    pub(crate) shedding: Vec<AgentId>,
-    /// Digest of the moves that the sender knows of.
-    pub moves: u32,
-    /// Whether the sender misses the heartbeats of the receiver.
-    pub misses_receiver: bool,
-    /// Whether it has just lost several of them.
-    pub has_lossy_link: bool,
-    /// Whether the sender has skipped the heartbeats before this one, as it does in a pause.
-    pub follows_pause: bool,
-}
-
-impl Beat {
-    /// Kind, incarnation, sequence, clock, digest, flags, count; four bytes for each agent, with two
-    /// bits for its reach and one for shedding.
+impl From<WatchMessage> for StackMessage {
     #[inline]
-    fn bytes(&self) -> u64 {
-        1 + 8 + 8 + 8 + 4 + 1 + 2 + 4 * self.ready.len() as u64
+    fn from(message: WatchMessage) -> Self {
+        match message {
+            WatchMessage::Heartbeat(beat) => StackMessage::Heartbeat(beat),
+            WatchMessage::Swim { sent, message } => StackMessage::Swim { sent, message },
+            WatchMessage::Ping => StackMessage::Ping,
+        }
     }
 }
 

@@ -7,7 +7,7 @@ use hms_machine::{Duration, Input, Instant, NodeId, StackFault};
 
 use super::message::StackMessage;
 use super::{Cx, Node};
-use crate::health::checks::{ReadingKind, Subject};
+use crate::health::checks::{Reading, ReadingKind, Subject};
 use crate::metrics::{Collection, Conditions, History, Metrics, Report, Reports};
 
 /// CPU time to read a report.
@@ -35,7 +35,7 @@ impl Node {
 
     /// The history of readings of this node and its agents, if it is kept.
     pub fn history(&self) -> Option<&History<(Subject, ReadingKind)>> {
-        self.health_checks.chart().history()
+        self.health_checks.history()
     }
 
     /// Counts an input before it is handled. Returns how many effects were there before it, if
@@ -82,14 +82,8 @@ impl Node {
         let Some(measured) = &mut self.measured else { return };
         let Collection { report, attempts, cpu } = measured.own.collect(cx.now);
         cx.spend_on_metrics(cpu);
-        for (service, outcomes) in attempts {
-            self.health_checks.check_service(
-                service,
-                outcomes,
-                &self.configuration,
-                &self.directory,
-                cx,
-            );
+        for (service, (ok, errors)) in attempts {
+            self.health_checks.check_service(service, Reading::Outcomes { ok, errors }, cx);
         }
         let leader = match self.term() {
             Some((_, elected)) => elected,

@@ -8,20 +8,14 @@
 //!
 //! | module | what it handles |
 //! |---|---|
-//! | [`watch`] | heartbeats, detectors and links, or SWIM |
-//! | [`succession`] | monitors the hosts whose own monitors have failed |
-//! | [`one_way`] | finds hosts that are heard but cannot be reached |
 //! | [`failed_links`] | avoids agents that failed links may keep from serving |
 //! | [`life`], [`mod@statement`], [`message`] | boots and incarnations; the status that a node reports; messages between nodes |
 //! | [`cluster_view`] | references to the [beliefs](crate::beliefs), for decisions |
 //! | [`moves`] | carrying out moves: a node takes agents in, keeps them or hands them over |
-//! | [`health_checks`] | checks, trends, alerts |
 //! | [`deadlines`] | when the node wants to be woken |
 //! | [`serving`] | the inputs of calls and requests |
 //! | [`inbox`] | passes each message to its component |
 //! | [`endpoints`], [`check_responder`] | publishes ready replicas as Kubernetes does; responds to the health checks of callers |
-//! | [`clocks`] | clocks of other nodes that are off |
-//! | [`chart`] | history, anomalies, slow leaks, and the health of services, zones and the cluster |
 //! | [`metrics`] | counting, collection, reports to the leader |
 //! | [`impairment`] | injected faults of the stack itself |
 //! | [`inspection`] | what a node shows to those who look at it |
@@ -50,9 +44,7 @@ mod callers;
 mod calls;
 mod cancellation;
 mod changes;
-mod chart;
 mod check_responder;
-mod clocks;
 mod cluster;
 mod cluster_view;
 mod comparisons;
@@ -61,7 +53,6 @@ mod crashes;
 mod deadlines;
 mod endpoints;
 mod failed_links;
-mod health_checks;
 mod impairment;
 mod inbox;
 mod inspection;
@@ -71,7 +62,6 @@ mod membership;
 mod message;
 mod metrics;
 mod moves;
-mod one_way;
 mod reactions;
 mod recovery;
 mod requests;
@@ -80,9 +70,7 @@ mod serving;
 mod start_times;
 mod state;
 mod statement;
-mod succession;
 mod voters;
-mod watch;
 
 use std::sync::Arc;
 
@@ -98,7 +86,10 @@ use crate::beliefs::assignments::Assignments;
 use crate::beliefs::host_load::HostLoad;
 use crate::beliefs::peers::{Peers, Standing};
 use crate::health::checks::Reading;
+use crate::health::monitor::HealthChecks;
 use crate::health::swim::Facts;
+use crate::health::watch::{self, News, Statement, Watch};
+use crate::impairment::Impairment;
 use callers::Callers;
 use changes::Changes;
 use check_responder::CheckResponder;
@@ -106,7 +97,6 @@ use cluster::{Cluster, LeaderView};
 use cluster_view::ClusterView;
 use coordination::Coordination;
 use deadlines::Deadlines;
-use health_checks::HealthChecks;
 use leases::Leases;
 use life::{Life, TRIAL};
 use moves::Leaving;
@@ -114,8 +104,6 @@ use recovery::{Recovery, Situation};
 use requests::Requests;
 use scaling::Scaling;
 use state::States;
-use statement::statement;
-use watch::{News, Statement, Watch};
 
 pub use message::{Beat, StackMessage};
 
@@ -136,7 +124,7 @@ pub struct Node {
     /// `None` while metrics are off.
     measured: Option<Box<metrics::Measured>>,
     /// `None` unless a fault of the stack is injected.
-    impairment: Option<Box<impairment::Impairment>>,
+    impairment: Option<Box<Impairment<StackMessage>>>,
     recovery: Recovery,
     states: States,
     cluster: Cluster,
@@ -178,10 +166,10 @@ impl Machine for Node {
             id: node,
             configuration: Arc::clone(&configuration),
             life,
-            watch: Watch::new(&configuration, node, &directory, now),
+            watch: Watch::new(&configuration.health, &configuration.links, node, &directory, now),
             peers: Peers::new(&directory),
             assignments: Assignments::new(Arc::clone(&directory)),
-            health_checks: HealthChecks::new(node, &configuration),
+            health_checks: HealthChecks::new(node, configuration.monitoring(), &directory),
             measured: None,
             impairment: None,
             recovery: Recovery::new(&directory, node),
@@ -245,6 +233,7 @@ impl Machine for Node {
         if !directory.changes().is_empty() {
             self.reconcile_at = Some(now);
         }
+        self.health_checks.redeploy(directory);
         self.note_pods(&before, now);
         self.note_scaling(&before, now);
         self.update_deadlines();
@@ -324,15 +313,8 @@ impl Node {
             Input::Measured(reading) => {
                 self.states.measured(&reading, &self.configuration, cx);
                 self.recovery.measured(&reading, &self.directory, cx.now);
-                let mut findings = Vec::new();
                 let was_stalled = self.health_checks.is_disk_stalled();
-                self.health_checks.measured(
-                    &reading,
-                    &self.configuration,
-                    &self.directory,
-                    &mut findings,
-                    cx,
-                );
+                let findings = self.health_checks.measured(&reading, cx);
                 self.act_on_findings(findings, cx);
                 self.move_stuck_starts(cx);
                 if was_stalled != self.health_checks.is_disk_stalled() {
@@ -461,7 +443,7 @@ impl Node {
                 News::Trusted(node) => self.set_suspected(node, false, cx),
                 News::Reachable { node, is } => self.avoid_host(node, !is, cx),
                 News::LinkChanged { node, cause, bad } => {
-                    self.health_checks.fault_changed(node, cause, bad, &self.directory, cx)
+                    self.health_checks.fault_changed(node, cause, bad, cx)
                 }
                 News::Facts { node, facts } => {
                     self.apply_facts(node, facts);
@@ -491,7 +473,7 @@ impl Node {
         self.end_unresponsive(node, cx);
         if self.peers.report(node, suspected) {
             cx.record(if suspected { Record::Suspected(node) } else { Record::Trusted(node) });
-            self.health_checks.peer(node, suspected, &self.directory, cx);
+            self.health_checks.peer(node, suspected, cx);
         }
         self.avoid_host(node, suspected, cx);
     }
@@ -533,25 +515,21 @@ impl Node {
                 self.peers.failed_links.note_busy(self.id, now);
             }
             self.find_cut_off(now);
-            let Node {
-                watch,
-                life,
-                recovery,
-                health_checks,
-                assignments,
-                configuration,
-                peers,
-                ..
-            } = &mut *self;
-            let digest = assignments.digest();
-            let news = watch.on_timeout(
-                life.incarnation,
-                (&configuration.health, peers, load, &shedding),
-                || statement(recovery, health_checks, assignments),
-                cx,
-            );
+            let digest = self.assignments.digest();
+            let status = || Beat {
+                incarnation: self.life.incarnation,
+                ready: self.recovery.ready().collect(),
+                degraded: self.health_checks.degraded().is_some(),
+                moves: digest,
+                load,
+                shedding,
+                cut_off: self.peers.failed_links.cut_off_at(self.id).to_vec(),
+                ..Beat::default()
+            };
+            let news = self.watch.on_timeout(&self.configuration.health, &self.peers, status, cx);
             self.handle_detector_news(news, cx);
-            if let Some(node) = self.watch.disagrees(digest, self.directory.hosts() as u32, cx.now)
+            if let Watch::Swim(_, gossip) = &mut self.watch
+                && let Some(node) = gossip.disagrees(digest, self.directory.hosts() as u32, now)
             {
                 cx.send(node, StackMessage::Moves(Arc::clone(self.assignments.moves())));
             }
@@ -582,39 +560,26 @@ impl Node {
 
     /// Runs a round of health checks.
     fn run_health_checks(&mut self, cx: &mut Cx<'_>) {
-        let mut findings = Vec::new();
         self.cluster.start_times.observe(
             &self.peers,
             self.configuration.supervisor.start_timeout,
             cx.now,
         );
-        let leads = self.cluster.leads();
-        let Node { health_checks, requests, configuration, directory, peers, assignments, .. } =
-            self;
-        health_checks.update_rollup(
-            leads,
-            ClusterView { configuration, directory, peers, assignments },
-            cx,
-        );
+        self.health_checks.update_rollup(self.cluster.leads(), &self.peers, &self.assignments, cx);
         let now = cx.now;
-        let is_round = health_checks.is_round_due(now);
-        health_checks.on_timeout(
-            configuration,
-            directory,
-            |agent| requests.evidence(agent, &configuration.checks, now),
-            &mut findings,
-            cx,
-        );
+        let is_round = self.health_checks.is_round_due(now);
+        let evidence = |agent| self.requests.evidence(agent, &self.configuration.checks, now);
+        let findings = self.health_checks.on_timeout(evidence, cx);
         // A dead supervisor would miss the responses.
         if is_round && !self.suffers(StackFault::SupervisorDead) {
             self.recovery.probe_starts(&self.configuration, cx);
         }
         for (agent, ok, failed) in self.calls.observed() {
             let outcomes = Reading::Outcomes { ok: u64::from(ok), errors: u64::from(failed) };
-            self.health_checks.called(agent, outcomes, &self.configuration, &self.directory, cx);
+            self.health_checks.called(agent, outcomes, cx);
         }
         for (agent, comparison) in self.calls.compared(cx.now) {
-            self.health_checks.called(agent, comparison, &self.configuration, &self.directory, cx);
+            self.health_checks.called(agent, comparison, cx);
         }
         self.act_on_findings(findings, cx);
     }
@@ -665,7 +630,7 @@ impl Node {
             AgentEvent::Ready => {
                 self.cancellations.note_ready(agent);
                 self.health_checks.forget(agent);
-                self.health_checks.watch(agent, &self.configuration, cx);
+                self.health_checks.watch(agent, cx);
             }
             AgentEvent::Checkpointed { ok } => self.states.checkpointed(agent, ok, cx),
             AgentEvent::Probed { probe, ok, elapsed } => {
@@ -676,18 +641,10 @@ impl Node {
                     if self.recovery.end_hang(agent, cx) {
                         // What the checks have seen during the hang would get it restarted now.
                         self.health_checks.forget(agent);
-                        self.health_checks.watch(agent, &self.configuration, cx);
+                        self.health_checks.watch(agent, cx);
                     }
                 }
-                let mut findings = Vec::new();
-                let Node { health_checks, configuration, directory, .. } = self;
-                health_checks.probed(
-                    (agent, probe, ok, elapsed),
-                    configuration,
-                    directory,
-                    &mut findings,
-                    cx,
-                );
+                let findings = self.health_checks.probed(agent, probe, ok, elapsed, cx);
                 self.act_on_findings(findings, cx);
             }
             AgentEvent::Shipped { to, entries } => self.shipped(agent, to, entries, cx),

@@ -2,10 +2,10 @@
 
 use hms_machine::{Cause, StackFault};
 
-use super::health_checks::Finding;
 use super::message::StackMessage;
 use super::recovery::RecoveryOutcome;
 use super::{Cx, Node};
+use crate::health::monitor::{Finding, is_disk_cause};
 
 impl Node {
     /// Acts on findings about the node's own agents and the node itself.
@@ -91,8 +91,4 @@ impl Node {
 /// Whether a recovery action can help against what a check has found.
 pub(super) fn is_recoverable(cause: Cause) -> bool {
     !matches!(cause, Cause::Latency | Cause::Queue | Cause::Clock)
-}
-
-pub(super) fn is_disk_cause(cause: Cause) -> bool {
-    matches!(cause, Cause::SlowDisk | Cause::DiskErrors | Cause::DiskFull)
 }

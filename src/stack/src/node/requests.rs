@@ -10,6 +10,7 @@ use hms_machine::{
 };
 
 use super::message::StackMessage;
+use crate::beliefs::RequestEvidence;
 use crate::beliefs::host_load::{HostLoad, LoadMeter};
 use crate::collections::{IdMap, VecMap};
 use crate::configuration::Configuration;
@@ -35,32 +36,6 @@ pub(crate) struct Requests {
     quarantine: Quarantine,
     /// Runnable tasks per core when the latest request arrived.
     cpu_load: f64,
-}
-
-/// What real requests say about an agent.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum RequestEvidence {
-    /// None has ended.
-    Nothing,
-    /// It is busy and has responded a moment ago, or all its workers are taken. A probe would only
-    /// wait behind the other requests.
-    Busy,
-    /// All requests that ended succeeded.
-    Works {
-        /// How many.
-        ok: u32,
-        /// Mean time.
-        elapsed: Duration,
-    },
-    /// Some requests failed. A service that the agent calls may be the cause.
-    Fails {
-        /// Those that succeeded.
-        ok: u32,
-        /// Those that failed.
-        failed: u32,
-        /// Whether a probe would fail or wait only for lack of capacity.
-        crowded: bool,
-    },
 }
 
 /// The requests at one agent.

@@ -1,16 +1,17 @@
 //! The status that a node reports: built when it is needed, and reported to the node itself and its
 //! peers when it has changed.
 
-use super::health_checks::HealthChecks;
-use super::recovery::Recovery;
-use super::watch::Statement;
 use super::{Cx, Node, state};
-use crate::beliefs::assignments::Assignments;
+use crate::health::watch::Statement;
 use crate::supervisor::state::Acknowledge;
 
 impl Node {
     pub(super) fn statement(&self) -> Statement {
-        statement(&self.recovery, &self.health_checks, &self.assignments)
+        Statement {
+            ready: self.recovery.ready().collect(),
+            degraded: self.health_checks.degraded().is_some(),
+            moves: self.assignments.digest(),
+        }
     }
 
     /// Finds the local agents that cannot acknowledge writes, because too many of their state
@@ -55,18 +56,5 @@ impl Node {
         self.watch.set_facts(&statement, agents, cx.now);
         self.cluster.is_degraded = statement.degraded;
         self.last_statement = statement;
-    }
-}
-
-/// Builds the status of a node.
-pub(super) fn statement(
-    recovery: &Recovery,
-    health_checks: &HealthChecks,
-    assignments: &Assignments,
-) -> Statement {
-    Statement {
-        ready: recovery.ready().collect(),
-        degraded: health_checks.degraded().is_some(),
-        moves: assignments.digest(),
     }
 }

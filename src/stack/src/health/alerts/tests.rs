@@ -228,13 +228,9 @@ fn an_alert_that_ended_before_it_was_sent_is_counted() {
 fn changes_of_checks_begin_and_end_alerts() {
     let (mut alerts, mut checks) = (Alerts::new(&AlertConfiguration::default()), Checks::new());
     let check: Box<dyn Check> = Box::new(Liveness::new(&CheckConfiguration::default()));
-    let registration = Registration {
-        name: "liveness",
-        subject: agent(5),
-        schedule: Schedule::Push { silence: None },
-        check,
-    };
-    checks.register(registration, at(0));
+    let registration =
+        Registration { name: "liveness", subject: agent(5), schedule: Schedule::Push, check };
+    checks.register(registration);
     let mut all = Vec::new();
     for step in 0..30 {
         let now = at(200 * step);

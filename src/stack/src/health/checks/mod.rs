@@ -41,7 +41,7 @@ pub use queue_depth::QueueDepth;
 pub use readiness::Readiness;
 pub(crate) use reading::SubjectKey;
 pub use reading::{Reading, ReadingKind, Subject, SubjectKind};
-pub use registry::{Change, CheckId, Checks, Due, Registration, Schedule};
+pub use registry::{Change, Checks, Due, Registration, Schedule};
 pub use resource_trend::{Resource, ResourceTrend};
 pub use standard::Standard;
 pub use status::Status;
@@ -65,8 +65,7 @@ pub trait Check: fmt::Debug + Send + Sync {
         true
     }
 
-    /// What was asked for did not come before it was due again, or nothing was pushed for too long.
-    /// The status that follows, if any.
+    /// What was asked for did not come before it was due again. The status that follows, if any.
     fn missed(&mut self, at: Instant) -> Option<Status> {
         let _ = at;
         None

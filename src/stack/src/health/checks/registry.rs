@@ -26,7 +26,7 @@ pub struct Checks {
 #[derive(Clone, Copy, Debug)]
 struct Appointment {
     due: Instant,
-    id: CheckId,
+    id: u64,
     subject: Subject,
     /// Position of the check among those of its subject.
     position: usize,
@@ -34,7 +34,7 @@ struct Appointment {
 
 impl Appointment {
     fn key(&self) -> u128 {
-        u128::from(self.due.as_nanos()) << 64 | u128::from(self.id.0)
+        u128::from(self.due.as_nanos()) << 64 | u128::from(self.id)
     }
 }
 
@@ -58,10 +58,6 @@ impl Ord for Appointment {
     }
 }
 
-/// Names a registered check; never given twice.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct CheckId(u64);
-
 /// How readings come to a check.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Schedule {
@@ -77,10 +73,7 @@ pub enum Schedule {
         first: Instant,
     },
     /// They come by themselves, or were asked for by another check.
-    Push {
-        /// Silence for this long counts as missed; `None`: silence means nothing.
-        silence: Option<Duration>,
-    },
+    Push,
 }
 
 /// A check to register.
@@ -108,9 +101,7 @@ pub struct Due {
 /// The status of a check has changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Change {
-    /// The check.
-    pub id: CheckId,
-    /// What it is called.
+    /// What the check is called.
     pub name: &'static str,
     /// The subject.
     pub subject: Subject,
@@ -122,15 +113,11 @@ pub struct Change {
 
 #[derive(Clone, Debug)]
 struct Entry {
-    id: CheckId,
     name: &'static str,
     subject: Subject,
     schedule: Schedule,
     check: Box<dyn Check>,
     status: Status,
-    /// Until when a check with a limit of silence may stay silent. Its appointment follows when it
-    /// is the first.
-    silent_until: Instant,
     /// A bit for each kind of reading that the check uses or asks for.
     kinds: u16,
     /// Whether a reading was asked for and has not come.
@@ -144,34 +131,22 @@ impl Checks {
     }
 
     /// Adds a check; its status is unknown until its first reading.
-    pub fn register(&mut self, registration: Registration, now: Instant) -> CheckId {
+    pub fn register(&mut self, registration: Registration) {
         let Registration { name, subject, schedule, check } = registration;
-        let id = CheckId(self.registered);
+        let id = self.registered;
         self.registered += 1;
-        let due = match schedule {
-            Schedule::Pull { first, .. } => Some(first),
-            Schedule::Push { silence } => silence.map(|silence| now.saturating_add(silence)),
-        };
         let entries = self.entries.get_or_default(subject.key());
         let position = entries.len();
-        self.agenda.extend(due.map(|due| Reverse(Appointment { due, id, subject, position })));
+        if let Schedule::Pull { first, .. } = schedule {
+            self.agenda.push(Reverse(Appointment { due: first, id, subject, position }));
+        }
         let is_asked_for = |kind| matches!(schedule, Schedule::Pull { what, .. } if what == kind);
         let kinds =
             ReadingKind::ALL.into_iter().filter(|kind| check.uses(*kind) || is_asked_for(*kind));
         let kinds = kinds.map(|kind| 1 << kind as u16).sum();
-        let entry = Entry {
-            id,
-            name,
-            subject,
-            schedule,
-            check,
-            status: Status::Unknown,
-            silent_until: Instant::ZERO,
-            kinds,
-            asked: false,
-        };
+        let entry =
+            Entry { name, subject, schedule, check, status: Status::Unknown, kinds, asked: false };
         entries.push(entry);
-        id
     }
 
     /// Takes all checks of a subject off: it has left, or starts anew and is to be registered
@@ -179,7 +154,6 @@ impl Checks {
     pub fn remove(&mut self, subject: Subject) {
         if self.entries.remove(&subject.key()).is_some() {
             self.agenda.retain(|Reverse(appointment)| appointment.subject != subject);
-            self.update_first_appointment();
         }
     }
 
@@ -201,39 +175,24 @@ impl Checks {
             let Appointment { due, subject, position, .. } = first.0;
             let entries = self.entries.get_mut(&subject.key());
             let entry = &mut entries.expect("the agenda names checks that are there")[position];
-            if entry.silent_until > due {
-                first.0.due = entry.silent_until;
-                continue;
-            }
-            let (missed, next) = match entry.schedule {
-                Schedule::Pull { what, every, jitter, .. } => {
-                    ask(Due { subject: entry.subject, what });
-                    let step = every
-                        .mul_f64(1.0 + jitter * (2.0 * draw.uniform() - 1.0))
-                        .max(Duration::from_nanos(1));
-                    let late = now.saturating_since(due) >= every;
-                    let missed = std::mem::replace(&mut entry.asked, true) && !late;
-                    // From the time at which it was due, so that wake-ups that are a little late do
-                    // not add up; a long sleep is not caught up.
-                    let next = due.saturating_add(step);
-                    (missed, if next > now { next } else { now.saturating_add(step) })
-                }
-                Schedule::Push { silence } => {
-                    let silence =
-                        silence.expect("a check without a limit of silence is not on the agenda");
-                    (
-                        now.saturating_since(due) < silence,
-                        now.saturating_add(silence.max(Duration::from_nanos(1))),
-                    )
-                }
+            let Schedule::Pull { what, every, jitter, .. } = entry.schedule else {
+                unreachable!("only checks that ask are on the agenda")
             };
-            first.0.due = next;
+            ask(Due { subject: entry.subject, what });
+            let step = every
+                .mul_f64(1.0 + jitter * (2.0 * draw.uniform() - 1.0))
+                .max(Duration::from_nanos(1));
+            let late = now.saturating_since(due) >= every;
+            let missed = std::mem::replace(&mut entry.asked, true) && !late;
+            // From the time at which it was due, so that wake-ups that are a little late do
+            // not add up; a long sleep is not caught up.
+            let next = due.saturating_add(step);
+            first.0.due = if next > now { next } else { now.saturating_add(step) };
             if missed {
                 let status = entry.check.missed(now);
                 entry.turn(status, &mut report);
             }
         }
-        self.update_first_appointment();
     }
 
     /// A requested reading is not needed, because there is better information.
@@ -255,33 +214,12 @@ impl Checks {
     ) {
         let Some(entries) = self.entries.get_mut(&subject.key()) else { return };
         let kind = reading.kind();
-        let mut has_postponed = false;
         for entry in entries.iter_mut().filter(|entry| entry.kinds & 1 << kind as u16 != 0) {
             let status = entry.check.observe(reading, now);
-            match entry.schedule {
-                Schedule::Pull { what, .. } => entry.asked &= what != kind,
-                // Only what the check understands ends its silence.
-                Schedule::Push { silence: Some(silence) } if status.is_some() => {
-                    entry.silent_until = now.saturating_add(silence);
-                    has_postponed = true;
-                }
-                Schedule::Push { .. } => {}
+            if let Schedule::Pull { what, .. } = entry.schedule {
+                entry.asked &= what != kind;
             }
             entry.turn(status, &mut report);
-        }
-        if has_postponed {
-            self.update_first_appointment();
-        }
-    }
-
-    /// Postpones appointments until the first is one that still holds.
-    fn update_first_appointment(&mut self) {
-        while let Some(mut first) = self.agenda.peek_mut() {
-            let until = self.entries[&first.0.subject.key()][first.0.position].silent_until;
-            if until <= first.0.due {
-                return;
-            }
-            first.0.due = until;
         }
     }
 
@@ -330,7 +268,7 @@ impl Entry {
         let Some(to) = status else { return };
         let from = std::mem::replace(&mut self.status, to);
         if from != to {
-            report(Change { id: self.id, name: self.name, subject: self.subject, from, to });
+            report(Change { name: self.name, subject: self.subject, from, to });
         }
     }
 }

@@ -11,7 +11,7 @@ use super::{
 use crate::health::PredictionConfiguration;
 
 /// Registers the standard checks; with checks switched off, none.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub struct Standard {
     /// Thresholds and times.
     pub checks: CheckConfiguration,
@@ -70,10 +70,10 @@ impl Standard {
     }
 
     /// For the clock of a node, by the messages that come.
-    pub fn watch_clock(&self, checks: &mut Checks, subject: Subject, now: Instant) {
-        let (schedule, check) =
-            (Schedule::Push { silence: None }, Box::new(ClockOffset::new(&self.checks)));
-        checks.register(Registration { name: "clock offset", subject, schedule, check }, now);
+    pub fn watch_clock(&self, checks: &mut Checks, subject: Subject) {
+        let schedule = Schedule::Push;
+        let check = Box::new(ClockOffset::new(&self.checks));
+        checks.register(Registration { name: "clock offset", subject, schedule, check });
     }
 
     fn roster<'a>(
@@ -106,13 +106,12 @@ impl Roster<'_> {
     }
 
     fn push(&mut self, name: &'static str, check: Box<dyn Check>) {
-        self.register(name, Schedule::Push { silence: None }, check);
+        self.register(name, Schedule::Push, check);
     }
 
     fn register(&mut self, name: &'static str, schedule: Schedule, check: Box<dyn Check>) {
         if self.standard.checks.enabled {
-            self.checks
-                .register(Registration { name, subject: self.subject, schedule, check }, self.now);
+            self.checks.register(Registration { name, subject: self.subject, schedule, check });
         }
     }
 }

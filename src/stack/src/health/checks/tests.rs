@@ -325,7 +325,7 @@ fn a_monitor_that_was_paused_reports_no_missed_readings() {
         first: at(0),
     };
     let check = Box::new(Liveness::new(&configuration));
-    checks.register(Registration { name: "liveness", subject: AGENT, schedule, check }, at(0));
+    checks.register(Registration { name: "liveness", subject: AGENT, schedule, check });
     let mut told = Vec::new();
     let mut due = |checks: &mut Checks, now| {
         checks.due(now, &mut draw(0, 0), |_| {}, |change| told.push((now, change.to)))
@@ -336,26 +336,6 @@ fn a_monitor_that_was_paused_reports_no_missed_readings() {
     assert_eq!(checks.deadline(), Some(at(900)));
     due(&mut checks, at(900));
     assert_eq!(told, [(at(900), Status::Failed { cause: Cause::Hang })]);
-}
-
-#[test]
-fn what_is_not_pushed_for_too_long_is_missed() {
-    let mut checks = Checks::new();
-    let configuration = CheckConfiguration { bad_in_a_row: 2, ..CheckConfiguration::default() };
-    let schedule = Schedule::Push { silence: Some(Duration::from_millis(300)) };
-    let check = Box::new(Liveness::new(&configuration));
-    checks.register(Registration { name: "pushed", subject: AGENT, schedule, check }, at(0));
-    checks.report(AGENT, &Reading::Probe { responded: true }, at(200), |_| {});
-    let mut missed = Vec::new();
-    while let Some(now) = checks.deadline().filter(|now| *now < at(1_200)) {
-        checks.due(
-            now,
-            &mut draw(0, 0),
-            |due| panic!("asked for {due:?}"),
-            |change| missed.push((now, change.to)),
-        );
-    }
-    assert_eq!(missed, [(at(800), Status::Failed { cause: Cause::Hang })]);
 }
 
 #[test]
@@ -397,10 +377,10 @@ fn users_bring_their_own_checks() {
     let registration = Registration {
         name: "even",
         subject: NODE,
-        schedule: Schedule::Push { silence: None },
+        schedule: Schedule::Push,
         check: Box::new(Even(0)),
     };
-    checks.register(registration, at(0));
+    checks.register(registration);
     let fork = checks.clone();
     checks.report(NODE, &Reading::Queue { depth: 3, limit: 9 }, at(1), |_| {});
     assert_eq!(checks.status(NODE).cause(), Some(Cause::Errors));
@@ -503,7 +483,7 @@ proptest! {
     fn readings_are_asked_for_at_their_rate_and_spread_by_their_jitter(every in 1u64..500, jitter in 0.0f64..0.5, seed in 0u64..1_000) {
         let mut checks = Checks::new();
         let schedule = Schedule::Pull { what: ReadingKind::Queue, every: Duration::from_millis(every), jitter, first: at(0) };
-        checks.register(Registration { name: "even", subject: NODE, schedule, check: Box::new(Even(0)) }, at(0));
+        checks.register(Registration { name: "even", subject: NODE, schedule, check: Box::new(Even(0)) });
         let mut asked: BTreeMap<Subject, Vec<Instant>> = BTreeMap::new();
         for step in 0..200 {
             let now = checks.deadline().unwrap();

@@ -28,7 +28,6 @@ use smallvec::SmallVec;
 use super::callee::{Callee, Callees, Dispatched, Gate};
 use super::cluster_view::ClusterView;
 use super::comparisons::{self, Comparisons};
-use super::health_checks;
 use super::message::StackMessage;
 use crate::balancing::{
     Candidate, OutlierCause, OutlierVerdict, PeakLatency, RecentErrors, RetryTarget,
@@ -40,6 +39,7 @@ use crate::breaker::{
 use crate::collections::{IdMap, VecMap};
 use crate::configuration::Configuration;
 use crate::health::checks::Reading;
+use crate::health::monitor;
 use crate::overload::{Attempt, Attempts};
 use crate::supervisor::quarantine::{Admission, Quarantine};
 use backends::record_health;
@@ -222,7 +222,7 @@ impl Calls {
         let agents = &view.directory.services[call.service.index()].agents;
         let new_callee = || {
             let mut callee = Callee::new(view.configuration, agents.len(), self.booted);
-            let phase = cx.draw_at(health_checks::PHASE, call.service.index() as u64).uniform();
+            let phase = cx.draw_at(monitor::PHASE, call.service.index() as u64).uniform();
             let shedding = view.configuration.shedding_of(call.service);
             callee.sheds = shedding.enabled
                 && shedding.by_deadline

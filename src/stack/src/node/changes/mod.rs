@@ -185,6 +185,7 @@ impl Node {
     fn apply_version(&mut self, cx: &mut Cx<'_>) {
         let Some(Changes { installed, store, .. }) = self.changes.as_deref() else { return };
         self.configuration = Arc::new(document::apply(installed, store.document_of(self.id)));
+        self.health_checks.reconfigure(self.configuration.monitoring());
         self.calls.reconfigure(&self.configuration);
         self.requests.reconfigure(&self.configuration, &self.directory);
         let mut document = document::difference(installed, &self.configuration);

@@ -19,13 +19,13 @@ use hms_machine::{
 pub(crate) use returns::may_return;
 
 use super::message::StackMessage;
-use super::reactions::is_disk_cause;
 use super::start_times::StartTimes;
 use super::state;
 use crate::beliefs::assignments::Assignments;
 use crate::beliefs::host_load::HostLoad;
 use crate::beliefs::peers::{Peers, Standing};
 use crate::configuration::Configuration;
+use crate::health::monitor::is_disk_cause;
 use crate::supervisor::guard::{Count, Guard, Outlook, Permission, Refusal, Replicas, Request};
 use crate::supervisor::leadership::{Leadership, TERM, suffice};
 use crate::supervisor::placement::{self, Candidate, Leaving};

@@ -7,8 +7,9 @@ use hms_machine::{AgentId, Cause, Instant, Rung};
 
 use super::supervised_agent::{SupervisedAgent, leaks};
 use super::{HELD, Situation};
-use crate::node::health_checks::Disk;
-use crate::node::reactions::{is_disk_cause, is_recoverable};
+use crate::health::monitor::Disk;
+use crate::health::monitor::is_disk_cause;
+use crate::node::reactions::is_recoverable;
 
 /// The last replica of a service is restarted for a leak up to this share sooner than the first.
 const LEAK_SPREAD: f64 = 0.25;

@@ -7,7 +7,7 @@ use hms_machine::{AgentId, Cause, Duration, Instant, Record, Rung, StateSource};
 
 use super::supervised_agent::{RecoveryAttempt, first_source, leaks};
 use super::{ASKED_AGAIN, Cx, HELD, Recovery, RecoveryOutcome, Situation};
-use crate::node::reactions::is_disk_cause;
+use crate::health::monitor::is_disk_cause;
 use crate::supervisor::guard::{Count, Outlook, Permission, Refusal, Replicas, Request};
 use crate::supervisor::ladder::{self, Available};
 use crate::supervisor::lifecycle::{Advice, State, Then};

@@ -30,12 +30,12 @@ use hms_machine::{
     Probe, Reading, Record, Rung, ServiceId, StateReplicas, StateSource,
 };
 
-use super::health_checks::{Disk, Symptom};
 use super::message::StackMessage;
 use super::reactions::is_recoverable;
 use super::start_times::StartTimes;
 use crate::collections::VecMap;
 use crate::configuration::Configuration;
+use crate::health::monitor::{Disk, Symptom};
 use crate::supervisor::guard::{Count, Guard};
 use crate::supervisor::ladder::Ladder;
 use crate::supervisor::lifecycle::{Advice, Lifecycle, State, Then};

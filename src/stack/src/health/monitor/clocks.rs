@@ -19,7 +19,6 @@
 use hms_machine::{Duration, Instant, Level, NodeId};
 
 use crate::collections::VecMap;
-use crate::configuration::Configuration;
 use crate::health::checks::{Checks, Reading, Standard, Subject};
 
 /// A clock gets a check from this share of the permitted offset: low enough that its filter is full
@@ -62,7 +61,8 @@ impl Clocks {
         &mut self,
         from: NodeId,
         sent: Instant,
-        (wall, now): (Instant, Instant),
+        wall: Instant,
+        now: Instant,
     ) {
         let ahead = |one: Instant, other: Instant| {
             i64::try_from(one.saturating_since(other).as_nanos()).unwrap_or(i64::MAX)
@@ -73,20 +73,22 @@ impl Clocks {
         );
     }
 
-    /// Removes the samples of a failed node. Returns a change if its clock was reported as off.
-    pub(crate) fn forget(&mut self, node: NodeId) -> Option<ClockChange> {
+    /// Removes the samples of a failed node. Returns whether its clock was reported as off.
+    pub(crate) fn forget(&mut self, node: NodeId) -> bool {
         self.samples.remove(&node);
         let subject = Subject::Node(node);
         let bad = self.checks.status(subject).level() >= Level::Degraded;
         self.checks.remove(subject);
-        bad.then_some(ClockChange { node, bad: false })
+        bad
     }
 
     /// Checks the clocks with new samples since the last call, and that of this node, `me`.
     pub(crate) fn look(
         &mut self,
-        (me, wall, now): (NodeId, Instant, Instant),
-        configuration: &Configuration,
+        me: NodeId,
+        wall: Instant,
+        now: Instant,
+        configuration: &Standard,
         mut report: impl FnMut(ClockChange),
     ) {
         // No clock is further from the median than from the one that differs most.
@@ -113,7 +115,7 @@ impl Clocks {
         let peers =
             new.into_iter().map(|(node, difference)| (node, difference.saturating_sub(ahead)));
         for (node, offset) in peers.chain([(me, ahead)]) {
-            self.judge(node, offset, (wall, now), configuration, &mut report);
+            self.judge(node, offset, wall, now, configuration, &mut report);
         }
     }
 
@@ -121,8 +123,9 @@ impl Clocks {
         &mut self,
         node: NodeId,
         offset: i64,
-        (wall, now): (Instant, Instant),
-        configuration: &Configuration,
+        wall: Instant,
+        now: Instant,
+        configuration: &Standard,
         report: &mut impl FnMut(ClockChange),
     ) {
         let subject = Subject::Node(node);
@@ -131,14 +134,13 @@ impl Clocks {
             return;
         }
         if !watched {
-            let standard =
-                Standard { checks: configuration.checks, prediction: configuration.prediction };
-            standard.watch_clock(&mut self.checks, subject, now);
+            configuration.watch_clock(&mut self.checks, subject);
         }
+        let peer = wall.as_nanos().saturating_add_signed(offset.saturating_neg());
         let before = self.checks.status(subject).level() >= Level::Degraded;
         self.checks.report(
             subject,
-            &Reading::Clocks { own: wall, peer: back(wall, offset) },
+            &Reading::Clocks { own: wall, peer: Instant::from_nanos(peer) },
             now,
             |_| {},
         );
@@ -153,7 +155,7 @@ impl Clocks {
 }
 
 /// Whether a clock with this offset needs no check.
-fn is_near(offset: i64, configuration: &Configuration) -> bool {
+fn is_near(offset: i64, configuration: &Standard) -> bool {
     (offset.unsigned_abs() as f64)
         < WATCHED_FROM * configuration.checks.clock_offset.as_nanos() as f64
 }
@@ -164,16 +166,6 @@ fn middle(mut values: Vec<i64>) -> i64 {
     values.sort_unstable();
     let (low, high) = (values[(values.len() - 1) / 2], values[values.len() / 2]);
     if low.unsigned_abs() <= high.unsigned_abs() { low } else { high }
-}
-
-/// `offset` nanoseconds before `at`, or after it if it is negative.
-fn back(at: Instant, offset: i64) -> Instant {
-    let nanos = at.as_nanos();
-    Instant::from_nanos(if offset >= 0 {
-        nanos.saturating_sub(offset.unsigned_abs())
-    } else {
-        nanos.saturating_add(offset.unsigned_abs())
-    })
 }
 
 #[cfg(test)]
@@ -190,7 +182,7 @@ mod tests {
 
     /// Twenty looks at clocks that are ahead of true time by so many milliseconds, the first of
     /// them this node's; returns what is reported in the end.
-    fn reported(offsets: &[i64], configuration: &Configuration) -> Vec<ClockChange> {
+    fn reported(offsets: &[i64], configuration: &Standard) -> Vec<ClockChange> {
         let (mut clocks, mut changes) = (Clocks::default(), Vec::new());
         rounds(&mut clocks, 0, offsets, configuration, &mut changes);
         changes
@@ -200,7 +192,7 @@ mod tests {
         clocks: &mut Clocks,
         from: u64,
         offsets: &[i64],
-        configuration: &Configuration,
+        configuration: &Standard,
         changes: &mut Vec<ClockChange>,
     ) {
         let by = |offset: i64, millis: u64| at((millis as i64 + 1_000_000 + offset) as u64);
@@ -210,10 +202,11 @@ mod tests {
                 clocks.handle_timestamp(
                     NodeId(peer as u32),
                     by(*offset, now),
-                    (by(offsets[0], now + 1), at(now + 1)),
+                    by(offsets[0], now + 1),
+                    at(now + 1),
                 );
             }
-            clocks.look((ME, by(offsets[0], now + 2), at(now + 2)), configuration, |change| {
+            clocks.look(ME, by(offsets[0], now + 2), at(now + 2), configuration, |change| {
                 changes.push(change)
             });
         }
@@ -225,7 +218,7 @@ mod tests {
 
     #[test]
     fn the_clock_that_differs_from_most_is_reported_even_if_it_is_the_own_one() {
-        let configuration = Configuration::default();
+        let configuration = Standard::default();
         let cases: [(&[i64], &[ClockChange]); 6] = [
             (&[0, 0, 3, -5, 40], &[]),
             (&[0, 0, 150, 0, 0], &[off(2)]),
@@ -247,10 +240,10 @@ mod tests {
     #[test]
     fn a_clock_that_is_set_right_and_a_node_that_has_failed_are_taken_back() {
         let (configuration, mut clocks, mut changes) =
-            (Configuration::default(), Clocks::default(), Vec::new());
+            (Standard::default(), Clocks::default(), Vec::new());
         rounds(&mut clocks, 0, &[0, 0, 150, 0, 200], &configuration, &mut changes);
-        assert_eq!(clocks.forget(NodeId(4)), Some(ClockChange { node: NodeId(4), bad: false }));
-        assert_eq!(clocks.forget(NodeId(1)), None);
+        assert!(clocks.forget(NodeId(4)));
+        assert!(!clocks.forget(NodeId(1)));
         changes.clear();
         rounds(&mut clocks, 20, &[0, 0, 0, 0], &configuration, &mut changes);
         assert_eq!(changes, [ClockChange { node: NodeId(2), bad: false }]);
@@ -267,7 +260,7 @@ mod tests {
             if own {
                 offsets.reverse();
             }
-            for change in reported(&offsets, &Configuration::default()) {
+            for change in reported(&offsets, &Standard::default()) {
                 let position = if change.node == ME { 0 } else { change.node.index() };
                 prop_assert!(offsets[position].abs() >= 60, "{} of {:?}", offsets[position], offsets);
             }

@@ -3,7 +3,7 @@
 
 use hms_machine::{Duration, Instant};
 
-use crate::configuration::Configuration;
+use crate::health::checks::CheckConfiguration;
 
 /// Weight of the newest response in the usual time.
 const WEIGHT: f64 = 0.1;
@@ -11,6 +11,9 @@ const WEIGHT: f64 = 0.1;
 /// Probes in a row that may outlast the usual time. Long work varies, but two probes that both take
 /// many times as long mean a fault.
 const LATE_MAX: u32 = 2;
+
+/// Time for the response of an agent of which nothing is known.
+const FIRST_WAIT: Duration = Duration::from_secs(60);
 
 /// How an agent responds to work probes.
 #[derive(Clone, Copy, Debug, Default)]
@@ -53,11 +56,11 @@ impl Pace {
 
     /// Whether a response may still come: work that takes seconds is no failure where it always
     /// does.
-    pub(super) fn waits(&self, configuration: &Configuration, now: Instant) -> bool {
+    pub(super) fn waits(&self, configuration: &CheckConfiguration, now: Instant) -> bool {
         let (patience, late_max) = match self.usual() {
-            Some(usual) => (usual.mul_f64(configuration.checks.latency_ratio), LATE_MAX),
+            Some(usual) => (usual.mul_f64(configuration.latency_ratio), LATE_MAX),
             // An agent that has never responded may do long work.
-            None => (configuration.supervisor.start_timeout, 1),
+            None => (FIRST_WAIT, 1),
         };
         self.late < late_max && self.asked.is_some_and(|at| now.saturating_since(at) < patience)
     }
@@ -92,7 +95,7 @@ mod tests {
 
     #[test]
     fn a_response_is_waited_for_as_long_as_the_work_usually_takes_and_some_times_more() {
-        let configuration = Configuration::default();
+        let configuration = CheckConfiguration::default();
         let (quick, long) = (pace(10, 1_000), pace(5_000, 1_000));
         assert!(quick.waits(&configuration, at(1_049)) && !quick.waits(&configuration, at(1_050)));
         assert!(long.waits(&configuration, at(25_999)) && !long.waits(&configuration, at(26_000)));
@@ -102,7 +105,7 @@ mod tests {
     #[test]
     fn after_two_probes_without_a_response_in_time_every_further_one_counts_until_one_gets_a_response()
      {
-        let configuration = Configuration::default();
+        let configuration = CheckConfiguration::default();
         let mut long = pace(5_000, 0);
         long.sent(at(25_000));
         assert!(long.waits(&configuration, at(25_200)), "one probe may take long");
@@ -116,8 +119,8 @@ mod tests {
     }
 
     #[test]
-    fn an_agent_that_has_never_responded_has_the_time_of_a_start_and_no_more() {
-        let configuration = Configuration::default();
+    fn an_agent_that_has_never_responded_has_a_minute_and_no_more() {
+        let configuration = CheckConfiguration::default();
         let mut silent = Pace::default();
         silent.sent(at(0));
         assert!(

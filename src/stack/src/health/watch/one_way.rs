@@ -46,7 +46,8 @@ impl OneWay {
     pub(super) fn missed_by(
         &mut self,
         host: NodeId,
-        (period, timeout): (Duration, Duration),
+        period: Duration,
+        timeout: Duration,
         now: Instant,
     ) -> Option<Step> {
         let ping_at = now.saturating_add(period.saturating_mul(PERIODS_BEFORE_PING));
@@ -91,9 +92,12 @@ mod tests {
 
     /// The steps for heartbeats that arrive at these times, with this timeout; all in milliseconds.
     fn steps(one_way: &mut OneWay, timeout: u64, arrivals: &[u64]) -> Vec<Step> {
-        let times = (Duration::from_millis(100), Duration::from_millis(timeout));
+        let [period, timeout] = [100, timeout].map(Duration::from_millis);
         let at = |millis: &u64| Instant::ZERO + Duration::from_millis(*millis);
-        arrivals.iter().filter_map(|millis| one_way.missed_by(HOST, times, at(millis))).collect()
+        arrivals
+            .iter()
+            .filter_map(|millis| one_way.missed_by(HOST, period, timeout, at(millis)))
+            .collect()
     }
 
     const REGULAR: [u64; 8] = [0, 100, 200, 300, 400, 500, 600, 700];

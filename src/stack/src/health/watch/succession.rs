@@ -11,7 +11,8 @@ use std::collections::BTreeMap;
 
 use hms_machine::{Instant, NodeId};
 
-use super::watch::{News, Ring};
+use super::News;
+use super::ring::Ring;
 use crate::beliefs::peers::Peers;
 use crate::health::{Detector, HealthConfiguration};
 
@@ -22,7 +23,7 @@ const ROUNDS_LEAST: u64 = 3;
 
 /// The hosts that this node monitors in place of their own monitors.
 #[derive(Clone, Debug)]
-pub(crate) struct Succession {
+pub(super) struct Succession {
     /// By position on the ring, counted backwards from this node.
     hosts: BTreeMap<usize, Pinged>,
     /// Whether any host has responded in this round.
@@ -41,7 +42,7 @@ struct Pinged {
 
 impl Succession {
     /// It accepts as long a silence as the configured detector does of a host that is new to it.
-    pub(crate) fn new(health: &HealthConfiguration) -> Self {
+    pub(super) fn new(health: &HealthConfiguration) -> Self {
         let silence = Detector::new(health, 1, Instant::ZERO).suspect_at(0).as_nanos();
         let rounds = silence.div_ceil(health.heartbeat.as_nanos().max(1)).max(ROUNDS_LEAST);
         Succession { hosts: BTreeMap::new(), is_connected: false, rounds }
@@ -49,16 +50,16 @@ impl Succession {
 
     /// Whether too few of the hosts that send heartbeats to this node are trusted. `suspects` takes
     /// a position on the ring.
-    pub(crate) fn is_needed(ring: Ring, suspects: impl Fn(usize) -> bool) -> bool {
+    pub(super) fn is_needed(ring: Ring, suspects: impl Fn(usize) -> bool) -> bool {
         ring.beyond().next().is_some() && lacking(ring, suspects) > 0
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         self.hosts.is_empty()
     }
 
     /// Ends a round and begins the next. Returns the nodes to ping.
-    pub(crate) fn next_round(
+    pub(super) fn next_round(
         &mut self,
         ring: Ring,
         peers: &Peers,
@@ -112,7 +113,7 @@ impl Succession {
     }
 
     /// A node has responded to a ping.
-    pub(crate) fn handle_pong(&mut self, ring: Ring, from: NodeId) -> Option<News> {
+    pub(super) fn handle_pong(&mut self, ring: Ring, from: NodeId) -> Option<News> {
         self.is_connected = true;
         let host = self.hosts.get_mut(&ring.distance(from))?;
         let before = std::mem::replace(host, Pinged { has_responded: true, ..Pinged::default() });
