@@ -10,6 +10,7 @@
 pub mod balancing;
 mod beliefs;
 pub mod breaker;
+mod changes;
 mod collections;
 mod configuration;
 pub mod coordination;

@@ -12,8 +12,8 @@ use std::sync::Arc;
 
 use hms_machine::{AgentId, Bytes, Directory, Membership, NodeId};
 
+use super::registry::{Change, Registry};
 use crate::collections::VecMap;
-use crate::coordination::{Change, Registry, digest_of};
 
 /// Whether the deployment has a replica in this slot.
 pub(crate) fn exists(directory: &Directory, agent: AgentId) -> bool {
@@ -96,7 +96,7 @@ impl Moves {
             // Only the upper half of a product depends on all bits of the word.
             (digest ^ word).wrapping_mul(0x9E37_79B9_7F4A_7C15).rotate_left(32)
         }) as u32
-            ^ digest_of(&self.registry)
+            ^ self.registry.digest()
     }
 
     /// Size on the wire.

@@ -4,6 +4,7 @@ pub(crate) mod assignments;
 pub(crate) mod failed_links;
 pub(crate) mod host_load;
 pub(crate) mod peers;
+pub(crate) mod registry;
 
 use hms_machine::Duration;
 

@@ -12,18 +12,8 @@ use hms_raft::{Ballot, Configuration, Entry, Payload, Position, Snapshot, Term, 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::register::{Change, Command, Register};
-use super::registry::{Holders, Registry, Swap};
-
-/// A checksum of a registry; 0 if it is empty.
-pub(crate) fn digest_of(registry: &Registry) -> u32 {
-    if registry.is_empty() {
-        return 0;
-    }
-    let mut writer = Writer::default();
-    writer.put(&StoredRegistry::from(registry));
-    writer.digest() as u32
-}
+use super::register::{Command, Register};
+use crate::beliefs::registry::{Change, Holders, Registry, Swap, checksum};
 
 /// Writes a record.
 #[derive(Clone, Debug, Default)]
@@ -55,9 +45,7 @@ impl Writer {
 
     /// FNV-1a of what was written.
     pub(super) fn digest(&self) -> u64 {
-        self.0.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
-            (hash ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3)
-        })
+        checksum(&self.0)
     }
 
     pub(super) fn number(&mut self, number: u64) {

@@ -11,7 +11,7 @@ use hms_raft::{Configuration, Conflict, Durable, Effect, Message, Payload, Posit
 use super::CoordinationConfiguration;
 use super::codec::{Reader, Writer};
 use super::journal::{Journal, Start};
-use super::register::{Change, Command, Register};
+use super::{Change, Command, Register};
 
 /// The log is replaced by a snapshot when it has this many entries.
 const LOG_MAX: u64 = 512;

@@ -8,22 +8,29 @@
 //! about one agent the second has no effect. All other nodes are clients: they learn from the
 //! leader who leads, which agents were moved, and which replicas to avoid.
 
+mod avoidance;
 mod codec;
 mod journal;
+mod leases;
 mod member;
+mod participant;
+mod proposals;
 mod register;
-mod registry;
+mod voters;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::{Bytes, Directory, Duration, Membership, NodeId};
 use hms_raft::{Body, Settings};
 
-pub(crate) use codec::digest_of;
+pub use crate::beliefs::registry::{Change, Holders, Registry, Swap};
 pub use journal::{Start, replaces};
+pub(crate) use leases::{Leases, addressee};
 pub use member::{Member, Output};
-pub use register::{Change, Command, Register};
-pub use registry::{Holders, Registry, Swap};
+pub(crate) use participant::{Agreement, Announcement, Coordination, RECORD};
+pub(crate) use proposals::Why;
+pub use register::{Command, Register};
+pub(crate) use voters::Candidates;
 
 use crate::tunables::{Conflict, mins, ms, parameters};
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use hms_machine::{AgentId, NodeId};
 use hms_raft::store::{self, Limits, Reply, Store};
 
-use super::registry::Registry;
+use super::{Change, Registry};
 
 /// A command of the log.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -31,19 +31,6 @@ pub enum Command {
     },
     /// A request about sessions and locks.
     Store(store::Command),
-}
-
-/// A move of an agent.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize,
-)]
-pub struct Change {
-    /// The agent.
-    pub agent: AgentId,
-    /// How often it has been moved, this time included.
-    pub epoch: u32,
-    /// Where it is to run.
-    pub node: NodeId,
 }
 
 /// Where agents run that have been moved, which replicas callers avoid, and which hosts there are.

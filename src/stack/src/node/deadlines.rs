@@ -6,10 +6,9 @@
 use hms_machine::Instant;
 
 use super::Node;
-use super::changes::Changes;
-use super::coordination::Coordination;
-use super::leases::Leases;
 use crate::balancing::Endpoints;
+use crate::changes::Changes;
+use crate::coordination::{Coordination, Leases};
 
 /// The earliest of some deadlines, as one number: nanoseconds, and the greatest for none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -7,6 +7,7 @@ use hms_machine::{Component, NodeId};
 use super::deadlines::Earliest;
 use super::message::{Beat, StackMessage};
 use super::{Cx, Node};
+use crate::coordination::Announcement;
 use crate::health::watch::Watch;
 
 impl Node {
@@ -38,6 +39,15 @@ impl Node {
             self.update_deadlines();
         }
         self.compare_moves(from, beat.moves, cx);
+    }
+
+    /// Sends a message, or handles it at once if it is for this node.
+    pub(super) fn deliver(&mut self, to: Option<NodeId>, message: StackMessage, cx: &mut Cx<'_>) {
+        match to {
+            Some(to) if to == self.id => self.handle_message(to, message, cx),
+            Some(to) => cx.send(to, message),
+            None => {}
+        }
     }
 
     pub(super) fn handle_message(&mut self, from: NodeId, message: StackMessage, cx: &mut Cx<'_>) {
@@ -73,7 +83,9 @@ impl Node {
             }
             StackMessage::StartTimes(times) => self.cluster.start_times.adopt(&times),
             StackMessage::Raft(message) => self.handle_raft_message(*message, cx),
-            StackMessage::LeaseRequest(request) => self.handle_lease_request(request, cx),
+            StackMessage::LeaseRequest(request) => {
+                self.vote(cx, |member, now| member.propose_to_store(now, request));
+            }
             StackMessage::LeaseReply(reply) => self.handle_lease_reply(&reply, cx),
             StackMessage::Rollout(message) => self.handle_rollout_message(from, *message, cx),
             StackMessage::Copied { agent, epoch, version } => {
@@ -81,7 +93,7 @@ impl Node {
             }
             StackMessage::Leads { term, avoided, group } => {
                 cx.charge(Component::Supervisor);
-                self.handle_leader_announcement(from, term, &avoided, &group, cx);
+                self.handle_leader_announcement(from, &Announcement { term, avoided, group }, cx);
             }
             StackMessage::Avoid { agents } => {
                 cx.charge(Component::Breaker);

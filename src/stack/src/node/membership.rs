@@ -8,13 +8,13 @@
 //! writes to the old and the new quorum, sends the whole state to that host and reports when it has
 //! arrived; the leader drops the outgoing host.
 
-use hms_machine::{AgentId, Component, Duration, Instant, Membership, NodeId, Record};
+use hms_machine::{AgentId, Component, Duration, Instant, Membership, NodeId};
 
 use super::cluster::LeaderView;
 use super::message::StackMessage;
 use super::{Cx, Node, state};
 use crate::beliefs::assignments::{Assignments, Moves};
-use crate::coordination::{Holders, Registry};
+use crate::coordination::{Candidates, Holders, Registry, Why};
 
 /// Time between two steps of the leader: a small part of the time that a host gets to drain.
 const STEP: Duration = Duration::from_millis(250);
@@ -73,16 +73,21 @@ impl Node {
         self.expected().unwrap_or_else(|| self.assignments.clone())
     }
 
-    /// The leader writes entries into the registry.
-    fn enter(&mut self, entries: Registry, cx: &mut Cx<'_>) {
-        if entries.is_empty() {
-            return;
-        }
-        if self.coordination.is_some() {
-            return self.propose_entries(entries, cx);
-        }
-        self.merge(&Moves::default().with(entries), cx);
-        self.spread(cx);
+    /// Takes the leader's next step towards the wanted voters. True if another one is due soon.
+    fn change_voters(&mut self, cx: &mut Cx<'_>) -> bool {
+        let candidates = Candidates {
+            configuration: &self.configuration.coordination,
+            directory: &self.directory,
+            peers: &self.peers,
+            is_up: &|node| self.cluster.is_up(node, &self.peers),
+            leader: self.id,
+            leader_can_write: !self.health_checks.is_disk_unusable(),
+        };
+        let Some(wanted) = self.voters().and_then(|voters| candidates.wanted(voters)) else {
+            return false;
+        };
+        self.vote(cx, |member, now| member.approach(now, &wanted)) == Some(true)
+            && self.configuration.coordination.replace_voters
     }
 
     /// Changes of state replicas that have to begin, or to begin anew because the incoming host is
@@ -120,17 +125,9 @@ impl Node {
         let Node { cluster, configuration, directory, peers, .. } = self;
         let changes =
             cluster.drain(LeaderView { configuration, directory, peers }, &mut planned, cx.now);
-        if changes.is_empty() {
-            return;
+        if !changes.is_empty() {
+            self.order(&Vec::from_iter(changes.into_iter().map(|one| (one, Why::Drain))), cx);
         }
-        if self.coordination.is_some() {
-            return self.propose_drain(changes, cx);
-        }
-        changes
-            .iter()
-            .for_each(|change| cx.record(Record::Moved { agent: change.agent, to: change.node }));
-        self.merge(&Moves::of(changes), cx);
-        self.spread(cx);
     }
 
     /// A host has confirmed so many entries of a local agent.
@@ -140,12 +137,8 @@ impl Node {
             return;
         }
         let epoch = self.assignments.epoch_of(agent);
-        match self.cluster.leader(cx.now) {
-            Some(leader) if leader != self.id => {
-                cx.send(leader, StackMessage::Copied { agent, epoch, version })
-            }
-            Some(_) | None => self.copied(agent, epoch, version, cx),
-        }
+        let leader = self.cluster.leader(cx.now).or(Some(self.id));
+        self.deliver(leader, StackMessage::Copied { agent, epoch, version }, cx);
     }
 
     /// The incoming state replica of an agent has its copy. That counts only if the agent has not

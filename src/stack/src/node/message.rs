@@ -211,6 +211,18 @@ impl From<WatchMessage> for StackMessage {
     }
 }
 
+impl From<hms_raft::Message<Command>> for StackMessage {
+    fn from(message: hms_raft::Message<Command>) -> Self {
+        StackMessage::Raft(Box::new(message))
+    }
+}
+
+impl From<RolloutMessage> for StackMessage {
+    fn from(message: RolloutMessage) -> Self {
+        StackMessage::Rollout(Box::new(message))
+    }
+}
+
 impl StackMessage {
     /// The size of any message. It is not inlined where heartbeats are sent.
     fn any_bytes(&self) -> Bytes {

@@ -17,7 +17,7 @@ const REPORT: Duration = Duration::from_micros(5);
 #[derive(Clone, Debug)]
 pub(super) struct Measured {
     own: Metrics,
-    reports: Reports,
+    pub(super) reports: Reports,
 }
 
 impl Node {
@@ -89,13 +89,7 @@ impl Node {
             Some((_, elected)) => elected,
             None => self.peers.alive().next(),
         };
-        match leader {
-            Some(leader) if leader == self.id => {
-                self.handle_metrics_report(leader, Arc::new(report), cx)
-            }
-            Some(leader) => cx.send(leader, StackMessage::Metrics(Arc::new(report))),
-            None => {}
-        }
+        self.deliver(leader, StackMessage::Metrics(Arc::new(report)), cx);
     }
 
     pub(super) fn handle_metrics_report(

@@ -70,7 +70,6 @@ mod serving;
 mod start_times;
 mod state;
 mod statement;
-mod voters;
 
 use std::sync::Arc;
 
@@ -85,19 +84,18 @@ use crate::balancing::Endpoints;
 use crate::beliefs::assignments::Assignments;
 use crate::beliefs::host_load::HostLoad;
 use crate::beliefs::peers::{Peers, Standing};
+use crate::changes::Changes;
+use crate::coordination::{Coordination, Leases};
 use crate::health::checks::Reading;
 use crate::health::monitor::HealthChecks;
 use crate::health::swim::Facts;
 use crate::health::watch::{self, News, Statement, Watch};
 use crate::impairment::Impairment;
 use callers::Callers;
-use changes::Changes;
 use check_responder::CheckResponder;
 use cluster::{Cluster, LeaderView};
 use cluster_view::ClusterView;
-use coordination::Coordination;
 use deadlines::Deadlines;
-use leases::Leases;
 use life::{Life, TRIAL};
 use moves::Leaving;
 use recovery::{Recovery, Situation};
@@ -159,7 +157,7 @@ impl Machine for Node {
 
     fn boot(configuration: &Arc<Configuration>, boot: Boot) -> Self {
         let configuration = with_contract(configuration);
-        let coordination = Coordination::new(&configuration, &boot);
+        let coordination = Coordination::new(&configuration.coordination, &boot);
         let Boot { node, directory, records, now, .. } = boot;
         let life = Life::new(&records);
         let mut node = Node {
@@ -177,7 +175,7 @@ impl Machine for Node {
             cluster: Cluster::new(node, &configuration, &directory, now),
             coordination,
             leases: Leases::new(directory.leases().values().copied(), now),
-            changes: Changes::new(&configuration, &records),
+            changes: Changes::new(node, &configuration, &records),
             calls: Callers::new(&configuration, &directory, node, now),
             requests: Requests::default(),
             endpoints: configuration
@@ -253,12 +251,12 @@ impl Machine for Node {
     }
 
     fn instruct(&mut self, instruction: &Instruction, cx: &mut Cx<'_>) {
-        self.handle_instruction(instruction, cx);
+        self.control(Some(instruction), cx);
         self.update_deadlines();
     }
 
     fn release(&self) -> u32 {
-        self.changes.as_ref().map_or(0, |changes| changes.release(self.id))
+        self.changes.as_deref().map_or(0, Changes::release)
     }
 
     fn fencing_token(&self, agent: AgentId, now: Instant) -> Option<u64> {
@@ -290,12 +288,12 @@ impl Node {
             Input::Booted => self.on_boot(cx),
             Input::Message { from, message } => self.handle_message(from, message, cx),
             Input::Timeout => self.on_timeout(cx),
-            Input::Persisted { token: coordination::RECORD } => self.vote_persisted(cx),
-            Input::PersistFailed { token: coordination::RECORD } => {
+            Input::Persisted { token: crate::coordination::RECORD } => self.vote_persisted(cx),
+            Input::PersistFailed { token: crate::coordination::RECORD } => {
                 self.vote(cx, |member, now| member.not_persisted(now));
             }
-            Input::Persisted { token: changes::RECORD }
-            | Input::PersistFailed { token: changes::RECORD } => {}
+            Input::Persisted { token: crate::changes::RECORD }
+            | Input::PersistFailed { token: crate::changes::RECORD } => {}
             Input::Persisted { token } => self.on_persisted(token, cx),
             Input::PersistFailed { token: TRIAL } => {}
             // The retry waits for a heartbeat's period: immediate retries would flood a broken

@@ -2,8 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hms_machine::{Duration, NodeId, ServiceId};
+use hms_machine::{AgentId, Duration, NodeId, ServiceId};
 use hms_rollout::Wave;
+
+use crate::beliefs::assignments::Assignments;
+use crate::beliefs::peers::Peers;
 
 /// The cluster, as the leader sees it.
 #[derive(Clone, Debug, Default)]
@@ -17,6 +20,45 @@ pub(crate) struct Fleet {
 }
 
 impl Fleet {
+    /// `may_return`: whether an agent that was moved will go back to its host.
+    pub(crate) fn new(
+        peers: &Peers,
+        assignments: &Assignments,
+        is_up: impl Fn(NodeId) -> bool,
+        may_return: impl Fn(AgentId) -> bool,
+    ) -> Self {
+        let directory = assignments.directory();
+        let place = |node: NodeId| directory.nodes[node.index()];
+        let works =
+            |node: &NodeId| place(*node).edge || (peers.is_member(*node) && !peers.suspects(*node));
+        let services = |node| {
+            assignments
+                .agents_of(node)
+                .iter()
+                .map(|agent| directory.agents[agent.index()].service)
+                .collect()
+        };
+        let away = |host: NodeId| {
+            directory
+                .agents_of(host)
+                .iter()
+                .filter(move |agent| assignments.node_of(**agent) != host)
+        };
+        let lacks_agents = |host| away(host).any(|agent| may_return(*agent));
+        Fleet {
+            working: (0..directory.nodes.len())
+                .map(NodeId::from_index)
+                .filter(works)
+                .map(|node| (node, (place(node).zone, services(node))))
+                .collect(),
+            has_moves: peers.members().any(|host| away(host).next().is_some()),
+            disturbed: peers
+                .members()
+                .filter(|host| !is_up(*host) || lacks_agents(*host))
+                .collect(),
+        }
+    }
+
     pub(super) fn nodes(&self) -> impl DoubleEndedIterator<Item = NodeId> {
         self.working.keys().copied()
     }

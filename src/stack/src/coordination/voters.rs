@@ -3,9 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use hms_machine::NodeId;
+use hms_machine::{Directory, NodeId};
 
-use super::{Cx, Node};
+use super::CoordinationConfiguration;
+use crate::beliefs::peers::Peers;
 
 /// How evenly hosts are spread: their numbers in each region, zone and rack, sorted.
 #[derive(PartialEq)]
@@ -15,16 +16,24 @@ struct Coverage {
     racks: Vec<usize>,
 }
 
-impl Node {
-    /// Takes the leader's next step towards the wanted voters. True if another one is due soon.
-    pub(super) fn change_voters(&mut self, cx: &mut Cx<'_>) -> bool {
-        let Some(voters) = self.voters() else { return false };
-        let Some(mut wanted) = self.voters_by_membership(voters) else { return false };
-        let replaces = self.configuration.coordination.replace_voters;
-        if replaces {
-            wanted = self.with_fewest_changes(voters, wanted);
+/// What the leader knows of the hosts that could vote.
+pub(crate) struct Candidates<'a> {
+    pub(crate) configuration: &'a CoordinationConfiguration,
+    pub(crate) directory: &'a Directory,
+    pub(crate) peers: &'a Peers,
+    pub(crate) is_up: &'a dyn Fn(NodeId) -> bool,
+    pub(crate) leader: NodeId,
+    pub(crate) leader_can_write: bool,
+}
+
+impl Candidates<'_> {
+    /// The hosts that should vote in place of the present `voters`; `None` if no change can help.
+    pub(crate) fn wanted(&self, voters: &BTreeSet<NodeId>) -> Option<BTreeSet<NodeId>> {
+        let wanted = self.voters_by_membership(voters)?;
+        if !self.configuration.replace_voters {
+            return Some(wanted);
         }
-        self.vote(cx, |member, now| member.approach(now, &wanted)) == Some(true) && replaces
+        Some(self.with_fewest_changes(voters, wanted))
     }
 
     /// Replaces only the `voters` that are unfit, unless joins or leaves call for a `fresh` choice.
@@ -36,7 +45,7 @@ impl Node {
         mut fresh: BTreeSet<NodeId>,
     ) -> BTreeSet<NodeId> {
         let is_member = |node| self.peers.is_member(node);
-        let ideal = self.configuration.coordination.voters_among(&self.directory, is_member);
+        let ideal = self.configuration.voters_among(self.directory, is_member);
         let mut kept = voters.clone();
         self.replace_unfit(&mut kept);
         self.replace_unfit(&mut fresh);
@@ -50,17 +59,16 @@ impl Node {
     /// Chooses among the members as at the start. A host that is down gets no vote, but keeps one
     /// while a majority is up. `None` if the present `voters` are right, but lack that majority.
     fn voters_by_membership(&self, voters: &BTreeSet<NodeId>) -> Option<BTreeSet<NodeId>> {
-        let is_up = |node| self.cluster.is_up(node, &self.peers);
+        let is_up = self.is_up;
         let among = |eligible: &dyn Fn(NodeId) -> bool| {
             self.configuration
-                .coordination
-                .voters_among(&self.directory, |node| self.peers.is_member(node) && eligible(node))
+                .voters_among(self.directory, |node| self.peers.is_member(node) && eligible(node))
         };
         let wanted = among(&|node| is_up(node) || voters.contains(&node));
         if 2 * wanted.iter().filter(|node| is_up(**node)).count() > wanted.len() {
             return Some(wanted);
         }
-        (wanted != *voters).then(|| among(&is_up))
+        (wanted != *voters).then(|| among(is_up))
     }
 
     /// Replaces each voter that is not fit by the first fit host that keeps the coverage, or else
@@ -86,10 +94,10 @@ impl Node {
     fn is_fit(&self, node: NodeId) -> bool {
         if !self.peers.is_member(node) {
             false
-        } else if node == self.id {
-            !self.health_checks.is_disk_unusable()
+        } else if node == self.leader {
+            self.leader_can_write
         } else {
-            self.cluster.is_up(node, &self.peers) && !self.peers.degraded(node)
+            (self.is_up)(node) && !self.peers.degraded(node)
         }
     }
 
@@ -106,5 +114,36 @@ impl Node {
             zones: sizes(places().map(|place| place.zone).collect()),
             racks: sizes(hosts.iter().map(|host| self.directory.rack_of(*host)).collect()),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use hms_machine::{Bytes, NodePlace};
+
+    use super::*;
+
+    #[test]
+    fn a_failed_voter_is_replaced_from_its_zone_and_does_not_get_its_vote_back() {
+        let host = |zone| NodePlace { region: 0, zone, edge: false, memory: Bytes::ZERO };
+        let hosts = [0, 0, 1, 1, 2, 2].map(host).into();
+        let directory = &Arc::new(Directory::new(hosts, Vec::new(), Vec::new()));
+        let wanted = |replace_voters, voters: [u32; 3], down| {
+            let candidates = Candidates {
+                configuration: &CoordinationConfiguration { replace_voters, ..Default::default() },
+                directory,
+                peers: &Peers::new(directory),
+                is_up: &|node| Some(node.0) != down,
+                leader: NodeId(0),
+                leader_can_write: true,
+            };
+            let wanted = candidates.wanted(&voters.map(NodeId).into()).unwrap();
+            Vec::from_iter(wanted.iter().map(|node| node.0))
+        };
+        assert_eq!(wanted(false, [0, 2, 4], Some(2)), [0, 2, 4]);
+        assert_eq!(wanted(true, [0, 2, 4], Some(2)), [0, 3, 4]);
+        assert_eq!(wanted(true, [0, 3, 4], None), [0, 3, 4]);
     }
 }

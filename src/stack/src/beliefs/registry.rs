@@ -8,6 +8,19 @@ use std::collections::BTreeMap;
 
 use hms_machine::{AgentId, NodeId, Registration};
 
+/// A move of an agent.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize,
+)]
+pub struct Change {
+    /// The agent.
+    pub agent: AgentId,
+    /// How often it has been moved, this time included.
+    pub epoch: u32,
+    /// Where it is to run.
+    pub node: NodeId,
+}
+
 /// Hosts and state replicas that have changed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Registry {
@@ -86,11 +99,26 @@ impl Registry {
         self.holders.extend(holders);
     }
 
+    /// A checksum; 0 if nothing has changed.
+    pub(crate) fn digest(&self) -> u32 {
+        if self.is_empty() {
+            return 0;
+        }
+        checksum(&postcard::to_extend(self, Vec::new()).expect("a registry is plain data")) as u32
+    }
+
     /// Size on the wire: four bytes for each number.
     pub fn bytes(&self) -> u64 {
         9 * self.hosts.len() as u64
             + self.holders.values().map(|holders| 17 + 4 * holders.nodes.len() as u64).sum::<u64>()
     }
+}
+
+/// FNV-1a.
+pub(crate) fn checksum(bytes: &[u8]) -> u64 {
+    bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
+        (hash ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3)
+    })
 }
 
 fn later<K: Copy + Ord, V: Clone + Ord>(

@@ -1,0 +1,160 @@
+//! Connects [changes of configuration](crate::changes) with the log, the replicas and the other
+//! components.
+
+use std::sync::Arc;
+
+use hms_machine::change::Instruction;
+use hms_machine::{AgentId, Component, Input, NodeId, Probe, StateSource};
+
+use super::cluster::may_return;
+use super::message::StackMessage;
+use super::{Cx, Node};
+use crate::changes::{Changes, Leader, RECORD, is_last_replica};
+use crate::coordination::Coordination;
+use crate::rollout::{Fleet, RestartStep, RolloutMessage};
+
+fn leader_of(changes: &mut Option<Box<Changes>>) -> Option<&mut Leader> {
+    changes.as_mut()?.leader.as_mut()
+}
+
+impl Node {
+    pub(super) fn observe_for_changes(&mut self, input: &Input<StackMessage>, cx: &mut Cx<'_>) {
+        let Some(changes) = &mut self.changes else { return };
+        changes.observe(input, &self.directory, cx.now);
+        if matches!(input, Input::Booted) {
+            self.apply_version(cx);
+        }
+    }
+
+    pub(super) fn sample_latency(&mut self, agent: AgentId, millis: f32) {
+        let Some(changes) = &mut self.changes else { return };
+        changes.sample_latency(self.directory.agents[agent.index()].service, millis);
+    }
+
+    pub(super) fn handle_rollout_message(
+        &mut self,
+        from: NodeId,
+        message: RolloutMessage,
+        cx: &mut Cx<'_>,
+    ) {
+        cx.charge(Component::Supervisor);
+        let Some(changes) = &mut self.changes else { return };
+        match message {
+            RolloutMessage::Store { data, .. } => {
+                let is_here = |agent: &AgentId| self.assignments.node_of(*agent) == self.id;
+                let agents: Vec<_> = self.recovery.agents().filter(is_here).collect();
+                let order = changes.take_store(&data, &self.configuration, &agents, cx.now);
+                let Some(is_other_version) = order else { return };
+                if !self.is_ingress() && !self.begins_anew() {
+                    cx.persist(data, RECORD);
+                }
+                if is_other_version {
+                    self.apply_version(cx);
+                }
+            }
+            RolloutMessage::Status(status) => {
+                let Some(leader) = &mut changes.leader else { return };
+                leader.handle_status(from, &status, &self.configuration.optimizer, cx);
+            }
+            RolloutMessage::Poll(asked) => {
+                cx.send(from, RolloutMessage::Status(changes.status(asked, cx.now)).into())
+            }
+        }
+    }
+
+    /// Gives all components the node's version, in one step.
+    fn apply_version(&mut self, cx: &mut Cx<'_>) {
+        let Some(changes) = &self.changes else { return };
+        self.configuration = Arc::new(changes.apply(cx));
+        self.health_checks.reconfigure(self.configuration.monitoring());
+        self.calls.reconfigure(&self.configuration);
+        self.requests.reconfigure(&self.configuration, &self.directory);
+    }
+
+    pub(super) fn has_seen_rollout(&self) -> bool {
+        self.changes.as_deref().is_some_and(Changes::has_seen_any)
+    }
+
+    /// Does what is due.
+    pub(super) fn on_changes_timeout(&mut self, cx: &mut Cx<'_>) {
+        let Some(changes) = &mut self.changes else { return };
+        for (agent, step) in
+            changes.restarts.on_timeout(cx.now, |agent| self.assignments.node_of(agent) == self.id)
+        {
+            match step {
+                RestartStep::Drain { is_overdue } => self.drain_for_change(agent, is_overdue, cx),
+                RestartStep::Probe => cx.probe(agent, Probe::Work),
+                RestartStep::Stop => {
+                    if self.recovery.serves(agent)
+                        && let Some(changes) = &mut self.changes
+                    {
+                        changes.intact.insert(agent);
+                    }
+                    self.dismiss(agent, cx);
+                    self.start_again(agent, cx);
+                }
+            }
+        }
+        let now = cx.now;
+        if let Some(leader) = leader_of(&mut self.changes).filter(|one| one.deadline() <= now) {
+            let optimizer = &self.configuration.optimizer;
+            let reports = self.measured.as_ref().map(|measured| &measured.reports);
+            leader.poll(
+                optimizer,
+                || reports?.conditions(&self.directory, optimizer.window, now),
+                cx,
+            );
+            self.control(None, cx);
+        }
+    }
+
+    fn drain_for_change(&mut self, agent: AgentId, is_overdue: bool, cx: &mut Cx<'_>) {
+        let may_drain = is_overdue || !is_last_replica(agent, &self.directory, &self.peers);
+        if may_drain && let Some(changes) = &mut self.changes {
+            changes.restarts.drained(agent);
+            self.recovery.drain(agent);
+            self.publish_status(cx);
+        }
+    }
+
+    /// Starts an agent that was stopped for a change, if its process has ended.
+    pub(super) fn start_again(&mut self, agent: AgentId, cx: &mut Cx<'_>) {
+        let Some(changes) = &mut self.changes else { return };
+        if self.recovery.supervises(agent) {
+            return;
+        }
+        let is_intact = changes.intact.remove(&agent);
+        if changes.restarts.stopped(agent) && self.assignments.node_of(agent) == self.id {
+            let source = if is_intact || !self.is_stateful(agent) {
+                StateSource::Local
+            } else {
+                self.state_replicas_of(agent)
+            };
+            self.admit_agents(&[(agent, source)], false, cx);
+        }
+    }
+
+    pub(super) fn follow_log(&mut self, cx: &mut Cx<'_>) {
+        let Some(changes) = &mut self.changes else { return };
+        let leading = self.coordination.as_ref().and_then(Coordination::leading);
+        changes.follow_log(leading, &self.configuration, self.directory.nodes.len(), cx);
+    }
+
+    /// Lets the leader take an instruction and go on, and proposes its store.
+    pub(super) fn control(&mut self, instruction: Option<&Instruction>, cx: &mut Cx<'_>) {
+        let Some(leader) = leader_of(&mut self.changes) else { return };
+        cx.charge(Component::Supervisor);
+        let is_up = |host| self.cluster.is_up(host, &self.peers);
+        let returns = |agent| may_return(agent, &self.configuration, &self.directory);
+        let fleet = Fleet::new(&self.peers, &self.assignments, is_up, returns);
+        if let Some(instruction) = instruction {
+            leader.instruct(instruction, &self.configuration, &fleet, cx);
+        }
+        if let Some(command) = leader.advance(&fleet, cx)
+            && self.propose(vec![command], cx)
+            && let Some(leader) = leader_of(&mut self.changes)
+        {
+            leader.proposed();
+        }
+    }
+}
