@@ -49,3 +49,27 @@ fn patient_callers_of_long_work_all_succeed_and_no_agent_is_restarted() {
         assert_eq!((of("client_loss"), of("restarts")), (Some(0.0), Some(0.0)), "seed {seed}");
     }
 }
+
+#[test]
+fn rare_requests_of_up_to_a_minute_raise_no_alarm_and_cause_no_restart() {
+    for (duration, wait) in [
+        ("1min", r#"{ kind = "exponential", mean = "700ms" }"#),
+        ("5min", r#"{ kind = "lognormal", median = "60s", sigma = 0.5 }"#),
+    ] {
+        let scenario = format!(
+            r#"
+            version = 1
+            name = "slow"
+            run = {{ duration = "{duration}", warmup = "5s" }}
+            cluster = {{ nodes = 3 }}
+            service = [{{ name = "s", replicas = 3, workers = 3, work = "100us", wait = {wait} }}]
+            load = [{{ service = "s", arrivals = "0.05/s", timeout = "20min" }}]
+            "#
+        );
+        let objectives = run(&scenario, Configuration::default(), 1).objectives;
+        for name in ["false_alarms", "restarts", "client_loss"] {
+            let objective = objectives.iter().find(|one| one.definition.name == name).unwrap();
+            assert_eq!(objective.value, Some(0.0), "{name} with {wait}");
+        }
+    }
+}

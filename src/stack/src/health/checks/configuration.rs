@@ -39,8 +39,9 @@ parameters! {
         latency_ratio: f64 = real(1.1, 100.0, 5.0),
             "Requests are slow if they take this many times as long as usual. Lower: finds \
              smaller slowdowns, more false alarms.";
-        latency_max: Duration = duration(ms(1), mins(10), secs(1)),
-            "Requests are slow if they take this long, even if that is usual.";
+        latency_max: Duration = duration(ms(1), mins(10), mins(10)),
+            "Requests are slow if they take this long, even if that is usual. Set it if there is \
+             a limit for all services; otherwise `latency_ratio` decides.";
         error_ratio: f64 = real(0.001, 1.0, 0.1),
             "Share of failing requests from which a replica is degraded, or failed if its \
              liveness probes still get a response. The lower confidence limit of the share counts.";

@@ -344,7 +344,10 @@ impl HealthChecks {
                 !crowded
             }
             RequestEvidence::Busy => false,
-            RequestEvidence::Nothing => true,
+            RequestEvidence::Nothing => !self
+                .paces
+                .get_or_default(agent)
+                .pauses(&self.configuration.standard.checks, cx.now),
         };
         if !needs_probe {
             return self.checks.excuse(subject, ReadingKind::Work);
@@ -397,7 +400,7 @@ impl HealthChecks {
             Probe::Liveness => Reading::Probe { responded: ok },
             Probe::Readiness => Reading::Ready(ok),
             Probe::Work => {
-                self.paces.get_or_default(agent).handle_response(ok.then_some(elapsed));
+                self.paces.get_or_default(agent).handle_response(ok.then_some(elapsed), cx.now);
                 Reading::Work { ok, elapsed }
             }
         };

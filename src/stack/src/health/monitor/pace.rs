@@ -1,5 +1,5 @@
-//! How long an agent takes for its work, and so for how long the response to a work probe is waited
-//! for.
+//! When an agent gets a work probe, by how long its work takes. A probe is late after
+//! `checks.latency_ratio` times the usual time, and after more while that rests on few responses.
 
 use hms_machine::{Duration, Instant};
 
@@ -12,70 +12,104 @@ const WEIGHT: f64 = 0.1;
 /// many times as long mean a fault.
 const LATE_MAX: u32 = 2;
 
-/// Time for the response of an agent of which nothing is known.
-const FIRST_WAIT: Duration = Duration::from_secs(60);
+/// The usual time of an agent that has never responded: the longest work that is expected.
+const UNMEASURED: Duration = Duration::from_secs(60);
+
+/// A long probe is followed by a pause of this many times its length, so that probes take at most
+/// a fifth of one worker.
+const PAUSE: u64 = 4;
+
+/// An exponentially weighted mean, in which the first value counts no more than the others.
+#[derive(Clone, Copy, Debug, Default)]
+struct Mean {
+    value: Duration,
+    /// The sum of the weights, which grows from 0 towards 1.
+    weight: f64,
+}
+
+impl Mean {
+    fn add(&mut self, elapsed: Duration) {
+        self.weight += WEIGHT * (1.0 - self.weight);
+        let share = WEIGHT / self.weight;
+        self.value = self.value.mul_f64(1.0 - share).saturating_add(elapsed.mul_f64(share));
+    }
+
+    /// What the true mean may be: ten times the value after one response, twice after seven. The
+    /// first responses are too quick on average, since the slow ones are still under way.
+    fn upper_bound(self) -> Duration {
+        self.value.mul_f64(self.weight.recip())
+    }
+}
 
 /// How an agent responds to work probes.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Pace {
     /// Smoothed time that a synthetic request takes.
-    synthetic: Option<Duration>,
+    synthetic: Option<Mean>,
     /// The same for real requests, which may also wait for other services.
-    real: Option<Duration>,
+    real: Option<Mean>,
     /// When the newest probe that is under way was sent.
     asked: Option<Instant>,
     /// Probes in a row that got no response in time.
     late: u32,
+    /// When the last probe ended, if it succeeded.
+    succeeded_at: Option<Instant>,
 }
 
 impl Pace {
     /// A probe is sent, because none is under way or those that are come too late.
     pub(super) fn sent(&mut self, now: Instant) {
+        self.succeeded_at = None;
         if self.asked.replace(now).is_some() {
             self.late = self.late.saturating_add(1);
         }
     }
 
     /// A probe got a response; `elapsed`: how long its work took, if it succeeded.
-    pub(super) fn handle_response(&mut self, elapsed: Option<Duration>) {
+    pub(super) fn handle_response(&mut self, elapsed: Option<Duration>, now: Instant) {
         self.forget();
-        self.synthetic =
-            elapsed.map(|elapsed| smoothed(self.synthetic, elapsed)).or(self.synthetic);
+        if let Some(elapsed) = elapsed {
+            self.synthetic.get_or_insert_default().add(elapsed);
+            self.succeeded_at = Some(now);
+        }
     }
 
     /// Real requests got a response, after this time on average.
     pub(super) fn served(&mut self, elapsed: Duration) {
         self.late = 0;
-        self.real = Some(smoothed(self.real, elapsed));
+        self.real.get_or_insert_default().add(elapsed);
     }
 
     /// The process has ended, and with it all that was under way.
     pub(super) fn forget(&mut self) {
-        (self.asked, self.late) = (None, 0);
+        *self = Pace { synthetic: self.synthetic, real: self.real, ..Pace::default() };
     }
 
     /// Whether a response may still come: work that takes seconds is no failure where it always
     /// does.
     pub(super) fn waits(&self, configuration: &CheckConfiguration, now: Instant) -> bool {
-        let (patience, late_max) = match self.usual() {
-            Some(usual) => (usual.mul_f64(configuration.latency_ratio), LATE_MAX),
-            // An agent that has never responded may do long work.
-            None => (FIRST_WAIT, 1),
-        };
-        self.late < late_max && self.asked.is_some_and(|at| now.saturating_since(at) < patience)
+        let Some(asked) = self.asked else { return false };
+        let usual = self.means().map(Mean::upper_bound).min().unwrap_or(UNMEASURED);
+        self.late < LATE_MAX
+            && now.saturating_since(asked) < usual.mul_f64(configuration.latency_ratio)
+    }
+
+    /// Whether to leave an agent alone that shows no sign of a fault. Work that is shorter than
+    /// `checks.error_window` gets no pause, because its probes are needed to fill that window.
+    pub(super) fn pauses(&self, configuration: &CheckConfiguration, now: Instant) -> bool {
+        let Some((at, usual)) = self.succeeded_at.zip(self.usual()) else { return false };
+        usual > configuration.error_window && now.saturating_since(at) < usual.saturating_mul(PAUSE)
     }
 
     /// The shorter of the two times: after a fault, one of them may still contain waits that are
     /// over.
     pub(super) fn usual(&self) -> Option<Duration> {
-        self.synthetic.into_iter().chain(self.real).min()
+        self.means().map(|mean| mean.value).min()
     }
-}
 
-fn smoothed(usual: Option<Duration>, elapsed: Duration) -> Duration {
-    usual.map_or(elapsed, |usual| {
-        usual.mul_f64(1.0 - WEIGHT).saturating_add(elapsed.mul_f64(WEIGHT))
-    })
+    fn means(&self) -> impl Iterator<Item = Mean> {
+        self.synthetic.into_iter().chain(self.real)
+    }
 }
 
 #[cfg(test)]
@@ -88,7 +122,9 @@ mod tests {
 
     fn pace(usual: u64, asked: u64) -> Pace {
         let mut pace = Pace::default();
-        pace.handle_response(Some(Duration::from_millis(usual)));
+        for _ in 0..200 {
+            pace.handle_response(Some(Duration::from_millis(usual)), at(0));
+        }
         pace.sent(at(asked));
         pace
     }
@@ -97,8 +133,8 @@ mod tests {
     fn a_response_is_waited_for_as_long_as_the_work_usually_takes_and_some_times_more() {
         let configuration = CheckConfiguration::default();
         let (quick, long) = (pace(10, 1_000), pace(5_000, 1_000));
-        assert!(quick.waits(&configuration, at(1_049)) && !quick.waits(&configuration, at(1_050)));
-        assert!(long.waits(&configuration, at(25_999)) && !long.waits(&configuration, at(26_000)));
+        assert!(quick.waits(&configuration, at(1_049)) && !quick.waits(&configuration, at(1_051)));
+        assert!(long.waits(&configuration, at(25_999)) && !long.waits(&configuration, at(26_001)));
         assert!(!Pace::default().waits(&configuration, at(0)), "nothing was asked");
     }
 
@@ -113,21 +149,32 @@ mod tests {
         assert!(!long.waits(&configuration, at(50_200)));
         long.sent(at(50_200));
         assert!(!long.waits(&configuration, at(50_400)));
-        long.handle_response(None);
+        long.handle_response(None, at(0));
         long.sent(at(60_000));
         assert!(long.waits(&configuration, at(60_200)));
     }
 
     #[test]
-    fn an_agent_that_has_never_responded_has_a_minute_and_no_more() {
-        let configuration = CheckConfiguration::default();
-        let mut silent = Pace::default();
-        silent.sent(at(0));
-        assert!(
-            silent.waits(&configuration, at(59_999)) && !silent.waits(&configuration, at(60_000))
-        );
-        silent.sent(at(60_000));
-        assert!(!silent.waits(&configuration, at(60_200)));
+    fn the_fewer_responses_there_were_the_longer_the_next_is_waited_for() {
+        let seconds_waited = |responses| {
+            let mut pace = Pace::default();
+            (0..responses).for_each(|_| pace.served(Duration::from_secs(1)));
+            pace.sent(at(0));
+            let times = (500..).step_by(1_000).map(at);
+            times.take_while(|now| pace.waits(&CheckConfiguration::default(), *now)).count()
+        };
+        assert_eq!([0, 1, 7, 50].map(seconds_waited), [300, 50, 10, 5]);
+    }
+
+    #[test]
+    fn only_a_long_probe_that_succeeds_is_followed_by_a_pause() {
+        let pauses = |usual, is_ok: bool, now| {
+            let mut pace = pace(usual, 0);
+            pace.handle_response(is_ok.then_some(Duration::from_millis(usual)), at(0));
+            pace.pauses(&CheckConfiguration::default(), at(now))
+        };
+        assert!(pauses(5_000, true, 19_900) && !pauses(5_000, true, 20_100));
+        assert!(!pauses(5_000, false, 200) && !pauses(500, true, 200));
     }
 
     #[test]
@@ -135,12 +182,12 @@ mod tests {
         let mut pace = Pace::default();
         pace.served(Duration::from_secs(2));
         assert_eq!(pace.usual(), Some(Duration::from_secs(2)));
-        pace.handle_response(Some(Duration::from_millis(4)));
+        pace.handle_response(Some(Duration::from_millis(4)), at(0));
         pace.served(Duration::from_secs(2));
         assert_eq!(pace.usual(), Some(Duration::from_millis(4)));
         let mut hung = Pace::default();
         hung.served(Duration::from_millis(10));
-        hung.handle_response(Some(Duration::from_secs(300)));
+        hung.handle_response(Some(Duration::from_secs(300)), at(0));
         assert_eq!(hung.usual(), Some(Duration::from_millis(10)));
     }
 }
