@@ -24,7 +24,7 @@
 //! | [`start_times`] | what a restart or a move costs |
 //! | [`state`] | checkpoints and shipped copies |
 //! | [`cluster`] | leadership, placement, the guard for the cluster |
-//! | [`coordination`] | the voters: one of them, the leader, and everybody else |
+//! | [`coordination`] | proposals to the voters, and what they have agreed on |
 //! | [`leases`] | the primary of a service, by a lock at the voters |
 //! | [`changes`] | changes of configuration, and the optimizer |
 //! | [`membership`] | hosts that join and leave |

@@ -69,17 +69,6 @@ impl Labels {
         }
         kept
     }
-
-    /// Whether every label that has a value in `wanted` has the same here.
-    pub fn has(self, wanted: Labels) -> bool {
-        fn fits<T: PartialEq>(here: Option<T>, wanted: Option<T>) -> bool {
-            wanted.is_none() || here == wanted
-        }
-        fits(self.zone, wanted.zone)
-            && fits(self.node, wanted.node)
-            && fits(self.service, wanted.service)
-            && fits(self.agent, wanted.agent)
-    }
 }
 
 /// What makes two alerts the same.
@@ -140,10 +129,6 @@ pub struct Matcher {
     pub severity_min: Option<Severity>,
     /// About this kind of subject.
     pub kind: Option<SubjectKind>,
-    /// Of this cause.
-    pub cause: Option<Cause>,
-    /// In this place.
-    pub labels: Labels,
 }
 
 impl Matcher {
@@ -151,7 +136,5 @@ impl Matcher {
     pub fn matches(&self, alert: &Alert) -> bool {
         self.severity_min.is_none_or(|least| alert.severity >= least)
             && self.kind.is_none_or(|kind| alert.fingerprint.subject.kind() == kind)
-            && self.cause.is_none_or(|cause| alert.fingerprint.cause == cause)
-            && alert.labels.has(self.labels)
     }
 }

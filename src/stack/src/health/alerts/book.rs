@@ -10,8 +10,7 @@ use super::alert::Firing;
 use super::member::{Happening, Member, Sent};
 use super::quiet::Inhibitors;
 use super::{
-    Alert, AlertConfiguration, Fingerprint, Inhibition, Labels, Receiver, Route, Signal, Silence,
-    Source,
+    Alert, AlertConfiguration, Fingerprint, Inhibition, Labels, Receiver, Route, Signal, Source,
 };
 use crate::health::checks::Change;
 
@@ -23,7 +22,6 @@ pub struct Alerts {
     rate_period: Duration,
     routes: Route,
     inhibitions: Vec<Inhibition>,
-    silences: Vec<Silence>,
     firing: BTreeMap<Fingerprint, Firing>,
     groups: BTreeMap<GroupKey, Group>,
     rates: BTreeMap<Receiver, Rate>,
@@ -61,8 +59,6 @@ pub struct Counts {
     pub passed: u64,
     /// Times that an alert was held back because another explains it.
     pub inhibited: u64,
-    /// Times that an alert was held back by a silence.
-    pub silenced: u64,
     /// Times that a notification waited for its receiver's rate.
     pub withheld: u64,
 }
@@ -170,7 +166,6 @@ impl Alerts {
             rate_period: configuration.rate_period,
             routes,
             inhibitions: if configuration.inhibition { inhibitions } else { Vec::new() },
-            silences: Vec::new(),
             firing: BTreeMap::new(),
             groups: BTreeMap::new(),
             rates: BTreeMap::new(),
@@ -245,11 +240,6 @@ impl Alerts {
         }
     }
 
-    /// Adds a silence.
-    pub fn silence(&mut self, silence: Silence) {
-        self.silences.push(silence);
-    }
-
     /// When to call [`Alerts::flush`] next.
     pub fn deadline(&self) -> Option<Instant> {
         self.due
@@ -261,18 +251,7 @@ impl Alerts {
         if self.due.is_none_or(|due| due > now) {
             return;
         }
-        self.silences.retain(|silence| silence.until > now);
-        let Alerts {
-            inhibitions,
-            silences,
-            firing,
-            groups,
-            rates,
-            counts,
-            rate_max,
-            rate_period,
-            ..
-        } = self;
+        let Alerts { inhibitions, firing, groups, rates, counts, rate_max, rate_period, .. } = self;
         let inhibitors = Inhibitors::new(inhibitions, firing.values().map(|firing| &firing.alert));
         let due = groups.iter().filter(|(_, group)| group.due().is_some_and(|due| due <= now));
         let mut order: Vec<_> =
@@ -291,13 +270,9 @@ impl Alerts {
                 continue;
             }
             let mut quiet = |alert: &Alert| {
-                let (inhibited, silenced) = (
-                    inhibitors.cover(alert),
-                    silences.iter().any(|silence| silence.covers(alert, now)),
-                );
-                counts.inhibited += u64::from(inhibited);
-                counts.silenced += u64::from(silenced && !inhibited);
-                inhibited || silenced
+                let is_inhibited = inhibitors.cover(alert);
+                counts.inhibited += u64::from(is_inhibited);
+                is_inhibited
             };
             let (fires, ended) = group.speak(firing, now, &mut quiet);
             if fires.is_empty() && ended.is_empty() {

@@ -23,7 +23,7 @@ pub(super) enum Happening {
     Worse,
     /// No source reports it any more.
     Resolved,
-    /// Its group is sent. `quiet`: it is inhibited or silenced; `repeat`: receivers that were
+    /// Its group is sent. `quiet`: it is inhibited; `repeat`: receivers that were
     /// notified before this time are notified again.
     Flushed { quiet: bool, now: Instant, repeat: Option<Instant> },
 }

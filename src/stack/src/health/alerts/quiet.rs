@@ -1,10 +1,9 @@
-//! Suppression of alerts: by another alert that explains them (inhibition), or by a person
-//! (silence). Suppressed alerts are kept: once the reason is gone, those that still fire are
-//! reported.
+//! Suppression of alerts by another alert that explains them. Suppressed alerts are kept: once the
+//! reason is gone, those that still fire are reported.
 
 use std::collections::BTreeMap;
 
-use hms_machine::{Instant, Severity};
+use hms_machine::Severity;
 
 use super::{Alert, Fingerprint, Label, Labels, Matcher};
 use crate::health::checks::SubjectKind;
@@ -24,11 +23,7 @@ impl Inhibition {
     /// A failed node explains alerts about its agents, a failed zone those about its nodes and
     /// their agents.
     pub fn standard() -> Vec<Inhibition> {
-        let failed = |kind| Matcher {
-            severity_min: Some(Severity::Critical),
-            kind: Some(kind),
-            ..Matcher::default()
-        };
+        let failed = |kind| Matcher { severity_min: Some(Severity::Critical), kind: Some(kind) };
         let any = |kind| Matcher { kind: Some(kind), ..Matcher::default() };
         let (zone, node) = (failed(SubjectKind::Zone), failed(SubjectKind::Node));
         vec![
@@ -70,22 +65,5 @@ impl<'a> Inhibitors<'a> {
                 && rule.target.matches(alert)
                 && sources.any(|source| *source != alert.fingerprint)
         })
-    }
-}
-
-/// A silence set by a person: matching alerts are suppressed for a while.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Silence {
-    /// Which.
-    pub matches: Matcher,
-    /// From when.
-    pub from: Instant,
-    /// Until before when.
-    pub until: Instant,
-}
-
-impl Silence {
-    pub(super) fn covers(&self, alert: &Alert, now: Instant) -> bool {
-        self.from <= now && now < self.until && self.matches.matches(alert)
     }
 }

@@ -171,30 +171,6 @@ fn a_failed_zone_holds_back_the_alerts_of_its_nodes_and_their_agents_and_no_othe
 }
 
 #[test]
-fn a_silence_holds_back_the_alerts_that_it_names_for_its_time() {
-    let mut alerts = Alerts::new(&AlertConfiguration::default());
-    let matches = Matcher {
-        labels: Labels { node: Some(NodeId(0)), ..Labels::default() },
-        ..Matcher::default()
-    };
-    alerts.silence(Silence { matches, from: at(0), until: at(5_000) });
-    raise(&mut alerts, agent(0), at(100));
-    raise(&mut alerts, agent(2), at(100));
-    let early = notified(&mut alerts, at(4_999));
-    assert!(
-        early
-            .iter()
-            .flat_map(|(_, notified)| &notified.firing)
-            .all(|alert| alert.fingerprint.subject == agent(2))
-            && early.len() == 2
-    );
-    let late = notified(&mut alerts, at(30_000));
-    assert_eq!(late.len(), 2, "{}", shown(&late));
-    assert_eq!(late[0].0, at(5_000));
-    assert!(alerts.counts().silenced > 0);
-}
-
-#[test]
 fn an_alert_that_lasts_is_sent_again_and_one_that_gets_worse_at_once() {
     let configuration = AlertConfiguration {
         repeat_interval: Duration::from_secs(60),

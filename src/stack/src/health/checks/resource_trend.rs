@@ -21,9 +21,6 @@ pub enum Resource {
     Handles,
     /// [`Reading::DiskSpace`].
     Disk,
-    /// [`Reading::Queue`]. Not among the standard checks: a queue goes up and down with the load,
-    /// and needs a longer window than memory.
-    Queue,
 }
 
 impl Resource {
@@ -33,7 +30,6 @@ impl Resource {
             Resource::Memory => ReadingKind::Memory,
             Resource::Handles => ReadingKind::Handles,
             Resource::Disk => ReadingKind::DiskSpace,
-            Resource::Queue => ReadingKind::Queue,
         }
     }
 
@@ -43,7 +39,6 @@ impl Resource {
             Resource::Memory => Cause::MemoryTrend,
             Resource::Handles => Cause::Handles,
             Resource::Disk => Cause::DiskFull,
-            Resource::Queue => Cause::Queue,
         }
     }
 }

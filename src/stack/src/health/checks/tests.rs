@@ -448,12 +448,12 @@ fn other_checks_judge_their_readings() {
         ..PredictionConfiguration::default()
     };
     let filling: Vec<_> =
-        (0..16).map(|step| Reading::Queue { depth: 20 + step + step % 3, limit: 50 }).collect();
-    let mut trend = ResourceTrend::new(Resource::Queue, &configuration, &prediction);
-    assert_eq!(feed(&mut trend, &filling), Some(Status::Degraded { cause: Cause::Queue }));
+        (0..16).map(|step| Reading::Handles { used: 20 + step + step % 3, limit: 50 }).collect();
+    let mut trend = ResourceTrend::new(Resource::Handles, &configuration, &prediction);
+    assert_eq!(feed(&mut trend, &filling), Some(Status::Degraded { cause: Cause::Handles }));
     let off = PredictionConfiguration { enabled: false, ..prediction };
     assert_eq!(
-        feed(&mut ResourceTrend::new(Resource::Queue, &configuration, &off), &filling),
+        feed(&mut ResourceTrend::new(Resource::Handles, &configuration, &off), &filling),
         Some(Status::Healthy)
     );
     let stalls = |millis: u64| {

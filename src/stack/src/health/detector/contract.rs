@@ -1,10 +1,10 @@
-//! From a contract about the quality of failure detection to the parameters of Chen's detectors.
+//! From a contract about the quality of failure detection to the parameters of Chen's detector.
 //!
 //! Chen, Toueg and Aguilera, "On the quality of service of failure detectors", IEEE Transactions on
 //! Computers 51(5), 2002. A user states three bounds; the network is described by its loss and by
 //! the first two moments of its delay, nothing else. The answer is the largest heartbeat period (so
 //! the least messages) with which the paper's theorems guarantee the bounds, whatever the
-//! distribution of the delay: §5 for NFD-S, §6 for NFD-E.
+//! distribution of the delay: §6 for NFD-E.
 
 use std::fmt;
 
@@ -49,11 +49,7 @@ impl ContractConfiguration {
             ..
         } = *self;
         let loss = Ratio::new(loss).unwrap_or(Ratio::ONE);
-        Contract { detection_max, recurrence_min, mistake_max }.unsynchronised(Path {
-            loss,
-            delay: Duration::ZERO,
-            deviation,
-        })
+        Contract { detection_max, recurrence_min, mistake_max }.timing(Path { loss, deviation })
     }
 
     /// The health configuration that follows; the given one where there is no contract, or none can
@@ -100,8 +96,6 @@ pub struct Contract {
 pub struct Path {
     /// Probability that a heartbeat is lost.
     pub loss: Ratio,
-    /// Average delay of those that arrive. Not used where clocks are not synchronised.
-    pub delay: Duration,
     /// Standard deviation of the delay (the square root of the paper's V(D)).
     pub deviation: Duration,
 }
@@ -111,20 +105,13 @@ pub struct Path {
 pub struct Timing {
     /// η: time between heartbeats.
     pub period: Duration,
-    /// δ of NFD-S (`health.chen_delta`) or α of NFD-E (`health.chen_alpha`).
+    /// α of NFD-E (`health.chen_alpha`).
     pub slack: Duration,
 }
 
 /// Why no parameters keep a contract.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum ContractError {
-    /// Detection is asked for within the average delay of a heartbeat.
-    FasterThanDelay {
-        /// What was asked for.
-        detection_max: Duration,
-        /// The delay.
-        delay: Duration,
-    },
     /// No heartbeat arrives.
     NothingArrives,
     /// Heartbeats would have to be sent more often than every [`PERIOD_MIN`], or a thousand times
@@ -135,13 +122,6 @@ pub enum ContractError {
 impl fmt::Display for ContractError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            ContractError::FasterThanDelay { detection_max, delay } => {
-                write!(
-                    f,
-                    "detection within {detection_max} is impossible where a heartbeat takes \
-                     {delay} on average"
-                )
-            }
             ContractError::NothingArrives => {
                 write!(f, "no detector works where every heartbeat is lost")
             }
@@ -169,39 +149,18 @@ const HEARTBEATS_MAX: f64 = 1_000.0;
 const STEP: f64 = 0.99;
 
 impl Contract {
-    /// η and δ of NFD-S (§5): clocks are synchronised, and T_D ≤ η + δ = T_D^U holds for every
-    /// crash.
-    ///
-    /// # Errors
-    /// [`ContractError`] if no period keeps the contract.
-    pub fn synchronised(self, path: Path) -> Result<Timing, ContractError> {
-        let slack = self.detection_max.saturating_sub(path.delay);
-        if slack.is_zero() {
-            return Err(ContractError::FasterThanDelay {
-                detection_max: self.detection_max,
-                delay: path.delay,
-            });
-        }
-        self.timing(path, slack)
-    }
-
     /// η and α of NFD-E (§6): clocks are not synchronised, so detection is bounded relative to the
     /// delay: T_D ≤ T_D^U + E(D).
     ///
     /// # Errors
     /// [`ContractError`] if no period keeps the contract.
-    pub fn unsynchronised(self, path: Path) -> Result<Timing, ContractError> {
-        self.timing(path, self.detection_max)
-    }
-
-    /// The three steps that both procedures share; `slack` is the time by which a heartbeat may
-    /// exceed the average delay.
-    fn timing(self, path: Path, slack: Duration) -> Result<Timing, ContractError> {
+    pub fn timing(self, path: Path) -> Result<Timing, ContractError> {
         if path.loss == Ratio::ONE {
             return Err(ContractError::NothingArrives);
         }
-        let (slack_secs, variance, loss) =
-            (slack.as_secs_f64(), square(path.deviation.as_secs_f64()), path.loss.get());
+        let slack_secs = self.detection_max.as_secs_f64();
+        let variance = square(path.deviation.as_secs_f64());
+        let loss = path.loss.get();
         // Step 1: a mistake is short if heartbeats are frequent. γ' bounds the probability of a
         // heartbeat in time from below (Cantelli).
         let in_time = (1.0 - loss) * square(slack_secs) / (variance + square(slack_secs));
@@ -268,8 +227,8 @@ mod tests {
         Duration::from_secs_f64(secs)
     }
 
-    fn path(loss: f64, delay: f64, deviation: f64) -> Path {
-        Path { loss: Ratio::new(loss).unwrap(), delay: secs(delay), deviation: secs(deviation) }
+    fn path(loss: f64, deviation: f64) -> Path {
+        Path { loss: Ratio::new(loss).unwrap(), deviation: secs(deviation) }
     }
 
     /// The example of §5: detection within 30 s, at most one mistake a month, corrected within a
@@ -282,9 +241,11 @@ mod tests {
 
     #[test]
     fn the_example_of_the_paper_gives_its_parameters() {
-        let timing = EXAMPLE.synchronised(path(0.01, 0.02, 0.02f64.sqrt())).unwrap();
+        // The bound of §5 and its δ include the average delay; those of §6 do not.
+        let contract = Contract { detection_max: secs(30.0 - 0.02), ..EXAMPLE };
+        let timing = contract.timing(path(0.01, 0.02f64.sqrt())).unwrap();
         assert!((timing.period.as_secs_f64() - 9.71).abs() < 0.01, "{timing:?}");
-        assert!((timing.slack.as_secs_f64() - 20.29).abs() < 0.01, "{timing:?}");
+        assert!((timing.slack.as_secs_f64() + 0.02 - 20.29).abs() < 0.01, "{timing:?}");
     }
 
     #[test]
@@ -295,7 +256,7 @@ mod tests {
             recurrence_min: secs(86_400.0),
             mistake_max: secs(0.5),
         };
-        let timing = contract.unsynchronised(path(0.05, 0.0004, 0.001)).unwrap();
+        let timing = contract.timing(path(0.05, 0.001)).unwrap();
         assert!(
             timing.period > Duration::from_millis(150)
                 && timing.period < Duration::from_millis(300),
@@ -307,25 +268,14 @@ mod tests {
     #[test]
     fn a_path_on_which_step_one_leaves_no_period_is_an_error_at_once() {
         let contract = Contract { detection_max: secs(0.001), mistake_max: secs(0.001), ..EXAMPLE };
-        assert_eq!(
-            contract.unsynchronised(path(0.9, 0.0, 3_600.0)),
-            Err(ContractError::PeriodTooShort)
-        );
+        assert_eq!(contract.timing(path(0.9, 3_600.0)), Err(ContractError::PeriodTooShort));
     }
 
     #[test]
     fn what_cannot_be_kept_is_an_error() {
-        let contract = Contract { detection_max: secs(0.1), ..EXAMPLE };
-        assert_eq!(
-            contract.synchronised(path(0.0, 0.1, 0.0)),
-            Err(ContractError::FasterThanDelay { detection_max: secs(0.1), delay: secs(0.1) })
-        );
-        assert_eq!(EXAMPLE.synchronised(path(1.0, 0.02, 0.02)), Err(ContractError::NothingArrives));
+        assert_eq!(EXAMPLE.timing(path(1.0, 0.02)), Err(ContractError::NothingArrives));
         let hopeless = Contract { mistake_max: Duration::from_nanos(1), ..EXAMPLE };
-        assert_eq!(
-            hopeless.unsynchronised(path(0.5, 0.02, 0.02)),
-            Err(ContractError::PeriodTooShort)
-        );
+        assert_eq!(hopeless.timing(path(0.5, 0.02)), Err(ContractError::PeriodTooShort));
     }
 
     proptest! {
@@ -334,11 +284,11 @@ mod tests {
             detection in 0.2f64..60.0, recurrence in 1.0f64..1e7, mistake in 0.01f64..60.0, loss in 0.0f64..0.5, deviation in 0.0f64..0.5,
         ) {
             let contract = Contract { detection_max: secs(detection), recurrence_min: secs(recurrence), mistake_max: secs(mistake) };
-            let path = path(loss, 0.1, deviation);
-            if let Ok(timing) = contract.synchronised(path) {
+            let path = path(loss, deviation);
+            if let Ok(timing) = contract.timing(path) {
                 prop_assert_eq!(timing.period + timing.slack, contract.detection_max);
                 let stricter = Contract { mistake_max: contract.mistake_max / 2, ..contract };
-                if let Ok(strict) = stricter.synchronised(path) {
+                if let Ok(strict) = stricter.timing(path) {
                     prop_assert!(strict.period <= timing.period);
                 }
             }
