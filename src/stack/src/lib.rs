@@ -8,12 +8,15 @@
 //! effect.
 
 pub mod balancing;
+mod beliefs;
 pub mod breaker;
+mod changes;
 mod collections;
 mod configuration;
 pub mod coordination;
 pub mod document;
 pub mod health;
+mod impairment;
 pub mod metrics;
 mod node;
 pub mod optimizer;

@@ -7,19 +7,16 @@ use hms_machine::{Component, NodeId};
 use super::deadlines::Earliest;
 use super::message::{Beat, StackMessage};
 use super::{Cx, Node};
+use crate::coordination::Announcement;
+use crate::health::watch::Watch;
 
 impl Node {
     /// Takes a heartbeat, and updates the deadlines that it may have moved.
     pub(super) fn on_heartbeat(&mut self, from: NodeId, beat: &Beat, cx: &mut Cx<'_>) {
-        let lost = self.watch.lost_before(from, beat);
-        let Some(news) = self.watch.handle_heartbeat(from, beat, cx) else { return };
-        self.health_checks.handle_timestamp(
-            from,
-            beat.sent,
-            &self.configuration,
-            &self.directory,
-            cx,
-        );
+        let Watch::Ring(watch) = &mut self.watch else { return };
+        let lost = watch.lost_before(from, beat);
+        let Some(news) = watch.handle_heartbeat(from, beat, cx) else { return };
+        self.health_checks.handle_timestamp(from, beat.sent, cx);
         let is_routine = news.is_empty() && !self.recovery.waits();
         if !is_routine {
             self.handle_detector_news(news, cx);
@@ -44,18 +41,22 @@ impl Node {
         self.compare_moves(from, beat.moves, cx);
     }
 
+    /// Sends a message, or handles it at once if it is for this node.
+    pub(super) fn deliver(&mut self, to: Option<NodeId>, message: StackMessage, cx: &mut Cx<'_>) {
+        match to {
+            Some(to) if to == self.id => self.handle_message(to, message, cx),
+            Some(to) => cx.send(to, message),
+            None => {}
+        }
+    }
+
     pub(super) fn handle_message(&mut self, from: NodeId, message: StackMessage, cx: &mut Cx<'_>) {
         match message {
             StackMessage::Heartbeat(beat) => self.on_heartbeat(from, &beat, cx),
             StackMessage::Swim { sent, message } => {
-                self.health_checks.handle_timestamp(
-                    from,
-                    sent,
-                    &self.configuration,
-                    &self.directory,
-                    cx,
-                );
-                let news = self.watch.gossip(from, &message, cx);
+                self.health_checks.handle_timestamp(from, sent, cx);
+                let Watch::Swim(_, gossip) = &mut self.watch else { return };
+                let news = gossip.handle_message(from, &message, cx);
                 self.handle_detector_news(news, cx);
             }
             StackMessage::Crashed { agent } => {
@@ -67,7 +68,8 @@ impl Node {
             }
             StackMessage::Ping => cx.send(from, StackMessage::Pong),
             StackMessage::Pong => {
-                let news = self.watch.handle_pong(from);
+                let Watch::Ring(watch) = &mut self.watch else { return };
+                let news = Vec::from_iter(watch.handle_pong(from));
                 self.handle_detector_news(news, cx);
             }
             StackMessage::Metrics(report) => self.handle_metrics_report(from, report, cx),
@@ -81,7 +83,9 @@ impl Node {
             }
             StackMessage::StartTimes(times) => self.cluster.start_times.adopt(&times),
             StackMessage::Raft(message) => self.handle_raft_message(*message, cx),
-            StackMessage::LeaseRequest(request) => self.handle_lease_request(request, cx),
+            StackMessage::LeaseRequest(request) => {
+                self.vote(cx, |member, now| member.propose_to_store(now, request));
+            }
             StackMessage::LeaseReply(reply) => self.handle_lease_reply(&reply, cx),
             StackMessage::Rollout(message) => self.handle_rollout_message(from, *message, cx),
             StackMessage::Copied { agent, epoch, version } => {
@@ -89,7 +93,7 @@ impl Node {
             }
             StackMessage::Leads { term, avoided, group } => {
                 cx.charge(Component::Supervisor);
-                self.handle_leader_announcement(from, term, &avoided, &group, cx);
+                self.handle_leader_announcement(from, &Announcement { term, avoided, group }, cx);
             }
             StackMessage::Avoid { agents } => {
                 cx.charge(Component::Breaker);
