@@ -52,14 +52,14 @@ pub(super) struct Pace {
     asked: Option<Instant>,
     /// Probes in a row that got no response in time.
     late: u32,
-    /// When the last probe ended, if it succeeded.
-    succeeded_at: Option<Instant>,
+    /// When the last probe ended and how long it took, if it succeeded.
+    success: Option<(Instant, Duration)>,
 }
 
 impl Pace {
     /// A probe is sent, because none is under way or those that are come too late.
     pub(super) fn sent(&mut self, now: Instant) {
-        self.succeeded_at = None;
+        self.success = None;
         if self.asked.replace(now).is_some() {
             self.late = self.late.saturating_add(1);
         }
@@ -70,7 +70,7 @@ impl Pace {
         self.forget();
         if let Some(elapsed) = elapsed {
             self.synthetic.get_or_insert_default().add(elapsed);
-            self.succeeded_at = Some(now);
+            self.success = Some((now, elapsed));
         }
     }
 
@@ -89,15 +89,18 @@ impl Pace {
     /// does.
     pub(super) fn waits(&self, configuration: &CheckConfiguration, now: Instant) -> bool {
         let Some(asked) = self.asked else { return false };
-        let usual = self.means().map(Mean::upper_bound).min().unwrap_or(UNMEASURED);
-        self.late < LATE_MAX
+        let measured = self.means().map(Mean::upper_bound).min();
+        let (usual, late_max) = measured.map_or((UNMEASURED, 1), |usual| (usual, LATE_MAX));
+        self.late < late_max
             && now.saturating_since(asked) < usual.mul_f64(configuration.latency_ratio)
     }
 
     /// Whether to leave an agent alone that shows no sign of a fault. Work that is shorter than
     /// `checks.error_window` gets no pause, because its probes are needed to fill that window.
     pub(super) fn pauses(&self, configuration: &CheckConfiguration, now: Instant) -> bool {
-        let Some((at, usual)) = self.succeeded_at.zip(self.usual()) else { return false };
+        let Some(((at, last), usual)) = self.success.zip(self.usual()) else { return false };
+        // One stalled probe raises the mean for long.
+        let usual = usual.min(last);
         usual > configuration.error_window && now.saturating_since(at) < usual.saturating_mul(PAUSE)
     }
 
@@ -175,6 +178,14 @@ mod tests {
         };
         assert!(pauses(5_000, true, 19_900) && !pauses(5_000, true, 20_100));
         assert!(!pauses(5_000, false, 200) && !pauses(500, true, 200));
+    }
+
+    #[test]
+    fn a_stalled_probe_does_not_delay_those_after_a_quick_one() {
+        let mut pace = pace(10, 0);
+        pace.handle_response(Some(Duration::from_secs(60)), at(0));
+        pace.handle_response(Some(Duration::from_millis(10)), at(0));
+        assert!(!pace.pauses(&CheckConfiguration::default(), at(200)));
     }
 
     #[test]
