@@ -68,9 +68,10 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if !arguments.against.is_empty() {
         return check_against_traces(arguments);
     }
+    let stacks: Vec<_> = arguments.files.iter().filter_map(|path| stack_in(path)).collect();
     let mut wrong = Vec::new();
     for path in &arguments.files {
-        match check(&present_path(path)) {
+        match check(&present_path(path), &stacks) {
             Ok(FileReport { text, warnings }) => {
                 output::print(&format!(
                     "{}  {}  {text}\n",
@@ -185,7 +186,15 @@ fn ineffective_settings(stack: &Configuration, scenarios: &[&Scenario]) -> Vec<S
     found.map(|one| format!("{} has no effect: {}", one.name, one.because)).collect()
 }
 
-fn check(path: &Path) -> Result<FileReport, String> {
+/// The stack in a file, if it is a valid one. A pipe is left alone, since it can be read only once.
+fn stack_in(path: &Path) -> Option<Configuration> {
+    let path = Some(present_path(path)).filter(|path| path.is_file())?;
+    let text = read(&path).ok().filter(|text| matches!(FileKind::of(text), FileKind::Stack))?;
+    parse_stack(&path.display().to_string(), &text).ok()
+}
+
+/// Checks a file. A scenario is also compared with the `stacks` that are checked with it.
+fn check(path: &Path, stacks: &[Configuration]) -> Result<FileReport, String> {
     let text = read(path).map_err(|error| error.to_string())?;
     let kind = FileKind::of(&text);
     match kind {
@@ -223,9 +232,12 @@ fn check(path: &Path) -> Result<FileReport, String> {
             let inputs = Inputs::load(&paths, Seed(1), Detail::Changes)
                 .map_err(|error| error.to_string())?;
             let scenario = inputs.scenario();
+            let stacks =
+                stacks.iter().filter(|stack| *stack != inputs.stack()).chain([inputs.stack()]);
             let warnings = [
                 plausibility::warnings(scenario),
                 plausibility::too_few_hosts(scenario, inputs.stack()),
+                stacks.flat_map(|stack| plausibility::starts_cut_short(scenario, stack)).collect(),
                 ineffective_settings(inputs.stack(), &[scenario.as_ref()]),
             ]
             .concat();

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
+use hms_inputs::plausibility;
 use hms_inputs::shell::quoted;
 use hms_inputs::{Inputs, Paths, Texts};
 use hms_lab::run::{self, Event};
@@ -155,7 +156,8 @@ fn simulate(inputs: &Inputs, arguments: &Arguments) -> Result<run::Outcome, Fail
 fn warn(inputs: &Inputs, quiet: bool) {
     warn_of_ineffective_settings(inputs.stack());
     if !quiet {
-        for warning in hms_inputs::plausibility::too_few_hosts(inputs.scenario(), inputs.stack()) {
+        let checks = [plausibility::too_few_hosts, plausibility::starts_cut_short];
+        for warning in checks.iter().flat_map(|check| check(inputs.scenario(), inputs.stack())) {
             output::message(&format!("warning: {warning}"));
         }
     }

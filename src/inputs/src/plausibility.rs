@@ -73,6 +73,29 @@ pub fn too_few_hosts(scenario: &Scenario, stack: &Configuration) -> Vec<String> 
     found
 }
 
+/// The services whose starts take longer than the stack allows, each with its fix.
+pub fn starts_cut_short(scenario: &Scenario, stack: &Configuration) -> Vec<String> {
+    let mut found = Vec::new();
+    for (index, service) in scenario.services.iter().enumerate() {
+        let supervisor = stack.with_settings(&stack.overrides.of_service(&service.name)).supervisor;
+        let startup = scenario.slow_startup(ServiceId::from_index(index));
+        let is_supervised = supervisor.enabled && supervisor.verify && !service.external;
+        if let Some(limit) = supervisor.start_timeout
+            && limit < startup
+            && is_supervised
+        {
+            let startup = hms_machine::Duration::from_nanos(round(startup.as_nanos() as f64));
+            found.push(format!(
+                "supervisor.start_timeout is {limit}, but service {} takes up to {startup} to \
+                 start: such starts are stopped before they are ready. Raise it, or remove it so \
+                 that it follows the measured start-up time",
+                service.name
+            ));
+        }
+    }
+    found
+}
+
 /// The built-in stack `full` is meant for small clusters too, where it has three voters.
 fn has_voters_of_full(stack: &Configuration) -> bool {
     let file =

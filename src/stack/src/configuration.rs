@@ -27,7 +27,6 @@ use crate::overload::{
 };
 use crate::overrides::{Assign, Overrides, Settings};
 use crate::rollout::RolloutConfiguration;
-use crate::supervisor::SupervisorConfiguration;
 use crate::supervisor::deployment::DeploymentConfiguration;
 use crate::supervisor::guard::GuardConfiguration;
 use crate::supervisor::ladder::LadderConfiguration;
@@ -35,6 +34,7 @@ use crate::supervisor::placement::PlacementConfiguration;
 use crate::supervisor::probes::ProbeConfiguration;
 use crate::supervisor::quarantine::QuarantineConfiguration;
 use crate::supervisor::state::StateConfiguration;
+use crate::supervisor::{Supervision, SupervisorConfiguration};
 use crate::tunables::{Conflict, Visitor};
 
 /// The parts of a configuration, each under the name that its parameters begin with.
@@ -169,14 +169,20 @@ impl Configuration {
         changed
     }
 
-    /// Supervision for the replicas of one service.
-    pub(crate) fn supervisor_of(&self, service: ServiceId) -> SupervisorConfiguration {
-        self.overrides.for_service(service, self.supervisor, SupervisorConfiguration::walk)
-    }
-
-    /// Probes for the replicas of one service.
-    pub(crate) fn probes_of(&self, service: ServiceId) -> ProbeConfiguration {
-        self.overrides.for_service(service, self.probes, ProbeConfiguration::walk)
+    /// What recoveries and moves depend on.
+    pub(crate) fn supervision(&self) -> Supervision<'_> {
+        Supervision {
+            supervisor: &self.supervisor,
+            probes: &self.probes,
+            ladder: &self.ladder,
+            guard: &self.guard,
+            placement: &self.placement,
+            state: &self.state,
+            overrides: &self.overrides,
+            heartbeat: self.health.heartbeat,
+            latency_ratio: self.checks.latency_ratio,
+            exhaustion_share: self.checks.exhaustion_share,
+        }
     }
 
     /// How the pods of one service are replaced.

@@ -217,6 +217,16 @@ field!(f64, Real);
 field!(bool, Switch);
 field!(Duration, Duration);
 
+/// Files state every parameter, so they write an unset time as zero.
+impl Field for Option<Duration> {
+    fn to_value(self) -> Value {
+        Value::Duration(self.unwrap_or_default())
+    }
+    fn from_value(value: Value) -> Option<Self> {
+        Duration::from_value(value).map(|time| (!time.is_zero()).then_some(time))
+    }
+}
+
 /// Shows `field` to the visitor and takes back what it leaves there.
 ///
 /// # Panics

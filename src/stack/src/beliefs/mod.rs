@@ -6,7 +6,19 @@ pub(crate) mod host_load;
 pub(crate) mod peers;
 pub(crate) mod registry;
 
-use hms_machine::Duration;
+use hms_machine::{Cause, Duration};
+
+/// A fault that a check reports of an agent.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Symptom {
+    pub(crate) cause: Cause,
+    /// False if the newest readings were good.
+    pub(crate) persists: bool,
+}
+
+pub(crate) fn is_disk_cause(cause: Cause) -> bool {
+    matches!(cause, Cause::SlowDisk | Cause::DiskErrors | Cause::DiskFull)
+}
 
 /// What real requests say about an agent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -143,6 +143,11 @@ impl Peers {
         self.standings[service.index()][standing as usize]
     }
 
+    /// Whether any agent of a service takes calls.
+    pub(crate) fn has_ready(&self, service: ServiceId) -> bool {
+        self.count(service, Standing::Ready) + self.count(service, Standing::Degraded) > 0
+    }
+
     /// When a process of the agent last crashed, as far as this node was told.
     pub(crate) fn crashed_at(&self, agent: AgentId) -> Option<Instant> {
         self.crashes.get(&agent).copied()

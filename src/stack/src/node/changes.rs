@@ -6,12 +6,12 @@ use std::sync::Arc;
 use hms_machine::change::Instruction;
 use hms_machine::{AgentId, Component, Input, NodeId, Probe, StateSource};
 
-use super::cluster::may_return;
 use super::message::StackMessage;
 use super::{Cx, Node};
 use crate::changes::{Changes, Leader, RECORD, is_last_replica};
 use crate::coordination::Coordination;
 use crate::rollout::{Fleet, RestartStep, RolloutMessage};
+use crate::supervisor::cluster::may_return;
 
 fn leader_of(changes: &mut Option<Box<Changes>>) -> Option<&mut Leader> {
     changes.as_mut()?.leader.as_mut()
@@ -145,7 +145,7 @@ impl Node {
         let Some(leader) = leader_of(&mut self.changes) else { return };
         cx.charge(Component::Supervisor);
         let is_up = |host| self.cluster.is_up(host, &self.peers);
-        let returns = |agent| may_return(agent, &self.configuration, &self.directory);
+        let returns = |agent| may_return(agent, self.configuration.supervision(), &self.directory);
         let fleet = Fleet::new(&self.peers, &self.assignments, is_up, returns);
         if let Some(instruction) = instruction {
             leader.instruct(instruction, &self.configuration, &fleet, cx);

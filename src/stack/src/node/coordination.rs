@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use hms_machine::{AgentId, Instant, NodeId};
 
-use super::cluster::{LeaderView, Order};
 use super::message::StackMessage;
 use super::{Cx, Node};
 use crate::beliefs::assignments::{Assignments, Moves};
@@ -13,6 +12,7 @@ use crate::breaker::BreakerPhase;
 use crate::coordination::{
     Agreement, Announcement, Change, Command, Coordination, Member, Registry, Why, addressee,
 };
+use crate::supervisor::cluster::Order;
 
 impl Node {
     /// The voters, as far as this node has their log.
@@ -140,8 +140,8 @@ impl Node {
 
     fn follow_leader(&mut self, leader: Option<NodeId>, cx: &mut Cx<'_>) {
         if !self.is_ingress() {
-            let Node { cluster, configuration, directory, peers, .. } = self;
-            cluster.appoint(leader, LeaderView { configuration, directory, peers }, cx);
+            let (cluster, view) = self.cluster_and_view();
+            cluster.appoint(leader, view, cx);
         }
     }
 

@@ -76,7 +76,7 @@ impl Node {
         others.add(self.impairment.as_ref().and_then(|impairment| impairment.deadline()));
         others.add(self.recovery_at);
         others.add(self.cluster.deadline());
-        others.add(self.leaving.deadline());
+        others.add(self.hand_overs.deadline());
         others.add(self.reconcile_deadline());
         others.add(self.scaling.deadline());
         others.add(self.coordination.as_ref().and_then(Coordination::deadline));

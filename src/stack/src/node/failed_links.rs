@@ -4,11 +4,12 @@ use hms_machine::{AgentId, Cause, Duration, Instant, NodeId, ServiceId};
 
 use super::cluster_view::ClusterView;
 use super::message::Beat;
-use super::{Cx, Node, state};
+use super::{Cx, Node};
 use crate::Configuration;
 use crate::beliefs::failed_links::Reach;
 use crate::beliefs::host_load::HostLoad;
 use crate::beliefs::peers::Standing;
+use crate::supervisor::state;
 
 impl ClusterView<'_> {
     /// The standing of an agent on the host at which it is called, and its reach.
@@ -48,8 +49,8 @@ impl ClusterView<'_> {
             |host| is_up(host) && !peers.degraded(host) && !probations.contains_key(&host);
         // Where too few are up, `state.ready_needs_quorum` decides.
         let cannot_write = directory.services[service.index()].stateful
-            && state::is_within_reach(agent, configuration, assignments, is_up)
-            && !state::is_within_reach(agent, configuration, assignments, is_steady);
+            && state::is_within_reach(agent, &configuration.state, assignments, is_up)
+            && !state::is_within_reach(agent, &configuration.state, assignments, is_steady);
         let callees =
             directory.callees(service).iter().map(|callee| self.reach_of_service(*callee));
         callees.fold(if cannot_write { Reach::Unsteady } else { Reach::Steady }, Reach::max)

@@ -76,12 +76,12 @@ impl Node {
             StackMessage::Ask => {
                 cx.charge(Component::Supervisor);
                 self.handle_moves_request(from, cx);
-                let times = self.cluster.start_times.measured();
+                let times = self.recovery.costs.measured();
                 if !times.is_empty() {
                     cx.send(from, StackMessage::StartTimes(times.into()));
                 }
             }
-            StackMessage::StartTimes(times) => self.cluster.start_times.adopt(&times),
+            StackMessage::StartTimes(times) => self.recovery.costs.adopt(&times),
             StackMessage::Raft(message) => self.handle_raft_message(*message, cx),
             StackMessage::LeaseRequest(request) => {
                 self.vote(cx, |member, now| member.propose_to_store(now, request));

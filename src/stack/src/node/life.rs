@@ -8,7 +8,6 @@ use hms_machine::{Instant, Membership, NodeId, StateSource};
 use crate::configuration::Configuration;
 use crate::health::watch::facts_of;
 
-use super::cluster::LeaderView;
 use super::message::StackMessage;
 use super::{Cx, Node, with_contract};
 
@@ -168,7 +167,7 @@ impl Node {
             // An agent that was moved here may not have received its state before this node went
             // down: the disk then has no state of it, or an old one.
             let moved = replicates && self.assignments.epoch_of(agent) > 0;
-            let copies = (lost || alone || moved) && self.is_stateful(agent);
+            let copies = lost || alone || moved;
             (agent, if copies { self.state_replicas_of(agent) } else { StateSource::Local })
         });
         let agents: Vec<_> = agents.collect();
@@ -198,8 +197,8 @@ impl Node {
         let news = self.watch.begin(self.life.incarnation, health, swim, facts, cx);
         self.handle_detector_news(news, cx);
         if !self.is_ingress() {
-            let Node { cluster, configuration, directory, peers, .. } = self;
-            cluster.observe(LeaderView { configuration, directory, peers }, cx);
+            let (cluster, view) = self.cluster_and_view();
+            cluster.observe(view, cx);
         }
     }
 }

@@ -10,11 +10,11 @@
 
 use hms_machine::{AgentId, Component, Duration, Instant, Membership, NodeId};
 
-use super::cluster::LeaderView;
 use super::message::StackMessage;
-use super::{Cx, Node, state};
+use super::{Cx, Node};
 use crate::beliefs::assignments::{Assignments, Moves};
 use crate::coordination::{Candidates, Holders, Registry, Why};
+use crate::supervisor::state;
 
 /// Time between two steps of the leader: a small part of the time that a host gets to drain.
 const STEP: Duration = Duration::from_millis(250);
@@ -106,7 +106,7 @@ impl Node {
             .iter()
             .filter(|service| service.stateful && state.enabled && state.ship);
         for agent in services.flat_map(|service| &service.agents) {
-            let holders = state::holders(*agent, &self.configuration, &planned);
+            let holders = state::holders(*agent, &self.configuration.state, &planned);
             let under_way = holders.swap.filter(|swap| available.contains(&swap.incoming));
             let swap = under_way.or_else(|| {
                 state::next_swap(*agent, &holders, state.replicas(), &available, &planned)
@@ -122,9 +122,8 @@ impl Node {
 
     fn drain(&mut self, cx: &mut Cx<'_>) {
         let mut planned = self.planned();
-        let Node { cluster, configuration, directory, peers, .. } = self;
-        let changes =
-            cluster.drain(LeaderView { configuration, directory, peers }, &mut planned, cx.now);
+        let (cluster, view) = self.cluster_and_view();
+        let changes = cluster.drain(view, &mut planned, cx.now);
         if !changes.is_empty() {
             self.order(&Vec::from_iter(changes.into_iter().map(|one| (one, Why::Drain))), cx);
         }
@@ -146,7 +145,7 @@ impl Node {
     pub(super) fn copied(&mut self, agent: AgentId, epoch: u32, version: u32, cx: &mut Cx<'_>) {
         cx.charge(Component::Supervisor);
         let planned = self.planned();
-        let holders = state::holders(agent, &self.configuration, &planned);
+        let holders = state::holders(agent, &self.configuration.state, &planned);
         if self.cluster.leads() && (planned.epoch_of(agent), holders.version) == (epoch, version) {
             self.enter(
                 Registry { holders: [(agent, holders.completed())].into(), ..Registry::default() },
@@ -165,8 +164,8 @@ impl Node {
             }
         }
         if !hosts.is_empty() && !self.is_ingress() {
-            let Node { cluster, configuration, directory, peers, .. } = self;
-            cluster.observe(LeaderView { configuration, directory, peers }, cx);
+            let (cluster, view) = self.cluster_and_view();
+            cluster.observe(view, cx);
         }
         for agent in holders.into_keys() {
             // A process that is being replaced keeps its rule: with the new epoch, state replicas
@@ -177,8 +176,7 @@ impl Node {
                 && before.node_of(agent) == self.id
                 && self.place_of(agent) == self.id
             {
-                self.states.keep(agent, self.id, &self.configuration, &self.assignments, cx);
-                self.replicate(agent, cx);
+                self.keep_state(agent, cx);
             }
         }
     }

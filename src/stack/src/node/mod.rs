@@ -19,11 +19,7 @@
 //! | [`metrics`] | counting, collection, reports to the leader |
 //! | [`impairment`] | injected faults of the stack itself |
 //! | [`inspection`] | what a node shows to those who look at it |
-//! | [`reactions`] | reactions to the findings of the checks |
-//! | [`recovery`] | lifecycles, supervision trees, ladder, guard, gate for starts |
-//! | [`start_times`] | what a restart or a move costs |
-//! | [`state`] | checkpoints and shipped copies |
-//! | [`cluster`] | leadership, placement, the guard for the cluster |
+//! | [`recovery`] | passes events of processes and findings of checks to the supervisor |
 //! | [`coordination`] | the voters: one of them, the leader, and everybody else |
 //! | [`leases`] | the primary of a service, by a lock at the voters |
 //! | [`changes`] | changes of configuration, and the optimizer |
@@ -42,14 +38,11 @@
 mod callee;
 mod callers;
 mod calls;
-mod cancellation;
 mod changes;
 mod check_responder;
-mod cluster;
 mod cluster_view;
 mod comparisons;
 mod coordination;
-mod crashes;
 mod deadlines;
 mod endpoints;
 mod failed_links;
@@ -62,28 +55,25 @@ mod membership;
 mod message;
 mod metrics;
 mod moves;
-mod reactions;
 mod recovery;
 mod requests;
 mod scaling;
 mod serving;
-mod start_times;
-mod state;
 mod statement;
 
 use std::sync::Arc;
 
 use hms_machine::change::Instruction;
 use hms_machine::{
-    AgentEvent, AgentId, Boot, Component, Context, Directory, Input, Instant, Machine, NodeId,
-    Probe, Record, ServiceId, StackFault, StateSource,
+    AgentId, Boot, Component, Context, Directory, Input, Instant, Machine, NodeId, Record,
+    StackFault,
 };
 
 use crate::Configuration;
 use crate::balancing::Endpoints;
 use crate::beliefs::assignments::Assignments;
 use crate::beliefs::host_load::HostLoad;
-use crate::beliefs::peers::{Peers, Standing};
+use crate::beliefs::peers::Peers;
 use crate::changes::Changes;
 use crate::coordination::{Coordination, Leases};
 use crate::health::checks::Reading;
@@ -91,17 +81,18 @@ use crate::health::monitor::HealthChecks;
 use crate::health::swim::Facts;
 use crate::health::watch::{self, News, Statement, Watch};
 use crate::impairment::Impairment;
+use crate::supervisor::cluster::Cluster;
+use crate::supervisor::hand_over::HandOvers;
+use crate::supervisor::leadership::Leadership;
+use crate::supervisor::recovery::Recovery;
+use crate::supervisor::state::States;
 use callers::Callers;
 use check_responder::CheckResponder;
-use cluster::{Cluster, LeaderView};
 use cluster_view::ClusterView;
 use deadlines::Deadlines;
 use life::{Life, TRIAL};
-use moves::Leaving;
-use recovery::{Recovery, Situation};
 use requests::Requests;
 use scaling::Scaling;
-use state::States;
 
 pub use message::{Beat, StackMessage};
 
@@ -142,9 +133,7 @@ pub struct Node {
     recovery_at: Option<Instant>,
     /// The status that this node reported last.
     last_statement: Statement,
-    /// Agents that keep working here until their replacements are ready.
-    leaving: Leaving,
-    cancellations: cancellation::Cancellations,
+    hand_overs: HandOvers,
     /// When the cluster is next compared with what the operator wants.
     reconcile_at: Option<Instant>,
     scaling: Scaling,
@@ -160,6 +149,11 @@ impl Machine for Node {
         let coordination = Coordination::new(&configuration.coordination, &boot);
         let Boot { node, directory, records, now, .. } = boot;
         let life = Life::new(&records);
+        let leadership = if configuration.coordination.enabled {
+            Leadership::by_appointment(node, now)
+        } else {
+            Leadership::new(node, configuration.supervisor.leader_stable, now)
+        };
         let mut node = Node {
             id: node,
             configuration: Arc::clone(&configuration),
@@ -170,9 +164,9 @@ impl Machine for Node {
             health_checks: HealthChecks::new(node, configuration.monitoring(), &directory),
             measured: None,
             impairment: None,
-            recovery: Recovery::new(&directory, node),
+            recovery: Recovery::new(&directory, !life.remembered, now),
             states: States::default(),
-            cluster: Cluster::new(node, &configuration, &directory, now),
+            cluster: Cluster::new(node, leadership),
             coordination,
             leases: Leases::new(directory.leases().values().copied(), now),
             changes: Changes::new(node, &configuration, &records),
@@ -185,8 +179,7 @@ impl Machine for Node {
             check_responder: CheckResponder::default(),
             last_statement: Statement::default(),
             recovery_at: None,
-            leaving: Leaving::default(),
-            cancellations: cancellation::Cancellations::default(),
+            hand_overs: HandOvers::default(),
             scaling: Scaling::default(),
             reconcile_at: ((configuration.placement.move_back && configuration.placement.enabled)
                 || (configuration.coordination.enabled
@@ -309,12 +302,12 @@ impl Node {
                 self.on_request_ended(request, agent, outcome, (waited, elapsed), cx)
             }
             Input::Measured(reading) => {
-                self.states.measured(&reading, &self.configuration, cx);
+                self.states.measured(&reading, &self.configuration.state, cx);
                 self.recovery.measured(&reading, &self.directory, cx.now);
                 let was_stalled = self.health_checks.is_disk_stalled();
                 let findings = self.health_checks.measured(&reading, cx);
+                self.report_disk(cx);
                 self.act_on_findings(findings, cx);
-                self.move_stuck_starts(cx);
                 if was_stalled != self.health_checks.is_disk_stalled() {
                     self.check_writes(cx);
                 }
@@ -337,100 +330,8 @@ impl Node {
         (calls, ClusterView { configuration, directory, peers, assignments })
     }
 
-    /// Calls `decide` with the recovery and the information that it needs for decisions.
-    fn with_situation<T>(&mut self, decide: impl FnOnce(&mut Recovery, Situation<'_>) -> T) -> T {
-        let runs = !self.suffers(StackFault::SupervisorDead);
-        let monitors_all = self.watch.monitors_all();
-        let is_first_boot = !self.life.remembered;
-        let Node {
-            recovery,
-            recovery_at,
-            configuration,
-            directory,
-            peers,
-            assignments,
-            states,
-            health_checks,
-            cluster,
-            requests,
-            id,
-            ..
-        } = self;
-        let replicas = |service: ServiceId| directory.services[service.index()].agents.iter();
-        let situation = Situation {
-            configuration,
-            directory,
-            cluster: peers.suspected(),
-            zone: peers.suspected_in(directory.nodes[id.index()].zone),
-            healthy: &|service| {
-                replicas(service)
-                    .copied()
-                    .filter(|agent| peers.standing(*agent) == Standing::Ready)
-                    .collect()
-            },
-            state_replicas: &|agent| state::sources(agent, configuration, assignments, peers),
-            within_reach: &|agent| {
-                state::is_within_reach(agent, configuration, assignments, |node| {
-                    !peers.suspects(node)
-                })
-            },
-            writes_only_elsewhere: &|agent| {
-                let holders = state::holders(agent, configuration, assignments).nodes;
-                let is_healthy = |node: &&NodeId| {
-                    **node != *id && !peers.suspects(**node) && !peers.degraded(**node)
-                };
-                health_checks.is_disk_unusable()
-                    && 2 * holders.iter().filter(is_healthy).count() > holders.len()
-            },
-            ready: &|service| {
-                replicas(service).any(|agent| peers.standing(*agent) != Standing::Out)
-            },
-            is_needed: &|agent, now| {
-                let others = replicas(directory.agents[agent.index()].service)
-                    .filter(|other| **other != agent && peers.standing(**other) != Standing::Out);
-                let loads = others.map(|other| peers.loads.of(assignments.node_of(*other), now));
-                loads.min() > Some(HostLoad::Busy) && requests.serves_some(agent, now)
-            },
-            checkpoint: &|agent| states.checkpoint(agent),
-            first_deadline: &|agent, after| requests.first_deadline(agent, after),
-            start_times: &cluster.start_times,
-            runs,
-            is_first_boot,
-            monitors_all,
-            disk: &|| health_checks.disk(),
-            symptoms: &|agent| {
-                let service = directory.agents[agent.index()].service;
-                health_checks.symptoms(agent, directory.services[service.index()].stateful)
-            },
-            work_time: &|agent| health_checks.work_time(agent),
-        };
-        let decided = decide(recovery, situation);
-        // A dead supervisor sets no timers.
-        *recovery_at = if runs { recovery.deadline(configuration) } else { None };
-        decided
-    }
-
     fn is_stateful(&self, agent: AgentId) -> bool {
         self.directory.services[self.directory.agents[agent.index()].service.index()].stateful
-    }
-
-    /// Begins to supervise agents. `moved`: they come from another node, and have to prove that
-    /// they work.
-    fn admit_agents(&mut self, agents: &[(AgentId, StateSource)], moved: bool, cx: &mut Cx<'_>) {
-        for (agent, _) in agents {
-            if self.is_stateful(*agent) {
-                self.states.keep(*agent, self.id, &self.configuration, &self.assignments, cx);
-                self.replicate(*agent, cx);
-            }
-        }
-        self.with_situation(|recovery, situation| recovery.admit(agents, moved, situation, cx));
-    }
-
-    /// Starts agents that waited for services of other nodes, if those are ready now.
-    fn start_waiting(&mut self, cx: &mut Cx<'_>) {
-        if self.recovery.waits() {
-            self.with_situation(|recovery, situation| recovery.open_gate(situation, cx));
-        }
     }
 
     /// Handles changes that the failure detector reports.
@@ -480,13 +381,8 @@ impl Node {
     fn avoid_host(&mut self, node: NodeId, avoided: bool, cx: &mut Cx<'_>) {
         self.peers.suspect(node, avoided, &self.assignments);
         if !self.is_ingress() {
-            let Node { cluster, configuration, directory, peers, .. } = self;
-            cluster.set_suspected(
-                node,
-                avoided,
-                LeaderView { configuration, directory, peers },
-                cx,
-            );
+            let (cluster, view) = self.cluster_and_view();
+            cluster.set_suspected(node, avoided, view, cx);
             self.check_writes(cx);
         }
     }
@@ -538,9 +434,8 @@ impl Node {
         self.collect_metrics(cx);
         if is_due(self.recovery_at) {
             cx.charge(Component::Supervisor);
-            let outcomes =
-                self.with_situation(|recovery, situation| recovery.on_timeout(situation, cx));
-            self.apply_recovery_outcomes(outcomes, cx);
+            self.with_situation(|recovery, situation| recovery.on_timeout(situation, cx));
+            self.follow_recovery(cx);
         }
         self.on_scaling_timeout(cx);
         self.on_endpoints_timeout(cx);
@@ -558,19 +453,17 @@ impl Node {
 
     /// Runs a round of health checks.
     fn run_health_checks(&mut self, cx: &mut Cx<'_>) {
-        self.cluster.start_times.observe(
-            &self.peers,
-            self.configuration.supervisor.start_timeout,
-            cx.now,
-        );
+        self.recovery.costs.observe(|service| self.peers.has_ready(service), cx.now);
         self.health_checks.update_rollup(self.cluster.leads(), &self.peers, &self.assignments, cx);
         let now = cx.now;
         let is_round = self.health_checks.is_round_due(now);
         let evidence = |agent| self.requests.evidence(agent, &self.configuration.checks, now);
         let findings = self.health_checks.on_timeout(evidence, cx);
+        let Configuration { checks, supervisor, .. } = &*self.configuration;
+        let probes_starts = is_round && checks.enabled && supervisor.verify;
         // A dead supervisor would miss the responses.
-        if is_round && !self.suffers(StackFault::SupervisorDead) {
-            self.recovery.probe_starts(&self.configuration, cx);
+        if probes_starts && !self.suffers(StackFault::SupervisorDead) {
+            self.recovery.probe_starts(checks.bad_in_a_row, cx);
         }
         for (agent, ok, failed) in self.calls.observed() {
             let outcomes = Reading::Outcomes { ok: u64::from(ok), errors: u64::from(failed) };
@@ -580,93 +473,6 @@ impl Node {
             self.health_checks.called(agent, comparison, cx);
         }
         self.act_on_findings(findings, cx);
-    }
-
-    /// Takes decisions for the cluster, if this node leads it.
-    fn lead_cluster(&mut self, cx: &mut Cx<'_>) {
-        if self.is_ingress() || self.cluster.deadline().is_none_or(|due| due > cx.now) {
-            return;
-        }
-        let expected = self.expected();
-        let Node { cluster, configuration, directory, peers, assignments, .. } = self;
-        let view = LeaderView { configuration, directory, peers };
-        if let Some(mut expected) = expected {
-            let orders = cluster.on_timeout(view, &mut expected, cx);
-            return self.propose_moves(orders, &expected, cx);
-        }
-        let before = assignments.clone();
-        let moved = cluster.on_timeout(view, assignments, cx);
-        if moved.is_empty() {
-            return;
-        }
-        debug_assert!(!before.moves().covers(self.assignments.moves()));
-        let agents: Vec<_> = moved.into_iter().map(|order| order.agent).collect();
-        self.announce(&agents, cx);
-        self.carry_out_moves(agents.clone(), &before, cx);
-        self.note_own_order(&agents);
-    }
-
-    /// Passes an event of a local process to the components, and carries out the recovery that
-    /// follows.
-    fn on_agent_event(&mut self, agent: AgentId, event: AgentEvent, cx: &mut Cx<'_>) {
-        cx.charge(Component::Supervisor);
-        self.check_responder.event(agent, event, cx);
-        let poisoned = match event {
-            AgentEvent::Exited(exit) => self.on_exit(agent, exit, cx),
-            AgentEvent::Ready
-            | AgentEvent::Probed { .. }
-            | AgentEvent::Checkpointed { .. }
-            | AgentEvent::Shipped { .. } => false,
-        };
-        match event {
-            AgentEvent::Exited(_) => {
-                self.on_leaving_agent_exit(agent, cx);
-                self.states.ended(agent);
-                // Observations of the process that has ended say nothing about the next one.
-                self.health_checks.forget(agent);
-            }
-            AgentEvent::Ready => {
-                self.cancellations.note_ready(agent);
-                self.health_checks.forget(agent);
-                self.health_checks.watch(agent, cx);
-            }
-            AgentEvent::Checkpointed { ok } => self.states.checkpointed(agent, ok, cx),
-            AgentEvent::Probed { probe, ok, elapsed } => {
-                if probe != Probe::Liveness {
-                    cx.charge(Component::Health);
-                } else if ok {
-                    self.recovery.end_hung_start(agent, cx);
-                    if self.recovery.end_hang(agent, cx) {
-                        // What the checks have seen during the hang would get it restarted now.
-                        self.health_checks.forget(agent);
-                        self.health_checks.watch(agent, cx);
-                    }
-                }
-                let findings = self.health_checks.probed(agent, probe, ok, elapsed, cx);
-                self.act_on_findings(findings, cx);
-            }
-            AgentEvent::Shipped { to, entries } => self.shipped(agent, to, entries, cx),
-        }
-        if self.deadlines.has_no_observer && self.recovery.take_routine_response(agent, event) {
-            cx.charge(Component::Supervisor);
-            return self.lead_cluster(cx);
-        }
-        let outcomes = self.with_situation(|recovery, situation| {
-            recovery.event(agent, event, poisoned, situation, cx)
-        });
-        self.start_again(agent, cx);
-        // The agent was moved away and back before its process here had stopped.
-        let has_exited = matches!(event, AgentEvent::Exited(_));
-        let has_started_agents = self.life.wait_until.is_none();
-        if has_exited && has_started_agents && self.assignments.runs_on(agent, self.id) {
-            let source = if self.is_stateful(agent) {
-                self.state_replicas_of(agent)
-            } else {
-                StateSource::Local
-            };
-            self.admit_agents(&[(agent, source)], true, cx);
-        }
-        self.apply_recovery_outcomes(outcomes, cx);
     }
 }
 

@@ -12,8 +12,8 @@ use std::sync::Arc;
 
 use hms_machine::{AgentId, Component, Directory, Duration, Instant, StateSource};
 
-use super::recovery::Situation;
 use super::{Cx, Node};
+use crate::supervisor::recovery::Situation;
 
 /// A removed replica still takes requests for this long, since some are on their way to it. In
 /// Kubernetes a `preStop` hook does that.
@@ -97,7 +97,7 @@ impl Node {
 
     fn termination(&self, agent: AgentId) -> (Duration, Duration) {
         let service = self.directory.agents[agent.index()].service;
-        let grace_period = self.configuration.supervisor_of(service).shutdown;
+        let grace_period = self.configuration.supervision().supervisor_of(service).shutdown;
         self.configuration.deployment_of(service).termination(grace_period)
     }
 
@@ -111,7 +111,6 @@ impl Node {
             if at > cx.now {
                 self.scaling.removed.insert(agent, at);
             } else {
-                self.stop_leaving_agent(agent, cx);
                 self.dismiss(agent, cx);
                 if self.directory.pods().contains_key(&agent) {
                     // Its hook has used a part of the grace period.
@@ -129,7 +128,7 @@ impl Node {
         // A node that is still booting starts them with all its others.
         if self.life.wait_until.is_none() {
             self.with_situation(|recovery, situation| {
-                recovery.admit(&added, false, Situation { is_first_boot: false, ..situation }, cx)
+                recovery.admit(&added, false, &Situation { is_first_boot: false, ..*situation }, cx)
             });
         }
         self.publish_status(cx);

@@ -3,7 +3,6 @@
 use hms_machine::{AgentId, Call, CallEnd, CallOutcome, Duration, Request, RequestId};
 
 use super::deadlines::Earliest;
-use super::recovery::Work;
 use super::{Cx, Node};
 
 impl Node {
@@ -44,12 +43,9 @@ impl Node {
         cx: &mut Cx<'_>,
     ) {
         self.requests.ended(request, agent, outcome, waited, elapsed, cx);
-        // Only agents on trial need the outcome of a request. A request that was dropped before it
-        // was worked on proves nothing.
-        if outcome != CallOutcome::TimedOut && self.recovery.on_trial(agent) {
-            let work = Work::Request { succeeded: outcome == CallOutcome::Ok };
+        if outcome == CallOutcome::Ok && self.recovery.is_verifying(agent) {
             self.with_situation(|recovery, situation| {
-                recovery.on_work_ended(agent, work, situation, cx)
+                recovery.handle_success(agent, situation, cx)
             });
             self.update_deadlines();
         }

@@ -1,9 +1,9 @@
 //! The status that a node reports: built when it is needed, and reported to the node itself and its
 //! peers when it has changed.
 
-use super::{Cx, Node, state};
+use super::{Cx, Node};
 use crate::health::watch::Statement;
-use crate::supervisor::state::Acknowledge;
+use crate::supervisor::state::{self, Acknowledge};
 
 impl Node {
     pub(super) fn statement(&self) -> Statement {
@@ -25,8 +25,10 @@ impl Node {
         recovery.note_blocked_writes(|agent| {
             let service = directory.agents[agent.index()].service;
             let is_up = |node| !peers.suspects(node);
-            let lacks_quorum =
-                || is_needed && !state::is_within_reach(agent, configuration, assignments, is_up);
+            let lacks_quorum = || {
+                is_needed
+                    && !state::is_within_reach(agent, &configuration.state, assignments, is_up)
+            };
             directory.services[service.index()].stateful
                 && (lacks_quorum() || (is_stalled && !assignments.is_on(agent, self.id)))
         });

@@ -67,11 +67,6 @@ impl BackoffRule {
 }
 
 impl Backoff {
-    /// Restarts since the last clean run.
-    pub fn attempts(self) -> u32 {
-        self.attempts
-    }
-
     /// The agent has ended after running for `span`.
     pub fn ran(&mut self, rule: &BackoffRule, span: Duration) {
         if span >= rule.clean_run {
@@ -114,7 +109,7 @@ mod tests {
             backoff.next(&RULE, 0.0);
         }
         backoff.ran(&RULE, Duration::from_secs(599));
-        assert_eq!(backoff.attempts(), 4);
+        assert_eq!(backoff.attempts, 4);
         backoff.ran(&RULE, Duration::from_secs(600));
         assert_eq!(backoff.next(&RULE, 0.0), Duration::from_secs(10));
     }

@@ -1,39 +1,56 @@
 //! Supervision of agents: a failed agent is restarted, restored from its state, moved, or isolated.
 //!
-//! Everything here is a policy: it takes `now` and events, and returns decisions and deadlines.
-//! Nothing sends, starts or draws by itself.
+//! `recovery` joins the policies for the replicas of one node, and `cluster` those of the leader.
 //!
 //! | module | decides |
 //! |---|---|
 //! | [`tree`] | which children of a supervisor start and stop when one of them ends, and when the supervisor itself gives up (OTP) |
-//! | [`lifecycle`] | in which state one agent is, and when it is probed, stopped, started |
+//! | `groups` | which replicas share a tree |
+//! | `lifecycle` | in which state one replica is, and when it is probed and stopped |
+//! | `cost` | for how long waiting is cheaper than a recovery |
+//! | `triage`, `usage` | when a fault of a running replica is worth a recovery |
+//! | `hand_over` | for how long a moved replica keeps its old process, and whether it may stay |
 //! | [`probes`] | when a replica is probed as in Kubernetes, and whether it is ready or has to be killed |
 //! | [`deployment`] | when a pod that Kubernetes has deleted is stopped and killed |
 //! | [`backoff`] | how long to wait before a restart |
 //! | [`ladder`] | which recovery to try for a cause, and which after it |
 //! | [`guard`], [`starts`] | whether a recovery may go on now, and which starts may |
-//! | [`quarantine`] | which requests are not admitted again, because they crash agents |
+//! | [`quarantine`], `crashes` | which requests are not admitted again, because they crash agents |
 //! | [`placement`] | where an agent goes, and which nodes hold a copy of its state |
 //! | [`state`] | when to checkpoint and ship state, and from what to restore it |
 //! | [`leadership`] | which node decides for the cluster |
 
 pub mod backoff;
+pub(crate) mod cluster;
+pub(crate) mod cost;
+pub(crate) mod crashes;
 pub mod deployment;
+mod groups;
 pub mod guard;
+pub(crate) mod hand_over;
 pub mod ladder;
 pub mod leadership;
-pub mod lifecycle;
+mod lifecycle;
 pub mod placement;
 pub mod probes;
 pub mod quarantine;
+pub(crate) mod recovery;
 pub mod starts;
 pub mod state;
 pub mod tree;
+mod triage;
+mod usage;
 
-use hms_machine::Duration;
+use hms_machine::{Duration, ServiceId};
 
 use self::backoff::BackoffRule;
+use self::guard::GuardConfiguration;
+use self::ladder::LadderConfiguration;
+use self::placement::PlacementConfiguration;
+use self::probes::ProbeConfiguration;
+use self::state::StateConfiguration;
 use self::tree::{Restart, Strategy};
+use crate::overrides::Overrides;
 use crate::tunables::{Conflict, hours, mins, ms, parameters, secs};
 
 parameters! {
@@ -59,7 +76,7 @@ parameters! {
             "A replica that hangs or has errors is stopped only when callers have left it, and \
              its requests get half of their remaining time; off: it is killed at once.";
         replace_hung: bool = switch(true),
-            "A replica that hangs and takes over 4 s to start is kept until a \
+            "A replica that hangs and whose restart costs over 4 s is kept until a \
              replacement is ready on another host, or for `start_patience` if there is no such \
              host; off: it is restarted at once, so a short hang costs a whole start.";
         backoff: Duration = duration(ms(1), mins(1), ms(100)),
@@ -82,17 +99,16 @@ parameters! {
             "Checks replicas itself: it limits the time of a start, verifies each recovery by \
              work, and sends liveness probes (`probe_every`); off: it only restarts processes \
              that have ended.";
-        start_timeout: Duration = duration(ms(100), hours(24), mins(1)),
+        start_timeout: Option<Duration> = duration(ms(0), hours(24), ms(0)),
             "A replica that is not ready this long after its start is stopped and started again. \
-             It gets at least six times `start_patience` of its measured start-up time.";
+             0: unset; a start gets its measured time and four times `start_patience` of it, and \
+             at least a minute.";
         verify_timeout: Duration = duration(ms(10), hours(1), secs(3)),
-            "A recovered replica must serve requests within this time after it is ready, or the \
-             recovery has failed.";
+            "A recovery has failed if the replica's work still fails this long after it is ready. \
+             Work that usually takes longer is waited for.";
         start_patience: f64 = real(0.0, 10.0, 0.5),
-            "Before a replica with errors is restarted, or a stateful one is moved off a silent \
-             node, the fault is waited out for this share of the measured start-up time; ten \
-             times as long between two such restarts, or while it serves some requests and the \
-             others are overloaded. 0: a short fault costs a long start.";
+            "A fault that may pass is waited out for this share of what a recovery costs: the \
+             measured start-up time and the work in progress. 0: a short fault costs a long start.";
         disk_patience: Duration = duration(ms(0), hours(1), secs(3)),
             "Time for which a disk has to be slow or failing before its replicas are moved. \
              Longer: fewer needless moves, later recoveries.";
@@ -144,5 +160,51 @@ impl SupervisorConfiguration {
             });
         }
         conflicts
+    }
+}
+
+/// The parameters that recoveries and moves depend on.
+#[derive(Clone, Copy)]
+pub(crate) struct Supervision<'a> {
+    pub(crate) supervisor: &'a SupervisorConfiguration,
+    pub(crate) probes: &'a ProbeConfiguration,
+    pub(crate) ladder: &'a LadderConfiguration,
+    pub(crate) guard: &'a GuardConfiguration,
+    pub(crate) placement: &'a PlacementConfiguration,
+    pub(crate) state: &'a StateConfiguration,
+    pub(crate) overrides: &'a Overrides,
+    /// `health.heartbeat`.
+    pub(crate) heartbeat: Duration,
+    /// `checks.latency_ratio`.
+    pub(crate) latency_ratio: f64,
+    /// `checks.exhaustion_share`.
+    pub(crate) exhaustion_share: f64,
+}
+
+impl Supervision<'_> {
+    /// Supervision for the replicas of one service.
+    pub(crate) fn supervisor_of(&self, service: ServiceId) -> SupervisorConfiguration {
+        self.overrides.for_service(service, *self.supervisor, SupervisorConfiguration::walk)
+    }
+
+    /// Probes for the replicas of one service.
+    pub(crate) fn probes_of(&self, service: ServiceId) -> ProbeConfiguration {
+        self.overrides.for_service(service, *self.probes, ProbeConfiguration::walk)
+    }
+
+    /// Whether a leader moves replicas.
+    fn moves(&self) -> bool {
+        self.placement.enabled && self.supervisor.enabled
+    }
+
+    /// Whether a process may run on while its replacement starts. Only state replicas can fence a
+    /// stateful one off.
+    pub(crate) fn hands_over(&self, is_stateful: bool) -> bool {
+        self.placement.hand_over && (!is_stateful || self.state.replicates())
+    }
+
+    /// The time in which callers learn from a heartbeat that a replica is ready, or is not.
+    pub(crate) fn notice(&self) -> Duration {
+        self.heartbeat.mul_f64(1.5)
     }
 }

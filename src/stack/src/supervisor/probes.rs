@@ -9,7 +9,7 @@
 //! is not probed before it listens, and it is ready from then on. Initial delays and thresholds
 //! apply to every later start.
 
-use hms_machine::{Duration, Instant, Probe};
+use hms_machine::{AgentEvent, Duration, Instant, Probe};
 
 use crate::tunables::{parameters, secs};
 
@@ -226,6 +226,18 @@ impl Probes {
         for probe in [Probe::Liveness, Probe::Readiness] {
             self.begin(probe, now.saturating_add(self.rule(probe).initial_delay));
         }
+    }
+
+    /// Takes an event of the process.
+    pub fn handle_event(&mut self, event: AgentEvent, now: Instant) -> Option<ProbeAction> {
+        match event {
+            AgentEvent::Ready => self.listens(now),
+            AgentEvent::Exited(_) => self.exited(),
+            AgentEvent::Probed { probe, elapsed, .. } if self.is_late(probe, elapsed) => {}
+            AgentEvent::Probed { probe, ok, .. } => return self.handle_response(probe, ok, now),
+            AgentEvent::Checkpointed { .. } | AgentEvent::Shipped { .. } => {}
+        }
+        None
     }
 
     /// The process listens for requests.

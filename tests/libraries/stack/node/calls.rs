@@ -32,7 +32,7 @@ fn states(cluster: &Cluster, agent: u32) -> Vec<BreakerState> {
 /// the time for a start when the first calls come, so that their failures count.
 fn judge_quickly(all: &mut Configuration) {
     (all.breaker.consecutive, all.breaker.admitted_least) = (5, 0.0);
-    all.supervisor.start_timeout = secs(4);
+    all.supervisor.start_timeout = Some(secs(4));
 }
 
 /// The stack's breakers alone: nothing else makes callers leave a replica out.
@@ -173,7 +173,7 @@ fn failures_of_replicas_that_have_never_responded_open_breakers_only_after_the_t
     let opened = |answers_first: bool, start_timeout| {
         let mut cluster = Cluster::new(with(|all| {
             *all = breakers_alone();
-            all.supervisor.start_timeout = start_timeout;
+            all.supervisor.start_timeout = Some(start_timeout);
         }));
         cluster.own_retries = 0;
         cluster.run(secs(5));

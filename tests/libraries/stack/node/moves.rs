@@ -231,7 +231,7 @@ fn an_agent_whose_new_node_dies_before_it_has_started_is_moved_again() {
 #[test]
 fn an_agent_that_no_recovery_helps_moves_although_no_node_is_suspected() {
     let mut cluster = six(crate::stack::node::without_returns(with(|all| {
-        all.supervisor.start_timeout = secs(1)
+        all.supervisor.start_timeout = Some(secs(1))
     })));
     cluster.run(secs(5));
     cluster.script(1).startup = None;

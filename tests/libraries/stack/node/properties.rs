@@ -52,7 +52,7 @@ fn configurations() -> impl Strategy<Value = Configuration> {
                 all.ladder.enabled = ladder;
                 all.supervisor.strategy =
                     [Restarts::OneForOne, Restarts::OneForAll, Restarts::RestForOne][strategy];
-                all.supervisor.start_timeout = secs(3);
+                all.supervisor.start_timeout = Some(secs(3));
                 all.guard.starts_at_once = at_once;
                 all.ladder.isolation = secs(10);
             })

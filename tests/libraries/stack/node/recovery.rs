@@ -82,7 +82,7 @@ fn a_stuck_agent_is_stopped_and_started_again_and_stays_stuck_with_the_superviso
 
 #[test]
 fn a_start_that_never_ends_is_given_up_and_the_next_rung_is_tried() {
-    let mut cluster = Cluster::new(with(|all| all.supervisor.start_timeout = secs(2)));
+    let mut cluster = Cluster::new(with(|all| all.supervisor.start_timeout = Some(secs(2))));
     cluster.run(secs(5));
     *cluster.script(1) = Script { startup: None, ..Script::default() };
     cluster.kill(AgentId(1), Exit::Abnormal);

@@ -38,6 +38,7 @@ mod restoration;
 mod retries;
 mod services;
 mod shortcuts;
+mod slow;
 mod small;
 mod stack_faults;
 mod switches;

@@ -34,10 +34,6 @@ pub(crate) enum Disk {
     Degraded,
 }
 
-pub(crate) fn is_disk_cause(cause: Cause) -> bool {
-    matches!(cause, Cause::SlowDisk | Cause::DiskErrors | Cause::DiskFull)
-}
-
 /// The counters of flushes when a mean was last taken.
 #[derive(Clone, Copy, Debug, Default)]
 struct Flushes {

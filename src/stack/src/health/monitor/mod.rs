@@ -26,15 +26,15 @@ use super::checks::{
     Subject,
 };
 use super::{AggregationConfiguration, Rollup};
-use crate::beliefs::RequestEvidence;
 use crate::beliefs::assignments::Assignments;
 use crate::beliefs::peers::Peers;
+use crate::beliefs::{RequestEvidence, Symptom, is_disk_cause};
 use crate::collections::VecMap;
 use crate::metrics::{History, HistoryConfiguration};
 use chart::Chart;
 use clocks::Clocks;
+pub(crate) use disk::Disk;
 use disk::DiskMeter;
-pub(crate) use disk::{Disk, is_disk_cause};
 use overview::Overview;
 use pace::Pace;
 use reports::Reporter;
@@ -74,14 +74,6 @@ pub(crate) struct HealthChecks {
     clocks: Clocks,
     /// Work probes of the local agents.
     paces: VecMap<AgentId, Pace>,
-}
-
-/// A fault that a check reports of an agent.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Symptom {
-    pub(crate) cause: Cause,
-    /// False if the newest readings were good.
-    pub(crate) persists: bool,
 }
 
 /// A result of the checks on which the node acts.

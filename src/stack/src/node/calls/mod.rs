@@ -413,7 +413,8 @@ impl Calls {
         // A replica that has never answered by itself is probably not up yet, or what it depends on
         // is not: its failures say nothing until there was time for a start.
         let is_up = seen.has_responded
-            || cx.now.saturating_since(self.booted) >= view.configuration.supervisor.start_timeout;
+            || cx.now.saturating_since(self.booted)
+                >= view.configuration.supervisor.start_timeout.unwrap_or(Duration::from_secs(60));
         if is_up {
             let tally = &mut seen.tally;
             if tally.succeeded == 0 && tally.failed == 0 {

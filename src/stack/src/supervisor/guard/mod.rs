@@ -157,7 +157,7 @@ pub enum Refusal {
 
 impl Count {
     /// Whether more than this share of all is meant. Of none, nothing is.
-    fn exceeds(self, share: f64) -> bool {
+    pub(super) fn exceeds(self, share: f64) -> bool {
         f64::from(self.of_them) > share * f64::from(self.all)
     }
 }
@@ -193,7 +193,6 @@ pub struct Guard {
     under_way: BTreeMap<AgentId, Instant>,
     nodes: BTreeMap<NodeId, Bucket>,
     zones: BTreeMap<(ServiceId, u32), Bucket>,
-    refusals: u64,
 }
 
 impl Guard {
@@ -215,7 +214,6 @@ impl Guard {
             .or_else(|| self.against_blast(configuration, request, replicas))
             .or_else(|| self.against_budget(configuration, request, now));
         if let Some(refusal) = refusal {
-            self.refusals += 1;
             return Permission::Refused(refusal);
         }
         for bucket in self
@@ -240,16 +238,6 @@ impl Guard {
     /// The recovery of the agent has ended, well or not.
     pub fn ended(&mut self, agent: AgentId) {
         self.under_way.remove(&agent);
-    }
-
-    /// Agents with a permitted recovery that has not ended, as far as known.
-    pub fn under_way(&self) -> impl Iterator<Item = AgentId> + '_ {
-        self.under_way.keys().copied()
-    }
-
-    /// Recoveries refused so far.
-    pub fn refusals(&self) -> u64 {
-        self.refusals
     }
 
     fn against_beliefs(

@@ -141,7 +141,6 @@ fn a_recovery_is_under_way_until_it_ends_or_is_lost() {
     assert_eq!(ask(&mut guard, 2), Permission::Granted);
     assert_eq!(ask(&mut guard, 120_001), Permission::Refused(Refusal::UnderWay));
     assert_eq!(ask(&mut guard, 120_002), Permission::Granted);
-    assert_eq!(guard.refusals(), 2);
 }
 
 #[test]

@@ -66,11 +66,10 @@ pub(super) const fn worse_of(first: Cause, next: Cause) -> Cause {
 /// Whether the resources that the rung needs are available.
 pub const fn possible(rung: Rung, available: Available) -> bool {
     match rung {
-        Rung::Retry | Rung::Restart => available.node,
-        Rung::Restore => available.node && available.checkpoint,
+        Rung::Retry | Rung::Restart | Rung::Isolate => true,
+        Rung::Restore => available.checkpoint,
         Rung::Relocate => available.elsewhere,
-        Rung::Rebuild => available.replica && (available.node || available.elsewhere),
-        Rung::Isolate => true,
+        Rung::Rebuild => available.replica,
     }
 }
 

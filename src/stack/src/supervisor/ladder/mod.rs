@@ -126,8 +126,6 @@ impl LadderConfiguration {
 /// The resources that recovery actions could use now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Available {
-    /// The node still runs, so that the agent can be retried or restarted where it is.
-    pub node: bool,
     /// There is an intact checkpoint of the agent within reach.
     pub checkpoint: bool,
     /// There is another node with room.

@@ -36,11 +36,6 @@ impl Statistics {
         self.records.get(&(cause, rung)).copied().unwrap_or_default()
     }
 
-    /// Every record there is, by cause and rung.
-    pub fn records(&self) -> impl Iterator<Item = (Cause, Rung, &Record)> {
-        self.records.iter().map(|((cause, rung), record)| (*cause, *rung, record))
-    }
-
     /// A try has ended.
     pub(super) fn record_try(
         &mut self,

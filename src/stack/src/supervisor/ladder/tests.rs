@@ -2,7 +2,7 @@ use proptest::prelude::*;
 
 use super::*;
 
-const ALL: Available = Available { node: true, checkpoint: true, elsewhere: true, replica: true };
+const ALL: Available = Available { checkpoint: true, elsewhere: true, replica: true };
 const AGENT: AgentId = AgentId(7);
 
 fn at(secs: u64) -> Instant {
@@ -94,8 +94,11 @@ fn news_that_rules_out_rungs_changes_the_way_up() {
 #[test]
 fn a_rung_without_anything_to_stand_on_is_passed_over() {
     let mut ladder = Ladder::default();
-    let nothing = Available { node: false, checkpoint: false, elsewhere: false, replica: false };
-    assert_eq!(climb(&mut ladder, &configuration(), Cause::Crash, nothing), [Rung::Isolate]);
+    let nothing = Available { checkpoint: false, elsewhere: false, replica: false };
+    assert_eq!(
+        climb(&mut ladder, &configuration(), Cause::Crash, nothing),
+        [Rung::Restart, Rung::Isolate]
+    );
     let alone = Available { checkpoint: false, elsewhere: false, ..ALL };
     assert_eq!(
         climb(&mut Ladder::default(), &configuration(), Cause::Crash, alone),
@@ -207,9 +210,9 @@ proptest! {
     #[test]
     fn whatever_fails_the_ladder_ends_in_isolation_within_six_decisions_and_never_goes_down(
         cause in 0usize..15, causes in prop::collection::vec(0usize..15, 8),
-        node: bool, checkpoint: bool, elsewhere: bool, replica: bool, past in prop::collection::vec((0usize..15, any::<bool>()), 0..40),
+        checkpoint: bool, elsewhere: bool, replica: bool, past in prop::collection::vec((0usize..15, any::<bool>()), 0..40),
     ) {
-        let available = Available { node, checkpoint, elsewhere, replica };
+        let available = Available { checkpoint, elsewhere, replica };
         let (configuration, mut ladder) = (configuration(), Ladder::default());
         for (turn, (cause, helps)) in past.into_iter().enumerate() {
             let agent = AgentId(turn as u32 % 3 + 100);

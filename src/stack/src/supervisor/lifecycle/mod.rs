@@ -1,492 +1,552 @@
-//! Lifecycle of one supervised agent, as its supervisor sees it.
+//! The life cycle of a replica.
+//!
+//! A replica that crashes, misses its liveness probes or does not start in time has failed, and is
+//! drained and stopped. Its next process counts as recovered only when it has served requests or a
+//! work probe.
 //!
 //! ```text
-//! registered ─> starting ─> verifying ─> running <─> degraded
-//!                  ^            │            │           │
-//!                  │            v            v           v
-//!               waiting <──── failed <── (exit) <── stopping ──> ended
-//!                               │  └─> relocating ─> ended (it lives elsewhere)
-//!                               └─> isolated
+//! pending ─> starting ─> verifying ─> running <─> hung
+//!    ^           │           │           └────┬────┘
+//!    │           v           v                v
+//!    ├─ failed <──── stopping <────────── draining
+//!    │   │  ^
+//!    │   │  └─> relocating
+//!    └─ isolated
 //! ```
-//! A policy: it takes events of the operating system and outcomes of requests, and returns
-//! [`Advice`]. A failed agent stays *failed* until a decision is made ([`Lifecycle::restart`],
-//! [`Lifecycle::relocate`], [`Lifecycle::isolate`]); the backoff before a restart is that of
-//! [`super::backoff`].
+//! A first start repairs nothing and is not verified. A process can end in any state.
 //!
-//! A restart is not taken for a recovery because the process is ready: the agent is *verifying*
-//! until it has responded to enough real requests or one work probe; if that does not happen in
-//! time, it is stopped and has failed. Only the first start, which repairs nothing, goes straight
-//! to *running*.
-//!
-//! What each input does in each state is the table in the tests.
+//! The machine probes and stops the process, and records failures and recoveries. It returns what
+//! it cannot decide alone, as [`Due`] and [`Then`].
 
-use hms_machine::{Duration, Instant};
+use hms_machine::{AgentId, Cause, Context, Duration, Instant, Probe, Record, Rung};
 
 use super::SupervisorConfiguration;
-use super::backoff::Backoff;
 
-/// The state of one agent.
+/// A request for a move is repeated after this: it may have been lost, or the leader has changed.
+pub(super) const ASK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// One replica on one node.
 #[derive(Clone, Debug)]
-pub struct Lifecycle {
+pub(super) struct Lifecycle {
+    replica: AgentId,
     state: State,
-    backoff: Backoff,
-    /// Whether the present start repairs a failure (and is not the first at boot).
-    repairing: bool,
+    /// An attempt spans several states, from the stop to the verification.
+    attempt: Option<Attempt>,
+    /// Attempts since the replica was last healthy.
+    attempts: u32,
 }
 
-/// Where in its life an agent is.
+/// Where in its life a replica is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum State {
-    /// Known, never started.
-    Registered,
-    /// The process was started and is not ready.
-    Starting {
-        /// Stopped then.
-        give_up_at: Instant,
-    },
-    /// Ready after a repair, and not trusted yet.
-    Verifying {
-        /// It is ready since then, and has to give signs of life.
-        liveness: Liveness,
-        /// Stopped then, if it has failed to respond to a request ...
-        give_up_at: Instant,
-        /// ... and then, if it has responded to nothing yet: its work may take long.
-        silent_until: Instant,
-        /// Requests that have succeeded so far.
-        successes: u32,
-    },
-    /// Works.
-    Running(Liveness),
-    /// Runs, but a check reports it as degraded; still probed.
-    Degraded(Liveness),
+pub(super) enum State {
+    /// Waits for its backoff and for its turn to start.
+    Pending { is_repair: bool },
+    /// Has a process that is not ready.
+    Starting { is_repair: bool, since: Instant, check_at: Instant, silence: Silence },
+    /// Is ready after a repair, and not trusted yet.
+    Verifying { liveness: Liveness, proof: Proof },
+    /// Serves. The faults that its checks report are looked at again at `review_at`.
+    Running { liveness: Liveness, review_at: Option<Instant> },
+    /// Does not respond, but is kept `until` then. A replacement is asked for at `ask_at`.
+    Hung { liveness: Liveness, until: Instant, ask_at: Option<Instant> },
+    /// Is being left by its callers.
+    Draining { stop_at: Instant, grace: Duration, then: Then },
     /// Was told to end.
-    Stopping {
-        /// What it will be when it has ended.
-        then: Then,
-    },
-    /// Has ended, or does not work; a decision is needed.
-    Failed,
-    /// Is started again at `until`.
-    Waiting {
-        /// End of the backoff.
-        until: Instant,
-    },
-    /// Another node was told to take it.
-    Relocating {
-        /// It counts as failed at this time, unless its relocation has been confirmed.
-        give_up_at: Instant,
-    },
-    /// Isolated: neither started nor called until it is registered again.
-    Isolated,
-    /// Ended on purpose, or lives elsewhere.
-    Ended,
+    Stopping { then: Then },
+    /// Has no process, and no recovery has been permitted yet.
+    Failed { cause: Cause, decide_at: Option<Instant> },
+    /// Waits for the leader to move it.
+    Relocating { ask_at: Instant, give_up_at: Instant },
+    /// Is left alone, because no recovery has helped.
+    Isolated { until: Instant },
 }
 
-/// What is known of the liveness of an agent.
+/// The liveness probes of a process that is ready.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Liveness {
-    /// Since when it runs.
-    pub since: Instant,
-    /// When it is probed next.
-    pub probe_at: Instant,
+pub(super) struct Liveness {
+    probe_at: Instant,
     /// Probes in a row without a response.
-    pub missed_probes: u32,
+    missed: u32,
 }
 
-/// What a stopping agent will be.
+/// The liveness probes of a starting process. Many programs respond to none before they are ready,
+/// so silence counts only after a first response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Then {
-    /// It was stuck or useless.
-    Failed,
-    /// It was wanted so.
-    Ended,
-    /// It is dangerous.
-    Isolated,
+pub(super) enum Silence {
+    Expected,
+    Missed(u32),
+    Reported,
 }
 
-/// What the node should do.
+/// How far a verification has got.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Advice {
-    /// Nothing.
-    Nothing,
-    /// Ask the agent for a sign of life.
-    Probe,
-    /// Kill the process: it is stuck, or did not prove itself.
-    Stop,
-    /// Start the process; `attempt` counts restarts since the last clean run.
-    Restart {
-        /// From 1.
-        attempt: u32,
-    },
-    /// The agent has failed without a process to stop: decide what next.
-    Decide,
+pub(super) struct Proof {
+    /// It fails then, if a work probe has failed.
+    due: Instant,
+    /// It fails then in any case. That is later than `due` if work takes long.
+    give_up_at: Instant,
+    successes: u32,
+    /// When a failed work probe is repeated.
+    retry_at: Option<Instant>,
+}
+
+/// A recovery action that is under way.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Attempt {
+    pub(super) rung: Rung,
+    pub(super) cause: Cause,
+    pub(super) since: Instant,
+}
+
+/// What follows when a process has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Then {
+    /// It has failed, and a recovery has to be chosen.
+    Decide(Cause),
+    /// The attempt for which it was stopped goes on.
+    Continue,
+    /// It restarts together with a sibling.
+    FollowGroup,
+    /// It is no longer wanted on this node.
+    Remove,
+}
+
+/// What the supervisor has to decide now. Those that do not advance a timer by themselves are
+/// returned until the state has changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Due {
+    /// Whether a start that has taken this long goes on.
+    Start(Duration),
+    /// Whether a process that does not respond is kept.
+    Hang,
+    /// Whether to act on the faults that the checks report.
+    Review,
+    /// Which recovery follows a failure.
+    Decide(Cause),
+    /// To ask the leader for a move.
+    Ask,
+    /// What follows a move that no leader has ordered.
+    NotMoved,
+    /// To end the isolation.
+    Release,
+}
+
+/// How a process is stopped.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Stop {
+    /// The time until it is told to end.
+    pub(super) drain: Duration,
+    /// The time from then until it is killed.
+    pub(super) grace: Duration,
+}
+
+impl Stop {
+    /// Without a drain.
+    pub(super) fn within(grace: Duration) -> Self {
+        Stop { drain: Duration::ZERO, grace }
+    }
+}
+
+/// Work that has ended, and may prove a recovery. A request that has failed proves nothing, since
+/// another service may be at fault.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Work {
+    RequestSucceeded,
+    ProbeSucceeded,
+    ProbeFailed,
 }
 
 impl Lifecycle {
-    /// An agent that is known and was never started.
-    pub fn registered() -> Self {
-        Lifecycle { state: State::Registered, backoff: Backoff::default(), repairing: false }
+    /// A replica before its first start. If it `was_moved` here, that start is a recovery.
+    pub(super) fn new(replica: AgentId, was_moved: bool, now: Instant) -> Self {
+        let attempt = Attempt { rung: Rung::Relocate, cause: Cause::NodeDown, since: now };
+        Lifecycle {
+            replica,
+            state: State::Pending { is_repair: was_moved },
+            attempt: was_moved.then_some(attempt),
+            attempts: u32::from(was_moved),
+        }
     }
 
-    /// An agent that failed elsewhere and is to be started here: its start has to be verified.
-    pub fn moved_here() -> Self {
-        Lifecycle { repairing: true, ..Lifecycle::registered() }
-    }
-
-    /// Its fault may not be over: the next start has to be verified.
-    pub fn must_prove(&mut self) {
-        self.repairing = true;
-    }
-
-    /// An agent that has just been started for the first time.
-    pub fn started(configuration: &SupervisorConfiguration, now: Instant) -> Self {
-        let mut agent = Lifecycle::registered();
-        agent.start(configuration, now);
-        agent
-    }
-
-    /// Where in its life the agent is.
-    pub fn state(&self) -> State {
+    pub(super) fn state(&self) -> State {
         self.state
     }
 
-    /// Restarts since the last clean run.
-    pub fn attempts(&self) -> u32 {
-        self.backoff.attempts()
+    pub(super) fn attempt(&self) -> Option<Attempt> {
+        self.attempt
     }
 
-    /// Liveness probes in a row that a running agent has not responded to; 0 in other states.
-    pub(crate) fn missed_probes(&self) -> u32 {
-        if let State::Running(liveness) | State::Degraded(liveness) = self.state {
-            liveness.missed_probes
-        } else {
-            0
+    /// Whether it has a trusted process that is not being stopped.
+    pub(super) fn runs(&self) -> bool {
+        matches!(self.state, State::Running { .. } | State::Hung { .. })
+    }
+
+    /// Whether it has a process that is not being stopped.
+    pub(super) fn is_alive(&self) -> bool {
+        self.runs() || matches!(self.state, State::Starting { .. } | State::Verifying { .. })
+    }
+
+    pub(super) fn has_process(&self) -> bool {
+        self.is_alive() || matches!(self.state, State::Draining { .. } | State::Stopping { .. })
+    }
+
+    /// Whether it may be sent calls. A replica whose work probe outlasts `verify_timeout` gets them
+    /// before the result, or each recovery would cost a whole request more.
+    pub(super) fn takes_calls(&self) -> bool {
+        if let State::Verifying { liveness, proof } = self.state {
+            return proof.due < proof.give_up_at && proof.due < liveness.probe_at;
         }
+        matches!(self.state, State::Running { .. })
     }
 
-    /// Whether it takes part in the work.
-    pub fn admitted(&self) -> bool {
-        matches!(self.state, State::Running(_) | State::Degraded(_))
+    /// Whether it serves, but has not responded to its latest liveness probe.
+    pub(super) fn misses_probes(&self) -> bool {
+        matches!(self.state, State::Running { liveness, .. } if liveness.missed > 0)
     }
 
-    /// Whether it has to prove itself: it needs work probes or a few real requests, and must not be
-    /// relied on.
-    pub fn on_trial(&self) -> bool {
-        matches!(self.state, State::Verifying { .. })
+    /// Its turn to start has come. False if it must not be started.
+    pub(super) fn start(&mut self, now: Instant) -> bool {
+        let may_start = matches!(self.state, State::Pending { .. } | State::Failed { .. });
+        if may_start {
+            let is_repair = self.state != State::Pending { is_repair: false };
+            let check_at = Instant::MAX;
+            self.state =
+                State::Starting { is_repair, since: now, check_at, silence: Silence::Expected };
+        }
+        may_start
     }
 
-    /// Starts an agent that has no process, without a backoff. True if the process must be started.
-    pub fn start(&mut self, configuration: &SupervisorConfiguration, now: Instant) -> bool {
-        match self.state {
-            State::Registered | State::Failed | State::Waiting { .. } | State::Ended => {
-                self.state = State::Starting {
-                    give_up_at: check_after(configuration, configuration.start_timeout, now),
-                };
-                true
+    /// Probes the starting process of a recovery, and reports it if it has missed so many probes.
+    /// It is not stopped: its start may have got far, and the hang may end.
+    pub(super) fn probe_start<M>(&mut self, missed_max: u32, cx: &mut Context<'_, M>) {
+        let State::Starting { silence, .. } = &mut self.state else { return };
+        match silence {
+            Silence::Missed(missed) if *missed >= missed_max => {
+                *silence = Silence::Reported;
+                cx.record(Record::AgentDegraded { agent: self.replica, cause: Cause::Hang });
             }
-            // There is a process, or the agent must not be started here: it was relocated or
-            // isolated.
-            State::Starting { .. }
-            | State::Verifying { .. }
-            | State::Running(_)
-            | State::Degraded(_)
-            | State::Stopping { .. }
-            | State::Relocating { .. }
-            | State::Isolated => false,
+            Silence::Missed(missed) => *missed += 1,
+            Silence::Expected | Silence::Reported => {}
         }
+        cx.probe(self.replica, Probe::Liveness);
     }
 
-    /// The process reports that it is ready. True if it now has to prove itself.
-    pub fn ready(&mut self, configuration: &SupervisorConfiguration, now: Instant) -> bool {
-        // In any other state this is a second announcement, or one that crossed with a stop.
-        let State::Starting { .. } = self.state else { return false };
-        self.repairing &= configuration.verify;
-        self.state = if self.repairing {
-            let give_up_at = now.saturating_add(configuration.verify_timeout);
-            State::Verifying {
-                liveness: Liveness::new(configuration, now, now),
-                give_up_at,
-                silent_until: give_up_at,
-                successes: 0,
-            }
-        } else {
-            State::Running(Liveness::new(configuration, now, now))
-        };
-        self.repairing
-    }
-
-    /// The work by which an agent under verification proves itself may take until then. A failed
-    /// request ends this patience.
-    pub fn works_until(&mut self, until: Instant) {
-        if let State::Verifying { silent_until, .. } = &mut self.state {
-            *silent_until = until.max(*silent_until);
-        }
-    }
-
-    /// The agent has responded to a real request. True if that completes the proof of a recovery.
-    pub fn worked(&mut self, configuration: &SupervisorConfiguration, now: Instant) -> bool {
-        // In any other state there is nothing to verify, or this is a late response of a process
-        // that has ended.
-        let State::Verifying { successes, .. } = &mut self.state else { return false };
-        *successes += 1;
-        let enough = *successes >= configuration.verify_successes;
-        enough && self.proven(configuration, now)
-    }
-
-    /// A work probe (a request made only as a test) has passed. True if that proves a recovery.
-    pub fn proven(&mut self, configuration: &SupervisorConfiguration, now: Instant) -> bool {
-        let State::Verifying { liveness, .. } = self.state else { return false };
-        self.state = State::Running(Liveness::new(configuration, liveness.since, now));
-        self.repairing = false;
-        true
-    }
-
-    /// A request or work probe has failed. An agent under verification must begin its proof again.
-    pub fn erred(&mut self) {
-        if let State::Verifying { successes, give_up_at, silent_until, .. } = &mut self.state {
-            *successes = 0;
-            *silent_until = *give_up_at;
-        }
-    }
-
-    /// The process has responded to a liveness probe.
-    pub fn handle_response(&mut self) {
-        if let State::Running(liveness)
-        | State::Degraded(liveness)
-        | State::Verifying { liveness, .. } = &mut self.state
-        {
-            liveness.missed_probes = 0;
-        }
-    }
-
-    /// A check reports that the agent is degraded, or healthy again.
-    pub fn judged(&mut self, degraded: bool) {
-        match (self.state, degraded) {
-            (State::Running(liveness), true) => self.state = State::Degraded(liveness),
-            (State::Degraded(liveness), false) => self.state = State::Running(liveness),
-            (State::Running(_), false) | (State::Degraded(_), true) => {}
-            // Checks of an agent that does not run, or is being verified, do not matter.
-            (
-                State::Registered
-                | State::Starting { .. }
-                | State::Verifying { .. }
-                | State::Stopping { .. }
-                | State::Failed
-                | State::Waiting { .. }
-                | State::Relocating { .. }
-                | State::Isolated
-                | State::Ended,
-                _,
-            ) => {}
-        }
-    }
-
-    /// The process has ended. True if that is a failure which the supervisor has not detected
-    /// before.
-    pub fn exited(&mut self, configuration: &SupervisorConfiguration, now: Instant) -> bool {
-        match self.state {
-            State::Running(liveness) | State::Degraded(liveness) => {
-                self.backoff
-                    .ran(&configuration.backoff_rule(), now.saturating_since(liveness.since));
-                self.settle(Then::Failed);
-                true
-            }
-            State::Starting { .. } | State::Verifying { .. } => {
-                self.settle(Then::Failed);
-                true
-            }
-            State::Stopping { then } => {
-                self.settle(then);
-                false
-            }
-            // There was no process; a second report of the same end.
-            State::Registered
-            | State::Failed
-            | State::Waiting { .. }
-            | State::Relocating { .. }
-            | State::Isolated
-            | State::Ended => false,
-        }
-    }
-
-    /// Decision: start the failed agent again after the backoff that is due. `uniform` is drawn
-    /// from [0, 1). True if the agent had failed.
-    pub fn restart(
+    /// The process is ready, and its work may take `work_max`. False if that has crossed with a stop.
+    pub(super) fn handle_ready<M>(
         &mut self,
-        configuration: &SupervisorConfiguration,
-        now: Instant,
-        uniform: f64,
+        work_max: Duration,
+        supervisor: &SupervisorConfiguration,
+        cx: &mut Context<'_, M>,
     ) -> bool {
-        if self.state != State::Failed {
-            return false;
+        // Somebody else may have started a replica that this node saw fail.
+        if self.state != (State::Pending { is_repair: false }) {
+            self.start(cx.now);
         }
-        let delay = self.backoff.next(&configuration.backoff_rule(), uniform);
-        self.state = State::Waiting { until: now.saturating_add(delay) };
+        let State::Starting { is_repair, .. } = self.state else { return false };
+        self.handle_response(cx);
+        let liveness = Liveness::new(supervisor, cx.now);
+        self.state = if is_repair && supervisor.verify {
+            cx.probe(self.replica, Probe::Work);
+            let due = cx.now.saturating_add(supervisor.verify_timeout);
+            let give_up_at = due.max(cx.now.saturating_add(work_max));
+            let proof = Proof { due, give_up_at, successes: 0, retry_at: None };
+            State::Verifying { liveness, proof }
+        } else {
+            State::Running { liveness, review_at: None }
+        };
         true
     }
 
-    /// Decision: another node takes the failed agent, and has until `give_up_at`. True if the agent
-    /// had failed.
-    pub fn relocate(&mut self, give_up_at: Instant) -> bool {
-        match self.state {
-            State::Failed | State::Waiting { .. } => {
-                self.state = State::Relocating { give_up_at };
-                true
+    /// Takes the result of some work. True if that completes a verification.
+    pub(super) fn handle_work(
+        &mut self,
+        work: Work,
+        supervisor: &SupervisorConfiguration,
+        now: Instant,
+    ) -> bool {
+        let State::Verifying { proof, .. } = &mut self.state else { return false };
+        match work {
+            Work::RequestSucceeded => proof.successes += 1,
+            Work::ProbeSucceeded => proof.successes = supervisor.verify_successes,
+            // The first request after a start may fail, so the verification gets all of its time.
+            Work::ProbeFailed => {
+                let retry_at = Some(now.saturating_add(supervisor.probe_every));
+                let due = proof.due.max(now);
+                *proof = Proof { due, give_up_at: due, successes: 0, retry_at };
             }
-            // It has a process here, or is under way, or was never to move.
-            State::Registered
-            | State::Starting { .. }
-            | State::Verifying { .. }
-            | State::Running(_)
-            | State::Degraded(_)
-            | State::Stopping { .. }
-            | State::Relocating { .. }
-            | State::Isolated
-            | State::Ended => false,
         }
+        let is_proven = proof.successes >= supervisor.verify_successes;
+        if is_proven {
+            self.state =
+                State::Running { liveness: Liveness::new(supervisor, now), review_at: None };
+        }
+        is_proven
     }
 
-    /// Another node runs the agent now.
-    pub fn relocated(&mut self) {
-        if let State::Relocating { .. } = self.state {
-            self.settle(Then::Ended);
-        }
-    }
-
-    /// Decision: end the process so that the agent will be `then`. [`Advice::Stop`] if there is a
-    /// process to stop.
-    pub fn stop(&mut self, then: Then) -> Advice {
+    /// The process has responded to a liveness probe. True if it was kept as hung.
+    pub(super) fn handle_response<M>(&mut self, cx: &mut Context<'_, M>) -> bool {
         match &mut self.state {
-            State::Starting { .. }
-            | State::Verifying { .. }
-            | State::Running(_)
-            | State::Degraded(_) => {
-                self.state = State::Stopping { then };
-                Advice::Stop
+            State::Running { liveness, .. } | State::Verifying { liveness, .. } => {
+                liveness.missed = 0
             }
-            // A later, weaker order does not cancel an isolation or a wanted end.
-            State::Stopping { then: earlier } => {
-                *earlier = match (*earlier, then) {
-                    (Then::Isolated, _) | (_, Then::Isolated) => Then::Isolated,
-                    (Then::Ended, _) | (_, Then::Ended) => Then::Ended,
-                    (Then::Failed, Then::Failed) => Then::Failed,
-                };
-                Advice::Nothing
-            }
-            State::Registered
-            | State::Failed
-            | State::Waiting { .. }
-            | State::Relocating { .. }
-            | State::Ended => {
-                self.settle(then);
-                Advice::Nothing
-            }
-            State::Isolated => Advice::Nothing,
-        }
-    }
-
-    /// Decision: isolate the agent. [`Advice::Stop`] if there is a process to stop.
-    pub fn isolate(&mut self) -> Advice {
-        self.stop(Then::Isolated)
-    }
-
-    /// An operator releases an isolated or ended agent.
-    pub fn register(&mut self) {
-        if matches!(self.state, State::Isolated | State::Ended) {
-            *self = Lifecycle::registered();
-        }
-    }
-
-    /// What is due at `now`.
-    pub fn advise(&mut self, configuration: &SupervisorConfiguration, now: Instant) -> Advice {
-        match &mut self.state {
-            State::Waiting { until } if *until <= now => {
-                self.start(configuration, now);
-                Advice::Restart { attempt: self.backoff.attempts() }
-            }
-            State::Starting { give_up_at: until }
-            | State::Verifying { silent_until: until, .. }
-                if *until <= now =>
-            {
-                self.state = State::Stopping { then: Then::Failed };
-                Advice::Stop
-            }
-            State::Relocating { give_up_at } if *give_up_at <= now => {
-                self.settle(Then::Failed);
-                Advice::Decide
-            }
-            State::Running(liveness)
-            | State::Degraded(liveness)
-            | State::Verifying { liveness, .. }
-                if liveness.probe_at <= now =>
-            {
-                if liveness.missed_probes >= configuration.probe_failures {
-                    let ran = now.saturating_since(liveness.since);
-                    self.backoff.ran(&configuration.backoff_rule(), ran);
-                    self.state = State::Stopping { then: Then::Failed };
-                    return Advice::Stop;
+            State::Starting { silence, .. } => {
+                if *silence == Silence::Reported {
+                    cx.record(Record::AgentHealthy(self.replica));
                 }
-                liveness.missed_probes += 1;
-                liveness.probe_at = now.saturating_add(configuration.probe_every);
-                Advice::Probe
+                *silence = Silence::Missed(0);
             }
-            // Not due yet, or nothing ever is.
-            State::Registered
-            | State::Starting { .. }
-            | State::Verifying { .. }
-            | State::Running(_)
-            | State::Degraded(_)
+            State::Hung { liveness, .. } => {
+                let liveness = Liveness { missed: 0, ..*liveness };
+                self.state = State::Running { liveness, review_at: None };
+                cx.record(Record::AgentHealthy(self.replica));
+                return true;
+            }
+            State::Pending { .. }
+            | State::Draining { .. }
             | State::Stopping { .. }
-            | State::Failed
-            | State::Waiting { .. }
+            | State::Failed { .. }
             | State::Relocating { .. }
-            | State::Isolated
-            | State::Ended => Advice::Nothing,
+            | State::Isolated { .. } => {}
         }
+        false
     }
 
-    /// When to call [`Lifecycle::advise`] next.
-    pub fn deadline(&self) -> Option<Instant> {
-        match self.state {
-            State::Waiting { until } => Some(until),
-            State::Starting { give_up_at } | State::Relocating { give_up_at } => Some(give_up_at),
-            State::Verifying { liveness, silent_until, .. } => {
-                Some(liveness.probe_at.min(silent_until))
-            }
-            State::Running(liveness) | State::Degraded(liveness) => Some(liveness.probe_at),
-            // The operating system reports the end of a killed process by itself.
-            State::Stopping { .. } => None,
-            // The decision is made elsewhere.
-            State::Registered | State::Failed | State::Isolated | State::Ended => None,
+    /// The process has ended, of a `known` cause or by a crash. `None` if there was no process.
+    pub(super) fn handle_exit<M>(
+        &mut self,
+        known: Option<Cause>,
+        cx: &mut Context<'_, M>,
+    ) -> Option<Then> {
+        if self.is_alive() {
+            let cause = known.unwrap_or(self.failure_or(Cause::Crash));
+            self.record_failure(cause, cx);
+            self.state = State::Stopping { then: Then::Decide(cause) };
         }
-    }
-
-    /// There is no process any more.
-    fn settle(&mut self, then: Then) {
-        self.state = match then {
-            Then::Failed => State::Failed,
-            Then::Ended => State::Ended,
-            Then::Isolated => State::Isolated,
+        let (State::Draining { then, .. } | State::Stopping { then }) = self.state else {
+            return None;
         };
-        // Whatever starts it next repairs it, unless it was wanted gone.
-        self.repairing = then != Then::Ended;
+        self.end(then);
+        Some(then)
+    }
+
+    /// Stops the process, after which `then` follows. False if there is none, so that it follows now.
+    pub(super) fn stop<M>(&mut self, then: Then, stop: Stop, cx: &mut Context<'_, M>) -> bool {
+        if let State::Draining { then: planned, .. } | State::Stopping { then: planned } =
+            &mut self.state
+        {
+            if *planned != Then::Remove {
+                *planned = then;
+            }
+        } else if !self.is_alive() {
+            self.end(then);
+        } else if stop.drain.is_zero() {
+            self.state = State::Stopping { then };
+            cx.stop(self.replica, stop.grace);
+        } else {
+            let stop_at = cx.now.saturating_add(stop.drain);
+            self.state = State::Draining { stop_at, grace: stop.grace, then };
+        }
+        self.has_process()
+    }
+
+    /// Stops a process that has not started, proven itself or responded in time.
+    pub(super) fn give_up<M>(&mut self, stop: Stop, cx: &mut Context<'_, M>) {
+        if self.is_alive() {
+            let cause = self.failure_or(Cause::Hang);
+            cx.record(Record::AgentFailed { agent: self.replica, cause });
+            self.stop(Then::Decide(cause), stop, cx);
+            self.fail_attempt(cx);
+        }
+    }
+
+    /// Keeps a process that does not respond `until` then, and asks for a replacement from `ask_at`.
+    pub(super) fn keep_hung<M>(
+        &mut self,
+        until: Instant,
+        ask_at: Option<Instant>,
+        cx: &mut Context<'_, M>,
+    ) {
+        if let State::Running { .. } = self.state {
+            self.record_failure(Cause::Hang, cx);
+        }
+        if let State::Running { liveness, .. } | State::Hung { liveness, .. } = self.state {
+            self.state = State::Hung { liveness, until, ask_at };
+        }
+    }
+
+    /// The decision about its start, its faults or its failure is due again by this time.
+    pub(super) fn decide_by(&mut self, at: Instant) {
+        if let State::Running { review_at: due, .. } | State::Failed { decide_at: due, .. } =
+            &mut self.state
+        {
+            *due = Some(due.map_or(at, |due| due.min(at)));
+        } else if let State::Starting { check_at, .. } = &mut self.state {
+            *check_at = at;
+        }
+    }
+
+    /// A replica without a process waits for a move.
+    pub(super) fn relocate(&mut self, give_up_at: Instant, now: Instant) {
+        self.state = State::Relocating { ask_at: now.saturating_add(ASK_INTERVAL), give_up_at };
+    }
+
+    /// A replica without a process is left alone.
+    pub(super) fn isolate(&mut self, until: Instant) {
+        self.attempt = None;
+        self.state = State::Isolated { until };
+    }
+
+    /// A replica that waits for a restart or a move gets none, so another recovery is due.
+    pub(super) fn escalate<M>(&mut self, cause: Cause, cx: &mut Context<'_, M>) {
+        if !self.has_process() && self.state != (State::Pending { is_repair: false }) {
+            self.fail_attempt(cx);
+            self.state = State::Failed { cause, decide_at: Some(cx.now) };
+        }
+    }
+
+    pub(super) fn begin_attempt<M>(&mut self, rung: Rung, cause: Cause, cx: &mut Context<'_, M>) {
+        self.attempts += 1;
+        self.attempt = Some(Attempt { rung, cause, since: cx.now });
+        let agent = self.replica;
+        cx.record(Record::RecoveryStarted { agent, rung, cause, attempt: self.attempts });
+    }
+
+    pub(super) fn fail_attempt<M>(&mut self, cx: &mut Context<'_, M>) {
+        if let Some(Attempt { rung, .. }) = self.attempt.take() {
+            cx.record(Record::RecoveryFailed { agent: self.replica, rung });
+        }
+    }
+
+    /// The replica is healthy again.
+    pub(super) fn complete_attempt<M>(&mut self, cx: &mut Context<'_, M>) {
+        let attempt = std::mem::take(&mut self.attempts);
+        if let Some(Attempt { rung, .. }) = self.attempt.take() {
+            cx.record(Record::RecoveryVerified { agent: self.replica, rung, attempt });
+        }
+    }
+
+    /// When to call [`Lifecycle::on_timeout`] next.
+    pub(super) fn deadline(&self) -> Option<Instant> {
+        let (first, second) = match self.state {
+            State::Starting { check_at: at, .. }
+            | State::Draining { stop_at: at, .. }
+            | State::Isolated { until: at } => (at, None),
+            State::Verifying { liveness, proof } => {
+                (liveness.probe_at.min(proof.give_up_at), proof.retry_at)
+            }
+            State::Running { liveness, review_at: at }
+            | State::Hung { liveness, ask_at: at, .. } => (liveness.probe_at, at),
+            State::Relocating { ask_at, give_up_at } => (ask_at, Some(give_up_at)),
+            State::Failed { decide_at, .. } => return decide_at,
+            State::Pending { .. } | State::Stopping { .. } => return None,
+        };
+        Some(second.map_or(first, |second| second.min(first)))
+    }
+
+    /// Does what is due. To be called again after each decision that it returns.
+    pub(super) fn on_timeout<M>(
+        &mut self,
+        supervisor: &SupervisorConfiguration,
+        cx: &mut Context<'_, M>,
+    ) -> Option<Due> {
+        let now = cx.now;
+        if self.deadline()? > now {
+            return None;
+        }
+        match &mut self.state {
+            State::Starting { since, .. } => Some(Due::Start(now.saturating_since(*since))),
+            State::Verifying { liveness, proof } => {
+                if proof.give_up_at <= now || liveness.has_failed(supervisor, now) {
+                    self.give_up(Stop::default(), cx);
+                    return None;
+                }
+                liveness.probe(self.replica, supervisor, cx);
+                proof.retry_at.take_if(|at| *at <= now)?;
+                cx.probe(self.replica, Probe::Work);
+                None
+            }
+            State::Running { liveness, review_at } => {
+                if liveness.has_failed(supervisor, now) {
+                    return Some(Due::Hang);
+                }
+                liveness.probe(self.replica, supervisor, cx);
+                review_at.take_if(|at| *at <= now).map(|_| Due::Review)
+            }
+            State::Hung { liveness, until, ask_at } => {
+                if *until <= now && liveness.has_failed(supervisor, now) {
+                    return Some(Due::Hang);
+                }
+                liveness.probe(self.replica, supervisor, cx);
+                ask_at.take_if(|at| *at <= now)?;
+                *ask_at = Some(now.saturating_add(ASK_INTERVAL)).filter(|at| at < until);
+                Some(Due::Ask)
+            }
+            State::Draining { grace, then, .. } => {
+                cx.stop(self.replica, *grace);
+                self.state = State::Stopping { then: *then };
+                None
+            }
+            State::Failed { cause, decide_at } => decide_at.take().map(|_| Due::Decide(*cause)),
+            State::Relocating { give_up_at, .. } if *give_up_at <= now => Some(Due::NotMoved),
+            State::Relocating { ask_at, .. } => {
+                *ask_at = now.saturating_add(ASK_INTERVAL);
+                Some(Due::Ask)
+            }
+            State::Isolated { .. } => {
+                self.state = State::Pending { is_repair: true };
+                Some(Due::Release)
+            }
+            State::Pending { .. } | State::Stopping { .. } => None,
+        }
+    }
+
+    /// The cause of a failure in this state, which is `running` for a trusted process.
+    fn failure_or(&self, running: Cause) -> Cause {
+        if self.runs() {
+            running
+        } else if let State::Starting { .. } = self.state {
+            Cause::StartFailed
+        } else {
+            Cause::Unverified
+        }
+    }
+
+    fn record_failure<M>(&mut self, cause: Cause, cx: &mut Context<'_, M>) {
+        cx.record(Record::AgentFailed { agent: self.replica, cause });
+        self.fail_attempt(cx);
+    }
+
+    fn end(&mut self, then: Then) {
+        self.state = match then {
+            Then::Decide(cause) => State::Failed { cause, decide_at: None },
+            Then::Continue | Then::FollowGroup | Then::Remove => State::Pending { is_repair: true },
+        };
     }
 }
 
 impl Liveness {
-    fn new(configuration: &SupervisorConfiguration, since: Instant, now: Instant) -> Self {
-        Liveness {
-            since,
-            probe_at: check_after(configuration, configuration.probe_every, now),
-            missed_probes: 0,
+    fn new(supervisor: &SupervisorConfiguration, now: Instant) -> Self {
+        let first = now.saturating_add(supervisor.probe_every);
+        Liveness { probe_at: if supervisor.verify { first } else { Instant::MAX }, missed: 0 }
+    }
+
+    fn has_failed(self, supervisor: &SupervisorConfiguration, now: Instant) -> bool {
+        self.probe_at <= now && self.missed >= supervisor.probe_failures
+    }
+
+    /// Sends a probe, if one is due.
+    fn probe<M>(
+        &mut self,
+        replica: AgentId,
+        supervisor: &SupervisorConfiguration,
+        cx: &mut Context<'_, M>,
+    ) {
+        if self.probe_at <= cx.now {
+            self.missed = self.missed.saturating_add(1);
+            self.probe_at = cx.now.saturating_add(supervisor.probe_every);
+            cx.probe(replica, Probe::Liveness);
         }
     }
-}
-
-/// The time of a check that is due after `span`; never, if the supervisor does not check agents
-/// itself.
-fn check_after(configuration: &SupervisorConfiguration, span: Duration, now: Instant) -> Instant {
-    if configuration.verify { now.saturating_add(span) } else { Instant::MAX }
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use hms_machine::{AgentReading, Bytes, Duration, Instant};
 
-use super::HELD;
+use super::triage::RECHECK_INTERVAL;
 
 /// Enough time to ask the guard again and to drain a replica.
 const SOON: Duration = Duration::from_secs(1);
@@ -69,7 +69,8 @@ impl Usage {
     pub(super) fn can_wait(self, leak_share: f64, exhaustion_share: f64, now: Instant) -> bool {
         let flat_for = now.saturating_since(self.grew_at);
         let is_step_overdue = self.read_at.saturating_since(self.grew_at) >= self.step_time;
-        let has_stopped = (is_step_overdue || HELD < flat_for) && flat_for < TREND_FADES;
+        let has_stopped =
+            (is_step_overdue || RECHECK_INTERVAL < flat_for) && flat_for < TREND_FADES;
         self.share < leak_share || (has_stopped && self.share < exhaustion_share)
     }
 }

@@ -12,9 +12,14 @@
 //! ([`StateSource`](hms_machine::StateSource)). Whether the checksums of a file are right, and
 //! which of several copies is the best, is found out when they are read.
 
+mod keeper;
+mod replicas;
+
 use hms_machine::{Duration, Instant};
 
 use crate::tunables::{Conflict, choices, hours, mins, ms, parameters, secs};
+pub(crate) use keeper::States;
+pub(crate) use replicas::{holders, is_within_reach, next_swap, replication, sources};
 
 parameters! {
     /// Parameters of state persistence.
@@ -165,23 +170,6 @@ impl Schedule {
         }
     }
 
-    /// When something is due next, if no change comes before.
-    pub fn deadline(&self, configuration: &StateConfiguration, now: Instant) -> Option<Instant> {
-        let due = self.due(configuration, now);
-        let next = |mark: Mark, every, wanted: bool| {
-            (wanted && self.entries > mark.entries).then(|| mark.at.saturating_add(every))
-        };
-        let checkpoint = if due.checkpoint {
-            Some(now)
-        } else {
-            next(self.checkpointed, configuration.checkpoint_every, true)
-        };
-        checkpoint
-            .into_iter()
-            .chain(next(self.shipped, configuration.ship_every, configuration.ship))
-            .min()
-    }
-
     /// A checkpoint of the first `entries` changes is durable.
     pub fn checkpointed(&mut self, entries: u64, now: Instant) {
         self.appended(entries);
@@ -197,8 +185,6 @@ impl Schedule {
 
 #[cfg(test)]
 mod tests {
-    use proptest::prelude::*;
-
     use super::*;
 
     fn at(millis: u64) -> Instant {
@@ -210,7 +196,6 @@ mod tests {
         let configuration = StateConfiguration::default();
         let mut schedule = Schedule::new(7, at(0));
         assert_eq!(schedule.due(&configuration, at(3_600_000)), Due::default());
-        assert_eq!(schedule.deadline(&configuration, at(0)), None);
         schedule.appended(8);
         assert!(
             !schedule.due(&configuration, at(29_999)).checkpoint
@@ -218,7 +203,6 @@ mod tests {
         );
         schedule.appended(5007);
         assert!(schedule.due(&configuration, at(1)).checkpoint);
-        assert_eq!(schedule.deadline(&configuration, at(1)), Some(at(1)));
         schedule.checkpointed(5007, at(5));
         assert!(!schedule.due(&configuration, at(40_000)).checkpoint);
     }
@@ -241,35 +225,5 @@ mod tests {
             StateConfiguration { ship_every: ms(70), ..StateConfiguration::default() };
         assert_eq!(lost(&configuration), 10_000 % 70);
         assert_eq!(lost(&StateConfiguration { ship: false, ..configuration }), 10_000);
-    }
-
-    proptest! {
-        #[test]
-        fn nothing_stays_unshipped_longer_than_the_interval_when_deadlines_are_served(
-            changes in prop::collection::vec(0u64..500, 1..60), every in 1u64..1000,
-        ) {
-            let configuration = StateConfiguration { ship_every: Duration::from_millis(every), ..StateConfiguration::default() };
-            let (mut schedule, mut now, mut entries, mut oldest) = (Schedule::new(0, at(0)), at(0), 0, None);
-            for later in changes {
-                let next = now + Duration::from_millis(later);
-                while let Some(deadline) = schedule.deadline(&configuration, now).filter(|deadline| *deadline <= next) {
-                    now = now.max(deadline);
-                    let due = schedule.due(&configuration, now);
-                    prop_assert!(due != Due::default());
-                    if due.ship {
-                        schedule.shipped(entries, now);
-                        oldest = None;
-                    }
-                    if due.checkpoint {
-                        schedule.checkpointed(entries, now);
-                    }
-                }
-                now = next;
-                entries += 1;
-                schedule.appended(entries);
-                let oldest = *oldest.get_or_insert(now);
-                prop_assert!(now.saturating_since(oldest) <= configuration.ship_every);
-            }
-        }
     }
 }

@@ -6,8 +6,7 @@ fn at(millis: u64) -> Instant {
 }
 
 fn desk(id: u32) -> Cluster {
-    let directory = Directory::new(Vec::new(), Vec::new(), Vec::new());
-    Cluster::new(NodeId(id), &Configuration::default(), &directory, Instant::ZERO)
+    Cluster::new(NodeId(id), Leadership::new(NodeId(id), AGAIN, Instant::ZERO))
 }
 
 #[test]

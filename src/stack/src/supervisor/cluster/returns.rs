@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use hms_machine::{AgentId, Directory, Duration, Instant};
 
-use crate::configuration::Configuration;
+use crate::supervisor::Supervision;
 
 /// A return is remembered for this many times `placement.settle`.
 const MEMORY: u64 = 24;
@@ -13,19 +13,19 @@ const MEMORY: u64 = 24;
 /// replicated, or interrupt the only replica.
 pub(crate) fn may_return(
     agent: AgentId,
-    configuration: &Configuration,
+    configuration: Supervision<'_>,
     directory: &Directory,
 ) -> bool {
     let service = &directory.services[directory.agents[agent.index()].service.index()];
     configuration.placement.move_back
-        && super::decides(configuration)
+        && configuration.moves()
         && (!service.stateful || configuration.state.replicates())
         && (service.agents.len() > 1 || is_seamless(service.stateful, configuration))
 }
 
 /// Whether an agent responds to all requests while it moves. A stateful one acknowledges no write
 /// once its replacement has asked for the state.
-pub(super) fn is_seamless(is_stateful: bool, configuration: &Configuration) -> bool {
+pub(super) fn is_seamless(is_stateful: bool, configuration: Supervision<'_>) -> bool {
     !is_stateful && configuration.placement.hand_over
 }
 

@@ -4,26 +4,26 @@
 use hms_machine::{AgentId, Instant, Membership};
 
 use super::returns::{is_seamless, may_return};
-use super::{Cluster, LeaderView, decides};
+use super::{Cluster, LeaderView};
 use crate::beliefs::assignments::Assignments;
 use crate::beliefs::peers::Standing;
-use crate::coordination::Change;
-use crate::node::state;
+use crate::beliefs::registry::Change;
 use crate::supervisor::placement::{self, Leaving};
+use crate::supervisor::state;
 
 impl Cluster {
     /// Moves one replica of each service off the draining hosts or back to its own, in
     /// `assignments`. A service waits until the replica that was moved last is ready, for
-    /// `placement.give_up` at most.
+    /// `placement.give_up` beyond its start-up time at most.
     pub(crate) fn drain(
         &mut self,
         view: LeaderView<'_>,
         assignments: &mut Assignments,
         now: Instant,
     ) -> Vec<Change> {
-        let LeaderView { configuration, directory, peers } = view;
+        let LeaderView { configuration, directory, peers, costs } = view;
         let mut changes = Vec::new();
-        if !decides(configuration) {
+        if !configuration.moves() {
             return changes;
         }
         self.drained.retain(|agent, at| {
@@ -31,10 +31,11 @@ impl Cluster {
             // Whether it is ready cannot be seen of a host that does not report to this one.
             let host = assignments.node_of(*agent);
             let is_seen = host == self.node || peers.incarnation(host) > 0;
-            let least = if is_seen { super::AGAIN } else { configuration.placement.settle };
-            waited < least
-                || (peers.standing(*agent) == Standing::Out
-                    && waited < configuration.placement.give_up)
+            let start = costs.of(directory.agents[agent.index()].service).time();
+            let least =
+                if is_seen { super::AGAIN } else { configuration.placement.settle.max(start) };
+            let most = configuration.placement.give_up.saturating_add(start);
+            waited < least || (peers.standing(*agent) == Standing::Out && waited < most)
         });
         let settle = configuration.placement.settle;
         let home = |agent: AgentId| directory.agents[agent.index()].node;
@@ -59,7 +60,7 @@ impl Cluster {
             }
             let can_go = |agent: &AgentId| {
                 !place.stateful
-                    || state::is_within_reach(*agent, configuration, assignments, |node| {
+                    || state::is_within_reach(*agent, configuration.state, assignments, |node| {
                         self.is_up(node, peers)
                     })
             };
@@ -88,7 +89,7 @@ impl Cluster {
             }
             let leaving =
                 Leaving { node: assignments.node_of(agent), zone: None, memory: place.memory };
-            if let Some(node) = placement::place(&configuration.placement, leaving, &candidates) {
+            if let Some(node) = placement::place(configuration.placement, leaving, &candidates) {
                 assignments.move_to(agent, node);
                 self.drained.insert(agent, now);
                 changes.push(Change { agent, epoch: assignments.epoch_of(agent), node });
