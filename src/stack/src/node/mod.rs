@@ -20,7 +20,7 @@
 //! | [`impairment`] | injected faults of the stack itself |
 //! | [`inspection`] | what a node shows to those who look at it |
 //! | [`recovery`] | passes events of processes and findings of checks to the supervisor |
-//! | [`coordination`] | the voters: one of them, the leader, and everybody else |
+//! | [`coordination`] | proposals to the voters, and what they have agreed on |
 //! | [`leases`] | the primary of a service, by a lock at the voters |
 //! | [`changes`] | changes of configuration, and the optimizer |
 //! | [`membership`] | hosts that join and leave |
