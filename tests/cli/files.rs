@@ -58,6 +58,20 @@ fn the_default_stack_explains_every_parameter_and_is_read_back() {
 }
 
 #[test]
+fn check_warns_of_a_stated_start_timeout_below_the_start_up_time() {
+    let bench = Bench::new();
+    let service = "service = [{ name = 'index', startup = '200s' }]";
+    bench.write("slow.toml", &format!("version = 1\ncluster.nodes = 1\n{service}"));
+    let warns = |settings: &str| {
+        bench.write("stack.toml", &format!("version = 1\n{settings}"));
+        bench.hms(&["check", "slow.toml", "stack.toml"]).ok().contains("service index takes up to")
+    };
+    let short = "supervisor.start_timeout = '1min'";
+    assert!(warns(short) && warns(&format!("[[override]]\nservice = 'index'\n{short}")));
+    assert!(!warns("supervisor.start_timeout = '5min'") && !warns("supervisor.drain = true"));
+}
+
+#[test]
 fn schemas_are_json_and_have_a_form_to_read() {
     let bench = Bench::new();
     for subject in ["scenario", "stack", "campaign"] {

@@ -33,7 +33,6 @@ const NAMED_ONLY: &[&str] = &[
     "probes.startup_timeout_seconds",
     "probes.startup_initial_delay_seconds",
     "probes.startup_failure_threshold",
-    "supervisor.start_timeout",
     "guard.doubt_monitor",
     "placement.move_back",
     "retry.overload_as_error",

@@ -381,37 +381,19 @@ impl Node {
 
     /// The new node of a leaving agent reports that the replacement is ready.
     pub(super) fn relieved(&mut self, agent: AgentId, by: NodeId, cx: &mut Cx<'_>) {
-        if self.assignments.node_of(agent) == by
-            && let Some(ready_for) = self.hand_overs.relieve(agent, cx.now)
-            && !self.lingers(agent, ready_for, cx.now)
-        {
-            self.dismiss(agent, cx);
-        }
-    }
-
-    /// Whether a leaving agent keeps working beside a replacement that has been ready for so long.
-    fn lingers(&self, agent: AgentId, ready_for: Duration, now: Instant) -> bool {
-        let configuration = self.configuration.supervision();
-        let placement = configuration.placement;
-        let service = self.directory.agents[agent.index()].service;
-        let has_primary = self.directory.leases().contains_key(&service);
-        if self.is_stateful(agent) || has_primary || !self.recovery.serves(agent) {
-            return false;
-        }
-        // A move back here then needs no start. Rollouts restart no leaving process, so after one
-        // this may be of an outdated release.
-        let will_return = placement.cancel
+        // Rollouts restart no leaving process, so after one this may be of an outdated release.
+        let will_return = self.configuration.placement.cancel
             && self.is_return(agent, self.id)
             && self.peers.is_member(self.id)
             && !self.has_seen_rollout();
-        let least = if will_return {
-            placement.settle * 2
-        } else {
-            configuration.notice().min(placement.settle)
-        };
-        // Nothing is gained by ending requests whose callers wait for longer than a shutdown.
-        let killed_at = now.saturating_add(configuration.supervisor_of(service).shutdown);
-        ready_for < least || self.requests.first_deadline(agent, killed_at).is_some()
+        if self.assignments.node_of(agent) == by
+            && let Some(ready_for) = self.hand_overs.relieve(agent, cx.now)
+            && !self.with_situation(|recovery, situation| {
+                recovery.lingers(agent, ready_for, will_return, situation, cx)
+            })
+        {
+            self.dismiss(agent, cx);
+        }
     }
 
     /// An agent that was to be handed over is not started again here, unless it hung and the host

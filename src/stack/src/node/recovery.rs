@@ -12,7 +12,10 @@ use crate::supervisor::{crashes, state};
 
 impl Node {
     /// Calls `decide` with the recovery and the information that it needs for decisions.
-    pub(super) fn with_situation(&mut self, decide: impl FnOnce(&mut Recovery, &Situation<'_>)) {
+    pub(super) fn with_situation<T>(
+        &mut self,
+        decide: impl FnOnce(&mut Recovery, &Situation<'_>) -> T,
+    ) -> T {
         let directory = &*self.directory;
         let situation = Situation {
             node: self.id,
@@ -32,10 +35,11 @@ impl Node {
             serves_some: &|agent, now| self.requests.serves_some(agent, now),
             first_deadline: &|agent, after| self.requests.first_deadline(agent, after),
         };
-        decide(&mut self.recovery, &situation);
+        let decided = decide(&mut self.recovery, &situation);
         // A dead supervisor sets no timers.
         self.recovery_at =
             if situation.runs { self.recovery.deadline(situation.configuration) } else { None };
+        decided
     }
 
     /// Tells the cluster what the recovery has decided.
@@ -124,9 +128,8 @@ impl Node {
 
     /// Passes on what a reading has shown of the disk.
     pub(super) fn report_disk(&mut self, cx: &mut Cx<'_>) {
-        let fault = self.health_checks.disk_fault();
-        self.recovery.note_disk(fault.is_some(), self.health_checks.is_disk_unusable(), cx.now);
-        if let Some(cause) = fault {
+        self.recovery.note_disk(self.health_checks.is_disk_unusable(), cx.now);
+        if let Some(cause) = self.health_checks.disk_fault() {
             self.with_situation(|recovery, situation| {
                 recovery.move_stuck_starts(cause, situation, cx.now)
             });

@@ -41,6 +41,8 @@ enum StartTime {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Cost {
     start: StartTime,
+    /// The longest start that this node has completed.
+    longest: Option<Duration>,
     /// The longest start that this node has given up.
     given_up: Duration,
     /// The work in progress, which a restart loses.
@@ -77,7 +79,14 @@ impl Cost {
             StartTime::AtLeast(_) => START_TIMEOUT_UNMEASURED,
             StartTime::Measured(_) | StartTime::Stated(_) => START_TIMEOUT_MIN,
         };
-        let late = self.time().saturating_add(self.wait(Loss::LateStart, supervisor));
+        let (slow, loss) = match self.longest.filter(|longest| *longest >= self.time()) {
+            Some(longest) => {
+                (Cost { start: StartTime::Measured(longest), ..self }, Loss::LateStart)
+            }
+            // The fastest of many replicas says little about the slowest.
+            None => (self, Loss::Slight),
+        };
+        let late = slow.time().saturating_add(slow.wait(loss, supervisor));
         supervisor.start_timeout.unwrap_or(late.max(least).max(self.given_up.saturating_mul(2)))
     }
 
@@ -96,8 +105,13 @@ impl Cost {
         Some(left.min(START_TIMEOUT_MIN))
     }
 
-    /// A start has taken this long, here or on another node.
-    pub(crate) fn measure(&mut self, time: Duration) {
+    /// A start on this node has taken this long.
+    pub(crate) fn started(&mut self, time: Duration) {
+        self.longest = self.longest.max(Some(time));
+        self.measure(time);
+    }
+
+    fn measure(&mut self, time: Duration) {
         match &mut self.start {
             StartTime::AtLeast(_) => self.start = StartTime::Measured(time),
             StartTime::Measured(shortest) => *shortest = time.min(*shortest),
@@ -125,6 +139,7 @@ impl Costs {
                 Some(times) => StartTime::Stated(times[service]),
                 None => StartTime::AtLeast(Duration::ZERO),
             },
+            longest: None,
             given_up: Duration::ZERO,
             work: Duration::ZERO,
         };
@@ -183,7 +198,7 @@ pub(super) mod tests {
 
     pub(crate) fn cost(seconds: u64) -> Cost {
         let start = StartTime::Measured(secs(seconds));
-        Cost { start, given_up: Duration::ZERO, work: Duration::ZERO }
+        Cost { start, longest: Some(secs(seconds)), given_up: Duration::ZERO, work: Duration::ZERO }
     }
 
     /// What a node knows that sees the first replica ready after so many seconds.
@@ -223,11 +238,11 @@ pub(super) mod tests {
         let mut rebooted = observed(2, false);
         assert_eq!(timeout(&rebooted), START_TIMEOUT_UNMEASURED);
         rebooted.adopt(&observed(200, true).measured());
-        assert_eq!(timeout(&rebooted), secs(600));
+        assert_eq!(timeout(&rebooted), secs(1200));
     }
 
     #[test]
-    fn a_start_that_a_fault_has_delayed_does_not_count() {
+    fn a_start_that_a_fault_has_delayed_does_not_raise_the_cost() {
         let mut cost = cost(300);
         cost.measure(secs(5));
         cost.measure(secs(90));

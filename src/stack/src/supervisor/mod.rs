@@ -101,7 +101,7 @@ parameters! {
              that have ended.";
         start_timeout: Option<Duration> = duration(ms(0), hours(24), ms(0)),
             "A replica that is not ready this long after its start is stopped and started again. \
-             0: unset; a start gets its measured time and four times `start_patience` of it, and \
+             0: unset; the limit follows the measured start-up time and `start_patience`, and is \
              at least a minute.";
         verify_timeout: Duration = duration(ms(10), hours(1), secs(3)),
             "A recovery has failed if the replica's work still fails this long after it is ready. \

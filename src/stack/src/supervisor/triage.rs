@@ -21,6 +21,8 @@ const LEAK_SPREAD: f64 = 0.25;
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Triage {
     pub(super) usage: Usage,
+    /// Since when its disk has been bad; to be cleared when that is healthy.
+    pub(super) disk_since: Option<Instant>,
     errors_since: Option<Instant>,
     restarted_for_errors: Option<Instant>,
 }
@@ -35,13 +37,12 @@ pub(super) struct Circumstances<'a> {
     /// Its position among the replicas of its service, from 0 to 1.
     pub(super) position: f64,
     pub(super) exhaustion_share: f64,
-    pub(super) disk_degraded_since: Instant,
 }
 
 impl Triage {
     /// When a fault is looked at again; `None` if it is due.
     pub(super) fn waits_until(
-        &self,
+        &mut self,
         symptom: Symptom,
         circumstances: Circumstances<'_>,
         now: Instant,
@@ -54,7 +55,7 @@ impl Triage {
         } else if !symptom.persists {
             true
         } else if matches!(symptom.cause, Cause::SlowDisk | Cause::DiskErrors) {
-            let due = circumstances.disk_degraded_since.saturating_add(supervisor.disk_patience);
+            let due = self.disk_since.get_or_insert(now).saturating_add(supervisor.disk_patience);
             return (now < due).then_some(due);
         } else {
             symptom.cause == Cause::Errors
@@ -98,7 +99,6 @@ mod tests {
             is_needed,
             position: 0.0,
             exhaustion_share: 0.9,
-            disk_degraded_since: Instant::ZERO,
         };
         let mut triage = Triage::default();
         triage.note_errors(tried, Instant::ZERO);

@@ -18,6 +18,8 @@ use crate::supervisor::triage::{Circumstances, RECHECK_INTERVAL, is_leak, is_rec
 const REPLACEMENT_WAIT: Duration = Duration::from_secs(4);
 /// Rare heartbeats do not delay a restart by more than this.
 const NOTICE_MAX: Duration = Duration::from_millis(500);
+/// Most requests end within this many times the usual work time.
+const LONG_REQUEST: u64 = 2;
 
 impl<M> Turn<'_, '_, M> {
     /// The reported faults against which a recovery can help.
@@ -56,13 +58,16 @@ impl<M> Turn<'_, '_, M> {
 
     /// Acts on the faults of a running replica that are due. The wait for one must not hide another.
     pub(super) fn review(&mut self) {
+        let mut symptoms = self.symptoms();
+        if !symptoms.iter().any(|symptom| is_disk_cause(symptom.cause)) {
+            self.replica.triage.disk_since = None;
+        }
         let is_running = matches!(self.replica.lifecycle.state(), State::Running { .. });
         if !(is_running && self.supervisor.enabled) {
             return;
         }
         let now = self.cx.now;
         let cost = self.restart_cost();
-        let mut symptoms = self.symptoms();
         // The only attempt that leaves a process running waits for its fault to pass.
         if let Some(Attempt { cause, since, .. }) = self.replica.lifecycle.attempt() {
             let Some(symptom) = symptoms.iter().find(|symptom| symptom.cause == cause) else {
@@ -85,7 +90,6 @@ impl<M> Turn<'_, '_, M> {
             is_needed: self.situation.is_needed(self.id, now),
             position: position as f64 / replicas.len().max(1) as f64,
             exhaustion_share: self.situation.configuration.exhaustion_share,
-            disk_degraded_since: self.shared.disk_degraded_since.unwrap_or(now),
         };
         let mut due = Vec::new();
         for symptom in symptoms {
@@ -259,13 +263,32 @@ impl<M> Turn<'_, '_, M> {
         let at = self.after(notice);
         let deadline = (self.situation.first_deadline)(self.id, at).unwrap_or(at);
         let for_requests = deadline.saturating_since(at) / 2;
-        // Requests that `shutdown` is too short for get their time before the signal. Most take less
-        // than twice the usual time.
-        let needed = if cause == Cause::Hang { Duration::ZERO } else { self.work_time() * 2 };
+        // Requests that `shutdown` is too short for get their time before the signal.
+        let needed =
+            if cause == Cause::Hang { Duration::ZERO } else { self.work_time() * LONG_REQUEST };
         Stop {
             drain: notice + needed.min(for_requests).saturating_sub(shutdown),
             grace: grace.max(for_requests.min(shutdown)),
         }
+    }
+
+    /// Whether the old process of a moved replica is kept beside a replacement that has been ready
+    /// for so long. Its requests would end with it.
+    pub(super) fn lingers(&self, ready_for: Duration, will_return: bool) -> bool {
+        let configuration = self.situation.configuration;
+        let shutdown = self.supervisor.shutdown;
+        let has_requests = (self.situation.first_deadline)(self.id, self.after(shutdown)).is_some();
+        if self.has_primary() {
+            return false;
+        }
+        // Requests to a process that is fenced off or hangs may never end, and need time for a retry.
+        if self.place.stateful || !self.replica.lifecycle.takes_calls() {
+            return has_requests && ready_for + shutdown < self.work_time() * LONG_REQUEST;
+        }
+        // A return to a process that still runs needs no start.
+        let settle = configuration.placement.settle;
+        let least = if will_return { settle * 2 } else { configuration.notice().min(settle) };
+        has_requests || ready_for < least
     }
 
     /// Continues a recovery after the process has ended.

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::mem::Discriminant;
 
 use hms_machine::{
-    AgentEvent, AgentId, Cause, Context, Directory, Duration, Instant, Purpose, Reading,
+    AgentEvent, AgentId, Cause, Context, Directory, Duration, Instant, Purpose, Reading, Rung,
     StateSource,
 };
 use smallvec::SmallVec;
@@ -75,7 +75,6 @@ struct Shared {
     gate: Starts,
     /// How often each replica has been isolated here.
     isolations: BTreeMap<AgentId, u32>,
-    disk_degraded_since: Option<Instant>,
     /// Since when the disk is not only slow, but fails or stalls.
     disk_unusable_since: Option<Instant>,
     move_requests: Vec<(AgentId, Cause)>,
@@ -120,9 +119,11 @@ impl Recovery {
         self.replicas.get(&id).is_some_and(|replica| holds(&replica.lifecycle))
     }
 
-    /// Whether the replica works here and no recovery is under way.
+    /// Whether the replica works here, and no fault of it is being waited out.
     pub(crate) fn serves(&self, id: AgentId) -> bool {
-        self.is(id, |life| life.takes_calls() && life.attempt().is_none())
+        self.is(id, |life| {
+            life.takes_calls() && life.attempt().is_none_or(|attempt| attempt.rung != Rung::Retry)
+        })
     }
 
     /// Whether the replica has a process here that works, or may work again.
@@ -203,7 +204,7 @@ impl Recovery {
         self.shared.ladder.arrived(id, now);
     }
 
-    /// Lets the next restart of a replica count as its first, unless a recovery is under way.
+    /// Lets the next restart of a replica count as its first, if it has been serving.
     pub(crate) fn forget_restarts(&mut self, id: AgentId, situation: &Situation<'_>) {
         if self.serves(id) {
             let (service, _) = situation.service_of(id);
@@ -315,10 +316,23 @@ impl Recovery {
     }
 
     /// Takes the verdict of the checks on the disk.
-    pub(crate) fn note_disk(&mut self, is_degraded: bool, is_unusable: bool, now: Instant) {
-        let Shared { disk_degraded_since, disk_unusable_since, .. } = &mut self.shared;
-        *disk_degraded_since = is_degraded.then(|| disk_degraded_since.unwrap_or(now));
-        *disk_unusable_since = is_unusable.then(|| disk_unusable_since.unwrap_or(now));
+    pub(crate) fn note_disk(&mut self, is_unusable: bool, now: Instant) {
+        let since = &mut self.shared.disk_unusable_since;
+        *since = is_unusable.then(|| since.unwrap_or(now));
+    }
+
+    /// See [`Turn::lingers`]. `will_return`: the replica is about to be moved back here.
+    pub(crate) fn lingers<M>(
+        &mut self,
+        id: AgentId,
+        ready_for: Duration,
+        will_return: bool,
+        situation: &Situation<'_>,
+        cx: &mut Context<'_, M>,
+    ) -> bool {
+        let mut lingers = false;
+        self.turn(id, situation, cx, |turn| lingers = turn.lingers(ready_for, will_return));
+        lingers
     }
 
     /// Asks for the moves of stateful replicas that the disk keeps from starting. The ladder would

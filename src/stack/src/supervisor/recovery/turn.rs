@@ -94,7 +94,7 @@ impl<M> Turn<'_, '_, M> {
     fn handle_ready(&mut self) {
         let lifecycle = &mut self.replica.lifecycle;
         if let State::Starting { since, .. } = lifecycle.state() {
-            self.cost.measure(self.cx.now.saturating_since(since));
+            self.cost.started(self.cx.now.saturating_since(since));
         }
         let work = (self.situation.work_time)(self.id).unwrap_or(WORK_TIME_UNMEASURED);
         let work_max = work.mul_f64(self.situation.configuration.latency_ratio);
