@@ -3,14 +3,9 @@
 //! A [`Chain`] is an ordered list of steps, for example another replica, then another zone, then a
 //! cached response. A [`FallbackProgress`] is the position of one call in it. A step that fails or
 //! is not possible leads to the next, and every step is taken at most once, so that a call ends.
-//! Steps that call another service form a graph of services. A cycle in it would let a failure run
-//! in circles, so [`check_acyclic`] refuses it before anything runs.
 //!
 //! The chain only says *what* is next. The code that carries out a step knows whether it is
 //! possible (is there another zone, is the cached response fresh).
-
-use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 
 use crate::tunables::{Conflict, choices, parameters};
 
@@ -177,58 +172,6 @@ impl FallbackProgress {
     }
 }
 
-/// Services that are each other's fallback.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct FallbackCycle {
-    /// The services in the order in which they fall back; the last falls back on the first.
-    pub names: Vec<String>,
-}
-
-impl fmt::Display for FallbackCycle {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let first = self.names.first().map_or("", String::as_str);
-        write!(f, "fallbacks run in a circle: {} -> {first}", self.names.join(" -> "))
-    }
-}
-
-impl std::error::Error for FallbackCycle {}
-
-/// Checks a graph of fallbacks, given as pairs (service, the service that it falls back on).
-///
-/// # Errors
-/// [`FallbackCycle`]: the one that is met first when names are walked in their order, from its first name on.
-pub fn check_acyclic(edges: &[(&str, &str)]) -> Result<(), FallbackCycle> {
-    let mut graph: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-    for (from, to) in edges {
-        graph.entry(from).or_default().insert(to);
-    }
-    // Names from which no cycle can be reached.
-    let mut cleared = BTreeSet::new();
-    for start in graph.keys() {
-        // The path from `start`, each name with those of its targets that are still to be walked.
-        let mut path = vec![(*start, graph[start].iter())];
-        while let Some((name, targets)) = path.last_mut() {
-            let Some(next) = targets.find(|target| !cleared.contains(**target)) else {
-                cleared.insert(*name);
-                path.pop();
-                continue;
-            };
-            if let Some(position) = path.iter().position(|(name, _)| name == next) {
-                return Err(FallbackCycle {
-                    names: path[position..].iter().map(|(name, _)| (*name).to_owned()).collect(),
-                });
-            }
-            match graph.get(next) {
-                Some(targets) => path.push((*next, targets.iter())),
-                None => {
-                    cleared.insert(*next);
-                }
-            }
-        }
-    }
-    Ok(())
-}
-
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
@@ -286,25 +229,6 @@ mod tests {
         );
     }
 
-    #[test]
-    fn a_cycle_is_reported_by_its_names() {
-        let edges = [
-            ("web", "api"),
-            ("api", "store"),
-            ("store", "archive"),
-            ("archive", "api"),
-            ("web", "static"),
-        ];
-        let cycle = check_acyclic(&edges).unwrap_err();
-        assert_eq!(cycle.to_string(), "fallbacks run in a circle: api -> store -> archive -> api");
-        assert_eq!(check_acyclic(&[("a", "a")]).unwrap_err().names, ["a"]);
-        assert_eq!(
-            check_acyclic(&[("a", "c"), ("b", "c"), ("a", "b"), ("c", "d")]),
-            Ok(()),
-            "a diamond is no cycle"
-        );
-    }
-
     proptest! {
         #[test]
         fn a_pursuit_takes_each_step_once(steps in [any_step(), any_step(), any_step()]) {
@@ -317,30 +241,6 @@ mod tests {
             prop_assert!(tried.iter().filter(|step| step.calls_again()).count() <= 2);
             let wanted = steps.iter().any(|step| *step != Fallback::None);
             prop_assert_eq!(wanted, !tried.is_empty());
-        }
-
-        #[test]
-        fn a_graph_has_a_cycle_exactly_if_it_cannot_be_taken_apart_from_its_ends(
-            edges in proptest::collection::vec((0usize..8, 0usize..8), 0..14),
-        ) {
-            const NAMES: [&str; 8] = ["a", "b", "c", "d", "e", "f", "g", "h"];
-            // Kahn 1962: edges into names that fall back on nothing are taken away until none is
-            // left.
-            let mut left = edges.clone();
-            while let Some(end) = left.iter().map(|(_, to)| *to).find(|to| left.iter().all(|(from, _)| from != to)) {
-                left.retain(|(_, to)| *to != end);
-            }
-            let named: Vec<_> = edges.iter().map(|(from, to)| (NAMES[*from], NAMES[*to])).collect();
-            match check_acyclic(&named) {
-                Ok(()) => prop_assert!(left.is_empty()),
-                Err(FallbackCycle { names }) => {
-                    prop_assert!(!left.is_empty());
-                    for (position, name) in names.iter().enumerate() {
-                        let next = &names[(position + 1) % names.len()];
-                        prop_assert!(named.contains(&(name.as_str(), next.as_str())), "{} -> {}", name, next);
-                    }
-                }
-            }
         }
     }
 }

@@ -66,9 +66,7 @@ pub use circuit::{
     Breaker, BreakerOutcome, BreakerPhase, Ended, Forced, Permit, Rejection, Ticket, Transition,
     Why,
 };
-pub use fallback::{
-    Chain, Fallback, FallbackConfiguration, FallbackCycle, FallbackProgress, check_acyclic,
-};
+pub use fallback::{Chain, Fallback, FallbackConfiguration, FallbackProgress};
 pub use origin::OriginConfiguration;
 pub(crate) use origin::Origins;
 pub use registry::{BreakerKey, BreakerReport, Counters, Decision, Registry};

@@ -42,7 +42,7 @@ impl BreakerKey {
     }
 }
 
-/// Numbers of things that happened to a breaker, or to all of a registry, since it was made.
+/// Numbers of things that happened to a breaker since it was made.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counters {
     /// Calls that were let out and watched.
@@ -73,31 +73,6 @@ impl Counters {
         self.successes += u64::from(!failed);
         self.failures += u64::from(failed);
         self.slow += u64::from(slow);
-    }
-
-    fn add(&mut self, other: &Counters) {
-        let Counters {
-            permitted,
-            rejected,
-            successes,
-            failures,
-            slow,
-            late,
-            cancelled,
-            lost,
-            opens,
-            transitions,
-        } = other;
-        self.permitted += permitted;
-        self.rejected += rejected;
-        self.successes += successes;
-        self.failures += failures;
-        self.slow += slow;
-        self.late += late;
-        self.cancelled += cancelled;
-        self.lost += lost;
-        self.opens += opens;
-        self.transitions += transitions;
     }
 }
 
@@ -162,7 +137,8 @@ impl<K: Ord + Copy + Hash> Registry<K> {
         if !configuration.enabled {
             return Decision { permit: Permit::Granted(Ticket::UNWATCHED), transition: None };
         }
-        self.change(configuration, key, now, |breaker| {
+        let breaker = self.breakers.get_or_insert_with(key, || Breaker::new(configuration, now));
+        counted(breaker, &mut self.tripped, |breaker| {
             let transition = breaker.settle(configuration, now);
             Decision { permit: breaker.permit(configuration, now, draw), transition }
         })
@@ -188,37 +164,6 @@ impl<K: Ord + Copy + Hash> Registry<K> {
         if let Some(breaker) = self.breakers.get_mut(&key) {
             breaker.cancel(ticket);
         }
-    }
-
-    /// See [`Breaker::trip`].
-    pub fn trip(
-        &mut self,
-        configuration: &BreakerConfiguration,
-        key: K,
-        now: Instant,
-        draw: &mut Draw,
-    ) -> Option<Transition> {
-        if !configuration.enabled {
-            return None;
-        }
-        self.change(configuration, key, now, |breaker| breaker.trip(configuration, now, draw))
-    }
-
-    /// See [`Breaker::force`].
-    pub fn force(
-        &mut self,
-        configuration: &BreakerConfiguration,
-        key: K,
-        forced: Forced,
-        now: Instant,
-    ) -> Option<Transition> {
-        self.change(configuration, key, now, |breaker| breaker.force(forced, now))
-    }
-
-    /// See [`Breaker::release`].
-    pub fn release(&mut self, key: K, now: Instant) -> Option<Transition> {
-        let Registry { breakers, tripped } = self;
-        counted(breakers.get_mut(&key)?, tripped, |breaker| breaker.release(now))
     }
 
     /// Closes the breakers that have counted a failure and empties their windows. Reports those
@@ -265,25 +210,6 @@ impl<K: Ord + Copy + Hash> Registry<K> {
         now: Instant,
     ) -> impl Iterator<Item = (K, BreakerReport)> {
         self.breakers.iter().map(move |(key, breaker)| (*key, breaker.report(configuration, now)))
-    }
-
-    /// What all breakers counted, together.
-    pub fn totals(&self) -> Counters {
-        let mut totals = Counters::default();
-        self.breakers.values().for_each(|breaker| totals.add(breaker.counters()));
-        totals
-    }
-
-    /// Does something to a breaker, which is made if there is none.
-    fn change<T>(
-        &mut self,
-        configuration: &BreakerConfiguration,
-        key: K,
-        now: Instant,
-        act: impl FnOnce(&mut Breaker) -> T,
-    ) -> T {
-        let breaker = self.breakers.get_or_insert_with(key, || Breaker::new(configuration, now));
-        counted(breaker, &mut self.tripped, act)
     }
 }
 
@@ -399,58 +325,10 @@ mod tests {
                 None
             );
         }
-        assert_eq!(registry.trip(&configuration, key(0, None), Instant::ZERO, &mut draw()), None);
         assert_eq!(registry.reports(&configuration, Instant::ZERO).count(), 0);
         assert_eq!(
             registry.phase(&configuration, key(0, None), Instant::ZERO),
             BreakerPhase::Disabled
         );
-    }
-
-    #[test]
-    fn states_are_forced_and_released_by_key() {
-        let (configuration, mut registry) = (BreakerConfiguration::default(), Registry::default());
-        assert!(
-            registry.force(&configuration, key(3, None), Forced::Open, Instant::ZERO).is_some()
-        );
-        assert_eq!(
-            registry.phase(&configuration, key(3, None), Instant::ZERO),
-            BreakerPhase::ForcedOpen
-        );
-        assert_eq!(
-            registry.phase(&configuration, key(4, None), Instant::ZERO),
-            BreakerPhase::Closed
-        );
-        assert!(registry.release(key(3, None), Instant::ZERO).is_some());
-        assert!(registry.release(key(4, None), Instant::ZERO).is_none());
-        assert!(registry.trip(&configuration, key(4, None), Instant::ZERO, &mut draw()).is_some());
-        assert_eq!(registry.phase(&configuration, key(4, None), Instant::ZERO), BreakerPhase::Open);
-    }
-
-    #[test]
-    fn totals_are_the_sums_of_the_breakers() {
-        let (configuration, mut registry) = (BreakerConfiguration::default(), Registry::default());
-        let opened_after = [1, 2]
-            .map(|service| open(&mut registry, &configuration, key(service, None), Instant::ZERO));
-        let Decision { permit, .. } =
-            registry.permit(&configuration, key(1, None), Instant::ZERO, &mut draw());
-        assert!(matches!(permit, Permit::Rejected { .. }));
-        let Permit::Granted(ticket) =
-            registry.permit(&configuration, key(3, None), Instant::ZERO, &mut draw()).permit
-        else {
-            panic!("turned away")
-        };
-        registry.cancel(key(3, None), ticket);
-        let failures = u64::from(opened_after.iter().sum::<u32>());
-        let expected = Counters {
-            permitted: failures + 1,
-            rejected: 1,
-            failures,
-            cancelled: 1,
-            opens: 2,
-            transitions: 2,
-            ..Counters::default()
-        };
-        assert_eq!(registry.totals(), expected);
     }
 }

@@ -14,8 +14,6 @@ mod budget;
 mod bulkhead;
 mod concurrency;
 mod hedge;
-#[cfg(test)]
-mod metastable;
 mod pressure;
 mod quantile;
 mod rate;
