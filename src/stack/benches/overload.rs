@@ -67,7 +67,7 @@ fn budget_send_and_retry(bencher: Bencher, kind: &BudgetKind) {
         let (now, _) = calls.next();
         let first = budget.sent(now);
         budget.ended(first, CallOutcome::Error);
-        if let Some(retry) = budget.retry(CallOutcome::Error, now) {
+        if let Some(retry) = budget.retry(CallOutcome::Error, false, now) {
             budget.ended(retry, CallOutcome::Ok);
         }
     });

@@ -77,7 +77,7 @@ parameters! {
             "Leaves out replicas that the caller's node knows not to be ready; off: the caller \
              has a fixed list of replicas (HAProxy, nginx).";
         spill: bool = switch(true),
-            "While calls queue, are shed or time out, replicas on degraded hosts get calls again, \
+            "While calls queue or are shed, replicas on degraded or lossy hosts get calls again, \
              and with `outlier.keep_one` ejected ones are probed sooner; off: the healthy ones get \
              all calls, even if they cannot serve them.";
         avoid_errors: bool = switch(true),

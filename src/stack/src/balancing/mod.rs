@@ -5,19 +5,23 @@
 //! "eligible".
 
 mod active_check;
+mod check_responder;
 mod choice;
 mod connections;
 mod endpoints;
 mod latency;
 mod outlier;
 mod passive_check;
+mod pool;
 mod recent_errors;
+mod spill;
 
 pub use active_check::{ActiveCheckConfiguration, ActiveChecks, CheckAction};
+pub(crate) use check_responder::CheckResponder;
 pub use choice::{BalancingChoice, BalancingConfiguration, Candidate, RetryTarget, Turn};
 pub use connections::{ConnectionConfiguration, Connections};
 pub use endpoints::{EndpointConfiguration, Endpoints, ReportNumber};
 pub use latency::PeakLatency;
 pub use outlier::{OutlierCause, OutlierConfiguration, OutlierVerdict, Outliers, Pass};
 pub use passive_check::{PassiveCheckConfiguration, PassiveChecks};
-pub(crate) use recent_errors::RecentErrors;
+pub(crate) use pool::{Candidates, Constraints, Destination, Pool, PoolView};

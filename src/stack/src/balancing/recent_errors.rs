@@ -10,8 +10,8 @@ use hms_machine::{CallOutcome, Duration, Instant};
 const WEIGHT: f32 = 0.25;
 /// A replica that always fails looks this many times busier.
 const PENALTY: f32 = 7.0;
-/// Without calls, the share fades to nothing in this time.
-const FADES: Duration = Duration::from_secs(5);
+/// Without calls, the share fades to nothing in so many times the memory of an outcome.
+const FADES: u64 = 5;
 /// A smaller share counts as none.
 const NEGLIGIBLE: f32 = 0.01;
 
@@ -20,20 +20,20 @@ const NEGLIGIBLE: f32 = 0.01;
 pub(crate) struct RecentErrors {
     share: f32,
     at: Instant,
+    fades: Duration,
 }
 
 impl RecentErrors {
-    /// An attempt has ended.
+    /// An attempt has ended, whose outcome describes the service for the time `memory`.
     #[inline]
-    pub(crate) fn observe(&mut self, outcome: CallOutcome, now: Instant) {
-        let error = match outcome {
-            CallOutcome::Ok => 0.0,
-            CallOutcome::Error | CallOutcome::TimedOut => 1.0,
-            // These come from overload or from a process that is gone.
-            CallOutcome::Refused | CallOutcome::Reset => return,
-        };
+    pub(crate) fn observe(&mut self, outcome: CallOutcome, memory: Duration, now: Instant) {
+        let error = if outcome == CallOutcome::Ok { 0.0 } else { 1.0 };
         let share = self.share_at(now);
-        *self = RecentErrors { share: share + WEIGHT * (error - share), at: now };
+        *self = RecentErrors {
+            share: share + WEIGHT * (error - share),
+            at: now,
+            fades: memory.saturating_mul(FADES),
+        };
     }
 
     /// Whether one of about the last ten attempts has failed.
@@ -52,8 +52,8 @@ impl RecentErrors {
         if self.share < NEGLIGIBLE {
             return 0.0;
         }
-        let left = FADES.saturating_sub(now.saturating_since(self.at));
-        self.share * (left.as_secs_f64() / FADES.as_secs_f64()) as f32
+        let left = self.fades.saturating_sub(now.saturating_since(self.at));
+        self.share * (left.as_secs_f64() / self.fades.as_secs_f64()) as f32
     }
 }
 
@@ -64,12 +64,12 @@ mod tests {
     #[test]
     fn the_penalty_is_bounded_and_ends_with_successes_or_with_time() {
         let (mut errors, now) = (RecentErrors::default(), Instant::ZERO);
-        errors.observe(CallOutcome::Refused, now);
-        assert_eq!(errors.weigh(3, now), 3);
-        (0..100).for_each(|_| errors.observe(CallOutcome::Error, now));
+        let memory = Duration::from_secs(20);
+        (0..100).for_each(|_| errors.observe(CallOutcome::Error, memory, now));
         assert!((30..=31).contains(&errors.weigh(3, now)));
-        assert_eq!(errors.weigh(3, now + FADES), 3);
-        (0..20).for_each(|_| errors.observe(CallOutcome::Ok, now));
+        assert!(errors.are_frequent(now + memory));
+        assert_eq!(errors.weigh(3, now + memory * FADES), 3);
+        (0..20).for_each(|_| errors.observe(CallOutcome::Ok, memory, now));
         assert_eq!(errors.weigh(300, now), 300);
     }
 }

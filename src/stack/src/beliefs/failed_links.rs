@@ -16,14 +16,9 @@ use hms_machine::{AgentId, Duration, Instant, NodeId};
 use crate::collections::VecMap;
 
 /// Heartbeats that must be lost for a probation: in a row, or of the last [`LOSS_WINDOW`] while
-/// two thirds of the hosts have lost none.
+/// half of the hosts have lost none.
 const LOST_LEAST: usize = 3;
-/// So many of them are enough while a third of the other hosts have lost none, as when a partition
-/// comes and goes quickly.
-const LOST_MANY: usize = 5;
 const LOSS_WINDOW: u64 = 30;
-/// For this long, a report of a busy host explains slow responses.
-const BUSY_FOR: Duration = Duration::from_secs(1);
 
 /// The state of the links that a call to an agent needs, from best to worst.
 #[derive(
@@ -51,14 +46,14 @@ pub(crate) enum Reach {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Losses {
     /// Until when each of the latest ones counts, oldest first.
-    counted_until: [Instant; LOST_MANY],
+    counted_until: [Instant; LOST_LEAST],
     told_until: Instant,
 }
 
 impl Losses {
     /// Whether at least `count` heartbeats were lost of the last [`LOSS_WINDOW`].
     pub(crate) fn are_at_least(&self, count: usize, now: Instant) -> bool {
-        self.counted_until[LOST_MANY - count] > now
+        self.counted_until[LOST_LEAST - count] > now
     }
 }
 
@@ -69,8 +64,6 @@ pub(crate) struct FailedLinks {
     pub(crate) probations: VecMap<NodeId, Instant>,
     pub(crate) losses: VecMap<NodeId, Losses>,
     pub(crate) unresponsive: Vec<NodeId>,
-    /// Until when a host without cut-off agents counts as busy.
-    busy_until: Instant,
     /// By host, this one included; no list is empty.
     cut_off: VecMap<NodeId, Vec<(AgentId, Reach)>>,
 }
@@ -79,18 +72,6 @@ impl FailedLinks {
     #[inline]
     pub(crate) fn avoids_any(&self) -> bool {
         self.probations.len() + self.cut_off.len() + self.unresponsive.len() > 0
-    }
-
-    /// Requests wait at a host. Behind failed links they do so without any overload.
-    pub(crate) fn note_busy(&mut self, host: NodeId, now: Instant) {
-        if self.cut_off_at(host).iter().all(|(_, reach)| *reach < Reach::CutOff) {
-            self.busy_until = now.saturating_add(BUSY_FOR);
-        }
-    }
-
-    /// Whether slow responses may come from queues rather than from the network.
-    pub(crate) fn is_any_host_busy(&self, now: Instant) -> bool {
-        now < self.busy_until
     }
 
     /// The worst links that a call to an agent needs, to its host or from there on.
@@ -105,6 +86,10 @@ impl FailedLinks {
             None if self.probations.contains_key(&host) => Reach::Unsteady,
             None => Reach::Steady,
         }
+    }
+
+    pub(crate) fn is_on_probation(&self, host: NodeId) -> bool {
+        self.probations.contains_key(&host)
     }
 
     /// Whether lost heartbeats have just put a host on probation, which it is to be told.
@@ -128,13 +113,12 @@ impl FailedLinks {
         self.losses.retain(|_, losses| losses.are_at_least(1, now));
         let affected = self.losses.len() + usize::from(!self.losses.contains_key(&host));
         let losses = self.losses.get_or_default(host);
-        for _ in 0..lost.min(LOST_MANY as u64) {
+        for _ in 0..lost.min(LOST_LEAST as u64) {
             losses.counted_until[0] = after(LOSS_WINDOW);
             losses.counted_until.rotate_left(1);
         }
         // On a network that is lossy everywhere, avoiding some hosts would only overload the others.
-        let stands_out = (losses.are_at_least(LOST_LEAST, now) && 3 * affected <= hosts)
-            || (losses.are_at_least(LOST_MANY, now) && 3 * affected <= 2 * (hosts - 1));
+        let stands_out = losses.are_at_least(LOST_LEAST, now) && 2 * affected <= hosts;
         let is_lossy = lost >= LOST_LEAST as u64 || stands_out;
         if is_lossy {
             losses.told_until = after(LOST_LEAST as u64);
@@ -157,5 +141,24 @@ impl FailedLinks {
             false => self.cut_off.insert(host, agents),
         };
         before.unwrap_or_default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn scattered_losses_lead_to_a_probation_only_while_half_of_the_hosts_have_none() {
+        let is_lossy = |others: u32, losses: &[u64]| {
+            let mut links = FailedLinks::default();
+            let mut lose = |host, lost| {
+                links.count_losses((NodeId(host), 6), lost, Duration::from_secs(1), Instant::ZERO)
+            };
+            assert!(!(1..=others).any(|host| lose(host, 1)));
+            losses.iter().any(|lost| lose(0, *lost))
+        };
+        assert!(is_lossy(2, &[1, 1, 1]) && !is_lossy(2, &[1, 1]));
+        assert!(is_lossy(3, &[3]) && !is_lossy(3, &[1, 1, 1]));
     }
 }

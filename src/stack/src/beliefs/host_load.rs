@@ -28,8 +28,6 @@ const REPORT_HOLDS: Duration = Duration::from_secs(5);
 pub(crate) enum HostLoad {
     #[default]
     Light,
-    /// A request has just had to wait for a worker or a core.
-    Busy,
     /// Many requests wait for a core.
     Saturated,
     /// Most requests to an agent wait for a worker, and not because the CPU slows them.
@@ -70,7 +68,7 @@ impl LoadMeter {
         } else if lacks_cores {
             HostLoad::Saturated
         } else {
-            HostLoad::Busy
+            HostLoad::Light
         }
     }
 }
@@ -78,7 +76,7 @@ impl LoadMeter {
 /// What hosts have reported of their load.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct HostLoads {
-    /// The latest report of each host that was more than busy, and when it came.
+    /// The latest report of each host that was not lightly loaded, and when it came.
     loads: VecMap<NodeId, (HostLoad, Instant)>,
     /// When each service was last reported to shed requests.
     shed_at: VecMap<ServiceId, Instant>,
@@ -87,7 +85,7 @@ pub(crate) struct HostLoads {
 impl HostLoads {
     #[inline]
     pub(crate) fn record(&mut self, host: NodeId, load: HostLoad, now: Instant) {
-        if load > HostLoad::Busy {
+        if load > HostLoad::Light {
             self.loads.insert(host, (load, now));
         }
     }
@@ -116,7 +114,7 @@ impl HostLoads {
             .map(|(service, _)| *service)
     }
 
-    /// A host that is only busy, or sends no heartbeats to this one, counts as lightly loaded.
+    /// A host that sends no heartbeats to this one counts as lightly loaded.
     pub(crate) fn of(&self, host: NodeId, now: Instant) -> HostLoad {
         let report =
             self.loads.get(&host).filter(|(_, at)| now.saturating_since(*at) < REPORT_HOLDS);

@@ -7,6 +7,8 @@
 //! The chain only says *what* is next. The code that carries out a step knows whether it is
 //! possible (is there another zone, is the cached response fresh).
 
+use hms_machine::{FallbackResponse, ServicePlace};
+
 use crate::tunables::{Conflict, choices, parameters};
 
 choices! {
@@ -33,6 +35,17 @@ choices! {
 }
 
 impl Fallback {
+    /// The fallback response that this step gives for a service, if the service has it.
+    pub(crate) fn response(self, place: &ServicePlace) -> Option<FallbackResponse> {
+        if matches!(self, Fallback::Default | Fallback::Degrade) && place.defaulted {
+            Some(FallbackResponse::Default)
+        } else if matches!(self, Fallback::Default | Fallback::Cache) && place.cached {
+            Some(FallbackResponse::Cache)
+        } else {
+            None
+        }
+    }
+
     /// Whether the step sends a call to the same service again, which adds load where a service may
     /// be failing for lack of capacity.
     pub const fn calls_again(self) -> bool {

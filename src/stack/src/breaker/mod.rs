@@ -30,8 +30,8 @@
 //! Open times do not grow: where services call services, the probes of the outer breakers meet
 //! inner ones that are still open, and growing backoffs add up long after the outage. And where all
 //! replicas are behind open breakers, some calls go out all the same
-//! ([`BreakerConfiguration::admitted_least`]): twice as many as succeed, so that a service that
-//! succeeds in half of its calls is never cut off. What a replica only passes on from others does
+//! ([`BreakerConfiguration::admitted_least`]): all of them after a success, so that a service
+//! that serves some calls is never cut off. What a replica only passes on from others does
 //! not count ([`OriginConfiguration`]), nor does silence of one that has never responded: it is not
 //! up yet.
 //!
@@ -55,6 +55,7 @@
 
 mod circuit;
 mod fallback;
+mod last_resort;
 mod origin;
 mod registry;
 #[cfg(test)]
@@ -67,9 +68,12 @@ pub use circuit::{
     Why,
 };
 pub use fallback::{Chain, Fallback, FallbackConfiguration, FallbackProgress};
+pub(crate) use last_resort::LastResort;
 pub use origin::OriginConfiguration;
 pub(crate) use origin::Origins;
 pub use registry::{BreakerKey, BreakerReport, Counters, Decision, Registry};
+
+use std::borrow::Cow;
 
 use hms_machine::{Duration, Ratio};
 
@@ -115,11 +119,9 @@ parameters! {
             "What a breaker guards: each `replica` of a service, so that calls go to the others, \
              or the `service` as a whole, so that they are turned away.";
         admitted_least: f64 = real(0.0, 1.0, 0.1),
-            "Share of the calls that go out although all replicas are behind open breakers; twice \
-             as many as succeed if that is more, and all for a second after a success, or until \
-             a later call gets no response. 0: \
-             none, so that a service at which half of the calls succeed can be cut off \
-             completely.";
+            "Share of the calls that go out although all replicas are behind open breakers; all \
+             do after a success, until a later call gets no response. 0: none, so that a service \
+             at which half of the calls succeed can be cut off completely.";
         retries: bool = switch(false),
             "Counts the outcomes of retries too. On: a request that fails at every replica counts \
              as often as it is tried.";
@@ -171,15 +173,30 @@ parameters! {
             "Whether one failed probe opens the breaker again or the ratio of failed probes \
              decides.";
         probe_timeout: Duration = duration(ms(1), hours(24), secs(2)),
-            "A probe without an outcome for this long frees its permit and decides nothing. Keep \
-             it above the timeout of calls.";
+            "A probe without an outcome for this long frees its permit and decides nothing. At \
+             least four usual response times apply.";
         ramp: Duration = duration(Duration::ZERO, hours(1), secs(2)),
             "Time after closing in which the share of admitted calls rises from a tenth to all; \
              0: all at once.";
     }
 }
 
+/// A probe gets at least so many usual response times.
+const PROBE_RESPONSE_TIMES: u64 = 4;
+
 impl BreakerConfiguration {
+    /// These parameters for a service that usually responds after this time. Its breakers would
+    /// never close if all probes were given up before their responses.
+    #[inline]
+    pub(crate) fn for_response_time(&self, usual: Duration) -> Cow<'_, Self> {
+        let probe_timeout = usual.saturating_mul(PROBE_RESPONSE_TIMES);
+        if probe_timeout > self.probe_timeout {
+            Cow::Owned(BreakerConfiguration { probe_timeout, ..*self })
+        } else {
+            Cow::Borrowed(self)
+        }
+    }
+
     /// Rules that concern more than one parameter.
     pub(crate) fn conflicts(&self) -> Vec<Conflict> {
         let mut conflicts = Vec::new();

@@ -11,17 +11,19 @@ use hms_machine::{
     AgentId, Call, CallEnd, CallId, CallSource, Directory, Instant, NodeId, ServiceId,
 };
 
+use super::Cx;
 use super::calls::Calls;
 use super::cluster_view::ClusterView;
 use super::deadlines::Earliest;
-use super::message::StackMessage;
+use crate::balancing::Pool;
 use crate::breaker::{BreakerKey, BreakerReport};
 use crate::collections::VecMap;
 use crate::configuration::Configuration;
-use crate::health::checks::Reading;
+use crate::health::checks::{CallSamples, Reading};
 use crate::overrides::Settings;
 
-type Cx<'a> = hms_machine::Context<'a, StackMessage>;
+/// The state and the configuration of one call, and where its outcomes are reported.
+type Selected<'a> = (&'a mut Calls, &'a Configuration, &'a mut CallSamples);
 
 /// Who calls: a load and the pod of its gateway, or a service and its replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -45,6 +47,7 @@ pub(crate) struct Callers {
     /// Whether the configuration has changed, so that a call in progress may be in another group
     /// than its route says.
     rerouted: bool,
+    samples: CallSamples,
 }
 
 /// Calls that share their state.
@@ -87,6 +90,7 @@ impl Callers {
             groups: vec![shared],
             routes: VecMap::new(),
             rerouted: false,
+            samples: CallSamples::default(),
         }
     }
 
@@ -111,7 +115,8 @@ impl Callers {
 
     /// Forgets the outcomes and latencies of calls to an agent. Ejections stay.
     pub(crate) fn forget_samples(&mut self, agent: AgentId, directory: &Directory) {
-        self.groups.iter_mut().for_each(|group| group.calls.forget_samples(agent, directory));
+        self.samples.forget(agent);
+        self.pools_of(agent, directory).for_each(|(pool, at)| pool.outliers.forget_samples(at));
     }
 
     /// See [`Calls::handle_blame`].
@@ -123,14 +128,15 @@ impl Callers {
 
     /// Routes an attempt of a call.
     pub(crate) fn begin(&mut self, call: Call, view: ClusterView<'_>, cx: &mut Cx<'_>) {
-        let (calls, configuration) = self.select(call.id, call.service, view.directory, cx);
+        let (calls, configuration, _) = self.select(call.id, call.service, view.directory, cx);
         calls.begin(call, ClusterView { configuration, ..view }, cx);
     }
 
     /// An attempt has ended.
     pub(crate) fn ended(&mut self, end: CallEnd, view: ClusterView<'_>, cx: &mut Cx<'_>) {
-        let (calls, configuration) = self.select(end.call, end.service, view.directory, cx);
-        calls.ended(end, ClusterView { configuration, ..view }, cx);
+        let (calls, configuration, samples) =
+            self.select(end.call, end.service, view.directory, cx);
+        calls.ended(end, samples, ClusterView { configuration, ..view }, cx);
     }
 
     /// The state and the configuration for the call that the present input is about.
@@ -140,7 +146,7 @@ impl Callers {
         callee: ServiceId,
         directory: &Directory,
         cx: &Cx<'_>,
-    ) -> (&mut Calls, &Configuration) {
+    ) -> Selected<'_> {
         let is_uniform = self.groups.len() == 1
             && !self.base.balancing.per_caller
             && !self.base.overrides.is_resolved();
@@ -154,7 +160,7 @@ impl Callers {
                 directory,
             );
         }
-        (&mut self.groups[0].calls, &self.base)
+        (&mut self.groups[0].calls, &self.base, &mut self.samples)
     }
 
     #[inline(never)]
@@ -164,7 +170,7 @@ impl Callers {
         caller: Caller,
         operation: u32,
         directory: &Directory,
-    ) -> (&mut Calls, &Configuration) {
+    ) -> Selected<'_> {
         let key = (caller, self.base.overrides.number_of_call(caller.source, callee, operation));
         let Callers { me, booted, base, groups, routes, .. } = self;
         let route = routes.get_or_insert_with(key, || {
@@ -175,9 +181,9 @@ impl Callers {
             && index != route.group
         {
             let group = &mut self.groups[index];
-            return (&mut group.calls, &group.configuration);
+            return (&mut group.calls, &group.configuration, &mut self.samples);
         }
-        (&mut self.groups[route.group].calls, &route.configuration)
+        (&mut self.groups[route.group].calls, &route.configuration, &mut self.samples)
     }
 
     /// When [`Callers::on_timeout`] is due next.
@@ -216,19 +222,28 @@ impl Callers {
         self.groups.iter_mut().for_each(|group| group.calls.redeploy(directory, now));
     }
 
-    /// A replica has a new pod.
+    /// A replica has a new pod, which is not ejected for the failures of the old one.
     pub(crate) fn replace(&mut self, agent: AgentId, directory: &Directory) {
-        self.groups.iter_mut().for_each(|group| group.calls.replace(agent, directory));
+        self.pools_of(agent, directory).for_each(|(pool, at)| pool.outliers.replace(at));
+    }
+
+    /// The pools that have a replica, and its position in them.
+    fn pools_of(
+        &mut self,
+        replica: AgentId,
+        directory: &Directory,
+    ) -> impl Iterator<Item = (&mut Pool, usize)> {
+        self.groups.iter_mut().filter_map(move |group| group.calls.pool_of(replica, directory))
     }
 
     /// The start of the cluster is over.
     pub(crate) fn cluster_started(&mut self) {
-        self.groups.iter_mut().for_each(|group| group.calls.cluster_started());
+        self.groups.iter_mut().for_each(|group| group.calls.forgets_start = true);
     }
 
     /// Whether every breaker is closed.
     pub(crate) fn all_closed(&self) -> bool {
-        self.groups.iter().all(|group| group.calls.breakers().all_closed())
+        self.groups.iter().all(|group| group.calls.breakers.all_closed())
     }
 
     /// The state of every breaker. A key occurs once for each group that has such a breaker.
@@ -236,32 +251,20 @@ impl Callers {
         &self,
         now: Instant,
     ) -> impl Iterator<Item = (BreakerKey, BreakerReport)> {
-        self.groups.iter().flat_map(move |group| {
-            group.calls.breakers().reports(&group.configuration.breaker, now)
-        })
+        self.groups
+            .iter()
+            .flat_map(move |group| group.calls.breakers.reports(&group.configuration.breaker, now))
     }
 
     /// Attempts that succeeded and that failed since the last call of this function, by agent.
     pub(crate) fn observed(&mut self) -> Vec<(AgentId, u32, u32)> {
-        let mut all = Vec::new();
-        self.groups.iter_mut().for_each(|group| group.calls.observed(&mut all));
-        all.sort_unstable_by_key(|(agent, ..)| *agent);
-        all.dedup_by(|later, sum| {
-            let is_same = later.0 == sum.0;
-            if is_same {
-                (sum.1, sum.2) = (sum.1 + later.1, sum.2 + later.2);
-            }
-            is_same
-        });
-        all
+        self.samples.outcomes()
     }
 
     /// Comparisons of agents with their peers, where there is new data since the last call of this
     /// function.
     pub(crate) fn compared(&mut self, now: Instant) -> Vec<(AgentId, Reading)> {
-        let mut all = Vec::new();
-        self.groups.iter_mut().for_each(|group| all.append(&mut group.calls.compared(now)));
-        all
+        self.samples.readings(now)
     }
 }
 

@@ -1,16 +1,14 @@
 //! What a node knows of the cluster when it places a call or rates the cluster's health.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use hms_machine::{Directory, Instant, ServiceId};
+use hms_machine::{AgentId, Directory, ServiceId};
 
+use crate::balancing::PoolView;
 use crate::beliefs::assignments::Assignments;
 use crate::beliefs::peers::Peers;
+use crate::beliefs::routes::Routes;
 use crate::configuration::Configuration;
-
-/// A report that a service sheds requests counts for so many heartbeats.
-const SHEDDING_HEARTBEATS: u64 = 5;
 
 /// References to the configuration and to what this node believes of the other nodes and of the
 /// places of agents.
@@ -22,25 +20,28 @@ pub(crate) struct ClusterView<'a> {
     pub(crate) assignments: &'a Assignments,
 }
 
-impl ClusterView<'_> {
-    /// Whether `balancing.avoid_errors` applies: it has to know whose errors they are.
-    pub(super) fn avoids_errors(self) -> bool {
-        self.configuration.balancing.avoid_errors && self.configuration.origin.enabled
+impl<'a> ClusterView<'a> {
+    pub(super) fn replicas(self, service: ServiceId) -> &'a [AgentId] {
+        &self.directory.services[service.index()].agents
     }
 
-    /// Whether a service that this one needs, directly or through others, sheds requests.
-    pub(super) fn sheds_behind(self, service: ServiceId, now: Instant) -> bool {
-        let within = self.configuration.health.heartbeat.saturating_mul(SHEDDING_HEARTBEATS);
-        let mut shedding = self.peers.loads.shedding(within, now).peekable();
-        if shedding.peek().is_none() {
-            return false;
+    pub(super) fn routes(self) -> Routes<'a> {
+        Routes { directory: self.directory, peers: self.peers, assignments: self.assignments }
+    }
+
+    #[inline]
+    pub(super) fn for_pool(self) -> PoolView<'a> {
+        let Configuration { balancing, origin, rollout, endpoints, placement, .. } =
+            self.configuration;
+        PoolView {
+            routes: self.routes(),
+            balancing,
+            // It has to know whose errors they are.
+            avoids_errors: balancing.avoid_errors && origin.enabled,
+            // A rollout may change the choice.
+            measures_latency: balancing.uses_latency() || rollout.enabled,
+            lists_only_ready: endpoints.enabled,
+            hands_over: placement.hand_over,
         }
-        let (mut needed, mut callers) = (BTreeSet::new(), vec![service]);
-        while let Some(caller) = callers.pop() {
-            callers.extend(
-                self.directory.callees(caller).iter().filter(|callee| needed.insert(**callee)),
-            );
-        }
-        shedding.any(|service| needed.contains(&service))
     }
 }

@@ -1,60 +1,12 @@
 //! Passes heartbeats and timeouts to [`crate::beliefs::failed_links`].
 
-use hms_machine::{AgentId, Cause, Duration, Instant, NodeId, ServiceId};
+use hms_machine::{AgentId, Cause, Duration, Instant, NodeId};
 
-use super::cluster_view::ClusterView;
 use super::message::Beat;
 use super::{Cx, Node, state};
 use crate::Configuration;
 use crate::beliefs::failed_links::Reach;
-use crate::beliefs::host_load::HostLoad;
-use crate::beliefs::peers::Standing;
-
-impl ClusterView<'_> {
-    /// The standing of an agent on the host at which it is called, and its reach.
-    #[inline]
-    pub(super) fn standing_for_calls(self, agent: AgentId) -> (Standing, Reach) {
-        let links = &self.peers.failed_links;
-        match self.peers.old_host(agent) {
-            Some(host) => {
-                // Its replacement may fence it off at any time, so others are preferred.
-                let service = self.directory.agents[agent.index()].service;
-                let is_stateful = self.directory.services[service.index()].stateful;
-                let standing = if is_stateful { Standing::Degraded } else { self.peers.well(host) };
-                (standing, links.reach(agent, host))
-            }
-            None => {
-                (self.peers.standing(agent), links.reach(agent, self.assignments.node_of(agent)))
-            }
-        }
-    }
-
-    /// The best reach among the agents of a service that take calls.
-    fn reach_of_service(self, service: ServiceId) -> Reach {
-        let agents = self.directory.services[service.index()].agents.iter();
-        let up = agents
-            .map(|agent| self.standing_for_calls(*agent))
-            .filter(|(standing, _)| *standing != Standing::Out);
-        up.map(|(_, reach)| reach).min().unwrap_or(Reach::CutOff)
-    }
-
-    /// How well a local agent reaches the hosts that acknowledge its writes, and its required callees.
-    fn reach_of_local(self, agent: AgentId) -> Reach {
-        let ClusterView { configuration, directory, peers, assignments } = self;
-        let (service, probations) =
-            (directory.agents[agent.index()].service, &peers.failed_links.probations);
-        let is_up = |host| !peers.suspects(host);
-        let is_steady =
-            |host| is_up(host) && !peers.degraded(host) && !probations.contains_key(&host);
-        // Where too few are up, `state.ready_needs_quorum` decides.
-        let cannot_write = directory.services[service.index()].stateful
-            && state::is_within_reach(agent, configuration, assignments, is_up)
-            && !state::is_within_reach(agent, configuration, assignments, is_steady);
-        let callees =
-            directory.callees(service).iter().map(|callee| self.reach_of_service(*callee));
-        callees.fold(if cannot_write { Reach::Unsteady } else { Reach::Steady }, Reach::max)
-    }
-}
+use crate::beliefs::routes::Routes;
 
 impl Node {
     /// Takes a heartbeat, before which `lost` others were lost.
@@ -75,13 +27,6 @@ impl Node {
         if !beat.cut_off.is_empty() || self.peers.failed_links.avoids_any() {
             self.end_probations(now);
             self.report_cut_off(host, beat.cut_off.clone());
-        }
-        // In a larger ring, a host that is not heard may be the busy one.
-        if beat.load != HostLoad::Light
-            || (self.peers.failed_links.avoids_any()
-                && self.watch.hosts_heard() < self.directory.hosts())
-        {
-            self.peers.failed_links.note_busy(host, now);
         }
     }
 
@@ -149,8 +94,13 @@ impl Node {
     fn mark_cut_off(&mut self) {
         loop {
             let Node { recovery, configuration, directory, peers, assignments, .. } = &*self;
-            let view = ClusterView { configuration, directory, peers, assignments };
-            let rated = recovery.ready().map(|agent| (agent, view.reach_of_local(agent)));
+            let routes = Routes { directory, peers, assignments };
+            let reach = |agent| {
+                routes.reach_of_local(agent, |is_reached| {
+                    state::is_within_reach(agent, configuration, assignments, is_reached)
+                })
+            };
+            let rated = recovery.ready().map(|agent| (agent, reach(agent)));
             let agents: Vec<_> = rated.filter(|(_, reach)| *reach != Reach::Steady).collect();
             if agents == peers.failed_links.cut_off_at(self.id) {
                 return;

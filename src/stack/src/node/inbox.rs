@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use hms_machine::{Component, NodeId};
+use hms_machine::{Component, NodeId, Probe};
 
 use super::deadlines::Earliest;
 use super::message::{Beat, StackMessage};
@@ -163,7 +163,11 @@ impl Node {
                 self.handle_endpoints(from, number, &ready, cx)
             }
             StackMessage::Check { agent, sent } => {
-                self.check_responder.check(agent, from, sent, cx)
+                if self.check_responder.accept(agent, from, sent, cx.now) {
+                    cx.probe(agent, Probe::Readiness);
+                } else {
+                    cx.send(from, StackMessage::Checked { agent, sent, ok: false });
+                }
             }
             StackMessage::Checked { agent, sent, ok } => {
                 let (calls, view) = self.calls_and_view();

@@ -19,7 +19,7 @@
 //! | [`deadlines`] | when the node wants to be woken |
 //! | [`serving`] | the inputs of calls and requests |
 //! | [`inbox`] | passes each message to its component |
-//! | [`endpoints`], [`check_responder`] | publishes ready replicas as Kubernetes does; responds to the health checks of callers |
+//! | [`endpoints`] | publishes ready replicas as Kubernetes does |
 //! | [`clocks`] | clocks of other nodes that are off |
 //! | [`chart`] | history, anomalies, slow leaks, and the health of services, zones and the cluster |
 //! | [`metrics`] | counting, collection, reports to the leader |
@@ -37,7 +37,6 @@
 //! | [`scaling`] | replicas that an autoscaler adds and removes |
 //! | [`callers`] | the configuration of each call, and which calls share their state |
 //! | [`calls`] | balancing, outliers, breakers, retries, budgets, hedges, limits, fallbacks |
-//! | [`comparisons`] | which replicas take longer than others |
 //! | [`requests`] | quarantine, bulkheads, shedding |
 //!
 //! A node keeps its incarnation on its disk and raises it at each boot. It sends nothing about
@@ -45,17 +44,14 @@
 //! new one. Before it starts agents, it asks its peers for a short time which agents have been
 //! moved: an agent that was moved while the node was down must not be started twice.
 
-mod callee;
 mod callers;
 mod calls;
 mod cancellation;
 mod changes;
 mod chart;
-mod check_responder;
 mod clocks;
 mod cluster;
 mod cluster_view;
-mod comparisons;
 mod coordination;
 mod crashes;
 mod deadlines;
@@ -93,7 +89,7 @@ use hms_machine::{
 };
 
 use crate::Configuration;
-use crate::balancing::Endpoints;
+use crate::balancing::{CheckResponder, Endpoints};
 use crate::beliefs::assignments::Assignments;
 use crate::beliefs::host_load::HostLoad;
 use crate::beliefs::peers::{Peers, Standing};
@@ -101,7 +97,6 @@ use crate::health::checks::Reading;
 use crate::health::swim::Facts;
 use callers::Callers;
 use changes::Changes;
-use check_responder::CheckResponder;
 use cluster::{Cluster, LeaderView};
 use cluster_view::ClusterView;
 use coordination::Coordination;
@@ -409,7 +404,7 @@ impl Node {
                 let others = replicas(directory.agents[agent.index()].service)
                     .filter(|other| **other != agent && peers.standing(**other) != Standing::Out);
                 let loads = others.map(|other| peers.loads.of(assignments.node_of(*other), now));
-                loads.min() > Some(HostLoad::Busy) && requests.serves_some(agent, now)
+                loads.min() > Some(HostLoad::Light) && requests.serves_some(agent, now)
             },
             checkpoint: &|agent| states.checkpoint(agent),
             first_deadline: &|agent, after| requests.first_deadline(agent, after),
@@ -529,9 +524,6 @@ impl Node {
             let shedding = self.requests.shedding(now);
             self.peers.loads.record(self.id, load, now);
             self.peers.loads.record_shedding(&shedding, &self.directory, now);
-            if load != HostLoad::Light {
-                self.peers.failed_links.note_busy(self.id, now);
-            }
             self.find_cut_off(now);
             let Node {
                 watch,
@@ -647,7 +639,9 @@ impl Node {
     /// follows.
     fn on_agent_event(&mut self, agent: AgentId, event: AgentEvent, cx: &mut Cx<'_>) {
         cx.charge(Component::Supervisor);
-        self.check_responder.event(agent, event, cx);
+        self.check_responder.event(agent, event, cx.now, |to, sent, ok| {
+            cx.send(to, StackMessage::Checked { agent, sent, ok });
+        });
         let poisoned = match event {
             AgentEvent::Exited(exit) => self.on_exit(agent, exit, cx),
             AgentEvent::Ready

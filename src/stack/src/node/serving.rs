@@ -1,10 +1,11 @@
 //! The inputs of calls and requests. Each handler updates the deadlines that it may have moved.
 
-use hms_machine::{AgentId, Call, CallEnd, CallOutcome, Duration, Request, RequestId};
+use hms_machine::{AgentId, Call, CallEnd, CallOutcome, Component, Duration, Request, RequestId};
 
 use super::deadlines::Earliest;
 use super::recovery::Work;
 use super::{Cx, Node};
+use crate::overload::RequestEnd;
 
 impl Node {
     pub(super) fn on_call(&mut self, call: Call, cx: &mut Cx<'_>) {
@@ -43,7 +44,9 @@ impl Node {
         (waited, elapsed): (Duration, Duration),
         cx: &mut Cx<'_>,
     ) {
-        self.requests.ended(request, agent, outcome, waited, elapsed, cx);
+        cx.charge(Component::Overload);
+        let end = RequestEnd { outcome, elapsed, waited, without_worker: cx.time_without_worker() };
+        self.requests.ended(request, agent, end, cx.now);
         // Only agents on trial need the outcome of a request. A request that was dropped before it
         // was worked on proves nothing.
         if outcome != CallOutcome::TimedOut && self.recovery.on_trial(agent) {

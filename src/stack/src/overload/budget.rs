@@ -12,7 +12,7 @@
 //!   bucket empties and retries end.
 //!
 //! **Where the callee has free capacity, a retry displaces no other call.** So the budget holds
-//! only while calls wait at the callee until they are given up, or keep failing while a service
+//! only while calls time out at a callee without spare capacity, or keep failing while a service
 //! behind it sheds load (`always` makes it hold at all times, as in the systems above). Then a
 //! callee that fails every second call is asked again, and one that fails because of too many calls
 //! is not.
@@ -22,7 +22,6 @@
 
 use hms_machine::{CallOutcome, Duration, Instant};
 
-use super::sampling::Sampling;
 use super::tickets::{Ticket, Tickets};
 use super::window::Window;
 use crate::tunables::{Conflict, choices, mins, ms, parameters, secs};
@@ -100,13 +99,6 @@ pub struct RetryBudget {
     retries: u32,
     window: Window<2>,
     tokens: u32,
-    sampling: Sampling,
-    /// Whether the last calls have shown a queue at the callee.
-    overloaded: bool,
-    /// When a call was last given up.
-    timed_out: Instant,
-    /// Until when a service behind the callee counts as overloaded.
-    enforced_until: Instant,
 }
 
 /// An attempt in flight, to be told to [`RetryBudget::ended`].
@@ -122,31 +114,18 @@ enum Role {
     Retry { cost: u32 },
 }
 
-/// An overload is over when no call was given up for this long. Samples alone would not say so: a
-/// callee that responds only with errors gives none.
-const OVERLOAD_FADES: Duration = secs(2);
-
-/// A report of overload behind the callee counts for this long.
-const ENFORCED_FOR: Duration = ms(500);
-
 const FIRSTS: usize = 0;
 const RETRIES: usize = 1;
 
 impl RetryBudget {
     /// A budget of which nothing is used.
     pub fn new(configuration: BudgetConfiguration) -> Self {
-        let (window, tokens) = (Window::new(configuration.window), configuration.tokens);
-        let (attempts, sampling) = (Tickets::default(), Sampling::default());
         RetryBudget {
             configuration,
-            attempts,
+            attempts: Tickets::default(),
             retries: 0,
-            window,
-            tokens,
-            sampling,
-            overloaded: false,
-            timed_out: Instant::ZERO,
-            enforced_until: Instant::ZERO,
+            window: Window::new(configuration.window),
+            tokens: configuration.tokens,
         }
     }
 
@@ -169,8 +148,13 @@ impl RetryBudget {
     }
 
     /// Permission to try again after an attempt that ended with `ending`; `None`: the budget is
-    /// used up.
-    pub fn retry(&mut self, ending: CallOutcome, now: Instant) -> Option<Attempt> {
+    /// used up. Without `always`, it holds only if the callee `is_overloaded`.
+    pub fn retry(
+        &mut self,
+        ending: CallOutcome,
+        is_overloaded: bool,
+        now: Instant,
+    ) -> Option<Attempt> {
         let configuration = &self.configuration;
         let cost = if ending == CallOutcome::TimedOut {
             configuration.cost_timeout
@@ -190,9 +174,7 @@ impl RetryBudget {
             }
             BudgetKind::Tokens => cost <= self.tokens,
         };
-        let overloaded = self.overloaded && now.saturating_since(self.timed_out) < OVERLOAD_FADES;
-        let holds = configuration.enabled
-            && (configuration.always || overloaded || now < self.enforced_until);
+        let holds = configuration.enabled && (configuration.always || is_overloaded);
         if holds && !allowed {
             return None;
         }
@@ -200,26 +182,6 @@ impl RetryBudget {
         self.window.add(RETRIES, now);
         self.retries += 1;
         Some(Attempt { ticket: self.attempts.issue(), role: Role::Retry { cost } })
-    }
-
-    /// A service behind the callee is overloaded, so the budget applies.
-    pub(crate) fn enforce(&mut self, now: Instant) {
-        self.enforced_until = now.saturating_add(ENFORCED_FOR);
-    }
-
-    /// The callee has no queue, whatever the last calls have suggested.
-    pub fn rule_out_overload(&mut self) {
-        self.overloaded &= !self.configuration.trust_shedding;
-    }
-
-    /// What an attempt has shown of the callee: how it ended, and after what time.
-    pub fn observe(&mut self, ending: CallOutcome, latency: Duration, now: Instant) {
-        if ending == CallOutcome::TimedOut {
-            self.timed_out = now;
-        }
-        if let Some(sample) = self.sampling.ended(ending, latency, self.attempts.held(), now) {
-            self.overloaded = sample.shows_a_queue();
-        }
     }
 
     /// An attempt has ended. Telling it again changes nothing.
@@ -264,19 +226,7 @@ mod tests {
         let mut budget = RetryBudget::new(configuration);
         let calls: Vec<_> = (0..1_000).map(|_| budget.sent(at(0))).collect();
         assert_eq!(calls.len(), 1_000);
-        (0..1_000).filter_map(|_| budget.retry(CallOutcome::TimedOut, at(0))).count()
-    }
-
-    #[test]
-    fn an_overload_is_over_when_only_quick_errors_follow_it() {
-        let mut budget = RetryBudget::new(BudgetConfiguration::default());
-        let mut retries_after = |ending, from: u64| {
-            let instant = |step: u64| Instant::ZERO + ms(from + 100 * step);
-            (0..30).for_each(|step| budget.observe(ending, ms(100), instant(step)));
-            (0..20).filter(|_| budget.retry(ending, instant(30)).is_some()).count()
-        };
-        assert_eq!(retries_after(CallOutcome::TimedOut, 0), 3);
-        assert_eq!(retries_after(CallOutcome::Error, 3_000), 20);
+        (0..1_000).filter_map(|_| budget.retry(CallOutcome::TimedOut, false, at(0))).count()
     }
 
     #[test]
@@ -291,42 +241,29 @@ mod tests {
     }
 
     #[test]
-    fn it_holds_while_calls_wait_at_the_callee_and_not_where_some_merely_fail() {
-        // Calls end one every ten milliseconds, every other one with `ending`, the others with a
-        // response after `latency`.
-        let granted = |ending: CallOutcome, latency: u64, always: bool| {
-            let mut budget =
-                RetryBudget::new(BudgetConfiguration { always, ..BudgetConfiguration::default() });
-            for call in 0..400 {
-                let first = budget.sent(at(10 * call));
-                let (ending, latency) =
-                    if call % 2 == 0 { (ending, 1_000) } else { (CallOutcome::Ok, latency) };
-                budget.observe(ending, Duration::from_millis(latency), at(10 * call));
-                budget.ended(first, ending);
-            }
-            (0..100).filter(|_| budget.retry(ending, at(4_000)).is_some()).count()
+    fn it_holds_only_in_an_overload() {
+        let granted = |is_overloaded| {
+            let mut budget = RetryBudget::new(BudgetConfiguration::default());
+            (0..20)
+                .filter_map(|_| budget.retry(CallOutcome::TimedOut, is_overloaded, at(0)))
+                .count()
         };
-        assert_eq!(granted(CallOutcome::Error, 5, false), 100);
-        // Half of the replicas are dead, and the others respond at once.
-        assert_eq!(granted(CallOutcome::TimedOut, 5, false), 100);
-        // Responses take nearly as long as callers wait: there is a queue.
-        assert_eq!(granted(CallOutcome::TimedOut, 900, false), 40);
-        assert_eq!(granted(CallOutcome::Error, 5, true), 40);
+        assert_eq!([true, false].map(granted), [3, 20]);
     }
 
     #[test]
     fn an_empty_bucket_is_refilled_by_successes_alone() {
         let mut budget =
             RetryBudget::new(BudgetConfiguration { tokens: 5, ..of(BudgetKind::Tokens) });
-        let retry = budget.retry(CallOutcome::Error, at(0)).expect("the bucket is full");
-        assert_eq!(budget.retry(CallOutcome::Error, at(0)), None);
+        let retry = budget.retry(CallOutcome::Error, false, at(0)).expect("the bucket is full");
+        assert_eq!(budget.retry(CallOutcome::Error, false, at(0)), None);
         budget.ended(retry, CallOutcome::Error);
-        assert_eq!(budget.retry(CallOutcome::Error, at(60_000)), None);
+        assert_eq!(budget.retry(CallOutcome::Error, false, at(60_000)), None);
         for _ in 0..5 {
             let first = budget.sent(at(60_000));
             budget.ended(first, CallOutcome::Ok);
         }
-        assert!(budget.retry(CallOutcome::Error, at(60_000)).is_some());
+        assert!(budget.retry(CallOutcome::Error, false, at(60_000)).is_some());
     }
 
     #[test]
@@ -364,7 +301,7 @@ mod tests {
                             BudgetKind::Window => lately(&retries) + 1.0 <= (share * lately(&firsts)).max(3.0),
                             BudgetKind::Tokens => bucket >= 5,
                         };
-                        let retry = budget.retry(CallOutcome::Error, at(now));
+                        let retry = budget.retry(CallOutcome::Error, false, at(now));
                         prop_assert_eq!(retry.is_some(), allowed);
                         if let Some(retry) = retry {
                             retries.push(now);

@@ -10,15 +10,17 @@
 //! depends on another. When one policy refuses a call, the tickets of those that had already
 //! admitted it must be given back.
 
+mod backpressure;
 mod budget;
 mod bulkhead;
 mod concurrency;
 mod hedge;
-mod pressure;
+mod limits;
 mod quantile;
 mod rate;
 mod retry;
 mod sampling;
+mod server;
 mod shared_errors;
 mod shedding;
 mod slowdown;
@@ -26,13 +28,15 @@ mod throttle;
 mod tickets;
 mod window;
 
+pub(crate) use backpressure::WaitingRetries;
 pub use budget::{Attempt, BudgetConfiguration, BudgetKind, RetryBudget};
 pub use bulkhead::{Bulkhead, BulkheadConfiguration};
 pub use concurrency::{ConcurrencyAlgorithm, ConcurrencyConfiguration, Limiter};
 pub use hedge::{HedgeConfiguration, HedgeDelay, Hedger};
-pub(crate) use pressure::Pressure;
+pub(crate) use limits::{Limits, Places};
 pub use rate::{RateConfiguration, RateLimit};
 pub use retry::{Attempts, Failed, GiveUp, Prospect, RetryAdvice, RetryConfiguration};
+pub(crate) use server::{RequestEnd, RequestEvidence, Server};
 pub(crate) use shared_errors::SharedErrors;
 pub use shedding::{Admission, Arrival, Load, Shed, Shedder, SheddingConfiguration};
 pub use throttle::{Throttle, ThrottleConfiguration};

@@ -7,8 +7,11 @@ use hms_machine::{AgentId, CallEnd, CallOutcome, Duration, Instant, Origin};
 const ERRORS_LEAST: u32 = 3;
 /// Fewest errors among them that are worth waiting out.
 const OUTAGE_LEAST: u32 = 8;
-/// Errors that return within this time have not ended.
-const QUIET: Duration = Duration::from_secs(5);
+/// Errors that return within so many times the memory of an outcome have not ended.
+const QUIET: u64 = 5;
+/// So many failures in a row show that the whole service fails: at an error rate of one half, 1
+/// failure in 128 follows seven others.
+const OUT_AFTER: u32 = 8;
 
 /// The last 16 attempts at one callee, the latest in the lowest bit.
 #[derive(Clone, Copy, Debug, Default)]
@@ -16,15 +19,22 @@ pub(crate) struct SharedErrors {
     errors: u16,
     /// Errors of a dependency, or at another replica than the error before.
     shared: u16,
+    /// Attempts that have failed in any way since the latest success.
+    failures_in_a_row: u32,
     latest: Option<AgentId>,
     /// The first and the latest time at which errors were shared, with no [`QUIET`] between them.
     period: Option<(Instant, Instant)>,
 }
 
 impl SharedErrors {
-    /// An attempt has ended.
+    /// An attempt has ended, whose outcome describes the service for the time `memory`.
     #[inline]
-    pub(crate) fn observe(&mut self, end: &CallEnd, now: Instant) {
+    pub(crate) fn observe(&mut self, end: &CallEnd, memory: Duration, now: Instant) {
+        self.failures_in_a_row = if end.outcome == CallOutcome::Ok {
+            0
+        } else {
+            self.failures_in_a_row.saturating_add(1)
+        };
         (self.errors, self.shared) = (self.errors << 1, self.shared << 1);
         if end.outcome == CallOutcome::Error {
             let before = self.latest.replace(end.agent);
@@ -32,8 +42,9 @@ impl SharedErrors {
             self.shared |= u16::from(follows_another || end.origin == Origin::Dependency);
             self.errors |= 1;
             if self.are_shared() {
-                let period =
-                    self.period.filter(|(_, latest)| now.saturating_since(*latest) < QUIET);
+                let period = self.period.filter(|(_, latest)| {
+                    now.saturating_since(*latest) < memory.saturating_mul(QUIET)
+                });
                 self.period = Some((period.map_or(now, |(first, _)| first), now));
             }
         }
@@ -51,6 +62,11 @@ impl SharedErrors {
     pub(crate) fn lasted(self, now: Instant) -> Duration {
         let period = self.period.filter(|_| self.are_shared());
         period.map_or(Duration::ZERO, |(first, _)| now.saturating_since(first))
+    }
+
+    /// Whether the whole service fails.
+    pub(crate) fn is_out(self) -> bool {
+        self.failures_in_a_row >= OUT_AFTER
     }
 
     pub(crate) fn are_shared(self) -> bool {

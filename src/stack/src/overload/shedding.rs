@@ -151,7 +151,7 @@ const ATTEMPTS: u64 = 3;
 
 /// Above this many runnable tasks per core, a refusal leaves no core idle.
 const CROWDED: f64 = 2.0;
-/// Calls suffer from a crowded host if they take this many times as long as on a calm one.
+/// Calls suffer from a crowded host if they take this many times as long as usual.
 const SLOWED: f64 = 2.0;
 
 /// The admission of one server.
@@ -162,8 +162,6 @@ pub struct Shedder {
     service: Option<f64>,
     /// Mean CPU load during those calls, at least 1.
     cpu_load: f64,
-    /// Mean service time in nanoseconds of the calls on a host that was not crowded.
-    calm_service: Option<f64>,
     slowdown: Slowdown,
     /// When the present interval ends.
     interval_ends: Instant,
@@ -197,7 +195,6 @@ impl Shedder {
             configuration,
             service: None,
             cpu_load: 1.0,
-            calm_service: None,
             slowdown: Slowdown::default(),
             interval_ends: Instant::ZERO,
             waits: Waits::default(),
@@ -241,7 +238,9 @@ impl Shedder {
             margin.min(1.0) * self.slowdown().map_or(1.0, Slowdown::usual_share)
         };
         let late = self.configuration.by_deadline
-            && patience.is_some_and(|patience| patience < self.time_needed(wait).mul_f64(margin));
+            && patience.is_some_and(|patience| {
+                patience < wait.saturating_add(self.service_time()).mul_f64(margin)
+            });
         let target = self.target(load.workers);
         let given_up = self.late.contains(&true);
         if late {
@@ -293,22 +292,20 @@ impl Shedder {
         is_late
     }
 
-    /// A call that has [finished](Shedder::finished) took `service` at this CPU load. `was_late`:
-    /// its caller had given up.
-    pub(crate) fn ran_at(&mut self, cpu_load: f64, service: Duration, was_late: bool) {
+    /// A call that has [finished](Shedder::finished) took `service` at this CPU load. `had_worker`:
+    /// it did not wait for one. `was_late`: its caller had given up.
+    pub(crate) fn ran_at(
+        &mut self,
+        cpu_load: f64,
+        service: Duration,
+        had_worker: bool,
+        was_late: bool,
+    ) {
+        self.slowdown.observe(service, had_worker && cpu_load <= CROWDED);
         self.cpu_load += SMOOTHING * (cpu_load.max(1.0) - self.cpu_load);
-        if cpu_load <= CROWDED {
-            let nanos = service.as_nanos() as f64;
-            let mean = self.calm_service.get_or_insert(nanos);
-            *mean += SMOOTHING * (nanos - *mean);
-        } else if was_late && self.is_slowed() {
+        if cpu_load > CROWDED && was_late && self.is_slowed() {
             self.came_too_late();
         }
-    }
-
-    /// Such a call found a free worker, or had to wait for one.
-    pub(crate) fn ran_after(&mut self, had_worker: bool, cpu_load: f64, service: Duration) {
-        self.slowdown.observe(service, had_worker && cpu_load <= CROWDED);
     }
 
     /// Whether calls take longer than usual.
@@ -330,10 +327,11 @@ impl Shedder {
     /// Whether `cpu_margin` applies. It does not to calls that mostly wait for something else than
     /// the CPU: a crowded host hardly slows them, and refusing them frees nothing.
     fn is_slowed(&self) -> bool {
-        let times = self.service.zip(self.calm_service);
+        let usual = self.slowdown.usual();
         self.drops_late()
             && self.configuration.cpu_margin > 0.0
-            && times.is_some_and(|(service, calm)| service > SLOWED * calm)
+            && usual > 0.0
+            && self.service.is_some_and(|service| service > SLOWED * usual)
     }
 
     /// Whether a call whose deadline passes in the queue is to be dropped when a worker would take
@@ -373,13 +371,9 @@ impl Shedder {
         Duration::from_nanos_f64(per_call * f64::from(load.waiting))
     }
 
-    /// Whether the queue stood during the last interval.
-    pub fn standing(&self) -> bool {
-        self.standing
-    }
-
-    fn time_needed(&self, wait: Duration) -> Duration {
-        wait.saturating_add(Duration::from_nanos_f64(self.service.unwrap_or(0.0)))
+    /// The mean service time; zero before the first call has ended.
+    pub(crate) fn service_time(&self) -> Duration {
+        Duration::from_nanos_f64(self.service.unwrap_or(0.0))
     }
 
     /// For how long calls have been coming too late. An overload is over when none has for twice

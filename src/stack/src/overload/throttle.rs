@@ -52,11 +52,6 @@ impl Throttle {
         self.window = Window::new(self.configuration.window);
     }
 
-    /// Whether it ever turns a call away.
-    pub(crate) fn is_enabled(&self) -> bool {
-        self.configuration.enabled
-    }
-
     /// Whether a call may go out; it counts as a request either way.
     pub fn admit(&mut self, now: Instant, draw: &mut Draw) -> bool {
         if !self.configuration.enabled {

@@ -10,7 +10,7 @@
 //! An ejection lasts `ejection` × the number of recent ejections, up to a cap. Then the replica
 //! gets one call at a time as a probe; after `probes` good ones in a row it is back, a bad one
 //! ejects it again. A probe that gets no response blocks for one interval and is then replaced;
-//! its late response decides nothing, nor do responses to calls from before the ejection.
+//! only its success still counts, so that replicas with slower responses return too.
 //!
 //! At most `ejected_share` of the replicas are ejected, and never all: if most are bad, the cause
 //! is probably elsewhere. (Envoy computes the share in the same way since `always_eject_one_host`
@@ -127,6 +127,8 @@ struct Replica {
     state: State,
     /// Raised whenever responses to earlier calls lose their meaning.
     epoch: u32,
+    /// The epoch in which it was last ejected. Later ones are those of its probes.
+    ejected_in: u32,
     failures_in_row: u32,
     /// Which of its last 16 calls timed out or got an error, the latest in the lowest bit,
     /// and when that ended.
@@ -274,7 +276,10 @@ impl Outliers {
         }
         let like_before = self.out > 0 && self.is_slow(latency);
         let replica = self.replicas.get_or_default(position);
-        if pass.epoch != Some(replica.epoch) {
+        let is_good_probe = matches!(replica.state, State::Probing { .. })
+            && ending == CallOutcome::Ok
+            && pass.epoch > Some(replica.ejected_in);
+        if pass.epoch != Some(replica.epoch) && !is_good_probe {
             return None;
         }
         let refused = ending == CallOutcome::Refused && !self.configuration.refusals;
@@ -465,6 +470,7 @@ impl Outliers {
         }
         replica.state = State::Ejected { until };
         replica.epoch = replica.epoch.wrapping_add(1);
+        replica.ejected_in = replica.epoch;
         replica.failures_in_row = 0;
         replica.latencies = judge::Recent::default();
         OutlierVerdict::Ejected { replica: position, cause }

@@ -98,7 +98,18 @@ fn a_bad_probe_ejects_for_longer_up_to_the_cap() {
 }
 
 #[test]
-fn a_lost_probe_is_replaced_and_its_late_response_decides_nothing() {
+fn a_replica_whose_responses_take_longer_than_the_interval_returns() {
+    let mut outliers = outliers(3);
+    let before = outliers.dispatched(0, at(0));
+    eject_first(&mut outliers, 0);
+    let [first, second, _] = [5_000, 7_000, 9_000].map(|sent| outliers.dispatched(0, at(sent)));
+    let verdicts = [before, first, second]
+        .map(|pass| outliers.ended(0, pass, CallOutcome::Ok, ms(30_000), at(37_000)));
+    assert_eq!(verdicts, [None, None, Some(OutlierVerdict::Returned(0))]);
+}
+
+#[test]
+fn a_lost_probe_is_replaced_and_its_late_failure_decides_nothing() {
     let mut outliers = outliers(3);
     let before = outliers.dispatched(0, at(0));
     eject_first(&mut outliers, 0);

@@ -6,6 +6,7 @@
 //! readings, and the instants at which they came.
 
 mod baseline;
+mod call_samples;
 mod clock_offset;
 mod configuration;
 mod cpu_delay;
@@ -28,6 +29,7 @@ mod tests;
 
 use std::fmt;
 
+pub(crate) use call_samples::{CallSamples, CalledReplica};
 pub use clock_offset::ClockOffset;
 pub use configuration::CheckConfiguration;
 pub use cpu_delay::CpuDelay;

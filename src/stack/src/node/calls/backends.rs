@@ -1,16 +1,14 @@
-//! What a proxy does around its calls: health checks of the replicas, the queue for connections,
-//! and where a retry may go.
+//! What a proxy does around its calls: health checks of the replicas, and the queue for connections.
 
 use hms_machine::{
     AgentId, Call, CallEnd, CallId, CallOutcome, Cause, Component, Directory, Duration, Instant,
     Reason, Record, ServiceId,
 };
 
-use super::{Calls, Cx, Placement};
-use crate::balancing::{CheckAction, RetryTarget};
+use super::{Calls, Cx};
+use crate::balancing::{CheckAction, Constraints, Pool};
 use crate::node::cluster_view::ClusterView;
 use crate::node::message::StackMessage;
-use crate::overload::{Attempt, RetryConfiguration};
 
 /// An attempt that times out this close to its call's deadline was ended by that deadline. The
 /// margin covers the drift of the node's clock.
@@ -21,69 +19,6 @@ const AT_DEADLINE: Duration = Duration::from_millis(1);
 const BEFORE_DEADLINE: Duration = Duration::from_millis(1);
 
 impl Calls {
-    /// Narrows the gathered candidates to those that a retry may go to.
-    pub(super) fn narrow_for_retry(&mut self, placement: Placement, retry_target: RetryTarget) {
-        let Some(open) = placement
-            .call
-            .and_then(|call| self.open.get(&call))
-            .filter(|open| !open.tried.is_empty())
-        else {
-            return;
-        };
-        let is_untried = |agent: AgentId| !open.tried.contains(&agent);
-        match retry_target {
-            // Balancing itself decides about the replica of the previous attempt.
-            RetryTarget::Other | RetryTarget::Any => {}
-            RetryTarget::Untried => {
-                if self
-                    .candidates
-                    .iter()
-                    .any(|candidate| candidate.eligible && is_untried(candidate.agent))
-                {
-                    self.candidates.retain(|candidate| is_untried(candidate.agent));
-                }
-            }
-            RetryTarget::UntriedOnly => {
-                self.candidates.retain(|candidate| is_untried(candidate.agent))
-            }
-            RetryTarget::Same => {
-                if let Some(mut same) =
-                    self.candidates.iter().copied().find(|candidate| !is_untried(candidate.agent))
-                {
-                    same.eligible = true;
-                    self.candidates.clear();
-                    self.candidates.push(same);
-                }
-            }
-        }
-    }
-
-    /// The rules for the retry of this attempt: with `retry.turnaround`, most retries have no
-    /// backoff.
-    pub(super) fn retry_rules(
-        &self,
-        end: CallEnd,
-        view: ClusterView<'_>,
-        now: Instant,
-    ) -> RetryConfiguration {
-        let errors = self.open[&end.call].retries_status;
-        let rules = RetryConfiguration { errors, ..view.configuration.retry };
-        if !rules.turnaround {
-            return rules;
-        }
-        let replicas = view.directory.services[end.service.index()].agents.len();
-        let healthy = (0..replicas)
-            .filter(|position| self.callees[end.service].is_healthy(*position, now))
-            .count();
-        let same_replica =
-            view.configuration.balancing.retry_target == RetryTarget::Same || healthy <= 1;
-        if end.outcome == CallOutcome::Refused && same_replica {
-            rules
-        } else {
-            RetryConfiguration { pause: Duration::ZERO, ..rules }
-        }
-    }
-
     /// Keeps the connection of a failed attempt for its retry, if one follows. Without a
     /// redispatch, HAProxy gives the slot to no queued request (`stream_choose_redispatch`).
     #[cold]
@@ -92,42 +27,20 @@ impl Calls {
             && open.in_flight.is_empty()
         {
             open.reserved = Some(position);
-            self.callees[open.service].connections.acquire(position);
+            self.callees[open.service].pool.connections.acquire(position);
         }
-    }
-
-    /// Whether an attempt has to wait for a connection: there are replicas that could take it, but
-    /// all are at their limit.
-    pub(super) fn must_queue(
-        &mut self,
-        placement: Placement,
-        view: ClusterView<'_>,
-        now: Instant,
-    ) -> bool {
-        if !self.callees[placement.service].connections.is_limited() {
-            return false;
-        }
-        self.gather_candidates(placement, &[], view, now);
-        self.saturated && !self.candidates.iter().any(|candidate| candidate.eligible)
     }
 
     /// Puts an attempt into the queue. The driver asks about it again when it has waited too long.
     #[cold]
-    pub(super) fn enqueue(
-        &mut self,
-        call: Call,
-        paid: Option<Attempt>,
-        view: ClusterView<'_>,
-        cx: &mut Cx<'_>,
-    ) {
+    pub(super) fn enqueue(&mut self, call: Call, view: ClusterView<'_>, cx: &mut Cx<'_>) {
         cx.because(Reason::CallerBulkhead);
         let Some(open) = self.open.get_mut(&call.id) else { return };
-        open.paid = paid;
         let left = call.deadline.saturating_since(cx.now).saturating_sub(BEFORE_DEADLINE);
         let timeout = if left.is_zero() {
             None
         } else {
-            self.callees[call.service].connections.enqueue(call.id)
+            self.callees[call.service].pool.connections.enqueue(call.id)
         };
         let Some(timeout) = timeout else { return self.fall_back_or_give_up(call.id, view, cx) };
         open.queued = Some(Box::new(call));
@@ -142,15 +55,15 @@ impl Calls {
         view: ClusterView<'_>,
         cx: &mut Cx<'_>,
     ) {
-        if self.callees[service].connections.first().is_some() {
+        if self.callees[service].pool.connections.first().is_some() {
             self.send_queued(service, view, cx);
         }
     }
 
     #[cold]
     fn send_queued(&mut self, service: ServiceId, view: ClusterView<'_>, cx: &mut Cx<'_>) {
-        while let Some(id) = self.callees[service].connections.first() {
-            let open = &self.open[&id];
+        while let Some(id) = self.callees[service].pool.connections.first() {
+            let open = self.open.get_mut(&id).expect("a queued call is open");
             let call = **open.queued.as_ref().expect("a call leaves the queue when it is closed");
             // Its caller has crashed, or the driver would have asked about it again.
             if call.deadline <= cx.now {
@@ -159,36 +72,35 @@ impl Calls {
             }
             // The attempt takes the connection that has become free, whichever replica it has tried
             // before.
-            let placement =
-                Placement { previous: None, call: None, paid: open.paid, ..Placement::of(&call) };
-            self.gather_candidates(placement, &[], view, cx.now);
-            if !self.candidates.iter().any(|candidate| candidate.eligible) {
+            let any = Constraints::default();
+            let callee = &mut self.callees[service];
+            if !callee.candidates(&any, &self.breakers, view, cx.now).any_eligible() {
                 return;
             }
-            if let Some(open) = self.open.get_mut(&id) {
-                open.paid = None;
-            }
-            let Some(placed) = self.place_attempt(placement, &[], view, cx) else { return };
-            self.callees[service].connections.dequeue(id);
-            self.send_attempt(id, placed, cx);
+            let ordinal = call.trace.wrapping_add(u64::from(call.attempt));
+            let placed =
+                callee.place(&any, ordinal, open.paid.take(), &mut self.breakers, view, cx);
+            let Some(attempt) = placed else { return };
+            callee.pool.connections.dequeue(id);
+            self.send_attempt(id, attempt, cx);
         }
     }
 
-    /// Passes the outcome of an attempt to the health checks. `retried`: another attempt follows.
+    /// Passes the outcome of an attempt to the health checks, once it is known whether another follows.
     pub(super) fn check_outcome(
         &mut self,
         end: CallEnd,
-        (service, position): (ServiceId, usize),
-        retried: bool,
+        position: usize,
         errors_count: bool,
         cx: &mut Cx<'_>,
     ) {
-        let callee = &mut self.callees[service];
+        let callee = &mut self.callees[end.service];
         let ok = end.outcome == CallOutcome::Ok;
+        let retried = !ok && self.open.contains_key(&end.call);
         // HAProxy retries a response before it looks at it; only a failed connection counts first
         // (`http_wait_for_response`).
         if (!retried || end.outcome == CallOutcome::Refused)
-            && callee.active.observe(position, ok).is_some()
+            && callee.pool.active.observe(position, ok).is_some()
         {
             record_health(end.agent, Some(Cause::Errors), cx);
         }
@@ -199,16 +111,16 @@ impl Calls {
             // If the client gives up first, nginx logs status 499 and does not blame the server.
             CallOutcome::TimedOut => end.deadline.saturating_since(cx.now) > AT_DEADLINE,
         };
-        if let Some(is_up) = callee.passive.ended(position, failed, cx.now) {
+        if let Some(is_up) = callee.pool.passive.ended(position, failed, cx.now) {
             record_health(end.agent, (!is_up).then_some(Cause::Errors), cx);
         }
     }
 
     /// Sends the active health checks that are due, and counts those that have timed out.
     pub(super) fn on_checks_timeout(&mut self, view: ClusterView<'_>, cx: &mut Cx<'_>) {
-        for (service, callee) in self.callees.iter_mut() {
-            let agents = &view.directory.services[service.index()].agents;
-            callee.active.on_timeout(cx.now, |position, action| {
+        for callee in self.callees.iter_mut() {
+            let agents = view.replicas(callee.service);
+            callee.pool.active.on_timeout(cx.now, |position, action| {
                 act_on_check(agents[position], action, view, cx)
             });
         }
@@ -225,55 +137,36 @@ impl Calls {
         cx: &mut Cx<'_>,
     ) {
         cx.charge(Component::Health);
-        let service = view.directory.agents[agent.index()].service;
-        let Ok(position) = view.directory.services[service.index()].agents.binary_search(&agent)
-        else {
-            return;
-        };
-        let mut changed = Vec::new();
-        for (service, callee) in self.callees.iter_mut().filter(|(called, _)| *called == service) {
-            if let Some(action) = callee.active.checked(position, sent, ok, cx.now) {
-                act_on_check(agent, action, view, cx);
-                changed.push(service);
-            }
-        }
-        for service in changed {
-            self.serve_queue(service, view, cx);
+        let Some((pool, position)) = self.pool_of(agent, view.directory) else { return };
+        if let Some(action) = pool.active.checked(position, sent, ok, cx.now) {
+            act_on_check(agent, action, view, cx);
+            self.serve_queue(view.directory.agents[agent.index()].service, view, cx);
         }
         self.schedule_checks();
     }
 
     pub(super) fn schedule_checks(&mut self) {
         self.check_at =
-            self.callees.iter_mut().filter_map(|(_, callee)| callee.active.deadline()).min();
+            self.callees.iter_mut().filter_map(|callee| callee.pool.active.deadline()).min();
     }
 
     /// Replicas were added or removed. Nothing is kept of what was seen of removed ones.
     pub(crate) fn redeploy(&mut self, directory: &Directory, now: Instant) {
-        for (service, callee) in self.callees.iter_mut() {
-            let agents = &directory.services[service.index()].agents;
-            callee.outliers.resize(agents.len());
-            callee.active.resize(agents.len(), now);
-            callee.passive.resize(agents.len());
-            callee.connections.grow(agents.len());
-            callee.last = callee.last.filter(|last| agents.contains(last));
+        for callee in self.callees.iter_mut() {
+            callee.pool.resize(&directory.services[callee.service.index()].agents, now);
         }
         self.schedule_checks();
     }
 
-    /// A replica has a new pod, which is not ejected for the failures of the old one.
-    pub(crate) fn replace(&mut self, agent: AgentId, directory: &Directory) {
-        let service = directory.agents[agent.index()].service;
-        if let Some(callee) = self.callees.get_mut(service)
-            && let Ok(position) = directory.services[service.index()].agents.binary_search(&agent)
-        {
-            callee.outliers.replace(position);
-        }
-    }
-
-    /// The start of the cluster is over. Its failures are forgotten before the next call is placed.
-    pub(crate) fn cluster_started(&mut self) {
-        self.forgets_start = true;
+    /// The pool of a replica whose service has been called, and its position there.
+    pub(crate) fn pool_of(
+        &mut self,
+        replica: AgentId,
+        directory: &Directory,
+    ) -> Option<(&mut Pool, usize)> {
+        let service = directory.agents[replica.index()].service;
+        let position = directory.services[service.index()].agents.binary_search(&replica).ok()?;
+        Some((&mut self.callees.get_mut(service)?.pool, position))
     }
 
     /// Closes breakers, readmits replicas and refills budgets.
@@ -283,9 +176,11 @@ impl Calls {
         self.breakers.forget_failures(now, |key, transition| {
             super::record_transition(key, Some(transition), cx)
         });
-        for (service, callee) in self.callees.iter_mut() {
-            let agents = &view.directory.services[service.index()].agents;
-            callee.forget_failures(|position| record_health(agents[position], None, cx));
+        for callee in self.callees.iter_mut() {
+            let agents = view.replicas(callee.service);
+            callee.budget.refill();
+            callee.limits.throttle.forget();
+            callee.pool.forget_failures(|position| record_health(agents[position], None, cx));
         }
     }
 }

@@ -4,19 +4,19 @@
 //! by `retry.attempts` and by what the caller allows
 //! ([`CallSite::may_retry`](hms_machine::CallSite)).
 
-use std::cmp::Reverse;
-
 use hms_machine::{
-    AgentId, Call, CallEnd, CallId, CallOutcome, CallSite, CallSource, Duration, FallbackResponse,
-    Instant, Origin, Purpose, Reason, Record, ServiceId, ServicePlace,
+    AgentId, Call, CallEnd, CallId, CallOutcome, CallSite, Duration, FallbackResponse, Instant,
+    Origin, Purpose, Reason, Record, ServiceId,
 };
 
-use super::{Calls, Cx, Placement};
+use super::callee::Callee;
+use super::{Calls, Cx, OpenCall};
 use crate::Configuration;
-use crate::breaker::{Chain, Fallback};
-use crate::node::callee::Callee;
+use crate::balancing::{Constraints, RetryTarget};
+use crate::beliefs::capacity::Capacity;
+use crate::breaker::Fallback;
 use crate::node::cluster_view::ClusterView;
-use crate::overload::{Failed, GiveUp, Prospect, RetryAdvice, RetryConfiguration};
+use crate::overload::{Attempt, Failed, GiveUp, Prospect, RetryAdvice, RetryConfiguration};
 
 const RETRY: Purpose = Purpose::named("stack/retry");
 
@@ -31,13 +31,43 @@ const POISON_LASTS: Duration = Duration::from_secs(30);
 
 /// Why a call turns to its fallback chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Setback {
+enum Setback {
     /// A breaker or a limit has held the attempt back.
     NotAdmitted,
     /// An attempt has failed, and another one is allowed.
     Failed,
     /// The last attempt that is allowed has failed.
     OutOfAttempts,
+}
+
+/// A report that a service sheds requests counts for so many heartbeats.
+const SHEDDING_HEARTBEATS: u64 = 5;
+
+impl Callee {
+    /// The budget's permission to try again after an attempt with this outcome.
+    pub(super) fn pay_for_retry(
+        &mut self,
+        outcome: CallOutcome,
+        deadline: Instant,
+        view: ClusterView<'_>,
+        now: Instant,
+    ) -> Option<Attempt> {
+        let Configuration { retry_budget, health, .. } = view.configuration;
+        let estimator = &self.pool.estimator;
+        // Calls also pile up behind a delay. A service that can shed says whether it is overloaded.
+        let denies_overload =
+            retry_budget.trust_shedding && self.sheds && estimator.sheds_since(now).is_none();
+        let wastes_work = estimator.has_timeouts()
+            && !denies_overload
+            && self.pool.capacity(view.routes(), now) != Capacity::Spare;
+        // Each retry repeats the work before the error. Retries still get calls through an overload
+        // that is short compared with their deadline.
+        let within = health.heartbeat.saturating_mul(SHEDDING_HEARTBEATS);
+        let is_storm = retry_budget.trust_shedding
+            && self.errors.lasted(now) > deadline.saturating_since(now) / 2
+            && view.routes().sheds_behind(self.service, within, now);
+        self.budget.retry(outcome, wastes_work || is_storm, now)
+    }
 }
 
 impl Calls {
@@ -51,94 +81,45 @@ impl Calls {
         view: ClusterView<'_>,
         cx: &mut Cx<'_>,
     ) {
-        let configuration = &view.configuration.retry;
-        let may_ask_again = configuration.enabled && configuration.denials && self.at_ingress;
-        let open = match self.open.get_mut(&call.id) {
-            Some(open) if may_ask_again => open,
-            Some(_) | None => {
-                return self.try_next_fallback(call.id, Setback::NotAdmitted, view, cx);
-            }
-        };
-        open.attempts.record(CallOutcome::Refused);
-        let (attempts, chain) = (open.attempts, self.callees[open.service].chain);
-        let draw = &mut cx.draw_at(
-            RETRY,
-            call.trace.wrapping_add(u64::from(attempts.ended)).wrapping_add(1 << 48),
-        );
-        let failed =
-            Failed { attempts, ending: CallOutcome::Refused, prospect: Prospect::SameReplica };
-        let advice = configuration.decide(failed, Some(call.deadline), cx.now, draw);
-        let fallback = first_fallback(&chain, &view.directory.services[call.service.index()]);
-        match advice {
-            RetryAdvice::Retry { after } if fallback.is_none() => cx.retry(call.id, after),
-            RetryAdvice::Retry { .. } | RetryAdvice::GiveUp(_) => {
-                self.try_next_fallback(call.id, Setback::NotAdmitted, view, cx)
-            }
-        }
-    }
-
-    /// What another attempt can hope for.
-    fn prospect(&mut self, end: CallEnd, view: ClusterView<'_>, cx: &Cx<'_>) -> Prospect {
-        let now = cx.now;
-        // A server holds a worker during its backoff, which short deadlines leave no time for.
-        let has_time = self.at_ingress
-            || end.deadline.saturating_since(now) > view.configuration.retry.pause_alone;
-        let has_shared_errors = has_time
-            && end.outcome == CallOutcome::Error
-            && self.callees[end.service].errors.are_shared();
-        if !self.may_wait(view, now) {
-            if has_shared_errors && is_essential(end.service, view, cx) {
-                Prospect::SharedErrors
-            } else {
-                Prospect::Soon
-            }
-        } else if self.callees[end.service].is_out() {
-            Prospect::Restart
-        } else if has_shared_errors && (end.attempt == 0 || !self.is_only_replica(end, view, now)) {
-            Prospect::SharedErrors
-        } else if (end.outcome == CallOutcome::Refused && end.attempt > 0)
-            || self.is_only_replica(end, view, now)
+        let rules = &view.configuration.retry;
+        if rules.enabled
+            && rules.denials
+            && self.at_ingress
+            && fallback_response(call.service, view).is_none()
+            && let Some(OpenCall { attempts, .. }) = self.open.get_mut(&call.id)
         {
-            // Where a retry is refused as well, the other replicas are probably as full.
-            Prospect::SameReplica
-        } else {
-            Prospect::Soon
+            let ending = CallOutcome::Refused;
+            attempts.record(ending);
+            let failed = Failed { attempts: *attempts, ending, prospect: Prospect::SameReplica };
+            let ordinal = call.trace.wrapping_add(u64::from(attempts.ended)).wrapping_add(1 << 48);
+            let draw = &mut cx.draw_at(RETRY, ordinal);
+            if let RetryAdvice::Retry { after } =
+                rules.decide(failed, Some(call.deadline), cx.now, draw)
+            {
+                return cx.retry(call.id, after);
+            }
         }
+        self.try_next_fallback(call.id, Setback::NotAdmitted, view, cx);
     }
 
-    /// Whether one more call may wait for a restart. A server holds a worker meanwhile, so half of
-    /// the workers of any agent here are kept for requests that do not need the missing service.
-    fn may_wait(&mut self, view: ClusterView<'_>, now: Instant) -> bool {
-        self.waiting.retain(|until| *until > now);
-        let workers = |agent: &AgentId| {
-            view.directory.services[view.directory.agents[agent.index()].service.index()].workers
-        };
-        let fewest = view.assignments.agents_of(self.me).iter().map(workers).min();
-        fewest.is_none_or(|workers| self.waiting.len() < workers as usize / 2)
-    }
-
-    /// Whether no other replica could serve what this one did not.
-    fn is_only_replica(&mut self, end: CallEnd, view: ClusterView<'_>, now: Instant) -> bool {
-        if end.outcome == CallOutcome::Error && end.origin == Origin::Dependency {
-            return true;
-        }
-        let service = end.service;
-        let placement = Placement::any(service, 0);
-        self.gather_candidates(placement, &[], view, now);
-        !self.candidates.iter().any(|candidate| candidate.eligible && candidate.agent != end.agent)
-    }
-
-    /// The last attempt of a call has failed.
+    /// The last attempt under way has failed. `retries_status`: an error with its status is retried.
     #[inline(never)]
-    pub(super) fn retry_or_not(&mut self, end: CallEnd, view: ClusterView<'_>, cx: &mut Cx<'_>) {
-        let failed = Failed {
-            attempts: self.open[&end.call].attempts,
-            ending: end.outcome,
-            prospect: self.prospect(end, view, cx),
-        };
-        if self.is_retry_storm(end, view, cx.now) {
-            self.callees[end.service].budget.enforce(cx.now);
+    pub(super) fn on_attempt_failed(
+        &mut self,
+        end: CallEnd,
+        retries_status: bool,
+        view: ClusterView<'_>,
+        cx: &mut Cx<'_>,
+    ) {
+        if !view.configuration.retry.enabled {
+            if !end.retries {
+                self.fall_back_or_give_up(end.call, view, cx);
+            }
+            return;
         }
+        let prospect = self.prospect(end, view, cx);
+        let failed =
+            Failed { attempts: self.open[&end.call].attempts, ending: end.outcome, prospect };
         cx.because(Reason::RetryRules);
         let draw = &mut cx.draw_at(RETRY, end.trace.wrapping_add(u64::from(end.attempt)));
         let site = cx.call_site();
@@ -150,32 +131,32 @@ impl Calls {
         // own.
         let is_wanted = end.retries
             || (site.is_some_and(|site| site.attempts_max.is_none()) && own_attempts.is_some());
-        match self.rules_for(self.retry_rules(end, view, cx.now), site).decide(
-            failed,
-            Some(end.deadline),
-            cx.now,
-            draw,
-        ) {
+        let rules =
+            RetryConfiguration { errors: retries_status, ..self.backoff_rules(end, view, cx) };
+        match rules.decide(failed, Some(end.deadline), cx.now, draw) {
             RetryAdvice::Retry { after } if is_allowed && is_wanted => {
-                let wait = self.backpressure(end, site, view, cx.now);
-                let wait = wait.mul_f64(1.0 - draw.uniform() / 2.0);
-                let paid = self.callees[end.service].pay_for_retry(end.outcome, cx.now);
+                // Only clients wait for an overload to pass: a server would hold a worker.
+                let is_patient = self.at_ingress && rules.denials && rules.backpressure;
+                let callee = &mut self.callees[end.service];
+                let paid = callee.pay_for_retry(end.outcome, end.deadline, view, cx.now);
                 if paid.is_none() {
                     cx.because(Reason::RetryBudget);
-                }
-                if paid.is_some() || self.waits_out_overload(view) {
-                    if let Some(open) = self.open.get_mut(&end.call) {
-                        open.paid = paid;
-                        open.unpaid = paid.is_none().then_some(end.outcome);
-                        open.held_until = (wait > after).then(|| cx.now.saturating_add(wait));
-                        self.held.extend(open.held_until.map(Reverse));
+                    if !is_patient {
+                        return self.try_next_fallback(end.call, setback, view, cx);
                     }
-                    if failed.prospect != Prospect::Soon && !self.at_ingress {
-                        self.waiting.push(cx.now.saturating_add(after));
-                    }
-                    return cx.retry(end.call, after);
                 }
-                self.try_next_fallback(end.call, setback, view, cx);
+                let wait = if is_patient { self.backpressure(end, view, cx) } else { None };
+                let wait = wait.unwrap_or_default().mul_f64(1.0 - draw.uniform() / 2.0);
+                let until = cx.now.saturating_add(wait.max(after));
+                if wait > after || (prospect != Prospect::Soon && !self.at_ingress) {
+                    self.waiting.add(until);
+                }
+                if let Some(open) = self.open.get_mut(&end.call) {
+                    open.paid = paid;
+                    open.unpaid = paid.is_none().then_some(end.outcome);
+                    open.held_until = (wait > after).then_some(until);
+                }
+                cx.retry(end.call, after);
             }
             // Too late for any replica, or not safe to repeat at any.
             RetryAdvice::GiveUp(GiveUp::Late | GiveUp::NotRetried) => {
@@ -195,15 +176,92 @@ impl Calls {
         }
     }
 
-    /// Whether retries are likely to sustain an overload behind the callee. Unlike a refusal, its
-    /// error comes after work, which each retry repeats. Retries still get calls through an overload
-    /// that is short compared with their deadline.
-    fn is_retry_storm(&self, end: CallEnd, view: ClusterView<'_>, now: Instant) -> bool {
-        let left = end.deadline.saturating_since(now);
-        end.origin == Origin::Dependency
-            && view.configuration.retry_budget.trust_shedding
-            && self.callees[end.service].errors.lasted(now) > left.saturating_mul(2)
-            && view.sheds_behind(end.service, now)
+    /// What another attempt can hope for.
+    fn prospect(&mut self, end: CallEnd, view: ClusterView<'_>, cx: &Cx<'_>) -> Prospect {
+        let callee = &mut self.callees[end.service];
+        let errors = callee.errors;
+        let is_error = end.outcome == CallOutcome::Error;
+        let is_shared = is_error && errors.are_shared();
+        // A waiting call holds a worker. Half of them are kept for requests that do not need this service.
+        let waiting = self.waiting.count(cx.now);
+        let lacks_workers = |local: &AgentId| {
+            let service = view.directory.agents[local.index()].service;
+            waiting >= view.directory.services[service.index()].workers as usize / 2
+        };
+        let mut is_only_replica = || {
+            (is_error && end.origin == Origin::Dependency)
+                || callee
+                    .candidates(&Constraints::default(), &self.breakers, view, cx.now)
+                    .eligible()
+                    .all(|replica| replica == end.agent)
+        };
+        if view.assignments.agents_of(self.me).iter().any(lacks_workers) {
+            Prospect::Soon
+        } else if errors.is_out() {
+            Prospect::Restart
+        } else if is_shared && (end.attempt == 0 || !is_only_replica()) {
+            Prospect::SharedErrors
+        } else if (end.outcome == CallOutcome::Refused && end.attempt > 0) || is_only_replica() {
+            // Where a retry is refused as well, the other replicas are probably as full.
+            Prospect::SameReplica
+        } else {
+            Prospect::Soon
+        }
+    }
+
+    /// The stack's retry rules, with the backoff for this attempt.
+    fn backoff_rules(
+        &self,
+        end: CallEnd,
+        view: ClusterView<'_>,
+        cx: &Cx<'_>,
+    ) -> RetryConfiguration {
+        let mut rules = view.configuration.retry;
+        if rules.turnaround {
+            let is_healthy = |at: &usize| self.callees[end.service].pool.is_healthy(*at, cx.now);
+            let is_same_replica = view.configuration.balancing.retry_target == RetryTarget::Same
+                || (0..view.replicas(end.service).len()).filter(is_healthy).count() <= 1;
+            if !(end.outcome == CallOutcome::Refused && is_same_replica) {
+                rules.pause = Duration::ZERO;
+            }
+        }
+        match cx.call_site() {
+            Some(CallSite { backoff: Some(backoff), .. }) => rules.with_fixed_backoff(backoff),
+            // A server holds a worker while it waits for a restart, so it waits only within the
+            // time that it has planned for the call.
+            Some(site) if !self.at_ingress => RetryConfiguration {
+                pause_alone: rules.pause_alone.min(site.planned_left / 2),
+                ..rules
+            },
+            Some(_) | None => rules,
+        }
+    }
+
+    /// How long a client's call waits for an overload or for shared errors to pass. Each attempt
+    /// that is left keeps its share of the time until the deadline.
+    fn backpressure(
+        &mut self,
+        end: CallEnd,
+        view: ClusterView<'_>,
+        cx: &Cx<'_>,
+    ) -> Option<Duration> {
+        let site = cx.call_site();
+        let rules = &view.configuration.retry;
+        let attempts = site.and_then(|site| site.attempts_max).unwrap_or(rules.attempts);
+        let shares = attempts.min(rules.attempts).saturating_sub(end.attempt).max(2);
+        let left = end.deadline.saturating_since(cx.now);
+        let Callee { pool, errors, .. } = &self.callees[end.service];
+        let is_last_chance = shares == 2 && fallback_response(end.service, view).is_none();
+        let states_backoff = site.is_some_and(|site| site.backoff.is_some());
+        let wait = if end.origin == Origin::Overload {
+            self.waiting.after_shedding(&pool.estimator, self.open.len(), left, cx.now)?
+        } else if end.outcome == CallOutcome::Error && is_last_chance && !states_backoff {
+            let longest = rules.pause_alone.saturating_mul(LAST_RETRY_FACTOR);
+            errors.time_to_pass(left, cx.now)?.min(longest)
+        } else {
+            return None;
+        };
+        Some(wait.min(left / u64::from(shares)))
     }
 
     /// A host blames a request for a crash. After an ordinary crash it deserves its retry, so it
@@ -220,65 +278,8 @@ impl Calls {
         }
     }
 
-    /// Whether calls wait for an overload to pass. Those of servers would hold a worker meanwhile.
-    fn waits_out_overload(&self, view: ClusterView<'_>) -> bool {
-        let rules = &view.configuration.retry;
-        self.at_ingress && rules.denials && rules.backpressure
-    }
-
-    /// How long a client's call waits for an overload or for shared errors to pass. Each attempt
-    /// that is left keeps its share of the time until the deadline.
-    fn backpressure(
-        &mut self,
-        end: CallEnd,
-        site: Option<CallSite>,
-        view: ClusterView<'_>,
-        now: Instant,
-    ) -> Duration {
-        if !self.waits_out_overload(view) {
-            return Duration::ZERO;
-        }
-        while self.held.peek().is_some_and(|Reverse(until)| *until <= now) {
-            self.held.pop();
-        }
-        let rules = &view.configuration.retry;
-        let attempts = site.and_then(|site| site.attempts_max).unwrap_or(rules.attempts);
-        let shares = attempts.min(rules.attempts).saturating_sub(end.attempt).max(2);
-        let left = end.deadline.saturating_since(now);
-        let Callee { pressure, errors, chain, .. } = &self.callees[end.service];
-        let wait = if end.origin == Origin::Overload {
-            // Calls that the callee cannot catch up with would only prolong the overload.
-            (pressure.is_capacity_unknown(left, now)
-                || pressure.can_catch_up(self.held.len(), left))
-            .then(|| pressure.time_to_clear(self.open.len(), now))
-        } else {
-            // Only the last chance of a call is worth so long a wait.
-            let may_wait = end.outcome == CallOutcome::Error
-                && shares == 2
-                && site.is_none_or(|site| site.backoff.is_none())
-                && first_fallback(chain, &view.directory.services[end.service.index()]).is_none();
-            let longest = rules.pause_alone.saturating_mul(LAST_RETRY_FACTOR);
-            errors.time_to_pass(left, now).filter(|_| may_wait).map(|wait| wait.min(longest))
-        };
-        wait.unwrap_or_default().min(left / u64::from(shares))
-    }
-
-    /// The stack's retry rules, adapted to what the caller states.
-    fn rules_for(&self, rules: RetryConfiguration, site: Option<CallSite>) -> RetryConfiguration {
-        match site {
-            Some(CallSite { backoff: Some(backoff), .. }) => rules.with_fixed_backoff(backoff),
-            // A server holds a worker while it waits for a restart, so it waits only within the
-            // time that it has planned for the call.
-            Some(site) if !self.at_ingress => RetryConfiguration {
-                pause_alone: rules.pause_alone.min(site.planned_left / 2),
-                ..rules
-            },
-            Some(_) | None => rules,
-        }
-    }
-
     /// Takes the next possible step of the fallback chain.
-    pub(super) fn try_next_fallback(
+    fn try_next_fallback(
         &mut self,
         id: CallId,
         setback: Setback,
@@ -286,33 +287,22 @@ impl Calls {
         cx: &mut Cx<'_>,
     ) {
         let Some(open) = self.open.get_mut(&id) else { return };
-        let chain = self.callees[open.service].chain;
-        let place = &view.directory.services[open.service.index()];
-        while let Some(step) = open.fallback.next(&chain) {
-            if let Some(response) = response_of(step, place) {
-                return self.respond_with_fallback(id, response, cx);
+        while let Some(step) = open.fallback.next(&view.configuration.fallback.chain()) {
+            if let Some(response) = step.response(&view.directory.services[open.service.index()]) {
+                self.close_call(id);
+                return cx.fall_back(id, response);
             }
-            match step {
-                Fallback::Queue if setback != Setback::OutOfAttempts => {
-                    return cx.retry(id, QUEUE_BACKOFF);
+            if step == Fallback::Queue && setback != Setback::OutOfAttempts {
+                return cx.retry(id, QUEUE_BACKOFF);
+            }
+            // A call that the limits of the service have refused would be refused at any replica.
+            if step.calls_again() && setback == Setback::Failed {
+                let callee = &mut self.callees[open.service];
+                open.paid = callee.pay_for_retry(CallOutcome::Error, open.deadline, view, cx.now);
+                if open.paid.is_some() {
+                    open.other_zone = step == Fallback::OtherZone;
+                    return cx.retry(id, Duration::ZERO);
                 }
-                // A call that the limits of the service have refused would be refused at all its
-                // replicas. A further attempt also needs a token of the budget.
-                Fallback::OtherReplica | Fallback::OtherZone if setback == Setback::Failed => {
-                    let paid = self.callees[open.service].pay_for_retry(CallOutcome::Error, cx.now);
-                    if paid.is_some() {
-                        open.paid = paid;
-                        open.not_in = (step == Fallback::OtherZone).then_some(self.zone);
-                        return cx.retry(id, Duration::ZERO);
-                    }
-                }
-                Fallback::None
-                | Fallback::Cache
-                | Fallback::Default
-                | Fallback::Degrade
-                | Fallback::Queue
-                | Fallback::OtherReplica
-                | Fallback::OtherZone => {}
             }
         }
         self.close_call(id);
@@ -328,44 +318,17 @@ impl Calls {
         cx: &mut Cx<'_>,
     ) {
         let Some(open) = self.open.get(&id) else { return };
-        match first_fallback(
-            &self.callees[open.service].chain,
-            &view.directory.services[open.service.index()],
-        ) {
-            Some(response) => self.respond_with_fallback(id, response, cx),
-            None => {
-                self.close_call(id);
-                cx.give_up(id);
-            }
+        let response = fallback_response(open.service, view);
+        self.close_call(id);
+        match response {
+            Some(response) => cx.fall_back(id, response),
+            None => cx.give_up(id),
         }
     }
-
-    fn respond_with_fallback(&mut self, id: CallId, response: FallbackResponse, cx: &mut Cx<'_>) {
-        self.close_call(id);
-        cx.fall_back(id, response);
-    }
 }
 
-/// Whether the calling server needs this service for most of its requests, and has no fallback
-/// response. A worker that waits for the service then keeps few other requests from being served.
-pub(super) fn is_essential(service: ServiceId, view: ClusterView<'_>, cx: &Cx<'_>) -> bool {
-    let Some(CallSource::Service(caller)) = cx.call_site().map(|site| site.caller) else {
-        return false;
-    };
+/// The first fallback response of the chain that a service has.
+fn fallback_response(service: ServiceId, view: ClusterView<'_>) -> Option<FallbackResponse> {
     let place = &view.directory.services[service.index()];
-    view.directory.callees(caller).contains(&service) && !place.cached && !place.defaulted
-}
-
-/// The first fallback response of a chain that the service has.
-fn first_fallback(chain: &Chain, place: &ServicePlace) -> Option<FallbackResponse> {
-    chain.steps().find_map(|step| response_of(step, place))
-}
-
-/// The fallback response that a step gives for a service, if the service has it.
-fn response_of(step: Fallback, place: &ServicePlace) -> Option<FallbackResponse> {
-    match step {
-        Fallback::Default | Fallback::Degrade if place.defaulted => Some(FallbackResponse::Default),
-        Fallback::Default | Fallback::Cache if place.cached => Some(FallbackResponse::Cache),
-        _ => None,
-    }
+    view.configuration.fallback.chain().steps().find_map(|step| step.response(place))
 }

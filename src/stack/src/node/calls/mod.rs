@@ -12,45 +12,31 @@
 //! attempt; like a retry it needs a token of the budget.
 
 mod backends;
-mod eligibility;
+mod callee;
 mod failures;
-mod placement;
 
-use std::cmp::Reverse;
-use std::collections::{BTreeSet, BinaryHeap};
+use std::collections::BTreeSet;
 
 use hms_machine::{
-    AgentId, BreakerState, Call, CallEnd, CallId, CallOutcome, Cause, Component, Context,
-    Directory, Duration, Instant, NodeId, Origin, Purpose, Reason, Record, ServiceId,
+    AgentId, BreakerState, Call, CallEnd, CallId, CallOutcome, Cause, Component, Directory,
+    Duration, Instant, NodeId, Origin, Reason, Record, ServiceId,
 };
 use smallvec::SmallVec;
 
-use super::callee::{Callee, Callees, Dispatched, Gate};
+use super::Cx;
 use super::cluster_view::ClusterView;
-use super::comparisons::{self, Comparisons};
-use super::health_checks;
-use super::message::StackMessage;
-use crate::balancing::{
-    Candidate, OutlierCause, OutlierVerdict, PeakLatency, RecentErrors, RetryTarget,
-};
-use crate::beliefs::peers::Standing;
-use crate::breaker::{
-    BreakerKey, BreakerOutcome, BreakerPhase, Ended, FallbackProgress, Registry, Transition,
-};
-use crate::collections::{IdMap, VecMap};
+use crate::balancing::{Constraints, OutlierCause, OutlierVerdict, RetryTarget};
+use crate::breaker::{BreakerKey, BreakerPhase, FallbackProgress, Registry, Transition};
+use crate::collections::IdMap;
 use crate::configuration::Configuration;
-use crate::health::checks::Reading;
-use crate::overload::{Attempt, Attempts};
+use crate::health::checks::CallSamples;
+use crate::overload::{Attempt, Attempts, WaitingRetries};
 use crate::supervisor::quarantine::{Admission, Quarantine};
 use backends::record_health;
-use placement::Placement;
-
-const TRIP: Purpose = Purpose::named("stack/breaker");
+use callee::{Callee, Callees, Dispatched};
 
 /// How often abandoned calls are removed; this is checked when another call begins.
 const SWEEP_EVERY: Duration = Duration::from_secs(5);
-
-type Cx<'a> = Context<'a, StackMessage>;
 
 /// The calls of a node.
 #[derive(Clone, Debug)]
@@ -59,79 +45,23 @@ pub(crate) struct Calls {
     zone: u32,
     /// Whether the callers are clients. Others hold a worker while they wait.
     at_ingress: bool,
-    /// Until when calls of servers wait for a restart.
-    waiting: Vec<Instant>,
-    /// Until when calls of clients wait for an overload to pass.
-    held: BinaryHeap<Reverse<Instant>>,
+    waiting: WaitingRetries,
     /// When the node started.
     booted: Instant,
     /// Services that have been called.
     callees: Callees,
-    /// Agents that have been called.
-    seen: VecMap<AgentId, Seen>,
-    /// The agents whose [`Seen::tally`] is not empty.
-    tallied: Vec<AgentId>,
-    comparisons: Comparisons,
-    breakers: Registry,
+    pub(super) breakers: Registry,
     open: IdMap<CallId, OpenCall>,
     /// When the next hedged requests are due.
     hedges: BTreeSet<(Instant, CallId)>,
-    candidates: Vec<Candidate>,
-    /// Whether an otherwise eligible replica is missing from the candidates because of its breaker.
-    blocked_by_breaker: bool,
-    /// The same because of its limit of connections.
-    saturated: bool,
     /// When the next active health check is due or times out.
     check_at: Option<Instant>,
     /// Whether the failures from the start of the cluster are still to be forgotten.
-    forgets_start: bool,
+    pub(super) forgets_start: bool,
     /// Calls that were given up because the agents that worked on them crashed.
     quarantine: Quarantine,
     /// When abandoned calls are removed next.
     sweep_at: Instant,
-}
-
-/// Attempts at one agent, by outcome.
-#[derive(Clone, Copy, Debug, Default)]
-struct Tally {
-    succeeded: u32,
-    failed: u32,
-}
-
-/// What the node's own calls show about an agent.
-#[derive(Clone, Copy, Debug, Default)]
-struct Seen {
-    /// Attempts under way.
-    outstanding: u32,
-    /// Observed only if balancing uses it, or a rollout may make it do so.
-    latency: PeakLatency,
-    /// Observed only with `balancing.avoid_errors`.
-    errors: RecentErrors,
-    /// Attempts that have ended since they were last read.
-    tally: Tally,
-    /// Whether it has responded at least once.
-    has_responded: bool,
-    /// The node from which its latest response came, unless an attempt there has found no process
-    /// since.
-    responds_from: Option<NodeId>,
-}
-
-impl Seen {
-    /// The node to which calls of the agent go. An agent that was moved keeps working on its old
-    /// node until it is ready on the new one, and is called there meanwhile; one with state only
-    /// while its old node reports it as ready.
-    fn destination(&self, agent: AgentId, view: ClusterView<'_>) -> NodeId {
-        let assigned = view.assignments.node_of(agent);
-        let still_serves = |old: &NodeId| {
-            *old != assigned
-                && view.configuration.placement.hand_over
-                && view.peers.standing(agent) == Standing::Out
-                && !view.peers.suspects(*old)
-                && !view.directory.services[view.directory.agents[agent.index()].service.index()]
-                    .stateful
-        };
-        view.peers.old_host(agent).or(self.responds_from.filter(still_serves)).unwrap_or(assigned)
-    }
 }
 
 /// A call in progress.
@@ -146,16 +76,14 @@ struct OpenCall {
     unpaid: Option<CallOutcome>,
     /// The next attempt waits until then for an overload to pass.
     held_until: Option<Instant>,
-    in_flight: SmallVec<[(AgentId, Dispatched); 1]>,
-    /// Whether the error of its last attempt has a status that is retried.
-    retries_status: bool,
+    in_flight: SmallVec<[Dispatched; 1]>,
     /// Otherwise it is never hedged.
     is_idempotent: bool,
     hedged: u32,
     hedge_at: Option<Instant>,
     fallback: FallbackProgress,
-    /// The next attempt must go to another zone than this.
-    not_in: Option<u32>,
+    /// The next attempt must leave the caller's zone.
+    other_zone: bool,
     /// The replicas of its failed attempts.
     tried: SmallVec<[AgentId; 4]>,
     /// The attempt, while it waits for a connection.
@@ -172,29 +100,17 @@ impl Calls {
             me,
             zone: directory.nodes[me.index()].zone,
             at_ingress: directory.nodes[me.index()].edge,
-            waiting: Vec::new(),
-            held: BinaryHeap::new(),
+            waiting: WaitingRetries::default(),
             booted: now,
             callees: Callees::default(),
-            seen: VecMap::new(),
-            tallied: Vec::new(),
-            comparisons: Comparisons::default(),
             breakers: Registry::default(),
             open: IdMap::default(),
             hedges: BTreeSet::new(),
-            candidates: Vec::new(),
-            blocked_by_breaker: false,
-            saturated: false,
             check_at: None,
             forgets_start: false,
             quarantine: Quarantine::default(),
             sweep_at: now.saturating_add(SWEEP_EVERY),
         }
-    }
-
-    /// The breakers, for reports.
-    pub(crate) fn breakers(&self) -> &Registry {
-        &self.breakers
     }
 
     /// Whether this call is in progress here.
@@ -204,7 +120,7 @@ impl Calls {
 
     /// Takes another configuration.
     pub(crate) fn reconfigure(&mut self, old: &Configuration, new: &Configuration) {
-        self.callees.reconfigure(old, new);
+        self.callees.iter_mut().for_each(|callee| callee.reconfigure(old, new));
     }
 
     /// Routes an attempt of a call.
@@ -217,26 +133,14 @@ impl Calls {
         if std::mem::take(&mut self.forgets_start) {
             self.forget_failures(view, cx);
         }
-        // The limits of a service count from the start of the node, whenever the first call to it
-        // comes.
-        let agents = &view.directory.services[call.service.index()].agents;
-        let new_callee = || {
-            let mut callee = Callee::new(view.configuration, agents.len(), self.booted);
-            let phase = cx.draw_at(health_checks::PHASE, call.service.index() as u64).uniform();
-            let shedding = view.configuration.shedding_of(call.service);
-            callee.sheds = shedding.enabled
-                && shedding.by_deadline
-                && !view.directory.is_external(call.service);
-            callee.active.start(cx.now, phase);
-            callee
-        };
-        if self.callees.meet(call.service, new_callee) {
+        if self.callees.get_mut(call.service).is_none() {
+            self.callees.add(Callee::new(call.service, self.zone, self.booted, view, cx));
             self.schedule_checks();
         }
-        self.callees[call.service]
-            .outliers
-            .readmit(cx.now, |position| record_health(agents[position], None, cx));
-        if self.callees[call.service].connections.first().is_some() {
+        let pool = &mut self.callees[call.service].pool;
+        pool.outliers
+            .readmit(cx.now, |at| record_health(view.replicas(call.service)[at], None, cx));
+        if pool.connections.first().is_some() {
             if self.open.get(&call.id).is_some_and(|open| open.queued.is_some()) {
                 // Its time in the queue is over.
                 cx.because(Reason::CallerBulkhead);
@@ -253,18 +157,18 @@ impl Calls {
             held_until: None,
             in_flight: SmallVec::new(),
             is_idempotent: cx.call_site().is_none_or(|site| site.idempotent),
-            retries_status: false,
             hedged: 0,
             hedge_at: None,
             fallback: FallbackProgress::Call,
-            not_in: None,
+            other_zone: false,
             tried: SmallVec::new(),
             queued: None,
             reserved: None,
             deadline: call.deadline,
         });
+        let callee = &mut self.callees[call.service];
         if let Some(position) = open.reserved.take() {
-            self.callees[call.service].connections.release(position);
+            callee.pool.connections.release(position);
         }
         // The request is quarantined, but its caller has sent it again.
         if self.quarantine.admit(call.trace, cx.now) == Admission::Refuse {
@@ -275,35 +179,35 @@ impl Calls {
             return cx.retry(call.id, until - cx.now);
         }
         if let Some(ending) = open.unpaid {
-            open.paid = self.callees[call.service].pay_for_retry(ending, cx.now);
+            open.paid = callee.pay_for_retry(ending, call.deadline, view, cx.now);
             if open.paid.is_none() {
                 cx.because(Reason::RetryBudget);
                 return self.on_attempt_denied(&call, view, cx);
             }
             open.unpaid = None;
         }
-        let placement = Placement {
-            not_in: open.not_in.take(),
-            paid: open.paid.take(),
+        let constraints = Constraints {
+            previous: call.previous,
+            tried: &open.tried,
+            except: &[],
             connected: cx.call_site().and_then(|site| site.connected),
-            ..Placement::of(&call)
+            other_zone: std::mem::take(&mut open.other_zone),
         };
-        if self.must_queue(placement, view, cx.now) {
-            return self.enqueue(call, placement.paid, view, cx);
+        if callee.pool.connections.is_limited() {
+            let candidates = callee.candidates(&constraints, &self.breakers, view, cx.now);
+            if candidates.saturated && !candidates.any_eligible() {
+                return self.enqueue(call, view, cx);
+            }
         }
-        match self.place_attempt(placement, &[], view, cx) {
-            Some(placed) => self.send_attempt(call.id, placed, cx),
+        let ordinal = call.trace.wrapping_add(u64::from(call.attempt));
+        match callee.place(&constraints, ordinal, open.paid.take(), &mut self.breakers, view, cx) {
+            Some(attempt) => self.send_attempt(call.id, attempt, cx),
             None => self.on_attempt_denied(&call, view, cx),
         }
     }
 
     /// Sends an attempt to the replica that was found for it.
-    fn send_attempt(
-        &mut self,
-        id: CallId,
-        (agent, dispatched): (AgentId, Dispatched),
-        cx: &mut Cx<'_>,
-    ) {
+    fn send_attempt(&mut self, id: CallId, attempt: Dispatched, cx: &mut Cx<'_>) {
         let Some(open) = self.open.get_mut(&id) else { return };
         let callee = &mut self.callees[open.service];
         callee.hedger.sent(cx.now);
@@ -311,15 +215,21 @@ impl Calls {
         let hedge_delay = if open.is_idempotent { callee.hedger.delay() } else { None };
         open.hedge_at = hedge_delay.map(|delay| cx.now.saturating_add(delay));
         open.queued = None;
-        open.in_flight.push((agent, dispatched));
+        open.in_flight.push(attempt);
         if let Some(at) = open.hedge_at {
             self.hedges.insert((at, id));
         }
-        cx.route(id, agent, dispatched.node);
+        cx.route(id, attempt.to.replica, attempt.to.host);
     }
 
     /// An attempt has ended.
-    pub(crate) fn ended(&mut self, end: CallEnd, view: ClusterView<'_>, cx: &mut Cx<'_>) {
+    pub(crate) fn ended(
+        &mut self,
+        end: CallEnd,
+        samples: &mut CallSamples,
+        view: ClusterView<'_>,
+        cx: &mut Cx<'_>,
+    ) {
         cx.charge(Component::Breaker);
         let rules = &view.configuration.retry;
         let retries_status = rules.errors || (rules.unavailable && end.origin == Origin::Overload);
@@ -328,169 +238,30 @@ impl Calls {
         } else {
             end
         };
-        let ending = end.outcome;
+
         let Some(open) = self.open.get_mut(&end.call) else { return };
-        let Some(position) = open.in_flight.iter().position(|(agent, _)| *agent == end.agent)
-        else {
-            return;
-        };
-        let (agent, dispatched) = open.in_flight.swap_remove(position);
-        open.attempts.record(ending);
-        open.retries_status = retries_status;
-        if ending != CallOutcome::Ok {
-            open.tried.push(agent);
-        }
-        self.record_outcome(agent, dispatched, end, view, cx);
-        self.after_attempt(end, view, cx);
-        let retried = ending != CallOutcome::Ok && self.open.contains_key(&end.call);
-        if view.configuration.balancing.retry_target == RetryTarget::Same {
-            self.reserve_connection(end.call, dispatched.position);
-        }
-        self.check_outcome(end, (end.service, dispatched.position), retried, retries_status, cx);
-        self.serve_queue(end.service, view, cx);
-    }
-
-    /// Decides what follows an attempt.
-    fn after_attempt(&mut self, end: CallEnd, view: ClusterView<'_>, cx: &mut Cx<'_>) {
-        let ending = end.outcome;
-        if ending != CallOutcome::Ok && !end.last {
-            return;
-        }
-        if ending == CallOutcome::Ok {
-            self.callees[end.service].hedger.observe(end.elapsed);
-            return self.close_call(end.call);
-        }
-        self.forget_hedge(end.call);
-        if view.configuration.retry.enabled {
-            self.retry_or_not(end, view, cx);
-        } else if !end.retries {
-            self.fall_back_or_give_up(end.call, view, cx);
-        }
-    }
-
-    /// Passes the outcome of an attempt to breaker, outlier detection, limits and budget.
-    fn record_outcome(
-        &mut self,
-        agent: AgentId,
-        dispatched: Dispatched,
-        end: CallEnd,
-        view: ClusterView<'_>,
-        cx: &mut Cx<'_>,
-    ) {
-        let CallEnd { outcome: ending, elapsed, .. } = end;
-        // The outcome as far as the replica itself is responsible. Limits and budgets concern the
-        // service and all that it depends on.
-        let Callee { origins, pressure, errors, best_reach, .. } = &mut self.callees[end.service];
-        // Time that is lost behind failed links is no sign of overload, and would send more calls
-        // there.
-        let links = &view.peers.failed_links;
-        let is_avoided = links.reach(agent, dispatched.node) > *best_reach;
-        if ending != CallOutcome::TimedOut || !is_avoided {
-            pressure.observe(&end, cx.now);
-        }
-        if ending == CallOutcome::Ok && !is_avoided {
-            pressure.observe_latency(elapsed, !links.avoids_any());
-        }
-        errors.observe(&end, cx.now);
-        let judged =
-            origins.judged(&view.configuration.origin, dispatched.position, ending, end.origin);
-        let seen = self.seen.get_or_default(agent);
-        seen.outstanding -= 1;
-        let is_by_chance = ending == CallOutcome::TimedOut && pressure.is_near(elapsed);
-        if view.avoids_errors() && !is_by_chance {
-            seen.errors.observe(judged, cx.now);
-        }
-        // An error of its own also shows that the replica is up.
-        let is_own_error = ending == CallOutcome::Error && end.origin == Origin::Callee;
-        if ending == CallOutcome::Ok || is_own_error {
-            seen.has_responded = true;
-        }
-        if ending == CallOutcome::Ok {
-            seen.responds_from = Some(dispatched.node);
-        } else if matches!(ending, CallOutcome::Refused | CallOutcome::Reset) {
-            seen.responds_from.take_if(|node| *node == dispatched.node);
-        }
-        // A replica that has never answered by itself is probably not up yet, or what it depends on
-        // is not: its failures say nothing until there was time for a start.
-        let is_up = seen.has_responded
-            || cx.now.saturating_since(self.booted) >= view.configuration.supervisor.start_timeout;
-        if is_up {
-            let tally = &mut seen.tally;
-            if tally.succeeded == 0 && tally.failed == 0 {
-                self.tallied.push(agent);
-            }
-            if judged == CallOutcome::Ok {
-                tally.succeeded += 1;
-            } else {
-                tally.failed += 1;
-            }
-        }
-        let node = dispatched.node;
-        let callee = comparisons::Callee {
-            agent,
-            service: end.service,
-            node,
-            zone: view.directory.nodes[node.index()].zone,
-        };
-        self.comparisons.ended(callee, (ending, elapsed), &view.configuration.checks, cx.now);
-        // A refusal is quick and says nothing about the duration of work; nor does a response that
-        // failed because of a dependency.
-        let Configuration { balancing, rollout, .. } = view.configuration;
-        if (balancing.uses_latency() || rollout.enabled)
-            && !matches!(ending, CallOutcome::Refused | CallOutcome::Reset)
-            && judged == ending
-        {
-            seen.latency.observe(elapsed, balancing.decay, cx.now);
-        }
-        // Retries do not count, by default: a request that fails at every replica must not count
-        // several times.
-        let counts = is_up && (end.attempt == 0 || view.configuration.breaker.retries);
+        let index = open.in_flight.iter().position(|attempt| attempt.to.replica == end.agent);
+        let Some(attempt) = index.map(|index| open.in_flight.swap_remove(index)) else { return };
         let callee = &mut self.callees[end.service];
-        match dispatched.gate {
-            Gate::Breaker(key, ticket) => {
-                if counts || ticket.is_probe() {
-                    let outcome = if judged == CallOutcome::Ok {
-                        BreakerOutcome::Success
-                    } else {
-                        BreakerOutcome::Failure
-                    };
-                    let ended = Ended { outcome, took: elapsed };
-                    let draw = &mut cx.draw_at(
-                        TRIP,
-                        end.trace.wrapping_add(u64::from(end.attempt)).wrapping_add(1 << 32),
-                    );
-                    let transition = self.breakers.outcome(
-                        &view.configuration.breaker,
-                        (key, ticket),
-                        ended,
-                        cx.now,
-                        draw,
-                    );
-                    record_transition(key, transition, cx);
-                } else {
-                    self.breakers.cancel(key, ticket);
+        callee.ended(attempt, &end, &mut self.breakers, samples, view, cx);
+        if end.outcome == CallOutcome::Ok {
+            callee.hedger.observe(end.elapsed);
+            self.close_call(end.call);
+        } else {
+            open.attempts.record(end.outcome);
+            open.tried.push(end.agent);
+            if end.last {
+                if let Some(at) = open.hedge_at.take() {
+                    self.hedges.remove(&(at, end.call));
                 }
+                self.on_attempt_failed(end, retries_status, view, cx);
             }
-            Gate::Resort if judged == CallOutcome::Ok => callee.on_resort_success(cx.now),
-            Gate::Resort => {}
+            if view.configuration.balancing.retry_target == RetryTarget::Same {
+                self.reserve_connection(end.call, attempt.to.position);
+            }
         }
-        callee.connections.release(dispatched.position);
-        callee.ended(dispatched.permit, ending, elapsed, cx.now);
-        callee.budget.observe(ending, elapsed, cx.now);
-        callee.budget.ended(dispatched.budget, ending);
-        let agents = &view.directory.services[end.service.index()].agents;
-        // Envoy blames a replica only for its own timeouts (`Router::Filter::onDestroy`).
-        let has_caller_left =
-            ending == CallOutcome::TimedOut && cx.call_site().is_some_and(|site| site.caller_left);
-        // The replica may have been removed meanwhile.
-        if dispatched.position < agents.len()
-            && !has_caller_left
-            && let Some(verdict) =
-                callee.outliers.ended(dispatched.position, dispatched.pass, judged, elapsed, cx.now)
-        {
-            record_ejection(agents, verdict, cx);
-        }
-        callee.outliers.look(cx.now, |verdict| record_ejection(agents, verdict, cx));
+        self.check_outcome(end, attempt.to.position, retries_status, cx);
+        self.serve_queue(end.service, view, cx);
     }
 
     /// Removes all data of a call that is over; attempts that are still under way count as given
@@ -500,28 +271,16 @@ impl Calls {
         if let Some(at) = open.hedge_at {
             self.hedges.remove(&(at, id));
         }
-        self.refund_retry(open.paid, open.service);
+        let callee = &mut self.callees[open.service];
+        callee.refund(open.paid);
         if open.queued.is_some() {
-            self.callees[open.service].connections.dequeue(id);
+            callee.pool.connections.dequeue(id);
         }
         if let Some(position) = open.reserved {
-            self.callees[open.service].connections.release(position);
+            callee.pool.connections.release(position);
         }
-        for &(agent, dispatched) in &open.in_flight {
-            self.seen.get_or_default(agent).outstanding -= 1;
-            if let Gate::Breaker(key, ticket) = dispatched.gate {
-                self.breakers.cancel(key, ticket);
-            }
-            let callee = &mut self.callees[open.service];
-            callee.connections.release(dispatched.position);
-            callee.withdraw(dispatched.permit);
-            callee.budget.ended(dispatched.budget, CallOutcome::Error);
-        }
-    }
-
-    fn forget_hedge(&mut self, id: CallId) {
-        if let Some(at) = self.open.get_mut(&id).and_then(|open| open.hedge_at.take()) {
-            self.hedges.remove(&(at, id));
+        for attempt in &open.in_flight {
+            callee.withdraw(*attempt, &mut self.breakers);
         }
     }
 
@@ -544,27 +303,22 @@ impl Calls {
             self.hedges.pop_first();
             let Some(open) = self.open.get_mut(&id) else { continue };
             open.hedge_at = None;
-            let OpenCall { service, hedged, trace, .. } = *open;
-            let in_flight = open.in_flight.clone();
-            if in_flight.is_empty() || !self.callees[service].hedger.may_hedge(hedged, cx.now) {
+            let callee = &mut self.callees[open.service];
+            if open.in_flight.is_empty() || !callee.hedger.may_hedge(open.hedged, cx.now) {
                 continue;
             }
+            let busy: SmallVec<[_; 4]> = open.in_flight.iter().map(|one| one.to.replica).collect();
+            let others = Constraints { except: &busy, ..Constraints::default() };
             // The offset keeps the draws of hedged requests apart from those of retries.
-            let ordinal = trace.wrapping_add(1 << 40).wrapping_add(u64::from(hedged));
-            let Some((agent, dispatched)) =
-                self.place_attempt(Placement::any(service, ordinal), &in_flight, view, cx)
-            else {
-                continue;
-            };
-            let next =
-                self.callees[service].hedger.delay().map(|delay| cx.now.saturating_add(delay));
-            if let Some(open) = self.open.get_mut(&id) {
-                open.in_flight.push((agent, dispatched));
+            let ordinal = open.trace.wrapping_add(1 << 40).wrapping_add(u64::from(open.hedged));
+            if let Some(hedge) = callee.place(&others, ordinal, None, &mut self.breakers, view, cx)
+            {
+                open.in_flight.push(hedge);
                 open.hedged += 1;
-                open.hedge_at = next;
-                self.hedges.extend(next.map(|at| (at, id)));
+                open.hedge_at = callee.hedger.delay().map(|delay| cx.now.saturating_add(delay));
+                self.hedges.extend(open.hedge_at.map(|at| (at, id)));
+                cx.hedge(id, hedge.to.replica, hedge.to.host);
             }
-            cx.hedge(id, agent, dispatched.node);
         }
     }
 
@@ -582,32 +336,6 @@ impl Calls {
         for id in self.open.keys_where(|open| over(open) < now) {
             self.close_call(id);
         }
-    }
-
-    /// Forgets the outcomes and latencies of calls to an agent.
-    pub(crate) fn forget_samples(&mut self, agent: AgentId, directory: &Directory) {
-        let service = directory.agents[agent.index()].service;
-        self.comparisons.forget(agent);
-        if let Some(callee) = self.callees.get_mut(service)
-            && let Ok(position) = directory.services[service.index()].agents.binary_search(&agent)
-        {
-            callee.outliers.forget_samples(position);
-        }
-    }
-
-    /// Appends the attempts that succeeded and that failed since the last call of this function,
-    /// by agent.
-    pub(crate) fn observed(&mut self, all: &mut Vec<(AgentId, u32, u32)>) {
-        all.extend(self.tallied.drain(..).map(|agent| {
-            let tally = std::mem::take(&mut self.seen.get_or_default(agent).tally);
-            (agent, tally.succeeded, tally.failed)
-        }));
-    }
-
-    /// Comparisons of agents with their peers, where there is new data since the last call of this
-    /// function.
-    pub(crate) fn compared(&mut self, now: Instant) -> Vec<(AgentId, Reading)> {
-        self.comparisons.readings(now)
     }
 }
 

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use hms_machine::{
-    AgentPlace, Bytes, Effect, NodePlace, NodeRandom, Origin, Priority, Seed, ServicePlace, Streams,
+    AgentPlace, Bytes, Context, Effect, NodePlace, NodeRandom, Origin, Priority, Seed,
+    ServicePlace, Streams,
 };
 use proptest::prelude::*;
 
@@ -81,6 +82,22 @@ impl Desk {
         }
     }
 
+    /// Attempts that the pool, the bulkhead, the concurrency limit and the budget count.
+    fn held(&mut self) -> [u32; 4] {
+        self.calls.callees.get_mut(ServiceId(0)).map_or(
+            [0; 4],
+            |Callee { pool, limits, budget, .. }| {
+                let sent = (0..3).map(|replica| pool.in_progress(AgentId(replica))).sum();
+                [
+                    sent,
+                    limits.bulkhead.in_progress(),
+                    limits.limiter.in_progress(),
+                    budget.in_flight(),
+                ]
+            },
+        )
+    }
+
     fn over(&mut self, call: CallId) {
         self.out.retain(|(other, _, _)| *other != call);
         self.again.retain(|(other, _)| *other != call);
@@ -120,7 +137,7 @@ impl Desk {
         if outcome == CallOutcome::Ok {
             self.over(call);
         }
-        self.turn(|calls, view, cx| calls.ended(end, view, cx));
+        self.turn(|calls, view, cx| calls.ended(end, &mut CallSamples::default(), view, cx));
     }
 
     fn pass(&mut self, millis: u64) {
@@ -171,8 +188,8 @@ impl Desk {
             .keys_where(|_| true)
             .into_iter()
             .flat_map(|call| open[&call].in_flight.iter().map(move |attempt| (call, *attempt)));
-        let probes =
-            in_flight.filter(|(_, (other, dispatched))| *other == agent && is_probe(dispatched));
+        let probes = in_flight
+            .filter(|(_, dispatched)| dispatched.to.replica == agent && is_probe(dispatched));
         let sent = probes.map(|(call, _)| self.sent[&(call, agent)]);
         sent.filter(|sent| *sent >= report.since && *sent + breaker.probe_timeout > self.now)
             .count()
@@ -180,7 +197,7 @@ impl Desk {
 }
 
 fn is_probe(dispatched: &Dispatched) -> bool {
-    matches!(dispatched.gate, Gate::Breaker(_, ticket) if ticket.is_probe())
+    dispatched.gate.is_some_and(|(_, ticket)| ticket.is_probe())
 }
 
 #[derive(Clone, Debug)]
@@ -236,9 +253,8 @@ proptest! {
             for agent in 0..3 {
                 prop_assert!(desk.probes(AgentId(agent)) <= permits);
             }
-            let out: u32 = desk.calls.seen.values().map(|seen| seen.outstanding).sum();
-            prop_assert_eq!(out as usize, desk.out.len());
-            prop_assert_eq!(desk.calls.callees.held(ServiceId(0))[0] as usize, desk.out.len());
+            let [sent, in_bulkhead, ..] = desk.held();
+            prop_assert_eq!([sent, in_bulkhead], [desk.out.len() as u32; 2]);
         }
         while !desk.out.is_empty() {
             desk.end(0, CallOutcome::TimedOut);
@@ -251,8 +267,7 @@ proptest! {
         }
         desk.pass(20_000);
         desk.calls.remove_abandoned(desk.now);
-        prop_assert_eq!(desk.calls.callees.held(ServiceId(0)), [0; 3]);
+        prop_assert_eq!(desk.held(), [0; 4]);
         prop_assert!(desk.calls.open.is_empty() && desk.calls.hedges.is_empty());
-        prop_assert!(desk.calls.seen.values().all(|seen| seen.outstanding == 0));
     }
 }

@@ -1,4 +1,5 @@
-//! Compares the latencies of the replicas that a node calls.
+//! Turns a node's calls into readings for the checks: each replica's outcomes, and its latency
+//! beside that of its peers.
 //!
 //! Only replicas of a service in the same zone are compared, because calls to another zone take
 //! longer anyway. Where a zone has too few replicas of a service (`checks.peers_min`), there is no
@@ -8,15 +9,15 @@ use std::collections::BTreeSet;
 
 use hms_machine::{AgentId, CallOutcome, Duration, Instant, NodeId, ServiceId};
 
+use super::{CheckConfiguration, PeerGroup, Reading, Subject};
 use crate::collections::VecMap;
-use crate::health::checks::{CheckConfiguration, PeerGroup, Reading, Subject};
 
 /// Replicas of a service in a zone.
 type Key = (ServiceId, u32);
 
 /// A replica, and where it runs.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Callee {
+pub(crate) struct CalledReplica {
     pub(crate) agent: AgentId,
     pub(crate) service: ServiceId,
     pub(crate) node: NodeId,
@@ -25,19 +26,43 @@ pub(crate) struct Callee {
 
 /// What this node's calls have seen.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Comparisons {
+pub(crate) struct CallSamples {
     groups: VecMap<Key, PeerGroup>,
     /// In which group an agent is, and on which host.
     places: VecMap<AgentId, (Key, NodeId)>,
     /// Agents with new data to compare.
     new: BTreeSet<AgentId>,
+    /// Attempts that have succeeded and failed since they were last read.
+    outcomes: VecMap<AgentId, (u32, u32)>,
+    /// The replicas that have any.
+    counted: Vec<AgentId>,
 }
 
-impl Comparisons {
-    /// A call has ended.
+impl CallSamples {
+    /// Counts the outcome of an attempt.
+    #[inline]
+    pub(crate) fn count(&mut self, replica: AgentId, outcome: CallOutcome) {
+        let (succeeded, failed) = self.outcomes.get_or_default(replica);
+        if *succeeded == 0 && *failed == 0 {
+            self.counted.push(replica);
+        }
+        *if outcome == CallOutcome::Ok { succeeded } else { failed } += 1;
+    }
+
+    /// Attempts that succeeded and that failed since the last call of this function, by replica.
+    pub(crate) fn outcomes(&mut self) -> Vec<(AgentId, u32, u32)> {
+        self.counted.sort_unstable();
+        let take = |replica| {
+            let (succeeded, failed) = std::mem::take(self.outcomes.get_or_default(replica));
+            (replica, succeeded, failed)
+        };
+        self.counted.drain(..).map(take).collect()
+    }
+
+    /// Takes the latency of an attempt.
     pub(crate) fn ended(
         &mut self,
-        Callee { agent, service, node, zone }: Callee,
+        CalledReplica { agent, service, node, zone }: CalledReplica,
         (ending, elapsed): (CallOutcome, Duration),
         configuration: &CheckConfiguration,
         now: Instant,
@@ -86,20 +111,21 @@ mod tests {
     const SERVICE: ServiceId = ServiceId(0);
 
     fn call(
-        seen: &mut Comparisons,
+        seen: &mut CallSamples,
         agent: u32,
         (node, zone): (u32, u32),
         millis: u64,
         ending: CallOutcome,
     ) {
         let configuration = CheckConfiguration { peer_samples: 1, ..CheckConfiguration::default() };
-        let callee = Callee { agent: AgentId(agent), service: SERVICE, node: NodeId(node), zone };
+        let callee =
+            CalledReplica { agent: AgentId(agent), service: SERVICE, node: NodeId(node), zone };
         seen.ended(callee, (ending, Duration::from_millis(millis)), &configuration, Instant::ZERO);
     }
 
     #[test]
     fn replicas_are_compared_with_those_of_their_zone_and_once() {
-        let mut seen = Comparisons::default();
+        let mut seen = CallSamples::default();
         for (agent, zone, millis) in
             [(0, 0, 1), (1, 0, 1), (2, 1, 9), (3, 1, 10), (4, 1, 11), (5, 2, 100)]
         {
@@ -120,7 +146,7 @@ mod tests {
 
     #[test]
     fn what_was_seen_of_a_replica_on_another_host_is_forgotten_and_errors_are_no_measure() {
-        let mut seen = Comparisons::default();
+        let mut seen = CallSamples::default();
         call(&mut seen, 0, (0, 0), 1, CallOutcome::Ok);
         call(&mut seen, 1, (1, 0), 1, CallOutcome::Error);
         assert_eq!(seen.readings(Instant::ZERO), [], "nobody to compare with");

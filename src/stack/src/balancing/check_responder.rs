@@ -6,9 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use hms_machine::{AgentEvent, AgentId, Context, Instant, NodeId, Probe};
-
-use super::message::StackMessage;
+use hms_machine::{AgentEvent, AgentId, Instant, NodeId, Probe};
 
 /// Checks that wait for one process, at most: the backlog of a listening socket (`SOMAXCONN` of
 /// Linux before 5.4).
@@ -19,7 +17,7 @@ const DRIFT_MAX: f64 = 0.01;
 
 /// For each local replica that listens, the checks that wait for its response, oldest first.
 #[derive(Clone, Debug, Default)]
-pub(super) struct CheckResponder(BTreeMap<AgentId, Vec<Check>>);
+pub(crate) struct CheckResponder(BTreeMap<AgentId, Vec<Check>>);
 
 #[derive(Clone, Copy, Debug)]
 struct Check {
@@ -30,30 +28,30 @@ struct Check {
 }
 
 impl CheckResponder {
-    /// A check has arrived.
-    pub(super) fn check(
+    /// A check has arrived. True if the process is to be probed; otherwise the check is refused.
+    pub(crate) fn accept(
         &mut self,
         agent: AgentId,
         from: NodeId,
         sent: Instant,
-        cx: &mut Context<'_, StackMessage>,
-    ) {
-        let Some(waiting) = self.0.get_mut(&agent) else {
-            return cx.send(from, StackMessage::Checked { agent, sent, ok: false });
-        };
+        now: Instant,
+    ) -> bool {
+        let Some(waiting) = self.0.get_mut(&agent) else { return false };
         if waiting.len() == BACKLOG {
             waiting.remove(0);
         }
-        waiting.push(Check { from, sent, arrived: cx.now });
-        cx.probe(agent, Probe::Readiness);
+        waiting.push(Check { from, sent, arrived: now });
+        true
     }
 
-    /// Takes an event of a local process.
-    pub(super) fn event(
+    /// Takes an event of a local process. `respond` gets sender, time and result of each check
+    /// that this decides.
+    pub(crate) fn event(
         &mut self,
         agent: AgentId,
         event: AgentEvent,
-        cx: &mut Context<'_, StackMessage>,
+        now: Instant,
+        mut respond: impl FnMut(NodeId, Instant, bool),
     ) {
         let (waiting, ok) = match event {
             AgentEvent::Ready => (self.0.insert(agent, Vec::new()), true),
@@ -61,7 +59,7 @@ impl CheckResponder {
             AgentEvent::Probed { probe: Probe::Readiness, ok, elapsed } => {
                 // Checks that came after this probe still wait in the replica's queue.
                 let age = elapsed.mul_f64(1.0 - DRIFT_MAX);
-                let is_answered = |check: &mut Check| cx.now.saturating_since(check.arrived) >= age;
+                let is_answered = |check: &mut Check| now.saturating_since(check.arrived) >= age;
                 let waiting = self.0.get_mut(&agent);
                 (waiting.map(|checks| checks.extract_if(.., is_answered).collect()), ok)
             }
@@ -70,7 +68,28 @@ impl CheckResponder {
             | AgentEvent::Shipped { .. } => return,
         };
         for Check { from, sent, .. } in waiting.into_iter().flatten() {
-            cx.send(from, StackMessage::Checked { agent, sent, ok });
+            respond(from, sent, ok);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tunables::secs;
+
+    #[test]
+    fn a_probe_responds_only_to_the_checks_that_came_before_it() {
+        let at = |seconds| Instant::ZERO + secs(seconds);
+        let replica = AgentId(0);
+        let mut responder = CheckResponder::default();
+        assert!(!responder.accept(replica, NodeId(0), at(0), at(0)), "no process listens");
+        responder.event(replica, AgentEvent::Ready, at(0), |_, _, _| {});
+        assert!(responder.accept(replica, NodeId(1), at(1), at(1)));
+        assert!(responder.accept(replica, NodeId(2), at(2), at(2)));
+        let probed = AgentEvent::Probed { probe: Probe::Readiness, ok: true, elapsed: secs(2) };
+        let mut responses = Vec::new();
+        responder.event(replica, probed, at(3), |to, _, ok| responses.push((to, ok)));
+        assert_eq!(responses, [(NodeId(1), true)]);
     }
 }
