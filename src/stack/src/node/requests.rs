@@ -3,11 +3,11 @@
 use hms_machine::{AgentId, Component, Directory, Instant, Reason, Record, Request, RequestId};
 
 use super::Cx;
+use crate::beliefs::RequestEvidence;
 use crate::beliefs::host_load::HostLoad;
 use crate::collections::VecMap;
 use crate::configuration::Configuration;
 use crate::health::checks::CheckConfiguration;
-pub(crate) use crate::overload::RequestEvidence;
 use crate::overload::{RequestEnd, Server};
 use crate::supervisor::quarantine::{Admission, Quarantine};
 

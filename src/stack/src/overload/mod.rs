@@ -36,7 +36,7 @@ pub use hedge::{HedgeConfiguration, HedgeDelay, Hedger};
 pub(crate) use limits::{Limits, Places};
 pub use rate::{RateConfiguration, RateLimit};
 pub use retry::{Attempts, Failed, GiveUp, Prospect, RetryAdvice, RetryConfiguration};
-pub(crate) use server::{RequestEnd, RequestEvidence, Server};
+pub(crate) use server::{RequestEnd, Server};
 pub(crate) use shared_errors::SharedErrors;
 pub use shedding::{Admission, Arrival, Load, Shed, Shedder, SheddingConfiguration};
 pub use throttle::{Throttle, ThrottleConfiguration};

@@ -9,6 +9,7 @@ use super::{
     Admission, Arrival, Bulkhead, BulkheadConfiguration, Load, Shed, Shedder,
     SheddingConfiguration, Ticket,
 };
+use crate::beliefs::RequestEvidence;
 use crate::beliefs::host_load::{HostLoad, LoadMeter};
 use crate::collections::IdMap;
 
@@ -18,32 +19,6 @@ const SUCCESS_HOLDS_MIN: Duration = Duration::from_secs(1);
 const OCCASIONAL_FACTOR: u64 = 10;
 /// About so many requests make the mean time without a worker.
 const RELEASE_MEMORY: u64 = 20;
-
-/// What real requests say about an agent.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum RequestEvidence {
-    /// None has ended.
-    Nothing,
-    /// It is busy and has responded a moment ago, or all its workers are taken. A probe would only
-    /// wait behind the other requests.
-    Busy,
-    /// All requests that ended succeeded.
-    Works {
-        /// How many.
-        ok: u32,
-        /// Mean time.
-        elapsed: Duration,
-    },
-    /// Some requests failed. A service that the agent calls may be the cause.
-    Fails {
-        /// Those that succeeded.
-        ok: u32,
-        /// Those that failed.
-        failed: u32,
-        /// Whether a probe would fail or wait only for lack of capacity.
-        crowded: bool,
-    },
-}
 
 /// The requests at one replica.
 #[derive(Clone, Debug)]

@@ -16,6 +16,7 @@ use crate::breaker::{
 };
 use crate::configuration::Configuration;
 use crate::health::checks::{CallSamples, CalledReplica};
+use crate::health::monitor;
 use crate::node::Cx;
 use crate::node::cluster_view::ClusterView;
 use crate::overload::{
@@ -27,7 +28,6 @@ const ROUTE: Purpose = Purpose::named("stack/route");
 const ADMISSION: Purpose = Purpose::named("stack/leave");
 const RESORT: Purpose = Purpose::named("stack/resort");
 const TRIP: Purpose = Purpose::named("stack/breaker");
-const CHECK_PHASE: Purpose = Purpose::named("stack/check-phase");
 
 /// The policies towards one service.
 #[derive(Clone, Debug)]
@@ -110,7 +110,7 @@ impl Callee {
         let replicas = view.replicas(service).len();
         let shedding = configuration.shedding_of(service);
         let mut active = ActiveChecks::new(configuration.active_check, replicas, booted);
-        active.start(cx.now, cx.draw_at(CHECK_PHASE, service.index() as u64).uniform());
+        active.start(cx.now, cx.draw_at(monitor::PHASE, service.index() as u64).uniform());
         Box::new(Callee {
             service,
             zone,
