@@ -1,18 +1,16 @@
 //! The spare capacity of a service, as one caller's own attempts show it.
 //!
 //! The caller compares its calls in progress at the least busy replica with the number that the
-//! usual rate and response time explain (Little's law). Capacity is tight if there are clearly more,
-//! and exhausted if there are far more or the service sheds calls.
+//! usual rate and response time explain (Little's law). Capacity is tight if there are more,
+//! and exhausted if there are four times as many or the service sheds calls.
 
 use hms_machine::{CallOutcome, Duration, Instant, Origin};
 
-/// Calls in progress, as a multiple of those expected, above which capacity is tight. It is low
-/// because the replicas that then get calls may well work.
-const TIGHT: f64 = 1.2;
-/// The same for exhausted capacity. It is high because those that then get calls probably fail.
+/// Calls in progress, as a multiple of those expected, above which capacity is exhausted. It is high
+/// because the replicas that then get calls probably fail.
 const EXHAUSTED: f64 = 4.0;
 /// Added to the calls that are expected: even an idle replica has so many by chance.
-const BY_CHANCE: f64 = 1.0;
+const BY_CHANCE: f64 = 2.0;
 /// So many timeouts among the last 16 attempts are frequent. Lost messages cause fewer.
 const TIMEOUTS_MIN: u32 = 4;
 /// The shortest [`CapacityEstimator::memory`]. Quick calls may still be rare.
@@ -106,7 +104,7 @@ impl CapacityEstimator {
         let backlog = f64::from(least) / (expected + BY_CHANCE);
         if backlog > EXHAUSTED {
             Capacity::Exhausted
-        } else if backlog > TIGHT {
+        } else if backlog > 1.0 {
             Capacity::Tight
         } else {
             Capacity::Spare

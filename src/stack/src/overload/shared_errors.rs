@@ -58,12 +58,6 @@ impl SharedErrors {
         (is_outage && lasted < left).then(|| lasted.saturating_mul(2))
     }
 
-    /// For how long errors have been shared.
-    pub(crate) fn lasted(self, now: Instant) -> Duration {
-        let period = self.period.filter(|_| self.are_shared());
-        period.map_or(Duration::ZERO, |(first, _)| now.saturating_since(first))
-    }
-
     /// Whether the whole service fails.
     pub(crate) fn is_out(self) -> bool {
         self.failures_in_a_row >= OUT_AFTER

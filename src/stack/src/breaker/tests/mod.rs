@@ -100,6 +100,26 @@ fn until(bench: &Bench, now: Instant) -> Instant {
 }
 
 #[test]
+fn a_breaker_closes_although_responses_take_longer_than_the_probe_timeout() {
+    let response = Duration::from_secs(30);
+    let phase = |usual| {
+        let stated = BreakerConfiguration { successes: 1, ..BreakerConfiguration::default() };
+        let configuration = stated.for_response_time(usual);
+        let draw = &mut Streams::new(Seed(1)).draw(Purpose::named("test/slow"), 0, 0);
+        let mut breaker = Breaker::new(&configuration, Instant::ZERO);
+        breaker.trip(&configuration, Instant::ZERO, draw);
+        let sent = Instant::ZERO + stated.open * 2;
+        let Permit::Granted(probe) = breaker.permit(&configuration, sent, draw) else {
+            panic!("no probe")
+        };
+        let ended = Ended { outcome: BreakerOutcome::Success, took: response };
+        breaker.outcome(&configuration, probe, ended, sent + response, draw);
+        breaker.phase(&configuration, sent + response)
+    };
+    assert_eq!([FAST, response].map(phase), [BreakerPhase::HalfOpen, BreakerPhase::Closed]);
+}
+
+#[test]
 fn a_run_of_failures_opens_however_few_calls_there_were() {
     let mut bench = Bench::new(exact());
     for call in 1..5 {

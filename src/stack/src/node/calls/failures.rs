@@ -48,7 +48,6 @@ impl Callee {
     pub(super) fn pay_for_retry(
         &mut self,
         outcome: CallOutcome,
-        deadline: Instant,
         view: ClusterView<'_>,
         now: Instant,
     ) -> Option<Attempt> {
@@ -60,11 +59,10 @@ impl Callee {
         let wastes_work = estimator.has_timeouts()
             && !denies_overload
             && self.pool.capacity(view.routes(), now) != Capacity::Spare;
-        // Each retry repeats the work before the error. Retries still get calls through an overload
-        // that is short compared with their deadline.
+        // Unlike a refusal, the error of a dependency comes after work, which each retry repeats.
         let within = health.heartbeat.saturating_mul(SHEDDING_HEARTBEATS);
         let is_storm = retry_budget.trust_shedding
-            && self.errors.lasted(now) > deadline.saturating_since(now) / 2
+            && self.errors.are_shared()
             && view.routes().sheds_behind(self.service, within, now);
         self.budget.retry(outcome, wastes_work || is_storm, now)
     }
@@ -138,7 +136,7 @@ impl Calls {
                 // Only clients wait for an overload to pass: a server would hold a worker.
                 let is_patient = self.at_ingress && rules.denials && rules.backpressure;
                 let callee = &mut self.callees[end.service];
-                let paid = callee.pay_for_retry(end.outcome, end.deadline, view, cx.now);
+                let paid = callee.pay_for_retry(end.outcome, view, cx.now);
                 if paid.is_none() {
                     cx.because(Reason::RetryBudget);
                     if !is_patient {
@@ -298,7 +296,7 @@ impl Calls {
             // A call that the limits of the service have refused would be refused at any replica.
             if step.calls_again() && setback == Setback::Failed {
                 let callee = &mut self.callees[open.service];
-                open.paid = callee.pay_for_retry(CallOutcome::Error, open.deadline, view, cx.now);
+                open.paid = callee.pay_for_retry(CallOutcome::Error, view, cx.now);
                 if open.paid.is_some() {
                     open.other_zone = step == Fallback::OtherZone;
                     return cx.retry(id, Duration::ZERO);

@@ -179,7 +179,7 @@ impl Calls {
             return cx.retry(call.id, until - cx.now);
         }
         if let Some(ending) = open.unpaid {
-            open.paid = callee.pay_for_retry(ending, call.deadline, view, cx.now);
+            open.paid = callee.pay_for_retry(ending, view, cx.now);
             if open.paid.is_none() {
                 cx.because(Reason::RetryBudget);
                 return self.on_attempt_denied(&call, view, cx);
