@@ -15,7 +15,7 @@
 //! | [`deadlines`] | when the node wants to be woken |
 //! | [`serving`] | the inputs of calls and requests |
 //! | [`inbox`] | passes each message to its component |
-//! | [`endpoints`], [`check_responder`] | publishes ready replicas as Kubernetes does; responds to the health checks of callers |
+//! | [`endpoints`] | publishes ready replicas as Kubernetes does |
 //! | [`metrics`] | counting, collection, reports to the leader |
 //! | [`impairment`] | injected faults of the stack itself |
 //! | [`inspection`] | what a node shows to those who look at it |
@@ -27,7 +27,6 @@
 //! | [`scaling`] | replicas that an autoscaler adds and removes |
 //! | [`callers`] | the configuration of each call, and which calls share their state |
 //! | [`calls`] | balancing, outliers, breakers, retries, budgets, hedges, limits, fallbacks |
-//! | [`comparisons`] | which replicas take longer than others |
 //! | [`requests`] | quarantine, bulkheads, shedding |
 //!
 //! A node keeps its incarnation on its disk and raises it at each boot. It sends nothing about
@@ -35,13 +34,10 @@
 //! new one. Before it starts agents, it asks its peers for a short time which agents have been
 //! moved: an agent that was moved while the node was down must not be started twice.
 
-mod callee;
 mod callers;
 mod calls;
 mod changes;
-mod check_responder;
 mod cluster_view;
-mod comparisons;
 mod coordination;
 mod deadlines;
 mod endpoints;
@@ -70,9 +66,8 @@ use hms_machine::{
 };
 
 use crate::Configuration;
-use crate::balancing::Endpoints;
+use crate::balancing::{CheckResponder, Endpoints};
 use crate::beliefs::assignments::Assignments;
-use crate::beliefs::host_load::HostLoad;
 use crate::beliefs::peers::Peers;
 use crate::changes::Changes;
 use crate::coordination::{Coordination, Leases};
@@ -87,7 +82,6 @@ use crate::supervisor::leadership::Leadership;
 use crate::supervisor::recovery::Recovery;
 use crate::supervisor::state::States;
 use callers::Callers;
-use check_responder::CheckResponder;
 use cluster_view::ClusterView;
 use deadlines::Deadlines;
 use life::{Life, TRIAL};
@@ -405,9 +399,6 @@ impl Node {
             let shedding = self.requests.shedding(now);
             self.peers.loads.record(self.id, load, now);
             self.peers.loads.record_shedding(&shedding, &self.directory, now);
-            if load != HostLoad::Light {
-                self.peers.failed_links.note_busy(self.id, now);
-            }
             self.find_cut_off(now);
             let digest = self.assignments.digest();
             let status = || Beat {

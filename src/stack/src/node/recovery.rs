@@ -140,7 +140,9 @@ impl Node {
     /// Passes an event of a local process to the components.
     pub(super) fn on_agent_event(&mut self, agent: AgentId, event: AgentEvent, cx: &mut Cx<'_>) {
         cx.charge(Component::Supervisor);
-        self.check_responder.event(agent, event, cx);
+        self.check_responder.event(agent, event, cx.now, |to, sent, ok| {
+            cx.send(to, StackMessage::Checked { agent, sent, ok });
+        });
         let mut is_poisoned = false;
         match event {
             AgentEvent::Exited(exit) => {

@@ -70,7 +70,7 @@ impl<'a> Situation<'a> {
         let is_up =
             |other: &&AgentId| **other != replica && self.peers.standing(**other) != Standing::Out;
         let load = |other: &AgentId| self.peers.loads.of(self.assignments.node_of(*other), now);
-        service.agents.iter().filter(is_up).map(load).min() > Some(HostLoad::Busy)
+        service.agents.iter().filter(is_up).map(load).min() > Some(HostLoad::Light)
             && (self.serves_some)(replica, now)
     }
 }
