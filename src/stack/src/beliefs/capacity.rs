@@ -11,8 +11,8 @@ use hms_machine::{CallOutcome, Duration, Instant, Origin};
 const EXHAUSTED: f64 = 4.0;
 /// Added to the calls that are expected: even an idle replica has so many by chance.
 const BY_CHANCE: f64 = 2.0;
-/// So many timeouts among the last 16 attempts are frequent. Lost messages cause fewer.
-const TIMEOUTS_MIN: u32 = 4;
+/// So many timeouts among the last 16 attempts are frequent. Single ones come from lost messages.
+const TIMEOUTS_MIN: u32 = 3;
 /// The shortest [`CapacityEstimator::memory`]. Quick calls may still be rare.
 const MEMORY_MIN: Duration = Duration::from_secs(1);
 /// The usual rate is that of the successes of up to this time.

@@ -6,8 +6,8 @@
 //! policy says whether another could help, and the budget whether it is allowed. While a call is
 //! unanswered, the hedger says whether to send a hedged request.
 //!
-//! All are policies: they take events with their times and return verdicts. None sends, waits or
-//! depends on another. When one policy refuses a call, the tickets of those that had already
+//! All are policies: they take events with their times and return verdicts. None sends or
+//! waits. When one policy refuses a call, the tickets of those that had already
 //! admitted it must be given back.
 
 mod backpressure;
