@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use hms_machine::{Component, NodeId};
+use hms_machine::{Component, NodeId, Probe};
 
 use super::deadlines::Earliest;
 use super::message::{Beat, StackMessage};
@@ -76,12 +76,12 @@ impl Node {
             StackMessage::Ask => {
                 cx.charge(Component::Supervisor);
                 self.handle_moves_request(from, cx);
-                let times = self.cluster.start_times.measured();
+                let times = self.recovery.costs.measured();
                 if !times.is_empty() {
                     cx.send(from, StackMessage::StartTimes(times.into()));
                 }
             }
-            StackMessage::StartTimes(times) => self.cluster.start_times.adopt(&times),
+            StackMessage::StartTimes(times) => self.recovery.costs.adopt(&times),
             StackMessage::Raft(message) => self.handle_raft_message(*message, cx),
             StackMessage::LeaseRequest(request) => {
                 self.vote(cx, |member, now| member.propose_to_store(now, request));
@@ -167,7 +167,11 @@ impl Node {
                 self.handle_endpoints(from, number, &ready, cx)
             }
             StackMessage::Check { agent, sent } => {
-                self.check_responder.check(agent, from, sent, cx)
+                if self.check_responder.accept(agent, from, sent, cx.now) {
+                    cx.probe(agent, Probe::Readiness);
+                } else {
+                    cx.send(from, StackMessage::Checked { agent, sent, ok: false });
+                }
             }
             StackMessage::Checked { agent, sent, ok } => {
                 let (calls, view) = self.calls_and_view();
