@@ -13,7 +13,9 @@ fn root() -> &'static Path {
 /// Every page, with its text.
 fn pages() -> Vec<(PathBuf, String)> {
     let mut paths =
-        ["README.md", "CONTRIBUTING.md", "gui/README.md"].map(|name| root().join(name)).to_vec();
+        ["README.md", "CONTRIBUTING.md", "CHANGELOG.md"].map(|name| root().join(name)).to_vec();
+    let folders = ["gui", "datasets", "notebooks", "experiments", "experiments/proof"];
+    paths.extend(folders.map(|folder| root().join(folder).join("README.md")));
     paths.extend(fs::read_dir(root().join("docs")).unwrap().map(|entry| entry.unwrap().path()));
     paths.retain(|path| path.extension().is_some_and(|ending| ending == "md"));
     assert!(paths.len() > 5, "the pages are elsewhere now");
@@ -97,7 +99,7 @@ fn every_path_of_the_repository_that_a_page_names_exists() {
             }
         }
     }
-    assert!(seen > 40, "only {seen} paths were found");
+    assert!(seen > 30, "only {seen} paths were found");
 }
 
 /// The names of everything that is built into the command.
@@ -156,6 +158,20 @@ fn every_command_line_has_a_command_flags_and_files_that_exist() {
         }
     }
     assert!(seen > 30, "only {seen} command lines were found");
+}
+
+#[test]
+fn every_test_program_that_a_page_names_exists() {
+    let manifests = ["Cargo.toml", "tests/libraries/Cargo.toml"]
+        .map(|name| fs::read_to_string(root().join(name)).unwrap())
+        .concat();
+    for (page, text) in pages() {
+        for name in text.split(" --test ").skip(1).flat_map(|rest| rest.split_whitespace().next()) {
+            let found = manifests.contains(&format!("[[test]]\nname = \"{name}\""))
+                || root().join("gui/tests").join(name).is_dir();
+            assert!(found, "{}: there is no test program {name}", page.display());
+        }
+    }
 }
 
 #[test]

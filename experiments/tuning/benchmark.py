@@ -1,6 +1,19 @@
 """Compares the search of `hms evolve` with other optimizers; see docs/search-benchmark.md.
 
 Results are appended to a CSV file, and those that it has are not measured again.
+
+- All methods get the same genes and values, and minimize the error rate with the prices of
+  attempts and replicas. Only HMS pays for each change, is limited to six, and spends trials on the
+  constraints.
+- Every rival begins with the baseline and nine random candidates of up to six changes. Random
+  search draws only such candidates.
+- TPE and random search run 6 seeds for each candidate. TPE with the Wilcoxon pruner, and SMAC3,
+  race on up to 12; HMS races on 10 to 30. SMAC3's acquisition search is shortened, and still needs
+  minutes for 400 trials.
+- Each method is judged by its best candidate at the budget. For HMS that leaves out the choice on
+  validation seeds and the stress test.
+- The scenarios were fixed before the search was tuned. It was tuned on all five, with seeds below
+  10; the repetitions have seeds from 1001. Results on other scenarios may be worse.
 """
 
 from __future__ import annotations

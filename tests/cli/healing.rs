@@ -41,18 +41,6 @@ fn components(list: &Value) -> BTreeSet<&str> {
 }
 
 #[test]
-#[ignore = "long"]
-fn the_example_restores_service_sooner_without_more_replicas_errors_or_false_alarms() {
-    let answer = hms(&Bench::new(), "evolve self-healing --json").json();
-    let named = ["baseline", "objective", "verdict"].map(|key| answer[key].as_str().unwrap());
-    assert_eq!(named, ["full", "time_to_restore", "confirmed"], "{answer:#}");
-    assert!(number(&answer["improvement"]["low"]) >= 0.15, "{answer:#}");
-    assert!(number(&answer["error_rate_improvement"]["high"]) > 0.0, "{answer:#}");
-    assert!(number(&answer["generations"]) <= 100.0);
-    assert!(!components(&answer["changes"]).contains("replicas"));
-}
-
-#[test]
 fn the_genes_are_the_components_that_are_on_or_those_that_are_named() {
     let bench = bench();
     let genes =

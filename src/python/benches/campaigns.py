@@ -1,4 +1,4 @@
-"""Measures the figures of docs/distributed.md with the installed wheel: python campaigns.py [busy] [large] [query] [ray]."""
+"""Measures plans, as in docs/performance.md, with the installed wheel: python campaigns.py [busy] [large] [query] [ray]."""
 
 import json
 import multiprocessing

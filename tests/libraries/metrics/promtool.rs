@@ -1,8 +1,8 @@
 //! Generated queries have the results that Prometheus gives for the exported pages.
 //!
-//! The differences that `docs/metrics.md` lists are not generated: `rate`, `increase` and `delta`
-//! get ranges that begin and end at a collection, where Prometheus 2 does not extrapolate, and
-//! other functions get ranges that do not.
+//! The differences that `hms_metrics::query` lists are not generated: `rate`, `increase` and
+//! `delta` get ranges that begin and end at a collection, where Prometheus 2 does not extrapolate,
+//! and other functions get ranges that do not.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

@@ -2,7 +2,12 @@
 //! configurations under five faults.
 //!
 //! `cargo test --workspace --test libraries haproxy_table --
-//! --nocapture` prints the table of `docs/stack.md`.
+//! --nocapture` prints the table that `docs/validation.md` summarizes.
+//!
+//! Four backends of two workers each got 25 requests/s for 40 s. From 10 s on, one was killed,
+//! frozen, failed every request or was ten times slower for 15 s; the surge was three times the
+//! load for 10 s. The scenario assumes that health checks do not wait for a worker, and that a
+//! failing backend responds after its usual time.
 
 use super::{attempts, error_rate, experiments, run, stack};
 
@@ -87,7 +92,7 @@ const REAL: [(&str, [Cell; 5]); 6] = [
     ),
 ];
 
-/// The figures that are outside their tolerance. `docs/stack.md` lists them too.
+/// The figures that are outside their tolerance. `docs/validation.md` counts them.
 const MISSED: &[&str] = &[
     "no-retries, surge: failed",
     "retries, surge: p99",

@@ -1,5 +1,5 @@
 //! Each mechanism of the default stack lowers the error rate in a scenario, and each fix of a harm
-//! does. With `--nocapture`, the tests print the tables of `docs/healing.md`.
+//! does. With `--nocapture`, the tests print the error rates.
 
 use hms_stack::Configuration;
 use hms_trial::parse_stack;
