@@ -89,7 +89,8 @@ fn every_link_to_a_heading_finds_it() {
 #[test]
 fn every_path_of_the_repository_that_a_page_names_exists() {
     let mut seen = 0;
-    for (page, text) in pages() {
+    // The changelog also names what was removed.
+    for (page, text) in pages().into_iter().filter(|(page, _)| !page.ends_with("CHANGELOG.md")) {
         for name in prose(&text).split('`').skip(1).step_by(2) {
             let ours = ["src/", "sim/", "gui/", "tests/", "experiments/", "datasets/", "docs/"];
             if ours.iter().any(|folder| name.starts_with(folder)) && !name.contains([' ', '*', '…'])
@@ -99,7 +100,7 @@ fn every_path_of_the_repository_that_a_page_names_exists() {
             }
         }
     }
-    assert!(seen > 30, "only {seen} paths were found");
+    assert!(seen > 40, "only {seen} paths were found");
 }
 
 /// The names of everything that is built into the command.
