@@ -103,10 +103,12 @@ fn output_block<'a>(rest: &[&'a str]) -> Option<(&'a str, &'a str)> {
     block.split_once('\n').filter(|(language, _)| matches!(*language, "text" | "diff"))
 }
 
-/// How many of their words two lines share, in percent.
+/// The share of their words that two lines have in common, in percent. Words weigh by their length,
+/// since short figures also agree by chance.
 fn similarity(one: &str, other: &str) -> usize {
     let [one, other] = [one, other].map(|line| BTreeSet::from_iter(line.split_whitespace()));
-    100 * one.intersection(&other).count() / one.union(&other).count()
+    let length = |words: BTreeSet<&str>| words.into_iter().map(str::len).sum::<usize>();
+    100 * length(&one & &other) / length(&one | &other)
 }
 
 /// The passages of `printed` that correspond to those of `shown`, in their order. Each begins at
