@@ -23,6 +23,9 @@
 //! - The first decision of the node counts, and one that comes at the wrong time is ignored.
 //!
 //! The driver keeps one timer per call, at [`CallMachine::timer`].
+//!
+//! A request carries the timeout of its attempt, and the server does not subtract the time in
+//! transit.
 
 use hms_machine::{
     AgentId, Call, CallEnd, CallId, CallOutcome, CallSite, Duration, FallbackResponse, Instant,

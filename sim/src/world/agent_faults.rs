@@ -4,6 +4,8 @@
 //! data (a regression, a crash loop, leaks, gray failure) belong to the agent: every process of it
 //! has them too, on every node. A process carries a copy of these, what has leaked so far, and
 //! whether it is stuck.
+//!
+//! An external service does not restart after `agent_crash`: use `replica_down` or `outage`.
 
 use hms_machine::{Bytes, Distribution, Instant, Ratio};
 use hms_scenario::model::FaultKind;

@@ -3,6 +3,9 @@
 //! A calling process has one connection to each such service. It lasts until either process stops,
 //! or until the server sends GOAWAY at its `MAX_CONNECTION_AGE` (gRFC A9); requests in progress
 //! then complete. A failed readiness probe does not close it. Clients of loads have none.
+//!
+//! Calls under a gRPC service config have no long connection. Keepalive pings are not modelled, and
+//! no search changes `max_connection_age`.
 
 use std::collections::BTreeMap;
 

@@ -3,6 +3,10 @@
 //!
 //! The forks have random numbers of their own, and no fault begins or ends on them. Only the rate
 //! of arrivals follows the scenario, on both.
+//!
+//! A dry run takes one simulated second and no CPU time. It ends with the run, perhaps
+//! before its rollback was tried, and may reject a good release of a service with one replica. It
+//! ignores hosts that do not confirm; the canary finds those.
 
 use hms_machine::change::{
     ChangeId, ChangeStep, Instruction, Losses, Notice, Objection, Rehearsal,

@@ -4,6 +4,8 @@
 //! A replica of a service with a lease takes a request only while its node is sure of that lease.
 //! The request's calls carry the token of that moment, however late they are made. The replicas of
 //! a callee share the newest token of each caller, as those of a replicated store do.
+//!
+//! Every call of a primary counts as a write, and sharing the token costs nothing.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;

@@ -1,5 +1,9 @@
 //! Requests that an agent works on: a worker and the processor, the wait, calls to other services,
 //! the journal, the reply. How they are admitted is in [`super::requests`].
+//!
+//! A service that cancels does so when the attempt times out, not when its caller crashes or a
+//! hedged request wins. It finishes the CPU work that it has begun. An operation that leads to a
+//! write fails only after its calls; others fail before them.
 
 use hms_machine::{
     Bytes, CallOutcome, Component, Duration, Exit, Instant, Machine, NodeId, Priority, Purpose,

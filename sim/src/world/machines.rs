@@ -1,5 +1,10 @@
 //! Drives the machines of the nodes: inputs cost CPU time of their host, and effects take place in
 //! order.
+//!
+//! Each input costs CPU time on its host (`host.stack_cpu`, 5 µs by default) in the services' run
+//! queue, and a reading of the host costs 50 µs. Its writes use the same disk, and a work
+//! probe costs as much as a request. CPU time and bytes are counted for health, supervisor, breaker
+//! and overload; shipped state counts as service traffic.
 
 use hms_machine::{
     AgentEvent, AgentId, Component, Context, Duration, Effect, Input, Machine, Message, NodeId,

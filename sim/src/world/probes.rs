@@ -10,6 +10,8 @@
 //! any other, and leaves no trace: it calls no other service, writes nothing and belongs to no
 //! client. Its draws are keyed by the agent and by how many such probes came before, so that probes
 //! do not change the draws of requests.
+//!
+//! A probe of work does not meet the faults `delay` and `errors`.
 
 use hms_machine::{
     AgentEvent, AgentId, CallOutcome, Duration, Instant, Machine, NodeId, Priority, Probe,

@@ -11,6 +11,13 @@
 //! A state replica refuses the shipments of an instance once it knows of a later one. So an
 //! instance that has been replaced can acknowledge nothing more, as far as its successor has asked
 //! the state replicas.
+//!
+//! A write that waits for state replicas releases its worker, so that reads go on
+//! (`state.release_workers`). While `workers` + `queue` writes wait like this, further ones fail at
+//! once. Writes that have released their workers still hold memory and a place in `bulkhead`. Where
+//! the cores are overloaded and state replicas are distant, the additional requests in progress can
+//! make all of them late more often. Reads do not wait for these writes, and whether they would see
+//! an unconfirmed one is not measured.
 
 use hms_machine::{AgentId, CallOutcome, Duration, Instant, Machine, NodeId, Replication};
 use smallvec::SmallVec;

@@ -2,6 +2,19 @@
 //!
 //! An autoscaler runs outside the cluster and never fails. Like the operator it writes into the
 //! deployment; the nodes start and stop the processes.
+//!
+//! # Limits
+//!
+//! - An autoscaler follows CPU use only, and all callers learn of its decisions at once.
+//! - Work probes count as CPU use, so expensive ones can keep an autoscaler from removing replicas.
+//!   Start-up does not count.
+//! - The replicas that an autoscaler may add have fixed hosts, even if these are down or full, and
+//!   the last one added is removed first. Faults of a random or numbered replica affect only those
+//!   of the minimum. The app's host map draws the others as down while they do not exist.
+//! - A new replica gets calls as a restarted one does: callers without discovery or endpoints
+//!   (`off`, `haproxy`, `nginx`) call it while it starts.
+//! - A removed replica gets no more calls, is stopped 2 s later, and has `supervisor.shutdown` to
+//!   finish its requests.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -1,4 +1,8 @@
 //! What makes a replica slow without a fault: bursts, and its CPU limit.
+//!
+//! Bursts do not depend on load, and a restart does not end one. A CPU limit delays requests in
+//! order of arrival, but the work uses its core at once. Start-up and liveness probes are not
+//! throttled.
 
 use hms_machine::{AgentId, Duration, Instant, Machine, Purpose};
 

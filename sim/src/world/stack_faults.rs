@@ -1,5 +1,9 @@
 //! Faults of the stack itself. The machine of an affected host is told which are in progress, also
 //! after it has booted again.
+//!
+//! Faults of the stack affect hosts, not ingresses. Nothing detects or repairs them. A dead
+//! supervisor returns with its memory, and replicas that are moved away are still stopped
+//! meanwhile.
 
 use hms_machine::{Machine, NodeId, StackFault};
 

@@ -23,6 +23,15 @@
 //! from the state replica's disk. Each message is one unit to the network, whatever its size: on a
 //! link of limited bandwidth, other messages wait behind it. Each that is received costs the host's
 //! stack the time of one input.
+//!
+//! # Limits
+//!
+//! - A state replica whose disk was replaced counts for the quorum while it is empty. If a second
+//!   one is outdated, a restart can miss entries that the third has.
+//! - If the best copy that is offered is damaged or unreadable, a start waits for the other state
+//!   replicas, without a time limit.
+//! - Fencing by a state replica costs no write, and survives a crash. A journal always has two
+//!   checkpoints.
 
 use std::sync::Arc;
 

@@ -19,6 +19,10 @@
 //!
 //! Everything is minimised. A failed evaluation is data. The crate knows nothing of what is
 //! optimized, and has no thread, clock, file or environment.
+//!
+//! The tests hold each algorithm to published figures. Two shortfalls are known: on DTLZ4, one seed
+//! of 20 loses an end of NSGA-III's Pareto front, and on FDA3, one change of 48 takes eleven
+//! generations to follow instead of ten.
 
 pub mod algorithms;
 mod eigen;

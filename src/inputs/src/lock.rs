@@ -8,6 +8,8 @@
 //! A killed process leaves its claim. On the same Linux machine that is noticed at once. Elsewhere
 //! a claim expires when it has not been renewed for [`EXPIRY`], so a process that is suspended for
 //! longer is not protected from other machines.
+//!
+//! Claims are tested with a `flock` that fails, not on Lustre.
 
 use std::fs::{self, File, TryLockError};
 use std::io::{self, Write};

@@ -1,4 +1,8 @@
 //! Names of operations, without the data of single requests that span names may hold.
+//!
+//! A part of a path becomes `{id}` if it looks like an id, an address or a token. So does a rare
+//! word after a prefix such as `/users`, or among many others in its place. `/billing/refund`
+//! stays, and a plain user name may too.
 
 use std::collections::{BTreeMap, BTreeSet};
 

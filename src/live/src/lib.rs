@@ -8,6 +8,19 @@
 //!
 //! The crate is empty on systems other than Linux, which cannot end a stopped process together with
 //! its parent.
+//!
+//! # Differences from the simulator
+//!
+//! - All hosts share the machine's cores and disk. Stated cores, disk speeds and memory are not
+//!   imposed, and a replica uses at most one core.
+//! - There is no sidecar at the callee and no shared proxy. Probes need no worker, no request is
+//!   cancelled, and writes executed twice are not counted.
+//! - A killed host keeps its unflushed writes. Journals are not compacted, so a moved replica
+//!   replays all of its journal.
+//! - A node's CPU time includes transport, disk and recording, and is split among components by
+//!   their inputs.
+//! - Network delays below 1 ms are not imposed, and clock faults shift only the stack's clock.
+//! - Hosts do not report a lack of cores, so `shedding.cpu_margin` does not act.
 #![cfg(target_os = "linux")]
 
 mod agent;

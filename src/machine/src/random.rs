@@ -14,6 +14,9 @@
 //! The contract: only integer arithmetic and exact conversions, so the same bits on every target;
 //! the golden vectors in the tests are part of the trace format, and a change to them invalidates
 //! every stored trace hash.
+//!
+//! The generator is our own. A draw must not change with a library's version. `rand` can also reach
+//! the system's entropy.
 
 use crate::units::Ratio;
 

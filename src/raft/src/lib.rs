@@ -9,6 +9,10 @@
 //! come back under its name; see [`Ballot::newcomer`].
 //!
 //! The crate is deterministic: it has no clock, thread, file, socket or environment.
+//!
+//! Snapshots travel one chunk at a time. A removed server is not told and keeps campaigning, which
+//! is harmless with check-quorum. Two features are off by default: lease reads, which trust clock
+//! rates, and relays, which route messages to a silent server through others.
 
 pub mod advice;
 pub mod configuration;

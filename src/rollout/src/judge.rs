@@ -1,4 +1,17 @@
 //! A judge that watches a canary while requests arrive.
+//!
+//! The judge is a sequential rank test: it multiplies likelihood ratios in blocks of 100 samples
+//! per side, and Ville's inequality bounds its error. It compares only simultaneous requests, so
+//! load changes do not mislead it, and it discounts requests that are correlated in the baseline.
+//! The usual Mann-Whitney rule (Kayenta's) passes a canary of which 7 samples in 10 are a hundred
+//! times worse.
+//!
+//! # Limits
+//!
+//! - A pause of one host that outlasts a block looks like a difference. Use larger blocks, or
+//!   several hosts per side.
+//! - One failed or very slow request delays a good canary by up to 10 blocks.
+//! - Harm below `harm` can pass if the baseline has the same kind, or if it has not occurred yet.
 
 use std::collections::VecDeque;
 use std::fmt;

@@ -1,5 +1,7 @@
 //! Documents on their way to hosts: the history, the version that hosts have, and at most one
 //! rollout.
+//!
+//! Hosts that no plan names keep their version, and dry runs are left to the caller.
 
 use std::collections::{BTreeMap, VecDeque};
 

@@ -6,6 +6,11 @@
 //!
 //! The clients of a closed load send nothing while they are stalled ([`hms_sim::world::Stalls`]).
 //! The requests that they would have sent at their usual pace are **omitted**, and count as failed.
+//!
+//! Their number is the time lost, divided by the mean think time plus the usual latency. A fault
+//! that only slows responses raises the error rate by the throughput that it costs. With very short
+//! think times, fast rejections look worse than waiting, because clients send more requests. An
+//! open load has neither effect.
 
 use hdrhistogram::Histogram;
 use hms_machine::{Duration, Instant};

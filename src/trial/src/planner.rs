@@ -3,6 +3,9 @@
 //! The twin is the scenario's hosts, services and clients with the measured rates, delays and
 //! failures. It has none of the scenario's faults or rates, and seeds of its own. The prediction
 //! for the winner comes from a seed that the search has not seen.
+//!
+//! The optimizer's twin has no measured service times or error rates, has only open loads, and
+//! optimizes only the error rate. A proposal takes one simulated second and no CPU time.
 
 use std::sync::Arc;
 

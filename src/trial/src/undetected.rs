@@ -2,6 +2,13 @@
 //!
 //! Outages are attributed by time, so a harmless fault can be charged with one, and a fault with a
 //! late effect can go without. Runs with the same seed and fewer faults show the cause.
+//!
+//! Gray faults are all kinds but those that stop, cut off or crash something, or fail a disk.
+//! Surges and `outage` faults are among them.
+//!
+//! A fault does not count if it begins in the warm-up, is detected when it acts alone, or only adds
+//! failures to an outage. So a stack can also meet this target by longer outages of other faults,
+//! or by more alarms: read it together with the error rate and the false alarms.
 
 use hms_machine::{Duration, Instant};
 use hms_sim::faults::{Schedule, ScheduledFault};

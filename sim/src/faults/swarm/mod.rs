@@ -10,6 +10,8 @@
 //! lasts longer than a quarter of it, clocks that were stepped are set right again, and stored data
 //! is damaged on a minority of the hosts only (the survivable part of what disks do, as with
 //! TigerBeetle's `ClusterFaultAtlas`).
+//!
+//! A `[swarm]` does not draw `delay`, `errors`, `replica_down` or faults of the stack.
 
 mod kinds;
 pub mod ranges;

@@ -1,4 +1,7 @@
 //! Replaces the series of a histogram or summary by one series with its mean.
+//!
+//! The mean is `_sum` / `_count`. With only buckets it is the mean of their middles, which is
+//! rejected if it may be wrong by more than a third.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,10 @@
 //! Round-trip times between places, from series with a label for each end.
+//!
+//! Of several metrics, the one that is named like a mean round-trip time is used:
+//! `ping_rtt_mean_seconds` rather than `ping_rtt_worst_seconds` or `ping_loss_ratio`. Several
+//! values over time give their mean, and how the time varies. The unit comes from the cells, else
+//! from the name (`ping_rtt_seconds`, `eu → us (ms)`), else from `unit = "s"`, `"ms"` or `"us"`.
+//! The name of a region is never a unit.
 
 use std::collections::{BTreeMap, BTreeSet};
 

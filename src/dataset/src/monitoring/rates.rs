@@ -1,4 +1,11 @@
 //! Requests of each second, from a rate that was measured every few seconds or minutes.
+//!
+//! - A unit in the cells, in the heading or in a column `unit` is converted to requests per second.
+//!   Other units, and a possible factor or period in a legend such as `web (k)`, are rejected.
+//! - A series that begins later or ends earlier than the export has no requests in that time.
+//! - `increase(…)`, or a query that multiplies or divides by a number, is read only if the result
+//!   agrees with the stated unit, or is per second without one.
+//! - Counters, two values for one time, and a query that divides by another series are rejected.
 
 use std::collections::BTreeSet;
 

@@ -2,6 +2,10 @@
 //!
 //! The column is read as a whole, because one cell often does not show whether the day or the month
 //! comes first.
+//!
+//! HMS reads Unix times (s, ms, µs, ns), ISO 8601, and forms such as `01.06.2024 12:00`, `6/1/2024
+//! 12:00:00 PM` and `Jun 1, 2024 12:00`. It rejects a column in which the order of day and month is
+//! ambiguous, and rates in local time across a daylight-saving change.
 
 use crate::civil::CivilTime;
 

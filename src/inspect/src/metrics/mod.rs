@@ -2,6 +2,11 @@
 //!
 //! **Contract.** Reading changes no event of the run. Where its stack has metrics off, the nodes
 //! count passively (`metrics.passive`).
+//!
+//! Counters continue over restarts, but lose what a node counted since its last scrape. While a
+//! node is unreachable, `hms_up` and its gauges are 0. Gauges need `checks` or `state`. Each series
+//! gets a trend (least squares), a period (autocorrelation of at least 0.5, over 40 points and
+//! three repetitions) and, with `--correlate`, Pearson's correlation.
 
 mod scraper;
 mod series;

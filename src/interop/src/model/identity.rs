@@ -1,4 +1,10 @@
 //! Decides what is one service, and how many replicas it has.
+//!
+//! A service in several namespaces or environments stops the import: choose one with `--namespace`.
+//! If one trace passes both, they are two services, `api.shop` and `api.bank`. Untraced databases
+//! of one kind are numbered by their addresses: `postgresql-1`, `postgresql-2`. A service that is
+//! not traced is known only if its callers' spans name it. The nodes of one database count as
+//! several services, unless `peer.service` names it.
 
 use std::collections::{BTreeMap, BTreeSet};
 

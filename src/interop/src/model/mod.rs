@@ -2,6 +2,15 @@
 //!
 //! All times are those that the caller saw. Between a client span and its server span lie network,
 //! proxies and queues, often for longer than the server span itself.
+//!
+//! - Overlapping calls share a `stage`. A call is `optional` if requests outlive its failure, and
+//!   `async` if they do not wait for it.
+//! - Errors count where they began. A 4xx response other than 408 and 429, or a gRPC code such as
+//!   `NOT_FOUND`, is no failure.
+//! - Health checks and duplicate spans are left out. Spans without their parent count as load if
+//!   they are at least 5 % of their service's requests. A call that closes a cycle counts for its
+//!   caller. Clock skew changes no duration.
+//! - The load is constant, and measured times do not depend on it, except under a CPU limit.
 
 mod bursts;
 mod evidence;

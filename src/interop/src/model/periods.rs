@@ -3,6 +3,11 @@
 //! Their average would be a system that never ran. The model is that of the highest load at which
 //! the system was calm, since timeouts and limits must suit it. A lighter load shows how much of
 //! its time can be queueing.
+//!
+//! Pauses of more than 10 s divide traces into periods. If periods of 100 requests or more differ
+//! in rate by more than half, the model is that of the highest calm load: its median is at most
+//! twice that of the lightest, and its error rate at most one point higher. The assumed `peak` ends
+//! at the highest traced load. Loads that follow each other without a pause are averaged.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;

@@ -9,6 +9,10 @@
 //! period in which each one ends, and hide how much of that period's quota is gone. The
 //! distribution of the work is fitted to this by expectation maximization (Baum-Welch; Rabiner
 //! 1989).
+//!
+//! Throttling is fitted for unsampled traces, the traced number of replicas, a period of 100 ms,
+//! and requests that otherwise take less than 25 ms. All operations of the service get the same
+//! `work`.
 
 use std::collections::BTreeMap;
 use std::f64::consts::TAU;

@@ -2,6 +2,11 @@
 //!
 //! The traced latencies come first. CPU time that does not fit into them is spent in parallel or in
 //! the background, and is left out.
+//!
+//! Measured `work` includes a service's idle CPU use, and bounds its capacity only under a CPU
+//! limit. It is cut to what fits into the traced times and into one CPU quota, and yields to traced
+//! throttling; the import lists these services. With sampled traces, a throttled service is
+//! therefore modelled as less busy than it is, and the median latency can still be too high.
 
 use crate::model::{Bins, QUOTA_PERIOD, Service};
 

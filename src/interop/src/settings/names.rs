@@ -9,6 +9,9 @@
 //! 4. without a last word for the kind of thing (`cart-service`, `cart_cluster`).
 //!
 //! If that step finds two services, the name means neither.
+//!
+//! A proxy's file in the folder of a service, such as `web/nginx.conf`, gives the calls of that
+//! service, and so do addresses in Spring's `application.yml` or `.properties`.
 
 use std::collections::BTreeMap;
 

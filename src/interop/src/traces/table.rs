@@ -3,6 +3,11 @@
 //! Columns are found by their names, in any case and with any punctuation. A time is a number since
 //! 1970, whose unit follows from the column's name or its size, or a date as in RFC 3339.
 //! Columns that are not read, and values that are not understood, are recorded for the report.
+//!
+//! A table needs the columns `trace_id`, `span_id`, `parent_id`, `service` or `pod`, `start_time`,
+//! and `end_time` or `duration_us` (or `_ns`, `_ms`). `name`, `kind`, `status`, `peer` and
+//! `namespace` are optional, and so are columns named after OpenTelemetry's attributes, such as
+//! `http.method` and `db.statement`. Decimal commas are rejected.
 
 use std::cell::Cell;
 use std::io::BufRead;

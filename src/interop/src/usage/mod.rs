@@ -2,6 +2,15 @@
 //!
 //! **Contract.** Metrics must cover the traced period, since only there can the two be compared.
 //! Metrics that cannot be of the traced system are an error, never a silent change of the model.
+//!
+//! - `arrivals`: The rate at the busiest entry during the traces, if it is clearly above the traced
+//!   one. A `--sampling` below 1 overrules it.
+//! - `peak`, which all loads share: The 99th percentile of that rate. Less than 6 h of metrics can
+//!   only raise the assumed peak.
+//! - `work`: CPU use per request, without mesh sidecars. Values are cores; under a heading with
+//!   `(m)` millicores, and with `%` a share of the limit.
+//!
+//! Traces alone miss the CPU time that a service spends within the spans of its calls.
 
 mod curve;
 mod files;

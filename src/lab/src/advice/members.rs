@@ -1,4 +1,9 @@
 //! A group as its members have measured it.
+//!
+//! Missing members are assumed to be like the others. If only the counts show that peers were
+//! removed, HMS ignores the links to those with clearly fewer round trips. Such a peer can also be
+//! a new member: give the other members' pages, or `--round-trip`. Two members that are down can
+//! look like two that were replaced; without the member's uptime, HMS then asks for `--voters`.
 
 use hms_inputs::text_files::read_text;
 use hms_machine::{Distribution, DistributionError, Duration};

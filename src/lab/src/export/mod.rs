@@ -3,6 +3,12 @@
 //!
 //! **Contract.** No file of the user's is changed. The verdict is that of the settings as they are
 //! written, after rounding and with their side effects.
+//!
+//! The kinds of an operation, such as `Get#1` and `Get#2`, are one operation to a real system, so a
+//! change to one kind applies to all. The search does not see your files. The import marks settings
+//! as `fixed` where they can be written for no call to a service. Other changes may still have no
+//! place, such as those of one caller or under competing DestinationRules. The export leaves them
+//! out, says why, and measures the rest. Files to patch must be plain and in UTF-8.
 
 mod paths;
 mod rendered;

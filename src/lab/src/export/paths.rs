@@ -1,4 +1,8 @@
 //! The paths of a diff. `git apply` takes none that is absolute, has `..`, or follows a link.
+//!
+//! Paths in the diff begin in the working folder, so `git apply` and `patch -p1` take it there,
+//! with or without a repository. Links are followed. If a file lies outside, the paths begin in the
+//! innermost folder that has all changed files, and the command names that folder.
 
 use std::fs;
 use std::path::{Path, PathBuf};

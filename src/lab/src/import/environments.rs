@@ -3,6 +3,12 @@
 //! Two parts are *rivals* if they are versions of the same thing. A folder without rivals stays
 //! together. Each such unit, with the units that it needs and those that refer to it, is an
 //! environment.
+//!
+//! Files belong to different environments if they define the same workload, route or backend, or if
+//! their paths say so, as `dev` and `prod` do. Namespaces are one system only if they call each
+//! other, or if you name each with `--namespace`. Among files that you name one by one, and among
+//! the routes of a single folder, a later object replaces an earlier one. Unrelated applications
+//! that no name, image or path tells apart become one model.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

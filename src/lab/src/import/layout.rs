@@ -1,4 +1,8 @@
 //! What the names of a repository's files and folders say about them.
+//!
+//! An import skips hidden files, documents, scripts, source code, backups and build output. Folders
+//! such as `tests`, `examples` and `docs` are read only if you name them, or if there is nothing
+//! else.
 
 use std::path::{Path, PathBuf};
 

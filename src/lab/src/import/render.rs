@@ -2,6 +2,11 @@
 //!
 //! **Contract.** No shell and no plugin runs, nothing is downloaded, and no cluster is asked.
 //! Kustomize has no switch against downloads, so all that it would load is checked first.
+//!
+//! Argo CD, Flux, Helmfile, Jsonnet and Docker Compose are not evaluated. A chart is released under
+//! its own name, and needs Helm 3.16 if it has a schema or subcharts. An import renders at most 300
+//! overlays and charts. Hooks are left out, and each file such as `values-prod.yaml` is an
+//! environment.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;

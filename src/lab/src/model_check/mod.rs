@@ -4,6 +4,15 @@
 //! and not judged, since a few minutes of traces do not tell it. Services are judged alike, to show
 //! where a difference comes from. Equal totals can hide another system, so calls that differ and
 //! services that are far off decide the verdict too.
+//!
+//! The model *matches* if rate, p50, p95 and errors are within 20 % end to end (or within 0.5 ms,
+//! or one percentage point of errors). A call differs if only one side has it, or makes it 1.5
+//! times as often, beyond chance. Services that miss the 20 % are marked, and change the verdict if
+//! their latency or error rate is off by a factor of two and is not small.
+//!
+//! `hms import` ends with this check on the traces that it has fitted, and exits with 0 whatever
+//! the verdict. It skips the check if a run would take more than 10⁸ events, 1 GB, or more memory
+//! than is free.
 
 mod calls;
 mod report;

@@ -8,6 +8,9 @@
 //!
 //! **Contract.** The result depends on the model, its seed and the files, and not on threads. No
 //! file is written.
+//!
+//! Runs last four minutes where a changed probe, autoscaler or release needs the time. Large models
+//! are screened with fewer requests, and their findings come from the full size.
 
 mod differences;
 mod edits;

@@ -1,9 +1,29 @@
 //! Queries in a small language close to that of Prometheus (PromQL).
 //!
-//! `docs/metrics.md` has the reference and lists every difference. The main ones: `increase` is
-//! what was counted between two points, without extrapolation; quantiles are values that occurred,
-//! by their rank, with the error of the histogram; and functions that mean nothing for a kind of
-//! metric, such as the rate of a gauge, are refused.
+//! `docs/metrics.md` lists the functions. These are the differences from Prometheus:
+//!
+//! | what | here | Prometheus |
+//! |---|---|---|
+//! | `increase`, `delta` | the change from the last point before the range to the last one in it; includes a histogram's first collection | extrapolates |
+//! | `rate` | that increase over the time between these points; time in which a series was absent counts, so rates can be summed | extrapolates, and divides by the range |
+//! | `rate` over a range that begins before the store's first point | only the time since that point counts | the whole range counts |
+//! | a range with one point | has a rate if there is a point in the 5 minutes before | has none |
+//! | the start of a range | excluded, as in Prometheus 3 | included in Prometheus 2 |
+//! | ranges of an hour or more | read from summaries, with rounded ends; `delta` and `last_over_time` use means, and non-finite values are skipped | reads every point |
+//! | ranges in downsampled data | last at least a minute or an hour | |
+//! | quantiles, except of `NAME_bucket` | a value that occurred; none if empty | interpolates; NaN |
+//! | a histogram without a range | its last non-empty collection | everything since the start |
+//! | `NAME_bucket`, `NAME_sum`, `NAME_count` | count from the oldest stored data; a nameless selector that matches the histogram skips them | ordinary series |
+//! | series that differ only by a dropped name | can be aggregated or be a left operand; an error only in the result | an error |
+//! | `{zone=""}` alone; `010` | every series without a zone; ten | an error; eight |
+//! | NaN and infinite results | `hms metrics` omits them; the library keeps them | shows them |
+//!
+//! HMS rejects a function that does not fit the metric's kind (`rate` of a gauge), `by (__name__)`
+//! after names were dropped, a quantile outside 0 to 1, and a `k` that is not a positive integer.
+//!
+//! Sums, means and extremes from summaries are within 0.00001 %. The ends of a range are rounded to
+//! a minute from one hour on, and to an hour from 60 hours on. Quantiles of imported histograms are
+//! estimates between bucket limits.
 
 mod classic;
 mod error;

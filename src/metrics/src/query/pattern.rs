@@ -1,5 +1,8 @@
 //! Regular expressions for labels, as in Prometheus: the whole value has to match, `.` matches a
 //! line break too, and the time is linear in the length of the value.
+//!
+//! Label patterns have no Unicode classes (`\pL`), no `\Q…\E` and at most 32 capturing groups, and
+//! `(?i)` covers only ASCII.
 
 use regex_lite::{Regex, RegexBuilder};
 

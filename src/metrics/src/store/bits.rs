@@ -1,4 +1,6 @@
 //! Sequences of bits.
+//!
+//! The released format packs bits, so postcard, which writes whole bytes, cannot replace it.
 
 /// Writes bits one after the other, the highest first.
 #[derive(Clone, Debug, Default)]

@@ -12,6 +12,10 @@
 //!
 //! The times of late points may be before others by [`Settings::lateness`]. Summaries are made when
 //! a window cannot change any more.
+//!
+//! Write `store.snapshot()` to a file after each start, and append `store.changes()` after each
+//! collection. `Store::restore` skips damaged parts and reports them. A clock that jumps ahead
+//! makes a store reject points until time has caught up.
 
 pub(crate) mod bits;
 mod column;

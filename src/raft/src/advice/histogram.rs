@@ -1,4 +1,8 @@
 //! Counts of durations by buckets, and what they say about the tail.
+//!
+//! The interval takes each duration at both ends of its bucket, and the estimate assumes a power
+//! law. If one bucket has five times the count of each neighbour, the estimate gives its durations
+//! one length, narrowed down by `_sum`; varying lengths cause more false elections.
 
 use hms_machine::{Distribution, DistributionError, Weighted};
 

@@ -1,4 +1,14 @@
 //! Other Raft implementations: their defaults, and settings in their terms.
+//!
+//! - openraft uses `heartbeat_interval` as the timeout of AppendEntries, so it commits nothing over
+//!   longer round trips.
+//! - hashicorp/raft and Consul send heartbeats while they write, but their leader steps down after
+//!   half of the timeout without a quorum. Process pauses cause this, so expect more false
+//!   elections than HMS reports.
+//!
+//! All but `consul` are also stacks. With HMS's timer, `openraft` has 450 to 675 ms and `hashicorp`
+//! 1.6 to 3 s, which give three voters the same failover time; `dynatune` is fixed for round trips
+//! of 100 ms.
 
 use hms_machine::Duration;
 

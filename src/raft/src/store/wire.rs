@@ -1,5 +1,7 @@
 //! The form of snapshots: numbers with 8 bytes, lengths before what has one, and a number before
 //! each variant.
+//!
+//! The format is released, so postcard, whose lengths have a variable width, cannot replace it.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;

@@ -1,4 +1,8 @@
 //! Scales, ticks and the frame around a panel.
+//!
+//! The charts of plotters are not used. They place everything on whole pixels, which makes curves
+//! jagged, and their ticks have no step of 2.5 and come without the step that a label's decimals
+//! depend on.
 
 use hms_machine::format::typeset;
 

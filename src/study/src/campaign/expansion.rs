@@ -3,6 +3,10 @@
 //!
 //! Order is part of the contract, since tables and seeds follow it: scenarios, in them cases, in
 //! them axes in the order of the file with the last one varying fastest, and replicates innermost.
+//!
+//! Seeds depend only on the campaign's seed, the scenario's file name and the replicate's number.
+//! In a condition, paths that the campaign does not set take their values from the files and
+//! defaults.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -2,6 +2,9 @@
 //!
 //! Only the named columns are read, one row group or shard at a time, so memory depends on the
 //! number of groups and not on the rows.
+//!
+//! The grouping is our own, because polars is built without its `lazy` feature and its operations,
+//! to keep the first build short.
 
 mod filter;
 mod groups;

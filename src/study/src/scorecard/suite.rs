@@ -2,6 +2,11 @@
 //!
 //! Seeds are run in rounds, each of which doubles their number, until all verdicts of a scenario
 //! are decided. Every look at the verdicts is a chance of a wrong one, so there are few looks.
+//!
+//! Do not rank stacks by the time to detect without replicas that are down already: one that leaves
+//! replicas down for longer has more faults excluded. The time to mitigate covers only faults with
+//! an outage, so additional brief outages lower it. `random-pushes` runs for six minutes after its
+//! faults end, does not count how long changes wait, and has no push that harms only ingresses.
 
 use hms_inputs::Inputs;
 

@@ -1,5 +1,10 @@
 //! Changes of configuration against the truth: which bad pushes were caught, whether rollbacks
 //! restored every node, and what clients saw.
+//!
+//! Here an *outage* is a sample in which more than half of the requests fail, against less than a
+//! tenth without changes. A restart herd counts only if it causes one. Pushes that reached no node,
+//! and rollbacks begun in the last 30 s, are not counted. During a change, no stop of a replica
+//! counts as a cascade; during a bad one, no alarm counts as false.
 
 use std::collections::BTreeMap;
 

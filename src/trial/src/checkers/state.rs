@@ -2,6 +2,9 @@
 //!
 //! A start with state counts once: when the agent has built its state and ground truth compares it
 //! with what the agent had acknowledged before.
+//!
+//! If a cut-off old process restarts while its successor is down, the entries that it lacks count
+//! in `state_lost`, although the successor has them.
 
 use hms_machine::statistics::ratio;
 use hms_sim::world::{TraceKind, TraceRow};

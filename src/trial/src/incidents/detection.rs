@@ -14,6 +14,9 @@
 //! Some kinds are detected later, by what they leave: a clock that was stepped or has drifted stays
 //! off (`Clock`, any time), and so do flipped bits (`CorruptState`, any time); a herd has effects
 //! for a while (anything above, within [`HERD_EFFECTS`]).
+//!
+//! Detection is not measured for faults of the stack, for silent disk damage, or for poison
+//! requests that kill only processes further down the call graph.
 
 use hms_machine::{AgentId, BreakerState, Cause, Duration, NodeId, Record, ServiceId};
 use hms_scenario::model::{DiskFailure, FaultKind};

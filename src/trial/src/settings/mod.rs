@@ -3,6 +3,14 @@
 //!
 //! A *setting* is a parameter of the stack, or one of [`SCENARIO_SETTINGS`], such as `timeout` and
 //! `replicas`, which a scenario states and an override replaces.
+//!
+//! - **Retries.** `retry.attempts` replaces the call's `retries` and counts the first attempt.
+//!   `retry.pause`, `pause_max`, `factor` and `jitter` replace the parts of its `backoff`.
+//! - **Replicas.** Added replicas go to the hosts and zones with the fewest of the service, or to
+//!   its `nodes` in turn. Faults keep their times and named targets; a random target may change.
+//! - **Shared state.** A node's calls share breakers, ejections, budgets and limits if these have
+//!   the same settings. With `balancing.per_caller = true`, each calling service has its own, as
+//!   with sidecars.
 
 mod calls;
 mod check;

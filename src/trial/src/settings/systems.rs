@@ -2,6 +2,34 @@
 //!
 //! These rules follow from `system` and are no parameters, so they also hold for a stack that an
 //! earlier release has stored with all its values.
+//!
+//! With `power_of_two`, Envoy, Istio and HAProxy may draw one replica twice, so the worst of n
+//! still gets 1/n² of the calls. Envoy and Istio eject a replica only for their own timeouts: those
+//! that an override sets, or that they retry. HAProxy, nginx and Envoy on their own are one proxy
+//! for all calls between services. The sidecar of a dead container responds with 503, which only
+//! gRPC calls retry by default. In nginx, an attempt whose client gives up first does not count
+//! towards `max_fails`.
+//!
+//! # Simplifications
+//!
+//! - Proxies take no time and do not fail. Each load has its own gateway, whose pods share one node
+//!   and zone. A proxy for all calls between services is at the first load's. A replica that hangs
+//!   still rejects requests at once when its queue is full.
+//! - Kubernetes: A new pod needs another host than the old one, keeps its replica's faults, and
+//!   adds no `replica_seconds`. Programs finish their requests after SIGTERM. Partitions and drains
+//!   evict nothing, and `preStop` does not run for an autoscaler or a probe. Except in gRPC,
+//!   kube-proxy picks a replica for each request.
+//! - Endpoints: There is no control plane: each node reports to all callers. So a partition between
+//!   two nodes removes replicas after `endpoints.node_grace`, a lost update is repaired only by the
+//!   next report, and the number of reports grows with the square of the cluster.
+//! - Istio lacks retries of `CANCELLED`, slow start, `consecutiveGatewayErrors`, and limits or
+//!   ejection on TCP ports. Calls leave their zone all at once when fewer than half of its replicas
+//!   are left, and not gradually. `maxEjectionPercent` counts all replicas, ready or not.
+//! - HAProxy lacks weights, backup servers, `fastinter`, and actions on errors other than `mark-down`.
+//!   `leastconn` breaks ties at random, not in turn. A call ends when its client gives up, as with
+//!   `option abortonclose`, which frees its place under `maxconn` sooner than by default.
+//! - nginx lacks weights, backup servers, and the separate state of each worker process without a
+//!   `zone`. At most nine servers are tried.
 
 use hms_machine::protocol::{ErrorStatus, Protocol, Wire, is_envoy};
 use hms_scenario::model::{Abandoned, Deployment, Health, Scenario, Service, Sidecar};

@@ -3,6 +3,9 @@
 //! **Contract.** Their timeouts and retries apply only to the calls that pass them. They are no
 //! `system` of the baseline, so no search changes them and no export has to write them. Beside a
 //! system that does act on calls they are only named, since a call has one proxy in the model.
+//!
+//! The Ingress with the shortest path stands for all of a service. Ignored in a ConfigMap:
+//! balancing, checks, limits, and backends in the same pod.
 
 mod config_maps;
 mod ingress_nginx;

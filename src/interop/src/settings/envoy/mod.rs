@@ -2,6 +2,9 @@
 //!
 //! A cluster is a service. No built-in stack is Envoy alone, so its defaults become settings.
 //! Sources: the comments of its v3 API, and the documentation of the router filter.
+//!
+//! Endpoints are replicas. A single host name says nothing about their number. Ignored: endpoints
+//! of a lower priority.
 
 mod clusters;
 mod istio_names;

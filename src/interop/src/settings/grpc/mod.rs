@@ -3,6 +3,11 @@
 //! `shop.v1.Cart` is the service whose known operations have such paths, or else the service
 //! `Cart`. A method is an operation. The file does not say who uses it, so it applies to all
 //! callers. Sources: `service_config.proto` and gRFC A6.
+//!
+//! `hedgingPolicy` is followed, although Go and the C core lack it. grpcio ends a `timeout` [up to
+//! 2 s early](https://github.com/grpc/grpc/issues/34547); the model does not, and the search leaves
+//! it alone. `pick_first` is modelled as a random choice for each call. Ignored: `retryThrottling`,
+//! `waitForReady`, `healthCheckConfig` and `nonFatalStatusCodes`.
 
 mod export;
 #[cfg(test)]

@@ -1,6 +1,18 @@
 //! Reads and edits configurations of HAProxy. Each backend with servers is a service.
 //!
 //! The defaults are those of HAProxy 2.6, as in the built-in stack `haproxy`.
+//!
+//! What is read, also from `defaults`: `timeout server`, `connect` and `queue`, `retries`, `retry-on`,
+//! `disable-l7-retry`, `redispatch`, `balance`; of servers, `check`, `inter`, `fall`, `rise`,
+//! `observe`, `error-limit` and `maxconn`. Of several files, those with `global` and the first
+//! `defaults` come first.
+//!
+//! A check waits for `inter`, whatever `timeout check` says. A request is retried even if its body
+//! is large or late. All servers have the options of the first. With `mode tcp`, each request has
+//! its own connection. Hashing balancers choose at random. Ignored: rules of frontends other than
+//! `disable-l7-retry`, weights, backup servers and `track`. HAProxy's `option redispatch` has no
+//! effect under a `balance` that hashes without `hash-type consistent`, so there it is neither
+//! modelled nor written.
 
 mod backends;
 mod exemptions;

@@ -1,4 +1,8 @@
 //! Decides which routes and DestinationRules get the changes, and adds those that are missing.
+//!
+//! New outlier detection turns locality failover off, unless you configure locality. A host's own
+//! rule is not merged with a wildcard one, so a change of all calls is repeated in each. Routes can
+//! differ between the services that call; DestinationRules cannot.
 
 use std::collections::BTreeMap;
 

@@ -2,6 +2,12 @@
 //!
 //! The settings apply on top of the stack `istio`. Sources: its API reference, and
 //! `pilot/pkg/networking/core`.
+//!
+//! A service is a host. What is read: of VirtualServices, `timeout` and `retries`, also for single
+//! callers by `sourceLabels`, and for operations by method and path. Delegates inherit them. Only
+//! subsets that get requests count as replicas. Of DestinationRules, load balancing, outlier
+//! detection, connection pools and retry budgets. Users of a service without gateway, route or rule
+//! pass no proxy.
 
 mod destinations;
 mod export;

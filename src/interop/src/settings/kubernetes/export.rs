@@ -1,4 +1,8 @@
 //! Writes the settings of services into workloads, and adds objects to manifests.
+//!
+//! A new startup probe has the liveness probe's request and timeout. Pods with a volume claim are
+//! not made to overlap. Under an autoscaler, replicas become its `minReplicas`. The fragment is a
+//! strategic merge patch.
 
 use std::collections::{BTreeMap, BTreeSet};
 

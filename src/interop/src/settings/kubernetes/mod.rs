@@ -1,6 +1,18 @@
 //! Kubernetes manifests: workloads, Services and autoscalers.
 //!
 //! The settings apply on top of the stack `kubernetes`.
+//!
+//! A service is the Deployments, StatefulSets and Argo Rollouts behind a Service. What is read:
+//! replicas, autoscalers, `strategy`, grace period and tolerations; probes, a leading `preStop`
+//! sleep and limits of the container that the Service targets. Addresses in variables (also from
+//! Secrets among the files), arguments and mounted ConfigMaps give the calls. Ports, images and
+//! addresses give the protocol; Services, Ingresses and Gateways the entry.
+//!
+//! All workloads of a service have the probes and limits of the first. Memory use is assumed. Only
+//! `/actuator/health` or an address in a readiness probe shows that it asks a dependency. Ignored:
+//! sidecar containers, `minReadySeconds`, strategies of other kinds than Deployments, DaemonSets,
+//! KEDA and Linkerd. For `max_connection_age`, an import assumes `"0s"` for a headless Service, and
+//! for several traced replicas unless one pod got all calls.
 
 mod addresses;
 mod directory;

@@ -1,5 +1,7 @@
 //! Writes changes into the upstreams and locations that they concern. What a location inherits is
 //! never edited, since other locations may use it.
+//!
+//! A `zone` is added where workers must count together; `non_idempotent` never is.
 
 use hms_machine::protocol::Protocol;
 use hms_settings::Part::{NginxLocation, NginxServer, NginxUpstream};

@@ -2,6 +2,10 @@
 //! a location names directly.
 //!
 //! The defaults are those of nginx 1.22, as in the built-in stack `nginx`.
+//!
+//! One location stands for all calls to an upstream, and all servers have the limits of the first.
+//! There is one worker process. Hashing balancers choose at random. Ignored: weights, backup
+//! servers, and included files that are not imported. Blocks and includes nest 32 deep at most.
 
 mod export;
 mod routes;

@@ -2,6 +2,17 @@
 //!
 //! A size that depends on something unseen, such as a configuration file in the image, is not
 //! guessed. The processes of an asynchronous server are no pool: each serves many requests.
+//!
+//! | server | `workers` | `queue` |
+//! |---|---|---|
+//! | Spring Boot's Tomcat | `server.tomcat.threads.max` | `max-connections` − threads + `accept-count` |
+//! | gunicorn, also by `GUNICORN_CMD_ARGS` | `--workers` or `WEB_CONCURRENCY`, times `--threads` | `--backlog`; with threads, also the rest of `--worker-connections` |
+//! | uWSGI, also by `UWSGI_…` | `--processes` times `--threads` | `--listen` |
+//! | Puma | `--workers` or `WEB_CONCURRENCY`, times `--threads`, `RAILS_MAX_THREADS` or `PUMA_MAX_THREADS` | assumed |
+//! | PHP-FPM | a variable that ends in `PM_MAX_CHILDREN` | assumed |
+//!
+//! Asynchronous workers, virtual threads, and a pool that is too small for the traces are listed as
+//! ignored.
 
 mod container;
 mod spring;

@@ -2,6 +2,10 @@
 //!
 //! Only the code says which calls an instance guards. It is taken to guard the application's calls
 //! to the service that it is named after, or all its calls if its name means no service.
+//!
+//! The caller is `spring.application.name`. Placeholders have their defaults. A retry does not
+//! repeat calls that a bulkhead, breaker or rate limiter has rejected; the real one does. Ignored:
+//! profiles, lists of exceptions, predicates, thread-pool bulkheads, and waiting for a permit.
 
 mod export;
 mod instances;

@@ -2,6 +2,13 @@
 //!
 //! An export edits the documents, reads them again as an import would, and compares. So what it
 //! reports as applied is what the files say, side effects included.
+//!
+//! An operation gets the route that its method and path match, and other calls the most general
+//! one. A gateway's routes apply to loads, and to traced services with `ingress` in their name.
+//! Only the statuses 500, 503, `INTERNAL` and `UNAVAILABLE` are modelled. Ambient mode and
+//! mesh-wide defaults are only named. A gateway has the pods that it starts with. Ignored: weights,
+//! subsets that only a header selects, injected faults, mirrors, and DestinationRules with a
+//! `workloadSelector`.
 
 mod conditions;
 mod fields;

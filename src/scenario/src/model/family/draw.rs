@@ -1,4 +1,14 @@
 //! Draws the assumed values of a seed.
+//!
+//! For `workers` and `work`, the utilization is uniform. `queue` is uniform in its logarithm, and
+//! the other values are uniform. Fixing one value leaves the other draws as they are. Only a `peak`
+//! above 1 links them: within their ranges, workers rise and work falls until a traced service is
+//! at most 80 % busy.
+//!
+//! The waits of a service with `traced` are measured times, which include its queue. A run takes
+//! the added work and the expected queueing out of them, also for a fixed number of `workers`. A
+//! draw keeps the mean latency; at the busy end, p95 can be a fifth too high. Calls that come in
+//! batches queue for longer than a draw allows for.
 
 use hms_machine::{Distribution, Duration, Purpose, Seed, Streams};
 

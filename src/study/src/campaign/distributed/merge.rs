@@ -2,6 +2,8 @@
 //!
 //! Shards are read one at a time and sorted through temporary files, so memory does not grow with
 //! the number of trials.
+//!
+//! The temporary files lie beside the output, and take about 1 kB per trial with one incident.
 
 use std::path::{Path, PathBuf};
 

@@ -24,7 +24,7 @@ use crate::campaign::{Campaign, Configuration, Run, Setting};
 const FORMAT_VERSION: u32 = 1;
 /// Most trials in a batch, whose results are held in memory.
 pub const BATCH_MAX: usize = 10_000;
-/// Events that a core simulates in a second (`lan-3-zones` in docs/performance.md).
+/// Events that a core simulates in a second (measured with `lan-3-zones`).
 const EVENTS_PER_SECOND: f64 = 1.4e6;
 /// A plan has about this many batches, unless they would be shorter or longer than
 /// [`BATCH_SECONDS`].
@@ -32,8 +32,8 @@ const BATCHES: f64 = 256.0;
 /// Shorter batches spend over 1 % on scheduling and files; longer ones lose too much when a process
 /// is killed.
 const BATCH_SECONDS: Range<f64> = 5.0..60.0;
-/// Memory that a trial takes until its batch is stored (`memory of a slice` in
-/// docs/distributed.md).
+/// Memory that a trial takes until its batch is stored (measured by
+/// `src/python/benches/campaigns.py`).
 const RESULT_BYTES: f64 = 20e3;
 
 /// Identifies the programs that give the same results: by version, formats and the sources of the

@@ -2,6 +2,9 @@
 //!
 //! A slice is tried again unless it ends with 0, with 100 (failed trials are results), or with 2 or
 //! 6, which a second try cannot change.
+//!
+//! A Kubernetes pod that is preempted, evicted or drained uses up no retry. Each pod requests
+//! `--jobs` cores and twice the estimated memory of its runs.
 
 use serde_json::json;
 

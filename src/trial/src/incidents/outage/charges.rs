@@ -17,6 +17,14 @@
 //! So a stack gains nothing by failing before a fault, or all the time. Alarms play no part.
 //!
 //! All times are in buckets.
+//!
+//! - Up to 1 % of the requests may be missed, and twice the `errors` that the scenario states. A
+//!   stack that misses more all the time never restores service, even if it did no better before
+//!   the fault.
+//! - A relapse counts with the time before it. A fault that is over while another one fails all
+//!   requests can count as 0.
+//! - With an open load, a stall also has to exceed one second; while a needed replica is down or
+//!   cut off, 100 ms and ten times the usual latency are enough.
 
 use std::collections::BTreeMap;
 

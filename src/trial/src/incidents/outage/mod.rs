@@ -5,6 +5,11 @@
 //! each fault, on clients and on calling services. Both use the rules of [`line`].
 //! [`unavoidable`] finds the part of that effect that every stack would have. [`charges`] follows
 //! each failed request to its fault, which gives the time to restore service.
+//!
+//! The **outage of a fault** (`client_outage`) is measured against the time before that fault. It
+//! also covers services that call an affected one, and one failure is enough where that is over 1 %
+//! of a second's requests. So it can be above zero while clients have no outage. Outages with other
+//! causes are added to the sum over the faults.
 
 mod callers;
 mod causes;

@@ -2,6 +2,10 @@
 //!
 //! The bound is what the rules of [`callers`] find if only the
 //! [doomed](hms_sim::world::RequestRow::doomed) requests and calls fail.
+//!
+//! It holds for the same attempts, detections and faults: a stack can have a lower figure if an
+//! override gives it more attempts, if it detects later, or if it lets more faults cause a brief
+//! outage.
 
 use hms_sim::world::RequestRow;
 

@@ -3,6 +3,13 @@
 //!
 //! Each load is compared with its own share of failures in calm times. If that exceeds
 //! [`USUAL_MAX`], every failure counts. Degradations of several loads that overlap are one outage.
+//!
+//! - A request counts at the time at which it was made. A rejection or a fallback response counts
+//!   as a failure.
+//! - One or two failures in a second are no outage, and neither is a cluster start of under three
+//!   seconds.
+//! - An outage that never ends misses the SLO, unless it began in the last tenth of the run (at
+//!   most its last ten seconds).
 
 use hms_machine::{Duration, Instant};
 
