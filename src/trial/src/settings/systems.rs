@@ -25,7 +25,7 @@
 //! - Istio lacks retries of `CANCELLED`, slow start, `consecutiveGatewayErrors`, and limits or
 //!   ejection on TCP ports. Calls leave their zone all at once when fewer than half of its replicas
 //!   are left, and not gradually. `maxEjectionPercent` counts all replicas, ready or not.
-//! - HAProxy lacks weights, backup servers, `fastinter`, and actions on errors other than `mark-down`.
+//! - HAProxy lacks weights, backup servers, `fastinter`, and error actions other than `mark-down`.
 //!   `leastconn` breaks ties at random, not in turn. A call ends when its client gives up, as with
 //!   `option abortonclose`, which frees its place under `maxconn` sooner than by default.
 //! - nginx lacks weights, backup servers, and the separate state of each worker process without a

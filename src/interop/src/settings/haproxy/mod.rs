@@ -2,7 +2,7 @@
 //!
 //! The defaults are those of HAProxy 2.6, as in the built-in stack `haproxy`.
 //!
-//! What is read, also from `defaults`: `timeout server`, `connect` and `queue`, `retries`, `retry-on`,
+//! It reads, also from `defaults`, `timeout server`, `connect` and `queue`, `retries`, `retry-on`,
 //! `disable-l7-retry`, `redispatch`, `balance`; of servers, `check`, `inter`, `fall`, `rise`,
 //! `observe`, `error-limit` and `maxconn`. Of several files, those with `global` and the first
 //! `defaults` come first.
