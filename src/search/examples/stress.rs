@@ -1,4 +1,4 @@
-//! Measures the stress search, for `docs/search-benchmark.md`.
+//! Measures the stress search.
 //!
 //! - `stress collapse SCENARIO REPETITIONS`: the trials up to the first collapse, with directed and
 //!   with random faults.

@@ -2,6 +2,14 @@
 //! [`SearchCampaign`] of it.
 //!
 //! Everything that can be wrong is reported here, with its place, before anything runs.
+//!
+//! A parameter such as `retry.attempts` gets one value for the whole stack. `timeout` and
+//! `replicas` are searched per call or service. With one scenario, so are the settings of the
+//! baseline's real system, which `hms export` can write. The search tries a setting's usual values
+//! and those of the presets, and 13 more across a stated `reach` or range. The baseline's value
+//! stays possible, even outside a range. A trial that panics or exceeds its event budget fails only
+//! its candidate, but the baseline must run. Racing pays only with many seeds; `hms bench races`
+//! measures it.
 
 mod evaluators;
 pub(crate) mod file;

@@ -287,7 +287,9 @@ fn domain(
         }
         let at = number(value).unwrap_or(0.0);
         // Zero has no multiples: a number with the value zero may take any value.
-        let high = if at > 0.0 { (at * reach).min(most) } else { most };
+        // An unset start timeout, though, is a minute for most services.
+        let usual = if at == 0.0 && tunable.name == "supervisor.start_timeout" { 60.0 } else { at };
+        let high = if usual > 0.0 { (usual * reach).min(most) } else { most };
         let low = if tunable.scale == Scale::Logarithmic && at > 0.0 {
             (at / reach).max(least)
         } else {

@@ -1,5 +1,10 @@
 //! Searches for faults under which a candidate is worse than the baseline. The search adds them to
 //! its scoring, and the result reports those that remain.
+//!
+//! Each attack screens one fault for every 12 of `--trials` (8 to 120), on one seed, in a run of
+//! the scenario's own length. No fault lasts more than a third of that run. *Worse* means that the
+//! error rate is significantly higher than the baseline's (p ≤ 0.05), and by more than a tenth plus
+//! 0.1 points.
 
 use hms_evolve::Rng;
 use hms_evolve::proof::paired::sign_flip;

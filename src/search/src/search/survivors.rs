@@ -77,7 +77,7 @@ fn worst_cases(
     Ok(cases)
 }
 
-/// The candidates that are worth all cases: the leader, and two that beat it in its worst cases.
+/// The leader and up to two candidates that beat it in its worst cases, until one does so in all.
 /// These are among its `rivals`, or combine the best with another.
 fn entrants(
     trials: &mut Trials<'_>,
@@ -104,8 +104,14 @@ fn entrants(
     ahead
         .extend(rate(trials, scoring, &both, worst)?.into_iter().filter(|one| one.score > to_beat));
     ahead.sort_by(by_score);
-    let best = ahead.into_iter().map(|one| one.changes);
-    Ok([leader.clone()].into_iter().chain(best).take(FINALISTS).collect())
+    let mut entrants = vec![leader.clone()];
+    for one in ahead.into_iter().take(FINALISTS - 1) {
+        entrants.push(one.changes);
+        if rank(trials, scoring, &entrants, sample)?[0].changes != *leader {
+            break;
+        }
+    }
+    Ok(entrants)
 }
 
 /// One rival of the leader, with what the other changes in further genes.

@@ -1,5 +1,8 @@
 //! The faults that a stress search may inject: their kinds and targets in a scenario, their
 //! strength and duration within a budget, and their words.
+//!
+//! With a strength S, a service is at most S times slower, a share of 1 − 1/S of its requests
+//! fails, its calls are delayed by 250 ms × (S − 1), or a load has S times its rate.
 
 use hms_evolve::Rng;
 use hms_inputs::plausibility::utilization;
