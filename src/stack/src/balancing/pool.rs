@@ -181,7 +181,10 @@ impl Pool {
     /// The capacity of the replicas that are up and not ejected.
     pub(crate) fn capacity(&self, routes: Routes<'_>, now: Instant) -> Capacity {
         let serving = self.replicas(routes).filter(|(position, replica)| {
-            self.outliers.serves(*position) && routes.tier(*replica) != Tier::Out
+            self.outliers.serves(*position)
+                && self.active.is_up(*position)
+                && self.passive.is_up(*position, now)
+                && routes.tier(*replica) != Tier::Out
         });
         self.estimator.of(serving.map(|(_, replica)| self.in_progress(replica)), now)
     }

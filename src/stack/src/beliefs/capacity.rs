@@ -23,6 +23,8 @@ const RATE_SAMPLES: u64 = 32;
 const RECENT_SAMPLES: u64 = 8;
 /// About so many make the usual response time.
 const USUAL_SAMPLES: u64 = 256;
+/// The same while replicas are avoided, which may be for good.
+const UNUSUAL_SAMPLES: u64 = 16_384;
 
 /// Whether replicas can take more calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -79,7 +81,7 @@ impl CapacityEstimator {
     }
 
     /// An attempt has succeeded after this time. It is not usual while replicas are avoided: the
-    /// queues that this causes must not become the norm.
+    /// queues that this causes must not soon become the norm.
     #[inline]
     pub(crate) fn observe_response(&mut self, elapsed: Duration, is_usual: bool) {
         self.recent_response = smoothed(self.recent_response, elapsed, RECENT_SAMPLES);
@@ -89,6 +91,8 @@ impl CapacityEstimator {
         } else if is_usual || self.usual_samples < RECENT_SAMPLES {
             self.usual_samples += 1;
             self.usual_response = smoothed(self.usual_response, elapsed, self.usual_samples);
+        } else {
+            self.usual_response = smoothed(self.usual_response, elapsed, UNUSUAL_SAMPLES);
         }
     }
 
@@ -210,9 +214,11 @@ mod tests {
     }
 
     #[test]
-    fn queues_behind_avoided_replicas_do_not_become_usual() {
+    fn queues_behind_avoided_replicas_become_usual_only_if_they_last() {
         let (mut estimator, now) = calm(ms(10));
         (0..1_000).for_each(|_| estimator.observe_response(secs(2), false));
         assert_eq!(estimator.of([20].into_iter(), now), Capacity::Exhausted);
+        (0..50_000).for_each(|_| estimator.observe_response(secs(2), false));
+        assert_eq!(estimator.of([20].into_iter(), now), Capacity::Spare);
     }
 }

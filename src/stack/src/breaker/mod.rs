@@ -173,15 +173,15 @@ parameters! {
             "Whether one failed probe opens the breaker again or the ratio of failed probes \
              decides.";
         probe_timeout: Duration = duration(ms(1), hours(24), secs(2)),
-            "A probe without an outcome for this long frees its permit and decides nothing. At \
-             least four usual response times apply.";
+            "A probe without an outcome for this long frees its permit and decides nothing. The \
+             default grows to four usual response times; any other value applies as it is.";
         ramp: Duration = duration(Duration::ZERO, hours(1), secs(2)),
             "Time after closing in which the share of admitted calls rises from a tenth to all; \
              0: all at once.";
     }
 }
 
-/// A probe gets at least so many usual response times.
+/// By default a probe gets at least so many usual response times.
 const PROBE_RESPONSE_TIMES: u64 = 4;
 
 impl BreakerConfiguration {
@@ -190,7 +190,8 @@ impl BreakerConfiguration {
     #[inline]
     pub(crate) fn for_response_time(&self, usual: Duration) -> Cow<'_, Self> {
         let probe_timeout = usual.saturating_mul(PROBE_RESPONSE_TIMES);
-        if probe_timeout > self.probe_timeout {
+        if probe_timeout > self.probe_timeout && self.probe_timeout == Self::default().probe_timeout
+        {
             Cow::Owned(BreakerConfiguration { probe_timeout, ..*self })
         } else {
             Cow::Borrowed(self)

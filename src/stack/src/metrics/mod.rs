@@ -5,6 +5,10 @@
 //! | [`Metrics`] | the counters, gauges and histograms of one node, and the store into which they are collected |
 //! | [`Report`], [`Reports`], [`Conditions`] | what nodes send to the leader, and the load, latencies and failure rates that follow |
 //! | [`History`] | every reading of the health checks, in fixed memory |
+//!
+//! A node keeps its metrics in memory, which is not counted against the host's, and loses them when
+//! it restarts. Lost reports to the leader are not sent again, and a new leader knows only what was
+//! reported to it.
 
 mod conditions;
 mod history;

@@ -53,7 +53,7 @@ parameters! {
              that has too many.";
         trust_shedding: bool = switch(true),
             "Without `always`: timeouts at a callee that would shed load, and does not, are not \
-             taken for overload. The budget also applies when errors persist while a dependency of \
+             taken for overload. The budget also applies when calls often fail while a dependency of \
              the callee sheds load. Off: delayed calls are not retried, and retry storms last longer.";
         share: f64 = real(0.0, 1.0, 0.1),
             "Retries as a share of the attempts in flight (concurrent) or of the recent calls \

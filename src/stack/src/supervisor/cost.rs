@@ -3,6 +3,8 @@
 //! A recovery costs the start-up time that this node has measured. Nobody knows how long a fault
 //! will last, so it is waited out until the wait has lost the share `supervisor.start_patience` of
 //! that cost, which bounds the loss from either mistake (the ski-rental rule).
+//!
+//! A pause during a start counts as start-up time, until a shorter start has been seen.
 
 use hms_machine::{Directory, Duration, Instant, ServiceId};
 
@@ -75,10 +77,6 @@ impl Cost {
     /// When a start is given up. Unless the user has stated that, each start gets twice as long as
     /// one that was given up: a wrong measurement must not keep a service down.
     pub(crate) fn start_timeout(self, supervisor: &SupervisorConfiguration) -> Duration {
-        let least = match self.start {
-            StartTime::AtLeast(_) => START_TIMEOUT_UNMEASURED,
-            StartTime::Measured(_) | StartTime::Stated(_) => START_TIMEOUT_MIN,
-        };
         let (slow, loss) = match self.longest.filter(|longest| *longest >= self.time()) {
             Some(longest) => {
                 (Cost { start: StartTime::Measured(longest), ..self }, Loss::LateStart)
@@ -87,7 +85,11 @@ impl Cost {
             None => (self, Loss::Slight),
         };
         let late = slow.time().saturating_add(slow.wait(loss, supervisor));
-        supervisor.start_timeout.unwrap_or(late.max(least).max(self.given_up.saturating_mul(2)))
+        let limit = match self.start {
+            StartTime::AtLeast(_) => START_TIMEOUT_UNMEASURED,
+            StartTime::Measured(_) | StartTime::Stated(_) => late.max(START_TIMEOUT_MIN),
+        };
+        supervisor.start_timeout.unwrap_or(limit.max(self.given_up.saturating_mul(2)))
     }
 
     /// When a start that has taken `elapsed` is looked at next; `None` if it is given up. Another
@@ -235,6 +237,7 @@ pub(super) mod tests {
         let timeout = |costs: &Costs| costs.of(ServiceId(0)).start_timeout(&Default::default());
         assert_eq!(timeout(&observed(2, true)), START_TIMEOUT_MIN);
         assert_eq!(timeout(&observed(0, true)), START_TIMEOUT_UNMEASURED);
+        assert_eq!(timeout(&observed(u64::MAX, true)), START_TIMEOUT_UNMEASURED);
         let mut rebooted = observed(2, false);
         assert_eq!(timeout(&rebooted), START_TIMEOUT_UNMEASURED);
         rebooted.adopt(&observed(200, true).measured());

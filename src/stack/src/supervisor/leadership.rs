@@ -27,6 +27,9 @@
 //! Further protection: the stable time outlasts short mistakes; the guard does nothing destructive
 //! while most of the cluster looks down; every move of an agent carries the epoch of its
 //! assignment, of which a receiver keeps the highest.
+//!
+//! Votes are in memory, so a host that restarts may vote twice. The age of a leader's order is
+//! judged by wall clocks: if they differ by more than 400 ms, wrong orders are not rejected.
 
 use hms_machine::{Duration, Instant, NodeId};
 

@@ -110,7 +110,7 @@ parameters! {
             "A fault that may pass is waited out for this share of what a recovery costs: the \
              measured start-up time and the work in progress. 0: a short fault costs a long start.";
         disk_patience: Duration = duration(ms(0), hours(1), secs(3)),
-            "Time for which a disk has to be slow or failing before its replicas are moved. \
+            "Least time for which a disk has to be slow or failing before its replicas are moved. \
              Longer: fewer needless moves, later recoveries.";
         verify_successes: u32 = integer(1, 1000, 3),
             "Number of successful requests that prove a recovery; one successful work probe \

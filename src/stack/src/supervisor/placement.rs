@@ -26,8 +26,8 @@ parameters! {
             "Moves replicas to other nodes if theirs has failed or does not suit them; off: they \
              wait for their node.";
         patience: Duration = duration(ms(10), hours(1), secs(1)),
-            "Time for which a node must seem to be down before its replicas are moved. Shorter: \
-             faster recovery, more needless moves.";
+            "Least time for which a node must seem to be down before its replicas are moved. \
+             Shorter: faster recovery, more needless moves.";
         ask: Duration = duration(ms(10), mins(1), ms(300)),
             "Time for which a node that boots waits for other nodes to tell which replicas were \
              moved, before it starts its own.";

@@ -276,10 +276,10 @@ impl Outliers {
         }
         let like_before = self.out > 0 && self.is_slow(latency);
         let replica = self.replicas.get_or_default(position);
-        let is_good_probe = matches!(replica.state, State::Probing { .. })
-            && ending == CallOutcome::Ok
+        let is_late_response = matches!(replica.state, State::Probing { .. })
+            && matches!(ending, CallOutcome::Ok | CallOutcome::Error)
             && pass.epoch > Some(replica.ejected_in);
-        if pass.epoch != Some(replica.epoch) && !is_good_probe {
+        if pass.epoch != Some(replica.epoch) && !is_late_response {
             return None;
         }
         let refused = ending == CallOutcome::Refused && !self.configuration.refusals;

@@ -3,6 +3,18 @@
 //! validated → dry run → waves → all other nodes → watched → finished; from the waves on, any
 //! objection leads to a rollback. A step is reported when the store that it belongs to is
 //! committed.
+//!
+//! # Limits
+//!
+//! - Ingresses have no canary, nor have hosts that share no service with another. Without a dry
+//!   run, harm to them is found only after promotion.
+//! - Harm is not found if it begins after the last `rollout.watch`, needs a later fault, or is
+//!   hidden by retries after promotion.
+//! - A host that is away for longer than `rollout.host_wait`, or has no replicas, cannot show that
+//!   it misreads a release.
+//! - From the third pause in the last wave on, the verdict may rest on the time of a pause. A host
+//!   that fails every half minute delays a good change by minutes, or has it rolled back.
+//! - Urgent changes wait for hosts like any other, and each new leader restarts that wait.
 
 mod faults;
 mod strategy;
