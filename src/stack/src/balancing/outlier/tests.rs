@@ -109,15 +109,15 @@ fn a_replica_whose_responses_take_longer_than_the_interval_returns() {
 }
 
 #[test]
-fn a_lost_probe_is_replaced_and_its_late_failure_decides_nothing() {
+fn a_lost_probe_is_replaced_and_its_timeout_decides_nothing() {
     let mut outliers = outliers(3);
     let before = outliers.dispatched(0, at(0));
     eject_first(&mut outliers, 0);
     let lost = outliers.dispatched(0, at(5_000));
     assert!(!outliers.eligible(0, at(6_999)) && outliers.eligible(0, at(7_000)));
     let second = outliers.dispatched(0, at(7_000));
-    for late in [before, lost] {
-        assert_eq!(outliers.ended(0, late, CallOutcome::Error, ms(1), at(7_001)), None);
+    for (late, outcome) in [(before, CallOutcome::Error), (lost, CallOutcome::TimedOut)] {
+        assert_eq!(outliers.ended(0, late, outcome, ms(1), at(7_001)), None);
     }
     assert_eq!(outliers.ended(0, second, CallOutcome::Ok, ms(1), at(7_001)), None);
     assert_eq!(
