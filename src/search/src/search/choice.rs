@@ -44,7 +44,15 @@ pub(crate) fn among(
     let mut finalists = rank(trials, scoring, candidates, sample)?;
     loop {
         let winner = finalists[0].clone();
-        let doubtful = without_doubtful(trials, scoring, &winner, sample.scenario)?;
+        let Doubts { doubtful, needed } = doubts(trials, scoring, &winner, sample.scenario)?;
+        // This takes one run of all cases, in place of one for each change.
+        if !needed.is_empty() && needed != winner.changes && space.is_valid(&needed) {
+            let rated = rate(trials, scoring, &[needed], sample)?.remove(0);
+            if rated.score >= winner.score && rated.violation <= winner.violation {
+                finalists.insert(0, rated);
+                continue;
+            }
+        }
         let reduced = rate(trials, scoring, &doubtful, Sample { others: &[], ..sample })?;
         match simplify(trials, space, scoring, &winner, &reduced, sample)? {
             Some(simpler) => finalists.insert(0, simpler),
@@ -101,23 +109,41 @@ pub(crate) fn cases_for_shares(
     Ok(if losses.iter().all(|loss| *loss > 0.0) { cases } else { seeds.to_vec() })
 }
 
-/// The winner without each change, except those that earn in the [`gainful_cases`] alone what all
-/// of its changes cost.
-fn without_doubtful(
+/// What the [`gainful_cases`] say of a winner's changes.
+struct Doubts {
+    /// The changes that earn their own price there.
+    needed: Changes,
+    /// The winner without each change, except those that also earn all of its harm and costs.
+    doubtful: Vec<Changes>,
+}
+
+fn doubts(
     trials: &mut Trials<'_>,
     scoring: &Scoring,
     winner: &Rated,
     seeds: &[Seed],
-) -> Result<Vec<Changes>, Stopped> {
-    let reduced = without_each(&winner.changes);
-    let cases = gainful_cases(trials, scoring, &winner.changes, seeds)?;
-    if cases.len() == seeds.len() {
-        return Ok(reduced);
+) -> Result<Doubts, Stopped> {
+    let space = &trials.problem.space;
+    let mut needed = winner.changes.clone();
+    let reduced = without_each(&needed);
+    let cases = gainful_cases(trials, scoring, &needed, seeds)?;
+    let figures = match trials.mean(&needed, (Condition::Scenario, seeds)) {
+        Ok(figures) if cases.len() < seeds.len() => figures,
+        _ => return Ok(Doubts { needed, doubtful: reduced }),
+    };
+    let price = |changes: &Changes| scoring.price_of_change(&figures) * space.size(changes);
+    let (_, losses) = losses(trials, scoring, &needed, &cases)?;
+    let mut doubtful = Vec::new();
+    for (rest, loss) in reduced.into_iter().zip(losses) {
+        let earned = loss * cases.len() as f64 / seeds.len() as f64;
+        if earned <= price(&winner.changes) - price(&rest) {
+            needed.retain(|gene, _| rest.contains_key(gene));
+        }
+        if winner.gain - earned - price(&rest) >= winner.score {
+            doubtful.push(rest);
+        }
     }
-    let price = (winner.gain - winner.score) * seeds.len() as f64 / cases.len() as f64;
-    let (_, losses) = losses(trials, scoring, &winner.changes, &cases)?;
-    let doubtful = reduced.into_iter().zip(losses).filter(|(_, loss)| *loss <= price);
-    Ok(doubtful.map(|(one, _)| one).collect())
+    Ok(Doubts { needed, doubtful })
 }
 
 /// The winner's gain, and how much of it is lost without each change.

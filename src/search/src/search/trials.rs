@@ -182,6 +182,21 @@ impl<'a> Trials<'a> {
         found
     }
 
+    /// Runs a candidate, and the baseline only where that has collapsed.
+    pub(crate) fn look_for_collapses(
+        &mut self,
+        changes: &Changes,
+        (condition, seeds): Batch<'_>,
+    ) -> Result<(), Stopped> {
+        self.run_each(std::iter::once((changes, condition.into(), seeds)))?;
+        let has_collapsed = |seed: &Seed| {
+            let figures = self.mean(changes, (condition, &[*seed]));
+            figures.is_ok_and(|own| own.cases.iter().any(|case| harm::is_collapse(0.0, case.late)))
+        };
+        let collapsed = Vec::from_iter(seeds.iter().copied().filter(has_collapsed));
+        self.run(&[], &[(condition, &collapsed)])
+    }
+
     /// The number of [`Trials::collapses`] of a candidate, once it has run those of another.
     pub(crate) fn collapses_in(
         &mut self,

@@ -377,7 +377,7 @@ impl Run<'_> {
     ) -> Result<(), Stopped> {
         // The verdict has few cases at the higher load, so a scaled model looks for collapses there.
         let more = (Condition::HigherLoad, &sample.scenario[..CASES_MIN.0]);
-        self.trials.run(std::slice::from_ref(winner), &[more])?;
+        self.trials.look_for_collapses(winner, more)?;
         let gains = self.gains_of(scoring, winner, validation);
         let gainful = choice::cases_for_shares(&mut self.trials, &gains, winner, validation)?;
         let parts = evidence::first_runs(&mut self.trials, winner, [&gainful, sample.scenario])?;
