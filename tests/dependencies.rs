@@ -37,6 +37,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
         "hms-study",
         &[
             "hms-machine",
+            "hms-settings",
             "hms-scenario",
             "hms-metrics",
             "hms-stack",
@@ -94,6 +95,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
         "hms-lab",
         &[
             "hms-machine",
+            "hms-settings",
             "hms-scenario",
             "hms-raft",
             "hms-stack",

@@ -237,7 +237,7 @@ fn a_campaign_tunes_single_calls_and_its_folder_alone_gives_a_point_and_an_expor
     assert_eq!(picked["front"][0]["values"], found["answer"]["front"][0]["values"]);
     let read = |name: &str| hms_inputs::input_files::read_stack(&bench.path(name)).unwrap();
     assert_eq!(read("out/best/recommended.toml"), read("out/best/knee.toml"));
-    let stored = hms_search::tuning::Recommendation::read(&bench.path("out")).unwrap();
+    let stored = hms_search::Recommendation::read(&bench.path("out")).unwrap();
     let again = stored.measure(&read("out/best/knee.toml"), 1, &Default::default(), &|_| true);
     assert_eq!(again.unwrap().headlines, stored.verdict.headlines);
     let exported = hms("export out --to istio --json").to_string();

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use hms_lab::export::System;
 use hms_machine::{Instant, NodeId};
-use hms_search::tuning::{Pick, Request};
+use hms_search::{Pick, Request};
 use hms_stack::{Configuration, Value};
 
 use crate::view::RunId;

@@ -7,7 +7,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant as WallInstant};
 
 use hms_machine::format::grouped;
-use hms_search::tuning::{Phase, TuningProgress};
+use hms_search::{Phase, SearchProgress};
 use hms_trial::Progress;
 use indicatif::{HumanDuration, ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
 
@@ -140,14 +140,14 @@ impl Drop for CampaignBar {
 }
 
 /// The bar of a search, from its first trial to its verdict.
-pub(crate) struct TuningBar {
+pub(crate) struct SearchBar {
     bar: ProgressBar,
     time_limit: TimeLimit,
     /// The best changes that were printed; `None` in a short search, which prints none.
     printed: Mutex<Option<Vec<String>>>,
 }
 
-impl TuningBar {
+impl SearchBar {
     /// A bar labelled `label`; with `quiet`, or if stderr is not a terminal, it shows nothing.
     pub(crate) fn new(label: &str, time_limit: TimeLimit, quiet: bool) -> Self {
         let shown = !quiet && std::io::stderr().is_terminal();
@@ -157,7 +157,7 @@ impl TuningBar {
             ProgressBar::with_draw_target(Some(STEPS), target).with_style(style(Some(time_limit)));
         let bar =
             bar.with_prefix(visible(label).into_owned()).with_message("running your settings");
-        TuningBar { bar, time_limit, printed: Mutex::default() }
+        SearchBar { bar, time_limit, printed: Mutex::default() }
     }
 
     /// Counts a finished trial. The bar is never full before the verdict is there.
@@ -173,7 +173,7 @@ impl TuningBar {
     }
 
     /// Shows what the search is doing, and how much is left.
-    pub(crate) fn show(&self, progress: TuningProgress) {
+    pub(crate) fn show(&self, progress: SearchProgress) {
         self.bar.set_length(progress.expected);
         self.bar.set_position(progress.done);
         if let Some(rest) = progress.time_left {
@@ -206,7 +206,7 @@ impl TuningBar {
     }
 }
 
-impl Drop for TuningBar {
+impl Drop for SearchBar {
     fn drop(&mut self) {
         self.bar.finish_and_clear();
     }
@@ -230,6 +230,11 @@ impl CountBar {
                 .with_style(style)
                 .with_prefix(label.to_owned()),
         )
+    }
+
+    /// Sets the number of runs.
+    pub(crate) fn expect(&self, runs: u64) {
+        self.0.set_length(runs);
     }
 
     /// Counts a finished run.

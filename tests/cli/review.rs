@@ -199,6 +199,74 @@ fn an_edit_excuses_only_the_fields_of_its_object_and_topic() {
 }
 
 #[test]
+fn a_copy_of_a_route_for_some_requests_is_judged_unless_it_sends_them_elsewhere() {
+    let copy = "  - match: [{method: {exact: POST}}]\n    route: [{destination: {host: web}}]\n    \
+        timeout: 4s\n    retries: {attempts: 1, retryOn: connect-failure}\n  - route:";
+    let bench = imported(MANIFESTS);
+    review(&bench, &MANIFESTS.replace("  - route:", copy), &[], "no_harm_found");
+    for (old, new) in
+        [("host: web", "host: web, subset: v9"), ("method:", "port: 1, method:"), ("POST", "PUT")]
+    {
+        let changed = MANIFESTS.replace("  - route:", &copy.replace(old, new)).replace("5s", "6s");
+        bench.write("k8s.yaml", &changed);
+        let found = bench
+            .hms(&[&["review", "my.toml", "--with", "k8s.yaml", "--json"][..], &ONE_FAULT].concat())
+            .json();
+        assert!(found["not_judged"].to_string().contains("does not reflect"), "{new}: {found}");
+    }
+}
+
+/// A Deployment with its Service, whose pods sleep for so many seconds before they stop.
+fn workload(name: &str, pre_stop: u32) -> String {
+    let parts = Vec::from_iter(MANIFESTS.split("---\n").take(2)).join("---\n");
+    let sleep =
+        format!("lifecycle: {{preStop: {{sleep: {{seconds: {pre_stop}}}}}}}\n        resources:");
+    parts.replace("web", name).replace("resources:", &sleep) + "---\n"
+}
+
+#[test]
+fn services_that_a_change_cannot_reach_hide_no_harm_and_are_not_simulated() {
+    let others = String::from_iter((1..8).map(|number| workload(&format!("other{number}"), 10)));
+    let bench = Bench::new();
+    bench.write("k8s.yaml", &(workload("shop", 10) + &others));
+    bench.hms(&["import", "k8s.yaml", "--out", "my.toml"]).ok();
+    let found = review(&bench, &(workload("shop", 0) + &others), &[], "harm");
+    assert_eq!(found["findings"][0]["entry"], "shop");
+    assert!(!found["cells"].to_string().contains("other"), "{}", found["cells"]);
+    assert_replays(&bench, &found["findings"][0]);
+}
+
+#[test]
+fn a_change_that_no_request_reaches_is_not_called_safe() {
+    let bench = Bench::new();
+    bench.write("k8s.yaml", &(workload("shop", 10) + &workload("idle", 10)));
+    bench.hms(&["import", "k8s.yaml", "--out", "my.toml"]).ok();
+    let changed = workload("shop", 10) + &workload("idle", 0);
+    let found = review(&bench, &changed, &["--set", "load[0]="], "not_judged");
+    assert!(found["not_judged"].to_string().contains("No request of the model reaches it"));
+    assert_eq!(found["trials"], 0);
+}
+
+#[test]
+fn the_patch_of_a_search_passes_its_review_with_nothing_left_unjudged() {
+    let bench = imported(MANIFESTS);
+    let answer =
+        bench.hms(&["evolve", "my.toml", "--trials", "300", "--out", "out", "--json"]).json();
+    assert!(answer["verdict"].as_str().unwrap().starts_with("confirmed"), "{answer}");
+    let patch =
+        bench.hms(&["export", "out", "--to", "istio", "--patch", "k8s.yaml", "--json"]).json();
+    bench.write("patch.diff", patch["text"].as_str().unwrap());
+    let mut git = std::process::Command::new("git");
+    assert!(
+        git.args(["apply", "patch.diff"]).current_dir(bench.path("")).status().unwrap().success()
+    );
+    let files = patch["files"].as_array().unwrap().iter().map(|file| file.as_str().unwrap());
+    let files = std::collections::BTreeSet::from_iter(files.chain(["k8s.yaml"]));
+    let texts = files.iter().map(|file| std::fs::read_to_string(bench.path(file)).unwrap());
+    review(&bench, &Vec::from_iter(texts).join("---\n"), &[], "no_harm_found");
+}
+
+#[test]
 fn moved_lines_and_entries_of_nginx_are_listed_without_secrets_or_absolute_paths() {
     let text = "http {\nmap $http_key $ok {\nsk_live_123 1;\n}\ngeo $near {\n10.0.0.0/8 1;\n}\n\
         upstream web {\nserver 10.0.0.1;\n}\nserver {\nlocation /admin {\ndeny all;\n}\n\

@@ -28,7 +28,7 @@ use hms_lab::comparison;
 use hms_machine::{Duration, Seed};
 use hms_results::Table;
 use hms_scenario::Problem;
-use hms_search::report::summary::Summary;
+use hms_search::summary::Summary;
 use hms_study::campaign;
 use hms_verify::conformance;
 

@@ -162,7 +162,7 @@ pub struct App {
     /// When the last command will have been stored, in the window's seconds.
     saves_at: Option<f64>,
     /// The id of the inputs and the request that were planned last, and the job that does so.
-    planned: Option<(String, hms_search::tuning::Request)>,
+    planned: Option<(String, hms_search::Request)>,
     planning: Option<u64>,
     exporting: Option<u64>,
     /// Searches that have not ended yet, those that were stopped included.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use hms_inputs::input_files::check_overrides;
 use hms_lab::evolve::Start;
-use hms_lab::export::{System, system_named};
+use hms_lab::export::System;
 use hms_stack::Configuration;
 
 use super::App;
@@ -219,7 +219,7 @@ impl App {
         let Some(optimization) = &self.view.optimization else { return };
         let Some(result) = optimization.confirmed() else { return };
         let last = self.view.exported.as_ref().map(|exported| exported.request.system);
-        let own = result.findings.systems.iter().find_map(|name| system_named(name));
+        let own = result.findings.systems.iter().find_map(|name| System::named(name));
         let Some(system) = system.or(last).or(own) else { return };
         let folder = optimization.search.folder.clone();
         let request = ExportRequest { folder, system, files: self.view.patch_files.clone() };

@@ -5,7 +5,7 @@ use hms_lab::export::{Outcome, System};
 use hms_machine::format::counted;
 use hms_results::export::{Format, Sheet};
 use hms_results::plots::{self, Kind as Picture};
-use hms_search::tuning::folder::StoredChange;
+use hms_search::folder::StoredChange;
 
 use super::{headline, notice, side_width, warn_if_stale};
 use crate::command::{Command, Kind};

@@ -8,7 +8,7 @@ use egui::{
     pos2, vec2,
 };
 use hms_lab::review::{Cell, Fault, Finding, Kind, Place, Review};
-use hms_search::tuning::{percent, time_text};
+use hms_search::{percent, time_text};
 
 use super::{headline, notice, progress_bar, side_width};
 use crate::command::{self, Command};

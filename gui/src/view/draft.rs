@@ -6,7 +6,7 @@ use std::sync::Arc;
 use hms_inputs::input_files::{StackSource, built_in_stacks};
 use hms_inputs::{Inputs, SideFile};
 use hms_scenario::Problem;
-use hms_search::tuning::Request;
+use hms_search::Request;
 use hms_stack::Configuration;
 use hms_study::presets::{DEFAULT, OFF};
 

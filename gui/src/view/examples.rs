@@ -5,7 +5,7 @@ use std::path::Path;
 use hms_inputs::Inputs;
 use hms_inputs::built_in::FILES;
 use hms_machine::Seed;
-use hms_search::tuning::Request;
+use hms_search::Request;
 
 use super::draft::Model;
 use super::graph::status::Health;

@@ -35,7 +35,7 @@ use std::sync::Arc;
 
 use hms_inputs::Inputs;
 use hms_machine::{Instant, NodeId};
-use hms_search::tuning::Request;
+use hms_search::Request;
 use hms_study::presets::Preset;
 use hms_study::scorecard;
 

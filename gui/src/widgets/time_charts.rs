@@ -4,7 +4,7 @@
 use egui::{Align2, Color32, Painter, Pos2, Rangef, Rect, Sense, Shape, Stroke, Ui, pos2, vec2};
 use hms_machine::format::compact;
 use hms_results::plots::{Chart, ChartCurve};
-use hms_search::tuning::time_text;
+use hms_search::time_text;
 
 use super::card::fitted;
 use super::save::save_by_menu;

@@ -84,12 +84,17 @@ pub fn export(desk: &Desk, request: ExportRequest) {
 
 /// Reviews a model.
 pub fn review(desk: &Desk, model: &Inputs, options: &review::Options) {
-    let expected = review::expected_trials(model) as f32;
+    let expected = AtomicU64::new(1);
     let trials = AtomicU64::new(0);
-    let count = || {
-        let share = trials.fetch_add(1, Ordering::Relaxed) as f32 / expected;
-        desk.report(Report::Reviewing(desk.job, share.min(0.98)));
+    let count = |event| match event {
+        review::Event::Planned { trials, .. } => expected.store(trials as u64, Ordering::Relaxed),
+        review::Event::TrialEnded => {
+            let done = trials.fetch_add(1, Ordering::Relaxed);
+            let share = done as f32 / expected.load(Ordering::Relaxed) as f32;
+            desk.report(Report::Reviewing(desk.job, share.min(0.98)));
+        }
     };
+
     let outcome = match review::review(model, options, &count, &|| desk.control.stops()) {
         Err(review::Error::Interrupted) => return,
         outcome => outcome.map_err(|error| error.to_string()),

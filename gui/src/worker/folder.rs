@@ -40,7 +40,7 @@ pub fn open(desk: &Desk, id: RunId, path: &Path) {
     if Search::is_in(folder) {
         return super::optimize::read(desk, folder, None);
     }
-    if hms_search::tuning::folder::is_in(folder) || Search::is_begun_in(folder) {
+    if hms_search::folder::is_in(folder) || Search::is_begun_in(folder) {
         let text = format!(
             "{} holds a search without a complete generation: open its scenario or campaign, and \
              start the optimization to continue it.",

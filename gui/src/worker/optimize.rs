@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use hms_inputs::Inputs;
 use hms_lab::evolve::{Options, Start, scenario};
-use hms_search::tuning::{Gene, Phase, Pick, Request, TuningError, TuningProblem};
+use hms_search::{Gene, Phase, Pick, Request, SearchError, SearchPlan};
 
 use super::{Desk, Report};
 use crate::view::Study;
@@ -52,13 +52,13 @@ pub fn plan(
 ) {
     let mut plan = Plan { trial_time: time, ..Plan::default() };
     let all = Request { genes: vec!["all".to_owned()], ..Request::default() };
-    if let Ok(widest) = TuningProblem::new(inputs, baseline, &all) {
+    if let Ok(widest) = SearchPlan::new(inputs, baseline, &all) {
         let component = |gene: &Gene| (gene.setting.group(), gene.setting.component());
         plan.components = widest.genes().iter().map(component).collect();
         plan.components.sort_by_key(|(_, name)| *name);
         plan.components.dedup();
     }
-    match TuningProblem::new(inputs, baseline, request) {
+    match SearchPlan::new(inputs, baseline, request) {
         Ok(problem) => {
             plan.objectives = problem.objectives().to_vec();
             plan.genes = problem.genes().iter().map(|gene| gene.setting.group()).collect();
@@ -76,15 +76,15 @@ pub fn plan(
 }
 
 /// Reports an error with a remedy that the app has, in place of one for the command line.
-fn refuse(desk: &Desk, error: &TuningError) {
+fn refuse(desk: &Desk, error: &SearchError) {
     let mut text = error.to_string();
     if let Some(first) = text.get_mut(..1) {
         first.make_ascii_uppercase();
     }
     let cause = text.lines().next().unwrap_or_default();
-    if let TuningError::NothingToTune { .. } = error {
+    if let SearchError::NothingToTune { .. } = error {
         text = format!("{cause}. In Model, give a service clients, and choose your settings.");
-    } else if let TuningError::NothingFails { .. } = error {
+    } else if let SearchError::NothingFails { .. } = error {
         text = format!("{cause}. In Model, click a service and inject a fault, or raise the load.");
     }
     desk.report(Report::Refused(desk.job, text));
@@ -109,14 +109,14 @@ pub fn optimize(desk: &Desk, task: Task) {
     let ended = match task {
         Task::Campaign(study, start) => {
             let problem = hms_search::load(&study.campaign)
-                .and_then(|plan| Ok(TuningProblem::of_campaign(&plan, true)?));
+                .and_then(|plan| Ok(SearchPlan::of_campaign(&plan, true)?));
             match problem {
                 Ok(problem) => watch.search(&problem, &study.folder, start),
                 Err(error) => return desk.say(true, error.to_string()),
             }
         }
         Task::Model { inputs, baseline, request, results } => {
-            let problem = match TuningProblem::new(&inputs, &baseline, &request) {
+            let problem = match SearchPlan::new(&inputs, &baseline, &request) {
                 Ok(problem) => problem,
                 Err(error) => return refuse(desk, &error),
             };
@@ -134,7 +134,7 @@ pub fn optimize(desk: &Desk, task: Task) {
         }
     };
     match ended {
-        Err(scenario::Error::Search(why @ TuningError::NothingFails { .. })) => refuse(desk, &why),
+        Err(scenario::Error::Search(why @ SearchError::NothingFails { .. })) => refuse(desk, &why),
         Err(error) if !desk.control.stops() => desk.say(true, error.to_string()),
         Ok(()) | Err(_) => {}
     }
@@ -185,7 +185,7 @@ impl Watch<'_> {
 
     fn search(
         &self,
-        problem: &TuningProblem,
+        problem: &SearchPlan,
         folder: &Path,
         start: Start,
     ) -> Result<(), scenario::Error> {
@@ -212,7 +212,7 @@ impl Watch<'_> {
                 };
                 let left = progress
                     .time_left
-                    .map(|time| format!(" (about {} left)", hms_search::tuning::rough_time(time)));
+                    .map(|time| format!(" (about {} left)", hms_search::rough_time(time)));
                 self.begin(
                     &(doing.to_owned() + &left.unwrap_or_default()),
                     Some((progress.done, progress.expected)),

@@ -58,7 +58,7 @@ fn choose(bench: &mut Bench) {
 fn a_campaign_of_an_earlier_release_opens_with_its_verdict_and_its_winner_is_saved_and_run() {
     let (guard, mut bench) = searched(Panel::Evolution);
     // Those releases did not write these files.
-    for file in [hms_search::tuning::RESULT_FILE, "search.toml"] {
+    for file in [hms_search::RESULT_FILE, "search.toml"] {
         std::fs::remove_file(guard.path().join(file)).unwrap();
     }
     for button in ["Read again", "Back to Optimize"] {

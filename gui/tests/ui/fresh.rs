@@ -8,7 +8,7 @@ use hms_lab::evolve;
 use hms_machine::Seed;
 use hms_results::Build;
 use hms_search::Baselines;
-use hms_search::tuning::TuningProblem;
+use hms_search::SearchPlan;
 use hms_study::campaign::{self, Sweep};
 use tempfile::TempDir;
 
@@ -59,7 +59,7 @@ fn searched() -> Vec<(PathBuf, Vec<u8>)> {
     let folder = beginnings();
     let (campaign, out) = (folder.path().join("search.toml"), folder.path().join("found"));
     let plan = hms_search::load(&campaign).unwrap_or_else(|error| panic!("{error}"));
-    let mut problem = TuningProblem::of_campaign(&plan, false).expect("a step of the test");
+    let mut problem = SearchPlan::of_campaign(&plan, false).expect("a step of the test");
     problem.analysis = Some(Baselines::Nothing);
     let options = evolve::Options { out: Some(out.clone()), ..Default::default() };
     evolve::scenario::run(&problem, &options, &|_| {}, &|| false).expect("the search ends");

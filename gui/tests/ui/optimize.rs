@@ -3,8 +3,8 @@
 use egui::accesskit::Role;
 use egui_kittest::kittest::Queryable;
 use hms_gui::view::optimization::Optimization;
-use hms_search::tuning::RESULT_FILE;
-use hms_search::tuning::folder::{StoredResult, with_overrides};
+use hms_search::RESULT_FILE;
+use hms_search::folder::{StoredResult, with_overrides};
 
 use crate::bench::{Bench, click, limit_trials, new_user, settle};
 use crate::pictures::picture;

@@ -12,7 +12,7 @@ use hms_gui::view::page::Page;
 use hms_inputs::{Inputs, Paths};
 use hms_lab::evolve::{Options, scenario};
 use hms_machine::Seed;
-use hms_search::tuning::{TuningProblem, percent};
+use hms_search::{SearchPlan, percent};
 
 use crate::bench::{Bench, click, limit_trials, new_user, settle};
 use crate::dropped::drop_on;
@@ -100,7 +100,7 @@ fn optimize_the_retry_storm(look: fn(&mut Bench, &str)) {
         Path::new(env!("CARGO_MANIFEST_DIR")).join("../experiments/scenarios/retry-storm.toml");
     let paths = Paths { scenario: &file, stack: None, overrides: &[] };
     let inputs = Inputs::load(&paths, Seed(1), Default::default()).unwrap();
-    let plan = TuningProblem::new(&inputs, "istio-retries", &bench.state().view.request).unwrap();
+    let plan = SearchPlan::new(&inputs, "istio-retries", &bench.state().view.request).unwrap();
     let out = Some(folder.path().join("results/retry-storm-evolved"));
     let options = Options { out, start: hms_lab::evolve::Start::Resume, ..Options::default() };
     let result = scenario::run(&plan, &options, &|_| {}, &|| false).unwrap().answer;

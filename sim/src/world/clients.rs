@@ -8,6 +8,7 @@ use hms_scenario::model::Arrivals;
 use super::calls::{Caller, Ending, NewCall, child_trace};
 use super::event::Event;
 use super::reasons::Blame;
+use super::writes::root_of;
 use super::{Kernel, World};
 use crate::faults::FaultId;
 use crate::workload::{ArrivalProcess, Surges, closed};
@@ -148,7 +149,7 @@ impl<M: Machine> World<M> {
             policy,
             trace,
             content: trace,
-            root: trace,
+            root: root_of(load, ordinal),
             priority: model.priority,
             deadline: now.saturating_add(model.deadline_of(operation)),
             poison,

@@ -88,6 +88,7 @@ impl Again {
         self.count(&mut load.requests.degraded, before.requests.degraded);
         self.count(&mut load.requests.failed, before.requests.failed);
         load.requests.started = load.requests.ended() + open;
+        self.count(&mut load.duplicate_writes, before.duplicate_writes);
         self.latencies(&mut load.succeeded, Some(&before.succeeded));
         self.latencies(&mut load.ended, Some(&before.ended));
         if let Some(degraded) = &mut load.degraded {

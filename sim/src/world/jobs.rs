@@ -44,7 +44,7 @@ pub(crate) struct Job {
     pub(super) trace: u64,
     /// Stands for what is asked: unlike the trace id, it stays when a request further up is retried.
     pub(super) content: u64,
-    /// The trace id of the client's request for which it is made.
+    /// Names the client's request for which it is made.
     pub(super) root: u64,
     is_write: bool,
     /// What becomes of it after `deadline`.

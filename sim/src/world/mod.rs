@@ -65,7 +65,7 @@ use std::sync::Arc;
 use hms_machine::change::Notice;
 use hms_machine::{
     AgentId, AgentPlace, Bytes, ConsensusEvent, Directory, Duration, Effect, Instant, Machine,
-    NodeId, NodePlace, Purpose, Seed, ServiceId, ServicePlace, Streams,
+    NodeId, NodePlace, Seed, ServiceId, ServicePlace, Streams,
 };
 use hms_scenario::model::{CallMode, Scenario, Service};
 use slotmap::SlotMap;
@@ -86,8 +86,8 @@ pub use operator::{NoticeRow, Planner};
 pub use pods::{Deletion, DeletionRow, UpdateRow};
 pub use reasons::{Blame, FailedRequests, Reasons, ServiceTally, Stage};
 pub use record::{
-    ConsensusRow, Detail, LoadRecord, Recorder, Requests, SeriesRow, Totals, TraceKind, TraceRow,
-    latency_histogram, record_latency,
+    ConsensusRow, Detail, LATE_WINDOW, LoadRecord, Recorder, Requests, SeriesRow, Totals,
+    TraceKind, TraceRow, latency_histogram, record_latency,
 };
 pub use request_log::{Flow, RequestLog, RequestRow};
 pub use sampling::Gauges;
@@ -178,8 +178,6 @@ pub struct Setup {
     pub queue: QueueKind,
     /// The faults, where they were edited or shrunk; otherwise the seed and the scenario make them.
     pub schedule: Option<Schedule>,
-    /// What is drawn anew, in a run that is otherwise the same: see [`Streams::redrawing`].
-    pub redrawn: Option<Purpose>,
 }
 
 type Kernel = Scheduler<Event>;
@@ -194,7 +192,7 @@ impl<M: Machine> World<M> {
         setup: Setup,
     ) -> Simulation<World<M>> {
         let streams = Streams::new(seed);
-        let streams = setup.redrawn.map_or(streams, |purpose| streams.redrawing(purpose));
+
         let topology = Arc::new(Topology::new(&scenario));
         let placement = Placement::new(&scenario);
         let schedule =
@@ -246,6 +244,9 @@ impl<M: Machine> World<M> {
 
     fn set_up(&mut self, kernel: &mut Kernel) {
         self.recorder.duplicate_writes = self.scenario.has_writes().then_some(0);
+        let run = &self.scenario.run;
+        let late = LATE_WINDOW.min(run.duration.saturating_sub(run.warmup).mul_f64(0.25));
+        self.recorder.late_from = Instant::ZERO + run.duration.saturating_sub(late);
         self.prepare_control_plane();
         self.nodes.reserve_exact(self.directory.nodes.len());
         for index in 0..self.directory.nodes.len() {

@@ -261,6 +261,10 @@ pub struct LoadRecord {
     pub ended: Histogram<u64>,
     /// Latency of those that got a fallback response; `None` where none did.
     pub degraded: Option<Histogram<u64>>,
+    /// Those that ended in the last part of the run, which shows whether it has recovered.
+    pub late: Requests,
+    /// Those for which a write was executed again.
+    pub duplicate_writes: u64,
     /// How long its clients were kept waiting; empty for an open load.
     pub stalls: Stalls,
     /// The same for an open load, whose clients omit no requests.
@@ -273,6 +277,9 @@ impl LoadRecord {
         self.stalls.usual().max(self.waits.usual())
     }
 }
+
+/// The last part of a run is so long, unless that is more than a quarter of the measured time.
+pub const LATE_WINDOW: Duration = Duration::from_secs(15);
 
 /// Everything that is kept of a run.
 #[derive(Clone, Debug)]
@@ -325,6 +332,8 @@ pub struct Recorder {
     pub(crate) last: Totals,
     pub(crate) detail: Detail,
     pub(crate) warmup: Instant,
+    /// When the requests of [`LoadRecord::late`] begin to count.
+    pub(crate) late_from: Instant,
     /// No fault has begun yet.
     is_calm: bool,
 }
@@ -384,6 +393,8 @@ impl Recorder {
             succeeded: latency_histogram(3),
             ended: latency_histogram(3),
             degraded: None,
+            late: Requests::default(),
+            duplicate_writes: 0,
             stalls: Stalls::default(),
             waits: Stalls::default(),
         };
@@ -409,6 +420,7 @@ impl Recorder {
             shed: 0,
             stale_writes: 0,
             duplicate_writes: None,
+            late_from: Instant::MAX,
             window: latency_histogram(2),
             last: Totals::default(),
             detail,
@@ -482,6 +494,9 @@ impl Recorder {
         self.total.count(ending);
         if measured {
             record.requests.count(ending);
+            if now > self.late_from {
+                record.late.count(ending);
+            }
             record_latency(&mut record.ended, latency, 1);
             match ending {
                 Ending::Succeeded => record_latency(&mut record.succeeded, latency, 1),

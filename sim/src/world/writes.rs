@@ -15,6 +15,14 @@ use super::event::JobKey;
 /// follow each other far sooner.
 const REMEMBERED: Duration = Duration::from_secs(3_600);
 
+/// The bits that number the requests of one load.
+const ORDINAL_BITS: u32 = 40;
+
+/// The id that a client's request hands to all calls that are made for it. It tells the load.
+pub(super) fn root_of(load: usize, ordinal: u64) -> u64 {
+    (load as u64 + 1) << ORDINAL_BITS | ordinal
+}
+
 /// The writes of a run.
 #[derive(Clone, Debug)]
 pub(super) struct Writes {
@@ -62,6 +70,11 @@ impl<M: Machine> World<M> {
             && now >= Instant::ZERO + self.scenario.run.warmup
         {
             *self.recorder.duplicate_writes.get_or_insert(0) += 1;
+            // The calls of a start or a probe belong to no load.
+            let load = ((job.root >> ORDINAL_BITS) as usize).checked_sub(1);
+            if let Some(load) = load.and_then(|load| self.recorder.loads.get_mut(load)) {
+                load.duplicate_writes += 1;
+            }
         }
     }
 }

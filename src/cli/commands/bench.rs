@@ -163,10 +163,10 @@ fn races(arguments: &RaceArguments) -> Result<(), Failure> {
     let roots: Vec<Seed> =
         (0..arguments.roots).map(|offset| Seed(first.wrapping_add(offset))).collect();
     interrupt::listen()?;
-    let mut at = None;
-    let mut show = |root: Seed, raced: bool, progress: hms_search::Progress| {
-        if at != Some((root, raced, progress.generation)) {
-            at = Some((root, raced, progress.generation));
+    let at = std::cell::Cell::new(None);
+    let show = |root: Seed, raced: bool, progress: hms_search::Progress| {
+        let now = Some((root, raced, progress.generation));
+        if at.replace(now) != now {
             let how = if raced { "with early stopping" } else { "complete" };
             let line = format!(
                 "master seed {}, {how}: generation {}, {} trials",
@@ -182,7 +182,7 @@ fn races(arguments: &RaceArguments) -> Result<(), Failure> {
         jobs: arguments.jobs.map_or(0, usize::from),
         build: &build(),
         watch: &|_| !interrupt::is_requested(),
-        show: &mut show,
+        show: &show,
     };
     let kept = if arguments.cells.is_some() {
         "trials are saved: run again with the same --cells"
@@ -223,17 +223,8 @@ fn next(command: &str, json: bool) {
 }
 
 fn raced(found: &EarlyStoppingComparison, (allowed, held_out): (f64, u64), equal: bool) -> String {
-    let share = |found: Option<Interval>| {
-        let shown = |found: Interval| {
-            format!(
-                "{:+.1} % [{:+.1}, {:+.1}]",
-                100.0 * found.estimate,
-                100.0 * found.low,
-                100.0 * found.high
-            )
-        };
-        found.map_or_else(|| "–".to_owned(), shown)
-    };
+    let share = |found| hms_search::share(&found);
+
     let loss = |side: &SearchOutcome| {
         let broken = if side.violation > 0.0 { " (violates a constraint)" } else { "" };
         side.loss.map_or_else(|| "–".to_owned(), |loss| format!("{loss:.4}{broken}"))
@@ -289,7 +280,7 @@ fn raced(found: &EarlyStoppingComparison, (allowed, held_out): (f64, u64), equal
     }
     let note = format!(
         "Losses of the baseline and of the choices on {held_out} held-out seeds that neither \
-         search has seen, pair by pair; 95 % BCa intervals, of a row over seeds, of all over \
+         search has seen, pair by pair; 95 % intervals, of a row over seeds, of all over \
          master seeds (of a single one over its seeds). Trials are those of the searches, without \
          the choice among finalists. In a complete search every candidate runs on every search \
          seed; with early stopping (and few seeds at first) the search goes on until {:.0} % of \

@@ -12,6 +12,7 @@ use hms_lab::compare::{self, Event, Objectives, Outcome};
 use hms_lab::comparison::{self, Better, Compared, LEVEL, Side, SideError};
 use hms_machine::Seed;
 use hms_machine::format::counted;
+use hms_study::outcomes::Severity;
 use hms_study::presets::Preset;
 use hms_trial::Detail;
 
@@ -32,13 +33,14 @@ Examples:
 
 Give two folders of `hms run` or `hms sweep` (FOLDER@N is configuration N of a sweep), or one scenario and --stack twice.
 
-Runs are paired by scenario and seed. Differences are second minus first, with 95 % BCa bootstrap intervals. A paired permutation \
+Runs are paired by scenario and seed. Differences are second minus first, with the 95 % intervals of their tests. A paired permutation \
 test decides which side is better, with Holm's correction for the number of objectives.
 
 --json prints one object:
   first, second, worlds, left_out: [n, n], scenarios_differ, not_measured (objectives that older results lack),
   fallback_responses: { first, second } (their share of the requests; they count as successes),
   differences: [{ name, first, second }], failures: [{ scenario, seed, seed_text, reason }],
+  setbacks: [{ condition, figure, entry, baseline, changed, severity, is_significant }] (as `hms review` judges; null for folders),
   objectives: { name: { unit, maximise, pairs, first, second, difference, low, high, p, p_corrected,
     better, worlds_needed, ahead: [n, n], alone: [n, n] } }
   (worlds: pairs of runs; better: first, second, same, or null if inconclusive; worlds_needed: pairs that would decide it)
@@ -290,6 +292,14 @@ fn text(outcome: &Outcome) -> String {
         of(Better::Second),
         of(Better::First)
     );
+    for setback in outcome.setbacks.iter().flatten() {
+        let label = match setback.severity {
+            _ if !setback.is_significant => "may be worse",
+            Severity::Worse => "is worse",
+            Severity::Harm => "does harm",
+        };
+        let _ = writeln!(text, "The second {label} {}.\n", output::visible(&setback.text()));
+    }
     if found.differences.is_empty() {
         text.push_str("The two configurations do not differ.\n");
     } else {
@@ -318,10 +328,9 @@ fn text(outcome: &Outcome) -> String {
     }
     // The fewest pairs that can be significant after correction, which takes all differences to
     // have the same sign.
-    let least = (2..)
-        .find(|pairs| found.objectives.len() as f64 * 0.5f64.powi(pairs - 1) <= LEVEL)
-        .unwrap_or(i32::MAX);
-    let few = match found.pairs < least as usize {
+    let least = hms_lab::comparison::pairs_min(found.objectives.len());
+
+    let few = match found.pairs < least {
         true => format!(
             "; fewer than {least} pairs cannot give a significant result: raise --seeds or the \
              replicates"
@@ -329,7 +338,7 @@ fn text(outcome: &Outcome) -> String {
         false => String::new(),
     };
     let legend = format!(
-        "difference: second − first, with its 95 % BCa interval\n\
+        "difference: second − first, with the 95 % interval of its test\n\
          p: permutation test, Holm-corrected for {} objectives; significant up to {LEVEL}\n\
          ahead: pairs in which the first : the second is better\n\
          A censored time (never detected, never recovered) counts as the longest observed{few}",

@@ -2,10 +2,12 @@
 
 use std::fmt::Write as _;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use comfy_table::presets::NOTHING;
 use comfy_table::{CellAlignment, Table};
-use hms_lab::review::{self, Error, Kind, Options, Review, Verdict};
+use hms_lab::review::{self, Error, Event, Kind, Options, Review, Verdict};
+use hms_search::rough_time;
 use hms_trial::Detail;
 
 use crate::failure::Failure;
@@ -13,6 +15,9 @@ use crate::input_arguments::InputArguments;
 use crate::progress::CountBar;
 use crate::style::{Style, paint};
 use crate::{cost, interrupt, output};
+
+/// From this time on, a review says how long it will take.
+const LONG: Duration = Duration::from_secs(30);
 
 const EXAMPLES: &str = "\
 Examples:
@@ -23,8 +28,8 @@ Examples:
 Exit codes: 0 no significant harm, also if a change could not be judged; 7 new significant harm; 2 a file or flag is wrong, or the \
 files are of another system; 1 a trial failed; 130 interrupted.
 --json prints one object, in which a place is { file, line }:
-  scenario, verdict (risks, unchanged, no_harm_found, not_judged, harm), headline, trials,
-  findings: [{ kind (new, better, risk), harm (collapse, errors, duplicate_writes, latency, lost_replicas), cell,
+  scenario, verdict (risks, unchanged, no_harm_found, not_judged, harm), headline, trials, services_left_out,
+  findings: [{ kind (new, better, risk), harm (collapse, errors, duplicate_writes, latency, lost_replicas), entry, cell,
     sentence, cost, before, after, why, setting, place, replay, replay_error_rate, accept }],
   changes: [{ id, text, place, is_accepted }], not_judged: [{ text, place }],
   cells: [{ service, fault, cases, before, after (error rates), differs, is_harmed, is_scaled, is_long }]";
@@ -82,9 +87,21 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         jobs: jobs.into(),
     };
     interrupt::listen()?;
-    let bar =
-        CountBar::new(&model.scenario().name, review::expected_trials(&model), arguments.quiet);
-    let review = review::review(&model, &options, &|| bar.count(), &interrupt::is_requested)?;
+    let bar = CountBar::new(&model.scenario().name, 0, arguments.quiet);
+    let progress = |event| match event {
+        Event::Planned { trials, time } => {
+            if let Some(time) = time.filter(|time| *time >= LONG) {
+                output::hint(&format!(
+                    "This review takes about {}, and longer if it finds harm.",
+                    rough_time(time)
+                ));
+            }
+            bar.expect(trials as u64);
+        }
+        Event::TrialEnded => bar.count(),
+    };
+    let review = review::review(&model, &options, &progress, &interrupt::is_requested)?;
+
     drop(bar);
     for id in options.accept.iter().filter(|id| review.changes.iter().all(|it| it.id != **id)) {
         output::message(&format!("warning: --accept {id} matches no change"));

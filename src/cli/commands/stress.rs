@@ -10,7 +10,7 @@ use hms_lab::stress::Outcome;
 use hms_machine::format::{counted, grouped};
 use hms_machine::{Duration, Seed};
 use hms_search::stress::{BOUNDARY, Budget, Effect, StressError, StressProblem, StressResult};
-use hms_search::tuning::{TuningProblem, time_text};
+use hms_search::{SearchPlan, time_text};
 use hms_trial::Detail;
 
 use crate::built_in::{self, Kind};
@@ -124,7 +124,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         let plot = outcome.folder.join(BOUNDARY);
         let first = quoted(outcome.folder.join(StressResult::file_of(0)));
         let note = format!("The boundary between recovery and collapse is in {}.", plot.display());
-        let has_settings = TuningProblem::new(&inputs, "", &Default::default()).is_ok();
+        let has_settings = SearchPlan::new(&inputs, "", &Default::default()).is_ok();
         let from = if has_settings { "" } else { " --from istio" };
         output::next(&note, &[format!("hms evolve {first}{from}")]);
     }

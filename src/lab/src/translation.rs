@@ -13,7 +13,7 @@ use hms_interop::source::Source;
 use hms_machine::ServiceId;
 use hms_machine::protocol::operation_of;
 use hms_scenario::model::{CallPolicy, Scenario};
-use hms_search::tuning::Recommendation;
+use hms_search::Recommendation;
 use hms_stack::{Configuration, Value};
 use hms_trial::settings::{Scope, effective, repeated_writes, tunable, with_setting};
 

@@ -8,7 +8,7 @@ use hms_inputs::{Inputs, Paths};
 use hms_lab::Stop;
 use hms_lab::evolve::{Options, Start, scenario};
 use hms_lab::folders::FolderKind;
-use hms_search::tuning::{Pick, Request, TuningProblem};
+use hms_search::{Pick, Request, SearchPlan};
 use hms_trial::Detail;
 use pyo3::prelude::*;
 
@@ -106,7 +106,7 @@ fn evolve_scenario(
     let inputs = Inputs::load(&paths, seed, Detail::Changes)?;
     let request = Request { objectives, genes, algorithm, trials, ..Request::default() };
     let baseline = scenario::baseline_name(&inputs, named.as_deref());
-    let plan = TuningProblem::new(&inputs, &baseline, &request)?;
+    let plan = SearchPlan::new(&inputs, &baseline, &request)?;
     scenario::run(&plan, options, &|_| {}, stop)?;
     Ok(())
 }
@@ -115,7 +115,7 @@ fn evolve_campaign(named: &Path, options: &Options, stop: Stop<'_>) -> Result<()
     let mut plan = hms_search::load(&hms_cli::find(Kind::Search, named)?)?;
     // Messages name it as the user does.
     plan.path = named.to_owned();
-    scenario::run(&TuningProblem::of_campaign(&plan, true)?, options, &|_| {}, stop)?;
+    scenario::run(&SearchPlan::of_campaign(&plan, true)?, options, &|_| {}, stop)?;
     Ok(())
 }
 

@@ -26,8 +26,9 @@ pub(crate) fn review(
     let model = Inputs::new(scenario.clone(), stack.clone(), overrides.clone(), "changes")?;
     let model = model.0.with_seed(Seed(seed));
     let options = Options { scenario, stack, overrides, with: files, accept, jobs };
-    let review =
-        interruptible(py, |go_on| hms_lab::review::review(&model, &options, &|| {}, &|| !go_on()))?
-            .map_err(raise)?;
+    let review = interruptible(py, |go_on| {
+        hms_lab::review::review(&model, &options, &|_| {}, &|| !go_on())
+    })?
+    .map_err(raise)?;
     Ok((review.to_json().to_string(), review.to_markdown()))
 }

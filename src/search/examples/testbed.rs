@@ -3,17 +3,16 @@
 //!
 //! `testbed SCENARIO STACK SEED TRIALS [OBJECTIVE...]`
 
-use std::error::Error;
-use std::path::Path;
-use std::{env, io};
-
 use hms_inputs::parameters::number;
 use hms_inputs::{Inputs, Paths};
 use hms_machine::Seed;
-use hms_search::tuning::{self, Gene, Genome, Testbed, TuningProblem};
+use hms_search::{Gene, Genome, SearchPlan, Testbed};
 use hms_trial::Detail;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use std::error::Error;
+use std::path::Path;
+use std::{env, io};
 
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -32,8 +31,8 @@ fn main() -> Result<(), Box<dyn Error>> {
         Paths { scenario: Path::new(scenario), stack: Some(Path::new(stack)), overrides: &[] };
     let inputs = Inputs::load(&paths, Seed(seed.parse()?), Detail::Changes)?;
     let (objectives, trials) = (objectives.to_vec(), Some(trials.parse()?));
-    let request = tuning::Request { objectives, trials, full_size: true, ..Default::default() };
-    let problem = TuningProblem::new(&inputs, stack, &request)?;
+    let request = hms_search::Request { objectives, trials, full_size: true, ..Default::default() };
+    let problem = SearchPlan::new(&inputs, stack, &request)?;
     println!("{}", problem.genes().iter().map(describe).collect::<Value>());
     Testbed::with(&problem, serve)?
 }

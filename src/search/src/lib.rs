@@ -1,39 +1,39 @@
 //! Optimization of stack configurations against simulated faults, by evolutionary search.
 //!
-//! There is one search, in [`tuning`]. A scenario with flags and a campaign file ([`load`]) both
-//! state its [`TuningProblem`](tuning::TuningProblem). The engine (`hms_evolve`) proposes
-//! candidates, the [`Evaluator`] runs them on shared seeds and caches every trial, and the verdict
-//! is based on seeds that no search has seen.
+//! ```text
+//! flags or campaign file ─> plan ─> stages ─> result
+//! ```
 //!
 //! | folder | job |
 //! |---|---|
-//! | `tuning` | a complete search in a folder, its result and its files |
-//! | `search` | its steps: generations, race, choice and verdict |
-//! | `campaign` | reads a campaign's file and makes a [`SearchCampaign`] of it |
-//! | `genes` | the settings on a scenario's calls and services; a campaign's ranges, and their unit cube for [`problem`] |
-//! | `evaluation` | runs configurations, keeps every trial, and rates the results by the [`Goals`] |
-//! | `analysis` | for campaigns: the winner against presets, what caused its gain, the pilot |
-//! | `report` | the sections that these add to the report, and the verdict as data |
-//! | `storage` | the folder of a search: lock, log of trials, tables |
+//! | `goals`, `alterations` | objectives, constraints and figures; variants of a scenario |
+//! | `campaign`, `genes` | read a campaign's file; the settings that a search may change |
+//! | `plan` | decides once which cases, sizes, methods and stages a search has |
+//! | `rating` | runs candidates in the table of outcomes, and ranks them by objectives, prices and limits |
+//! | `stages` | evolve, choose, guard, confirm, explain; for campaigns also the presets and the analysis |
+//! | `result` | the files of a result, and their readers |
+//! | `run`, `pick`, `storage` | a plan in its folder: lock, log of trials, progress |
 //! | `stress` | the search for faults that a stack does not survive |
+//! | `problem`, `testbed` | genes and trials for other optimizers |
 //!
-//! **Contract.** The result depends on the campaign, the scenarios, the presets and the program,
-//! and on nothing else: not on threads, interruptions or the content of the cache. No configuration
-//! runs twice on the same seed. Held-out seeds cannot be read before the choice is final.
+//! **Contract.** The result depends on the plan and the program, and on nothing else: not on threads,
+//! workers, interruptions or the content of the cache. Only a time limit makes it depend on the
+//! machine. No configuration runs twice on the same seed.
 
 mod alterations;
-pub mod analysis;
 mod campaign;
-mod evaluation;
 mod genes;
+mod goals;
+mod pick;
+mod plan;
 pub mod problem;
-pub mod report;
-mod search;
+mod rating;
+mod result;
+mod run;
+mod stages;
 mod storage;
 pub mod stress;
-mod study;
-pub mod tuning;
-mod units;
+mod testbed;
 
 #[cfg(test)]
 #[allow(dead_code, reason = "shared by the tests of several crates")]
@@ -42,23 +42,48 @@ mod fixture;
 #[cfg(test)]
 mod tests;
 
-pub use analysis::Baselines;
-pub use analysis::contenders::{BASE, Comparison, Contender, Finding, HeldOutVerdict};
-pub use analysis::early_stopping::{
+pub use campaign::settings::{Baselines, Settings};
+pub use campaign::{CampaignError, CampaignPhase, SearchCampaign, load, reference, schema};
+pub use genes::space::Gene;
+pub use genes::{Genes, Range};
+pub use goals::evaluator::{Combination, NamedScenario};
+pub use goals::figures::{Figures, Healing};
+pub use goals::limits::Constraint;
+pub use goals::objective::Objective;
+pub use goals::{Goals, Target};
+pub use hms_inputs::effects::idle;
+pub use hms_settings::Setting;
+pub use hms_study::cache::Cache;
+pub use hms_study::outcomes::{Stopped, Workers, run_job};
+pub use hms_study::units::{percent, time_text};
+pub use pick::{Pick, pick};
+pub use plan::SearchPlan;
+pub use plan::change::Change;
+pub use plan::conditions::Condition;
+pub use plan::error::SearchError;
+pub use plan::pace::{Estimate, rough_time};
+pub use plan::request::{Request, algorithms};
+pub use rating::recovery::{Faults, Recovery};
+pub use result::files::{CANDIDATE, RESULT_FILE, WORST_FAULTS};
+pub use result::recommendation::{Recommendation, Verdict};
+pub use result::sections::{confirmed, share};
+pub use result::{folder, summary};
+pub use run::{SearchOptions, tune};
+pub use stages::analysis::contenders::{BASE, Contender, HeldOutVerdict};
+pub use stages::analysis::control::Progress;
+pub use stages::analysis::early_stopping::{
     EarlyStoppingComparison, EarlyStoppingOptions, EarlyStoppingRound, SearchOutcome,
     compare_early_stopping,
 };
-pub use analysis::pilot::{Advice, CLAIM, Pilot, pilot};
-pub use campaign::sizes::screening_divisor;
-pub use campaign::{CampaignError, CampaignPhase, SearchCampaign, load, reference, schema};
-pub use evaluation::goals::{Constraint, Goals, Target};
-pub use evaluation::harm::is_collapse;
-pub use evaluation::remote::{Workers, run_job};
-pub use evaluation::{Combination, Evaluator, NamedScenario, Stopped};
-pub use genes::{Genes, Range};
-pub use hms_inputs::effects::idle;
-pub use hms_study::cache::Cache;
+pub use stages::analysis::pilot::{Advice, CLAIM, Pilot, pilot};
+pub use stages::answer::study::{BEST, RECOMMENDED, REPORT, SO_FAR, Study};
+pub use stages::answer::{Dropped, Effort, Row, SearchResult};
+pub use stages::attack::{StressCase, StressTest};
+pub use stages::evolve::SearchEnd;
+pub use stages::front::Point;
+pub use stages::verdict::{Comparison, Confirmation, Finding, Outcome};
+pub use stages::{Phase, SearchProgress, analysis};
+pub use storage::no_recommendation::NoRecommendation;
 pub use storage::tables::{FRONT, GENERATIONS, HISTORY};
 pub use storage::{BASE_STACK, EvolveError, Opening};
-pub use study::{BEST, RECOMMENDED, REPORT, SO_FAR, Study};
-pub use tuning::{Progress, Settings};
+pub use testbed::{Genome, Testbed};

@@ -10,6 +10,7 @@ use hms_evolve::noise::seeds::SeedPlan;
 use hms_evolve::run::Evaluation;
 use hms_machine::Seed;
 use hms_stack::Configuration;
+use hms_study::outcomes::Table;
 
 use crate::{Cache, SearchCampaign};
 
@@ -85,12 +86,10 @@ impl Problem {
         go_on: &(dyn Fn() -> bool + Sync),
     ) -> Result<Vec<Evaluation>, String> {
         let watch = |_| go_on();
-        let evaluator =
-            self.campaign.evaluator(&self.campaign.scenarios, &self.cache, jobs, &watch)?;
-        let cells = self
-            .campaign
-            .with_relative_units(evaluator)
-            .and_then(|evaluator| evaluator.measure(configurations, seeds));
+        let table = Table::new(&self.cache, jobs, &watch).map_err(|error| error.to_string())?;
+        let evaluator = self.campaign.evaluator(&table);
+        let cells = evaluator.and_then(|evaluator| evaluator.measure(configurations, seeds));
+
         Ok(cells
             .map_err(|stopped| stopped.to_string())?
             .iter()

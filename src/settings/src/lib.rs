@@ -7,9 +7,11 @@
 
 mod component;
 pub mod effects;
+mod key;
 pub mod parameters;
 mod row;
 mod symptom;
+mod system;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -23,10 +25,12 @@ use hms_stack::overrides::SCENARIO_SETTINGS;
 pub use hms_stack::{Tunable, Value};
 
 pub use component::Group;
+pub use key::Key;
 pub use row::field::{Encoding, Field, Part};
 pub use row::values::Values;
 pub use row::{Level, Setting};
 pub use symptom::{Healing, Symptom};
+pub use system::System;
 pub use unit::{Unit, value_text};
 
 pub(crate) const ON: Value = Value::Switch(true);
@@ -88,7 +92,7 @@ pub fn settings_of(baseline: &Configuration) -> Vec<&'static Setting> {
 }
 
 /// The system of the baseline whose files have a setting.
-pub fn system_of(baseline: &Configuration, setting: &Setting) -> Option<&'static str> {
+pub fn system_of(baseline: &Configuration, setting: &Setting) -> Option<System> {
     let mut known = baseline.systems.iter().rev().flat_map(|system| of_system(system));
-    known.find(|known| known.name == setting.name)?.system()
+    System::named(known.find(|known| known.name == setting.name)?.system()?)
 }

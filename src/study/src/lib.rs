@@ -5,6 +5,7 @@ pub mod cache;
 pub mod campaign;
 mod expression;
 pub mod objectives;
+pub mod outcomes;
 pub mod paired_comparison;
 pub mod presets;
 pub mod query;
@@ -14,6 +15,7 @@ pub mod slos;
 pub mod sources;
 pub mod statistics;
 pub mod trials;
+pub mod units;
 pub mod verdict;
 
 #[cfg(test)]

@@ -1,10 +1,8 @@
 //! Compares paired runs (same scenario and seed), objective by objective.
 //!
 //! Differences are taken pair by pair, so that the noise that both runs share cancels out (common
-//! random numbers). Each objective gets the mean difference with its bias-corrected and accelerated
-//! bootstrap interval (Efron 1987), and a p-value: the probability of such a difference if there
-//! were none (sign flips, Fisher 1935), corrected for the number of objectives asked about (Holm
-//! 1979).
+//! random numbers). Each objective gets the mean difference with the test and the interval of
+//! [`crate::outcomes::difference`].
 //!
 //! If only one side gives a value in a pair, it is compared with what the absence means on the
 //! other ([`crate::objectives::missing`]): a censored time counts as the longest that was seen on
@@ -12,25 +10,17 @@
 //!
 //! **Contract.** An objective is called better or worse only by the corrected p-value.
 
-use hms_evolve::Rng;
-use hms_evolve::proof::bootstrap::{Bootstrap, Interval};
-use hms_evolve::proof::paired::sign_flip;
-use hms_evolve::proof::{holm, normal};
-use hms_machine::Seed;
+use hms_evolve::proof::bootstrap::Interval;
+use hms_evolve::proof::normal;
 use hms_trial::{DEFINITIONS, Definition};
 
 use crate::objectives::assumed;
+use crate::outcomes::difference::{LEVEL, Question, answer, pairs_min};
 use crate::statistics::{CONFIDENCE, Estimate, estimate};
 use crate::trials::Measured;
 
-/// Significance level, after correction.
-pub const LEVEL: f64 = 0.05;
 /// If more pairs than this would be needed, no number is given.
 const PAIRS_MAX: f64 = 10_000.0;
-/// Random flips of signs behind a p-value.
-const FLIPS: usize = 9_999;
-/// Seed of flips and resamples; the same comparison gives the same figures.
-const DRAWS: Seed = Seed(1);
 
 /// Which side is better in an objective.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,24 +70,25 @@ pub fn against(
     others: &[Vec<&Measured>],
     objectives: &[&'static Definition],
 ) -> Vec<Vec<Compared>> {
-    let mut rng = Rng::new(DRAWS.derive("comparison", 0), 0);
-    let mut one = |other: &Vec<&Measured>| -> Vec<Compared> {
-        objectives.iter().map(|objective| compared(objective, base, other, &mut rng)).collect()
-    };
-    let mut found: Vec<Vec<Compared>> = others.iter().map(&mut one).collect();
-    let p_values: Vec<f64> = found.iter().flatten().map(|compared| compared.p).collect();
-    for (compared, corrected) in found.iter_mut().flatten().zip(holm(&p_values)) {
-        compared.p_corrected = corrected;
+    let mut found = Vec::new();
+    let mut questions = Vec::new();
+    for other in others {
+        let (row, asked): (Vec<_>, Vec<_>) =
+            objectives.iter().map(|objective| compared(objective, base, other)).unzip();
+        found.push(row);
+        questions.extend(asked);
+    }
+    for (compared, difference) in found.iter_mut().flatten().zip(answer(&questions)) {
+        compared.difference = difference.interval.map(|found| match compared.pairs {
+            1 => Interval { low: found.estimate, high: found.estimate, ..found },
+            _ => found,
+        });
+        compared.p = difference.p;
+        compared.p_corrected = difference.p_corrected;
         compared.better = verdict(compared);
-        compared.pairs_needed = pairs_needed(compared, p_values.len());
+        compared.pairs_needed = pairs_needed(compared, questions.len());
     }
     found
-}
-
-/// The one-sided p-value, without correction, that the mean of paired differences is above 0.
-pub fn p_above(differences: &[f64]) -> f64 {
-    let half = sign_flip(differences, FLIPS, &mut Rng::new(DRAWS, 0)) / 2.0;
-    if differences.iter().sum::<f64>() > 0.0 { half } else { 1.0 - half }
 }
 
 /// On how many pairs a difference of this size would be significant: its distance from zero, in
@@ -116,20 +107,12 @@ fn pairs_needed(compared: &Compared, comparisons: usize) -> Option<u64> {
     (pairs <= PAIRS_MAX).then_some(pairs as u64)
 }
 
-/// The fewest pairs on which one of so many comparisons can be significant: with all differences of
-/// one sign the sign-flip test gives 2 / 2^n, before correction.
-pub fn pairs_min(comparisons: usize) -> usize {
-    (1..)
-        .find(|pairs| 2.0 * comparisons as f64 <= LEVEL * 2f64.powi(*pairs as i32))
-        .expect("powers of two exceed any number")
-}
-
+/// An objective without its test, and the question for that.
 fn compared(
     objective: &'static Definition,
     first: &[&Measured],
     second: &[&Measured],
-    rng: &mut Rng,
-) -> Compared {
+) -> (Compared, Question) {
     let place = DEFINITIONS
         .iter()
         .position(|definition| definition.name == objective.name)
@@ -157,11 +140,11 @@ fn compared(
         apart.iter().filter(|difference| ahead(sign * **difference)).count()
     };
     let (one, other): (Vec<f64>, Vec<f64>) = pairs.iter().copied().unzip();
-    Compared {
+    let compared = Compared {
         objective,
         means: estimate(&one, CONFIDENCE).zip(estimate(&other, CONFIDENCE)),
-        difference: Bootstrap::default().mean(&apart, rng),
-        p: if apart.is_empty() { 1.0 } else { sign_flip(&apart, FLIPS, rng) },
+        difference: None,
+        p: 1.0,
         p_corrected: 1.0,
         pairs: pairs.len(),
         ahead: (count(&|gain| gain < 0.0), count(&|gain| gain > 0.0)),
@@ -171,7 +154,8 @@ fn compared(
         ),
         better: Better::Inconclusive,
         pairs_needed: None,
-    }
+    };
+    (compared, Question::rise(&pairs))
 }
 
 fn verdict(compared: &Compared) -> Better {

@@ -26,24 +26,6 @@ pub enum Step {
     Ended,
 }
 
-/// Runs every stack on every seed, on `jobs` threads (0: one per core). The outer list is that of
-/// the stacks, the inner that of the seeds. `watch` is called at every step and returns false to
-/// stop; then there is no result.
-///
-/// # Errors
-/// If threads cannot be started.
-pub fn measure(
-    inputs: &Inputs,
-    stacks: &[Configuration],
-    seeds: &[Seed],
-    jobs: usize,
-    watch: &(dyn Fn(Step) -> bool + Sync),
-) -> Result<Option<Vec<Vec<Measured>>>, String> {
-    let scenario =
-        measure_scenarios(std::slice::from_ref(inputs), stacks, seeds, jobs, watch)?.remove(0);
-    Ok(scenario.into_iter().map(|row| row.into_iter().collect()).collect())
-}
-
 /// Runs every stack on every seed of every scenario, on `jobs` threads (0: one per core): by
 /// scenario, stack and seed. `watch` is called at every step and returns false to stop; runs that
 /// were not made by then are `None`. All stacks in all scenarios are run on a seed before the next,
@@ -88,19 +70,14 @@ pub fn met_by_all(cells: &[Vec<Option<Measured>>]) -> (Vec<usize>, Vec<Vec<Measu
     (met, measured)
 }
 
-/// One trial; `None` if `watch` stopped it.
+/// The objectives of one trial; `None` if `watch` stopped it.
 pub fn run(inputs: &Inputs, watch: &(dyn Fn(Step) -> bool + Sync)) -> Option<Measured> {
-    run_trial(&inputs.trial(), watch)
-}
-
-/// One trial, however it is set up; `None` if `watch` stopped it.
-pub fn run_trial(trial: &Trial, watch: &(dyn Fn(Step) -> bool + Sync)) -> Option<Measured> {
-    run_and_read(trial, watch, |outcome| {
+    run_and_read(&inputs.trial(), watch, |outcome| {
         outcome.objectives.iter().map(|objective| objective.value).collect()
     })
 }
 
-/// The same, keeping the values that `read` takes from the outcome in place of the objectives.
+/// The values that `read` takes from the outcome of a trial, however that is set up.
 pub fn run_and_read(
     trial: &Trial,
     watch: &(dyn Fn(Step) -> bool + Sync),
@@ -154,13 +131,19 @@ mod tests {
     fn measuring_gives_the_same_on_any_number_of_threads_and_as_a_single_run() {
         let inputs = fixture::inputs(1);
         let (stacks, seeds) = ([Configuration::default(), switched_off()], [Seed(1), Seed(2)]);
-        let one = measure(&inputs, &stacks, &seeds, 1, &|_| true).unwrap().unwrap();
-        assert_eq!(one, measure(&inputs, &stacks, &seeds, 3, &|_| true).unwrap().unwrap());
+        let measure = |jobs| {
+            let mut cells =
+                measure_scenarios(std::slice::from_ref(&inputs), &stacks, &seeds, jobs, &|_| true)
+                    .unwrap();
+            met_by_all(&cells.remove(0)).1
+        };
+        let one = measure(1);
+        assert_eq!(one, measure(3));
+
         let run: Vec<_> =
             fixture::run(&inputs).objectives.iter().map(|objective| objective.value).collect();
         assert_eq!(one[0][0], Ok(run));
         assert_ne!(one[0], one[1], "the stack does something");
-        assert_eq!(measure(&inputs, &stacks, &seeds, 1, &|_| false), Ok(None));
     }
 
     #[test]
@@ -181,10 +164,10 @@ mod tests {
         for (cells, scenario) in cells.iter().zip(&scenarios) {
             let (met, measured) = met_by_all(cells);
             assert_eq!(met, [0]);
-            assert_eq!(
-                measured,
-                measure(scenario, &stacks, &seeds[..1], 2, &|_| true).unwrap().unwrap()
-            );
+            let alone = |stack: &Configuration| {
+                vec![run(&scenario.with_stack(stack.clone()), &|_| true).unwrap()]
+            };
+            assert_eq!(measured, stacks.each_ref().map(alone));
         }
     }
 }

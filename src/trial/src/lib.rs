@@ -9,6 +9,7 @@ pub mod canary;
 pub mod checkers;
 mod cost;
 mod diagnosis;
+mod entries;
 #[cfg(test)]
 mod fixture;
 mod graph;
@@ -17,7 +18,7 @@ mod literal;
 mod objectives;
 mod overdue;
 pub mod planner;
-pub mod random_streams;
+
 mod reasons;
 mod recovery;
 pub mod scaled;
@@ -45,6 +46,7 @@ use timeline::Timeline;
 pub use checkers::Findings;
 pub use cost::Cost;
 pub use diagnosis::{Diagnosis, Mechanism};
+pub use entries::{Entry, entries};
 pub use hms_machine::statistics::quantile;
 pub use hms_sim::kernel::{QueueKind, TraceHash};
 pub use hms_sim::world::{Detail, LoadRecord, Requests, SeriesRow, TraceKind, TraceRow};
@@ -55,7 +57,7 @@ pub use incidents::{
 pub use literal::literal;
 pub use objectives::{DEFINITIONS, Definition, Objective, Unit};
 pub use overdue::omitted_requests;
-pub use random_streams::RandomStream;
+
 pub use reasons::{ReasonRow, Subject};
 pub use recovery::Recovery;
 pub use settling::is_stationary;
@@ -82,9 +84,6 @@ pub struct Trial {
     pub queue: QueueKind,
     /// The faults, where they were edited or shrunk; otherwise drawn from the seed.
     pub schedule: Option<Schedule>,
-    /// A random stream that gets different draws while the rest of the run stays the same; no
-    /// part of scenario files.
-    pub redrawn: Option<RandomStream>,
     /// Whether requests end once the run has settled. The objectives are then extrapolated, and the
     /// series is empty from there on.
     pub ends_when_settled: bool,
@@ -180,7 +179,7 @@ impl Trial {
             detail: Detail::Changes,
             queue: QueueKind::default(),
             schedule: None,
-            redrawn: None,
+
             ends_when_settled: false,
         }
     }
@@ -191,13 +190,8 @@ impl Trial {
     }
 
     fn simulation_with(&self, stack: Configuration) -> ClusterSimulation {
-        let redrawn = self.redrawn.map(RandomStream::purpose);
-        let setup = Setup {
-            detail: self.detail,
-            queue: self.queue,
-            schedule: self.schedule.clone(),
-            redrawn,
-        };
+        let setup =
+            Setup { detail: self.detail, queue: self.queue, schedule: self.schedule.clone() };
         let mut simulation =
             World::simulation(Arc::clone(&self.scenario), Arc::new(stack), self.seed, setup);
         simulation.model.plan_with(planner::plan);

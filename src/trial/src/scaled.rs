@@ -15,7 +15,7 @@ use hms_scenario::model::{Arrivals, CallPolicy, FaultKind, Network, Scenario, Se
 use hms_stack::overrides::Overrides;
 use hms_stack::{Configuration, Value, document};
 
-use crate::{Outcome, Trial, cost, effective_stack};
+use crate::{Entry, Outcome, Trial, cost, effective_stack};
 
 /// Requests per second that remain at least: of all users, and of the service of the median call.
 const RATES_MIN: (f64, f64) = (20.0, 4.0);
@@ -202,6 +202,19 @@ impl Scale {
                 _ => value,
             })
         })
+    }
+
+    /// The figures of each entry in an outcome at this scale, with the latencies that they stand for.
+    pub fn entries(&self, scenario: &Scenario, outcome: &Outcome) -> Vec<Entry> {
+        let of_service = |service| {
+            let entry = Entry::of(scenario, &outcome.recorder, service);
+            Entry {
+                latency_p95: self.real_seconds(entry.latency_p95),
+                latency_all_p95: self.real_seconds(entry.latency_all_p95),
+                ..entry
+            }
+        };
+        crate::entries(scenario).into_iter().map(of_service).collect()
     }
 
     /// The time of a request that so many seconds stand for.

@@ -1,7 +1,7 @@
 //! The side of the page: what the search improves and may change, and the buttons that run it.
 
 use egui::{Align, ComboBox, DragValue, Layout, Response, ScrollArea, Ui, vec2};
-use hms_search::tuning::{Objective, Request, algorithms};
+use hms_search::{Objective, Request, algorithms};
 use hms_settings::Group;
 
 use crate::command::{Command, Kind};

@@ -7,7 +7,7 @@ mod tables;
 
 use egui::{Rect, ScrollArea, Sense, Ui, vec2};
 use hms_machine::format::counted;
-use hms_search::tuning::Request;
+use hms_search::Request;
 use hms_settings::Group;
 
 use super::{headline, notice, warn, warn_if_stale};

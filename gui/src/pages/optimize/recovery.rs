@@ -2,7 +2,7 @@
 
 use egui::{Align, Align2, Layout, Rect, ScrollArea, Sense, Stroke, Ui, pos2, vec2};
 use hms_machine::format::counted;
-use hms_search::tuning::{Faults, percent, time_text};
+use hms_search::{Faults, percent, time_text};
 
 use super::{pair, row};
 use crate::command::Command;

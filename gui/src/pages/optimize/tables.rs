@@ -5,8 +5,8 @@ use egui::{
     Align, Label, Layout, Rect, RichText, ScrollArea, Sense, Stroke, Ui, UiBuilder, WidgetInfo,
     vec2,
 };
-use hms_search::tuning::Pick;
-use hms_search::tuning::folder::{StoredChange, StoredResult};
+use hms_search::Pick;
+use hms_search::folder::{StoredChange, StoredResult};
 
 use crate::command::Command;
 use crate::theme::{Colors, Size, bold};

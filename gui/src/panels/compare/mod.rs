@@ -213,7 +213,7 @@ fn results(ui: &mut Ui, held: &Held, commands: &mut Vec<Command>) {
     objectives::objectives(ui, &held.rows, held.paired_runs);
     if held.paired_runs > 1 {
         ui.weak(format!(
-            "Difference: other minus this, with its 95 % bootstrap interval (BCa). p: sign-flip \
+            "Difference: other minus this, with the 95 % interval of its test. p: sign-flip \
              test, corrected over {} objectives (Holm); significant up to {LEVEL}.",
             held.rows.len()
         ));

@@ -4,7 +4,7 @@
 
 use hms_inputs::Inputs;
 use hms_scenario::model::{EpisodeKind, Service};
-use hms_search::tuning::time_text;
+use hms_search::time_text;
 use hms_settings::{Level, settings_of};
 use hms_stack::Value;
 use hms_trial::settings::{self, Scope};

@@ -2,7 +2,7 @@
 
 use hms_machine::format::compact;
 use hms_scenario::parse_time;
-use hms_search::tuning::time_text;
+use hms_search::time_text;
 use hms_stack::{Tunable, Value};
 use hms_trial::literal;
 use hms_trial::settings::{Scope, tunable};

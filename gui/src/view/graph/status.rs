@@ -6,7 +6,7 @@ use hms_inspect::session::{Affected, Condition, NodeState, ProcessState, Truth};
 use hms_machine::format::{compact, counted};
 use hms_machine::{AgentId, CallSource, Instant, NodeId, Reason, ServiceId};
 use hms_scenario::model::{Arrivals, Scenario, Target};
-use hms_search::tuning::{percent, time_text};
+use hms_search::{percent, time_text};
 use hms_sim::world::{CallCounts, TrafficRow};
 
 use super::Graph;

@@ -10,8 +10,8 @@ use std::sync::Arc;
 
 use hms_inputs::Inputs;
 use hms_results::plots::{Chart, ChartCurve};
-use hms_search::tuning::Objective;
-use hms_search::tuning::folder::{self, History, StoredResult};
+use hms_search::Objective;
+use hms_search::folder::{self, History, StoredResult};
 
 pub use outcome::{Advice, Line, Outcome, Table};
 pub use plan::{Plan, Progress};

@@ -3,9 +3,9 @@
 use hms_machine::format::counted;
 use hms_results::export::Sheet;
 use hms_search::RECOMMENDED;
-use hms_search::report::summary::{Gain, Rated, Summary};
-use hms_search::tuning::folder::{Family, StoredResult};
-use hms_search::tuning::{Figures, Finding, percent};
+use hms_search::folder::{Family, StoredResult};
+use hms_search::summary::{Gain, Rated, Summary};
+use hms_search::{Figures, Finding, percent};
 
 use super::{axis, label, value_text};
 use crate::figures::NOTHING;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use hms_machine::format::{counted, grouped};
-use hms_search::tuning::Objective;
+use hms_search::Objective;
 use hms_settings::Group;
 
 /// What the search of the model would do.

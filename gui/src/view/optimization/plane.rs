@@ -1,7 +1,7 @@
 //! The candidates and the Pareto front of a search, in the plane of two figures.
 
-use hms_search::tuning::folder::StoredResult;
-use hms_search::tuning::{Pick, Point};
+use hms_search::folder::StoredResult;
+use hms_search::{Pick, Point};
 
 use crate::view::search::{Course, POINTS_MAX, Search, front};
 

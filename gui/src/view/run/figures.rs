@@ -2,7 +2,7 @@
 
 use hms_inspect::session::Chronicle;
 use hms_scenario::model::{SloGoal, SloScope};
-use hms_search::tuning::{percent, time_text};
+use hms_search::{percent, time_text};
 use hms_study::scorecard::promised;
 
 use crate::figures::{NOTHING, meaning};

@@ -5,7 +5,7 @@ use hms_machine::format::{counted, grouped};
 use hms_machine::{Duration, Instant};
 use hms_results::plots::Interval;
 use hms_scenario::model::{Arrivals, FaultKind, PartitionShape};
-use hms_search::tuning::{percent, time_text};
+use hms_search::{percent, time_text};
 use hms_sim::faults::Victims;
 use hms_trial::fault_label;
 

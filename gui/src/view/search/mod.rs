@@ -14,8 +14,8 @@ use std::path::{Path, PathBuf};
 use hms_inputs::parameters::{number, parameters, with_values};
 use hms_results::export::Sheet;
 use hms_results::{Columns, ResultsError};
-use hms_search::report::summary::Summary;
-use hms_search::tuning::folder::with_overrides;
+use hms_search::folder::with_overrides;
+use hms_search::summary::Summary;
 use hms_stack::{Configuration, Value};
 
 pub use brush::{Brush, brushed};

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use hms_lab::default_folders;
 use hms_lab::evolve::{Options, Start, scenario};
-use hms_search::report::confirmed;
-use hms_search::tuning::{Gene, TuningProblem, TuningResult};
+use hms_search::confirmed;
+use hms_search::{Gene, SearchPlan, SearchResult};
 use hms_search::{SearchCampaign, Study};
 use hms_study::trials::Step;
 use serde_json::json;
@@ -22,7 +22,7 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
     arguments.reject_flags_of_scenarios()?;
     // Messages name the campaign as the user does.
     plan.path.clone_from(&arguments.campaign);
-    let mut problem = TuningProblem::of_campaign(&plan, !arguments.no_stress)?;
+    let mut problem = SearchPlan::of_campaign(&plan, !arguments.no_stress)?;
     if let Some(folder) = &arguments.warm_start {
         warm_start(&mut problem, folder)?;
     }
@@ -71,7 +71,7 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
 }
 
 /// What a user should know before the search begins.
-fn introduction(plan: &SearchCampaign, problem: &TuningProblem, arguments: &Arguments) -> String {
+fn introduction(plan: &SearchCampaign, problem: &SearchPlan, arguments: &Arguments) -> String {
     let mut lines = vec![format!("{}: {}", plan.name, size(plan, problem))];
     lines.extend(plan.without_effect().iter().map(|note| format!("note: {note}")));
     let first = default_folders::first(&plan.name);
@@ -90,7 +90,7 @@ fn introduction(plan: &SearchCampaign, problem: &TuningProblem, arguments: &Argu
 }
 
 /// What a search costs, in words.
-fn size(plan: &SearchCampaign, problem: &TuningProblem) -> String {
+fn size(plan: &SearchCampaign, problem: &SearchPlan) -> String {
     format!(
         "{} genes, {} objectives, {} presets, up to {} generations of {}; about {} trials",
         plan.gene_count(),
@@ -103,7 +103,7 @@ fn size(plan: &SearchCampaign, problem: &TuningProblem) -> String {
 }
 
 /// The choices beside the best preset of each objective; nothing if there is only the winner.
-fn contenders(answer: &TuningResult) -> String {
+fn contenders(answer: &SearchResult) -> String {
     let Some(Study { campaign, verdict, .. }) = &answer.study else { return String::new() };
     let objectives = || answer.confirmation.outcomes.iter().map(|one| &one.objective);
     let mut rows = vec![Vec::from_iter(
@@ -131,16 +131,11 @@ fn contenders(answer: &TuningResult) -> String {
 fn analysis_summary(study: &Study) -> String {
     let mut text = "\n".to_owned();
     for one in study.references() {
-        let gain = one.improvements.first().copied().flatten().map_or(
-            "cannot be compared".to_owned(),
-            |gain| {
-                let [estimate, low, high] =
-                    [gain.estimate, gain.low, gain.high].map(|share| 100.0 * share);
-                format!(
-                    "the loss of the winner is lower by {estimate:+.1} % [{low:+.1}, {high:+.1}]"
-                )
-            },
-        );
+        let gain = match &one.improvements[0] {
+            None => "cannot be compared".to_owned(),
+            gain => format!("the loss of the winner is lower by {}", hms_search::share(gain)),
+        };
+
         text += &format!("{}, {} trials: {gain}\n", one.name, one.trials);
     }
     text.extend(
@@ -153,7 +148,7 @@ fn analysis_summary(study: &Study) -> String {
 /// Prints the campaign's estimated cost and statistical power.
 fn pilot(
     plan: &SearchCampaign,
-    problem: &TuningProblem,
+    problem: &SearchPlan,
     arguments: &Arguments,
 ) -> Result<(), Failure> {
     let scenarios = plan.scenarios.iter().map(|scenario| &scenario.inputs);
@@ -237,7 +232,7 @@ fn pilot(
 
 fn dry_run(
     plan: &SearchCampaign,
-    problem: &TuningProblem,
+    problem: &SearchPlan,
     arguments: &Arguments,
 ) -> Result<(), Failure> {
     let values = |gene: &Gene| {

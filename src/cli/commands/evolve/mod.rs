@@ -45,7 +45,8 @@ Exit codes: 0 ok, 1 a file is damaged or nothing was chosen, 2 a file or flag is
   stress: { tried, cases: [{ faults, baseline, optimized, p, is_worse, was_added }] } (error rates),
   family: { range, by_fault, harmed, dropped, to_measure, weak_points } (null without ranges or episodes; changes have evidence),
   objectives: [{ objective, baseline, optimized, improvement, p, finding }] (the keys above are about the first),
-  front: [{ point, values, chosen, changes }], front_baseline (on validation seeds), left_out, misses_slos, next_steps, request,
+  setbacks: [{ condition, figure, entry, baseline, changed, severity, is_significant }], dropped: [{ changes, setback }], earlier_verdicts,
+  front: [{ point, values, chosen, changes, setback (of a second answer) }], front_baseline (on validation seeds), left_out, misses_slos, next_steps, request,
   ended, generations, candidates, trials, trials_run, out, wall_seconds
 For a campaign:
   campaign, out, hash, ended (null: the time was up), generations, evaluations, trials, trials_saved,
@@ -86,7 +87,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "NAME")]
     algorithm: Option<String>,
     /// With the folder of a finished search in place of SCENARIO: confirms this point of its
-    /// Pareto front, and makes it the result that is run and exported.
+    /// Pareto front, or its second answer, and makes it the result that is run and exported.
     #[arg(long, value_name = "N", conflicts_with_all = [
         "from", "seed", "overrides", "objective", "genes", "algorithm", "trials", "no_stress",
         "allow_duplicate_writes", "warm_start", "out", "resume", "fresh", "minutes", "analyze",

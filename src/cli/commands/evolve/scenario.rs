@@ -8,14 +8,15 @@ use hms_inputs::shell::quoted;
 use hms_inputs::{Inputs, Paths};
 use hms_lab::evolve::Options;
 use hms_lab::evolve::scenario::{self, Event, Outcome};
+use hms_lab::export::System;
 use hms_machine::Seed;
 use hms_machine::format::grouped;
-use hms_search::tuning::folder::StoredResult;
-use hms_search::tuning::{
-    CANDIDATE, Change, Gene, Pick, Request, Row, TuningError, TuningProblem, TuningResult,
+use hms_search::folder::StoredResult;
+use hms_search::{BEST, REPORT, Workers};
+use hms_search::{
+    CANDIDATE, Change, Gene, Pick, Request, Row, SearchError, SearchPlan, SearchResult,
     WORST_FAULTS,
 };
-use hms_search::{BEST, REPORT, Workers};
 use hms_trial::Detail;
 use serde_json::json;
 
@@ -23,7 +24,7 @@ use super::{Arguments, Engine};
 use crate::failure::Failure;
 use crate::host::{self, RayCluster};
 use crate::input_arguments::warn_of_ineffective_settings;
-use crate::progress::TuningBar;
+use crate::progress::SearchBar;
 use crate::style::{Style, paint};
 use crate::time_limit::TimeLimit;
 use crate::{built_in, cost, interrupt, output};
@@ -32,17 +33,17 @@ const NOTHING_FAILS: &str = "warning: no request fails with the baseline on the 
     the error rate cannot improve. Stop with Ctrl-C and add faults or load, or start from the \
     system that you run: hms evolve SCENARIO --from istio";
 
-impl From<TuningError> for Failure {
-    fn from(error: TuningError) -> Self {
+impl From<SearchError> for Failure {
+    fn from(error: SearchError) -> Self {
         match error {
-            TuningError::Input(error) => error.into(),
-            TuningError::Folder(error) => error.into(),
-            TuningError::Request(_)
-            | TuningError::Stored(_)
-            | TuningError::NothingToTune { .. }
-            | TuningError::NothingFails { .. } => Failure::Invalid(error.to_string()),
-            TuningError::Workers(_) => Failure::Incomplete(error.to_string()),
-            TuningError::TrialFailed(_) => Failure::Failed(error.to_string()),
+            SearchError::Input(error) => error.into(),
+            SearchError::Folder(error) => error.into(),
+            SearchError::Request(_)
+            | SearchError::Stored(_)
+            | SearchError::NothingToTune { .. }
+            | SearchError::NothingFails { .. } => Failure::Invalid(error.to_string()),
+            SearchError::Workers(_) => Failure::Incomplete(error.to_string()),
+            SearchError::TrialFailed(_) => Failure::Failed(error.to_string()),
         }
     }
 }
@@ -74,7 +75,7 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
         no_stress: arguments.no_stress,
         allow_duplicate_writes: arguments.allow_duplicate_writes,
     };
-    let mut plan = TuningProblem::new(&inputs, &baseline, &request)?;
+    let mut plan = SearchPlan::new(&inputs, &baseline, &request)?;
     if let Some(folder) = &arguments.warm_start {
         warm_start(&mut plan, folder)?;
     }
@@ -113,7 +114,7 @@ pub(super) fn search(
     work: impl FnOnce(&Options, &(dyn Fn(Event) + Sync)) -> Result<Outcome, scenario::Error>,
 ) -> Result<Outcome, Failure> {
     let name = arguments.campaign.file_stem().unwrap_or_default().to_string_lossy();
-    let bar = TuningBar::new(&name, *time_limit, arguments.quiet);
+    let bar = SearchBar::new(&name, *time_limit, arguments.quiet);
     let outcome = work(options, &move |event| match event {
         Event::Expensive(expensive) => cost::report(expensive, arguments.quiet),
         Event::Started if plan.is_empty() => {}
@@ -147,7 +148,7 @@ pub(super) fn finish(
 }
 
 /// Has the search begin with the changes of the search in `folder`.
-pub(super) fn warm_start(plan: &mut TuningProblem, folder: &Path) -> Result<(), Failure> {
+pub(super) fn warm_start(plan: &mut SearchPlan, folder: &Path) -> Result<(), Failure> {
     let stored = StoredResult::read(folder).map_err(|error| Failure::Invalid(error.to_string()))?;
     let stored = stored.ok_or_else(|| {
         Failure::Invalid(format!(
@@ -173,7 +174,7 @@ fn connect(arguments: &Arguments) -> Result<Option<Arc<dyn Workers>>, Failure> {
     (host::needed("--engine ray", "ray")?.ray_workers)(cluster).map(Some)
 }
 
-fn size(plan: &TuningProblem) -> String {
+fn size(plan: &SearchPlan) -> String {
     let trials = grouped(plan.expected_trials().next_multiple_of(100));
     format!(
         "{}, from {}: {} settings to tune, about {trials} trials",
@@ -194,7 +195,7 @@ pub(super) fn table(rows: &[Vec<String>]) -> String {
 }
 
 /// The result for the terminal: warnings, headline, changes, figures.
-pub(super) fn summary(answer: &TuningResult) -> String {
+pub(super) fn summary(answer: &SearchResult) -> String {
     let mut text = String::from("\n");
     for warning in answer.warnings() {
         let _ = writeln!(text, "{}", paint(Style::Bad, &format!("Warning: {warning}")));
@@ -243,7 +244,7 @@ pub(super) fn summary(answer: &TuningResult) -> String {
 }
 
 /// The values to measure and the weak points.
-fn further_advice(answer: &TuningResult) -> String {
+fn further_advice(answer: &SearchResult) -> String {
     const SHOWN: usize = 5;
     let mut text = String::new();
     for (heading, sentences) in answer.further_advice() {
@@ -257,14 +258,21 @@ fn further_advice(answer: &TuningResult) -> String {
 }
 
 fn useful_next(
-    answer: &TuningResult,
+    answer: &SearchResult,
     scenario: &str,
     overrides: &[(String, String)],
 ) -> Vec<String> {
+    let other = answer
+        .front
+        .iter()
+        .filter(|point| !point.chosen)
+        .min_by_key(|point| point.setback.is_none());
+    let other_point =
+        other.map(|other| format!("hms evolve {} --point {}", quoted(&answer.folder), other.point));
     let result = match (answer.is_confirmed(), answer.changes.is_empty()) {
         (true, _) => answer.folder.clone(),
         (false, false) => answer.folder.join(BEST).join(format!("{CANDIDATE}.toml")),
-        (false, true) => return Vec::new(),
+        (false, true) => return Vec::from_iter(other_point),
     };
     let mut command = format!("hms run {scenario} --stack {}", quoted(result));
     // The result holds the stack's values already, and setting them again could undo a change.
@@ -281,17 +289,17 @@ fn useful_next(
         commands.push(format!("hms run {worst} --stack {result}"));
     }
     if answer.is_confirmed() {
-        let export = |system| format!("hms export {} --to {system}", quoted(&answer.folder));
+        let export = |system: &System| {
+            format!("hms export {} --to {}", quoted(&answer.folder), system.name())
+        };
         commands.extend(answer.systems.iter().map(export));
     }
-    if let Some(other) = answer.front.iter().find(|point| !point.chosen) {
-        commands.push(format!("hms evolve {} --point {}", quoted(&answer.folder), other.point));
-    }
+    commands.extend(other_point);
     commands
 }
 
 /// Lists the genes.
-fn dry_run(plan: &TuningProblem, as_json: bool) -> Result<(), Failure> {
+fn dry_run(plan: &SearchPlan, as_json: bool) -> Result<(), Failure> {
     let values =
         |gene: &Gene| gene.values.iter().map(|value| gene.text(Some(*value))).collect::<Vec<_>>();
     if as_json {

@@ -7,7 +7,7 @@ use std::io::{self, BufWriter, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use hms_lab::export::{Options, System, system_named};
+use hms_lab::export::{Options, System};
 use hms_lab::folders::{FolderKind, TableError};
 use hms_results::Table;
 use hms_results::export::{ExportError, Format, export, export_file};
@@ -91,7 +91,7 @@ fn format(name: String) -> Format {
 
 #[expect(clippy::needless_pass_by_value, reason = "the parser hands over a String")]
 fn system(name: String) -> System {
-    system_named(&name).expect("only names of systems are admitted")
+    System::named(&name).expect("only names of systems are admitted")
 }
 
 /// Writes a table to an output; gives the number of rows.

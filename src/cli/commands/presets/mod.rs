@@ -381,7 +381,7 @@ impl Ranking<'_> {
         let better = if self.objective.maximise { "higher" } else { "lower" };
         let legend = format!(
             "best first by {} ({better} is better); ±: 95 % interval of the mean\nΔ and the last \
-             column: difference to `{DEFAULT}` on the same seeds, with its 95 % BCa interval\n!: \
+             column: difference to `{DEFAULT}` on the same seeds, with the 95 % interval of its test\n!: \
              significant (permutation test, p ≤ 0.05, corrected for {} comparisons){}",
             self.objective.name,
             (self.presets.len() - 1) * shown.len(),

@@ -7,6 +7,7 @@
 //! caller passes.
 
 pub mod bootstrap;
+pub mod inversion;
 pub mod moderated;
 pub mod paired;
 

@@ -31,6 +31,7 @@ use std::fmt;
 
 use hms_machine::protocol::{Protocol, Wire};
 use hms_machine::{Bytes, Duration};
+pub use hms_settings::System;
 
 pub use self::export::{Call, Export, Request, Service, Unsupported, value_in};
 pub use self::fields::{Field, Object};
@@ -184,7 +185,7 @@ pub fn baseline(settings: &SystemSettings) -> Baseline {
     let mut systems = settings.systems.clone();
     systems.sort();
     systems.dedup();
-    let mut extends: Vec<&str> = systems.iter().filter_map(|system| system.preset()).collect();
+    let mut extends: Vec<&str> = systems.iter().filter_map(|system| preset(*system)).collect();
     extends.dedup();
     if extends.is_empty() {
         extends.push("off");
@@ -192,67 +193,13 @@ pub fn baseline(settings: &SystemSettings) -> Baseline {
     Baseline { extends, systems: systems.into_iter().map(System::name).collect() }
 }
 
-/// A system whose settings can be imported and exported.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum System {
-    /// Deployments, StatefulSets, Services and autoscalers.
-    Kubernetes,
-    /// VirtualServices and DestinationRules.
-    Istio,
-    /// HTTPRoutes of the Kubernetes Gateway API.
-    GatewayApi,
-    /// A static configuration of Envoy.
-    Envoy,
-    /// A configuration of HAProxy.
-    Haproxy,
-    /// A configuration of nginx.
-    Nginx,
-    /// Spring properties of resilience4j, also as YAML.
-    Resilience4j,
-    /// A gRPC service config.
-    Grpc,
-}
-
-impl System {
-    /// Every system.
-    pub const ALL: [System; 8] = [
-        System::Kubernetes,
-        System::Istio,
-        System::GatewayApi,
-        System::Envoy,
-        System::Haproxy,
-        System::Nginx,
-        System::Resilience4j,
-        System::Grpc,
-    ];
-
-    /// Its name in a stack file and on the command line.
-    pub fn name(self) -> &'static str {
-        match self {
-            System::Kubernetes => "kubernetes",
-            System::Istio => "istio",
-            System::GatewayApi => "gateway-api",
-            System::Envoy => "envoy",
-            System::Haproxy => "haproxy",
-            System::Nginx => "nginx",
-            System::Resilience4j => "resilience4j",
-            System::Grpc => "grpc",
-        }
-    }
-
-    /// Whether it is a proxy with a file of its own.
-    pub(crate) fn is_proxy(self) -> bool {
-        matches!(self, System::Envoy | System::Haproxy | System::Nginx)
-    }
-
-    /// The built-in stack with the defaults of the whole system. The readers of the other systems
-    /// state their defaults as settings.
-    fn preset(self) -> Option<&'static str> {
-        match self {
-            System::Kubernetes | System::GatewayApi => Some("kubernetes"),
-            System::Istio | System::Haproxy | System::Nginx => Some(self.name()),
-            System::Envoy | System::Resilience4j | System::Grpc => None,
-        }
+/// The built-in stack with the defaults of a whole system. The readers of the other systems state
+/// their defaults as settings.
+fn preset(system: System) -> Option<&'static str> {
+    match system {
+        System::Kubernetes | System::GatewayApi => Some("kubernetes"),
+        System::Istio | System::Haproxy | System::Nginx => Some(system.name()),
+        System::Envoy | System::Resilience4j | System::Grpc => None,
     }
 }
 

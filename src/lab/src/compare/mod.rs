@@ -5,6 +5,7 @@ mod report;
 
 use hms_inputs::{InputError, Inputs};
 use hms_machine::Seed;
+use hms_study::outcomes::Setback;
 use hms_study::presets::{self, FALLBACKS, JUDGED, Preset, objective};
 use hms_study::trials::Step;
 use hms_trial::{DEFINITIONS, Definition};
@@ -102,6 +103,8 @@ pub struct Outcome {
     /// The time to restore service, which leads the default objectives. It is compared separately,
     /// so that their verdicts, on which scripts rely, do not depend on it.
     pub restore: Vec<Compared>,
+    /// What the second side makes worse for users; `None` for folders, which keep no entries apart.
+    pub setbacks: Option<Vec<Setback>>,
     has_default_objectives: bool,
 }
 
@@ -191,8 +194,9 @@ pub fn run(
         !stop()
     };
     let measured = comparison::measure(inputs, stacks, &seeds, options.jobs, &watch);
-    let [first, second] = measured.map_err(Error::Threads)?.ok_or(Error::Interrupted)?;
-    sides(first, second, &options.objectives)
+    let ([first, second], setbacks) =
+        measured.map_err(Error::Threads)?.ok_or(Error::Interrupted)?;
+    Ok(Outcome { setbacks: Some(setbacks), ..sides(first, second, &options.objectives)? })
 }
 
 /// Compares two sides that have run already.
@@ -216,7 +220,15 @@ pub fn sides(first: Side, second: Side, objectives: &Objectives) -> Result<Outco
         restore = compare_separately(&first, &second, &RESTORE);
         restore.retain(|one| one.pairs > 0);
     }
-    Ok(Outcome { first, second, comparison, fallbacks, restore, has_default_objectives })
+    Ok(Outcome {
+        first,
+        second,
+        comparison,
+        fallbacks,
+        restore,
+        setbacks: None,
+        has_default_objectives,
+    })
 }
 
 /// Compares the objectives of these names, with a correction of their own.

@@ -36,6 +36,7 @@ pub(super) fn to_json(outcome: &Outcome, legacy: &[Compared]) -> Value {
         "differences": Value::from_iter(differences),
         "failures": Value::from_iter(failures),
         "objectives": objectives,
+        "setbacks": outcome.setbacks,
     })
 }
 

@@ -19,8 +19,9 @@ use hms_stack::Configuration;
 use hms_study::trials::Measured;
 use hms_trial::Definition;
 
-pub use hms_study::paired_comparison::{Better, Compared, LEVEL, against, pairs_min};
-pub use sides::{SideError, measure, open, stack, stack_file};
+pub use hms_study::outcomes::difference::{LEVEL, pairs_min};
+pub use hms_study::paired_comparison::{Better, Compared, against};
+pub use sides::{Measurement, SideError, measure, open, stack, stack_file};
 
 /// The key that pairs runs: the name of a scenario, and a seed.
 pub type RunKey = (String, Seed);

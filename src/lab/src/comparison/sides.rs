@@ -8,11 +8,14 @@ use hms_inputs::Inputs;
 use hms_inputs::input_files::{InputError, parse_stack, read_stack};
 use hms_inputs::shell::quoted;
 use hms_machine::Seed;
-use hms_results::{Columns, ResultsError, Table};
+use hms_results::{Columns, ResultsError};
+use hms_scenario::model::Scenario;
 use hms_search::BEST;
+use hms_study::cache::Cache;
 use hms_study::campaign::{End, StoredCampaign, StoredConfiguration, SweepError, read_stored};
+use hms_study::outcomes::{Cases, Occasion, Setback, Size, Table};
 use hms_study::presets::Preset;
-use hms_study::trials::{self, Measured, Step};
+use hms_study::trials::{Measured, Step};
 use hms_trial::{DEFINITIONS, Objective};
 use thiserror::Error;
 
@@ -166,7 +169,7 @@ pub fn open(named: &str) -> Result<Side, SideError> {
 fn of_run(named: &str, folder: &Path) -> Result<Side, SideError> {
     let results = hms_results::read(folder)?;
     let manifest = results.manifest();
-    let columns = Columns::read(&folder.join(Table::Runs.file()))?;
+    let columns = Columns::read(&folder.join(hms_results::Table::Runs.file()))?;
     let value = |name: &str| {
         columns
             .number(name)
@@ -282,6 +285,9 @@ pub fn stack_file(path: &Path) -> Result<PathBuf, SideError> {
         .ok_or_else(|| SideError::Unfinished { folder: path.to_owned() })
 }
 
+/// Two sides, and what the second makes worse for users.
+pub type Measurement = ([Side; 2], Vec<Setback>);
+
 /// Runs two stack configurations on these seeds, on `jobs` threads (0: one per core); `None` if
 /// `watch` stopped it.
 ///
@@ -293,18 +299,22 @@ pub fn measure(
     seeds: &[Seed],
     jobs: usize,
     watch: &(dyn Fn(Step) -> bool + Sync),
-) -> Result<Option<[Side; 2]>, String> {
-    let Some(measured) = trials::measure(
-        inputs,
-        &stacks.each_ref().map(|preset| preset.stack.clone()),
-        seeds,
-        jobs,
-        watch,
-    )?
-    else {
-        return Ok(None);
+) -> Result<Option<Measurement>, String> {
+    let cache = Cache::new();
+    let table = Table::new(&cache, jobs, watch).map_err(|error| error.to_string())?;
+    let rows = stacks.each_ref().map(|preset| inputs.with_stack(preset.stack.clone()));
+    let Ok(measured) = table.objectives(&rows, seeds) else { return Ok(None) };
+
+    let Scenario { name: scenario, faults, swarm, episodes, .. } = &**inputs.stated_scenario();
+    let is_calm = faults.is_empty() && swarm.is_none() && episodes.is_none();
+    let cases = Cases {
+        baseline: rows[0].clone(),
+        seeds: seeds.to_vec(),
+        size: Size::Whole,
+        occasion: if is_calm { Occasion::Calm } else { Occasion::Fault },
+        condition: format!("in {scenario}"),
     };
-    let scenario = &inputs.scenario().name;
+    let Ok(judged) = cases.judge(&table, &stacks[1].stack, seeds.len()) else { return Ok(None) };
     let side = |place: usize| Side {
         name: stacks[place].name.clone(),
         stack: stacks[place].stack.clone(),
@@ -317,7 +327,7 @@ pub fn measure(
             .collect(),
         unknown: Vec::new(),
     };
-    Ok(Some([side(0), side(1)]))
+    Ok(Some(([side(0), side(1)], judged.setbacks().collect())))
 }
 
 fn digest(text: &str) -> String {

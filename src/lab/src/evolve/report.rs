@@ -1,12 +1,12 @@
 //! The result of a campaign's search as JSON.
 
 use hms_search::analysis::{Analysis, Baseline, OtherScenario, ScenarioResult, UNCONFIRMED_FROM};
-use hms_search::report::summary::Advice;
-use hms_search::tuning::{Change, SearchEnd, TuningResult};
+use hms_search::summary::Advice;
+use hms_search::{Change, SearchEnd, SearchResult};
 use hms_search::{SearchCampaign, Study};
 use serde_json::{Map, Value, json};
 
-pub(super) fn to_json(result: &TuningResult, study: &Study) -> Value {
+pub(super) fn to_json(result: &SearchResult, study: &Study) -> Value {
     let plan = &study.campaign;
     let verdict = &study.verdict;
     let chosen = |place: usize| {
@@ -34,7 +34,7 @@ pub(super) fn to_json(result: &TuningResult, study: &Study) -> Value {
                     "improvement": comparison.improvement.map(|found| found.estimate),
                     "low": comparison.improvement.map(|found| found.low),
                     "high": comparison.improvement.map(|found| found.high),
-                    "finding": comparison.finding().name(),
+                    "finding": comparison.finding(),
                     "p": comparison.p,
                     "p_corrected": comparison.p_corrected,
                     "pairs": comparison.pairs,
@@ -89,7 +89,7 @@ fn finalists(Analysis { confirmation, .. }: &Analysis) -> Value {
     })
 }
 
-fn recommended(result: &TuningResult, study: &Study) -> Value {
+fn recommended(result: &SearchResult, study: &Study) -> Value {
     let found = Advice::of(result);
     let changes = if result.is_confirmed() { &result.changes[..] } else { &[] };
     let changes = Vec::from_iter(changes.iter().map(Change::parameter));

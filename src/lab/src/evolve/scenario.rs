@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use hms_inputs::Inputs;
 use hms_machine::Seed;
 use hms_search::Opening;
-use hms_search::tuning::{
-    self, Pick, TuningError, TuningOptions, TuningProblem, TuningProgress, TuningResult, tune,
+use hms_search::{
+    Pick, SearchError, SearchOptions, SearchPlan, SearchProgress, SearchResult, tune,
 };
 use hms_study::trials::Step;
 use serde_json::{Value, json};
@@ -27,7 +27,7 @@ pub enum Event {
     /// The checks have passed, and the search begins.
     Started,
     /// A generation or phase begins.
-    Phase(TuningProgress),
+    Phase(SearchProgress),
     /// A trial has ended.
     TrialEnded,
 }
@@ -36,7 +36,7 @@ pub enum Event {
 #[derive(Debug)]
 pub struct Outcome {
     /// Its folder, changes and verdict.
-    pub answer: TuningResult,
+    pub answer: SearchResult,
     /// How long it took.
     pub wall: Duration,
 }
@@ -63,7 +63,7 @@ pub enum Error {
     TooLarge(#[from] TooLarge),
     /// It cannot start or continue, or the caller has stopped it.
     #[error(transparent)]
-    Search(#[from] TuningError),
+    Search(#[from] SearchError),
 }
 
 /// The baseline as the user has named it: beside the scenario, or in it.
@@ -79,7 +79,7 @@ pub fn baseline_name(inputs: &Inputs, named: Option<&Path>) -> String {
 /// # Errors
 /// [`Error`].
 pub fn run(
-    plan: &TuningProblem,
+    plan: &SearchPlan,
     options: &Options,
     progress: &(dyn Fn(Event) + Sync),
     stop: Stop<'_>,
@@ -103,7 +103,7 @@ pub fn pick(
     stop: Stop<'_>,
 ) -> Result<Outcome, Error> {
     let folder = (folder.to_owned(), Opening::Resume);
-    run_in(folder, options, progress, stop, |options| tuning::pick(pick, options))
+    run_in(folder, options, progress, stop, |options| hms_search::pick(pick, options))
 }
 
 fn run_in(
@@ -111,7 +111,7 @@ fn run_in(
     options: &Options,
     progress: &(dyn Fn(Event) + Sync),
     stop: Stop<'_>,
-    work: impl FnOnce(&TuningOptions<'_>) -> Result<TuningResult, TuningError>,
+    work: impl FnOnce(&SearchOptions<'_>) -> Result<SearchResult, SearchError>,
 ) -> Result<Outcome, Error> {
     let began = Instant::now();
     progress(Event::Started);
@@ -121,7 +121,7 @@ fn run_in(
         }
         !stop()
     };
-    let options = TuningOptions {
+    let options = SearchOptions {
         out: &out,
         opening,
         jobs: options.jobs,
@@ -136,14 +136,14 @@ fn run_in(
 }
 
 /// The first folder of the scenario's name in `parent` that holds this search or is free.
-pub fn default_folder(plan: &TuningProblem, parent: &Path) -> PathBuf {
+pub fn default_folder(plan: &SearchPlan, parent: &Path) -> PathBuf {
     default_folders::numbered_in(parent, &plan.name())
         .find(|folder| plan.is_in(folder) || default_folders::is_free(folder))
         .expect("there are more numbers than folders")
 }
 
 /// The named folder, or else the default one.
-fn choose_folder(plan: &TuningProblem, options: &Options) -> (PathBuf, Opening) {
+fn choose_folder(plan: &SearchPlan, options: &Options) -> (PathBuf, Opening) {
     let results = Path::new(default_folders::RESULTS);
     let out = options.out.clone().unwrap_or_else(|| default_folder(plan, results));
     if options.out.is_none() && options.start == Start::Resume && !plan.is_in(&out) {

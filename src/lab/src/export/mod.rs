@@ -22,7 +22,7 @@ use hms_interop::patch::{shows_secret, unified_diff};
 use hms_interop::settings;
 use hms_results::Build;
 use hms_search::EvolveError;
-use hms_search::tuning::{Finding, NoRecommendation, Recommendation, TuningError};
+use hms_search::{Finding, NoRecommendation, Recommendation, SearchError};
 use hms_study::trials::Step;
 use serde_json::{Value, json};
 
@@ -33,7 +33,7 @@ use crate::import::selection::{self, Selection};
 use crate::translation::{Translation, describe, endangered_writes, safe_changes};
 
 pub use hms_interop::settings::System;
-pub use hms_search::tuning::Verdict;
+pub use hms_search::Verdict;
 
 /// What to export to.
 #[derive(Clone, Debug)]
@@ -156,11 +156,6 @@ fn worse(headlines: &[String], omitted: &[Omission]) -> String {
     lines.join("\n")
 }
 
-/// The system of this name.
-pub fn system_named(name: &str) -> Option<System> {
-    System::ALL.into_iter().find(|system| system.name() == name)
-}
-
 impl Outcome {
     /// The object of `hms export --to SYSTEM --json`.
     pub fn to_json(&self) -> Value {
@@ -241,7 +236,7 @@ pub fn export(
         let watch = |_: Step| !stop();
         match recommendation.measure(&effect.stack, options.jobs, &options.build, &watch) {
             Ok(verdict) => verdict,
-            Err(TuningError::Folder(EvolveError::Interrupted)) => return Err(Error::Interrupted),
+            Err(SearchError::Folder(EvolveError::Interrupted)) => return Err(Error::Interrupted),
             Err(error) => return Err(Error::Verdict(error.to_string())),
         }
     };

@@ -11,6 +11,7 @@ use hms_interop::scenario::Import;
 use hms_interop::settings::{self, Call, Request, Scope, Setting, System, Value};
 use hms_interop::source::Source;
 use hms_machine::Duration;
+use hms_settings::Key;
 
 use crate::translation::Translation;
 
@@ -19,9 +20,9 @@ type Sample = fn(System, &Request<'_>, &[&Call]) -> Vec<Setting>;
 
 /// Each value of `fixed`, the setting that stands for it, and the changes to try.
 const KINDS: [(&str, &str, Sample); 3] = [
-    ("all", "connect_timeout", of_any_backend),
-    ("balancing", "balancing.choice", other_balancing),
-    ("retries", "retry.errors", retries_of_reads),
+    ("all", Key::ConnectTimeout.name(), of_any_backend),
+    ("balancing", Key::BalancingChoice.name(), other_balancing),
+    ("retries", Key::RetryErrors.name(), retries_of_reads),
 ];
 
 /// Adds `fixed` to the services that need it, and a note with the reason. Returns whether any does.
@@ -32,7 +33,11 @@ pub(super) fn mark(texts: &mut Import, inputs: &Inputs, system: System, files: &
     for (kind, key, sample) in KINDS {
         // Another system may carry the calls that this one does not.
         if kind == "all"
-            && inputs.stack().systems.iter().filter(|name| *name != "kubernetes").count() > 1
+            && System::of_stack(inputs.stack())
+                .into_iter()
+                .filter(|system| *system != System::Kubernetes)
+                .count()
+                > 1
         {
             continue;
         }
@@ -100,7 +105,7 @@ fn of_any_backend(system: System, _: &Request<'_>, calls: &[&Call]) -> Vec<Setti
     let lists_backends = matches!(system, System::Haproxy | System::Nginx | System::Envoy);
     let time = Value::Duration(Duration::from_millis(123));
     let scope = Scope::calls_to(&calls[0].to);
-    Vec::from_iter(lists_backends.then(|| change(scope, "connect_timeout", time)))
+    Vec::from_iter(lists_backends.then(|| change(scope, Key::ConnectTimeout.name(), time)))
 }
 
 fn other_balancing(system: System, request: &Request<'_>, calls: &[&Call]) -> Vec<Setting> {
@@ -111,11 +116,13 @@ fn other_balancing(system: System, request: &Request<'_>, calls: &[&Call]) -> Ve
         System::Grpc => &["round_robin"],
         System::Kubernetes | System::GatewayApi | System::Resilience4j => &[],
     };
-    let present = request.before(&calls[0].scope(), "balancing.choice");
+    let present = request.before(&calls[0].scope(), Key::BalancingChoice.name());
     let mut choices = choices.iter().map(|name| Value::Choice((*name).to_owned()));
     let other = choices.find(|choice| Some(choice) != present);
     Vec::from_iter(
-        other.map(|choice| change(Scope::calls_to(&calls[0].to), "balancing.choice", choice)),
+        other.map(|choice| {
+            change(Scope::calls_to(&calls[0].to), Key::BalancingChoice.name(), choice)
+        }),
     )
 }
 
@@ -132,10 +139,14 @@ fn retries_of_reads(system: System, request: &Request<'_>, calls: &[&Call]) -> V
         }
         let operation = read.operation.clone().filter(|_| !writes.is_empty());
         let scope = Scope::Calls { from: None, to: Some(read.to.clone()), operation };
-        if request.before(&read.scope(), "retry.attempts") == Some(&Value::Integer(1)) {
-            changes.push(change(Scope::calls_to(&read.to), "retry.attempts", Value::Integer(2)));
+        if request.before(&read.scope(), Key::RetryAttempts.name()) == Some(&Value::Integer(1)) {
+            changes.push(change(
+                Scope::calls_to(&read.to),
+                Key::RetryAttempts.name(),
+                Value::Integer(2),
+            ));
         }
-        changes.push(change(scope, "retry.errors", Value::Switch(true)));
+        changes.push(change(scope, Key::RetryErrors.name(), Value::Switch(true)));
     }
     changes
 }

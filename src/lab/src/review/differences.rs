@@ -8,6 +8,7 @@ use hms_trial::settings::Scope;
 
 use super::edits::Edit;
 use super::result::{Remark, listed};
+use super::routes::is_followed;
 use crate::import::lock::{Field, Lock, Object, likeness};
 
 /// Parts of a field's path, and how the keys of its topic begin. The first row that fits counts.
@@ -129,9 +130,9 @@ pub(super) fn locate(edit: &Edit, new: &Lock, differences: &[Difference<'_>]) ->
 pub(super) fn not_modelled(
     locks: [&Lock; 2],
     differences: &[Difference<'_>],
-    edits: &[Edit],
+    all_edits: &[Edit],
 ) -> Vec<Remark> {
-    let edits = Vec::from_iter(edits.iter().map(|edit| {
+    let edits = Vec::from_iter(all_edits.iter().map(|edit| {
         let placed = differences.iter().filter(|it| edit.place.as_ref() == Some(&it.place));
         (edit, Vec::from_iter(placed.filter(|it| it.has_topic_of(edit))))
     }));
@@ -141,15 +142,17 @@ pub(super) fn not_modelled(
             && edits.iter().any(|(edit, sources)| it.is_explained_by(edit, sources))
     });
     let mut left: BTreeMap<&str, (&Place, BTreeSet<String>)> = BTreeMap::new();
-    for Difference { object, field, place, .. } in rest {
+    for Difference { lock, object, field, place } in rest {
         // An object that comes or goes with its settings also has to say what they are for.
         let is_address = field.path.ends_with("apiVersion")
             || (field.is_modelled && [".host", "Ref"].iter().any(|it| field.path.contains(it)));
-        let is_frame = is_address
-            && !is_target(field)
-            && locks.iter().any(|lock| lock.objects.iter().all(|it| it.name != object.name))
-            && explained.iter().any(|it| it.object.name == object.name);
-        if is_frame || field.path.is_empty() {
+        let is_whole =
+            locks.iter().any(|lock| lock.objects.iter().all(|it| it.name != object.name));
+        let is_frame = (is_address && !is_target(field) && is_whole)
+            || (std::ptr::eq(*lock, locks[1]) && is_followed(locks[0], object, field, all_edits));
+        if field.path.is_empty()
+            || (is_frame && explained.iter().any(|it| it.object.name == object.name))
+        {
             continue;
         }
         let path = field.path.trim_start_matches("spec.template.").trim_start_matches("spec.");

@@ -75,6 +75,11 @@ impl Edit {
         }
     }
 
+    /// Whether it is a setting of the stack, unlike replicas, workers and limits of resources.
+    pub(super) fn is_policy(&self) -> bool {
+        matches!(self.action, Action::Override(key, _) if key != REPLICAS.name)
+    }
+
     pub(super) fn text(&self) -> String {
         let [before, after] = self.values.each_ref().map(|it| it.as_deref().unwrap_or("unset"));
         format!("{} {before} → {after}", self.key).replace('"', "")

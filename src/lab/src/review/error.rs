@@ -2,6 +2,7 @@
 
 use hms_inputs::InputError;
 use hms_interop::error::BadInput;
+use hms_study::outcomes::GridError;
 use hms_study::runner::ThreadError;
 
 use crate::cost::TooLarge;
@@ -35,5 +36,15 @@ pub enum Error {
 impl From<InputError> for Error {
     fn from(error: InputError) -> Self {
         Error::Model(Box::new(error))
+    }
+}
+
+impl From<GridError> for Error {
+    fn from(error: GridError) -> Self {
+        match error {
+            GridError::Model(error) => error.into(),
+            GridError::Trial(why) => Error::Trial(why),
+            GridError::Stopped(_) => Error::Interrupted,
+        }
     }
 }

@@ -1,351 +1,305 @@
-//! Judges changes: looks at every cell, then closer at the suspicious ones, tests a few of these on
-//! new cases, and finds the change that is to blame by leaving out one at a time.
-//!
-//! **Contract.** A test uses none of the cases that raised the suspicion, and its level is divided
-//! among all tests and looks (Bonferroni). So a change that makes nothing worse is flagged in at
-//! most 5 % of the reviews, however many cells there are.
+//! Judges changes: has them examined, finds the one that is to blame by leaving out one at a time,
+//! and says which of them no case has tested.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hms_scenario::model::EpisodeKind;
-use hms_study::paired_comparison::{LEVEL, p_above};
+use hms_inputs::Inputs;
+use hms_study::outcomes::{
+    Examination, Fault, Figure, Grid, Reach, Side, Size, Suspicion, Table, Test, ranked,
+};
 
+use super::edits::{self, Edit};
 use super::error::Error;
-use super::matrix::{Matrix, Side, ranked};
+use super::examples::{self, Replay, Watch, label, symptom, telling_case};
 use super::proposal::Group;
-use super::result::{Cell, Fault, Finding, Harm, Kind, Remark};
+use super::result::{Cell, Finding, Kind, Remark};
 
-/// The first cases of a cell: of the whole system, at a changed service, and at another one.
-const CASES_WHOLE: usize = 10;
-const CASES_NEAR: usize = 6;
-const CASES_FAR: usize = 2;
-/// With more changed services than this, they get no more cases than others, and the
-/// closer looks decide.
-const SERVICES_FEW: usize = 3;
-/// The closer looks: so many cells get so many cases.
-const ROUNDS: [(usize, usize); 2] = [(10, 5), (5, 10)];
-/// A cell with less weight than this gets no closer look.
-const WEIGHT_MIN: f64 = 0.1;
-/// The most suspicions that are tested.
-const TESTS: usize = 4;
-/// The new cases after which a test is read, each with the size below which it is given up before.
-const LOOKS: [(usize, f64); 3] = [(10, 0.5), (22, 0.8), (48, 1.0)];
 /// The least cases on which changes are left out.
 const CASES_BLAME: usize = 3;
-/// The most cells in which a change gets the chance to act.
-const CELLS_TRIED: usize = 12;
+/// The most sites at which a change gets the chance to act.
+const SITES_TRIED: usize = 12;
+/// While no case shows any difference, each site of a change gets so many.
+const CASES_TO_ACT: usize = 6;
+/// The most cases that are run in the whole model to find one that shows a finding.
+const CASES_REPLAY: usize = 48;
 
-pub(super) struct Judgement<'m, 'a> {
-    matrix: &'m mut Matrix<'a>,
-    groups: &'m [Group],
-    /// The positions of the groups that are not accepted.
-    open: Vec<usize>,
-    /// The baseline, and the change.
-    sides: [Side; 2],
+/// What a judgement needs besides its trials.
+#[derive(Clone, Copy)]
+pub(super) struct Subject<'a> {
+    pub(super) table: &'a Table<'a>,
+    pub(super) watch: Watch<'a>,
+    /// The whole model.
+    pub(super) model: &'a Inputs,
+    pub(super) groups: &'a [Group],
+    /// The positions of the groups that are judged. The others are a part of the baseline.
+    pub(super) open: &'a [usize],
+    /// The command that runs the changed model.
+    pub(super) run: &'a str,
+}
+
+impl Subject<'_> {
+    /// The baseline with some of the open groups.
+    pub(super) fn version(&self, kept: &[usize]) -> Result<Inputs, Error> {
+        let is_in = |position: &usize| kept.contains(position) || !self.open.contains(position);
+        let groups = (0..self.groups.len()).filter(is_in);
+        Ok(edits::apply(self.model, groups.flat_map(|position| &self.groups[position].edits))?)
+    }
+
+    fn first_edit(&self, group: usize) -> &Edit {
+        &self.groups[group].edits[0]
+    }
+}
+
+pub(super) struct Judgement<'g, 'a> {
+    subject: Subject<'a>,
+    examination: Examination<'g, 'a>,
     /// The sides with some of the open groups; `None` if they are not valid without the others.
     partial: BTreeMap<Vec<usize>, Option<Side>>,
 }
 
-/// How a test has ended.
-#[derive(PartialEq)]
-enum Test {
-    Significant,
-    Inconclusive,
-    Small,
-}
-
-impl<'m, 'a> Judgement<'m, 'a> {
-    pub(super) fn new(matrix: &'m mut Matrix<'a>, groups: &'m [Group]) -> Result<Self, Error> {
-        let open = Vec::from_iter((0..groups.len()).filter(|at| !groups[*at].change.is_accepted));
-        let accepted = groups.iter().filter(|group| group.change.is_accepted);
-        let before = matrix.side(accepted.flat_map(|group| &group.edits))?;
-        let after = matrix.side(groups.iter().flat_map(|group| &group.edits))?;
-        let partial = BTreeMap::from([(Vec::new(), Some(before)), (open.clone(), Some(after))]);
-        Ok(Judgement { matrix, groups, open, sides: [before, after], partial })
+impl<'g, 'a> Judgement<'g, 'a> {
+    pub(super) fn new(subject: Subject<'a>, examination: Examination<'g, 'a>) -> Self {
+        let [before, after] = examination.sides.map(Some);
+        let partial = BTreeMap::from([(Vec::new(), before), (subject.open.to_vec(), after)]);
+        Judgement { subject, examination, partial }
     }
 
-    /// `run` is the command that runs the changed model.
     pub(super) fn make(
         mut self,
-        run: &str,
         not_judged: &mut Vec<Remark>,
     ) -> Result<(Vec<Cell>, Vec<Finding>), Error> {
-        self.explore()?;
-        let mut findings: Vec<Finding> = Vec::new();
-        let mut harmed = BTreeSet::new();
-        let mut doubts = Vec::new();
-        for (cell, harm) in self.suspicions() {
-            // Once the verdict is clear, only clear harm is worth more cases.
-            let is_costly = self.matrix.sites[cell].is_long || self.matrix.is_large();
-            if is_costly && harmed.iter().any(|(known, _)| *known == harm) {
-                continue;
+        let sides @ [before, after] = self.examination.sides;
+        let sites = self.examination.sites();
+        let mut worse = Vec::new();
+        let mut findings = Vec::new();
+        for (suspicion, test) in self.examination.run()? {
+            if test == Test::Significant {
+                findings.push(self.finding(Kind::New, suspicion)?);
+                worse.push(suspicion);
+            } else {
+                let condition = self.examination.grid.sites[suspicion.site].condition();
+                let text = format!("Inconclusive {condition}. {}", self.cost(suspicion));
+                not_judged.push(Remark { text, place: None });
             }
-            let looks = if harmed.is_empty() { &LOOKS[..] } else { &LOOKS[..1] };
-            match self.test(self.sides, cell, harm, looks)? {
-                Test::Significant => _ = harmed.insert((harm, cell)),
-                Test::Inconclusive => doubts.push((cell, harm)),
-                Test::Small => {}
-            }
-        }
-        for &(harm, cell) in &harmed {
-            findings.push(self.finding(Kind::New, cell, harm, run)?);
         }
         let mut findings = self.most_serious(findings);
-        for (cell, harm) in doubts.into_iter().take(usize::from(harmed.is_empty())) {
-            let text =
-                format!("Inconclusive {}. {}", self.matrix.condition(cell), self.cost(cell, harm));
-            not_judged.push(Remark { text, place: None });
-        }
-        let reversed = [self.sides[1], self.sides[0]];
-        let best = ranked(self.cells(), |cell| self.weight(reversed, *cell, Harm::Errors))[0];
-        if !harmed.contains(&(Harm::Collapse, best))
-            && self.test(reversed, best, Harm::Errors, &LOOKS[..1])? == Test::Significant
+        let gains =
+            sites.iter().map(|site| self.examination.weigh([after, before], *site, Figure::Errors));
+        let (best, _) = ranked(gains, |(_, weight)| *weight)[0];
+        let hides_collapse =
+            worse.iter().any(|known| (known.figure, known.site) == (Figure::Collapse, best.site));
+        if !hides_collapse
+            && self.examination.test([after, before], best, false)? == Test::Significant
         {
-            findings.push(self.finding(Kind::Better, best, Harm::Errors, run)?);
+            findings.push(self.finding(Kind::Better, best)?);
         }
-        for group in self.open.clone() {
-            if !self.acts(group)? {
-                let change = &self.groups[group].change;
-                let text = format!(
-                    "{}. It made no difference in the cases tried, so they do not test it.",
-                    change.text
-                );
-                not_judged.push(Remark { text, place: change.place.clone() });
-            }
+        for group in self.untested_groups()? {
+            let change = &self.subject.groups[group].change;
+            let text = format!(
+                "{}. It made no difference in the cases tried, so they do not test it.",
+                change.text
+            );
+            not_judged.push(Remark { text, place: change.place.clone() });
         }
-        let cell = |cell| {
-            let harm = harmed.iter().find(|(_, own)| *own == cell).map(|(harm, _)| *harm);
-            Cell {
-                is_harmed: harm.is_some(),
-                ..self.matrix.cell(&self.sides, cell, harm.unwrap_or(Harm::Errors))
-            }
+        // The result has only the sites that were tried.
+        findings
+            .iter_mut()
+            .for_each(|finding| finding.cell = sites.partition_point(|site| *site < finding.cell));
+        let cell = |site: usize| {
+            let found = worse.iter().find(|known| known.site == site).copied();
+            let shown =
+                found.unwrap_or_else(|| self.examination.weigh(sides, site, Figure::Errors).0);
+            let cell =
+                examples::cell(self.examination.grid, &sides, site, shown.figure, shown.entry);
+            Cell { is_harmed: found.is_some(), ..cell }
         };
-        Ok((self.cells().map(cell).collect(), findings))
-    }
-
-    fn cells(&self) -> std::ops::Range<usize> {
-        0..self.matrix.sites.len()
-    }
-
-    fn cases(&self, cell: usize) -> usize {
-        self.matrix.samples(self.sides[0], cell).len()
-    }
-
-    fn is_near(&self, group: usize, cell: usize) -> bool {
-        let services =
-            self.groups[group].edits[0].service().zip(self.matrix.sites[cell].service.as_deref());
-        services.is_none_or(|(changed, affected)| changed == affected)
-    }
-
-    /// How strongly the cases so far point to a harm. One case alone counts for less.
-    fn weight(&self, sides: [Side; 2], cell: usize, harm: Harm) -> f64 {
-        let [before, after] = sides.map(|side| self.matrix.samples(side, cell));
-        let agreeing = harm.rises(before, after).iter().filter(|rise| **rise > 0.0).count();
-        self.matrix.size(sides, cell, harm) * agreeing as f64 / (self.cases(cell) + 1) as f64
-    }
-
-    fn explore(&mut self) -> Result<(), Error> {
-        let mut services =
-            Vec::from_iter(self.open.iter().map(|at| self.groups[*at].edits[0].service()));
-        services.dedup();
-        let is_wide = services.len() > SERVICES_FEW || services.contains(&None);
-        let is_large = self.matrix.is_large();
-        let mut wanted = Vec::new();
-        for cell in self.cells() {
-            let near = self.open.iter().filter(|group| self.is_near(**group, cell));
-            let topics = Vec::from_iter(near.map(|group| self.groups[*group].edits[0].topic()));
-            let site = &mut self.matrix.sites[cell];
-            let is = |kind| site.fault == Fault::Episode(kind);
-            site.is_long = (topics.contains(&"probes")
-                && (is(EpisodeKind::Hang) || is(EpisodeKind::Down)))
-                || (topics.contains(&"autoscaler") && is(EpisodeKind::Surge))
-// In a short run, a quicker release would replace more pods, and seem worse.
-|| (!topics.is_empty() && is(EpisodeKind::Release));
-            let cases = match site.service {
-                None if is_large && site.divisor == 1 => CASES_FAR,
-                None => CASES_WHOLE,
-                Some(_) if topics.is_empty() || is_wide => CASES_FAR,
-                Some(_) if site.is_long => CASES_NEAR / 2,
-                Some(_) => CASES_NEAR,
-            };
-            wanted.push((cell, cases));
-        }
-        self.matrix.run(&self.sides, wanted)?;
-        for (count, cases) in ROUNDS {
-            let worst = |cell: &usize| {
-                Harm::ALL
-                    .map(|harm| self.weight(self.sides, *cell, harm))
-                    .into_iter()
-                    .fold(0.0, f64::max)
-            };
-            let cells = ranked(self.cells().filter(|cell| worst(cell) > WEIGHT_MIN), worst);
-            self.matrix
-                .run(&self.sides, cells.into_iter().take(count).map(|cell| (cell, cases)))?;
-        }
-        Ok(())
-    }
-
-    /// The strongest of each harm, and then the next strongest.
-    fn suspicions(&self) -> Vec<(usize, Harm)> {
-        let size = |cell, harm| self.matrix.size(self.sides, cell, harm);
-        // No fault adds anything to a system that is down without one.
-        let [before, after] =
-            self.sides.map(|side| Harm::Errors.mean(self.matrix.samples(side, 0)));
-        if hms_search::is_collapse(before, after) {
-            return vec![(0, Harm::Errors)];
-        }
-        let all = self.cells().flat_map(|cell| Harm::ALL.map(|harm| (cell, harm)));
-        let all = all.filter(|&(cell, harm)| size(cell, harm) >= LOOKS[0].1);
-        // Harm without any fault shows in every cell, and is the simplest account of them all.
-        let all = ranked(all, |&(cell, harm)| {
-            let is_calm = self.matrix.sites[cell].fault == Fault::None && size(cell, harm) >= 1.0;
-            if is_calm { f64::INFINITY } else { self.weight(self.sides, cell, harm) }
-        });
-        let leads = |one: &(usize, Harm)| {
-            size(one.0, one.1) >= 1.0 && all.iter().find(|other| other.1 == one.1) == Some(one)
-        };
-        let (first, rest): (Vec<_>, Vec<_>) = all.iter().copied().partition(leads);
-        first.into_iter().chain(rest).take(TESTS).collect()
-    }
-
-    /// Tests on new cases whether the second side is worse.
-    fn test(
-        &mut self,
-        sides: [Side; 2],
-        cell: usize,
-        harm: Harm,
-        looks: &[(usize, f64)],
-    ) -> Result<Test, Error> {
-        let mut seen = None;
-        for (more, least) in looks {
-            if self.matrix.size(sides, cell, harm) < *least {
-                return Ok(Test::Small);
-            }
-            self.matrix.use_full_size(cell);
-            let seen = *seen.get_or_insert(self.cases(cell));
-            self.matrix.run(&sides, [(cell, seen + more)])?;
-            let [before, after] = sides.map(|side| &self.matrix.samples(side, cell)[seen..]);
-            let is_significant =
-                p_above(&harm.rises(before, after)) <= LEVEL / (TESTS * LOOKS.len()) as f64;
-            if is_significant && self.matrix.size(sides, cell, harm) >= 1.0 {
-                return Ok(Test::Significant);
-            }
-        }
-        Ok(if self.matrix.size(sides, cell, harm) >= 1.0 {
-            Test::Inconclusive
-        } else {
-            Test::Small
-        })
+        Ok((sites.iter().copied().map(cell).collect(), findings))
     }
 
     /// The baseline with those of the open groups that `keep` selects.
     fn with_only(&mut self, keep: impl Fn(usize) -> bool) -> Option<Side> {
-        let kept = Vec::from_iter(self.open.iter().copied().filter(|group| keep(*group)));
-        let groups =
-            self.groups.iter().enumerate().filter(|(at, it)| it.change.is_accepted || keep(*at));
-        *self
-            .partial
-            .entry(kept)
-            .or_insert_with(|| self.matrix.side(groups.flat_map(|(_, it)| &it.edits)).ok())
+        let kept = Vec::from_iter(self.subject.open.iter().copied().filter(|group| keep(*group)));
+        *self.partial.entry(kept).or_insert_with_key(|kept| {
+            self.examination.grid.side(&self.subject.version(kept).ok()?).ok()
+        })
     }
 
     /// The group with the largest part in a difference: alone, and on top of all others.
-    fn blame(&mut self, cell: usize, harm: Harm) -> Result<usize, Error> {
-        let [before, after] = self.sides;
-        let rises = harm.rises(self.matrix.samples(before, cell), self.matrix.samples(after, cell));
-        let mean = rises.iter().sum::<f64>() / rises.len() as f64;
+    fn blame(&mut self, suspicion: Suspicion) -> Result<usize, Error> {
+        let Suspicion { figure, site, entry } = suspicion;
+        let sides @ [before, after] = self.examination.sides;
+        let mean = self.examination.rise(sides, suspicion).by;
+        let rises = self.examination.grid.paired(sides, site).rises(figure, entry);
         // At least one of the cases has to show it.
         let cases =
             CASES_BLAME.max(1 + rises.iter().position(|rise| rise / mean >= 1.0).unwrap_or(0));
         let mut parts = Vec::new();
-        for group in self.open.clone() {
+        for &group in self.subject.open {
             let alone = self.with_only(|other| other == group).map(|side| [before, side]);
             let on_top = self.with_only(|other| other != group).map(|side| [side, after]);
             let mut part = 0.0;
             for sides in alone.into_iter().chain(on_top) {
-                self.matrix.run(&sides, [(cell, cases)])?;
-                let [without, with] = sides.map(|side| &self.matrix.samples(side, cell)[..cases]);
-                part += harm.rises(without, with).iter().sum::<f64>() / mean;
+                self.examination.grid.run(&sides, [(site, cases)])?;
+                let rises = self.examination.grid.paired(sides, site).rises(figure, entry);
+                part += rises[..cases].iter().sum::<f64>() / mean;
             }
             parts.push((group, part));
         }
         Ok(ranked(parts, |(_, part)| *part)[0].0)
     }
 
-    /// Whether users notice in any case if a group is left out.
-    fn acts(&mut self, group: usize) -> Result<bool, Error> {
-        let Some(without) = self.with_only(|other| other != group) else { return Ok(true) };
-        let [before, after] = self.sides;
-        let differs = |matrix: &Matrix<'_>, side, cell| {
-            matrix
-                .samples(side, cell)
+    /// The groups whose settings made no difference. A policy that acts at one service is tested at
+    /// the others too, if the same faults were tried there. Capacity is a matter of each service.
+    fn untested_groups(&mut self) -> Result<Vec<usize>, Error> {
+        let sites = self.examination.sites();
+        let mut by_settings: BTreeMap<BTreeSet<String>, Vec<usize>> = BTreeMap::new();
+        for &group in self.subject.open {
+            let service = self.subject.first_edit(group).service();
+            let is_tried = sites
                 .iter()
-                .zip(matrix.samples(after, cell))
-                .position(|(one, other)| one != other)
-        };
-        let near = self.cells().filter(|cell| self.is_near(group, *cell));
-        let mut untried = Vec::from_iter(
-            near.filter_map(|cell| {
-                Some((
-                    cell,
-                    CASES_BLAME.max(1 + differs(self.matrix, before, cell)?).min(self.cases(cell)),
-                ))
-            })
-            .take(CELLS_TRIED),
-        )
-        .into_iter();
-        while self.cells().all(|cell| differs(self.matrix, without, cell).is_none()) {
-            let Some(next) = untried.next() else { return Ok(false) };
-            self.matrix.run(&[without], [next])?;
+                .any(|site| self.examination.grid.sites[*site].service.as_deref() == service);
+            let own = &self.subject.groups[group];
+            let alone = || BTreeSet::from([own.change.id.clone()]);
+            by_settings
+                .entry(own.policy().filter(|_| is_tried).unwrap_or_else(alone))
+                .or_default()
+                .push(group);
         }
-        Ok(true)
+        let mut untested = Vec::new();
+        for groups in by_settings.into_values() {
+            if !self.act(&groups)? {
+                untested.extend(groups);
+            }
+        }
+        untested.sort_unstable();
+        Ok(untested)
     }
 
-    fn cost(&self, cell: usize, harm: Harm) -> String {
-        let [before, after] =
-            self.sides.map(|side| harm.text(harm.mean(self.matrix.samples(side, cell))));
-        format!("{}: {before} → {after}, over {} cases.", harm.words().1, self.cases(cell))
+    /// Whether users notice in any case if some groups are left out.
+    fn act(&mut self, groups: &[usize]) -> Result<bool, Error> {
+        let Some(without) = self.with_only(|other| !groups.contains(&other)) else {
+            return Ok(true);
+        };
+        let sides @ [before, after] = self.examination.sides;
+        let mut near = self.examination.sites();
+        let grid = &mut *self.examination.grid;
+        near.retain(|site| {
+            let mut changed = groups.iter().map(|group| self.subject.first_edit(*group).service());
+            let affected = grid.sites[*site].service.as_deref();
+            changed.any(|changed| {
+                changed.zip(affected).is_none_or(|(changed, affected)| changed == affected)
+            })
+        });
+        let first_difference = |grid: &Grid<'_>, side, site| {
+            let mut pairs = grid.readings(side, site).iter().zip(grid.readings(after, site));
+            pairs.position(|(own, changed)| own.impact != changed.impact)
+        };
+        for cases in [0, CASES_TO_ACT] {
+            grid.run(&sides, near.iter().take(SITES_TRIED).map(|site| (*site, cases)))?;
+            // Where the whole change makes no difference, a part of it seldom does.
+            let differing = near
+                .iter()
+                .filter_map(|site| Some((*site, first_difference(grid, before, *site)?)));
+            for (site, first) in Vec::from_iter(differing.take(SITES_TRIED)) {
+                let known = grid.readings(after, site).len();
+                grid.run(&[without], [(site, CASES_BLAME.max(cases).max(1 + first).min(known))])?;
+                if first_difference(grid, without, site).is_some() {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
     }
 
-    fn finding(
-        &mut self,
-        kind: Kind,
-        cell: usize,
-        harm: Harm,
-        run: &str,
-    ) -> Result<Finding, Error> {
-        let change = &self.groups[self.blame(cell, harm)?].change;
-        let case = self.matrix.telling_case(&self.sides, cell, harm);
-        let [before, after] = self.sides.map(|side| self.matrix.samples(side, cell));
+    /// The name of an entry, if the users of the whole model call several.
+    fn entry_name(&self, Suspicion { figure, entry, .. }: Suspicion) -> Option<String> {
+        let has_several = hms_trial::entries(self.subject.model.scenario()).len() > 1;
+        (has_several && figure.is_of_entry())
+            .then(|| self.examination.grid.entries()[entry].to_owned())
+    }
+
+    fn cost(&self, suspicion: Suspicion) -> String {
+        let Suspicion { figure, site, entry } = suspicion;
+        let paired = self.examination.grid.paired(self.examination.sides, site);
+        let rise = paired.rise(figure, entry);
+        let [before, after] = [rise.before, rise.after].map(|value| figure.text(value));
+        let label = label(figure, self.entry_name(suspicion).as_deref());
+        format!("{label}: {before} → {after}, over {} cases.", paired.cases())
+    }
+
+    /// A case of the whole model that shows a finding, since `hms run` leaves no service out.
+    fn replay(&mut self, suspicion: Suspicion) -> Result<Replay, Error> {
+        let Subject { table, watch, model, open, .. } = self.subject;
+        let Suspicion { figure, site, entry } = suspicion;
+        let sides = self.examination.sides;
+        let sign = self.examination.rise(sides, suspicion).by.signum();
+        let grid = &mut *self.examination.grid;
+        if grid.model.scenario().services.len() == model.scenario().services.len() {
+            let case = telling_case(grid, &sides, site, figure, entry);
+            return Replay::of(grid, sides[1], site, case, watch);
+        }
+        let mut whole = Grid::new(table, model, Reach::whole(model))?;
+        let sides =
+            [whole.side(&self.subject.version(&[])?)?, whole.side(&self.subject.version(open)?)?];
+        let own = &grid.sites[site];
+        let site =
+            whole.position(own.fault, own.service.as_deref()).expect("the whole has every site");
+        let entry = whole.entries().iter().position(|name| *name == grid.entries()[entry]);
+        let entry = entry.expect("the whole has every entry");
+        whole.sites[site].is_long = own.is_long;
+        whole.sites[site].size = Size::Whole;
+        let mut case = 0;
+        loop {
+            whole.run(&sides, [(site, case + 1)])?;
+            if sign * whole.paired(sides, site).rises(figure, entry)[case] > 0.0
+                || case + 1 == CASES_REPLAY
+            {
+                grid.trials += whole.trials;
+                return Replay::of(&mut whole, sides[1], site, case, watch);
+            }
+            case += 1;
+        }
+    }
+
+    fn finding(&mut self, kind: Kind, suspicion: Suspicion) -> Result<Finding, Error> {
+        let change = &self.subject.groups[self.blame(suspicion)?].change;
+        let replay = self.replay(suspicion)?;
+        let rise = self.examination.rise(self.examination.sides, suspicion);
         let is_new = kind == Kind::New;
-        let what = match harm {
-            Harm::Errors if is_new => "More requests fail",
-            Harm::Errors => "Fewer requests fail",
-            other => other.words().0,
+        let what = match suspicion.figure {
+            Figure::Errors if is_new => "More requests fail",
+            Figure::Errors => "Fewer requests fail",
+            other => symptom(other),
         };
         Ok(Finding {
             kind,
-            harm,
-            cell,
-            sentence: format!("{what} {}.", self.matrix.condition(cell)),
-            cost: self.cost(cell, harm),
-            before: harm.mean(before),
-            after: Some(harm.mean(after)),
-            why: if is_new { after[case].why(harm) } else { None },
+            harm: suspicion.figure,
+            entry: self.entry_name(suspicion),
+            cell: suspicion.site,
+            sentence: format!(
+                "{what} {}.",
+                self.examination.grid.sites[suspicion.site].condition()
+            ),
+            cost: self.cost(suspicion),
+            before: rise.before,
+            after: Some(rise.after),
+            why: replay.why(suspicion.figure).filter(|_| is_new),
             setting: Some(change.text.clone()),
             place: change.place.clone(),
-            replay: format!("{run} {}", self.matrix.arguments(cell, case)),
-            replay_error_rate: after[case].errors,
+            replay: format!("{} {}", self.subject.run, replay.arguments),
+            replay_error_rate: replay.error_rate,
             accept: is_new.then(|| change.id.clone()),
         })
     }
 
-    /// One finding for each change and harm. Harm that needs no fault comes first.
+    /// One finding for each change and figure. What needs no fault comes first.
     fn most_serious(&self, findings: Vec<Finding>) -> Vec<Finding> {
-        let mut findings = ranked(findings, |it| it.after.unwrap_or_default() - it.before);
-        findings.sort_by_key(|it| (self.matrix.sites[it.cell].fault != Fault::None, it.harm));
+        let mut findings =
+            ranked(findings, |finding| finding.after.unwrap_or_default() - finding.before);
+        let sites = &self.examination.grid.sites;
+        findings.sort_by_key(|finding| (sites[finding.cell].fault != Fault::None, finding.harm));
         let mut seen = BTreeSet::new();
-        findings.retain(|it| seen.insert((it.accept.clone(), it.harm)));
+        findings.retain(|finding| seen.insert((finding.accept.clone(), finding.harm)));
         findings
     }
 }

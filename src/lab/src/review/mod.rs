@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! files ─> proposal ─> edits ─┐
-//!                             ├─> matrix of cases ─> judgement, or risks ─> result ─> report
+//!                             ├─> grid of cases ─> judgement, or risks ─> result ─> report
 //! model ──────────────────────┘
 //! ```
 //!
@@ -15,31 +15,32 @@
 mod differences;
 mod edits;
 mod error;
+mod examples;
 mod judgement;
-mod matrix;
 mod proposal;
 mod report;
 mod result;
 mod risks;
-mod sample;
+mod routes;
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use hms_inputs::Inputs;
 use hms_inputs::shell::quoted;
+pub use hms_interop::source::Place;
 use hms_machine::format::counted;
-use hms_study::runner::Runner;
+use hms_study::cache::Cache;
+use hms_study::outcomes::{Examination, Grid, Reach, Table};
+pub use hms_study::outcomes::{Fault, Figure};
 use hms_study::trials::Step;
 
-pub use hms_interop::source::Place;
-
 pub use self::error::Error;
-use self::judgement::Judgement;
-use self::matrix::Matrix;
-use self::proposal::Proposal;
-pub use self::result::{
-    Cell, Change, Example, Fault, Finding, Harm, Kind, Remark, Review, Verdict,
-};
+use self::judgement::{Judgement, Subject};
+use self::proposal::{Group, Proposal};
+pub use self::result::{Cell, Change, Example, Finding, Kind, Remark, Review, Verdict};
+use self::risks::Map;
 use crate::{Stop, cost};
 
 /// What is reviewed.
@@ -74,9 +75,24 @@ impl Options {
     }
 }
 
-/// About how many trials a review takes, for a progress bar.
-pub fn expected_trials(model: &Inputs) -> u64 {
-    350 + 30 * model.scenario().services.len() as u64
+/// The progress of a review.
+#[derive(Clone, Copy, Debug)]
+pub enum Event {
+    /// The trials begin.
+    Planned {
+        /// About how many there are, if few suspicions need a test.
+        trials: usize,
+        /// About how long they take, unless that is only seconds.
+        time: Option<Duration>,
+    },
+    /// A trial has ended.
+    TrialEnded,
+}
+
+impl Event {
+    fn planned(grid: &Grid<'_>, (screened, whole): (usize, usize)) -> Event {
+        Event::Planned { trials: screened + whole, time: grid.time_of(screened, whole) }
+    }
 }
 
 /// The model in the file `scenario`, with the settings in some files.
@@ -96,14 +112,14 @@ pub fn with_files(
     Ok(edits::apply(&model, proposal.groups.iter().flat_map(|group| &group.edits))?)
 }
 
-/// Reviews a model. `trial_ended` is called from any thread.
+/// Reviews a model. `progress` is called from any thread.
 ///
 /// # Errors
 /// [`Error`]. Harm is no error: see [`Review::verdict`].
 pub fn review(
     model: &Inputs,
     options: &Options,
-    trial_ended: &(dyn Fn() + Sync),
+    progress: &(dyn Fn(Event) + Sync),
     stop: Stop<'_>,
 ) -> Result<Review, Error> {
     if model.scenario().loads.is_empty() {
@@ -122,19 +138,41 @@ pub fn review(
     cost::check([model, &changed], usize::MAX, options.jobs)?;
     let watch = |step: Step| {
         if let Step::Ended = step {
-            trial_ended();
+            progress(Event::TrialEnded);
         }
         !stop()
     };
-    let mut matrix = Matrix::new(model, Runner::new(options.jobs)?, &watch)?;
-    let run = options.run_command();
+    let cache = Cache::new();
+    let table = &Table::new(&cache, options.jobs, &watch)?;
+    let run = &options.run_command();
+    let open = &reached_groups(model, &groups, &mut not_judged);
+    let mut trials = 0;
     let (cells, findings) = if is_map {
-        risks::map(&mut matrix, &options.scenario, &run)?
-    } else if groups.iter().all(|group| group.change.is_accepted) {
+        let grid = &mut Grid::new(table, model, Reach::whole(model))?;
+        let map =
+            Map { today: grid.side(model)?, grid, watch: &watch, file: &options.scenario, run };
+        progress(Event::planned(map.grid, map.expected_runs()));
+        let found = map.make()?;
+        trials = grid.trials;
+        found
+    } else if open.is_empty() {
         Default::default()
     } else {
-        Judgement::new(&mut matrix, &groups)?.make(&run, &mut not_judged)?
+        let subject = Subject { table, watch: &watch, model, groups: &groups, open, run };
+        let touches = Vec::from_iter(open.iter().flat_map(|group| groups[*group].touches()));
+        let grid = &mut Grid::new(table, model, Reach::of(model, &touches))?;
+        let sides = [grid.side(&subject.version(&[])?)?, grid.side(&changed)?];
+        let examination = Examination::new(grid, sides, &touches);
+        progress(Event::planned(examination.grid, examination.expected_runs()));
+        let found = Judgement::new(subject, examination).make(&mut not_judged)?;
+        trials = grid.trials;
+        found
     };
+    let tried = BTreeSet::from_iter(cells.iter().filter_map(|cell| cell.service.as_ref()));
+    let is_partial = !is_map && !cells.is_empty();
+    let services_left_out =
+        if is_partial { model.scenario().services.len() - tried.len() } else { 0 };
+
     let verdict = if is_map {
         Verdict::Risks
     } else if findings.iter().any(|finding| finding.kind == Kind::New) {
@@ -154,8 +192,29 @@ pub fn review(
         changes: groups.into_iter().map(|group| group.change).collect(),
         not_judged,
         cells,
-        trials: matrix.trials,
+        services_left_out,
+        trials,
     })
+}
+
+/// The positions of the groups to judge: not accepted, and linked to any user. The unlinked get a
+/// remark.
+fn reached_groups(model: &Inputs, groups: &[Group], not_judged: &mut Vec<Remark>) -> Vec<usize> {
+    let mut open = Vec::new();
+    for (position, group) in
+        groups.iter().enumerate().filter(|(_, group)| !group.change.is_accepted)
+    {
+        if Reach::of(model, &Vec::from_iter(group.touches())).has_users(model.scenario()) {
+            open.push(position);
+        } else {
+            let text = format!(
+                "{}. No request of the model reaches it, so nothing tests it.",
+                group.change.text
+            );
+            not_judged.push(Remark { text, place: group.change.place.clone() });
+        }
+    }
+    open
 }
 
 fn headline(verdict: Verdict, findings: &[Finding], cells: &[Cell]) -> String {
@@ -167,7 +226,7 @@ fn headline(verdict: Verdict, findings: &[Finding], cells: &[Cell]) -> String {
         (Verdict::Harm, first) => format!("The change does harm: {}", first.unwrap_or_default()),
         (Verdict::Unchanged, _) => "The files have no new change.".to_owned(),
         (Verdict::NotJudged, _) if cells.is_empty() => {
-            "Not judged: the files change nothing that the model has.".to_owned()
+            "Not judged: the files change nothing that the model's requests reach.".to_owned()
         }
         (Verdict::NotJudged, _) => format!(
             "Not fully judged: {cases} show no significant harm, but do not settle all of the change."

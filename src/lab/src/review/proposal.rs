@@ -13,12 +13,14 @@ use hms_inputs::shell::quoted;
 use hms_interop::error::BadInput;
 use hms_interop::scenario::stated;
 use hms_stack::Configuration;
+use hms_study::outcomes::Touch;
 use hms_trial::settings::{Overrides, Scope, effective};
 
 use super::differences::{differences, locate, moved, not_modelled, unread};
 use super::edits::{self, Edit};
 use super::error::Error;
 use super::result::{Change, Remark, listed};
+use super::routes;
 use crate::Stop;
 use crate::import::files::{Found, bad};
 use crate::import::lock::{Lock, Object, digest};
@@ -38,6 +40,21 @@ pub(super) struct Group {
     pub(super) edits: Vec<Edit>,
 }
 
+impl Group {
+    /// What it sets, wherever that is; `None` if it changes what a service has.
+    pub(super) fn policy(&self) -> Option<BTreeSet<String>> {
+        let changing = self.edits.iter().filter(|edit| edit.values[0] != edit.values[1]);
+        let mut values =
+            BTreeSet::from_iter(changing.map(|edit| format!("{} {:?}", edit.key, edit.values[1])));
+        values.insert(self.edits[0].topic().to_owned());
+        self.edits.iter().all(Edit::is_policy).then_some(values)
+    }
+
+    pub(super) fn touches(&self) -> impl Iterator<Item = Touch> {
+        self.edits.iter().map(|edit| Touch::new(&edit.scope, &edit.key))
+    }
+}
+
 impl Proposal {
     pub(super) fn read(
         model: &Inputs,
@@ -54,7 +71,8 @@ impl Proposal {
             let fix = "put it beside the model, or import the unchanged files again";
             return Err(bad(&file.display().to_string(), cause, fix).into());
         }
-        let old = lock.unwrap_or_default();
+        let mut old = lock.unwrap_or_default();
+        routes::renumber(&mut old);
         let new = read_files(model, file, paths, &old, stop)?;
         let stack = parse_stack(&new.stack)?;
         let old_stack = if has_lock {
@@ -119,7 +137,8 @@ fn read_files(
     let selection = Selection::make(&mut found, &request)
         .map_err(|error| if stop() { Error::Interrupted } else { error.into() })?;
     let stated = stated::read(model.stated_scenario(), &found.settings)?;
-    let new = Lock::new(stated.clone(), &old.namespaces, selection.unread(&found, file));
+    let mut new = Lock::new(stated.clone(), &old.namespaces, selection.unread(&found, file));
+    routes::renumber(&mut new);
     check_is_running(old, &new)?;
     let is_known = |object: &Object| old.objects.iter().any(|it| it.name == object.name);
     let is_unchanged = !new.objects.is_empty() && differences(old, &new).is_empty();

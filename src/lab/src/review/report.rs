@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use hms_interop::source::Place;
+use hms_machine::format::counted;
 use hms_results::markdown::{code, plain};
+use hms_study::outcomes::Fault;
 
-use super::result::{Cell, Fault, Finding, Kind, Remark, Review};
+use super::result::{Cell, Finding, Kind, Remark, Review};
 
 /// The most changes or remarks that a report lists. JSON has them all.
 const REMARKS_SHOWN: usize = 20;
@@ -68,8 +70,15 @@ impl Review {
         } else {
             ""
         };
+        let left_out = match self.services_left_out {
+            0 => String::new(),
+            count => format!(
+                "\nNo fault was tried at {} that the change does not reach, or that are far from it.",
+                counted(count, "service")
+            ),
+        };
         format!(
-            "Users' error rate in % over a run with one fault{marks}.{size}\nWhole system: {}.",
+            "Users' error rate in % over a run with one fault{marks}.{size}{left_out}\nWhole system: {}.",
             whole.join("; ")
         )
     }

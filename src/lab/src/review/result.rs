@@ -2,8 +2,8 @@
 
 use hms_interop::source::Place;
 use hms_machine::Seed;
-use hms_scenario::model::EpisodeKind;
-use serde::{Serialize, Serializer};
+use hms_study::outcomes::{Fault, Figure};
+use serde::Serialize;
 
 /// The most items that a sentence lists.
 const ITEMS_SHOWN: usize = 4;
@@ -25,6 +25,8 @@ pub struct Review {
     pub not_judged: Vec<Remark>,
     /// The matrix: first the cells of the whole system, then those of each service.
     pub cells: Vec<Cell>,
+    /// The services at which no fault was tried, since the change cannot reach them or many are nearer.
+    pub services_left_out: usize,
     /// The runs that were simulated.
     pub trials: usize,
 }
@@ -45,79 +47,6 @@ pub enum Verdict {
     Harm,
 }
 
-/// A column of the matrix.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Fault {
-    /// No fault at all.
-    None,
-    /// The faults that the scenario states.
-    Stated,
-    /// An episode.
-    Episode(EpisodeKind),
-}
-
-impl Fault {
-    /// Its name in JSON: `none`, `stated`, or a key of `[episodes]`.
-    pub fn name(self) -> &'static str {
-        match self {
-            Fault::None => "none",
-            Fault::Stated => "stated",
-            Fault::Episode(kind) => kind.name(),
-        }
-    }
-
-    /// Its heading.
-    pub fn title(self) -> &'static str {
-        self.words().0
-    }
-
-    /// Such as `when a replica of cart hangs`.
-    pub fn condition(self, service: Option<&str>) -> String {
-        self.words().1.replace('_', service.unwrap_or_default())
-    }
-
-    fn words(self) -> (&'static str, &'static str) {
-        match self {
-            Fault::None => ("no fault", "without any fault"),
-            Fault::Stated => ("stated faults", "under the scenario's own faults"),
-            Fault::Episode(kind) => match kind {
-                EpisodeKind::Down => ("replica down", "when a replica of _ is down"),
-                EpisodeKind::Hang => ("replica hangs", "when a replica of _ hangs"),
-                EpisodeKind::Gray => ("replica fails", "when a replica of _ returns errors"),
-                EpisodeKind::SlowReplica => ("replica slow", "when a replica of _ is slow"),
-                EpisodeKind::SlowService => ("all slow", "when _ is slow"),
-                EpisodeKind::Errors => ("calls fail", "when some calls to _ fail"),
-                EpisodeKind::Stuck => ("calls stuck", "when some calls to _ get stuck"),
-                EpisodeKind::Surge => ("load surge", "when the load surges"),
-                EpisodeKind::Release => ("new version", "when _ gets a new version"),
-                EpisodeKind::Pair => ("two faults", "when two faults overlap"),
-            },
-        }
-    }
-}
-
-impl Serialize for Fault {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(self.name())
-    }
-}
-
-/// A way in which users suffer, the most serious first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Harm {
-    /// The share of the cases in which most requests still fail at the end.
-    Collapse,
-    /// The error rate.
-    Errors,
-    /// The share of the requests for which a write is executed twice.
-    DuplicateWrites,
-    /// The 95th percentile of the latency, in seconds.
-    Latency,
-    /// The replicas that are not ready minutes after the fault.
-    LostReplicas,
-}
-
 /// One kind of fault at one service.
 #[derive(Clone, Debug, Serialize)]
 pub struct Cell {
@@ -127,11 +56,11 @@ pub struct Cell {
     pub fault: Fault,
     /// The number of its cases.
     pub cases: usize,
-    /// The mean error rate of their runs.
+    /// The mean error rate of their runs, of all users that the change can reach.
     pub before: f64,
     /// The same with the change.
     pub after: Option<f64>,
-    /// Whether the two differ by enough to matter. With few cases, that can be chance.
+    /// Whether the two differ by enough to matter at any entry. With few cases, that can be chance.
     pub differs: bool,
     /// Whether harm of any kind is significant here.
     pub is_harmed: bool,
@@ -175,7 +104,9 @@ pub struct Finding {
     /// What it is about.
     pub kind: Kind,
     /// The figure of `before` and `after`.
-    pub harm: Harm,
+    pub harm: Figure,
+    /// The service whose users these figures are about, if users call several.
+    pub entry: Option<String>,
     /// The position of its cell.
     pub cell: usize,
     /// What happens, and when.

@@ -1,4 +1,4 @@
-//! The risks of today's settings: the worst cells, each with the setting that helps most when it is
+//! The risks of today's settings: the worst sites, each with the setting that helps most when it is
 //! tried on the same cases.
 
 use std::path::Path;
@@ -6,147 +6,190 @@ use std::path::Path;
 use hms_inputs::Inputs;
 use hms_interop::source::Place;
 use hms_machine::Duration;
-use hms_machine::protocol::is_envoy;
+use hms_settings::{Key, System};
 use hms_stack::Value;
+use hms_study::outcomes::{Fault, Figure, Grid, Severity, Side, Suspicion, ranked};
 use hms_trial::settings::{Scope, effective};
 
-use super::edits::Edit;
+use super::edits::{self, Edit};
 use super::error::Error;
-use super::matrix::{Matrix, Side, ranked};
-use super::result::{Cell, Fault, Finding, Harm, Kind, listed};
+use super::examples::{self, Replay, Watch, label, symptom, telling_case};
+use super::result::{Cell, Finding, Kind, listed};
 use crate::import::lock::Lock;
 
-/// So many of the worst cells get so many cases.
-const ROUNDS: [(usize, usize); 3] = [(usize::MAX, 4), (24, 6), (8, CASES)];
+/// The first cases of each site.
+const CASES_FIRST: usize = 4;
+/// So many of the worst sites then get so many cases.
+const CLOSER_LOOKS: [(usize, usize); 2] = [(24, 6), (8, CASES)];
 /// The cases of a finding, and those on which all remedies are tried.
 const CASES: usize = 8;
 const CASES_TRIED: usize = 3;
-/// The most findings of each harm.
-const FINDINGS: [(Harm, usize); 3] =
-    [(Harm::Collapse, 1), (Harm::Errors, 3), (Harm::DuplicateWrites, 1)];
+/// The most findings of each figure.
+const FINDINGS: [(Figure, usize); 3] =
+    [(Figure::Collapse, 1), (Figure::Errors, 3), (Figure::DuplicateWrites, 1)];
 
-/// `run` is the command that runs the model in `file`.
-pub(super) fn map(
-    matrix: &mut Matrix<'_>,
-    file: &Path,
-    run: &str,
-) -> Result<(Vec<Cell>, Vec<Finding>), Error> {
-    let lock = Lock::find(file, matrix.model)?.unwrap_or_default();
-    let today = matrix.side([])?;
-    let cells = 0..matrix.sites.len();
-    matrix.run(
-        &[today],
-        Vec::from_iter(
-            cells
-                .clone()
-                .filter(|cell| matrix.sites[*cell].service.is_none())
-                .map(|cell| (cell, CASES)),
-        ),
-    )?;
-    for (count, cases) in ROUNDS {
-        let worst = ranked(cells.clone(), |cell| Harm::Errors.mean(matrix.samples(today, *cell)));
-        matrix.run(&[today], worst.into_iter().take(count).map(|cell| (cell, cases)))?;
+/// A map of the risks of a grid's model.
+pub(super) struct Map<'g, 'a> {
+    pub(super) grid: &'g mut Grid<'a>,
+    pub(super) today: Side,
+    pub(super) watch: Watch<'a>,
+    /// The model's file, and the command that runs it.
+    pub(super) file: &'a Path,
+    pub(super) run: &'a str,
+}
+
+impl Map<'_, '_> {
+    /// About how many trials it takes: at the size of the screening, and at full size.
+    pub(super) fn expected_runs(&self) -> (usize, usize) {
+        // Each finding tries about eight remedies.
+        (CASES_FIRST * self.grid.sites.len() + 80, FINDINGS.len() * CASES * (2 + CASES_TRIED))
     }
-    let mut findings: Vec<Finding> = Vec::new();
-    for (harm, count) in FINDINGS {
-        let size = |matrix: &Matrix<'_>, cell: usize| {
-            harm.mean(matrix.samples(today, cell)) / harm.threshold(matrix.sites[cell].fault, 0.0)
+
+    pub(super) fn make(mut self) -> Result<(Vec<Cell>, Vec<Finding>), Error> {
+        let lock = Lock::find(self.file, &self.grid.model)?.unwrap_or_default();
+        let sites = 0..self.grid.sites.len();
+        let first_cases = |site: usize| {
+            (site, if self.grid.sites[site].service.is_none() { CASES } else { CASES_FIRST })
         };
-        let first = findings.len();
-        for cell in ranked(cells.clone(), |cell| size(matrix, *cell)) {
-            // One kind of fault tells the same story at most services.
-            let is_told = findings.iter().any(|it| it.cell == cell)
-                || findings[first..]
-                    .iter()
-                    .any(|it| matrix.sites[it.cell].fault == matrix.sites[cell].fault);
-            if findings.len() == first + count || is_told || size(matrix, cell) < 1.0 {
-                continue;
-            }
-            matrix.use_full_size(cell);
-            matrix.run(&[today], [(cell, CASES)])?;
-            if size(matrix, cell) >= 1.0 {
-                let (finding, remedy) = finding(matrix, today, cell, harm, run)?;
-                let place =
-                    remedy.and_then(|(scope, key)| locate(matrix.model, file, &lock, &scope, &key));
-                findings.push(Finding { place, ..finding });
+        self.grid.run(&[self.today], Vec::from_iter(sites.clone().map(first_cases)))?;
+        for (count, cases) in CLOSER_LOOKS {
+            let worst = ranked(sites.clone(), |site| {
+                self.mean(self.today, self.risk(*site, Figure::Errors))
+            });
+            self.grid
+                .run(&[self.today], worst.into_iter().take(count).map(|site| (site, cases)))?;
+        }
+        let mut findings: Vec<Finding> = Vec::new();
+        for (figure, count) in FINDINGS {
+            let first = findings.len();
+            for site in ranked(sites.clone(), |site| self.size(*site, figure)) {
+                // One kind of fault tells the same story at most services.
+                let is_alike = |finding: &Finding| {
+                    self.grid.sites[finding.cell].fault == self.grid.sites[site].fault
+                };
+                let is_told = findings.iter().any(|finding| finding.cell == site)
+                    || findings[first..].iter().any(is_alike);
+                if findings.len() == first + count || is_told || self.size(site, figure) < 1.0 {
+                    continue;
+                }
+                self.grid.use_full_size(site);
+                self.grid.run(&[self.today], [(site, CASES)])?;
+                if self.size(site, figure) >= 1.0 {
+                    findings.push(self.finding(self.risk(site, figure), &lock)?);
+                }
             }
         }
+        let mut findings = ranked(findings, |finding| finding.before);
+        findings.sort_by_key(|finding| {
+            (self.grid.sites[finding.cell].fault != Fault::None, finding.harm)
+        });
+        let cell = |site| {
+            examples::cell(
+                self.grid,
+                &[self.today],
+                site,
+                Figure::Errors,
+                self.risk(site, Figure::Errors).entry,
+            )
+        };
+        Ok((sites.map(cell).collect(), findings))
     }
-    let mut findings = ranked(findings, |it| it.before);
-    findings.sort_by_key(|it| (matrix.sites[it.cell].fault != Fault::None, it.harm));
-    Ok((cells.map(|cell| matrix.cell(&[today], cell, Harm::Errors)).collect(), findings))
-}
 
-/// A finding without its place, and the setting that it is about.
-fn finding(
-    matrix: &mut Matrix<'_>,
-    today: Side,
-    cell: usize,
-    harm: Harm,
-    run: &str,
-) -> Result<(Finding, Option<(Scope, String)>), Error> {
-    let case = matrix.telling_case(&[today], cell, harm);
-    let sample = matrix.samples(today, cell)[case].clone();
-    let before = harm.mean(matrix.samples(today, cell));
-    let (what, figure) = harm.words();
-    let mut finding = Finding {
-        kind: Kind::Risk,
-        harm,
-        cell,
-        sentence: format!("{what} {}.", matrix.condition(cell)),
-        cost: format!("{figure}: {}, over {CASES} cases.", harm.text(before)),
-        before,
-        after: None,
-        why: sample.why(harm),
-        setting: None,
-        place: None,
-        replay: format!("{run} {}", matrix.arguments(cell, case)),
-        replay_error_rate: sample.errors,
-        accept: None,
-    };
-    let service =
-        matrix.sites[cell].service.clone().or(sample.failed_at.map(|(service, _)| service));
-    let Some(service) = service else { return Ok((finding, None)) };
-    let Some((side, edits)) = best_remedy(matrix, today, cell, harm, &service)? else {
-        finding.setting = Some(format!("{service}: none of the usual settings helps alone"));
-        return Ok((finding, Some((Scope::Service(service), "name".to_owned()))));
-    };
-    let after = harm.mean(matrix.samples(side, cell));
-    finding.after = Some(after);
-    finding.setting = Some(format!(
-        "{service}: {} with {}",
-        harm.text(after),
-        listed(edits.iter().map(Edit::text))
-    ));
-    Ok((finding, Some((edits[0].scope.clone(), edits[0].key.clone()))))
-}
+    fn mean(&self, side: Side, risk: Suspicion) -> f64 {
+        risk.figure.mean(&self.grid.impacts(side, risk.site), risk.entry)
+    }
 
-/// The remedy that lowers a harm most, if that matters and it raises no other in this cell.
-fn best_remedy(
-    matrix: &mut Matrix<'_>,
-    today: Side,
-    cell: usize,
-    harm: Harm,
-    service: &str,
-) -> Result<Option<(Side, Vec<Edit>)>, Error> {
-    let remedies = remedies(matrix.model, service).into_iter();
-    let valid =
-        Vec::from_iter(remedies.filter_map(|edits| Some((matrix.side(&edits).ok()?, edits))));
-    let first = matrix.samples(today, cell).iter().position(|sample| harm.of(sample) > 0.0);
-    let sides = Vec::from_iter(valid.iter().map(|(side, _)| *side));
-    matrix.run(&sides, [(cell, CASES_TRIED.max(1 + first.unwrap_or(0)))])?;
-    let helps = |matrix: &Matrix<'_>, side| {
-        matrix.size([side, today], cell, harm) >= 1.0
-            && Harm::ALL.iter().all(|other| matrix.size([today, side], cell, *other) < 1.0)
-    };
-    let helpful = valid.into_iter().filter(|(side, _)| helps(matrix, *side));
-    for (side, edits) in ranked(helpful, |(side, _)| -harm.mean(matrix.samples(*side, cell))) {
-        matrix.run(&[side], [(cell, CASES)])?;
-        if helps(matrix, side) {
-            return Ok(Some((side, edits)));
+    /// A figure at a site, for the entry at which it is highest today.
+    fn risk(&self, site: usize, figure: Figure) -> Suspicion {
+        let entries = 0..self.grid.readings(self.today, site)[0].impact.entries.len();
+        ranked(entries.map(|entry| Suspicion { figure, site, entry }), |risk| {
+            self.mean(self.today, *risk)
+        })[0]
+    }
+
+    /// That figure as a multiple of what would be worse than none of it.
+    fn size(&self, site: usize, figure: Figure) -> f64 {
+        self.mean(self.today, self.risk(site, figure))
+            / figure.worse_from(self.grid.sites[site].fault.occasion(), 0.0)
+    }
+
+    fn finding(&mut self, risk: Suspicion, lock: &Lock) -> Result<Finding, Error> {
+        let Suspicion { figure, site, entry } = risk;
+        let case = telling_case(self.grid, &[self.today], site, figure, entry);
+        let replay = Replay::of(self.grid, self.today, site, case, self.watch)?;
+        let before = self.mean(self.today, risk);
+        let entries = self.grid.entries();
+        let entry = (entries.len() > 1).then(|| entries[entry].to_owned());
+        let mut finding = Finding {
+            kind: Kind::Risk,
+            harm: figure,
+            cell: site,
+            sentence: format!("{} {}.", symptom(figure), self.grid.sites[site].condition()),
+            cost: format!(
+                "{}: {}, over {CASES} cases.",
+                label(figure, entry.as_deref()),
+                figure.text(before)
+            ),
+            entry,
+            before,
+            after: None,
+            why: replay.why(figure),
+            setting: None,
+            place: None,
+            replay: format!("{} {}", self.run, replay.arguments),
+            replay_error_rate: replay.error_rate,
+            accept: None,
+        };
+        let service =
+            self.grid.sites[site].service.clone().or(replay.failed_at.map(|(service, _)| service));
+        let Some(service) = service else { return Ok(finding) };
+        if let Some((side, edits)) = self.best_remedy(risk, &service)? {
+            let after = self.mean(side, risk);
+            let settings = listed(edits.iter().map(Edit::text));
+            finding.after = Some(after);
+            finding.setting = Some(format!("{service}: {} with {settings}", figure.text(after)));
+            finding.place =
+                locate(&self.grid.model, self.file, lock, &edits[0].scope, &edits[0].key);
+        } else {
+            finding.setting = Some(format!("{service}: none of the usual settings helps alone"));
+            finding.place =
+                locate(&self.grid.model, self.file, lock, &Scope::Service(service), "name");
         }
+        Ok(finding)
     }
-    Ok(None)
+
+    /// The remedy that lowers a figure most, if that matters and it makes nothing worse at this site.
+    fn best_remedy(
+        &mut self,
+        risk: Suspicion,
+        service: &str,
+    ) -> Result<Option<(Side, Vec<Edit>)>, Error> {
+        let mut valid = Vec::new();
+        for edits in remedies(&self.grid.model, service) {
+            if let Ok(version) = edits::apply(&self.grid.model, &edits) {
+                valid.push((self.grid.side(&version)?, edits));
+            }
+        }
+        let impacts = self.grid.impacts(self.today, risk.site);
+        let first = impacts.iter().position(|impact| risk.figure.of(impact, risk.entry) > 0.0);
+        let sides = Vec::from_iter(valid.iter().map(|(side, _)| *side));
+        self.grid.run(&sides, [(risk.site, CASES_TRIED.max(1 + first.unwrap_or(0)))])?;
+        valid.retain(|(side, _)| self.helps(*side, risk));
+        for (side, edits) in ranked(valid, |(side, _)| -self.mean(*side, risk)) {
+            self.grid.run(&[side], [(risk.site, CASES)])?;
+            if self.helps(side, risk) {
+                return Ok(Some((side, edits)));
+            }
+        }
+        Ok(None)
+    }
+
+    fn helps(&self, side: Side, risk: Suspicion) -> bool {
+        let without = self.grid.paired([side, self.today], risk.site).rise(risk.figure, risk.entry);
+        let with = self.grid.paired([self.today, side], risk.site);
+        without.size(Severity::Worse) >= 1.0
+            && Figure::ALL.iter().all(|figure| with.worst(*figure).size(Severity::Worse) < 1.0)
+    }
 }
 
 /// One step in each setting that people usually change. `hms evolve` searches them all.
@@ -155,34 +198,34 @@ fn remedies(model: &Inputs, service: &str) -> Vec<Vec<Edit>> {
     let stack = model.stack();
     let own = Scope::Service(service.to_owned());
     let calls = Scope::Calls { from: None, to: Some(service.to_owned()), operation: None };
-    let value = |scope, key| effective(model.stated_scenario(), stack, scope, key);
-    let mut steps = vec![(&calls, vec![("retry.attempts", Integer(1))])];
-    if let Some(Integer(replicas)) = value(&own, "replicas") {
-        steps.push((&own, vec![("replicas", Integer(replicas + replicas.div_ceil(2)))]));
+    let value = |scope, key: Key| effective(model.stated_scenario(), stack, scope, key.name());
+    let mut steps = vec![(&calls, vec![(Key::RetryAttempts, Integer(1))])];
+    if let Some(Integer(replicas)) = value(&own, Key::Replicas) {
+        steps.push((&own, vec![(Key::Replicas, Integer(replicas + replicas.div_ceil(2)))]));
     }
     if stack.probes.enabled {
-        steps.push((&own, vec![("probes.readiness_period_seconds", Integer(2))]));
-        steps.push((&own, vec![("probes.readiness_initial_delay_seconds", Integer(0))]));
-        steps.push((&own, vec![("deployment.pre_stop_seconds", Integer(5))]));
-        steps.push((&own, vec![("probes.liveness", Switch(false))]));
+        steps.push((&own, vec![(Key::ReadinessPeriod, Integer(2))]));
+        steps.push((&own, vec![(Key::ReadinessInitialDelay, Integer(0))]));
+        steps.push((&own, vec![(Key::DeploymentPreStop, Integer(5))]));
+        steps.push((&own, vec![(Key::Liveness, Switch(false))]));
     }
-    if stack.systems.is_empty() || stack.systems.iter().any(|system| is_envoy(system)) {
+    if stack.systems.is_empty() || System::of_stack(stack).into_iter().any(System::is_envoy) {
         steps.push((
             &calls,
-            vec![("outlier.enabled", Switch(true)), ("outlier.ejected_share", Real(0.5))],
+            vec![(Key::OutlierEnabled, Switch(true)), (Key::OutlierEjectedShare, Real(0.5))],
         ));
     }
-    if value(&calls, "retry.enabled") == Some(Switch(true)) {
-        steps.push((&calls, vec![("retry.errors", Switch(true))]));
-        if let Some(Value::Duration(timeout)) = value(&calls, "timeout") {
+    if value(&calls, Key::RetryEnabled) == Some(Switch(true)) {
+        steps.push((&calls, vec![(Key::RetryErrors, Switch(true))]));
+        if let Some(Value::Duration(timeout)) = value(&calls, Key::Timeout) {
             let shorter = Value::Duration(timeout.mul_f64(0.5).min(Duration::from_secs(1)));
-            steps.push((&calls, vec![("timeout", shorter), ("retry.timeouts", Switch(true))]));
+            steps.push((&calls, vec![(Key::Timeout, shorter), (Key::RetryTimeouts, Switch(true))]));
         }
     }
     let edits = steps.into_iter().map(|(scope, values)| {
         let edits = values
             .into_iter()
-            .map(|(key, value)| Edit::setting(model, scope.clone(), key, Some(value)));
+            .map(|(key, value)| Edit::setting(model, scope.clone(), key.name(), Some(value)));
         Vec::from_iter(edits.filter(|edit| edit.values[0] != edit.values[1]))
     });
     edits.filter(|edits| !edits.is_empty()).collect()

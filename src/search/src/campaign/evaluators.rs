@@ -2,48 +2,58 @@
 
 use hms_evolve::noise::seeds::SeedPlan;
 use hms_machine::Seed;
-use hms_stack::Configuration;
-use hms_study::cache::Cache;
-use hms_study::trials::{Measured, Step};
+use hms_study::outcomes::seeds::first_seeds;
+use hms_study::outcomes::{Stopped, Table};
+use hms_study::trials::Measured;
 
 use super::SearchCampaign;
-use crate::evaluation::{Evaluator, NamedScenario, Stopped};
+use super::settings::Settings;
+use crate::goals::evaluator::{Evaluator, NamedScenario};
 use crate::storage::EvolveError;
 
 impl SearchCampaign {
-    /// The same search under conditions that do not change.
-    pub(crate) fn without_phases(&self, scenarios: &[NamedScenario]) -> SearchCampaign {
-        SearchCampaign { scenarios: scenarios.to_vec(), phases: Vec::new(), ..self.clone() }
+    /// The same search in these scenarios alone, which only its generations end.
+    pub(crate) fn without_limits(&self, scenarios: &[NamedScenario]) -> SearchCampaign {
+        let settings =
+            Settings { trials: None, patience: None, target: None, ..self.settings.clone() };
+        SearchCampaign {
+            scenarios: scenarios.to_vec(),
+            phases: Vec::new(),
+            settings,
+            ..self.clone()
+        }
     }
 
-    /// Measures configurations on these scenarios, together with the baseline if a constraint
-    /// compares with it.
-    ///
-    /// # Errors
-    /// If threads cannot be started.
-    pub(crate) fn evaluator<'a>(
-        &self,
-        scenarios: &[NamedScenario],
-        cache: &'a Cache,
-        jobs: usize,
-        watch: &'a (dyn Fn(Step) -> bool + Sync),
-    ) -> Result<Evaluator<'a>, String> {
-        let evaluator = Evaluator::new(scenarios.to_vec(), self.combination, cache, jobs, watch)?;
-        Ok(if self.goals.needs_base() {
-            evaluator.with_baseline(self.genes.base())
-        } else {
-            evaluator
-        })
-    }
-
-    /// The complete evaluator of a phase, with the threads, cache and workers of another.
+    /// The evaluator of a phase. If losses count as multiples of the least that the baseline or a
+    /// preset loses on each scenario, that is measured on the first half of the search seeds.
     pub(crate) fn evaluator_in<'a>(
-        &self,
+        &'a self,
         phase: usize,
-        other: &Evaluator<'a>,
+        table: &'a Table<'a>,
     ) -> Result<Evaluator<'a>, Stopped> {
-        let evaluator = other.on(self.scenarios_by_phase()[phase].to_vec());
-        self.with_relative_units(evaluator.with_baseline(self.genes.base()))
+        let baseline = self.genes.base();
+        let evaluator = Evaluator {
+            table,
+            scenarios: self.scenarios_by_phase()[phase],
+            combination: self.combination,
+            baseline,
+            units: Vec::new(),
+        };
+        if !self.goals.is_relative() {
+            return Ok(evaluator);
+        }
+        let search = SeedPlan::new(self.settings.master_seed).search;
+        let seeds = first_seeds(&search, self.settings.seeds.1.div_ceil(2) as usize);
+        let presets = self.presets.iter().map(|preset| &preset.stack);
+        let configurations = Vec::from_iter([baseline].into_iter().chain(presets).cloned());
+        let parts = self.goals.targets.iter().flat_map(|target| &target.parts);
+        let objectives = Vec::from_iter(parts.map(|(objective, _)| *objective));
+        evaluator.relative_to(&configurations, &seeds, &objectives)
+    }
+
+    /// That of the last phase, in which the choice is judged.
+    pub(crate) fn evaluator<'a>(&'a self, table: &'a Table<'a>) -> Result<Evaluator<'a>, Stopped> {
+        self.evaluator_in(self.phases.len(), table)
     }
 
     /// Why the baseline fails on the search seeds, if it does.
@@ -65,29 +75,5 @@ impl SearchCampaign {
             }),
             (_, failure) => Ok(failure),
         }
-    }
-
-    /// The evaluator with the units of the losses, if losses count as multiples of the least that
-    /// the baseline or a preset loses on each scenario. The units are measured on the first half of
-    /// the search seeds.
-    ///
-    /// # Errors
-    /// [`Stopped`].
-    pub(crate) fn with_relative_units<'a>(
-        &self,
-        evaluator: Evaluator<'a>,
-    ) -> Result<Evaluator<'a>, Stopped> {
-        if !self.goals.is_relative() {
-            return Ok(evaluator);
-        }
-        let seeds = SeedPlan::new(self.settings.master_seed).search;
-        let seeds: Vec<Seed> =
-            (0..self.settings.seeds.1.div_ceil(2)).map(|number| seeds.get(number)).collect();
-        let presets = self.presets.iter().map(|preset| preset.stack.clone());
-        let configurations: Vec<Configuration> =
-            std::iter::once(self.genes.base().clone()).chain(presets).collect();
-        let parts = self.goals.targets.iter().flat_map(|target| &target.parts);
-        let objectives: Vec<usize> = parts.map(|(objective, _)| *objective).collect();
-        evaluator.relative_to(&configurations, &seeds, &objectives)
     }
 }

@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use toml::Spanned;
 
-use crate::evaluation::goals::CLIENTS;
+use crate::goals::CLIENTS;
 
 /// An optimization campaign: what is searched, under which faults, for which objectives.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]

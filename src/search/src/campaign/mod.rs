@@ -14,17 +14,17 @@
 mod evaluators;
 pub(crate) mod file;
 mod frozen;
-pub(crate) mod objective;
 pub(crate) mod objectives;
 mod phases;
 mod reader;
-pub(crate) mod risk_measures;
 pub(crate) mod settings;
-pub(crate) mod sizes;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use file::File;
+pub use file::{reference, schema};
+pub(crate) use frozen::Frozen;
 use hms_inputs::effects::no_effect;
 use hms_inputs::input_files::{InputError, StackSource, read};
 use hms_inputs::moved::present_path;
@@ -32,24 +32,21 @@ use hms_inputs::parameters::with_values;
 use hms_inputs::{Inputs, OF_STACK, Paths};
 use hms_machine::Seed;
 use hms_scenario::Problem;
+use hms_settings::Key;
 use hms_stack::{Configuration, Tunable};
 use hms_study::presets::{self, Preset, PresetError};
 use hms_trial::Detail;
+pub use phases::CampaignPhase;
+use reader::Reader;
 use thiserror::Error;
 use toml::Spanned;
 
-use super::evaluation::goals::{DUPLICATES, Goals};
-use super::evaluation::{Combination, NamedScenario};
-use super::genes::{Genes, REACH};
-use crate::campaign::settings::{Settings, StoppingRule};
+use self::settings::{Settings, StoppingRule};
 use crate::genes::space::{Gene, Space};
 use crate::genes::wanted::Wanted;
-use file::File;
-use reader::Reader;
-
-pub use file::{reference, schema};
-pub(crate) use frozen::Frozen;
-pub use phases::CampaignPhase;
+use crate::genes::{Genes, REACH};
+use crate::goals::evaluator::{Combination, NamedScenario};
+use crate::goals::{DUPLICATES, Goals};
 
 /// Why an optimization campaign cannot be read.
 #[derive(Debug, Error)]
@@ -296,7 +293,7 @@ impl SearchCampaign {
         let searched = self
             .genes
             .tunables()
-            .filter(|tunable| tunable.name == "retry.attempts")
+            .filter(|tunable| tunable.name == Key::RetryAttempts.name())
             .filter_map(greatest);
         let shadowed = base.overrides.settings().filter(|(_, name, _)| {
             self.space.genes.iter().any(|gene| gene.scope.is_none() && gene.setting.name == *name)
@@ -334,29 +331,20 @@ impl SearchCampaign {
         let values =
             Vec::from_iter(self.space.genes.iter().map(|gene| (gene.name(), &gene.values)));
         hasher.update(format!("{values:?} {:?}", self.unconstrained).as_bytes());
-        for scenario in &self.scenarios {
-            hasher.update(
-                scenario
-                    .inputs
-                    .with_stack(self.genes.base().clone())
-                    .with_seed(Seed(0))
-                    .run_id()
-                    .as_bytes(),
-            );
-        }
+        let run_id = |scenario: &NamedScenario| {
+            scenario
+                .inputs
+                .with_stack(self.genes.base().clone())
+                .with_seed(Seed(0))
+                .run_id()
+                .to_owned()
+        };
+        hasher.update(String::from_iter(self.scenarios.iter().map(run_id)).as_bytes());
         for phase in &self.phases {
             hasher.update(&phase.generation.to_le_bytes());
-            for scenario in &phase.scenarios {
-                hasher.update(
-                    scenario
-                        .inputs
-                        .with_stack(self.genes.base().clone())
-                        .with_seed(Seed(0))
-                        .run_id()
-                        .as_bytes(),
-                );
-            }
+            hasher.update(String::from_iter(phase.scenarios.iter().map(run_id)).as_bytes());
         }
+
         for preset in &self.presets {
             hasher.update(preset.name.as_bytes());
             hasher.update(hms_trial::render_stack(&preset.stack).as_bytes());

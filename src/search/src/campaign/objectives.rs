@@ -10,14 +10,11 @@ use hms_trial::{DEFINITIONS, Unit};
 use toml::Spanned;
 
 use super::file::File;
-use super::objective::Objective;
 use super::reader::Reader;
-use super::risk_measures;
-use crate::evaluation::goals::{CLIENTS, Constraint, DUPLICATES, Goals, STANDING, Target};
-use crate::evaluation::limits;
-
-/// Name of the weighted sum among objectives.
-pub(crate) const COST: &str = "cost";
+use crate::goals::objective::{COST, Objective};
+use crate::goals::{
+    CLIENTS, Constraint, DUPLICATES, Goals, STANDING, Target, limits, risk_measures,
+};
 
 impl Reader<'_> {
     /// The place of an objective; a problem if there is none of that name.

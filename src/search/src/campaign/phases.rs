@@ -2,7 +2,7 @@
 //! load or other latencies.
 
 use super::SearchCampaign;
-use crate::evaluation::NamedScenario;
+use crate::goals::evaluator::NamedScenario;
 
 /// Conditions from a generation on.
 #[derive(Clone, Debug)]

@@ -15,8 +15,8 @@ use hms_stack::{Configuration, Tunable, Value};
 
 use super::file::{AlgorithmName, Combine, File, RaceName, TopologyName};
 use super::{Settings, StoppingRule};
-use crate::evaluation::Combination;
 use crate::genes::Range;
+use crate::goals::evaluator::Combination;
 
 /// Components and parameters that are searched only if a campaign names them: in most scenarios
 /// they change nothing for clients, or they describe a system and are no choice.
@@ -280,9 +280,6 @@ impl Reader<'_> {
             )
         });
         Settings {
-            sizes: super::sizes::Sizes::default(),
-            has_episodes: false,
-            scale: 1,
             algorithm: search.algorithm,
             population: search.population as usize,
             generations: u64::from(search.generations),

@@ -4,13 +4,12 @@ use hms_evolve::algorithms::Migration;
 use hms_machine::Seed;
 
 use super::file::AlgorithmName;
-use super::sizes::Sizes;
 
 /// Fewer pairs never give p ≤ 0.05: with all differences of one sign, the two-sided sign-flip test
 /// gives 2 / 2^n (before any correction).
 pub(crate) const PAIRS_MIN: usize = 6;
-/// Held-out seeds of the scenario, and of each other condition.
-pub(crate) const HELD_OUT_SEEDS: (usize, usize) = (40, 8);
+/// Held-out seeds of the scenario.
+pub(crate) const HELD_OUT_SEEDS: usize = 40;
 /// Seeds that a candidate must run to join the population.
 pub(crate) const SEARCH_SEEDS: usize = 10;
 /// The most search seeds. More expose a leader that only suits the seeds so far.
@@ -19,24 +18,8 @@ pub(crate) const SEARCH_SEEDS_MAX: usize = 30;
 pub(crate) const OFFSPRING: usize = 16;
 /// The most seeds on which candidates meet the faults of a known weakness.
 pub(crate) const FAULT_SEEDS: usize = 3;
-/// Seeds of the scenario, and of each other condition, on which the winner is chosen.
-pub(crate) const VALIDATION_SEEDS: (usize, usize) = (12, 3);
-
-/// The search trials for each unit of [`Settings::scale`], and its greatest value.
-const TRIALS_PER_SCALE: u64 = 1_000;
-const SCALE_MAX: u64 = 4;
-/// For each unit of it: the episodes that a member of the population runs at first, and those of
-/// the choice.
-const EPISODES: (usize, u64) = (18, 27);
-/// The assumed values that are tried at both ends of their range.
-pub(crate) const SUSPECTED_VALUES: usize = 3;
-
-/// After a search on a scaled model: the fewest held-out seeds without and with episodes, and the
-/// factor by which they may grow.
-pub(crate) const CASES_MIN: (usize, usize) = (12, 36);
-pub(crate) const CASES_GROWTH_MAX: usize = 4;
-/// Those of each other condition. One such run has as many requests as many small ones.
-const OTHER_CASES: usize = 2;
+/// Seeds of the scenario on which the winner is chosen.
+pub(crate) const VALIDATION_SEEDS: usize = 12;
 
 /// Numbers of a search.
 #[derive(Clone, Debug)]
@@ -65,11 +48,6 @@ pub struct Settings {
     pub validation: u64,
     /// Seeds of the verdict.
     pub held_out: u64,
-    /// Whether each seed is one episode.
-    pub(crate) has_episodes: bool,
-    /// The factor of all numbers of seeds.
-    pub(crate) scale: usize,
-    pub(crate) sizes: Sizes,
 }
 
 /// When a candidate is stopped early.
@@ -102,32 +80,9 @@ impl Settings {
             master_seed,
             seeds: (1, SEARCH_SEEDS_MAX as u64),
             stopping_rule: StoppingRule::Halving,
-            validation: VALIDATION_SEEDS.0 as u64,
-            held_out: HELD_OUT_SEEDS.0 as u64,
-            has_episodes: false,
-            scale: 1,
-            sizes: Sizes::default(),
+            validation: VALIDATION_SEEDS as u64,
+            held_out: HELD_OUT_SEEDS as u64,
         }
-    }
-
-    /// The same for a scenario with episodes. They are short and differ much, so it takes more of
-    /// them, as far as the trials allow.
-    pub(crate) fn with_episodes(self) -> Settings {
-        let scale = (self.trials.unwrap_or(0) / TRIALS_PER_SCALE).clamp(1, SCALE_MAX);
-        Settings {
-            seeds: (scale, scale * self.seeds.1),
-            // On a scaled model, only the choice sees a larger size.
-            validation: scale.max(if self.sizes.are_scaled() { 2 } else { 1 }) * EPISODES.1,
-            held_out: scale * self.held_out,
-            has_episodes: true,
-            scale: scale as usize,
-            ..self
-        }
-    }
-
-    /// The seeds on which the ends of an assumed range are compared.
-    pub(crate) fn sensitivity_seeds(&self) -> usize {
-        self.scale * EPISODES.0 / 2
     }
 
     pub(crate) fn is_guided(&self) -> bool {
@@ -137,8 +92,7 @@ impl Settings {
 
     /// The seeds that a candidate must run to join the population.
     pub(crate) fn member_seeds(&self) -> usize {
-        let seeds = if self.has_episodes { self.scale * EPISODES.0 } else { SEARCH_SEEDS };
-        seeds.clamp(self.seeds.0 as usize, self.seeds.1 as usize)
+        SEARCH_SEEDS.clamp(self.seeds.0 as usize, self.seeds.1 as usize)
     }
 
     /// About how many trials the generations take on so many scenarios.
@@ -153,43 +107,6 @@ impl Settings {
         self.generations
             .saturating_mul(generation * scenarios as u64)
             .min(self.trials.unwrap_or(u64::MAX))
-    }
-
-    /// The search seeds, with those that the stress test needs.
-    pub(crate) fn search_seeds(&self) -> usize {
-        FAULT_SEEDS.max(self.seeds.1 as usize)
-    }
-
-    /// The validation seeds of the scenario, and of each other condition.
-    pub(crate) fn validation_seeds(&self) -> (usize, usize) {
-        let all = self.validation as usize;
-        (
-            all,
-            (all * VALIDATION_SEEDS.1)
-                .div_ceil(VALIDATION_SEEDS.0)
-                .min(self.scale * VALIDATION_SEEDS.1),
-        )
-    }
-
-    /// The held-out seeds on which the faults of the stress test are compared.
-    pub(crate) fn stress_seeds(&self) -> usize {
-        if self.sizes.are_scaled() { HELD_OUT_SEEDS.1 } else { self.held_out_seeds().1 }
-    }
-
-    /// The held-out seeds of the scenario, and of each other condition.
-    pub(crate) fn held_out_seeds(&self) -> (usize, usize) {
-        if self.sizes.are_scaled() {
-            return (if self.has_episodes { CASES_MIN.1 } else { CASES_MIN.0 }, OTHER_CASES);
-        }
-        let all = self.held_out as usize;
-        (
-            all,
-            if all < HELD_OUT_SEEDS.0 {
-                all.min(PAIRS_MIN)
-            } else {
-                self.scale.div_ceil(2) * HELD_OUT_SEEDS.1
-            },
-        )
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use hms_scenario::model::Scenario;
-use hms_settings::Setting;
+use hms_settings::{Key, Setting};
 use hms_stack::{Configuration, Value};
 use hms_trial::settings::{self, Scope};
 
@@ -11,14 +11,14 @@ use hms_trial::settings::{self, Scope};
 /// or than today. Three attempts at two tiers stay within it, and so do two at three.
 const ATTEMPTS_MAX: u64 = 10;
 /// The conditions under which a retry follows an attempt that has arrived.
-const REPEATS_CALLS: [&str; 4] =
-    ["retry.errors", "retry.timeouts", "retry.resets", "retry.unavailable"];
+const REPEATS_CALLS: [Key; 4] =
+    [Key::RetryErrors, Key::RetryTimeouts, Key::RetryResets, Key::RetryUnavailable];
 
 /// The positions of a service and of its operation.
 type Target = (usize, usize);
 
 pub(crate) fn adds_attempts(setting: &Setting) -> bool {
-    setting.is_retry_condition() || setting.name == "retry.attempts"
+    setting.is_retry_condition() || setting.is(Key::RetryAttempts)
 }
 
 /// Whether a stack exceeds [`ATTEMPTS_MAX`].
@@ -46,12 +46,12 @@ pub(crate) fn most_attempts(scenario: &Scenario, stack: &Configuration) -> BTree
     let mut most = BTreeMap::new();
     while let Some((caller, target, calls)) = open.pop() {
         let scope = scope_between(scenario, caller, target);
-        let setting = |name: &str| settings::effective(scenario, stack, &scope, name);
-        let repeats = REPEATS_CALLS.iter().any(|name| setting(name) == Some(Value::Switch(true)));
-        let attempts = match setting("retry.attempts") {
+        let setting = |key: Key| settings::effective(scenario, stack, &scope, key.name());
+        let repeats = REPEATS_CALLS.iter().any(|key| setting(*key) == Some(Value::Switch(true)));
+        let attempts = match setting(Key::RetryAttempts) {
             Some(Value::Integer(count)) if repeats => {
                 let is_once_each =
-                    setting("balancing.retry_target") == Some(Value::Choice("untried_only"));
+                    setting(Key::BalancingRetryTarget) == Some(Value::Choice("untried_only"));
                 let replicas = scenario.services[target.0].replicas;
                 calls.saturating_mul(if is_once_each { count.min(replicas) } else { count }.into())
             }

@@ -19,6 +19,7 @@ pub(crate) mod traced;
 pub(crate) mod wanted;
 mod workloads;
 
+pub(crate) use conflicts::repair;
 use hms_evolve::genome::Record;
 use hms_evolve::genome::record::{
     Condition, Domain, Gene, GeneError, Scale as GeneScale, Value as GeneValue,
@@ -26,9 +27,8 @@ use hms_evolve::genome::record::{
 use hms_inputs::effects::dependencies::{Dependence, dependence, switch_of};
 use hms_inputs::parameters::{number, parameters, with_values};
 use hms_machine::Duration;
+use hms_settings::Key;
 use hms_stack::{Configuration, Scale, Tunable, Value};
-
-pub(crate) use conflicts::repair;
 
 /// End of the logarithmic part of a range that includes zero: below this share of the greatest
 /// value, a gene means zero.
@@ -288,7 +288,8 @@ fn domain(
         let at = number(value).unwrap_or(0.0);
         // Zero has no multiples: a number with the value zero may take any value.
         // An unset start timeout, though, is a minute for most services.
-        let usual = if at == 0.0 && tunable.name == "supervisor.start_timeout" { 60.0 } else { at };
+        let usual =
+            if at == 0.0 && tunable.name == Key::SupervisorStartTimeout.name() { 60.0 } else { at };
         let high = if usual > 0.0 { (usual * reach).min(most) } else { most };
         let low = if tunable.scale == Scale::Logarithmic && at > 0.0 {
             (at / reach).max(least)

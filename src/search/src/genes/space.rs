@@ -10,10 +10,10 @@ use std::sync::Arc;
 
 use hms_inputs::Inputs;
 use hms_inputs::parameters::{number, value_of};
-use hms_machine::protocol::{is_envoy, operation_of};
+use hms_machine::protocol::operation_of;
 use hms_machine::{Duration, ServiceId};
 use hms_scenario::model::{CallPolicy, Fixed, Operation, Scenario};
-use hms_settings::{Level, Setting, Values};
+use hms_settings::{Key, Level, Setting, System, Values};
 use hms_stack::{Configuration, Value};
 use hms_trial::settings::{self, Scope};
 
@@ -206,21 +206,21 @@ impl Space {
             let wire = self.scenario.services[call.to].wire(call.operation);
             let is_fixed = |fixed: &Fixed| match fixed {
                 Fixed::All => true,
-                Fixed::Balancing => setting.name == "balancing.choice",
+                Fixed::Balancing => setting.is(Key::BalancingChoice),
                 Fixed::Retries => setting.is_retry_condition(),
             };
             if self.scenario.services[call.to].fixed.iter().any(is_fixed) {
                 return false;
             }
             // Users do not run the application's library.
-            if system == Some("resilience4j")
+            if system == Some(System::Resilience4j)
                 && self.scenario.loads.iter().any(|load| load.name == call.from)
             {
                 return false;
             }
             // Another of the baseline's systems might apply it, but the export is for this one.
             settings::can_act(&self.scenario, &self.baseline, &scope, setting.name)
-                && system.is_none_or(|system| wire.obstacle(system, setting.name).is_none())
+                && system.is_none_or(|system| wire.obstacle(system.name(), setting.name).is_none())
         };
         let acting: BTreeSet<usize> =
             (0..calls.len()).filter(|call| can_act(&calls[*call])).collect();
@@ -235,7 +235,7 @@ impl Space {
             let has_writes = members.iter().any(|call| calls[*call].is_write);
             let of_reads = (has_writes && setting.decides_retries()).then(|| (&all & &reads, true));
             let mut groups = Vec::from_iter([(members, false)].into_iter().chain(of_reads));
-            if scope == Scope::ALL_CALLS && setting.name == "timeout" {
+            if scope == Scope::ALL_CALLS && setting.is(Key::Timeout) {
                 for (members, reads_only) in groups.clone() {
                     groups.extend(
                         self.faster_callees(setting, &members).map(|group| (group, reads_only)),
@@ -360,7 +360,7 @@ impl Space {
     }
 
     /// Whether a call only reads, and can get a setting without any write of its callee.
-    fn is_routable_read(&self, call: &Call, setting: &Setting, system: Option<&str>) -> bool {
+    fn is_routable_read(&self, call: &Call, setting: &Setting, system: Option<System>) -> bool {
         let mut writes = self.calls.iter().filter(|other| other.to == call.to && other.is_write);
         writes.all(|write| {
             system.is_none_or(|system| setting.is_per_route_in(system))
@@ -370,9 +370,9 @@ impl Space {
     }
 
     /// Whether a system can tell two calls to one service apart.
-    fn can_tell_apart(&self, system: Option<&str>, one: &Call, other: &Call) -> bool {
+    fn can_tell_apart(&self, system: Option<System>, one: &Call, other: &Call) -> bool {
         let callee = &self.scenario.services[one.to];
-        let knows_names = matches!(system, None | Some("grpc"));
+        let knows_names = matches!(system, None | Some(System::Grpc));
         self.operation_of(one) != self.operation_of(other)
             && (knows_names
                 || callee.wire(one.operation).is_distinct_from(&callee.wire(other.operation)))
@@ -383,15 +383,15 @@ impl Space {
     }
 
     /// Whether the files of a system can name the calls of a scope, and no others.
-    fn can_select(&self, system: &str, scope: &Scope, members: &BTreeSet<usize>) -> bool {
+    fn can_select(&self, system: System, scope: &Scope, members: &BTreeSet<usize>) -> bool {
         let Scope::Calls { from, operation, .. } = scope else { return true };
         let Some(own) = members.first().map(|call| &self.calls[*call]) else { return false };
         self.calls.iter().filter(|other| other.to == own.to).all(|other| {
             let needs_caller = from.is_some() && other.from != own.from;
             let needs_route =
                 operation.is_some() && self.operation_of(other) != self.operation_of(own);
-            let lacks_route = is_envoy(system) && !self.can_tell_apart(Some(system), own, other);
-            !((needs_caller && system == "envoy") || (needs_route && lacks_route))
+            let lacks_route = system.is_envoy() && !self.can_tell_apart(Some(system), own, other);
+            !((needs_caller && system == System::Envoy) || (needs_route && lacks_route))
         })
     }
 
@@ -608,6 +608,22 @@ impl Space {
             Some(child)
         };
         self.listed(changes).into_iter().filter_map(widen).collect()
+    }
+
+    /// The candidate with one change on a part of its calls, the largest parts first.
+    pub(crate) fn narrowed(&self, changes: &Changes, gene: usize) -> Vec<Changes> {
+        let wide = &self.genes[gene];
+        let value = wide.values[changes[&gene]];
+        let mut parts =
+            Vec::from_iter(self.genes.iter().enumerate().filter(|(_, part)| wide.covers(part)));
+        parts.sort_by_key(|(_, part)| Reverse(part.calls.len()));
+        let child = |(at, part): (usize, &Gene)| {
+            let mut child = changes.clone();
+            child.remove(&gene);
+            child.insert(at, part.values.iter().position(|own| *own == value)?);
+            Some(child)
+        };
+        parts.into_iter().filter_map(child).collect()
     }
 
     fn is_safe(&self, stack: &Configuration, scope: &Scope) -> bool {

@@ -2,7 +2,7 @@
 
 use hms_machine::Duration;
 use hms_scenario::model::{Operation, Scenario, Service};
-use hms_settings::Setting;
+use hms_settings::{Key, Setting};
 use hms_stack::Value;
 
 /// A new timeout or limit lies this many times above what the traces show, since they cover only
@@ -13,8 +13,8 @@ const CUT_MAX: f64 = 0.001;
 
 /// The time after which this value ends a call, if it does.
 pub(crate) fn time_limit(setting: &Setting, value: Value) -> Option<Duration> {
-    match (setting.name, value) {
-        ("timeout" | "deadline", Value::Duration(time)) => Some(time),
+    match (setting.key()?, value) {
+        (Key::Timeout | Key::Deadline, Value::Duration(time)) => Some(time),
         _ => None,
     }
 }
@@ -46,9 +46,9 @@ pub(crate) fn limit_and_peak(
     service: &Service,
 ) -> Option<(f64, f64)> {
     let Value::Integer(limit) = value else { return None };
-    let copies = match setting.name {
-        "connections.per_service" | "bulkhead.caller" => 1,
-        "connections.per_replica" => service.replicas,
+    let copies = match setting.key()? {
+        Key::ConnectionsPerService | Key::BulkheadCaller => 1,
+        Key::ConnectionsPerReplica => service.replicas,
         _ => return None,
     };
     Some((f64::from(limit) * f64::from(copies), f64::from(service.traced.as_ref()?.peak.max(1))))

@@ -12,7 +12,7 @@ use hms_study::presets::Preset;
 
 use super::space::{Changes, Gene, Space};
 use super::{Genes, Range, values_within};
-use crate::evaluation::NamedScenario;
+use crate::goals::evaluator::NamedScenario;
 
 /// The weight of a parameter that is a gene only as part of its component, and is not among the
 /// main settings. There are several times as many of these, and few of them matter.

@@ -4,6 +4,7 @@
 use hms_inputs::parameters::number;
 use hms_machine::{Duration, ServiceId};
 use hms_scenario::model::{EpisodeKind, FaultKind, Scenario, Service};
+use hms_settings::Key;
 use hms_stack::supervisor::deployment::UpdateStrategy;
 use hms_stack::{Configuration, Value};
 use hms_trial::settings::replaces_pods;
@@ -42,39 +43,43 @@ impl<'a> Workload<'a> {
             && (deployment.max_unavailable_pods > 0
                 || deployment.max_unavailable_percent * self.service.most_replicas() >= 100
                 || deployment.max_surge_percent + deployment.max_surge_pods == 0);
-        match name {
+        match Key::named(name) {
             // Kubernetes rejects a sleep beyond the grace period.
-            "deployment.pre_stop_seconds" => {
+            Some(Key::DeploymentPreStop) => {
                 self.is_released() && new > old && new <= supervisor.shutdown.as_secs_f64()
             }
-            "supervisor.shutdown" => self.is_released() && new > old && self.may_cut_requests(),
-            "deployment.strategy" => has_strategy && value != Value::Choice("recreate"),
-            "deployment.max_surge_percent" => loses_pods && deployment.max_surge_pods == 0,
-            "deployment.max_surge_pods" => loses_pods && old > 0.0,
-            "deployment.max_unavailable_percent" => {
+            Some(Key::SupervisorShutdown) => {
+                self.is_released() && new > old && self.may_cut_requests()
+            }
+            Some(Key::DeploymentStrategy) => has_strategy && value != Value::Choice("recreate"),
+            Some(Key::MaxSurgePercent) => loses_pods && deployment.max_surge_pods == 0,
+            Some(Key::MaxSurgePods) => loses_pods && old > 0.0,
+            Some(Key::MaxUnavailablePercent) => {
                 loses_pods && deployment.max_unavailable_pods == 0 && new < old
             }
-            "deployment.max_unavailable_pods" => {
+            Some(Key::MaxUnavailablePods) => {
                 loses_pods && new < old && (new > 0.0 || deployment.max_unavailable_percent == 0)
             }
-            "deployment.eviction_seconds" => {
+            Some(Key::DeploymentEviction) => {
                 !is_stateful
                     && self.loses_a_host_for(endpoints.node_grace + Duration::from_secs_f64(new))
             }
-            "probes.startup_failure_threshold" => {
+            Some(Key::StartupFailureThreshold) => {
                 new > old
                     && probes
                         .time_to_start()
                         .is_some_and(|time| time < self.scenario.slow_startup(self.id))
             }
-            "probes.readiness_dependencies" => {
+            Some(Key::ReadinessDependencies) => {
                 probes.readiness && new < old && !self.service.readiness_needs.is_empty()
             }
-            "memory.limit_mib" => new > old && new <= MEMORY_FACTOR_MAX * old && self.may_fill(old),
+            Some(Key::MemoryLimitMib) => {
+                new > old && new <= MEMORY_FACTOR_MAX * old && self.may_fill(old)
+            }
             _ if name.starts_with("autoscaler.") => self.service.autoscaler.is_some(),
             // No export adds these probes, since it does not know what to ask.
-            _ if name.starts_with("probes.liveness") => probes.liveness,
-            _ if name.starts_with("probes.readiness") => probes.readiness,
+            _ if name.starts_with(Key::Liveness.name()) => probes.liveness,
+            _ if name.starts_with(Key::Readiness.name()) => probes.readiness,
             _ => true,
         }
     }

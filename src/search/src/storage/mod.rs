@@ -14,13 +14,14 @@
 pub(crate) mod no_recommendation;
 pub(crate) mod tables;
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use hms_inputs::files::{self, FileError};
 use hms_inputs::lock::Lock;
 use hms_results::{ResultsError, check_writable};
+use hms_study::outcomes::Stopped;
+use hms_study::runner::ThreadError;
 use thiserror::Error;
 
 const CAMPAIGN: &str = "campaign.toml";
@@ -142,8 +143,8 @@ pub enum EvolveError {
     #[error(transparent)]
     Results(#[from] ResultsError),
     /// Threads cannot be started.
-    #[error("{0}")]
-    Threads(String),
+    #[error(transparent)]
+    Threads(#[from] ThreadError),
     /// The time limit of a campaign has left no room for its verdict.
     #[error("the time is up before the verdict: {} keeps all trials; the same command with --resume continues{}", folder.display(), so_far(best.as_deref()))]
     TimeUp {
@@ -168,6 +169,12 @@ pub(crate) fn holds_scenario(folder: &Path, identity: &str) -> bool {
 }
 
 /// Names the best configuration so far.
+impl From<Stopped> for EvolveError {
+    fn from(Stopped: Stopped) -> Self {
+        EvolveError::Interrupted
+    }
+}
+
 fn so_far(best: Option<&Path>) -> String {
     best.map_or_else(String::new, |best| {
         format!("\nthe best so far, on the seeds of the search alone: {}", best.display())

@@ -1,10 +1,11 @@
-//! The names of the tables of a search, and how their columns are made and written.
+//! The names of the tables of a search, and how they are made and written.
 
-use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::Path;
 
+use hms_inputs::parameters::number;
 use hms_results::{About, ResultsError, Role, write_frame};
+use hms_stack::Value;
 use polars::prelude::*;
 
 /// Every candidate that was measured.
@@ -14,77 +15,85 @@ pub const GENERATIONS: &str = "generations.parquet";
 /// The finalists.
 pub const FRONT: &str = "front.parquet";
 
-pub(crate) type Columns = Vec<(Column, About)>;
-
-fn about(name: &str, unit: &str, help: &str) -> About {
-    About { name: name.to_owned(), unit: unit.to_owned(), help: help.to_owned(), role: None }
-}
-
-pub(crate) fn numbers(
-    name: &str,
-    unit: &str,
-    help: &str,
-    values: impl IntoIterator<Item = Option<f64>>,
-) -> (Column, About) {
-    (
-        Float64Chunked::from_iter_options(name.into(), values.into_iter()).into_column(),
-        about(name, unit, help),
-    )
-}
-
-pub(crate) fn counts(
-    name: &str,
-    help: &str,
-    values: impl IntoIterator<Item = Option<u64>>,
-) -> (Column, About) {
-    (
-        UInt64Chunked::from_iter_options(name.into(), values.into_iter()).into_column(),
-        about(name, "count", help),
-    )
-}
-
-pub(crate) fn texts<'a>(
-    name: &str,
-    help: &str,
-    values: impl IntoIterator<Item = Option<&'a str>>,
-) -> (Column, About) {
-    (
-        StringChunked::from_iter_options(name.into(), values.into_iter()).into_column(),
-        about(name, "", help),
-    )
-}
-
-pub(crate) fn switches(
-    name: &str,
-    help: &str,
-    values: impl IntoIterator<Item = bool>,
-) -> (Column, About) {
-    let values = values.into_iter().map(Some);
-    (BooleanChunked::from_iter_options(name.into(), values).into_column(), about(name, "", help))
-}
-
-/// The column with its role in the search.
-pub(crate) fn as_role(role: Role, (column, about): (Column, About)) -> (Column, About) {
-    (column, About { role: Some(role), ..about })
-}
-
-/// Writes a table, completely or not at all. Of two columns with one name, the first counts.
-pub(crate) fn write(
-    folder: &Path,
-    file: &str,
+/// A table in the making. Each column is a function of the position of a row.
+pub(crate) struct Frame {
     rows: usize,
-    mut columns: Columns,
-    sorted_by: &[&str],
-) -> Result<(), ResultsError> {
-    let mut names = BTreeSet::new();
-    columns.retain(|(column, _)| names.insert(column.name().clone()));
-    let (columns, about): (Vec<Column>, Vec<About>) = columns.into_iter().unzip();
-    let mut frame =
-        DataFrame::new(rows, columns).expect("columns of one length with distinct names");
-    let (partial, place) = (folder.join(format!(".{file}.partial")), folder.join(file));
-    let sink = File::create(&partial).map_err(ResultsError::io("write", &partial))?;
-    let name = file.strip_suffix(".parquet").unwrap_or(file);
-    write_frame(&sink, name, &mut frame, &about, sorted_by).map_err(ResultsError::table(&place))?;
-    sink.sync_all().map_err(ResultsError::io("write", &partial))?;
-    std::fs::rename(&partial, &place).map_err(ResultsError::io("put in place", &place))
+    columns: Vec<(Column, About)>,
+    /// The role in the search of the columns that are added from now on.
+    pub(crate) role: Option<Role>,
+}
+
+impl Frame {
+    pub(crate) fn new(rows: usize) -> Frame {
+        Frame { rows, columns: Vec::new(), role: None }
+    }
+
+    /// Of two columns with one name, the first counts.
+    fn add(&mut self, name: &str, unit: &str, help: &str, values: impl IntoColumn) {
+        if self.columns.iter().all(|(_, about)| about.name != name) {
+            let [name, unit, help] = [name, unit, help].map(str::to_owned);
+            let column = values.into_column().with_name(name.as_str().into());
+            self.columns.push((column, About { name, unit, help, role: self.role }));
+        }
+    }
+
+    pub(crate) fn numbers(
+        &mut self,
+        name: &str,
+        unit: &str,
+        help: &str,
+        of: impl Fn(usize) -> Option<f64>,
+    ) {
+        self.add(name, unit, help, Float64Chunked::from_iter((0..self.rows).map(of)));
+    }
+
+    pub(crate) fn counts(&mut self, name: &str, help: &str, of: impl Fn(usize) -> Option<u64>) {
+        self.add(name, "count", help, UInt64Chunked::from_iter((0..self.rows).map(of)));
+    }
+
+    pub(crate) fn texts(&mut self, name: &str, help: &str, of: impl Fn(usize) -> Option<String>) {
+        self.add(name, "", help, StringChunked::from_iter((0..self.rows).map(of)));
+    }
+
+    pub(crate) fn switches(&mut self, name: &str, help: &str, of: impl Fn(usize) -> bool) {
+        self.add(name, "", help, BooleanChunked::from_iter((0..self.rows).map(of).map(Some)));
+    }
+
+    /// The values of a parameter, which are of the same kind as `example`.
+    pub(crate) fn parameter(
+        &mut self,
+        name: &str,
+        help: &str,
+        example: Value,
+        of: impl Fn(usize) -> Option<Value>,
+    ) {
+        self.role = Some(Role::Parameter);
+        let choice =
+            |value| if let Value::Choice(name) = value { Some(name.to_owned()) } else { None };
+        match example {
+            Value::Choice(_) => self.texts(name, help, |row| choice(of(row)?)),
+            Value::Duration(_) => self.numbers(name, "s", help, |row| number(of(row)?)),
+            _ => self.numbers(name, "", help, |row| number(of(row)?)),
+        }
+        self.role = None;
+    }
+
+    /// Writes it, completely or not at all.
+    pub(crate) fn write(
+        self,
+        folder: &Path,
+        file: &str,
+        sorted_by: &[&str],
+    ) -> Result<(), ResultsError> {
+        let (columns, about): (Vec<Column>, Vec<About>) = self.columns.into_iter().unzip();
+        let mut frame =
+            DataFrame::new(self.rows, columns).expect("columns of one length with distinct names");
+        let (partial, place) = (folder.join(format!(".{file}.partial")), folder.join(file));
+        let sink = File::create(&partial).map_err(ResultsError::io("write", &partial))?;
+        let name = file.strip_suffix(".parquet").unwrap_or(file);
+        write_frame(&sink, name, &mut frame, &about, sorted_by)
+            .map_err(ResultsError::table(&place))?;
+        sink.sync_all().map_err(ResultsError::io("write", &partial))?;
+        std::fs::rename(&partial, &place).map_err(ResultsError::io("put in place", &place))
+    }
 }

@@ -4,16 +4,12 @@ use std::collections::BTreeMap;
 
 use hms_inputs::Inputs;
 use hms_machine::Seed;
+use hms_study::outcomes::{Reading, Size, Table};
 use serde::Serialize;
 
 use super::faults::{FaultSpace, Faults};
 use super::problem::StressError;
-use crate::evaluation::Evaluator;
-use crate::evaluation::reading::Reading;
-use crate::evaluation::size::Size;
 
-/// A run has collapsed if it ends with less than this share of the usual successful requests.
-const GOODPUT_MIN: f64 = 0.5;
 /// With fewer successful requests at the end of a run without faults, a collapse cannot be detected.
 const REQUESTS_MIN: f64 = 15.0;
 /// Without SLOs, faults may add this much to the error rate.
@@ -38,12 +34,13 @@ pub(super) struct Damage {
     /// Positions of the watched SLOs that were missed.
     pub(super) missed: Vec<usize>,
     misses_objective: bool,
+    has_collapsed: bool,
 }
 
 impl Damage {
     pub(super) fn has(&self, effect: Effect) -> bool {
         match effect {
-            Effect::Collapse => self.goodput < GOODPUT_MIN,
+            Effect::Collapse => self.has_collapsed,
             Effect::MissedSlo => self.misses_objective,
         }
     }
@@ -62,7 +59,7 @@ impl Damage {
 /// The trials of a stress search.
 pub(super) struct Probe<'a> {
     pub(super) space: &'a FaultSpace,
-    evaluator: &'a Evaluator<'a>,
+    table: &'a Table<'a>,
     /// The runs without faults.
     calm: BTreeMap<Seed, Reading>,
     /// Positions of the SLOs that all of them meet.
@@ -73,23 +70,21 @@ impl<'a> Probe<'a> {
     /// Runs the scenario without faults on all seeds that will be used.
     pub(super) fn new(
         space: &'a FaultSpace,
-        evaluator: &'a Evaluator<'a>,
+        table: &'a Table<'a>,
         seeds: &[Seed],
     ) -> Result<Self, StressError> {
         let inputs = space.inputs(&[], 1.0)?;
         let runs: Vec<Inputs> = seeds.iter().map(|seed| inputs.with_seed(*seed)).collect();
         let readings: Result<Vec<Reading>, String> =
-            evaluator.read(&runs, Size::Whole)?.into_iter().collect();
+            table.read(&runs, Size::Whole)?.into_iter().collect();
         let readings = readings
             .map_err(|why| StressError::Failed(format!("a run without faults fails: {why}")))?;
         let slos = &inputs.scenario().slos;
         let is_met = |at: &usize| {
-            readings
-                .iter()
-                .all(|one| one.slos()[*at].is_none_or(|value| slos[*at].goal.kept(value)))
+            readings.iter().all(|one| one.slos[*at].is_none_or(|value| slos[*at].goal.kept(value)))
         };
         let watched = (0..slos.len()).filter(is_met).collect();
-        Ok(Probe { space, evaluator, calm: seeds.iter().copied().zip(readings).collect(), watched })
+        Ok(Probe { space, table, calm: seeds.iter().copied().zip(readings).collect(), watched })
     }
 
     /// The mean error rate without faults.
@@ -108,11 +103,11 @@ impl<'a> Probe<'a> {
     }
 
     fn has_collapsed(&self, calm: &Reading) -> bool {
-        self.can_detect_collapse() && calm.late_goodput() < 0.5 * GOODPUT_MIN * self.best_goodput()
+        self.can_detect_collapse() && calm.impact.has_collapsed()
     }
 
     fn best_goodput(&self) -> f64 {
-        self.calm.values().map(Reading::late_goodput).fold(0.0, f64::max)
+        self.calm.values().map(late_successes).fold(0.0, f64::max)
     }
 
     /// The damage of each of these faults on its seed, at a multiple of the load; `None` where the
@@ -126,7 +121,7 @@ impl<'a> Probe<'a> {
         for (faults, seed) in trials {
             runs.push(self.space.inputs(faults, load)?.with_seed(*seed));
         }
-        let readings = self.evaluator.read(&runs, Size::Whole)?.into_iter().zip(trials);
+        let readings = self.table.read(&runs, Size::Whole)?.into_iter().zip(trials);
         Ok(readings.map(|(one, (_, seed))| Some(self.judge(&one.ok()?, *seed, load))).collect())
     }
 
@@ -168,17 +163,29 @@ impl<'a> Probe<'a> {
     fn judge(&self, reading: &Reading, seed: Seed, load: f64) -> Damage {
         let (calm, slos) = (&self.calm[&seed], &self.space.original.scenario().slos);
         let is_missed =
-            |at: &usize| reading.slos()[*at].is_some_and(|value| !slos[*at].goal.kept(value));
+            |at: &usize| reading.slos[*at].is_some_and(|value| !slos[*at].goal.kept(value));
         let missed: Vec<usize> = self.watched.iter().copied().filter(is_missed).collect();
         let misses_objective = if self.watched.is_empty() {
             reading.error_rate() > calm.error_rate() + ERROR_RATE_MAX
         } else {
             !missed.is_empty()
         };
-        let usual = load * calm.late_goodput();
+        let usual = load * late_successes(calm);
         // A run that collapses anyway says nothing about the faults.
         let can_judge = self.can_detect_collapse() && !self.has_collapsed(calm);
-        let goodput = if can_judge { reading.late_goodput() / usual } else { 1.0 };
-        Damage { error_rate: reading.error_rate(), goodput, missed, misses_objective }
+        let goodput = if can_judge { late_successes(reading) / usual } else { 1.0 };
+        let has_collapsed = can_judge && reading.impact.collapses_unlike(&calm.impact);
+        Damage {
+            error_rate: reading.error_rate(),
+            goodput,
+            missed,
+            misses_objective,
+            has_collapsed,
+        }
     }
+}
+
+/// The requests that succeeded at the end of a run.
+fn late_successes(reading: &Reading) -> f64 {
+    reading.impact.entries.iter().map(|entry| entry.late_successes).sum()
 }

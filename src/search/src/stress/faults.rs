@@ -10,10 +10,10 @@ use hms_inputs::{InputError, Inputs, Texts};
 use hms_machine::Duration;
 use hms_machine::format::compact;
 use hms_scenario::model::Scenario;
+use hms_study::units::{percent, time_text};
 use toml::{Table, Value};
 
 use crate::alterations::{scale_load, table};
-use crate::units::{percent, time_text};
 
 /// Strength and duration are multiples of the budget's divided by this.
 pub(crate) const LEVELS: u8 = 20;

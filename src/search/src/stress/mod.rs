@@ -31,4 +31,4 @@ pub use faults::Budget;
 pub use files::{BOUNDARY, check_folder, write};
 pub use problem::{StressError, StressProblem};
 pub use result::{Find, StressResult};
-pub use run::{Strategy, stress, trials_to_collapse};
+pub use run::stress;

@@ -6,11 +6,12 @@ use hms_inputs::files::FileError;
 use hms_inputs::{InputError, Inputs};
 use hms_machine::Duration;
 use hms_machine::format::compact;
+use hms_sim::world::LATE_WINDOW;
+use hms_study::outcomes::Stopped;
+use hms_study::runner::ThreadError;
 use thiserror::Error;
 
 use super::faults::{Budget, Fault, FaultSpace, Site};
-use crate::evaluation::Stopped;
-use crate::evaluation::reading::LATE_WINDOW;
 
 /// A failure that lasts this long after its cause is a collapse. It is longer than the usual
 /// ejection of a replica, or its restart by a liveness probe.
@@ -45,6 +46,12 @@ pub enum StressError {
     /// The caller has stopped it.
     #[error(transparent)]
     Stopped(#[from] Stopped),
+}
+
+impl From<ThreadError> for StressError {
+    fn from(error: ThreadError) -> Self {
+        StressError::Failed(error.to_string())
+    }
 }
 
 /// A stress search that is ready to run.

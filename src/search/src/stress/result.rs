@@ -2,12 +2,12 @@
 
 use hms_machine::Seed;
 use hms_machine::format::counted;
+use hms_study::units::{percent, time_text};
 use serde_json::{Value, json};
 
 use super::boundary::Boundary;
 use super::damage::Effect;
 use super::faults::{Budget, Faults};
-use crate::units::{percent, time_text};
 
 /// Small faults that a stack does not survive.
 #[derive(Clone, Debug)]

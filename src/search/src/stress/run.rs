@@ -4,17 +4,17 @@
 use hms_evolve::Rng;
 use hms_machine::Seed;
 use hms_study::cache::Cache;
+use hms_study::outcomes::Table;
 use hms_study::trials::Step;
+use hms_study::units::{percent, time_text};
 
 use super::boundary::Boundary;
 use super::damage::{Damage, ERROR_RATE_MAX, Effect, Probe};
 use super::exploration::Exploration;
-use super::faults::{Fault, Faults, Site};
+use super::faults::{Faults, Site};
 use super::problem::{StressError, StressProblem};
 use super::result::{Find, StressResult};
 use super::shrink::shrink;
-use crate::evaluation::{Combination, Evaluator, NamedScenario};
-use crate::units::{percent, time_text};
 
 /// Seeds on which faults are explored and shrunk, and fresh seeds on which the finds are confirmed.
 const SEARCH_SEEDS: usize = 3;
@@ -40,11 +40,11 @@ pub fn stress(
     watch: &(dyn Fn(Step) -> bool + Sync),
 ) -> Result<StressResult, StressError> {
     let cache = Cache::new();
-    let evaluator = evaluator(problem, &cache, jobs, watch)?;
+    let table = Table::new(&cache, jobs, watch)?;
     let seeds = search_seeds(problem);
     // Small numbers, since a user types one to replay a find.
     let fresh: Vec<Seed> = (1..=FRESH_SEEDS).map(Seed).collect();
-    let probe = Probe::new(&problem.space, &evaluator, &[&seeds[..], &fresh[..]].concat())?;
+    let probe = Probe::new(&problem.space, &table, &[&seeds[..], &fresh[..]].concat())?;
     if probe.usual_error_rate() > BROKEN {
         return Err(StressError::Invalid(format!(
             "{} of the requests in `{}` fail without any fault: `hms run` shows why",
@@ -76,74 +76,8 @@ pub fn stress(
     })
 }
 
-/// How faults are proposed in [`trials_to_collapse`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Strategy {
-    /// As [`stress`] does.
-    Directed,
-    /// Number, sites, strengths and durations are drawn uniformly within the budget.
-    Random,
-    /// One fault at a random site, as strong and long as the budget allows.
-    RandomSite,
-}
-
-/// For the benchmark: the trials with faults up to the first collapse; `None` if
-/// [`StressProblem::trials`] find none.
-///
-/// # Errors
-/// [`StressError`].
-pub fn trials_to_collapse(
-    problem: &StressProblem,
-    strategy: Strategy,
-) -> Result<Option<usize>, StressError> {
-    let cache = Cache::new();
-    let evaluator = evaluator(problem, &cache, 1, &|_| true)?;
-    let seeds = search_seeds(problem);
-    let probe = Probe::new(&problem.space, &evaluator, &seeds)?;
-    let (mut exploration, mut rng) = (exploration(problem), rng(problem));
-    let mut count = 0;
-    loop {
-        let batch = match strategy {
-            Strategy::Directed => exploration.ask(),
-            Strategy::RandomSite => vec![vec![Fault::full(problem.space.draw_one(&mut rng).site)]],
-            Strategy::Random => vec![problem.space.draw(&mut rng)],
-        };
-        if batch.is_empty() || count >= problem.trials {
-            return Ok(None);
-        }
-        for faults in batch {
-            let damage = probe.repeat(&faults, &[seeds[count % SEARCH_SEEDS]], 1.0)?.remove(0);
-            count += 1;
-            if damage.as_ref().is_some_and(|damage| damage.has(Effect::Collapse)) {
-                return Ok(Some(count));
-            }
-            exploration.tell(faults, damage.as_ref().map_or(0.0, Damage::severity));
-        }
-    }
-}
-
-fn evaluator<'a>(
-    problem: &StressProblem,
-    cache: &'a Cache,
-    jobs: usize,
-    watch: &'a (dyn Fn(Step) -> bool + Sync),
-) -> Result<Evaluator<'a>, StressError> {
-    let inputs = problem.inputs().clone();
-    let scenario = NamedScenario { name: inputs.scenario().name.clone(), inputs };
-    Evaluator::new(vec![scenario], Combination::Mean, cache, jobs, watch)
-        .map_err(StressError::Failed)
-}
-
 fn search_seeds(problem: &StressProblem) -> [Seed; SEARCH_SEEDS] {
     std::array::from_fn(|index| problem.inputs().seed().derive("stress/search", index as u64))
-}
-
-fn rng(problem: &StressProblem) -> Rng {
-    Rng::new(problem.inputs().seed().derive("stress/faults", 0), 0)
-}
-
-fn exploration(problem: &StressProblem) -> Exploration<'_> {
-    Exploration::new(&problem.space, &problem.space.sites, problem.trials, rng(problem))
 }
 
 /// All faults that were tried, each on one seed.
@@ -152,7 +86,10 @@ fn explore(
     probe: &Probe<'_>,
     seeds: &[Seed],
 ) -> Result<Vec<(Faults, Option<Damage>)>, StressError> {
-    let (mut exploration, mut tried) = (exploration(problem), Vec::new());
+    let rng = Rng::new(problem.inputs().seed().derive("stress/faults", 0), 0);
+    let mut exploration =
+        Exploration::new(&problem.space, &problem.space.sites, problem.trials, rng);
+    let mut tried = Vec::new();
     loop {
         let batch = exploration.ask();
         if batch.is_empty() {

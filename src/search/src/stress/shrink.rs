@@ -62,8 +62,8 @@ pub(super) fn lowest<E>(
 mod tests {
     use std::convert::Infallible;
 
-    use super::super::faults::Site;
     use super::*;
+    use crate::stress::faults::Site;
 
     #[test]
     fn a_needless_fault_is_dropped_and_the_other_becomes_as_small_as_its_effect_allows() {

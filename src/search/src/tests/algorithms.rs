@@ -44,7 +44,8 @@ fn a_result_comes_with_that_of_the_baseline_on_the_same_seed() {
     let (cache, other) = (Cache::new(), hms_stack::Configuration::default());
     let mut slow = other.clone();
     slow.health.heartbeat = hms_machine::Duration::from_millis(400);
-    let evaluator = campaign.evaluator(&campaign.scenarios, &cache, 2, &|_| true).unwrap();
+    let table = hms_study::outcomes::Table::new(&cache, 2, &|_| true).unwrap();
+    let evaluator = campaign.evaluator(&table).unwrap();
     let cells =
         evaluator.measure(&[other, slow], &[hms_machine::Seed(1), hms_machine::Seed(2)]).unwrap();
     let violations = |place: usize| campaign.goals.evaluate(&cells[place]).violations[0];

@@ -183,7 +183,7 @@ fn nudged(value: Value) -> Value {
 #[test]
 fn a_campaign_keeps_duplicate_writes_down_where_there_are_writes() {
     let is_constrained = |head: &str| {
-        let bench = super::Bench::new(&format!("{head}\n{}", super::CAMPAIGN));
+        let bench = crate::tests::Bench::new(&format!("{head}\n{}", crate::tests::CAMPAIGN));
         let campaign = crate::campaign::load(&bench.folder.path().join("campaign.toml")).unwrap();
         campaign.goals.constraints.iter().any(|one| one.text == "duplicate_writes <= base")
     };

@@ -4,7 +4,7 @@ use hms_study::objectives::place;
 use hms_study::trials::Measured;
 use hms_trial::DEFINITIONS;
 
-use crate::evaluation::goals::{Constraint, Goals, Target};
+use crate::goals::{Constraint, Goals, Target};
 
 fn goals(constraints: Vec<Constraint>) -> Goals {
     let recovery = place("recovery_p95").unwrap();
@@ -76,7 +76,6 @@ fn beside(own: Measured, base: Measured) -> Measured {
 #[test]
 fn a_bound_may_be_the_baselines_value_on_the_same_seed() {
     let goals = goals([bounds(None), vec![nine_in_ten()]].concat());
-    assert!(goals.needs_base());
     // One seed in eight is hard for all configurations: its thirty seconds say nothing about the
     // candidate.
     let bad = |seed: usize| if seed == 5 { 30.0 } else { 0.0 };

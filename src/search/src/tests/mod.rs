@@ -1,12 +1,14 @@
 //! What holds for searches of stack configurations.
 
 mod algorithms;
+mod analysis;
 mod broken;
 mod changing;
 mod decoding;
 mod goals;
 mod reference;
 pub(crate) mod searching;
+mod workers;
 
 use std::path::PathBuf;
 

@@ -5,18 +5,19 @@ use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use hms_inputs::input_files::read_stack;
+use hms_machine::Seed;
 use hms_results::{Build, Columns};
 use hms_study::trials::Step;
 
 use super::{Bench, CAMPAIGN};
-use crate::report::summary::{SUMMARY, Summary};
-use crate::search::generations::SearchEnd;
-use crate::search::problem::{TuningError, TuningProblem};
-use crate::tuning::RESULT_FILE;
-use crate::tuning::TuningResult;
-use crate::tuning::folder::{History, StoredResult};
-use crate::tuning::{TuningOptions, tune};
-use crate::{Baselines, EvolveError, FRONT, GENERATIONS, HISTORY, Opening, REPORT, SearchCampaign};
+use crate::plan::{SearchError, SearchPlan};
+use crate::result::folder::{History, StoredResult};
+use crate::result::summary::{SUMMARY, Summary};
+use crate::stages::evolve::SearchEnd;
+use crate::{
+    Baselines, EarlyStoppingOptions, EvolveError, FRONT, GENERATIONS, HISTORY, Opening, REPORT,
+    RESULT_FILE, SearchCampaign, SearchOptions, SearchResult, compare_early_stopping, tune,
+};
 
 /// A search and its verdict, stopped after `stop_after` trials.
 pub(crate) fn search(
@@ -25,17 +26,17 @@ pub(crate) fn search(
     opening: Opening,
     jobs: usize,
     stop_after: usize,
-) -> Result<TuningResult, TuningError> {
-    run(&TuningProblem::of_campaign(campaign, false)?, out, opening, jobs, stop_after)
+) -> Result<SearchResult, SearchError> {
+    run(&SearchPlan::of_campaign(campaign, false)?, out, opening, jobs, stop_after)
 }
 
 fn run(
-    problem: &TuningProblem,
+    problem: &SearchPlan,
     out: &Path,
     opening: Opening,
     jobs: usize,
     stop_after: usize,
-) -> Result<TuningResult, TuningError> {
+) -> Result<SearchResult, SearchError> {
     let ended = AtomicUsize::new(0);
     let watch = |step: Step| {
         if let Step::Ended = step {
@@ -45,7 +46,7 @@ fn run(
     };
     tune(
         problem,
-        &TuningOptions {
+        &SearchOptions {
             out,
             opening,
             jobs,
@@ -60,7 +61,7 @@ fn run(
 
 impl Bench {
     /// Searches in `out` with these edits to the campaign. Earlier trials are not run again.
-    pub(crate) fn search(&self, edits: &[(&str, &str)]) -> TuningResult {
+    pub(crate) fn search(&self, edits: &[(&str, &str)]) -> SearchResult {
         let text = fs::read_to_string(self.path("campaign.toml")).unwrap();
         let path = self.path("edited.toml");
         fs::write(&path, edits.iter().fold(text, |text, (from, to)| text.replace(from, to)))
@@ -69,8 +70,8 @@ impl Bench {
             .unwrap()
     }
 
-    pub(crate) fn analyze(&self, references: Baselines) -> TuningResult {
-        let mut problem = TuningProblem::of_campaign(&self.campaign(), false).unwrap();
+    pub(crate) fn analyze(&self, references: Baselines) -> SearchResult {
+        let mut problem = SearchPlan::of_campaign(&self.campaign(), false).unwrap();
         problem.analysis = Some(references);
         run(&problem, &self.path("out"), Opening::Fresh, 2, usize::MAX).unwrap()
     }
@@ -106,7 +107,7 @@ fn threads_interruptions_and_caches_change_nothing_and_a_stopped_search_can_be_u
     let out = bench.path("stopped");
     let first = bench.column(GENERATIONS, "trials")[1] as usize;
     let stopped = search(&campaign, &out, Opening::New, 1, first + 2);
-    let Err(TuningError::Folder(EvolveError::Stopped { best: Some(best), .. })) = stopped else {
+    let Err(SearchError::Folder(EvolveError::Stopped { best: Some(best), .. })) = stopped else {
         panic!("{stopped:?}")
     };
     read_stack(&best).unwrap();
@@ -270,25 +271,24 @@ fn a_baseline_that_fails_is_refused_if_constraints_need_it() {
     let error =
         search(&bench.campaign(), &bench.path("out"), Opening::New, 2, usize::MAX).unwrap_err();
     let text = error.to_string();
-    assert!(matches!(error, TuningError::Folder(EvolveError::BaseFails { .. })), "{text}");
+    assert!(matches!(error, SearchError::Folder(EvolveError::BaseFails { .. })), "{text}");
     for part in
         ["campaign.toml: ", "1000 events", "`stack_messages <= base`", "run.events_max", "--fresh"]
     {
         assert!(text.contains(part), "no `{part}` in {text}");
     }
     let build = Build { version: "1".to_owned(), commit: None };
-    let master_seeds = [hms_machine::Seed(77)];
-    let options = crate::analysis::early_stopping::EarlyStoppingOptions {
+    let master_seeds = [Seed(77)];
+    let options = EarlyStoppingOptions {
         master_seeds: &master_seeds,
         share: 0.3,
         cells: None,
         jobs: 2,
         build: &build,
         watch: &|_| true,
-        show: &mut |_, _, _| {},
+        show: &|_, _, _| {},
     };
-    let compared =
-        crate::compare_early_stopping(&bench.campaign(), options).map(|_| ()).unwrap_err();
+    let compared = compare_early_stopping(&bench.campaign(), options).map(|_| ()).unwrap_err();
     assert!(matches!(compared, EvolveError::BaseFails { master_seed: 77, .. }), "{compared}");
     let pilot = crate::pilot(&bench.campaign(), 2, &|_| true).unwrap_err();
     assert!(
@@ -300,9 +300,6 @@ fn a_baseline_that_fails_is_refused_if_constraints_need_it() {
 #[test]
 #[ignore = "long"]
 fn early_stopping_is_compared_with_complete_searches_and_no_trial_runs_twice() {
-    use hms_machine::Seed;
-
-    use crate::analysis::early_stopping::{EarlyStoppingOptions, compare_early_stopping};
     let bench = Bench::new(&CAMPAIGN.replace("most = 4", "most = 8"));
     let campaign = bench.campaign();
     let (cells, build) =
@@ -315,7 +312,7 @@ fn early_stopping_is_compared_with_complete_searches_and_no_trial_runs_twice() {
             }
             ended.load(Ordering::Relaxed) < left
         };
-        let (cells, show) = (Some(cells.as_path()), &mut |_, _, _| {});
+        let (cells, show) = (Some(cells.as_path()), &|_, _, _| {});
         let options = EarlyStoppingOptions {
             master_seeds,
             share,
@@ -372,9 +369,6 @@ fn early_stopping_is_compared_with_complete_searches_and_no_trial_runs_twice() {
 
 #[test]
 fn a_file_that_is_no_log_of_trials_is_refused_and_left_as_it_is() {
-    use hms_machine::Seed;
-
-    use crate::analysis::early_stopping::{EarlyStoppingOptions, compare_early_stopping};
     let bench = Bench::new(CAMPAIGN);
     let campaign = bench.campaign();
     let (letter, build) =
@@ -388,7 +382,7 @@ fn a_file_that_is_no_log_of_trials_is_refused_and_left_as_it_is() {
         jobs: 1,
         build: &build,
         watch: &|_| true,
-        show: &mut |_, _, _| {},
+        show: &|_, _, _| {},
     };
     let error = compare_early_stopping(&campaign, options).map(|_| ()).unwrap_err().to_string();
     assert!(

@@ -5,6 +5,7 @@ pub(crate) mod values;
 
 use hms_stack::Configuration;
 
+use crate::System;
 use crate::{Field, Healing, ON, Symptom, TUNABLES, Tunable, Unit, Value, Values};
 
 /// The narrowest scope in which a system can set something.
@@ -207,12 +208,16 @@ impl Setting {
     }
 
     /// Whether a system can give it to some operations of a service only.
-    pub fn is_per_route_in(&self, system: &str) -> bool {
+    pub fn is_per_route_in(&self, system: System) -> bool {
         match system {
             // By `http-request disable-l7-retry`.
-            "haproxy" => self.is_retry_condition(),
-            "nginx" | "resilience4j" => false,
-            _ => self.decides_retries(),
+            System::Haproxy => self.is_retry_condition(),
+            System::Nginx | System::Resilience4j => false,
+            System::Kubernetes
+            | System::Istio
+            | System::GatewayApi
+            | System::Envoy
+            | System::Grpc => self.decides_retries(),
         }
     }
 

@@ -1,0 +1,176 @@
+//! What a search measures in a trial.
+
+use std::sync::Arc;
+
+use hms_machine::statistics::mean;
+use hms_study::objectives::place;
+use hms_study::outcomes::Impact;
+use hms_study::trials::Measured;
+use serde::{Deserialize, Serialize};
+
+/// The figures of a trial, or their means over several.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Figures {
+    /// Failed requests of clients / requests (`client_loss`).
+    pub error_rate: f64,
+    /// Requests that succeeded with a fallback response / requests (`degraded`).
+    pub fallback_rate: f64,
+    /// Asynchronous calls that failed / asynchronous calls (`async_loss`); 0 without any.
+    pub async_error_rate: f64,
+    /// 99th percentile of the latency in seconds; a failed request counts with its client's
+    /// deadline (`latency_all_p99`).
+    pub latency_p99: f64,
+    /// Median latency of successful requests, in seconds.
+    pub latency_p50: f64,
+    /// Attempts / calls, over all tiers.
+    pub attempts_per_request: f64,
+    /// Share of the services' work whose response nobody waited for.
+    pub wasted_work: f64,
+    /// Replicas × measured time.
+    pub replica_seconds: f64,
+    /// Share of the scenario's SLOs that are met (`slos_kept`); 1 without SLOs.
+    pub slos_met: f64,
+    /// By how much the SLOs are missed (`slo_excess`); 0 without SLOs.
+    pub slo_excess: f64,
+    /// Requests for which a write was executed twice / requests; `None` without writes.
+    #[serde(default)]
+    pub duplicate_writes: Option<f64>,
+    /// Median latency in seconds, with failed requests at their deadline.
+    #[serde(default)]
+    pub latency_all_p50: f64,
+    /// Only of HMS's own stack.
+    #[serde(default)]
+    pub healing: Option<Healing>,
+    /// The loss in each objective of the search; `None` if there was nothing to measure.
+    #[serde(skip)]
+    pub(crate) losses: Vec<Option<f64>>,
+    /// All objectives on each seed, if a campaign's constraints or tables need them.
+    #[serde(skip)]
+    pub(crate) cells: Vec<Arc<[Option<f64>]>>,
+    /// What each seed has done to the users, if the scenario is a family of systems.
+    #[serde(skip)]
+    pub(crate) cases: Vec<Arc<Impact>>,
+}
+
+/// How fast a stack heals, and what that costs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Healing {
+    /// Mean seconds from a fault until users are served as before (`restore_mean`).
+    pub time_to_restore: Option<f64>,
+    /// Mean seconds until a fault is detected (`detection_mean`).
+    pub time_to_detect: Option<f64>,
+    /// Alarms without a cause, per node and hour.
+    pub false_alarms: f64,
+    /// Recovery actions in a run (`restarts`). Under the same faults, further ones are needless.
+    pub recoveries: f64,
+    /// The stack's share of the hosts' CPU time (`overhead_cpu`).
+    pub overhead: f64,
+    /// Acknowledged entries that were lost in a run.
+    pub state_lost: f64,
+    /// How often in a run a replica had two ready processes.
+    pub started_twice: f64,
+}
+
+impl Figures {
+    /// Reads them from the objectives of a trial, without any losses.
+    pub(crate) fn of(objectives: &[Option<f64>]) -> Figures {
+        let value = |name: &str| objectives[place(name).expect("the objective is defined")];
+        Figures {
+            error_rate: value("client_loss").unwrap_or(0.0),
+            fallback_rate: value("degraded").unwrap_or(0.0),
+            async_error_rate: value("async_loss").unwrap_or(0.0),
+            latency_p99: value("latency_all_p99").unwrap_or(0.0),
+            latency_p50: value("latency_p50").unwrap_or(0.0),
+            attempts_per_request: value("attempts_per_request").unwrap_or(1.0),
+            wasted_work: value("wasted_work").unwrap_or(0.0),
+            replica_seconds: value("replica_seconds").unwrap_or(0.0),
+            slos_met: value("slos_kept").unwrap_or(1.0),
+            slo_excess: value("slo_excess").unwrap_or(0.0),
+            duplicate_writes: value("duplicate_writes"),
+            latency_all_p50: value("latency_all_p50").unwrap_or(0.0),
+            healing: Some(Healing {
+                time_to_restore: value("restore_mean"),
+                time_to_detect: value("detection_mean"),
+                false_alarms: value("false_alarms").unwrap_or(0.0),
+                recoveries: value("restarts").unwrap_or(0.0),
+                overhead: value("overhead_cpu").unwrap_or(0.0),
+                state_lost: value("state_lost").unwrap_or(0.0),
+                started_twice: value("started_twice").unwrap_or(0.0),
+            }),
+            losses: Vec::new(),
+            cells: Vec::new(),
+            cases: Vec::new(),
+        }
+    }
+
+    /// The mean of each figure over one or more trials.
+    pub(crate) fn mean(trials: &[Figures]) -> Figures {
+        let objectives = 0..trials.first().map_or(0, |first| first.losses.len());
+        let losses = objectives.map(|at| mean(trials.iter().map(|one| one.losses[at]))).collect();
+        let mean = |figure: fn(&Figures) -> f64| {
+            trials.iter().map(figure).sum::<f64>() / trials.len() as f64
+        };
+        Figures {
+            error_rate: mean(|one| one.error_rate),
+            fallback_rate: mean(|one| one.fallback_rate),
+            async_error_rate: mean(|one| one.async_error_rate),
+            latency_p99: mean(|one| one.latency_p99),
+            latency_p50: mean(|one| one.latency_p50),
+            attempts_per_request: mean(|one| one.attempts_per_request),
+            wasted_work: mean(|one| one.wasted_work),
+            replica_seconds: mean(|one| one.replica_seconds),
+            slos_met: mean(|one| one.slos_met),
+            slo_excess: mean(|one| one.slo_excess),
+            duplicate_writes: trials
+                .iter()
+                .any(|one| one.duplicate_writes.is_some())
+                .then(|| mean(|one| one.duplicate_writes.unwrap_or(0.0))),
+            latency_all_p50: mean(|one| one.latency_all_p50),
+            healing: Healing::mean(trials),
+            cells: trials.iter().flat_map(|one| one.cells.clone()).collect(),
+            cases: trials.iter().flat_map(|one| one.cases.clone()).collect(),
+            losses,
+        }
+    }
+
+    /// Its cells, each followed by the baseline's on the same seed.
+    pub(crate) fn beside(&self, baseline: &Figures) -> Vec<Measured> {
+        self.cells
+            .iter()
+            .zip(&baseline.cells)
+            .map(|(own, base)| Ok([&own[..], base].concat()))
+            .collect()
+    }
+
+    /// The number of cases in which it collapses and the baseline does not.
+    pub(crate) fn collapses(&self, baseline: &Figures) -> usize {
+        let pairs = baseline.cases.iter().zip(&self.cases);
+        pairs.filter(|(before, after)| after.collapses_unlike(before)).count()
+    }
+
+    /// The loss in the objective at this position.
+    pub(crate) fn loss(&self, objective: usize) -> f64 {
+        self.losses.get(objective).copied().flatten().unwrap_or(0.0)
+    }
+
+    pub(crate) fn all_losses(&self) -> Vec<f64> {
+        (0..self.losses.len()).map(|objective| self.loss(objective)).collect()
+    }
+}
+
+impl Healing {
+    fn mean(trials: &[Figures]) -> Option<Healing> {
+        let mean = |figure: fn(Healing) -> Option<f64>| {
+            mean(trials.iter().map(|one| one.healing.and_then(figure)))
+        };
+        Some(Healing {
+            time_to_restore: mean(|one| one.time_to_restore),
+            time_to_detect: mean(|one| one.time_to_detect),
+            false_alarms: mean(|one| Some(one.false_alarms))?,
+            recoveries: mean(|one| Some(one.recoveries))?,
+            overhead: mean(|one| Some(one.overhead))?,
+            state_lost: mean(|one| Some(one.state_lost))?,
+            started_twice: mean(|one| Some(one.started_twice))?,
+        })
+    }
+}

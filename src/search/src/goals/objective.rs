@@ -1,0 +1,155 @@
+//! What a search improves: any objective of a trial, with its names and its unit for people.
+
+use hms_machine::format::compact;
+use hms_study::objectives::place;
+use hms_study::units::{percent, time_text};
+use hms_trial::Unit;
+use serde::{Deserialize, Serialize};
+
+use super::evaluator::noticeable;
+use super::{Target, risk_measures};
+
+/// Name of the weighted sum among objectives.
+pub(crate) const COST: &str = "cost";
+/// The main objectives: the key in flags and JSON, the column in tables, and the label.
+const MAIN: [(&str, &str, &str); 6] = [
+    ("error_rate", "client_loss", "Error rate"),
+    ("time_to_restore", "restore_mean", "Time to restore service"),
+    ("time_to_detect", "detection_mean", "Time to detect"),
+    ("false_alarms", "false_alarms", "False alarms"),
+    ("latency_all_p99", "latency_all_p99", "Latency p99"),
+    ("replica_seconds", "replica_seconds", "Replica-seconds"),
+];
+const SLO_EXCESS: (&str, &str, &str) =
+    ("slo_excess", "slo_excess", "Mean excess over the SLO limits");
+
+/// In JSON, it precedes an objective that counts in multiples of the least known loss.
+const RELATIVE: &str = "relative ";
+
+/// What a search improves.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(into = "String", try_from = "String")]
+pub struct Objective(pub(crate) Target);
+
+impl Objective {
+    /// The objective with this key or column. A hyphen may stand for an underscore.
+    pub fn named(name: &str) -> Option<Objective> {
+        let name = name.replace('-', "_");
+        let main = MAIN.iter().find(|(key, ..)| *key == name);
+        let column = main.map_or(name.as_str(), |(_, column, _)| column);
+        Some(Objective(Target::single(place(column)?)))
+    }
+
+    /// An objective as a folder names it, which may be a campaign's tail or cost. That serves for
+    /// display only: the weights of a cost are not in its name.
+    pub(crate) fn stored(name: &str, relative: bool) -> Option<Objective> {
+        let (aggregate, inner) = risk_measures::objective(name).ok()?;
+        let (column, parts) = match inner {
+            COST => (COST.to_owned(), Vec::new()),
+            _ => Objective::named(inner).map(|one| (one.0.name, one.0.parts))?,
+        };
+        Some(Objective(Target { name: name.replace(inner, &column), aggregate, parts, relative }))
+    }
+
+    /// Those that most searches are for.
+    pub fn main() -> Vec<Objective> {
+        MAIN.iter().filter_map(|(key, ..)| Objective::named(key)).collect()
+    }
+
+    /// The error rate of clients.
+    pub fn error_rate() -> Objective {
+        Objective::named(MAIN[0].0).expect("the objective is defined")
+    }
+
+    /// By how much the scenario's SLOs are missed.
+    pub fn slo_excess() -> Objective {
+        Objective::named(SLO_EXCESS.0).expect("the objective is defined")
+    }
+
+    /// Its name in flags and JSON.
+    pub fn key(&self) -> &str {
+        self.names().map_or(self.column(), |(key, ..)| key)
+    }
+
+    /// Its name in result tables.
+    pub fn column(&self) -> &str {
+        &self.0.name
+    }
+
+    /// Its name at the start of a sentence.
+    pub fn label(&self) -> &str {
+        self.names().map_or(self.column(), |(.., label)| label)
+    }
+
+    /// Its name within a sentence.
+    pub fn phrase(&self) -> String {
+        let (first, rest) = self.label().split_at(1);
+        first.to_lowercase() + rest
+    }
+
+    /// One of its values, with the unit.
+    pub fn text(&self, value: f64) -> String {
+        match self.unit() {
+            Some(Unit::Ratio) => percent(value),
+            Some(Unit::Seconds) => time_text(value),
+            _ => format!("{} {}", compact(value), self.axis().1).trim_end().to_owned(),
+        }
+    }
+
+    /// The factor and the unit with which a chart shows its values.
+    pub fn axis(&self) -> (f64, &'static str) {
+        match self.unit() {
+            Some(Unit::Ratio) => (100.0, "%"),
+            Some(Unit::PerNodeHour) => (1.0, "per node-hour"),
+            Some(Unit::Count | Unit::PerCall | Unit::ReplicaSeconds) => (1.0, ""),
+            _ => (1.0, self.0.unit()),
+        }
+    }
+
+    /// Its unit in tables.
+    pub(crate) fn symbol(&self) -> &'static str {
+        self.0.unit()
+    }
+
+    /// The value that a loss stands for. They differ for an objective that is maximized.
+    pub(crate) fn value(&self, loss: f64) -> f64 {
+        self.0.shown(loss)
+    }
+
+    /// The least loss that differences are measured in, so that a single failed request does not
+    /// look like much.
+    pub(crate) fn least_unit(&self) -> f64 {
+        match self.unit() {
+            Some(unit @ (Unit::Ratio | Unit::Seconds)) => 0.1 * noticeable(unit),
+            // About one alarm in a run of half a minute on six hosts.
+            Some(Unit::PerNodeHour) => 20.0,
+            Some(unit) => noticeable(unit),
+            None => f64::EPSILON,
+        }
+    }
+
+    fn unit(&self) -> Option<Unit> {
+        self.0.definition().filter(|_| !self.0.relative).map(|definition| definition.unit)
+    }
+
+    fn names(&self) -> Option<(&'static str, &'static str, &'static str)> {
+        MAIN.into_iter()
+            .chain([SLO_EXCESS])
+            .find(|(_, column, _)| *column == self.column() && !self.0.relative)
+    }
+}
+
+impl From<Objective> for String {
+    fn from(objective: Objective) -> String {
+        format!("{}{}", if objective.0.relative { RELATIVE } else { "" }, objective.key())
+    }
+}
+
+impl TryFrom<String> for Objective {
+    type Error = String;
+
+    fn try_from(name: String) -> Result<Objective, String> {
+        Objective::stored(name.trim_start_matches(RELATIVE), name.starts_with(RELATIVE))
+            .ok_or_else(|| format!("there is no objective `{name}`"))
+    }
+}

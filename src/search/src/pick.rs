@@ -1,0 +1,109 @@
+//! Confirms what a user has picked from a finished search: another point, or some of its changes.
+
+use hms_study::outcomes::Size;
+
+use crate::genes::space::Changes;
+use crate::plan::change::StoredChange;
+use crate::plan::method::Stage;
+use crate::plan::sizes::Sizes;
+use crate::plan::tolerance::Tolerance;
+use crate::plan::{SearchError, SearchPlan};
+use crate::rating::rate;
+use crate::result::folder::StoredResult;
+use crate::result::recommendation::Stored;
+use crate::run::{SearchOptions, run_in};
+use crate::stages::Run;
+use crate::stages::answer::SearchResult;
+use crate::stages::front::Point;
+use crate::stages::guard::Rejected;
+use crate::storage::no_recommendation::NoRecommendation;
+use crate::storage::{EvolveError, Folder};
+
+/// What a user wants to have confirmed in place of the winner.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Pick {
+    /// The number of a point of the front; `None`: the one that is chosen.
+    pub point: Option<usize>,
+    /// The changes to leave out, by their [`StoredChange::text`].
+    pub without: Vec<String>,
+}
+
+/// Confirms a pick from the finished search in `options.out`, and makes it that folder's result. It
+/// is checked as a winner is, but never replaced.
+///
+/// # Errors
+/// [`SearchError`]; the earlier result then stays.
+pub fn pick(pick: &Pick, options: &SearchOptions<'_>) -> Result<SearchResult, SearchError> {
+    let path = options.out;
+    NoRecommendation::check(path)?;
+    let folder = Folder::if_free(path).ok_or(EvolveError::Busy { folder: path.to_owned() })?;
+    let stored = StoredResult::read(path)?.ok_or(NoRecommendation::Unfinished(path.to_owned()))?;
+    let findings = &stored.findings;
+    let (mut inputs, _) = Stored::read(path)?;
+    let plan = match inputs.take_campaign(&stored.inputs, path)? {
+        Some(campaign) => SearchPlan::of_campaign(&campaign, !findings.request.no_stress)?,
+        None => {
+            let mut request = findings.request.clone();
+            // Earlier releases had no other size.
+            request.full_size |=
+                inputs.size == Size::Whole && Sizes::of(&stored.inputs).are_scaled();
+            SearchPlan::new(&stored.inputs, &findings.baseline, &request)?
+        }
+    };
+    let wrong = |cause: &str| SearchError::Request(format!("{}: {cause}", path.display()));
+    let is_picked =
+        |point: &&Point| pick.point.map_or(point.chosen, |number| number == point.point);
+    let (picked, others): (Vec<_>, Vec<_>) = findings.front.iter().partition(is_picked);
+    let Some(point) = picked.first() else {
+        return Err(wrong(&match others.len() {
+            0 => "the search has found no change, so its front has no point".to_owned(),
+            count => format!("the front has no such point\n  fix: name one from 1 to {count}"),
+        }));
+    };
+    let find = |changes: &[StoredChange]| match plan.find(changes) {
+        (found, unknown) if unknown.is_empty() => Ok(found),
+        _ => Err(wrong("this version has other settings\n  fix: search again")),
+    };
+    let mut kept = point.changes.clone();
+    kept.retain(|change| !pick.without.contains(&change.text));
+    let winner = find(&kept)?;
+    if winner.is_empty() || !plan.space.is_valid(&winner) {
+        return Err(wrong("no valid changes are left\n  fix: leave fewer out"));
+    }
+    let mut front: Vec<Changes> = vec![find(&point.changes)?];
+    let mut second_answers = Vec::new();
+    for other in others {
+        let changes = find(&other.changes)?;
+        match &other.setback {
+            Some(setback) => {
+                second_answers.push(Rejected { changes, setbacks: vec![setback.clone()] })
+            }
+            None => front.push(changes),
+        }
+    }
+    run_in(&folder, &plan, options, |mut trials, surroundings| {
+        if plan.objectives().is_empty() {
+            trials.set_objectives(
+                findings.objectives.iter().map(|outcome| outcome.objective.clone()).collect(),
+            );
+        }
+        let mut run = Run::begin(trials, plan.last_phase(), surroundings)?;
+        let mut candidates = [&[winner], &front[..]].concat();
+        candidates.dedup();
+        candidates.extend(second_answers.iter().map(|second| second.changes.clone()));
+        run.trials.resize(plan.sizes.survivors);
+        run.finalists = rate(
+            &mut run.trials,
+            &run.search.scoring,
+            &candidates,
+            plan.seeds.validation_sample(),
+        )?;
+        run.front = front;
+        run.effort = findings.effort;
+        run.guard.tolerance = Tolerance::Picked;
+        run.guard.rejected = second_answers;
+        // The figures of a campaign's generations are not measured again.
+        run.perform(&[Stage::Guard, Stage::Confirm, Stage::Explain])?;
+        Ok(run)
+    })
+}

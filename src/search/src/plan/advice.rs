@@ -1,0 +1,162 @@
+//! What a user must know about a plan, and what to change if it gains nothing.
+
+use hms_machine::protocol::Obstacle;
+use hms_scenario::model::Service;
+use hms_settings::{Key, System};
+
+use super::SearchPlan;
+use crate::goals::figures::Figures;
+
+/// The share of asynchronous calls that may still be under way at the end of a run without any
+/// fault.
+const ASYNC_UNDER_WAY: f64 = 0.005;
+
+impl SearchPlan {
+    /// Says so if the baseline stands for a real system, but also has HMS's own failure detector
+    /// and supervisor.
+    pub fn baseline_note(&self) -> Option<String> {
+        let stack = self.inputs().stack();
+        let system =
+            stack.systems.last().filter(|_| stack.health.enabled && stack.supervisor.enabled)?;
+        Some(format!(
+            "The baseline also runs HMS's own failure detector and supervisor, which {system} \
+             does not have. For {system} on Kubernetes, start from a stack file with extends = \
+             [\"kubernetes\", \"{system}\"]."
+        ))
+    }
+
+    /// What the search has assumed or left out, where the scenario could say better.
+    pub(crate) fn assumptions(&self) -> Vec<String> {
+        let scenario = self.inputs().scenario();
+        let is_without_proxy = |system: &System| {
+            matches!(system, System::Kubernetes | System::Grpc | System::Resilience4j)
+        };
+        let has_proxy = !System::of_stack(self.inputs().stack()).iter().all(is_without_proxy);
+        let mut notes = Vec::new();
+        if has_proxy && scenario.loads.iter().any(|load| load.gateways.is_none()) {
+            notes.push(
+                "Users are assumed to enter through one gateway pod. State `gateways` of the \
+                load if there are more, or 0 if they pass no proxy.",
+            );
+        }
+        if scenario.has_writes() && !self.criteria.allows_duplicates && self.campaign.is_some() {
+            notes.push(
+                "Writes get no further retries, unless `unconstrained` names `duplicate_writes`.",
+            );
+        } else if scenario.has_writes() && !self.criteria.allows_duplicates {
+            notes.push(
+                "Writes get no further retries. Give an operation `idempotent = true` if it is \
+                safe to repeat, and reads a `method` or `path` so that a route can match them; or \
+                use --allow-duplicate-writes.",
+            );
+        }
+        let hides_status = |service: &Service| {
+            service.wire(0).obstacle_under(&self.inputs().stack().systems, Key::RetryErrors.name())
+                == Some(Obstacle::GrpcStatus)
+        };
+        if scenario.services.iter().any(hides_status) {
+            notes.push(
+                "The proxy cannot retry the errors of gRPC services, which are taken to have the \
+                status UNKNOWN. If a service behind Envoy or Istio returns another, state its \
+                `error_status`.",
+            );
+        }
+        notes.into_iter().map(str::to_owned).chain(self.sizes.note()).collect()
+    }
+
+    /// What a search without a recommendation could not reach, and how to include it.
+    pub(crate) fn next_steps(&self) -> Vec<String> {
+        if let Some(campaign) = &self.campaign {
+            return crate::plan::stated::next_steps(campaign);
+        }
+        let mut steps = Vec::new();
+        if !self.left_out.is_empty() {
+            let names = self.left_out.join(", ");
+            steps.push(format!("The search left out {names}. Use --genes all to include that."));
+        }
+        let systems = &self.inputs().stack().systems;
+        let has = |component: &str| {
+            self.left_out.contains(&component)
+                || self.genes().iter().any(|gene| gene.setting.component() == component)
+        };
+        if !has("timeout") && System::of_stack(self.inputs().stack()).contains(&System::Istio) {
+            steps.push(
+                "Timeouts act on none of these calls: see `protocol` and `gateways`.".to_owned(),
+            );
+        } else if !has("timeout") {
+            steps.push(format!(
+                "Timeouts{} were out of reach: `{}` has none that the search can change. To see \
+                 what a mesh would gain, use --from istio.",
+                if has("retry") { "" } else { " and retries" },
+                self.baseline
+            ));
+        }
+        if let Some(system) = systems.last().filter(|_| !has("replicas")) {
+            steps.push(format!(
+                "Replicas and probes were out of reach. On Kubernetes, start from a stack file \
+                 with extends = [\"kubernetes\", \"{system}\"]."
+            ));
+        }
+        if !has("health") || !has("supervisor") {
+            steps.push(
+                "HMS's own failure detector and supervisor were out of reach. To evolve them, use \
+                 --from full."
+                    .to_owned(),
+            );
+        }
+        let trials = 2 * self.search_trials;
+        steps.push(format!("A longer search (--trials {trials}) or another --objective may gain."));
+        steps
+    }
+
+    /// What to add to a scenario in which no request fails with the baseline, whose figures these
+    /// are.
+    pub(crate) fn advice(&self, baseline: &Figures) -> String {
+        let advice = if baseline.fallback_rate > 0.0 || baseline.async_error_rate > ASYNC_UNDER_WAY
+        {
+            "Some calls fail without failing a request: they are optional or asynchronous, or \
+             have a fallback response. To optimize them, set an objective for the service that \
+             they call:\n\n[[slo]]\nservice = \"NAME\"\nanswered = \"99.9 %\""
+                .to_owned()
+        } else {
+            self.advice_on_faults()
+        };
+        let detects = baseline.healing.is_some_and(|healing| healing.time_to_detect.is_some());
+        let other = detects.then(|| {
+            "\nTo detect its faults sooner all the same, use --objective time_to_detect.".to_owned()
+        });
+        let scaled = self
+            .sizes
+            .are_scaled()
+            .then(|| "\nThat holds on a scaled model. --full-size tries all requests.".to_owned());
+        self.baseline_note()
+            .into_iter()
+            .chain([advice])
+            .chain(other)
+            .chain(scaled)
+            .collect::<Vec<_>>()
+            .join("\n")
+    }
+
+    fn advice_on_faults(&self) -> String {
+        let scenario = self.inputs().scenario();
+        if !scenario.faults.is_empty() || scenario.swarm.is_some() || scenario.episodes.is_some() {
+            return "Your settings survive its faults. Make them harder (longer, stronger, on all \
+                replicas of a service), raise the load, or add a latency objective:\n\n[[slo]]\n\
+                latency = \"500ms\""
+                .to_owned();
+        }
+        // The last service of a file is most often a dependency of the others.
+        let service =
+            toml::Value::from(scenario.services.last().map_or("", |service| service.name.as_str()));
+        let quarter =
+            (scenario.run.duration.as_nanos() - scenario.run.warmup.as_nanos()) / 4 / 1_000_000;
+        let [at, length] = [scenario.run.warmup.as_nanos() / 1_000_000 + quarter, quarter]
+            .map(hms_machine::Duration::from_millis);
+        format!(
+            "The scenario has no faults. Add those that you have seen, such as one replica that \
+             returns errors:\n\n[[fault]]\nkind = \"gray\"\nat = \"{at}\"\nfor = \"{length}\"\n\
+             errors = 0.5\ntarget = {{ service = {service}, replica = \"random\" }}"
+        )
+    }
+}

@@ -1,0 +1,94 @@
+//! About how many trials each part of a search takes.
+
+use super::SearchPlan;
+use super::conditions::Condition;
+use super::method::{Check, Stage};
+use crate::campaign::settings::FAULT_SEEDS;
+
+/// The most candidates that run the validation seeds for a place on the front.
+pub(crate) const POINTS_MAX: usize = 8;
+/// The assumed values that are tried at both ends of their range.
+pub(crate) const SUSPECTED_VALUES: usize = 3;
+/// The best candidates of the search that compete.
+pub(crate) const FINALISTS: usize = 3;
+/// The most faults that a result lists.
+pub(crate) const CASES_MAX: usize = 3;
+/// The most severe faults of a search, which run more seeds.
+pub(crate) const SUSPECTS: usize = 4;
+/// About how often the validation seeds are run by the survivors of a scaled model.
+const SURVIVOR_ROUNDS: usize = 12;
+/// Candidates that are rated while the winner's changes are removed one by one: about two rounds of
+/// four changes.
+const REDUCED_CANDIDATES: usize = 8;
+/// The trials of a review, and those for each service.
+const REVIEW_TRIALS: usize = 150;
+const REVIEW_TRIALS_PER_SERVICE: usize = 35;
+
+impl SearchPlan {
+    /// Those of one attack; 0 without the stress test.
+    pub(crate) fn attack_trials(&self) -> u64 {
+        let trials = 2 * (self.method.attack_faults + SUSPECTS * FAULT_SEEDS);
+        if self.method.checks.contains(&Check::Stress) { trials as u64 } else { 0 }
+    }
+
+    /// About how many trials there are in all, if one attack finds a weakness.
+    pub fn expected_trials(&self) -> u64 {
+        // A search that its generations end has none left for hardening.
+        let hardens = self.stages.contains(&Stage::Harden) && self.settings.trials.is_some();
+        let hardening =
+            if hardens { self.attack_trials() + self.method.hardening_trials } else { 0 };
+        self.search_trials + hardening + self.choice_trials() + self.verdict_trials()
+    }
+
+    /// Those of one stack on so many seeds of the scenarios, and so many of each other condition.
+    fn in_all_conditions(&self, own: usize, others: usize) -> usize {
+        let scenarios = self.scenarios().len();
+        let variants = self.conditions[0].values().map(Vec::len).sum::<usize>() - scenarios;
+        scenarios * own + variants * others
+    }
+
+    /// Those of the choice.
+    pub(crate) fn choice_trials(&self) -> u64 {
+        let validation = self.seeds.validation.len();
+        let points = if self.stages.contains(&Stage::Front) { POINTS_MAX } else { 0 };
+        let finalists = (FINALISTS + 1 + points)
+            * self.in_all_conditions(validation, self.seeds.validation_others);
+        let reduced = REDUCED_CANDIDATES * validation * self.scenarios().len();
+        (finalists + reduced) as u64 + self.survivor_trials()
+    }
+
+    /// Those of the checks, the verdict and its explanation, if the winner needs no repair.
+    pub(crate) fn verdict_trials(&self) -> u64 {
+        let seeds = &self.seeds;
+        let mut trials = 2 * self.in_all_conditions(seeds.held_out_min, seeds.held_out_others);
+        for check in &self.method.checks {
+            trials += match check {
+                Check::SingleCases => 4 * SUSPECTED_VALUES * seeds.sensitivity,
+                Check::Review => {
+                    REVIEW_TRIALS
+                        + REVIEW_TRIALS_PER_SERVICE * self.inputs().scenario().services.len()
+                }
+                Check::Stress => 2 * CASES_MAX * seeds.stress + self.attack_trials() as usize,
+            };
+        }
+        if let Some(campaign) = self.campaign() {
+            let contenders = campaign.presets.len() + self.objectives().len() - 1;
+            trials += contenders * self.scenarios().len() * seeds.held_out_min;
+        }
+        trials as u64
+    }
+
+    /// Those of the choice that have the size of the survivors.
+    pub(crate) fn survivor_trials(&self) -> u64 {
+        let trials = SURVIVOR_ROUNDS * self.seeds.validation.len();
+        if self.stages.contains(&Stage::Race) { trials as u64 } else { 0 }
+    }
+
+    /// Those that have the full size after a search on a scaled model.
+    pub(super) fn full_size_trials(&self) -> u64 {
+        let own = self.seeds.held_out_min;
+        let others = (Condition::ALL.len() - 1) * self.seeds.held_out_others;
+        // A third more give the evidence for each change.
+        if self.sizes.are_scaled() { (2 * (own + others) + own / 3) as u64 } else { 0 }
+    }
+}

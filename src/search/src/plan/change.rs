@@ -1,0 +1,251 @@
+//! One change of a result: in words, and as its folder keeps it.
+
+use hms_inputs::parameters::number;
+use hms_settings::Key;
+use hms_stack::Value;
+use hms_study::units::time_text;
+use hms_trial::settings::Scope;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use super::SearchPlan;
+use crate::genes::space::{CALLEES_NAMED, Changes, Gene};
+
+/// A parameter that the winner has otherwise than the baseline.
+#[derive(Clone, Debug, Default, PartialEq, serde::Serialize, serde::Deserialize)]
+pub struct Changed {
+    /// Its name.
+    pub name: String,
+    /// The baseline's value.
+    pub from: String,
+    /// The winner's.
+    pub to: String,
+}
+
+/// One change to the baseline.
+#[derive(Clone, Debug)]
+pub struct Change {
+    /// What is changed, and where.
+    pub gene: Gene,
+    /// The new value.
+    pub value: Value,
+    /// Its share of the gain, from 0 to 1: what is lost without it on the validation seeds, scaled
+    /// so that all shares add up to 1.
+    pub share: f64,
+    /// Why it helps, and what it would have done to the traced requests.
+    pub evidence: Vec<String>,
+}
+
+/// A change of a stored result.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct StoredChange {
+    /// Why it helps, and what it would have done to the traced requests.
+    #[serde(default)]
+    pub evidence: Vec<String>,
+    /// Where it applies, such as `checkout → orders-db`.
+    pub place: String,
+    /// The name of the setting.
+    pub label: String,
+    /// The baseline's value, for people to read.
+    pub before: String,
+    /// The new value.
+    pub after: String,
+    /// The whole change in words.
+    pub text: String,
+    /// Its share of the gain, from 0 to 1.
+    pub share: f64,
+    /// The line for the configuration of the user's own system.
+    pub native: Option<String>,
+    /// The key of the setting. Like the next fields it is empty in fronts of releases up to 0.4.
+    setting: String,
+    scope: serde_json::Value,
+    /// The services to which a scope of all calls is narrowed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    callees: Option<Vec<String>>,
+    reads_only: bool,
+    baseline: serde_json::Value,
+    value: serde_json::Value,
+}
+
+impl Gene {
+    /// Where the gene applies, such as `checkout → orders-db`.
+    pub fn place(&self) -> String {
+        let callees = self.only_callees();
+        let place = match callees.len() {
+            0 => self.place_of_scope(),
+            1..=CALLEES_NAMED => format!("calls to {}", Vec::from_iter(callees).join(", ")),
+            count => format!("calls to {count} services"),
+        };
+        if self.reads_only { format!("{place} (reads only)") } else { place }
+    }
+
+    /// Its name in tables: the key of its setting, after its place if it has one.
+    pub fn name(&self) -> String {
+        self.scope.as_ref().map_or_else(String::new, |_| self.place() + ": ") + self.setting.name
+    }
+
+    fn place_of_scope(&self) -> String {
+        let Some(scope) = &self.scope else { return self.setting.title().to_owned() };
+        match scope {
+            Scope::Service(service) => service.clone(),
+            Scope::Calls { from: Some(from), to: Some(to), operation: Some(operation) } => {
+                format!("{from} → {to} ({operation})")
+            }
+            Scope::Calls { from: Some(from), to: Some(to), operation: None } => {
+                format!("{from} → {to}")
+            }
+            Scope::Calls { from: None, to: Some(to), operation: Some(operation) } => {
+                format!("calls to {to} ({operation})")
+            }
+            Scope::Calls { from: None, to: Some(to), operation: None } => format!("calls to {to}"),
+            Scope::Calls { from: Some(from), to: None, .. } => format!("calls of {from}"),
+            Scope::Calls { from: None, to: None, .. } => "all calls".to_owned(),
+        }
+    }
+
+    /// A value of the gene for people to read; `None` is a setting that is not set, or whose
+    /// mechanism is off.
+    pub fn text(&self, value: Option<Value>) -> String {
+        match value {
+            None => if self.setting.switches_on.is_empty() { "not set" } else { "off" }.to_owned(),
+            Some(value) if self.scope.is_none() => {
+                hms_settings::value_text(self.setting.name, value)
+            }
+            Some(Value::Duration(time)) => time_text(time.as_secs_f64()),
+            Some(Value::Integer(count)) => count.to_string(),
+            Some(Value::Real(share)) => format!("{:.0} %", 100.0 * share),
+            Some(Value::Switch(on)) => if on { "on" } else { "off" }.to_owned(),
+            Some(Value::Choice(name)) => name.replace('_', " "),
+        }
+    }
+}
+
+impl Change {
+    /// The change in words: `checkout → orders-db: timeout 1 s → 250 ms`.
+    pub fn sentence(&self) -> String {
+        let (before, after) =
+            (self.gene.text(self.gene.baseline), self.gene.text(Some(self.value)));
+        let sentence =
+            format!("{}: {} {before} → {after}", self.gene.place(), self.gene.setting.label);
+        match (
+            self.gene.baseline,
+            self.gene.setting.switches_on.first().and_then(|name| Key::named(name)),
+        ) {
+            (None, Some(Key::OutlierEnabled)) => format!("{sentence} (turns outlier detection on)"),
+            (None, Some(Key::ActiveCheckEnabled)) => format!("{sentence} (turns health checks on)"),
+            _ => sentence,
+        }
+    }
+
+    /// What to write in the configuration of the user's own system, if the baseline stands for one.
+    pub fn native(&self) -> Option<String> {
+        let line = self.gene.setting.native_line(self.value)?;
+        Some(if self.gene.reads_only {
+            format!("{line}, for requests that only read")
+        } else {
+            line
+        })
+    }
+
+    /// Its share of the gain as text. A change without one keeps the winner within a constraint.
+    pub fn share_text(&self) -> String {
+        share_text(self.share)
+    }
+
+    /// The change with the key and the values of a stack file.
+    pub fn parameter(&self) -> Changed {
+        let from =
+            self.gene.baseline.map_or_else(|| self.gene.text(None), |value| value.to_string());
+        Changed { name: self.gene.name(), from, to: self.value.to_string() }
+    }
+
+    pub(crate) fn stored(&self) -> StoredChange {
+        let gene = &self.gene;
+        StoredChange {
+            evidence: self.evidence.clone(),
+            place: gene.place(),
+            label: gene.setting.label.to_owned(),
+            before: gene.text(gene.baseline),
+            after: gene.text(Some(self.value)),
+            text: self.sentence(),
+            share: self.share,
+            native: self.native(),
+            setting: gene.setting.name.to_owned(),
+            scope: scope_as_json(gene),
+            callees: Some(gene.only_callees().into_iter().map(str::to_owned).collect()),
+            reads_only: gene.reads_only,
+            baseline: gene.baseline.map(as_json).unwrap_or_default(),
+            value: as_json(self.value),
+        }
+    }
+}
+
+impl StoredChange {
+    /// See [`Change::share_text`].
+    pub fn share_text(&self) -> String {
+        share_text(self.share)
+    }
+
+    /// The position of its value in a gene, if it is a change of that gene.
+    pub(crate) fn position_in(&self, gene: &Gene) -> Option<usize> {
+        let mut values = gene.values.iter();
+        if self.setting.is_empty() {
+            let is_of_gene = gene.setting.label == self.label && gene.place() == self.place;
+            return values.position(|value| is_of_gene && gene.text(Some(*value)) == self.after);
+        }
+        let has_place = || match &self.callees {
+            Some(callees) => gene.only_callees().iter().eq(callees),
+            None => gene.place() == self.place,
+        };
+        let is_of_gene = gene.setting.name == self.setting
+            && gene.reads_only == self.reads_only
+            && scope_as_json(gene) == self.scope
+            && has_place();
+        values.position(|value| is_of_gene && is_same(&as_json(*value), &self.value))
+    }
+}
+
+/// A candidate's changes, without shares and evidence.
+pub(crate) fn stored_changes(plan: &SearchPlan, changes: &Changes) -> Vec<StoredChange> {
+    let stored = |(gene, value): (&usize, &usize)| {
+        let gene = plan.space.genes[*gene].clone();
+        Change { value: gene.values[*value], gene, share: 0.0, evidence: Vec::new() }.stored()
+    };
+    changes.iter().map(stored).collect()
+}
+
+fn as_json(value: Value) -> serde_json::Value {
+    match value {
+        Value::Switch(on) => json!(on),
+        Value::Choice(name) => json!(name),
+        Value::Integer(count) => json!(count),
+        Value::Duration(_) | Value::Real(_) => json!(number(value)),
+    }
+}
+
+/// A number may lose its last digit in JSON.
+fn is_same(first: &serde_json::Value, second: &serde_json::Value) -> bool {
+    match first.as_f64().zip(second.as_f64()) {
+        Some((first, second)) => (first - second).abs() <= 1e-12 * first.abs(),
+        None => first == second,
+    }
+}
+
+fn scope_as_json(gene: &Gene) -> serde_json::Value {
+    match &gene.scope {
+        None => json!({}),
+        Some(Scope::Service(service)) => json!({ "service": service }),
+        Some(Scope::Calls { from, to, operation }) => {
+            json!({ "from": from, "to": to, "operation": operation })
+        }
+    }
+}
+
+fn share_text(share: f64) -> String {
+    match share {
+        ..0.001 => "safeguard".to_owned(),
+        0.001..0.005 => "< 1 %".to_owned(),
+        _ => format!("{:.0} %", 100.0 * share),
+    }
+}

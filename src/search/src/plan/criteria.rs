@@ -1,0 +1,161 @@
+//! What candidates are judged by: the objectives, and the constraints that every search has.
+
+use std::sync::Arc;
+
+use hms_inputs::Inputs;
+use hms_scenario::model::Scenario;
+use hms_study::outcomes::{Figure, Reading};
+use hms_trial::DEFINITIONS;
+
+use super::conditions::Condition;
+use crate::campaign::SearchCampaign;
+use crate::goals::Goals;
+use crate::goals::evaluator::{Combination, combine};
+use crate::goals::figures::Figures;
+use crate::goals::limits::Constraint;
+use crate::goals::objective::Objective;
+
+/// The objectives and constraints of a search.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Criteria {
+    pub(crate) objectives: Vec<Objective>,
+    /// Whether a candidate may execute more writes twice than the baseline.
+    pub(crate) allows_duplicates: bool,
+    /// Whether the baseline is HMS's own stack, whose healing the search may change.
+    heals: bool,
+    /// The scenario, if its seeds draw assumed values or episodes. Harm in single cases counts then.
+    pub(crate) family: Option<Arc<Scenario>>,
+    /// The seconds that a censored time counts as.
+    horizon: f64,
+    /// The objectives and constraints of a campaign. The latter bind in its scenarios only.
+    pub(crate) stated: Option<Arc<Goals>>,
+    /// The objectives whose built-in limits a campaign removes, or replaces by its own.
+    lifted: Vec<String>,
+    /// How the results of several scenarios become one.
+    pub(crate) combination: Combination,
+    /// By scenario and objective, the unit of a relative loss.
+    pub(crate) units: Vec<Vec<Option<f64>>>,
+}
+
+impl Criteria {
+    pub(crate) fn new(
+        inputs: &Inputs,
+        objectives: Vec<Objective>,
+        allows_duplicates: bool,
+    ) -> Self {
+        let heals = inputs.stack().systems.is_empty();
+        let horizon = inputs.scenario().run.duration.as_secs_f64();
+        let family = Some(inputs.stated_scenario().clone()).filter(|one| one.is_family());
+        Criteria { objectives, allows_duplicates, heals, family, horizon, ..Criteria::default() }
+    }
+
+    pub(crate) fn of_campaign(campaign: &SearchCampaign) -> Self {
+        let goals = &campaign.goals;
+        let written = goals.constraints.iter().filter(|one| !one.standing);
+        let written = written.map(|one| DEFINITIONS[one.objective].name.to_owned());
+        Criteria {
+            objectives: goals.targets.iter().cloned().map(Objective).collect(),
+            allows_duplicates: campaign.space.allows_duplicates,
+            heals: campaign.genes.base().systems.is_empty(),
+            horizon: goals.horizon,
+            stated: Some(Arc::new(goals.clone())),
+            lifted: written.chain(campaign.unconstrained.iter().cloned()).collect(),
+            combination: campaign.combination,
+            units: Vec::new(),
+            family: None,
+        }
+    }
+
+    /// The figures of a seed, from its trial in each scenario, or why they are no numbers.
+    pub(crate) fn figures(&self, readings: &[Reading]) -> Result<Figures, String> {
+        let targets = self.objectives.iter().map(|objective| objective.0.clone()).collect();
+        let goals = Goals { targets, constraints: Vec::new(), horizon: self.horizon };
+        let horizons: Vec<f64> = readings.iter().map(|one| one.seconds).collect();
+        let combined = |units| {
+            let rows = readings.iter().map(|one| Ok(one.objectives.clone()));
+            combine(rows.collect(), &horizons, self.combination, units)
+        };
+        let cell = combined(&self.units);
+        let losses = goals.losses(&cell)?;
+        let cells = if self.stated.is_some() { vec![cell?.into()] } else { Vec::new() };
+        let figures = Figures::of(&combined(&[])?);
+        let cases = readings.iter().filter(|_| self.family.is_some());
+        let cases = cases.map(|reading| Arc::clone(&reading.impact)).collect();
+
+        Ok(Figures {
+            losses,
+            cells,
+            cases,
+            healing: figures.healing.filter(|_| self.heals),
+            ..figures
+        })
+    }
+
+    /// The figures over several seeds: means, but for the objectives that are tails.
+    pub(crate) fn over(&self, seeds: &[Figures]) -> Figures {
+        let mut figures = Figures::mean(seeds);
+        for (at, (loss, objective)) in figures.losses.iter_mut().zip(&self.objectives).enumerate() {
+            if loss.is_some() && !objective.0.is_mean() {
+                let losses: Vec<f64> = seeds.iter().filter_map(|one| one.losses[at]).collect();
+                *loss = Some(objective.0.aggregate.of(&losses));
+            }
+        }
+        figures
+    }
+
+    /// By how much a candidate misses each of a campaign's constraints; 0 if it does not.
+    pub(crate) fn misses(&self, baseline: &Figures, candidate: &Figures) -> Vec<f64> {
+        let Some(goals) = &self.stated else { return Vec::new() };
+        let margins =
+            Vec::from_iter(candidate.beside(baseline).iter().flat_map(|cell| goals.margins(cell)));
+        (0..goals.constraints.len()).map(|at| goals.violation_over(at, &margins).max(0.0)).collect()
+    }
+
+    /// [`Criteria::violation`], and by how much more than the baseline a candidate misses a
+    /// campaign's constraints. So the baseline is always feasible; the score rewards its repair.
+    pub(crate) fn violation_in_scenario(&self, baseline: &Figures, candidate: &Figures) -> f64 {
+        let both =
+            self.misses(baseline, baseline).into_iter().zip(self.misses(baseline, candidate));
+        let more: f64 = both.map(|(before, after)| (after - before).max(0.0) / (1.0 + after)).sum();
+        self.violation(baseline, candidate) + more
+    }
+
+    /// The value of each objective.
+    pub(crate) fn values(&self, figures: &Figures) -> Vec<f64> {
+        self.objectives.iter().enumerate().map(|(at, one)| one.value(figures.loss(at))).collect()
+    }
+
+    /// Whether a cost is an objective, or left to a campaign. It then has neither limit nor price,
+    /// so that the front shows what it buys.
+    pub(crate) fn trades(&self, cost: Constraint) -> bool {
+        use Constraint::{Attempts, FalseAlarms, Overhead, Recoveries, Replicas, TailLatency};
+        let is_cost =
+            matches!(cost, TailLatency | Attempts | Replicas | FalseAlarms | Recoveries | Overhead);
+        let mut parts = self.objectives.iter().flat_map(|objective| &objective.0.parts);
+        (is_cost && parts.any(|(part, _)| DEFINITIONS[*part].name == cost.columns()[0]))
+            || self.lifted.iter().any(|name| cost.columns().contains(&name.as_str()))
+    }
+
+    /// Whether the user has accepted that a figure rises in a condition. A campaign's own limits hold
+    /// in its scenarios, and excuse no errors elsewhere.
+    pub(crate) fn accepts(&self, figure: Figure, condition: Option<Condition>) -> bool {
+        match figure {
+            Figure::Errors => {
+                condition == Some(Condition::Scenario) && self.trades(Constraint::ErrorRate)
+            }
+            Figure::DuplicateWrites => self.allows_duplicates,
+            Figure::Latency => condition.is_some() && self.trades(Constraint::TailLatency),
+            Figure::Collapse | Figure::LostReplicas => false,
+        }
+    }
+
+    /// The sum of a candidate's violations.
+    pub(crate) fn violation(&self, baseline: &Figures, candidate: &Figures) -> f64 {
+        let is_lifted = |one: Constraint| {
+            self.trades(one) || (one == Constraint::DuplicateWrites && self.allows_duplicates)
+        };
+        let binding = Constraint::ALL.into_iter().filter(|one| !is_lifted(*one));
+        let collapsed = candidate.collapses(baseline) as f64 / baseline.cases.len().max(1) as f64;
+        binding.map(|one| one.violation(baseline, candidate)).sum::<f64>() + collapsed
+    }
+}

@@ -1,0 +1,301 @@
+//! What a search is to do, decided before anything runs.
+//!
+//! Flags or a campaign file give the genes, the seeds, the sizes, the method and the stages. Only
+//! this module asks whether there are episodes, a campaign or a scaled model.
+
+mod advice;
+pub(crate) mod budget;
+pub(crate) mod change;
+pub(crate) mod conditions;
+pub(crate) mod criteria;
+pub(crate) mod error;
+pub(crate) mod method;
+pub(crate) mod pace;
+pub(crate) mod request;
+pub(crate) mod seeds;
+pub(crate) mod sizes;
+mod stated;
+pub(crate) mod tolerance;
+
+use std::path::Path;
+use std::sync::Arc;
+
+use hms_inputs::input_files::StackSource;
+use hms_inputs::{InputError, Inputs};
+use hms_machine::Seed;
+
+use self::change::StoredChange;
+use self::conditions::{Condition, Conditions, conditions_of};
+use self::criteria::Criteria;
+pub(crate) use self::error::SearchError;
+use self::method::{Method, Shape, Stage};
+use self::request::Request;
+use self::seeds::Seeds;
+use self::sizes::Sizes;
+use crate::campaign::SearchCampaign;
+use crate::campaign::file::AlgorithmName;
+use crate::campaign::settings::{Baselines, Settings};
+use crate::genes::space::{Changes, Gene, Space};
+use crate::goals::objective::Objective;
+use crate::storage::{BASE_STACK, holds_scenario};
+use crate::stress::faults::{Budget, FaultSpace};
+
+/// The name of a campaign's winner, in that folder and among its contenders.
+pub(crate) const KNEE: &str = "knee";
+/// The version of the search. Another one does not take over the folder, and so keeps its result.
+pub(crate) const METHOD: u32 = 5;
+/// The default number of search trials for each gene, and the least and most in all.
+const TRIALS_PER_GENE: u64 = 8;
+const TRIALS_MIN: u64 = 600;
+const TRIALS_MAX: u64 = 2_400;
+/// The same if each trial is one episode: at full size, and on a scaled model, which cannot tell
+/// the last small gains.
+const EPISODE_TRIALS: u64 = 4_500;
+const SCALED_EPISODE_TRIALS: u64 = 2_000;
+
+/// A search that is ready to run.
+#[derive(Clone, Debug)]
+pub struct SearchPlan {
+    /// The name of the baseline, as the user has given it.
+    pub baseline: String,
+    /// The seed from which the search, validation and held-out seeds are derived.
+    pub seed: Seed,
+    /// The search ends with the first generation after this many trials. The other stages come on
+    /// top.
+    pub search_trials: u64,
+    /// Whether the winner of a campaign is analyzed, and with which reference methods. A search
+    /// with a time limit leaves that out.
+    pub analysis: Option<Baselines>,
+    pub(crate) stages: Vec<Stage>,
+    pub(crate) method: Method,
+    pub(crate) seeds: Seeds,
+    pub(crate) sizes: Sizes,
+    pub(crate) request: Request,
+    /// It has no objectives if they follow from the first trials of the baseline.
+    pub(crate) criteria: Criteria,
+    pub(crate) settings: Settings,
+    /// The campaign that states it, if any.
+    campaign: Option<Arc<SearchCampaign>>,
+    /// The components of the baseline that are no genes.
+    left_out: Vec<&'static str>,
+    /// The changes of an earlier search, which are tried first.
+    pub(crate) start: Changes,
+    /// What stands for the baseline in `extends` of a stack file in the folder `best`.
+    pub(crate) extends: String,
+    pub(crate) space: Space,
+    /// By phase. A scenario has one.
+    pub(crate) conditions: Vec<Conditions>,
+    /// The faults with which the leader is attacked.
+    pub(crate) faults: FaultSpace,
+}
+
+/// What flags and campaigns both state.
+struct Parts<'a> {
+    /// The scenarios of each phase, with the baseline and the seed.
+    phases: Vec<Vec<Inputs>>,
+    baseline: &'a str,
+    request: Request,
+    space: Space,
+    criteria: Criteria,
+    settings: Settings,
+    shape: Shape,
+}
+
+impl SearchPlan {
+    /// Plans a search that starts from the stack of `inputs`.
+    ///
+    /// # Errors
+    /// [`SearchError::Request`], [`SearchError::NothingToTune`] and [`SearchError::Input`].
+    pub fn new(
+        inputs: &Inputs,
+        baseline: &str,
+        request: &Request,
+    ) -> Result<SearchPlan, SearchError> {
+        let scenario = inputs.scenario();
+        let objectives = request.objectives(inputs).map_err(SearchError::Request)?;
+        let algorithm = request.algorithm(objectives.len()).map_err(SearchError::Request)?;
+        let (space, left_out) = request.genes(inputs, &objectives).map_err(SearchError::Request)?;
+        if space.genes.is_empty() || scenario.loads.is_empty() {
+            let cause = if scenario.loads.is_empty() {
+                "the scenario has no [[load]], so no call is made"
+            } else if !inputs.stack().systems.is_empty() {
+                "none of its settings can act on these calls: see `protocol` and `gateways`"
+            } else {
+                "it names no `system`, and its components are off"
+            };
+            return Err(SearchError::NothingToTune {
+                scenario: scenario.name.clone(),
+                baseline: baseline.to_owned(),
+                cause,
+            });
+        }
+        // That objective is read off the whole course of a run.
+        let needs_whole = objectives.iter().any(|objective| objective.column() == "goodput_kept");
+        let sizes =
+            if request.full_size || needs_whole { Sizes::default() } else { Sizes::of(inputs) };
+        let has_episodes = scenario.episodes.is_some();
+        let default_trials = match (has_episodes, sizes.are_scaled()) {
+            (true, true) => SCALED_EPISODE_TRIALS,
+            (true, false) => EPISODE_TRIALS,
+            (false, _) => {
+                (TRIALS_PER_GENE * space.genes.len() as u64).clamp(TRIALS_MIN, TRIALS_MAX)
+            }
+        };
+        let algorithm = algorithm.unwrap_or(AlgorithmName::Guided);
+        let trials = request.trials.unwrap_or(default_trials);
+        let plan = SearchPlan::of_parts(Parts {
+            phases: vec![vec![inputs.clone()]],
+            baseline,
+            request: request.clone(),
+            space,
+            criteria: Criteria::new(inputs, objectives, request.allow_duplicate_writes),
+            settings: Settings::of_scenario(inputs.seed(), algorithm, trials),
+            shape: Shape { is_campaign: false, has_episodes, sizes },
+        })?;
+        Ok(SearchPlan { left_out, ..plan })
+    }
+
+    fn of_parts(parts: Parts<'_>) -> Result<SearchPlan, InputError> {
+        let Parts { phases, baseline, request, space, criteria, settings, shape } = parts;
+        let inputs = &phases[phases.len() - 1][0];
+        // A file of the user's may move or change, so the result extends the copy in its own
+        // folder.
+        let is_built_in = match StackSource::named(Path::new(""), baseline) {
+            Ok(source @ StackSource::BuiltIn(_)) => {
+                source.read()?.configuration() == inputs.stack()
+            }
+            Ok(StackSource::File(_)) | Err(_) => false,
+        };
+        let search_trials = settings.expected_trials(phases[0].len());
+        let stress = !request.no_stress;
+        Ok(SearchPlan {
+            baseline: baseline.to_owned(),
+            seed: inputs.seed(),
+            search_trials,
+            analysis: None,
+            stages: shape.stages(criteria.objectives.len(), stress),
+            method: Method::new(shape, inputs, &settings, search_trials, stress),
+            seeds: Seeds::new(shape, inputs, &settings),
+            sizes: shape.sizes,
+            request,
+            criteria,
+            settings,
+            campaign: None,
+            left_out: Vec::new(),
+            start: Changes::new(),
+            extends: if is_built_in { baseline.to_owned() } else { format!("../{BASE_STACK}") },
+            space,
+            conditions: phases
+                .iter()
+                .map(|phase| conditions_of(phase))
+                .collect::<Result<_, _>>()?,
+            faults: FaultSpace::new(inputs, Budget::within(inputs.scenario())),
+        })
+    }
+
+    /// Has the search try the changes of an earlier one first. Returns those that it cannot make,
+    /// since the scenario or the baseline differs.
+    pub fn start_from<'a>(&mut self, changes: &'a [StoredChange]) -> Vec<&'a StoredChange> {
+        let left_out;
+        (self.start, left_out) = self.find(changes);
+        left_out
+    }
+
+    /// Stored changes as a candidate, and those that it cannot have.
+    pub(crate) fn find<'a>(&self, changes: &'a [StoredChange]) -> (Changes, Vec<&'a StoredChange>) {
+        let mut found = Changes::new();
+        let mut left_out = Vec::new();
+        for change in changes {
+            let mut genes = self.space.genes.iter().enumerate();
+            match genes.find_map(|(at, gene)| Some((at, change.position_in(gene)?))) {
+                Some((gene, value)) => _ = found.insert(gene, value),
+                None => left_out.push(change),
+            }
+        }
+        (found, left_out)
+    }
+
+    /// The objectives; none if they follow from the first trials of the baseline.
+    pub fn objectives(&self) -> &[Objective] {
+        &self.criteria.objectives
+    }
+
+    /// The scenario with the baseline; of a campaign, the first one of its last phase.
+    pub fn inputs(&self) -> &Inputs {
+        &self.scenarios()[0]
+    }
+
+    /// All scenarios of the verdict.
+    pub fn scenarios(&self) -> &[Inputs] {
+        &self.conditions[self.last_phase()][&Condition::Scenario]
+    }
+
+    /// The campaign that states it, if any.
+    pub fn campaign(&self) -> Option<&SearchCampaign> {
+        self.campaign.as_deref()
+    }
+
+    pub(crate) fn last_phase(&self) -> usize {
+        self.conditions.len() - 1
+    }
+
+    /// The name of the search, and of its folder.
+    pub fn name(&self) -> String {
+        match &self.campaign {
+            Some(campaign) => campaign.name.clone(),
+            None => format!("{}-evolved", self.inputs().scenario().name),
+        }
+    }
+
+    /// The name of the winner, and those of the best in each objective if a campaign has several.
+    pub(crate) fn names_of_choices(&self) -> (&'static str, Vec<String>) {
+        let Some(campaign) = &self.campaign else { return ("winner", Vec::new()) };
+        let targets = campaign.goals.targets.iter().filter(|_| self.objectives().len() > 1);
+        (KNEE, targets.map(|target| format!("best-{}", target.file_name())).collect())
+    }
+
+    /// Everything that the search may change.
+    pub fn genes(&self) -> &[Gene] {
+        &self.space.genes
+    }
+
+    /// Whether a folder holds this search, complete or not.
+    pub fn is_in(&self, folder: &Path) -> bool {
+        holds_scenario(folder, &self.identity())
+    }
+
+    /// The text by which a folder is known to hold this search. The run id covers scenario,
+    /// baseline and seed.
+    pub(crate) fn identity(&self) -> String {
+        let (run_id, trials) = (self.inputs().run_id(), self.search_trials);
+        let mut text =
+            format!("run_id = \"{run_id}\"\nsearch_trials = {trials}\nmethod = {METHOD}\n");
+        if let Some(campaign) = &self.campaign {
+            let (digest, program) = (campaign.digest(), hms_study::sources::OF_TRIAL);
+            text += &format!("campaign = \"{digest}\"\nsimulator = {program:?}\n");
+        }
+        if self.sizes.are_scaled() {
+            text += &format!("divisor = {}\n", self.sizes.search.divisor());
+        }
+        if self.request.no_stress {
+            text += "stress = false\n";
+        }
+        if self.criteria.allows_duplicates {
+            text += "allow_duplicate_writes = true\n";
+        }
+        let objectives = self.objectives().iter().cloned().map(String::from).collect();
+        let algorithm =
+            Vec::from_iter(self.request.algorithm.clone().filter(|_| !self.settings.is_guided()));
+        let named = [objectives, self.request.genes.clone(), algorithm];
+        for (key, names) in ["objectives", "genes", "algorithm"].into_iter().zip(named) {
+            if !names.is_empty() {
+                text += &format!("{key} = {}\n", toml::Value::from(names));
+            }
+        }
+        if !self.start.is_empty() {
+            let changes: Vec<_> = self.start.iter().map(|(gene, value)| [gene, value]).collect();
+            text += &format!("start = {changes:?}\n");
+        }
+        text
+    }
+}

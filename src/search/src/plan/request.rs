@@ -1,0 +1,163 @@
+//! What a user asks of a search by name, and what these names stand for.
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+
+use hms_inputs::Inputs;
+use hms_inputs::effects::no_effect;
+use hms_inputs::shell::quoted;
+use hms_settings::{Key, Setting};
+use serde::{Deserialize, Serialize};
+
+use crate::campaign::file;
+use crate::campaign::file::AlgorithmName;
+use crate::genes::space::Space;
+use crate::goals::objective::Objective;
+
+/// The default algorithm.
+const GUIDED: &str = "guided";
+/// The name for all genes.
+const ALL: &str = "all";
+/// With more objectives, nearly every candidate is on the front.
+const OBJECTIVES_MAX: usize = 6;
+/// The objectives for which replicas are added unless the genes are named.
+const WITH_REPLICAS: [&str; 3] = ["error_rate", "slo_excess", "replica_seconds"];
+
+/// What a search is asked to do with a scenario and its baseline.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Request {
+    /// What to improve. By default the scenario's `objectives`, or else its SLOs or the error rate.
+    pub objectives: Vec<String>,
+    /// The components and settings that may change, or `all`.
+    pub genes: Vec<String>,
+    /// One of [`algorithms`]; by default the first.
+    pub algorithm: Option<String>,
+    /// The trials of the generations. By default their number grows with that of the genes.
+    pub trials: Option<u64>,
+    /// Leaves the stress test out.
+    pub no_stress: bool,
+    /// Also recommends changes that execute more writes twice.
+    pub allow_duplicate_writes: bool,
+    /// Runs every trial at full size and to its end, however large the system is.
+    pub full_size: bool,
+}
+
+/// The algorithms that suit so many objectives, the default first.
+pub fn algorithms(objectives: usize) -> Vec<&'static str> {
+    let suits = |name: &&str| engine(name).is_some_and(|one| one.fits(objectives).is_ok());
+    [GUIDED].into_iter().chain(file::algorithms().map(|(name, _)| name).filter(suits)).collect()
+}
+
+fn engine(name: &str) -> Option<AlgorithmName> {
+    serde_json::from_value(name.into())
+        .ok()
+        .filter(|one| !matches!(one, AlgorithmName::Default | AlgorithmName::Guided))
+}
+
+impl Request {
+    /// The request as flags of `hms evolve`, each after a space.
+    pub fn flags(&self) -> String {
+        let objectives = self.objectives.iter().map(|name| ("objective", name.clone()));
+        let genes = (!self.genes.is_empty()).then(|| ("genes", self.genes.join(",")));
+        let algorithm = self.algorithm.clone().map(|name| ("algorithm", name));
+        let trials = self.trials.map(|count| ("trials", count.to_string()));
+        let mut text = String::new();
+        for (flag, value) in objectives.chain(genes).chain(algorithm).chain(trials) {
+            let _ = write!(text, " --{flag} {}", quoted(value));
+        }
+        text += if self.full_size { " --full-size" } else { "" };
+        text += if self.no_stress { " --no-stress" } else { "" };
+        text + if self.allow_duplicate_writes { " --allow-duplicate-writes" } else { "" }
+    }
+
+    /// The objectives that it or the scenario names, each once.
+    pub(crate) fn objectives(&self, inputs: &Inputs) -> Result<Vec<Objective>, String> {
+        let (place, names) = if self.objectives.is_empty() {
+            ("`objectives` of the scenario", inputs.objectives_of_scenario())
+        } else {
+            ("--objective", self.objectives.clone())
+        };
+        let mut objectives = Vec::new();
+        for name in names {
+            let objective = Objective::named(&name).ok_or_else(|| {
+                let cause = format!("there is no objective `{name}`");
+                let main: Vec<String> = Objective::main().into_iter().map(String::from).collect();
+                format!(
+                    "{place}: {cause}\n  fix: name one of {}, slo_excess, or any other objective \
+                     that `hms schema results --markdown` lists",
+                    main.join(", ")
+                )
+            })?;
+            if !objectives.contains(&objective) {
+                objectives.push(objective);
+            }
+        }
+        if objectives.len() > OBJECTIVES_MAX {
+            return Err(format!("{place}: too many objectives; name at most {OBJECTIVES_MAX}"));
+        }
+        Ok(objectives)
+    }
+
+    /// Its algorithm; `None` for the guided strategy.
+    pub(crate) fn algorithm(&self, objectives: usize) -> Result<Option<AlgorithmName>, String> {
+        let Some(name) = self.algorithm.as_deref().filter(|name| *name != GUIDED) else {
+            return Ok(None);
+        };
+        let found = engine(name).ok_or("there is no such algorithm");
+        found.and_then(|one| one.fits(objectives).map(|()| Some(one))).map_err(|cause| {
+            let names = algorithms(objectives).join(", ");
+            format!("--algorithm {}: {cause}\n  fix: name one of {names}", quoted(name))
+        })
+    }
+
+    /// The genes that it names, and the components that the baseline has besides.
+    pub(crate) fn genes(
+        &self,
+        inputs: &Inputs,
+        objectives: &[Objective],
+    ) -> Result<(Space, Vec<&'static str>), String> {
+        let stack = hms_trial::effective_stack(inputs.scenario(), inputs.stack().clone());
+        let why_idle = |name: &str| no_effect(&stack, &[inputs.scenario()], name);
+        let mut settings = hms_settings::settings_of(&stack);
+        // A real system has only its own settings. Of our stack, any parameter can be named.
+        for name in self.genes.iter().filter(|_| stack.systems.is_empty()) {
+            if settings.iter().all(|known| known.name != name) && why_idle(name).is_none() {
+                settings.extend(hms_settings::setting(name));
+            }
+        }
+        let mut space = Space::new(inputs, &settings, self.allow_duplicate_writes);
+        let components = |space: &Space| -> BTreeSet<&'static str> {
+            space.genes.iter().map(|gene| gene.setting.component()).collect()
+        };
+        let all = components(&space);
+        let names = |name: &str, one: &Setting| [ALL, one.name, one.component()].contains(&name);
+        let is_unknown = |name: &&String| !space.genes.iter().any(|one| names(name, one.setting));
+        if let Some(name) = self.genes.iter().find(is_unknown).filter(|_| !all.is_empty()) {
+            let cause = hms_settings::setting(name).and_then(|_| why_idle(name));
+            return Err(format!(
+                "--genes: `{name}` is nothing that can change in this baseline{}\n  fix: name {ALL}, \
+                 some of {}, or settings that --dry-run lists",
+                cause.map_or_else(String::new, |cause| format!(": {cause}")),
+                Vec::from_iter(all).join(", ")
+            ));
+        }
+        // `Recreate` has reasons that no run shows, such as a volume that only one pod can mount.
+        space.genes.retain(|gene| {
+            !gene.setting.is(Key::DeploymentStrategy)
+                || self.genes.iter().any(|name| name != ALL && names(name, gene.setting))
+        });
+        let adds_replicas = objectives.is_empty()
+            || objectives.iter().any(|one| WITH_REPLICAS.contains(&one.key()));
+        // Under episodes, a single replica is a weak point, which the result lists apart.
+        let adds_replicas = adds_replicas
+            && (inputs.scenario().episodes.is_none()
+                || objectives.iter().any(|one| one.key() == "replica_seconds"));
+        space.genes.retain(|gene| match self.genes.as_slice() {
+            [] => adds_replicas || gene.setting.group() != hms_settings::Group::Replicas,
+            named => named.iter().any(|name| names(name, gene.setting)),
+        });
+        let left_out = all.difference(&components(&space)).copied().collect();
+        Ok((space, left_out))
+    }
+}

@@ -1,0 +1,183 @@
+//! The seeds of a search, by the stage that may use them.
+
+use std::sync::Arc;
+
+use hms_evolve::noise::seeds::{self, Decision, Role, SeedPlan};
+use hms_inputs::Inputs;
+use hms_machine::Seed;
+use hms_scenario::model::Scenario;
+use hms_study::outcomes::seeds::{first_seeds, stratified};
+
+use super::conditions::Condition;
+use super::method::Shape;
+use crate::campaign::settings::{FAULT_SEEDS, HELD_OUT_SEEDS, PAIRS_MIN, Settings};
+
+/// Each other condition runs one validation seed in so many, and at most so many.
+const VALIDATION_ONE_IN: usize = 4;
+const VALIDATION_OTHERS_MAX: usize = 3;
+/// The held-out seeds of each other condition, and the first seeds of each fault of the stress test.
+pub(crate) const HELD_OUT_OTHERS: usize = 8;
+/// The search trials for each unit of [`Seeds::scale`], and its greatest value.
+const TRIALS_PER_SCALE: u64 = 1_000;
+const SCALE_MAX: u64 = 4;
+/// For each unit of it: the episodes that a member of the population runs at first, and those of
+/// the choice.
+const MEMBER_EPISODES: usize = 18;
+const VALIDATION_EPISODES: usize = 27;
+/// After a search on a scaled model: the fewest held-out seeds without and with episodes, and the
+/// factor by which they may grow.
+pub(crate) const CASES_MIN: usize = 12;
+const EPISODES_MIN: usize = 36;
+const CASES_GROWTH_MAX: usize = 4;
+/// Those of each other condition. One such run has as many requests as many small ones.
+const SCALED_OTHERS: usize = 2;
+
+/// The seeds on which candidates are compared.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Sample<'a> {
+    /// Seeds of the scenario itself.
+    pub(crate) scenario: &'a [Seed],
+    /// Seeds of each other condition; none leaves those conditions out.
+    pub(crate) others: &'a [Seed],
+    /// The only other condition that is run; `None`: all of them.
+    pub(crate) only: Option<Condition>,
+}
+
+impl<'a> Sample<'a> {
+    pub(crate) fn new(scenario: &'a [Seed], others: &'a [Seed]) -> Self {
+        Sample { scenario, others, only: None }
+    }
+
+    pub(crate) fn batches(self) -> Vec<(Condition, &'a [Seed])> {
+        let seeds =
+            |condition| if condition == Condition::Scenario { self.scenario } else { self.others };
+        Condition::ALL
+            .into_iter()
+            .filter(|one| *one == Condition::Scenario || self.only.is_none_or(|only| only == *one))
+            .map(|condition| (condition, seeds(condition)))
+            .filter(|(_, seeds)| !seeds.is_empty())
+            .collect()
+    }
+}
+
+/// The seeds, and how many of them each step takes.
+#[derive(Clone, Debug)]
+pub(crate) struct Seeds {
+    /// Those of the generations, and a few more if an attack needs them.
+    pub(crate) search: Vec<Seed>,
+    /// How many a candidate must run to join the population, and the most that it runs.
+    pub(crate) members: usize,
+    pub(crate) search_max: usize,
+    /// The factor of the numbers of seeds in a generation.
+    pub(crate) scale: usize,
+    /// Those of the choice, and how many of them each other condition runs.
+    pub(crate) validation: Vec<Seed>,
+    pub(crate) validation_others: usize,
+    /// The fewest and the most of a verdict, and those of each other condition.
+    pub(crate) held_out_min: usize,
+    pub(crate) held_out_max: usize,
+    pub(crate) held_out_others: usize,
+    /// Those that run the higher load at the size of the choice.
+    pub(crate) held_out_higher_load: usize,
+    /// The first ones of each fault of the stress test.
+    pub(crate) stress: usize,
+    /// Those on which the ends of an assumed range are compared.
+    pub(crate) sensitivity: usize,
+    master: Seed,
+    /// The scenario over whose episodes they are spread, if any.
+    episodes: Option<Arc<Scenario>>,
+}
+
+fn draw<R: Role>(episodes: Option<&Scenario>, seeds: &seeds::Seeds<R>, count: usize) -> Vec<Seed> {
+    match episodes {
+        Some(scenario) => stratified(scenario, seeds, count),
+        None => first_seeds(seeds, count),
+    }
+}
+
+impl Seeds {
+    /// The first held-out seeds of a master seed, for a choice that is final.
+    pub(crate) fn held_out_of(master_seed: Seed, count: usize) -> Vec<Seed> {
+        let plan = SeedPlan::new(master_seed);
+        first_seeds(&plan.held_out.open(Decision::final_choice((), plan.validation)).1, count)
+    }
+
+    /// Episodes are short and differ much, so a search takes more of them, as far as its trials allow.
+    pub(super) fn scale(settings: &Settings) -> usize {
+        (settings.trials.unwrap_or(0) / TRIALS_PER_SCALE).clamp(1, SCALE_MAX) as usize
+    }
+
+    pub(super) fn new(shape: Shape, inputs: &Inputs, settings: &Settings) -> Seeds {
+        let is_scaled = shape.sizes.are_scaled();
+        let mut scale = 1;
+        let mut members = settings.member_seeds();
+        let mut validation = settings.validation as usize;
+        if shape.has_episodes {
+            scale = Seeds::scale(settings);
+            members = scale * MEMBER_EPISODES;
+            // On a scaled model, only the choice sees a larger size.
+            validation = scale.max(if is_scaled { 2 } else { 1 }) * VALIDATION_EPISODES;
+        }
+        let search_max = scale * settings.seeds.1 as usize;
+        let held_out = scale * settings.held_out as usize;
+        let others = Seeds::others_among(held_out, scale);
+        let held_out_min = match (is_scaled, shape.has_episodes) {
+            (false, _) => held_out,
+            (true, false) => CASES_MIN,
+            (true, true) => EPISODES_MIN,
+        };
+        let episodes = shape.has_episodes.then(|| Arc::clone(inputs.stated_scenario()));
+        let plan = SeedPlan::new(inputs.seed());
+        Seeds {
+            search: draw(episodes.as_deref(), &plan.search, search_max.max(FAULT_SEEDS)),
+            members,
+            search_max,
+            scale,
+            validation: draw(episodes.as_deref(), &plan.validation, validation),
+            validation_others: validation
+                .div_ceil(VALIDATION_ONE_IN)
+                .min(scale * VALIDATION_OTHERS_MAX),
+            held_out_min,
+            held_out_max: if is_scaled { CASES_GROWTH_MAX * held_out_min } else { held_out },
+            held_out_others: if is_scaled { SCALED_OTHERS } else { others },
+            held_out_higher_load: if is_scaled { CASES_MIN } else { others },
+            stress: others.min(HELD_OUT_OTHERS),
+            sensitivity: scale * MEMBER_EPISODES / 2,
+            master: inputs.seed(),
+            episodes,
+        }
+    }
+
+    /// How many of so many held-out seeds each other condition runs.
+    pub(crate) fn others_among(held_out: usize, scale: usize) -> usize {
+        if held_out < HELD_OUT_SEEDS {
+            held_out.min(PAIRS_MIN)
+        } else {
+            scale.div_ceil(2) * HELD_OUT_OTHERS
+        }
+    }
+
+    /// The seeds that every member of the population has run from the start.
+    pub(crate) fn of_members(&self) -> &[Seed] {
+        &self.search[..self.members]
+    }
+
+    /// The validation seeds in all conditions.
+    pub(crate) fn validation_sample(&self) -> Sample<'_> {
+        Sample::new(&self.validation, &self.validation[..self.validation_others])
+    }
+
+    /// The first so many held-out seeds of a verdict on a `winner`. Each round has new ones.
+    pub(crate) fn held_out<W>(&self, winner: W, round: usize, count: usize) -> Vec<Seed> {
+        let plan = SeedPlan::new(self.master);
+        let (_, seeds) = plan.held_out.open(Decision::final_choice(winner, plan.validation));
+        let first = round * self.held_out_max;
+        draw(self.episodes.as_deref(), &seeds, first + count).split_off(first)
+    }
+
+    /// So many seeds that only the stress test of a round uses.
+    pub(crate) fn of_stress_test(&self, round: usize, count: usize) -> Vec<Seed> {
+        let of_round = self.master.derive("evolve/stress", round as u64);
+        (0..count as u64).map(|index| of_round.derive("evolve/stress", index)).collect()
+    }
+}

@@ -1,0 +1,264 @@
+//! Rates a candidate against the baseline on the same seeds.
+//!
+//! **Contract.** A candidate cannot improve its score by serving clients worse. The latency counts
+//! a failed request with its client's deadline, a fallback response does not count as a full one,
+//! and every attempt and replica has a price.
+
+use hms_study::outcomes::FALLBACK_PRICE;
+
+use crate::goals::figures::Figures;
+use crate::goals::limits::Constraint;
+use crate::plan::criteria::Criteria;
+use crate::plan::method::HARM_PRICE;
+use crate::stress::faults::Faults;
+
+/// The share of the remaining loss that each change must remove to be worth making. The step from
+/// 1 % of errors to 0.5 % counts, even if the baseline has 25 %.
+const CHANGE_PRICE: f64 = 0.05;
+/// The share of the baseline's loss that it must remove in addition.
+const CHANGE_PRICE_MIN: f64 = 0.002;
+/// The costs, each with the share of the baseline's loss that twice as much must remove, and the
+/// least amount that counts as the baseline's. Replicas cost money, and settings do not.
+const COSTS: [(Constraint, f64, f64); 5] = [
+    (Constraint::Attempts, 0.5, 0.0),
+    (Constraint::Replicas, 2.0, 0.0),
+    (Constraint::FalseAlarms, 0.1, 10.0),
+    (Constraint::Recoveries, 0.2, 2.0),
+    (Constraint::Overhead, 0.05, 1e-3),
+];
+/// Meeting a constraint that the baseline misses is worth so many times its whole loss, since
+/// constraints come before objectives.
+const REPAIR_REWARD: f64 = 10.0;
+/// See [`Scoring::add_weaknesses`].
+const WEAKNESS_FREQUENCY: f64 = 0.25;
+/// A weakness that is harm costs so many times the gain, so that halving it is not enough.
+const HARMFUL_WEAKNESS_PRICE: f64 = 2.0;
+
+/// Weight of the error rate beside missed SLOs. It guides the search where all candidates miss or
+/// meet them alike.
+const ERROR_RATE_WEIGHT: f64 = 0.2;
+/// The least error rate that differences are measured in.
+const LOSS_MIN: f64 = 1e-4;
+
+/// Faults under which a candidate looks worse than the baseline.
+#[derive(Clone, Debug)]
+pub(crate) struct Weakness {
+    pub(crate) faults: Faults,
+    /// See [`Paired::excess`](hms_study::outcomes::Paired::excess); above 0.
+    pub(crate) excess: f64,
+    pub(crate) is_harm: bool,
+}
+
+/// Rates candidates. The unit is the baseline's loss on all search seeds, so a few seeds with
+/// little loss do not weigh more.
+#[derive(Clone, Debug)]
+pub(crate) struct Scoring {
+    pub(crate) criteria: Criteria,
+    /// The weight of each objective. They add up to 1.
+    pub(crate) weights: Vec<f64>,
+    pub(crate) unit: Figures,
+    /// One of the [`HARM_PRICES`].
+    pub(crate) harm_price: f64,
+    /// Faults under which a leader was worse than the baseline, each with the price of an
+    /// excess of 1.
+    pub(crate) weaknesses: Vec<(Faults, f64)>,
+}
+
+impl Scoring {
+    /// A scoring with equal weights.
+    pub(crate) fn new(criteria: Criteria, baseline: Figures) -> Scoring {
+        let weights = vec![1.0 / criteria.objectives.len() as f64; criteria.objectives.len()];
+        Scoring {
+            criteria,
+            weights,
+            unit: baseline,
+            harm_price: HARM_PRICE,
+            weaknesses: Vec::new(),
+        }
+    }
+
+    /// The same for one objective alone.
+    pub(crate) fn only(&self, objective: usize) -> Scoring {
+        let weights = (0..self.weights.len()).map(|at| f64::from(at == objective)).collect();
+        Scoring { weights, ..self.clone() }
+    }
+
+    /// Adds the weaknesses of a leader with this gain. Short of harm, each counts as if it occurred
+    /// in [`WEAKNESS_FREQUENCY`] of the runs, unless they then take more than the share `most` of the
+    /// gain.
+    pub(crate) fn add_weaknesses(&mut self, weaknesses: Vec<Weakness>, gain: f64, most: f64) {
+        let gain = gain.max(0.0);
+        let total: f64 = weaknesses.iter().map(|weakness| weakness.excess).sum();
+        let usual =
+            (WEAKNESS_FREQUENCY / self.unit.error_rate.max(LOSS_MIN)).min(most * gain / total);
+        for Weakness { faults, excess, is_harm } in weaknesses {
+            let price = if is_harm { HARMFUL_WEAKNESS_PRICE * gain / excess } else { usual };
+            self.weaknesses.push((faults, price));
+        }
+    }
+
+    /// The share of the baseline's loss that a candidate removes; negative if it adds to it.
+    pub(crate) fn gain(&self, baseline: &Figures, candidate: &Figures) -> f64 {
+        let errors =
+            |figures: &Figures| figures.error_rate + FALLBACK_PRICE * figures.fallback_rate;
+        let fewer_errors =
+            (errors(baseline) - errors(candidate)) / errors(&self.unit).max(LOSS_MIN);
+        let gains = self.criteria.objectives.iter().enumerate().map(|(at, objective)| {
+            let unit = self.unit.loss(at).abs().max(objective.least_unit());
+            let own = (baseline.loss(at) - candidate.loss(at)) / unit;
+            match objective.key() {
+                "error_rate" => fewer_errors,
+                "slo_excess" => (1.0 - ERROR_RATE_WEIGHT) * own + ERROR_RATE_WEIGHT * fewer_errors,
+                _ => own,
+            }
+        });
+        gains.zip(&self.weights).map(|(gain, weight)| weight * gain).sum()
+    }
+
+    /// A candidate's loss, as a share of the baseline's on all search seeds.
+    pub(crate) fn loss(&self, candidate: &Figures) -> f64 {
+        self.gain(candidate, &Figures::default()).abs()
+    }
+
+    /// The price of the errors that a candidate adds in single cases.
+    pub(crate) fn harm(&self, baseline: &Figures, candidate: &Figures) -> f64 {
+        let pairs = baseline.cases.iter().zip(&candidate.cases);
+        let added: f64 = pairs.map(|(before, after)| after.errors_beyond(before)).sum();
+        self.harm_price * added
+            / baseline.cases.len().max(1) as f64
+            / self.unit.error_rate.max(LOSS_MIN)
+    }
+
+    /// The price of one change of a candidate with these figures.
+    pub(crate) fn price_of_change(&self, candidate: &Figures) -> f64 {
+        CHANGE_PRICE * self.loss(candidate) + CHANGE_PRICE_MIN
+    }
+
+    /// The gain less the price of its changes and [`COSTS`]. The baseline scores 0, and higher
+    /// is better.
+    pub(crate) fn score(&self, baseline: &Figures, candidate: &Figures, changes: f64) -> f64 {
+        // Using less earns nothing: failing early sends fewer attempts too.
+        let of_cost = |(cost, price, least): (Constraint, f64, f64)| {
+            let (more, unit) =
+                (cost.of(candidate) - cost.of(baseline), cost.of(baseline).max(least));
+            let is_due = more > 0.0 && unit > 0.0 && !self.criteria.trades(cost);
+            if is_due { price * more / unit } else { 0.0 }
+        };
+        let price = self.price_of_change(candidate) * changes
+            + self.harm(baseline, candidate)
+            + COSTS.map(of_cost).iter().sum::<f64>();
+        self.gain(baseline, candidate) - price + REPAIR_REWARD * self.repair(baseline, candidate)
+    }
+
+    /// The shares by which a candidate comes nearer to the constraints that the baseline misses.
+    fn repair(&self, baseline: &Figures, candidate: &Figures) -> f64 {
+        let [before, after] = [baseline, candidate].map(|one| self.criteria.misses(baseline, one));
+        let missed = self.criteria.misses(&self.unit, &self.unit).into_iter().enumerate();
+        missed
+            .filter(|(_, unit)| *unit > 0.0)
+            .map(|(at, unit)| (before[at] - after[at]) / unit)
+            .sum()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::goals::figures::Healing;
+    use crate::goals::objective::Objective;
+
+    fn scoring(objectives: &[&str], baseline: Figures) -> Scoring {
+        let mut criteria = Criteria::default();
+        criteria.objectives.extend(objectives.iter().map(|name| Objective::named(name).unwrap()));
+        Scoring::new(criteria, baseline)
+    }
+
+    fn baseline() -> Figures {
+        Figures {
+            error_rate: 0.1,
+            latency_p99: 1.0,
+            attempts_per_request: 1.0,
+            replica_seconds: 100.0,
+            ..Figures::default()
+        }
+    }
+
+    #[test]
+    fn changes_attempts_replicas_and_fallback_responses_each_lower_the_score() {
+        let scoring = scoring(&["error_rate"], baseline());
+        let better = Figures { error_rate: 0.05, ..baseline() };
+        let score = |candidate: Figures, changes: u8| {
+            scoring.score(&baseline(), &candidate, changes.into())
+        };
+        assert_eq!((score(baseline(), 0), score(better.clone(), 0)), (0.0, 0.5));
+        for costlier in [
+            score(better.clone(), 1),
+            score(Figures { attempts_per_request: 1.1, ..better.clone() }, 0),
+            score(Figures { replica_seconds: 110.0, ..better.clone() }, 0),
+            score(Figures { fallback_rate: 0.05, ..better.clone() }, 0),
+        ] {
+            assert!(costlier < 0.5 && costlier > 0.0, "{costlier}");
+        }
+        assert_eq!(score(Figures { attempts_per_request: 0.5, ..better.clone() }, 0), 0.5);
+    }
+
+    #[test]
+    fn fewer_errors_do_not_excuse_dropped_asynchronous_calls_missed_slos_or_slow_responses() {
+        let before = Figures { slos_met: 1.0, latency_all_p50: 0.1, ..baseline() };
+        let better = Figures { error_rate: 0.0, ..before.clone() };
+        let violated = |candidate: Figures| -> Vec<Constraint> {
+            Constraint::ALL
+                .into_iter()
+                .filter(|limit| limit.violation(&before, &candidate) > 0.0)
+                .collect()
+        };
+        assert_eq!(violated(better.clone()), []);
+        assert_eq!(
+            violated(Figures { async_error_rate: 0.8, ..better.clone() }),
+            [Constraint::AsyncCalls]
+        );
+        assert_eq!(violated(Figures { slos_met: 0.5, ..better.clone() }), [Constraint::MissedSlos]);
+        assert_eq!(
+            violated(Figures { latency_all_p50: 0.9, ..better.clone() }),
+            [Constraint::MedianLatency]
+        );
+    }
+
+    #[test]
+    fn faster_healing_pays_for_alarms_recoveries_and_overhead_unless_they_are_objectives() {
+        let calm = Healing { recoveries: 4.0, overhead: 0.002, ..Healing::default() };
+        let with = |time, healing| Figures {
+            losses: vec![Some(time)],
+            healing: Some(healing),
+            ..baseline()
+        };
+        let before = with(2.0, calm);
+        for (cost, healing) in [
+            ("false_alarms", Healing { false_alarms: 5.0, ..calm }),
+            ("restarts", Healing { recoveries: 7.0, ..calm }),
+            ("overhead_cpu", Healing { overhead: 0.01, ..calm }),
+        ] {
+            let (after, one) = (with(1.0, healing), scoring(&["time_to_restore"], before.clone()));
+            assert!(one.score(&before, &after, 0.0) < 0.5, "{cost}");
+            assert!(one.criteria.violation(&before, &after) > 0.0, "{cost}");
+            let both = scoring(&["time_to_restore", cost], before.clone()).only(0);
+            assert_eq!(both.score(&before, &after, 0.0), 0.5, "{cost}");
+            assert_eq!(both.criteria.violation(&before, &after), 0.0, "{cost}");
+        }
+    }
+
+    #[test]
+    fn serving_the_slow_requests_that_the_baseline_fails_is_no_harm() {
+        let before = Figures { latency_p50: 0.01, latency_all_p50: 0.4, ..baseline() };
+        let repaired = Figures { error_rate: 0.0, latency_p50: 0.4, ..before.clone() };
+        assert_eq!(Criteria::default().violation(&before, &repaired), 0.0);
+    }
+
+    #[test]
+    fn replacing_full_responses_by_fallback_responses_violates_a_constraint() {
+        let saved = Figures { error_rate: 0.0, fallback_rate: 0.1, ..baseline() };
+        let cheated = Figures { error_rate: 0.0, fallback_rate: 0.5, ..baseline() };
+        assert_eq!(Constraint::FullResponses.violation(&baseline(), &saved), 0.0);
+        assert!(Constraint::FullResponses.violation(&baseline(), &cheated) > 0.5);
+    }
+}

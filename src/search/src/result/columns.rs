@@ -1,0 +1,133 @@
+//! The further columns of a campaign's tables: its constraints, parameters, phases and presets.
+
+use std::collections::BTreeMap;
+
+use hms_evolve::genome::ChangeLists;
+use hms_evolve::indicators::hypervolume::hypervolume;
+use hms_evolve::indicators::{diversity, spacing};
+use hms_evolve::run::Evaluation;
+use hms_evolve::scores::{Dominance, dominance};
+use hms_inputs::effects::dependencies::idle;
+use hms_inputs::parameters::parameters;
+use hms_results::Role;
+
+use crate::campaign::SearchCampaign;
+use crate::genes::space::Changes;
+use crate::stages::evolve::course::{Entry, Step};
+use crate::stages::evolve::variation::CHANGES_MAX;
+use crate::storage::tables::Frame;
+
+pub(super) fn of_history(frame: &mut Frame, campaign: &SearchCampaign, entries: &[Entry]) {
+    let key = |entry: &Entry| {
+        let text = hms_trial::render_stack(&campaign.space.apply(&entry.tried.changes));
+        blake3::hash(text.as_bytes()).to_hex()[..16].to_owned()
+    };
+    let keys = Vec::from_iter(entries.iter().map(key));
+    frame.texts("configuration", "Equal for equal configurations.", |row| Some(keys[row].clone()));
+    let help = "Number of the phase in which it ran, from 0.";
+    frame.counts("phase", help, |row| Some(entries[row].phase as u64));
+    let against =
+        |Entry { tried, .. }: &Entry| (!tried.changes.is_empty()).then_some(tried.leader as u64);
+    frame.counts("against", "The leader that it had to beat.", |row| against(&entries[row]));
+    let apart = |entry: &Entry| match (&entry.own.objectives[..], &entry.leader.objectives[..]) {
+        _ if entry.own.failure.is_some() => Some(1.0),
+        ([own], [leader]) if *leader != 0.0 => {
+            against(entry).and(Some((own - leader) / leader.abs()))
+        }
+        _ => None,
+    };
+    let help = "By what share its loss was higher than that leader's on its seeds; 1 if it failed. \
+        Null if that is unknown, and with several objectives.";
+    frame.numbers("apart", "", help, |row| apart(&entries[row]));
+    let first_rows =
+        BTreeMap::from_iter(keys.iter().enumerate().rev().map(|(row, key)| (key, row)));
+    frame.switches("again", "Measured again in a later phase.", |row| first_rows[&keys[row]] < row);
+    let failure = |row: usize| entries[row].own.failure.clone();
+    frame.texts("failure", "Why it failed; null if it did not.", failure);
+    let rows = entries.iter().map(|entry| (&entry.tried.changes, entry.own.clone()));
+    of_candidates(frame, campaign, &Vec::from_iter(rows));
+}
+
+pub(super) fn of_finalists(
+    frame: &mut Frame,
+    campaign: &SearchCampaign,
+    rows: &[(&Changes, Evaluation)],
+    seeds: usize,
+) {
+    frame.counts("raced_seeds", "Validation seeds on which it ran.", |_| Some(seeds as u64));
+    let help = "By how much it misses the constraints on these, together.";
+    frame.numbers("raced_violation", "", help, |row| Some(rows[row].1.violation()));
+    for (at, target) in campaign.goals.targets.iter().enumerate() {
+        let name = format!("raced_{}", target.name);
+        let value = |row: usize| Some(target.shown(*rows[row].1.objectives.get(at)?));
+        frame.numbers(&name, target.unit(), "The objective on these.", value);
+    }
+    of_candidates(frame, campaign, rows);
+}
+
+/// The constraints, and the parameters of the whole stack; null where one does not act.
+fn of_candidates(frame: &mut Frame, campaign: &SearchCampaign, rows: &[(&Changes, Evaluation)]) {
+    frame.role = Some(Role::Constraint);
+    for (at, constraint) in campaign.goals.constraints.iter().enumerate() {
+        let help = "By how much the constraint is missed, as a share of its limit, or of what it \
+            allows beyond the baseline (in the unit of the objective where that is 0); 0 or less \
+            where it holds.";
+        frame.numbers(&constraint.text, "", help, |row| rows[row].1.violations.get(at).copied());
+    }
+    frame.role = None;
+    let stacks = Vec::from_iter(rows.iter().map(|row| parameters(&campaign.space.apply(row.0))));
+    for tunable in campaign.genes.tunables() {
+        frame.parameter(tunable.name, tunable.help, tunable.default, |row| {
+            let (_, value) = stacks[row].iter().find(|(known, _)| known.name == tunable.name)?;
+            idle(&stacks[row], tunable.name).is_none().then_some(*value)
+        });
+    }
+}
+
+pub(super) fn of_generations(frame: &mut Frame, campaign: &SearchCampaign, steps: &[Step]) {
+    let width = campaign.goals.targets.len();
+    let values = campaign.space.genes.iter().map(|gene| gene.values.len()).collect();
+    let lists = ChangeLists::new(values, CHANGES_MAX).expect("the genes have values");
+    let help = "Trials that racing has saved so far.";
+    frame.counts("trials_saved", help, |row| Some(steps[row].saved));
+    let help = "Share of the population that meets the campaign's constraints.";
+    let share = |step: &Step| feasible(step).count() as f64 / step.members.len() as f64;
+    frame.numbers("feasible", "ratio", help, |row| Some(share(&steps[row])));
+    let help = "Members of the population on its Pareto front.";
+    frame.counts("front", help, |row| Some((front(&steps[row]).len() / width) as u64));
+    let help = "Between that front and twice the baseline's losses, in units of the baseline's.";
+    frame.numbers("hypervolume", "", help, |row| Some(volume(&steps[row])));
+    let help = "Spacing of that front (Schott 1995).";
+    frame.numbers("spacing", "", help, |row| Some(spacing(&front(&steps[row]), width)));
+    frame.numbers("diversity", "", "Mean distance of two members, 0 to 1.", |row| {
+        let members = steps[row].members.iter().map(|member| member.changes.clone());
+        Some(diversity(&lists, &Vec::from_iter(members)))
+    });
+    frame.texts("preset", "The best preset.", |row| Some(steps[row].preset.as_ref()?.0.clone()));
+    for (at, target) in campaign.goals.targets.iter().enumerate() {
+        let name = format!("preset_{}", target.name);
+        let value = |row: usize| Some(target.shown(steps[row].preset.as_ref()?.1[at]));
+        frame.numbers(&name, target.unit(), "Its objective on the same seeds.", value);
+    }
+}
+
+/// The losses of the members that meet the constraints.
+fn feasible(step: &Step) -> impl Iterator<Item = &[f64]> {
+    let all = step.members.iter().map(|one| &one.evaluation);
+    all.filter(|one| !one.objectives.is_empty() && one.violation() <= 0.0)
+        .map(|one| &one.objectives[..])
+}
+
+/// Those of them that no other dominates, row by row.
+fn front(step: &Step) -> Vec<f64> {
+    let leads =
+        |one: &&[f64]| feasible(step).all(|other| dominance(other, one) != Dominance::First);
+    feasible(step).filter(leads).flatten().copied().collect()
+}
+
+fn volume(step: &Step) -> f64 {
+    // A loss of 0 has no multiples: the unit is 1 then.
+    let size = |loss: &f64| if *loss == 0.0 { 1.0 } else { loss.abs() };
+    let reference: Vec<f64> = step.baseline.iter().map(|loss| loss + size(loss)).collect();
+    hypervolume(&front(step), &reference) / step.baseline.iter().map(size).product::<f64>()
+}

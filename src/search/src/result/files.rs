@@ -1,0 +1,229 @@
+//! The files of a search that people read or apply: stack files, the report and its
+//! plots.
+
+use std::fmt::Write as _;
+use std::path::{Path, PathBuf};
+
+use hms_inputs::files::{self, FileError};
+use hms_results::markdown::{code, plain};
+
+use super::charts::{self, PLOTS};
+use super::folder::History;
+use super::recommendation::{RECOMMENDATION_FILE, Stored};
+use super::summary::{SUMMARY, Summary};
+use crate::genes::assignments;
+use crate::genes::assignments::Assignment;
+use crate::genes::space::{Changes, overrides_of};
+use crate::plan::SearchPlan;
+use crate::plan::budget::POINTS_MAX;
+use crate::rating::recovery::RECOVERY_FILE;
+use crate::stages::answer::study::{BEST, RECOMMENDED, REPORT, SO_FAR};
+use crate::stages::answer::{Row, SearchResult};
+use crate::stages::attack::StressTest;
+use crate::storage::BASE_STACK;
+use crate::storage::tables::{FRONT, GENERATIONS, HISTORY};
+use crate::stress::files::write_scenario;
+
+/// The file with the result as data.
+pub const RESULT_FILE: &str = "answer.json";
+/// The name, in `best`, of a winner that is not recommended.
+pub const CANDIDATE: &str = "candidate";
+/// The scenario with the faults under which the winner is worst, if it is worse than the baseline.
+pub const WORST_FAULTS: &str = "stress/worst.toml";
+
+fn stack_path(folder: &Path, name: &str) -> PathBuf {
+    folder.join(BEST).join(format!("{name}.toml"))
+}
+
+fn point_path(folder: &Path, point: usize) -> PathBuf {
+    stack_path(folder, &format!("point-{point}"))
+}
+
+/// Removes the results of an earlier search in the folder, and writes the baseline.
+pub(crate) fn begin(folder: &Path, plan: &SearchPlan) -> Result<(), FileError> {
+    let results = [
+        RESULT_FILE,
+        RECOMMENDATION_FILE,
+        SUMMARY,
+        REPORT,
+        RECOVERY_FILE,
+        HISTORY,
+        GENERATIONS,
+        FRONT,
+        WORST_FAULTS,
+    ]
+    .map(|file| folder.join(file));
+    for path in results
+        .into_iter()
+        .chain(PLOTS.map(|(file, _)| folder.join(file)))
+        .chain((1..=POINTS_MAX + 2).map(|point| point_path(folder, point)))
+        .chain([RECOMMENDED, CANDIDATE, SO_FAR].map(|name| stack_path(folder, name)))
+    {
+        files::remove(&path)?;
+    }
+    if plan.campaign().is_some() {
+        crate::result::sections::remove(folder)?;
+    }
+    files::replace(&folder.join(BASE_STACK), plan.inputs().stack_text().as_bytes())
+}
+
+/// The file of the best candidate so far, if a generation has ended.
+pub(crate) fn best_so_far(folder: &Path) -> Option<PathBuf> {
+    Some(stack_path(folder, SO_FAR)).filter(|path| path.is_file())
+}
+
+pub(crate) fn write_best_so_far(
+    folder: &Path,
+    plan: &SearchPlan,
+    changes: &Changes,
+) -> Result<(), FileError> {
+    let text = stack_text(
+        plan,
+        "The best candidate so far. It is not confirmed on held-out seeds.",
+        &plan.space.overrides(changes),
+    );
+    files::replace(&stack_path(folder, SO_FAR), text.as_bytes())
+}
+
+/// Writes the results. The result comes last, so a folder that has it is complete.
+pub(crate) fn write(
+    folder: &Path,
+    plan: &SearchPlan,
+    result: &SearchResult,
+) -> Result<(), FileError> {
+    let overrides = overrides_of(result.changes.iter().map(|one| (&one.gene, one.value)).collect());
+    let comment = [result.all_warnings(), result.headlines(), vec![result.conclusion()]].concat();
+    // A line break in the name of a service must not end the comment.
+    let comment: Vec<String> =
+        comment.iter().map(|line| line.replace(char::is_control, " ")).collect();
+    let comment = comment.join("\n# ");
+    let recommended = if result.is_confirmed() { overrides.as_slice() } else { &[] };
+    files::replace(
+        &stack_path(folder, RECOMMENDED),
+        stack_text(plan, &comment, recommended).as_bytes(),
+    )?;
+    files::remove(&stack_path(folder, CANDIDATE))?;
+    if !result.is_confirmed() && !overrides.is_empty() {
+        files::replace(
+            &stack_path(folder, CANDIDATE),
+            stack_text(plan, &comment, &overrides).as_bytes(),
+        )?;
+    }
+    files::remove(&stack_path(folder, SO_FAR))?;
+    match result.stress.as_ref().and_then(StressTest::worst) {
+        Some(case) => write_scenario(
+            &folder.join(WORST_FAULTS),
+            &plan.faults,
+            &case.injected,
+            &format!("../{BASE_STACK}"),
+        )?,
+        None => files::remove(&folder.join(WORST_FAULTS))?,
+    }
+    for point in result.front.iter().filter(|point| result.front.len() > 1 || !point.chosen) {
+        let changes = plan.space.overrides(&plan.find(&point.changes).0);
+        let comment = format!("`hms evolve FOLDER --point {}` confirms this point.", point.point);
+        let text = stack_text(plan, &comment, &changes);
+        files::replace(&point_path(folder, point.point), text.as_bytes())?;
+    }
+    let mut report = markdown(plan, result);
+    let history = History::read(folder).ok().flatten();
+    for ((file, title), plot) in PLOTS.into_iter().zip(charts::draw(result, history.as_ref())) {
+        if let Some(plot) = plot {
+            files::replace(&folder.join(file), &plot)?;
+            let _ = write!(report, "\n![{title}]({file})\n");
+        }
+    }
+    if let Some(study) = &result.study {
+        report += &crate::result::sections::sections(study);
+        crate::result::sections::write(folder, study)?;
+    }
+    files::replace(&folder.join(REPORT), report.as_bytes())?;
+    let recovery = serde_json::to_vec(&result.recovery).expect("texts and numbers are JSON");
+    files::replace(&folder.join(RECOVERY_FILE), &recovery)?;
+    files::replace(&folder.join(SUMMARY), Summary::of(&plan.name(), result).to_json().as_bytes())?;
+    let stored = serde_json::to_vec_pretty(&Stored::new(plan, result, recommended));
+    files::replace(
+        &folder.join(RECOMMENDATION_FILE),
+        &stored.expect("texts and numbers are JSON"),
+    )?;
+    files::replace(&folder.join(RESULT_FILE), format!("{:#}\n", result.to_json()).as_bytes())
+}
+
+/// A stack file in `best` with nothing but `extends` and these overrides.
+fn stack_text(plan: &SearchPlan, comment: &str, overrides: &[Assignment]) -> String {
+    let extends = toml::Value::from(plan.extends.as_str());
+    let text = format!("# {comment}\nextends = {extends}\n\n{}", assignments::render(overrides));
+    format!("{}\n", text.trim_end())
+}
+
+fn markdown(plan: &SearchPlan, result: &SearchResult) -> String {
+    let mut text = format!("# {}, from {}\n\n", plain(&result.scenario), plain(&result.baseline));
+    for sentence in result.warnings().iter().map(|one| plain(one)).chain(result.headlines()) {
+        let _ = writeln!(text, "**{sentence}**\n");
+    }
+    let _ = writeln!(text, "{}", result.conclusion());
+    result.next_steps.iter().for_each(|step| text += &format!("\n{}\n", plain(step)));
+    if !result.changes.is_empty() {
+        text += &changes_section(result);
+        text +=
+            "\n## Results on held-out seeds\n\n| | your settings | optimized |\n|---|---:|---:|\n";
+        let rows: Vec<Row> = [result.figures(), result.other_conditions()].concat();
+        rows.iter().for_each(|row| text += &format!("| {} |\n", row.join(" | ")));
+    }
+    for (heading, sentences) in result.further_advice() {
+        let _ = write!(text, "\n{heading}:\n\n");
+        sentences.iter().for_each(|one| text += &format!("- {}\n", plain(one)));
+    }
+    if let Some(stress) = &result.stress {
+        let _ = write!(text, "\n{}\n", stress.sentence());
+        text += if stress.cases.is_empty() { "" } else { "\n" };
+        stress.cases.iter().for_each(|case| text += &format!("- {}\n", plain(&case.sentence())));
+    }
+    result.notes().iter().for_each(|note| text += &format!("\n{}\n", plain(note)));
+    if let [header, rows @ ..] = result.front_table().as_slice() {
+        text += "\n## Pareto front on validation seeds\n\n";
+        text += &crate::result::sections::table(header.clone(), rows.iter().cloned());
+
+        for point in &result.front {
+            let changes = Vec::from_iter(point.changes.iter().map(|change| plain(&change.text)));
+            let _ = write!(text, "\n{}. {}\n", point.point, changes.join("; "));
+        }
+    }
+    let _ = write!(
+        text,
+        "\n## Search and recovery\n\n\
+         The search tried {} candidates made of {} settings, from seed {}. Including selection \
+         and confirmation, it took {} trials.\n",
+        result.effort.candidates,
+        plan.genes().len(),
+        plan.seed.0,
+        result.effort.trials,
+    );
+    text
+}
+
+fn changes_section(result: &SearchResult) -> String {
+    let (heading, file) = if result.is_confirmed() {
+        ("Changes", RECOMMENDED)
+    } else {
+        ("Changes that were tried", CANDIDATE)
+    };
+    let mut text = format!(
+        "\n## {heading}\n\n| change | share of the gain | in your system |\n|---|---:|---|\n"
+    );
+    for change in &result.changes {
+        let native = code(&change.native().unwrap_or_else(|| change.gene.setting.name.to_owned()));
+        let share = if result.is_confirmed() { change.share_text() } else { "–".to_owned() };
+        let lines = Vec::from_iter(
+            [&change.sentence()].into_iter().chain(&change.evidence).map(|one| plain(one)),
+        );
+        let _ = writeln!(text, "| {} | {share} | {native} |", lines.join("<br>"));
+    }
+    let _ = writeln!(
+        text,
+        "\nA share is the gain that is lost without that change, scaled so that the shares add up \
+         to 100 %. A safeguard gains nothing itself, but keeps another figure from getting worse. \
+         The stack file is [{BEST}/{file}.toml]({BEST}/{file}.toml)."
+    );
+    text
+}

@@ -1,0 +1,314 @@
+//! The recommendation of a finished search as its folder keeps it, for an export.
+//!
+//! A real system rounds values and lacks settings, so what an export writes can differ from what
+//! was confirmed. [`Recommendation::measure`] repeats the verdict for such a stack.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use hms_inputs::{Inputs, SideFile, Texts};
+use hms_machine::Seed;
+use hms_results::Build;
+use hms_stack::{Configuration, Value};
+use hms_study::cache::{Cache, ProgramId};
+use hms_study::outcomes::{Judged, Size, Table};
+use hms_study::trials::Step;
+use hms_trial::settings::Scope;
+use hms_trial::{Detail, parse_stack};
+use serde::{Deserialize, Serialize};
+
+use super::files::RESULT_FILE;
+use crate::campaign::settings::HELD_OUT_SEEDS;
+use crate::campaign::{Frozen, SearchCampaign};
+use crate::genes::assignments;
+use crate::genes::assignments::Assignment;
+use crate::goals::evaluator::NamedScenario;
+use crate::goals::objective::Objective;
+use crate::plan::conditions::conditions_of;
+use crate::plan::criteria::Criteria;
+use crate::plan::seeds::{Sample, Seeds};
+use crate::plan::tolerance::Tolerance;
+use crate::plan::{METHOD, SearchError, SearchPlan};
+use crate::stages::answer::SearchResult;
+use crate::stages::guard::checks::review;
+use crate::stages::verdict::{Confirmation, Finding, Hearing};
+use crate::storage::no_recommendation::NoRecommendation;
+use crate::storage::{CELLS, EvolveError, Folder, SCENARIO_SEARCH};
+
+/// The file that holds a [`Stored`].
+pub(crate) const RECOMMENDATION_FILE: &str = "recommendation.json";
+
+/// Everything that an export needs, so that the user's scenario may move or change.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Stored {
+    pub(crate) verdict: Verdict,
+    /// The winner's changes as a stack file has them.
+    pub(crate) changes: String,
+    pub(crate) objective: Objective,
+    #[serde(default)]
+    other_objectives: Vec<Objective>,
+    seed: u64,
+    scenario: String,
+    /// The files that the scenario refers to, by name.
+    files: Vec<(String, String)>,
+    baseline: String,
+    /// The [`METHOD`] of the search; 0 if it is from before this was stored.
+    #[serde(default)]
+    method: u32,
+    #[serde(default)]
+    pub(crate) allows_duplicates: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    campaign: Option<Frozen>,
+    /// Of a family or a large system: the held-out seeds, and how many of them the other conditions ran.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    held_out: Option<(Vec<u64>, usize)>,
+    /// How much of each of their trials was simulated.
+    #[serde(default)]
+    pub(crate) size: Size,
+    /// What the changes may make worse.
+    #[serde(default)]
+    tolerance: Tolerance,
+}
+
+/// What the held-out seeds say about some changes, in sentences.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Verdict {
+    /// The conclusion as data.
+    pub finding: Finding,
+    /// Where the changes do harm.
+    pub warnings: Vec<String>,
+    /// The main figures.
+    pub headlines: Vec<String>,
+    /// The conclusion, and what to do.
+    pub conclusion: String,
+}
+
+/// Confirmed changes, with the inputs of their search.
+#[derive(Clone, Debug)]
+pub struct Recommendation {
+    /// The scenario with the baseline and the seed of the search.
+    pub inputs: Inputs,
+    /// The overrides that come after those of the baseline.
+    pub changes: Vec<(Scope, &'static str, Value)>,
+    /// The changed parameters of the whole stack, which no real system has.
+    pub parameters: Vec<String>,
+    /// The verdict of the search.
+    pub verdict: Verdict,
+    /// Whether that verdict comes from another model, and has to be measured again.
+    pub is_outdated: bool,
+    /// Whether the user has allowed changes that execute more writes twice.
+    pub allows_duplicates: bool,
+    criteria: Criteria,
+    campaign: Option<SearchCampaign>,
+    held_out: Option<(Vec<u64>, usize)>,
+    size: Size,
+    tolerance: Tolerance,
+    folder: PathBuf,
+}
+
+impl NoRecommendation {
+    /// Checks that a folder holds a finished search.
+    pub(crate) fn check(folder: &Path) -> Result<(), NoRecommendation> {
+        if !folder.join(SCENARIO_SEARCH).is_file() {
+            let what = if !folder.exists() {
+                "does not exist"
+            } else if !folder.is_dir() {
+                "is a file"
+            } else if folder.join(CELLS).is_file() {
+                "holds a campaign of an earlier release, which has to be searched again"
+            } else {
+                "holds no search"
+            };
+            return Err(NoRecommendation::OtherKind { folder: folder.to_owned(), what });
+        }
+        if !folder.join(RESULT_FILE).is_file() {
+            return Err(NoRecommendation::Unfinished(folder.to_owned()));
+        }
+        Ok(())
+    }
+}
+
+impl Stored {
+    pub(crate) fn new(plan: &SearchPlan, result: &SearchResult, changes: &[Assignment]) -> Stored {
+        let inputs = plan.inputs();
+        let files = inputs.files().iter().map(|file| (file.name.clone(), file.content.clone()));
+        let mut objectives = result.confirmation.outcomes.iter().map(|one| one.objective.clone());
+        Stored {
+            verdict: Verdict {
+                finding: result.confirmation.finding,
+                warnings: result.all_warnings(),
+                headlines: result.headlines(),
+                conclusion: result.conclusion(),
+            },
+            changes: assignments::render(changes),
+            objective: objectives.next().expect("a search has an objective"),
+            other_objectives: objectives.collect(),
+            seed: plan.seed.0,
+            scenario: inputs.scenario_text().to_owned(),
+            files: files.collect(),
+            baseline: inputs.stack_text().to_owned(),
+            method: METHOD,
+            allows_duplicates: plan.criteria.allows_duplicates,
+            campaign: plan.campaign().map(Frozen::of),
+            size: plan.sizes.verdict,
+            tolerance: result.tolerance,
+            held_out: (result.confirmation.family.is_some() || plan.sizes.are_scaled()).then(
+                || {
+                    let seeds = result.confirmation.seeds.iter().map(|seed| seed.0);
+                    (seeds.collect(), plan.seeds.held_out_others)
+                },
+            ),
+        }
+    }
+
+    /// The campaign of the search in this folder, if it has one.
+    pub(crate) fn take_campaign(
+        &mut self,
+        baseline: &Inputs,
+        folder: &Path,
+    ) -> Result<Option<SearchCampaign>, NoRecommendation> {
+        let campaign = self.campaign.take().map(|frozen| frozen.thaw(baseline)).transpose();
+        let path = folder.join(RECOMMENDATION_FILE);
+        campaign.map_err(|error| NoRecommendation::Unreadable { path, cause: error.to_string() })
+    }
+
+    /// Reads the file of a folder, and the inputs that it holds.
+    pub(crate) fn read(folder: &Path) -> Result<(Stored, Inputs), NoRecommendation> {
+        let path = folder.join(RECOMMENDATION_FILE);
+        let unreadable = |cause: String| NoRecommendation::Unreadable { path: path.clone(), cause };
+        let bytes = fs::read(&path).map_err(|error| unreadable(error.to_string()))?;
+        let stored: Stored =
+            serde_json::from_slice(&bytes).map_err(|error| unreadable(error.to_string()))?;
+        let files = stored.files.iter().cloned().map(|(name, content)| SideFile { name, content });
+        let texts = Texts {
+            scenario: stored.scenario.clone(),
+            files: files.collect(),
+            stack: stored.baseline.clone(),
+        };
+        let inputs = Inputs::from_texts(texts, Seed(stored.seed), Detail::Changes)
+            .map_err(|error| unreadable(error.to_string()))?;
+        Ok((stored, inputs))
+    }
+}
+
+impl Recommendation {
+    /// Reads the folder of a search of a scenario.
+    ///
+    /// # Errors
+    /// [`NoRecommendation`].
+    pub fn read(folder: &Path) -> Result<Recommendation, NoRecommendation> {
+        NoRecommendation::check(folder)?;
+        let (mut stored, inputs) = Stored::read(folder)?;
+        let campaign = stored.take_campaign(&inputs, folder)?;
+        let objectives = [vec![stored.objective], stored.other_objectives].concat();
+        let Stored {
+            verdict, changes, method, allows_duplicates, held_out, size, tolerance, ..
+        } = stored;
+        if !verdict.finding.is_confirmed() {
+            let (folder, conclusion) = (folder.to_owned(), verdict.conclusion);
+            return Err(NoRecommendation::NotConfirmed { folder, conclusion });
+        }
+        let path = folder.join(RECOMMENDATION_FILE);
+        let unreadable = |cause: String| NoRecommendation::Unreadable { path, cause };
+        let tables = changes.find("[[override]]").unwrap_or(changes.len());
+        let parameters = changes[..tables].trim().lines().map(str::to_owned).collect();
+        let stack = parse_stack(&changes[tables..])
+            .map_err(|_| unreadable("its changes are not valid overrides".to_owned()))?;
+        let settings = stack.overrides.settings();
+        let changes = settings.map(|(scope, name, value)| (scope.clone(), name, value)).collect();
+        Ok(Recommendation {
+            criteria: campaign.as_ref().map_or_else(
+                || Criteria::new(&inputs, objectives, allows_duplicates),
+                Criteria::of_campaign,
+            ),
+            campaign,
+            inputs,
+            changes,
+            parameters,
+            held_out,
+            size,
+            tolerance,
+            verdict,
+            is_outdated: method != METHOD,
+            allows_duplicates,
+            folder: folder.to_owned(),
+        })
+    }
+
+    /// Compares another stack with the baseline, on the held-out seeds and in the conditions of the
+    /// search, and reviews it if the scenario has episodes. `jobs` and `watch` are those of [`SearchOptions`](crate::SearchOptions).
+    ///
+    /// # Errors
+    /// If a trial fails, or `watch` has stopped it.
+    pub fn measure(
+        &self,
+        stack: &Configuration,
+        jobs: usize,
+        build: &Build,
+        watch: &(dyn Fn(Step) -> bool + Sync),
+    ) -> Result<Verdict, SearchError> {
+        // The folder's log only saves time: it has the baseline's trials.
+        let (log, program) = (self.folder.join(CELLS), ProgramId::here(build));
+        let locked = Folder::if_free(&self.folder);
+        let cache = if locked.is_some() && Cache::fits(&log, &program).unwrap_or(false) {
+            Cache::open(&log, &program).unwrap_or_default()
+        } else {
+            Cache::new()
+        };
+        let table = Table::new(&cache, jobs, watch).map_err(EvolveError::from)?;
+        let mut criteria = self.criteria.clone();
+        let mut scenarios = vec![self.inputs.clone()];
+        let mut count = HELD_OUT_SEEDS;
+        if let Some(campaign) = &self.campaign {
+            criteria.units = campaign.evaluator(&table)?.units;
+            let with_baseline = |scenario: &NamedScenario| {
+                scenario
+                    .inputs
+                    .with_stack(self.inputs.stack().clone())
+                    .with_seed(self.inputs.seed())
+            };
+            scenarios = campaign.last_scenarios().iter().map(with_baseline).collect();
+            count = campaign.settings.held_out as usize;
+        }
+
+        let (seeds, others) = match &self.held_out {
+            Some((seeds, others)) if !seeds.is_empty() => {
+                (seeds.iter().copied().map(Seed).collect(), seeds.len().min(*others))
+            }
+            Some(_) | None => {
+                (Seeds::held_out_of(self.inputs.seed(), count), Seeds::others_among(count, 1))
+            }
+        };
+        let hearing = Hearing {
+            table: &table,
+            criteria: &criteria,
+            conditions: &conditions_of(&scenarios)?,
+            sample: Sample::new(&seeds, &seeds[..others]),
+            size: self.size,
+        };
+        let mut confirmation = hearing.compare(stack)?;
+        let mut setbacks = Vec::from_iter(hearing.judge(stack)?.iter().flat_map(Judged::setbacks));
+        let mut objection =
+            setbacks.iter().find(|setback| !self.tolerance.elsewhere().allows(setback)).cloned();
+        if scenarios[0].scenario().episodes.is_some() && objection.is_none() {
+            let (findings, _) = review(&table, &scenarios[0], stack, &criteria)?;
+            let found = Vec::from_iter(findings.iter().flat_map(Judged::setbacks));
+            objection = found.iter().find(|setback| !self.tolerance.allows(setback)).cloned();
+            setbacks.extend(found);
+        }
+        confirmation.conclude(setbacks, objection);
+
+        Ok(Verdict::of(&confirmation))
+    }
+}
+
+impl Verdict {
+    fn of(confirmation: &Confirmation) -> Verdict {
+        Verdict {
+            finding: confirmation.finding,
+            warnings: confirmation.warnings(),
+            headlines: confirmation.headlines(),
+            conclusion: confirmation.conclusion(0),
+        }
+    }
+}

@@ -1,0 +1,131 @@
+//! What was searched, how the result fares on held-out seeds, and where it does not hold.
+
+use hms_machine::format::four_digits_or_exponent;
+use hms_results::markdown::{code, plain};
+use hms_study::outcomes::ranked;
+use hms_trial::DEFINITIONS;
+
+use super::{Report, UNCORRECTED, confirmed, gain, share};
+use crate::goals::Target;
+use crate::stages::analysis::contenders::{Comparison, Contender};
+use crate::stages::analysis::{Analysis, Part};
+use crate::stages::answer::study::Study;
+
+/// The most seeds that are named.
+const SEEDS_NAMED: usize = 5;
+
+impl Report<'_> {
+    pub(super) fn verdict(&mut self) {
+        let Study { campaign, verdict, .. } = self.study;
+        let row = |(place, contender): (usize, &Contender)| {
+            let missed = campaign.goals.missed(&contender.evaluation, &contender.cells);
+            let mut cells = vec![plain(&contender.name)];
+            for (at, target) in campaign.goals.targets.iter().enumerate() {
+                let value = self.value(at, contender.evaluation.objectives.get(at).copied());
+                cells.push(format!("{value} {}", target.unit()));
+                cells.push(verdict.against(place, at).map_or_else(String::new, improvement));
+            }
+            cells.push(if missed.is_empty() { "met".to_owned() } else { missed.join(", ") });
+            cells
+        };
+        let rows = Vec::from_iter(verdict.contenders.iter().enumerate().map(row));
+        let mut head = vec!["configuration".to_owned()];
+        for target in &campaign.goals.targets {
+            head.extend([plain(&target.name), "the winner improves it by".to_owned()]);
+        }
+        head.push("constraints".to_owned());
+        self.paragraph(format!("## Verdict on {} held-out seeds", verdict.seeds.len()));
+        self.paragraph(crate::result::sections::table(head, rows.into_iter()).trim_end());
+        self.paragraph(
+            "The winner is the row `knee`: the best configuration or, with several objectives, the \
+             best trade-off. An improvement is the share by which its loss is lower, seed by seed. \
+             The 95 % interval and p belong to one sign-flip test, with Holm's correction. A missed \
+             constraint whose interval extends below 0 may be met on other seeds.",
+        );
+    }
+
+    pub(super) fn limits(&mut self, analysis: &Analysis) {
+        let Study { campaign, verdict, .. } = self.study;
+        self.paragraph("## Confidence and limits of the result");
+        for (at, target) in campaign.goals.targets.iter().enumerate() {
+            let loss =
+                |side: &Contender, case: usize| campaign.goals.losses(&side.cells[case]).ok()?[at];
+            let losses = verdict.seeds.iter().enumerate().filter_map(|(case, seed)| {
+                Some((seed.0, loss(verdict.baseline(), case)?, loss(&verdict.contenders[0], case)?))
+            });
+            let worse = ranked(losses.filter(|(_, old, new)| new > old), |(_, old, new)| new - old);
+            let named = worse.iter().take(SEEDS_NAMED).map(|(seed, old, new)| {
+                let [old, new] = [*old, *new].map(four_digits_or_exponent);
+                format!("\n- `hms run SCENARIO --seed {seed}`: {new} instead of {old}")
+            });
+            self.paragraph(format!(
+                "The winner's loss in `{}` is higher than the baseline's on {} of {} seeds.{}",
+                target.name,
+                worse.len(),
+                verdict.seeds.len(),
+                String::from_iter(named)
+            ));
+        }
+        if !analysis.parts.is_empty() {
+            let row = |Part { name, rival, seeds, gains }: &Part| {
+                [plain(name), plain(rival), seeds.to_string()]
+                    .into_iter()
+                    .chain(gains.iter().map(gain))
+                    .collect()
+            };
+            self.table(
+                &["cases", "against", "seeds"],
+                &["reduction of _"],
+                analysis.parts.iter().map(row),
+            );
+            self.paragraph(format!(
+                "Faults that all seeds have, or fewer than six, are left out. {UNCORRECTED}"
+            ));
+        }
+        self.paragraph(confirmed(&analysis.confirmation));
+    }
+
+    pub(super) fn search(&mut self) {
+        let campaign = &self.study.campaign;
+        self.paragraph("## What was searched");
+        if !campaign.description.is_empty() {
+            self.paragraph(plain(&campaign.description));
+        }
+        let scenarios =
+            Vec::from_iter(campaign.scenarios.iter().map(|scenario| code(&scenario.name)))
+                .join(", ");
+        self.text +=
+            &format!("- Scenarios: {scenarios} ({:?} over scenarios).\n", campaign.combination);
+        let objectives = Vec::from_iter(campaign.goals.targets.iter().map(formula));
+        self.text += &format!("- Objectives: {}.\n", objectives.join(", "));
+        for constraint in &campaign.goals.constraints {
+            let how = if constraint.probability.is_none() { " on average over seeds" } else { "" };
+            let base =
+                if constraint.base { " (`base`: the baseline on the same seeds)" } else { "" };
+            self.text += &format!("- Constraint: `{}`{how}{base}.\n", constraint.text);
+        }
+        let settings = &campaign.settings;
+        self.text += &format!(
+            "- Seeds from {}: up to {} for the search, {} for validation, {} held out.\n",
+            settings.master_seed.0, settings.seeds.1, settings.validation, settings.held_out
+        );
+    }
+}
+
+fn formula(target: &Target) -> String {
+    if target.definition().is_some() {
+        return format!("`{}`", target.name);
+    }
+    let parts =
+        target.parts.iter().map(|(at, weight)| format!("{weight} × {}", DEFINITIONS[*at].name));
+    format!("`{}` = {}", target.name, Vec::from_iter(parts).join(" + "))
+}
+
+fn improvement(comparison: &Comparison) -> String {
+    if comparison.improvement.is_none() {
+        return "unknown: one of the two failed, or there is no loss".to_owned();
+    }
+    let p = comparison.p_corrected;
+    let p = if p < 0.001 { "< 0.001".to_owned() } else { format!("= {p:.3}") };
+    format!("{}, p {p} ({})", share(&comparison.improvement), comparison.finding())
+}

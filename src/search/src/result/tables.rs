@@ -1,0 +1,149 @@
+//! The tables of a search, which `hms plot`, `hms export`, Python and the app read.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use hms_results::{ResultsError, Role};
+
+use super::columns as stated;
+use crate::genes::assignments;
+use crate::genes::space::Changes;
+use crate::goals::figures::Figures;
+use crate::plan::SearchPlan;
+use crate::plan::change::stored_changes;
+use crate::plan::conditions::Condition;
+use crate::plan::criteria::Criteria;
+use crate::rating::Rated;
+use crate::rating::trials::Trials;
+use crate::stages::evolve::course::{Course, Entry};
+use crate::stages::front::Point;
+use crate::storage::tables::{FRONT, Frame, GENERATIONS, HISTORY};
+
+/// Writes `history.parquet` and `generations.parquet`.
+pub(crate) fn write_search(
+    folder: &Path,
+    plan: &SearchPlan,
+    criteria: &Criteria,
+    course: &Course,
+) -> Result<(), ResultsError> {
+    history(plan, criteria, &course.candidates).write(folder, HISTORY, &[])?;
+    let steps = &course.steps;
+    let mut frame = Frame::new(steps.len());
+    frame.counts("generation", "Number of the generation; 0 is the baseline.", |row| {
+        Some(row as u64)
+    });
+    frame.counts("evaluations", "Candidates so far.", |row| Some(steps[row].candidates as u64));
+    frame.counts("trials", "Trials so far.", |row| Some(steps[row].trials));
+    let seeds = plan.settings.member_seeds() as u64;
+    frame.counts("seeds", "Search seeds behind the figures of this row.", |_| Some(seeds));
+    let help = "Lowest loss in the first objective among feasible candidates.";
+    frame.numbers("best", criteria.objectives[0].symbol(), help, |row| Some(steps[row].best[0]));
+    for (at, objective) in criteria.objectives.iter().enumerate() {
+        let [base, best] = ["base", "best"].map(|side| format!("{side}_{}", objective.column()));
+        let unit = objective.symbol();
+        let help = "The objective of the baseline on the same seeds.";
+        frame.numbers(&base, unit, help, |row| Some(objective.value(steps[row].baseline[at])));
+        let help = "The objective of the best candidate that meets all constraints.";
+        frame.numbers(&best, unit, help, |row| Some(objective.value(steps[row].best[at])));
+    }
+    plan.campaign().inspect(|campaign| stated::of_generations(&mut frame, campaign, steps));
+    frame.write(folder, GENERATIONS, &["generation"])
+}
+
+fn history(plan: &SearchPlan, criteria: &Criteria, entries: &[Entry]) -> Frame {
+    let tried = |row: usize| &entries[row].tried;
+    let is_dismissed = |row: usize| entries[row].seeds < plan.settings.member_seeds() as u64;
+    let mut frame = Frame::new(entries.len());
+    frame.counts("id", "Number of the candidate; 0 is the baseline.", |row| Some(row as u64));
+    let generation = |row| Some(tried(row).generation as u64);
+    frame.counts("generation", "The generation that made it.", generation);
+    frame.counts("parent_1", "Its parent; null for the baseline.", |row| tried(row).parents[0]);
+    frame.counts("parent_2", "Its second parent in a crossover.", |row| tried(row).parents[1]);
+    let operator = |row| Some(tried(row).operator.as_str().to_owned());
+    frame.texts("operator", "The operator that created it.", operator);
+    frame.counts("replicates", "Search seeds on which it ran.", |row| Some(entries[row].seeds));
+    frame.switches("dismissed", "Stopped before it had run on all search seeds.", is_dismissed);
+    let rows = entries.iter().map(|entry| (&entry.tried.changes, entry.figures.clone()));
+    add_candidates(&mut frame, plan, criteria, &Vec::from_iter(rows));
+    plan.campaign().inspect(|campaign| stated::of_history(&mut frame, campaign, entries));
+    // A large system has thousands of genes, of which few ever help.
+    let complete = (0..entries.len()).filter(|row| !is_dismissed(*row));
+    for at in BTreeSet::from_iter(complete.flat_map(|row| tried(row).changes.keys())) {
+        let gene = &plan.genes()[*at];
+        let value = |row| tried(row).changes.get(at).map(|at| gene.values[*at]).or(gene.baseline);
+        frame.parameter(&gene.name(), gene.setting.label, gene.values[0], value);
+    }
+    frame
+}
+
+/// Writes `front.parquet`: the finalists on the validation seeds, the winner first.
+pub(crate) fn write_finalists(
+    folder: &Path,
+    trials: &Trials<'_>,
+    finalists: &[Rated],
+    names: &[Option<String>],
+    front: &[Point],
+) -> Result<(), ResultsError> {
+    let plan = trials.plan;
+    let seeds = &plan.seeds.validation[..];
+    let mut frame = Frame::new(finalists.len());
+    let help = "The name under which it was chosen; null if it was not.";
+    frame.texts("chosen", help, |row| names[row].clone());
+    let help =
+        "It meets all constraints in all conditions; in a campaign, it is also on the front.";
+    let is_point = |row| row == 0 || plan.objectives().len() > 1 || plan.campaign().is_none();
+    frame.switches("front", help, |row| finalists[row].is_feasible() && is_point(row));
+    let all = || finalists.iter().map(|finalist| &finalist.changes);
+    let rows = all().map(|own| (own, trials.mean(own, (Condition::Scenario, seeds)).ok()));
+    add_candidates(&mut frame, plan, trials.criteria(), &Vec::from_iter(rows));
+    frame.counts("point", "Its number on the Pareto front, for `--point`.", |row| {
+        let is_own = |point: &&Point| plan.find(&point.changes).0 == finalists[row].changes;
+        Some(front.iter().find(is_own)?.point as u64)
+    });
+    if let Some(campaign) = plan.campaign() {
+        let rows = all().map(|own| (own, trials.evaluation(own, seeds)));
+        stated::of_finalists(&mut frame, campaign, &Vec::from_iter(rows), seeds.len());
+    }
+    frame.write(folder, FRONT, &[])
+}
+
+/// Adds the figures and the changes of candidates.
+fn add_candidates(
+    frame: &mut Frame,
+    plan: &SearchPlan,
+    criteria: &Criteria,
+    rows: &[(&Changes, Option<Figures>)],
+) {
+    let figures = |row: usize| rows[row].1.as_ref();
+    frame.role = Some(Role::Objective);
+    for (at, objective) in criteria.objectives.iter().enumerate() {
+        let help = objective.0.definition().map_or("Weighted sum of losses.", |known| known.help);
+        let value = |row| Some(objective.value(figures(row)?.loss(at)));
+        frame.numbers(objective.column(), objective.symbol(), help, value);
+    }
+    // Readers find the objectives of a campaign by their role.
+    frame.role.take_if(|_| plan.campaign().is_some());
+    let mut add = |name: &str, figure: fn(&Figures) -> f64| {
+        let known = hms_study::presets::objective(name).expect("the objective is defined");
+        frame.numbers(name, known.unit.symbol(), known.help, |row| figures(row).map(figure));
+    };
+    add("client_loss", |figures| figures.error_rate);
+    add("attempts_per_request", |figures| figures.attempts_per_request);
+    add("latency_all_p99", |figures| figures.latency_p99);
+    add("wasted_work", |figures| figures.wasted_work);
+    add("replica_seconds", |figures| figures.replica_seconds);
+    if plan.inputs().scenario().has_writes() {
+        add("duplicate_writes", |figures| figures.duplicate_writes.unwrap_or(0.0));
+    }
+    if (0..rows.len()).filter_map(figures).any(|figures| figures.healing.is_some()) {
+        add("overhead_cpu", |figures| figures.healing.unwrap_or_default().overhead);
+    }
+    frame.role = None;
+    frame.counts("changes", "Number of its changes.", |row| Some(rows[row].0.len() as u64));
+    frame.texts("text", "Its changes in words, one on each line.", |row| {
+        let changes = stored_changes(plan, rows[row].0).into_iter();
+        Some(Vec::from_iter(changes.map(|change| change.text)).join("\n"))
+    });
+    let overrides = |row: usize| Some(assignments::render(&plan.space.overrides(rows[row].0)));
+    frame.texts("overrides", "Its changes, as a stack file has them.", overrides);
+}

@@ -1,0 +1,184 @@
+//! Runs a plan in its folder: the lock, the log of trials, and the files of the result.
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use hms_inputs::Inputs;
+use hms_results::Build;
+use hms_study::cache::{Cache, ProgramId};
+use hms_study::outcomes::{Size, Table, Workers};
+use hms_study::trials::Step;
+
+use crate::plan::pace::Pace;
+use crate::plan::seeds::Sample;
+use crate::plan::{SearchError, SearchPlan};
+use crate::rating::objective::refuse_if_nothing_fails;
+use crate::rating::trials::{BASELINE, Trials};
+use crate::result::{files, tables};
+use crate::stages::answer::SearchResult;
+use crate::stages::{Phase, Run, SearchProgress, Surroundings};
+use crate::storage::{CELLS, EvolveError, Folder, Opening};
+
+/// The file with the times of a scaled search's trials.
+const BATCHES: &str = "batches.csv";
+
+/// How to run a search.
+pub struct SearchOptions<'a> {
+    /// The folder of the results.
+    pub out: &'a Path,
+    /// How to treat a folder that holds a search.
+    pub opening: Opening,
+    /// Threads; 0: one per core. Results do not depend on it.
+    pub jobs: usize,
+    /// Other machines that run the trials in place of these threads, with the same results.
+    pub workers: Option<&'a dyn Workers>,
+    /// The search ends early enough for choice and verdict to be done after about this time.
+    pub time: Option<Duration>,
+    /// The program.
+    pub build: &'a Build,
+    /// Called at every step of a trial, from any thread; it returns false to stop.
+    pub watch: &'a (dyn Fn(Step) -> bool + Sync),
+    /// Called before every generation and phase.
+    pub show: &'a dyn Fn(SearchProgress),
+}
+
+/// Runs a search. In a folder that holds the same search, trials that are known are not run again.
+///
+/// # Errors
+/// [`SearchError`]; after [`EvolveError::Stopped`] the same call continues the search.
+pub fn tune(plan: &SearchPlan, options: &SearchOptions<'_>) -> Result<SearchResult, SearchError> {
+    let began = Instant::now();
+    let pace = announce(plan, options).and_then(|pace| pace.if_uneven(plan));
+    // Before a folder is made, which would hold nothing.
+    if plan.method.needs_failures {
+        let cache = Cache::new();
+        let table = table(&cache, options)?;
+        let refusal = refuse_if_nothing_fails(plan, &table);
+        check_workers(&table).and(refusal)?;
+    }
+    let campaign = plan.campaign().map(|campaign| campaign.text.as_str());
+    let folder = Folder::take(&plan.identity(), campaign, options.out, options.opening)?;
+    files::begin(&folder.path, plan).map_err(EvolveError::from)?;
+    let SearchOptions { time, watch, .. } = *options;
+    let is_late =
+        || plan.method.stops_at_time_limit && time.is_some_and(|time| began.elapsed() >= time);
+    let options = SearchOptions { watch: &|step| watch(step) && !is_late(), ..*options };
+    let result = run_in(&folder, plan, &options, |trials, surroundings| {
+        let mut run = Run::begin(trials, 0, Surroundings { began, pace, ..surroundings })?;
+        run.perform(&plan.stages)?;
+        Ok(run)
+    });
+    let Err(SearchError::Folder(EvolveError::Interrupted)) = result else { return result };
+    let best = files::best_so_far(&folder.path);
+    let folder = folder.path.clone();
+    Err(if is_late() {
+        EvolveError::TimeUp { folder, best }
+    } else {
+        EvolveError::Stopped { folder, best }
+    }
+    .into())
+}
+
+/// Says how long a search will take, unless it is short.
+fn announce(plan: &SearchPlan, options: &SearchOptions<'_>) -> Option<Pace> {
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    let threads = if options.jobs == 0 { cores } else { options.jobs.min(cores) };
+    let workers = options.workers.map_or(threads, Workers::slots);
+    let pace = Pace::measure(plan, workers)?;
+    (options.show)(SearchProgress {
+        phase: Phase::Planned(pace.estimate(plan, workers, options.time)),
+        done: 0,
+        expected: plan.expected_trials(),
+        time_left: None,
+        nothing_fails: false,
+    });
+    Some(pace)
+}
+
+/// Does some work with the trials of a folder, and writes its result there.
+pub(crate) fn run_in(
+    folder: &Folder,
+    plan: &SearchPlan,
+    options: &SearchOptions<'_>,
+    work: impl for<'a> FnOnce(Trials<'a>, Surroundings<'a>) -> Result<Run<'a>, SearchError>,
+) -> Result<SearchResult, SearchError> {
+    let folder = folder.path.as_path();
+    let cache = Cache::open(&folder.join(CELLS), &ProgramId::here(options.build))
+        .map_err(EvolveError::from)?;
+    let table = table(&cache, options)?;
+    let store = |run: &Run<'_>| Ok(record(folder, run)?);
+    let surroundings = Surroundings {
+        folder,
+        show: options.show,
+        time: options.time,
+        ..Surroundings::quiet(&store)
+    };
+    let run = table.fill_idle_cores(&last_runs_of_baseline(plan), || {
+        work(Trials::new(plan, &table), surroundings)
+    });
+    // A search that was interrupted relies on the log, so a failure to write it comes first.
+    if let Some(error) = cache.take_error() {
+        return Err(EvolveError::from(error).into());
+    }
+    check_workers(&table)?;
+    let (trials_run, trials_known) = cache.computed_and_known();
+    let mut run = run?;
+    let mut result =
+        SearchResult { trials_run, ..run.result.take().expect("the stages end with a result") };
+    if let Some(study) = &mut result.study {
+        study.trials_known = trials_known;
+    }
+    if plan.sizes.are_scaled() && options.workers.is_none() && 2 * trials_run > result.effort.trials
+    {
+        let times = table.times_as_csv();
+        hms_inputs::files::replace(&folder.join(BATCHES), times.as_bytes())
+            .map_err(EvolveError::from)?;
+    }
+    write_result(folder, &run, &result)?;
+    Ok(result)
+}
+
+fn write_result(folder: &Path, run: &Run<'_>, result: &SearchResult) -> Result<(), EvolveError> {
+    tables::write_finalists(folder, &run.trials, &run.finalists, &run.names(), &result.front)?;
+    Ok(files::write(folder, run.plan, result)?)
+}
+
+/// Stores the result, or else the tables and the best candidate so far.
+fn record(folder: &Path, run: &Run<'_>) -> Result<(), EvolveError> {
+    if let Some(result) = &run.result {
+        return write_result(folder, run, result);
+    }
+    if run.search.generation() > 0 {
+        files::write_best_so_far(folder, run.plan, &run.search.population[0].changes)?;
+    }
+    Ok(tables::write_search(folder, run.plan, run.trials.criteria(), &run.course)?)
+}
+
+fn table<'a>(cache: &'a Cache, options: &SearchOptions<'a>) -> Result<Table<'a>, EvolveError> {
+    let threads = options.workers.map_or(options.jobs, Workers::slots);
+    Ok(Table::new(cache, threads, options.watch)?.with_workers(options.workers))
+}
+
+fn check_workers(table: &Table<'_>) -> Result<(), SearchError> {
+    table.workers_error().map_or(Ok(()), |why| Err(SearchError::Workers(why.to_owned())))
+}
+
+/// The baseline's trials on the validation and held-out seeds, which every search ends with.
+fn last_runs_of_baseline(plan: &SearchPlan) -> Vec<(Inputs, Size)> {
+    // The baseline is fixed from the start, and only the verdict reads these trials.
+    let held_out = plan.seeds.held_out(BASELINE, 0, plan.seeds.held_out_min);
+    let mut runs = Vec::new();
+    for (sample, size) in [
+        (plan.seeds.validation_sample(), plan.sizes.survivors),
+        (Sample::new(&held_out, &held_out[..plan.seeds.held_out_others]), plan.sizes.verdict),
+    ] {
+        let mut batches = sample.batches();
+        batches.retain(|(condition, _)| plan.method.ranked_in.contains(condition));
+        for (condition, seeds) in batches {
+            for inputs in &plan.conditions[plan.last_phase()][&condition] {
+                runs.extend(seeds.iter().map(|seed| (inputs.with_seed(*seed), size)));
+            }
+        }
+    }
+    runs
+}

@@ -1,0 +1,197 @@
+//! What a verdict adds for a family of systems, whose seeds draw assumed values and faults: how
+//! far the gain varies, and where harm remains.
+
+use std::collections::BTreeMap;
+
+use hms_evolve::Rng;
+use hms_machine::Seed;
+use hms_scenario::model::{EpisodeKind, Scenario};
+use hms_study::units::{percent, signed_change};
+use serde::{Deserialize, Serialize};
+
+use crate::goals::figures::Figures;
+
+/// The cases of a series, and the series that are drawn for the range of the gain.
+const SERIES: (usize, usize) = (10, 2_000);
+
+/// What depends on the assumptions.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Family {
+    /// The share by which the errors fall over ten cases: its 10th and 90th percentile.
+    pub range: Option<[f64; 2]>,
+    /// The error rates under each kind of episode.
+    pub by_fault: Vec<ByFault>,
+    /// The single cases in which errors rise as much as they do for harm, the worst first.
+    pub harmed: Vec<HarmedCase>,
+    /// The changes that were chosen, and then dropped or softened.
+    pub dropped: Vec<String>,
+    /// The verdicts before this one, whose held-out seeds are used up.
+    pub earlier_verdicts: usize,
+    /// The assumed values on which the gain depends most.
+    pub to_measure: Vec<Sensitivity>,
+    /// What the search leaves to the user, the most costly first.
+    pub weak_points: Vec<WeakPoint>,
+}
+
+/// Two stacks under one kind of episode.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ByFault {
+    /// The kind, as a clause: `a replica hangs`.
+    pub fault: String,
+    /// The number of its cases.
+    pub cases: usize,
+    /// The baseline's mean error rate.
+    pub baseline: f64,
+    /// The winner's.
+    pub optimized: f64,
+}
+
+/// A case in which the winner is worse.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct HarmedCase {
+    /// The seed that draws it. It is text, since many readers of JSON would round it.
+    pub seed: String,
+    /// Its episode, as a clause.
+    pub episode: Option<String>,
+    /// The baseline's error rate.
+    pub baseline: f64,
+    /// The winner's.
+    pub optimized: f64,
+}
+
+/// The gain at both ends of an assumed range.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Sensitivity {
+    /// The value, as `--set` names it.
+    pub path: String,
+    /// Its line in the scenario.
+    pub line: Option<usize>,
+    /// The two values, as TOML.
+    pub values: [String; 2],
+    /// The share by which the errors fall with each.
+    pub gains: [f64; 2],
+    /// All that in a sentence.
+    pub text: String,
+}
+
+/// A single replica, or a long readiness delay.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct WeakPoint {
+    /// The service that has it.
+    pub service: String,
+    /// The key that would remove it.
+    pub setting: String,
+    /// The requests that fail when a replica crashes once: with it, and without.
+    pub failed_requests: [f64; 2],
+    /// All that in a sentence.
+    pub text: String,
+}
+
+impl Family {
+    /// From the figures of baseline and winner on these seeds.
+    pub(crate) fn of(
+        scenario: &Scenario,
+        seeds: &[Seed],
+        sides: [&[Figures]; 2],
+        rng: &mut Rng,
+    ) -> Family {
+        let pairs = error_rates(sides);
+        let mut harmed = Vec::new();
+        for (case, (seed, &(baseline, optimized))) in seeds.iter().zip(&pairs).enumerate() {
+            let [before, after] = sides.map(|side| &side[case].cases[0]);
+            if after.harm_unlike(before).is_some() {
+                let episode = scenario.episode(*seed).map(|episode| episode.text);
+                harmed.push(HarmedCase { seed: seed.0.to_string(), episode, baseline, optimized });
+            }
+        }
+        let rise = |case: &HarmedCase| case.optimized - case.baseline;
+        harmed.sort_by(|one, other| rise(other).total_cmp(&rise(one)));
+        let (range, by_fault) = (range(&pairs, rng), by_fault(scenario, seeds, &pairs));
+        Family { range, by_fault, harmed, ..Family::default() }
+    }
+
+    /// [`Family::range`] in a sentence.
+    pub fn range_text(&self) -> Option<String> {
+        let [least, most] = self.range?.map(signed_change);
+        Some(format!(
+            "Over ten of the assumed cases, errors change by {least} to {most} %, four times in five."
+        ))
+    }
+
+    /// [`Family::harmed`] in a sentence, if there are any among so many `cases`.
+    pub(crate) fn harm_text(&self, cases: usize) -> Option<String> {
+        let HarmedCase { episode, baseline, optimized, .. } = self.harmed.first()?;
+        Some(format!(
+            "In {} of {cases} single cases the error rate rises sharply, at worst {} → {}{}.",
+            self.harmed.len(),
+            percent(*baseline),
+            percent(*optimized),
+            episode.as_ref().map_or_else(String::new, |episode| format!(" when {episode}")),
+        ))
+    }
+}
+
+/// The error rates of two stacks on each seed.
+pub(crate) fn error_rates([one, other]: [&[Figures]; 2]) -> Vec<(f64, f64)> {
+    one.iter().zip(other).map(|(one, other)| (one.error_rate, other.error_rate)).collect()
+}
+
+/// The share by which the second error rates are lower in sum; `None` if the first are all 0.
+pub(crate) fn gain(pairs: &[(f64, f64)]) -> Option<f64> {
+    let before: f64 = pairs.iter().map(|pair| pair.0).sum();
+    (before > 0.0).then(|| 1.0 - pairs.iter().map(|pair| pair.1).sum::<f64>() / before)
+}
+
+fn range(pairs: &[(f64, f64)], rng: &mut Rng) -> Option<[f64; 2]> {
+    let series = |_| gain(&[(); SERIES.0].map(|()| pairs[rng.below(pairs.len())]));
+    let mut gains: Vec<f64> = (0..SERIES.1).filter_map(series).collect();
+    gains.sort_by(f64::total_cmp);
+    Some([*gains.get(gains.len() / 10)?, gains[gains.len() * 9 / 10]])
+}
+
+/// The means of pairs of error rates, for each kind of episode among their seeds.
+pub(crate) fn by_fault(scenario: &Scenario, seeds: &[Seed], pairs: &[(f64, f64)]) -> Vec<ByFault> {
+    let mut kinds: BTreeMap<EpisodeKind, Vec<(f64, f64)>> = BTreeMap::new();
+    for (seed, pair) in seeds.iter().zip(pairs) {
+        if let Some(episode) = scenario.episode(*seed) {
+            kinds.entry(episode.kind).or_default().push(*pair);
+        }
+    }
+    let row = |(kind, pairs): (EpisodeKind, Vec<(f64, f64)>)| ByFault {
+        fault: clause(kind).to_owned(),
+        cases: pairs.len(),
+        baseline: pairs.iter().map(|pair| pair.0).sum::<f64>() / pairs.len() as f64,
+        optimized: pairs.iter().map(|pair| pair.1).sum::<f64>() / pairs.len() as f64,
+    };
+    kinds.into_iter().map(row).collect()
+}
+
+pub(crate) fn clause(kind: EpisodeKind) -> &'static str {
+    match kind {
+        EpisodeKind::Down => "a replica is down",
+        EpisodeKind::Hang => "a replica hangs",
+        EpisodeKind::Gray => "a replica returns errors",
+        EpisodeKind::SlowReplica => "a replica is slow",
+        EpisodeKind::SlowService => "a service is slow",
+        EpisodeKind::Errors => "some calls fail",
+        EpisodeKind::Stuck => "some calls get stuck",
+        EpisodeKind::Surge => "the load surges",
+        EpisodeKind::Pair => "two faults overlap",
+        EpisodeKind::Release => "a service is updated",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_range_of_the_gain_is_as_wide_as_the_cases_differ() {
+        let range = |pairs: &[(f64, f64)]| range(pairs, &mut Rng::new(Seed(1), 0));
+        assert_eq!(range(&[(0.5, 0.25), (0.25, 0.125)]), Some([0.5, 0.5]));
+        // Of ten coins, three to seven show heads in 89 % of the throws, four to six in 66 %.
+        let [low, high] = range(&[(0.5, 0.0), (0.5, 0.5)]).expect("requests fail");
+        assert!((low - 0.3).abs() < 1e-9 && (high - 0.7).abs() < 1e-9, "{low} to {high}");
+        assert_eq!(range(&[(0.0, 0.0)]), None);
+    }
+}

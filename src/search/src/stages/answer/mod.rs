@@ -1,0 +1,347 @@
+//! The result of a search, and its sentences. Terminal, report and JSON all take
+//! their words and figures from here.
+
+pub(crate) mod family;
+pub(crate) mod sentences;
+pub(crate) mod study;
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use hms_settings::System;
+use hms_study::outcomes::Setback;
+use hms_study::units::{percent, time_text};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use self::sentences::{describe, two_decimals, whole};
+use self::study::Study;
+use super::attack::StressTest;
+use super::evolve::SearchEnd;
+use super::front::Point;
+use super::verdict::{Comparison, Confirmation, Outcome};
+use crate::goals::figures::Figures;
+use crate::goals::limits::Constraint;
+use crate::goals::objective::Objective;
+use crate::plan::change::{Change, StoredChange};
+use crate::plan::conditions::Condition;
+use crate::plan::request::Request;
+use crate::plan::tolerance::Tolerance;
+use crate::rating::recovery::Recovery;
+
+/// The result of a search.
+#[derive(Clone, Debug)]
+pub struct SearchResult {
+    /// The name of the scenario.
+    pub scenario: String,
+    /// The name of the baseline.
+    pub baseline: String,
+    /// Whether the scenario has SLOs.
+    pub has_slos: bool,
+    /// Whether the error rate became the objective because the baseline meets them.
+    pub has_passed_over_slos: bool,
+    /// What a user must know about the baseline.
+    pub baseline_note: Option<String>,
+    /// What the search has assumed or left out.
+    pub assumptions: Vec<String>,
+    /// Whether the scenario has a closed load.
+    pub has_closed_load: bool,
+    /// The folder of the results.
+    pub folder: PathBuf,
+    /// What the search was asked to do.
+    pub request: Request,
+    /// If nothing is recommended: what was out of reach, and how to include it.
+    pub next_steps: Vec<String>,
+    /// The Pareto front. With one objective, it is the winner. A second answer is a further point.
+    pub front: Vec<Point>,
+    /// The baseline's objectives on the seeds of the front; empty if it fails there.
+    pub front_baseline: Vec<f64>,
+    /// The changes of the chosen point that the user has left out.
+    pub left_out: Vec<StoredChange>,
+    /// The changes that were chosen, and then dropped or softened.
+    pub dropped: Vec<Dropped>,
+    /// What the winner was allowed to make worse.
+    pub(crate) tolerance: Tolerance,
+    /// The faults of the held-out seeds.
+    pub recovery: Recovery,
+    /// The changes of the winner, the most valuable first.
+    pub changes: Vec<Change>,
+    /// The real systems to which these changes can be exported.
+    pub systems: Vec<System>,
+    /// The winner against the baseline on held-out seeds.
+    pub confirmation: Confirmation,
+    /// The same under other faults; `None` if that is switched off, or nothing is recommended.
+    pub stress: Option<StressTest>,
+    /// What the search has taken.
+    pub effort: Effort,
+    /// The trials that this process ran; the others were in the folder.
+    pub trials_run: u64,
+    /// What a campaign adds.
+    pub study: Option<Study>,
+}
+
+/// Changes that a winner has lost, since they made something worse.
+#[derive(Clone, Debug, Serialize)]
+pub struct Dropped {
+    /// Each in words.
+    pub changes: Vec<String>,
+    /// What that was.
+    pub setback: Setback,
+}
+
+/// What a search has taken.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct Effort {
+    /// Why it ended.
+    pub ended: SearchEnd,
+    /// Its generations.
+    pub generations: usize,
+    /// The candidates that it has tried; 0 in folders of earlier releases.
+    #[serde(default)]
+    pub candidates: usize,
+    /// Trials of search, choice and verdict.
+    pub trials: u64,
+    /// The verdicts before the last one, whose held-out seeds are used up.
+    #[serde(default)]
+    pub earlier_verdicts: usize,
+}
+
+/// A line of a table: a label, the baseline's figure, and the winner's.
+pub type Row = [String; 3];
+
+impl SearchResult {
+    /// Whether the changes are recommended. If not, the recommendation is to keep the baseline.
+    pub fn is_confirmed(&self) -> bool {
+        self.confirmation.finding.is_confirmed()
+    }
+
+    /// One sentence for each setback of the winner, and for each limit that it exceeds. They come
+    /// before the headline.
+    pub fn warnings(&self) -> Vec<String> {
+        self.confirmation.warnings()
+    }
+
+    /// [`SearchResult::warnings`], and the worst case of the stress test.
+    pub(crate) fn all_warnings(&self) -> Vec<String> {
+        let worst = self.stress.as_ref().and_then(StressTest::worst);
+        let worst = worst.and_then(|case| case.setback.as_ref()).map(Setback::warning);
+        let mut warnings = self.warnings();
+        warnings.extend(worst.filter(|worst| !warnings.contains(worst)));
+        warnings
+    }
+
+    /// The main figures in a sentence each: the objectives, and the error rate.
+    pub fn headlines(&self) -> Vec<String> {
+        self.confirmation.headlines()
+    }
+
+    /// What the held-out seeds say, and what to do.
+    pub fn conclusion(&self) -> String {
+        let mut text = self.confirmation.conclusion(self.effort.candidates);
+        if self.has_passed_over_slos {
+            text += " Your settings meet the SLOs, so the objective was the error rate.";
+        }
+        if self.effort.ended == SearchEnd::Time {
+            text += " The time limit ended the search early.";
+        }
+        text
+    }
+
+    /// What a user must know to apply the changes and to read the figures.
+    pub fn notes(&self) -> Vec<String> {
+        let of_settings: BTreeSet<&str> =
+            self.changes.iter().filter_map(|change| change.gene.setting.note).collect();
+        let mut notes: Vec<String> = of_settings.into_iter().map(str::to_owned).collect();
+        notes.extend(self.assumptions.iter().cloned());
+        notes.extend(self.baseline_note.clone());
+        let Recovery { baseline, optimized } = &self.recovery;
+        let restores = |one: &Outcome| one.objective.column().starts_with("restore");
+        let shows_time = self.confirmation.in_scenario().baseline.healing.is_some()
+            || self.confirmation.outcomes.iter().any(restores);
+        if shows_time && baseline.censored() + optimized.censored() > 0 {
+            notes.push(format!(
+                "Service was not restored by the end of the run after {} of {} faults with your \
+                 settings, and after {} optimized. These censored times count up to that end.",
+                baseline.censored(),
+                baseline.len(),
+                optimized.censored()
+            ));
+        }
+        if self.has_closed_load {
+            notes.push(
+                "The load is closed: requests that waiting users could not send count as failed."
+                    .to_owned(),
+            );
+        }
+        notes
+    }
+
+    /// What the changes gain and cost in the scenario.
+    pub fn figures(&self) -> Vec<Row> {
+        let Comparison { baseline, optimized, .. } = self.confirmation.in_scenario();
+        let row = |label: &str, text: &dyn Fn(&Figures) -> String| {
+            [label.to_owned(), text(baseline), text(optimized)]
+        };
+        let mut rows = vec![row("error rate", &|figures| percent(figures.error_rate))];
+        if baseline.duplicate_writes.is_some() {
+            rows.push(row("writes executed twice, share of requests", &|figures| {
+                percent(Constraint::DuplicateWrites.of(figures))
+            }));
+        }
+        if self.has_slos {
+            rows.push(row("SLOs met, share of all runs and SLOs", &|figures| {
+                percent(figures.slos_met)
+            }));
+        }
+        if baseline.fallback_rate > 0.0 || optimized.fallback_rate > 0.0 {
+            rows.push(row("fallback responses", &|figures| percent(figures.fallback_rate)));
+        }
+        if baseline.async_error_rate > 0.0 || optimized.async_error_rate > 0.0 {
+            rows.push(row("failed asynchronous calls", &|figures| {
+                percent(figures.async_error_rate)
+            }));
+        }
+        rows.extend([
+            row("p50 latency", &|figures| time_text(figures.latency_p50)),
+            row("p99 latency, failures at their deadline", &|figures| {
+                time_text(figures.latency_p99)
+            }),
+            row("attempts per request", &|figures| two_decimals(figures.attempts_per_request)),
+            row("wasted work, share of worker time", &|figures| percent(figures.wasted_work)),
+            row("replica-seconds", &|figures| whole(figures.replica_seconds)),
+        ]);
+        let Some((before, after)) = baseline.healing.zip(optimized.healing) else { return rows };
+        for (label, times) in [
+            ("mean time to restore service", before.time_to_restore.zip(after.time_to_restore)),
+            ("mean time to detect", before.time_to_detect.zip(after.time_to_detect)),
+        ] {
+            rows.extend(times.map(|both| [label.to_owned(), time_text(both.0), time_text(both.1)]));
+        }
+        for cost in [Constraint::FalseAlarms, Constraint::Recoveries, Constraint::Overhead] {
+            let (label, text) = describe(cost);
+            rows.push(row(label, &|figures| text(cost.of(figures))));
+        }
+        rows
+    }
+
+    /// The front as a table with a header, the baseline and a row for each point; empty with one
+    /// objective.
+    pub fn front_table(&self) -> Vec<Vec<String>> {
+        let objectives = || self.confirmation.outcomes.iter().map(|one| &one.objective);
+        if objectives().len() == 1 || self.front.is_empty() || self.front_baseline.is_empty() {
+            return Vec::new();
+        }
+        let row = |name: String, values: &[f64], changes: usize| {
+            let values = objectives().zip(values).map(|(one, value)| one.text(*value));
+            [name].into_iter().chain(values).chain([changes.to_string()]).collect()
+        };
+        let names = objectives().map(Objective::phrase).collect();
+        let header = [vec!["point".to_owned()], names, vec!["changes".to_owned()]].concat();
+        let mut rows = vec![header, row("your settings".to_owned(), &self.front_baseline, 0)];
+        for Point { point, values, chosen, changes, .. } in &self.front {
+            let name = format!("{point}{}", if *chosen { " (chosen)" } else { "" });
+            rows.push(row(name, values, changes.len()));
+        }
+        rows
+    }
+
+    /// The error rate under each kind of episode, and in the other conditions.
+    pub fn other_conditions(&self) -> Vec<Row> {
+        let others =
+            self.confirmation.comparisons.iter().filter(|one| one.condition != Condition::Scenario);
+        let row = |one: &Comparison| {
+            [
+                format!("error rate {}", one.condition.phrase()),
+                percent(one.baseline.error_rate),
+                percent(one.optimized.error_rate),
+            ]
+        };
+        let by_fault = self.confirmation.family.iter().flat_map(|family| &family.by_fault);
+        let by_fault = by_fault.map(|one| {
+            [
+                format!("error rate when {}", one.fault),
+                percent(one.baseline),
+                percent(one.optimized),
+            ]
+        });
+        by_fault.chain(others.map(row)).collect()
+    }
+
+    /// What to know and to do besides the changes: headings, each with its sentences.
+    pub fn further_advice(&self) -> Vec<(String, Vec<String>)> {
+        let mut sections =
+            Vec::from_iter(self.front.iter().filter_map(|point| self.second_answer(point)));
+        let dropped = |dropped: &Dropped| {
+            format!("{}. Worse {}.", dropped.changes.join("; "), dropped.setback.text())
+        };
+        sections
+            .push(("Dropped or softened".to_owned(), self.dropped.iter().map(dropped).collect()));
+        if let Some(family) = &self.confirmation.family {
+            let to_measure = family.to_measure.iter().map(|value| value.text.clone()).collect();
+            sections.push(("Assumed values on which the gain depends most".to_owned(), to_measure));
+            let weak_points = family.weak_points.iter().map(|point| point.text.clone()).collect();
+            sections.push(("Weak points, which are no part of the gain".to_owned(), weak_points));
+        }
+        sections.retain(|(_, sentences)| !sentences.is_empty());
+        sections
+    }
+
+    /// A point that is only offered, as a heading and its sentences.
+    fn second_answer(&self, point: &Point) -> Option<(String, Vec<String>)> {
+        let setback = point.setback.as_ref()?;
+        let objective = &self.confirmation.outcomes[0].objective;
+        let chosen = self.front.iter().find(|point| point.chosen);
+        let careful = chosen.map_or(&self.front_baseline, |chosen| &chosen.values).first()?;
+        let gain = format!(
+            "It gains more: {} {} in place of {}, on validation seeds.",
+            objective.phrase(),
+            objective.text(point.values[0]),
+            objective.text(*careful)
+        );
+        let changes = Vec::from_iter(point.changes.iter().map(|change| change.text.as_str()));
+        let sentences = vec![
+            gain,
+            format!("But it is worse {}.", setback.text()),
+            format!("Its changes: {}.", changes.join("; ")),
+        ];
+        Some((
+            format!("A bolder answer, which is not recommended (point {})", point.point),
+            sentences,
+        ))
+    }
+
+    /// The result as data. It holds nothing that differs between two runs of the same search.
+    pub fn to_json(&self) -> serde_json::Value {
+        let confirmation = &self.confirmation;
+        json!({
+            "scenario": self.scenario,
+            "baseline": self.baseline,
+            "objective": confirmation.outcomes[0].objective,
+            "objectives": confirmation.outcomes,
+            "request": self.request,
+            "front": self.front,
+            "front_baseline": self.front_baseline,
+            "left_out": self.left_out,
+            "next_steps": self.next_steps,
+            "misses_slos": confirmation.in_scenario().optimized.slo_excess > 0.0,
+            "verdict": confirmation.finding,
+            "warnings": self.warnings(),
+            "family": confirmation.family,
+            "improvement": confirmation.outcomes[0].improvement,
+            "error_rate_improvement": confirmation.error_rate_improvement,
+            "p": confirmation.outcomes[0].p,
+            "changes": self.changes.iter().map(Change::stored).collect::<Vec<_>>(),
+            "notes": self.notes(),
+            "systems": Vec::from_iter(self.systems.iter().map(|system| system.name())),
+            "setbacks": confirmation.setbacks,
+            "dropped": self.dropped,
+            "earlier_verdicts": self.effort.earlier_verdicts,
+            "conditions": confirmation.comparisons,
+            "stress": self.stress,
+            "ended": self.effort.ended,
+            "generations": self.effort.generations,
+            "candidates": self.effort.candidates,
+            "trials": self.effort.trials,
+        })
+    }
+}

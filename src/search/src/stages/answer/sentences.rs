@@ -1,0 +1,203 @@
+//! A verdict in words.
+
+use hms_evolve::proof::bootstrap::Interval;
+use hms_machine::format::compact;
+use hms_study::outcomes::{Figure, Setback, Severity};
+use hms_study::units::{percent, signed_change, time_text};
+
+use crate::goals::limits::Constraint;
+use crate::goals::objective::Objective;
+use crate::stages::verdict::{Comparison, Confirmation, Finding, Outcome};
+
+const WRITES: &str = "Writes executed twice";
+
+impl Confirmation {
+    pub(super) fn in_scenario(&self) -> &Comparison {
+        &self.comparisons[0]
+    }
+
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        let missed =
+            |text| format!("The winner violates a constraint on the held-out seeds: {text}.");
+        let mut warnings = Vec::from_iter(self.setbacks.iter().map(Setback::warning));
+        warnings.extend(self.missed.iter().map(missed));
+        for comparison in &self.comparisons {
+            for constraint in &comparison.violated {
+                if self.is_told(comparison, *constraint) {
+                    continue;
+                }
+
+                let (name, text) = describe(*constraint);
+                let [before, after] = [&comparison.baseline, &comparison.optimized]
+                    .map(|figures| text(constraint.of(figures)));
+                let condition = comparison.condition.phrase();
+                warnings.push(format!(
+                    "The changes exceed a limit {condition}: {name} {before} → {after}."
+                ));
+            }
+        }
+        warnings.extend(self.family.as_ref().and_then(|family| family.harm_text(self.seeds.len())));
+        let is_cost = |one: &&Outcome| one.finding == Finding::Worse && self.finding.is_confirmed();
+        for Outcome { objective, baseline, optimized, .. } in self.outcomes.iter().filter(is_cost) {
+            let (before, after) = (objective.text(*baseline), objective.text(*optimized));
+            let name = objective.phrase();
+            warnings.push(format!("The changes are a trade-off: {name} {before} → {after}."));
+        }
+        warnings
+    }
+
+    /// Whether another warning says the same as one about this limit.
+    fn is_told(&self, comparison: &Comparison, limit: Constraint) -> bool {
+        let has = |figure: Figure| {
+            let phrase = comparison.condition.phrase();
+            self.setbacks
+                .iter()
+                .any(|setback| setback.figure == figure && setback.condition == phrase)
+        };
+        match limit {
+            Constraint::ErrorRate => has(Figure::Errors),
+            // More errors are fewer full responses too.
+            Constraint::FullResponses => comparison.violated.contains(&Constraint::ErrorRate),
+            Constraint::DuplicateWrites => has(Figure::DuplicateWrites),
+            _ => false,
+        }
+    }
+
+    pub(crate) fn headlines(&self) -> Vec<String> {
+        let Comparison { baseline, optimized, .. } = self.in_scenario();
+        let has_changes = self.finding != Finding::NothingFound;
+        let sentence = |name: &str, [before, after]: [String; 2], improvement| {
+            let after = format!(", {after} optimized{}", relative(improvement));
+            let assumed = match &self.family {
+                Some(family) if name != WRITES && !family.by_fault.is_empty() => {
+                    " in assumed incidents"
+                }
+                Some(_) if name != WRITES => " under assumed values",
+                Some(_) | None => "",
+            };
+            format!(
+                "{name}{assumed}: {before} with your settings{}.",
+                if has_changes { &after } else { "" }
+            )
+        };
+        let of_objective = |one: &Outcome| {
+            let texts = [one.baseline, one.optimized].map(|value| one.objective.text(value));
+            // A number that is maximized, such as the goodput, rises when it improves.
+            let fall = |gain: Interval| {
+                if one.objective.value(1.0) < 0.0 {
+                    Interval { estimate: -gain.estimate, low: -gain.high, high: -gain.low }
+                } else {
+                    gain
+                }
+            };
+            let text = sentence(one.objective.label(), texts, one.improvement.map(fall));
+            // The change of a share that is maximized is that of its distance from 100 %.
+            if one.objective.value(0.0) > 0.0 { text.replacen(" (", " (loss ", 1) } else { text }
+        };
+        let mut headlines: Vec<String> = self.outcomes.iter().map(of_objective).collect();
+        if self.outcomes.iter().all(|one| one.objective != Objective::error_rate()) {
+            let texts = [baseline.error_rate, optimized.error_rate].map(percent);
+            headlines.push(sentence("Error rate", texts, self.error_rate_improvement));
+        }
+        let duplicates = baseline.duplicate_writes.zip(optimized.duplicate_writes);
+        if let Some((before, after)) = duplicates.filter(|_| has_changes) {
+            headlines.push(sentence(WRITES, [before, after].map(percent), None));
+        }
+        let family = self.family.as_ref().filter(|_| self.finding.is_confirmed());
+        headlines.extend(family.and_then(|family| family.range_text()));
+        headlines
+    }
+
+    /// What the held-out seeds say, and what to do. The search has `tried` candidates.
+    pub(crate) fn conclusion(&self, tried: usize) -> String {
+        let count = self.in_scenario().seeds;
+        let seeds = format!("{count} held-out seeds");
+        let confirmed = match self.family {
+            Some(_) => format!("in {count} cases whose assumptions the search never met"),
+            None => format!("on {seeds}, which the search never used"),
+        };
+        let reason = match self.finding {
+            Finding::Confirmed => return format!("The gain is confirmed {confirmed}."),
+            Finding::ConfirmedWithWarnings => {
+                return format!(
+                    "The gain is confirmed {confirmed}. Apply it only if you accept the cost above."
+                );
+            }
+            Finding::Worse if let Some(objection) = &self.objection => {
+                let reason = match (objection.figure, objection.severity) {
+                    _ if !objection.is_significant => {
+                        "may do harm, and the cases were too few to tell"
+                    }
+                    (Figure::Collapse, _) => "create a collapse from which your settings recover",
+                    (Figure::DuplicateWrites, _) => "execute more writes twice",
+                    (_, Severity::Harm) => "do harm",
+                    (_, Severity::Worse) => "would not pass `hms review`",
+                };
+                format!("Worse: the changes {reason}")
+            }
+            Finding::Worse => format!("Worse: the changes are significantly worse on {seeds}"),
+            Finding::Inconclusive => {
+                format!("Inconclusive: the difference is not significant on {seeds}")
+            }
+            Finding::TooSmall => format!("The gain on {seeds} is too small to matter"),
+            Finding::NothingFound => {
+                format!("None of {tried} candidates gained enough without doing harm elsewhere")
+            }
+        };
+        format!("{reason}. Keep your settings.")
+    }
+}
+
+pub(super) fn describe(constraint: Constraint) -> (&'static str, fn(f64) -> String) {
+    match constraint {
+        Constraint::ErrorRate => ("error rate", percent),
+        Constraint::FullResponses => ("errors and fallback responses", percent),
+        Constraint::AsyncCalls => ("failed asynchronous calls", percent),
+        Constraint::MissedSlos => ("missed SLOs", percent),
+        Constraint::MedianLatency => ("p50 latency with failures at their deadline", time_text),
+        Constraint::TailLatency => ("p99 latency", time_text),
+        Constraint::Attempts => ("attempts per request", two_decimals),
+        Constraint::Replicas => ("replica-seconds", whole),
+        Constraint::DuplicateWrites => ("writes executed twice", percent),
+        Constraint::FalseAlarms => ("false alarms per node and hour", compact),
+        Constraint::Recoveries => ("recovery actions per run", compact),
+        Constraint::Overhead => ("CPU overhead of the stack", percent),
+        Constraint::StateLost => ("lost entries per run", compact),
+        Constraint::StartedTwice => ("replicas started twice per run", compact),
+    }
+}
+
+pub(super) fn two_decimals(value: f64) -> String {
+    format!("{value:.2}")
+}
+
+pub(super) fn whole(value: f64) -> String {
+    format!("{value:.0}")
+}
+
+/// An improvement as the change of the figure, with its interval: ` (−66 %, 95 % CI −61 to −78)`.
+pub(crate) fn relative(improvement: Option<Interval>) -> String {
+    let Some(Interval { estimate, low, high }) = improvement else { return String::new() };
+    // The interval runs from the smaller effect to the larger one, or from a fall to a rise.
+    let (first, second) = if low > 0.0 { (low, high) } else { (high, low) };
+    format!(
+        " ({} %, 95 % CI {} to {})",
+        signed_change(estimate),
+        signed_change(first),
+        signed_change(second)
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_improvement_reads_as_a_fall_and_a_rest_of_errors_is_not_rounded_away() {
+        let text = |estimate, low, high| relative(Some(Interval { estimate, low, high }));
+        assert_eq!(text(0.66, 0.61, 0.78), " (−66 %, 95 % CI −61 to −78)");
+        assert_eq!(text(-0.2, -0.3, -0.1), " (+20 %, 95 % CI +10 to +30)");
+        assert_eq!(text(-0.02, -0.09, 0.04), " (+2 %, 95 % CI −4 to +9)");
+        assert_eq!(text(0.9996, 0.9951, 1.0), " (−99.9 %, 95 % CI −99.5 to −100)");
+    }
+}

@@ -1,0 +1,214 @@
+//! Chooses the winner on validation seeds, removes the changes that it does not need, and measures
+//! what each remaining one gives.
+
+use hms_machine::Seed;
+use hms_study::outcomes::Stopped;
+
+use super::evolve::Search;
+use super::{Phase, Run};
+use crate::genes::space::{Changes, Space, without_each};
+use crate::goals::figures::Figures;
+use crate::plan::budget::FINALISTS;
+use crate::plan::conditions::Condition;
+use crate::plan::seeds::Sample;
+use crate::rating::scoring::Scoring;
+use crate::rating::trials::{BASELINE, Trials};
+use crate::rating::{Rated, rank, rate};
+
+impl Run<'_> {
+    /// Chooses among the population. The winner is the baseline only if the search has found nothing
+    /// else.
+    pub(super) fn choose(&mut self) -> Result<(), Stopped> {
+        self.show(Phase::Choosing, self.later_trials());
+        let Search { scoring, population, .. } = &self.search;
+        let promising = population.iter().filter(|member| member.score > 0.0).take(FINALISTS);
+        let candidates = Vec::from_iter(promising.map(|member| member.changes.clone()));
+        let finalists = choose_among(&mut self.trials, scoring, &candidates)?;
+        self.set_finalists(finalists);
+        Ok(())
+    }
+}
+
+/// Finds the best of some candidates, and removes the changes that it does not need. Returns all that
+/// was rated in all conditions, the winner first.
+pub(crate) fn choose_among(
+    trials: &mut Trials<'_>,
+    scoring: &Scoring,
+    candidates: &[Changes],
+) -> Result<Vec<Rated>, Stopped> {
+    let space = &trials.plan.space;
+    let sample = trials.plan.seeds.validation_sample();
+    if candidates.is_empty() {
+        return rate(trials, scoring, &[Changes::new()], sample);
+    }
+    let mut finalists = rank(trials, scoring, candidates, sample)?;
+    loop {
+        let winner = finalists[0].clone();
+        let Doubts { doubtful, needed } = doubts(trials, scoring, &winner, sample.scenario)?;
+        // This takes one run of all cases, in place of one for each change.
+        if !needed.is_empty() && needed != winner.changes && space.is_valid(&needed) {
+            let rated = rate(trials, scoring, &[needed], sample)?.remove(0);
+            if rated.score >= winner.score && rated.violation <= winner.violation {
+                finalists.insert(0, rated);
+                continue;
+            }
+        }
+        let reduced = rate(trials, scoring, &doubtful, Sample { others: &[], ..sample })?;
+        match simplify(trials, space, scoring, &winner, &reduced, sample)? {
+            Some(simpler) => finalists.insert(0, simpler),
+            None => return Ok(finalists),
+        }
+    }
+}
+
+/// The seeds by a figure of the baseline and a candidate, the highest first.
+pub(crate) fn cases_by(
+    trials: &mut Trials<'_>,
+    candidate: &Changes,
+    seeds: &[Seed],
+    figure: impl Fn(&Figures, &Figures) -> f64,
+) -> Result<Vec<Seed>, Stopped> {
+    let batch = (Condition::Scenario, seeds);
+    trials.run(std::slice::from_ref(candidate), &[batch])?;
+    let [Ok(before), Ok(after)] = [BASELINE, candidate].map(|one| trials.figures(one, batch))
+    else {
+        return Ok(seeds.to_vec());
+    };
+    let figures = before.iter().zip(&after).map(|(before, after)| figure(before, after));
+    let mut cases = Vec::from_iter(figures.zip(seeds));
+    cases.sort_by(|one, other| other.0.total_cmp(&one.0));
+    Ok(cases.into_iter().map(|(_, seed)| *seed).collect())
+}
+
+/// The seeds on which the winner is run without each of its changes: of a large system's episodes
+/// those in which it gains most, and otherwise all.
+fn gainful_cases(
+    trials: &mut Trials<'_>,
+    scoring: &Scoring,
+    winner: &Changes,
+    seeds: &[Seed],
+) -> Result<Vec<Seed>, Stopped> {
+    let one_in = trials.plan.method.gainful_one_in;
+    if one_in == 1 {
+        return Ok(seeds.to_vec());
+    }
+    let mut cases = cases_by(trials, winner, seeds, |before, after| scoring.gain(before, after))?;
+    cases.truncate(seeds.len().div_ceil(one_in));
+    Ok(cases)
+}
+
+/// The seeds that explain the winner: the [`gainful_cases`], or all if a change gains nothing there.
+pub(crate) fn cases_for_shares(
+    trials: &mut Trials<'_>,
+    scoring: &Scoring,
+    winner: &Changes,
+    seeds: &[Seed],
+) -> Result<Vec<Seed>, Stopped> {
+    let cases = gainful_cases(trials, scoring, winner, seeds)?;
+    let (_, losses) = losses(trials, scoring, winner, &cases)?;
+    Ok(if losses.iter().all(|loss| *loss > 0.0) { cases } else { seeds.to_vec() })
+}
+
+/// What the [`gainful_cases`] say of a winner's changes.
+struct Doubts {
+    /// The changes that earn their own price there.
+    needed: Changes,
+    /// The winner without each change, except those that also earn all of its harm and costs.
+    doubtful: Vec<Changes>,
+}
+
+fn doubts(
+    trials: &mut Trials<'_>,
+    scoring: &Scoring,
+    winner: &Rated,
+    seeds: &[Seed],
+) -> Result<Doubts, Stopped> {
+    let space = &trials.plan.space;
+    let mut needed = winner.changes.clone();
+    let reduced = without_each(&needed);
+    let cases = gainful_cases(trials, scoring, &needed, seeds)?;
+    let figures = match trials.mean(&needed, (Condition::Scenario, seeds)) {
+        Ok(figures) if cases.len() < seeds.len() => figures,
+        _ => return Ok(Doubts { needed, doubtful: reduced }),
+    };
+    let price = |changes: &Changes| scoring.price_of_change(&figures) * space.size(changes);
+    let (_, losses) = losses(trials, scoring, &needed, &cases)?;
+    let mut doubtful = Vec::new();
+    for (rest, loss) in reduced.into_iter().zip(losses) {
+        let earned = loss * cases.len() as f64 / seeds.len() as f64;
+        if earned <= price(&winner.changes) - price(&rest) {
+            needed.retain(|gene, _| rest.contains_key(gene));
+        }
+        if winner.gain - earned - price(&rest) >= winner.score {
+            doubtful.push(rest);
+        }
+    }
+    Ok(Doubts { needed, doubtful })
+}
+
+/// The winner's gain, and how much of it is lost without each change.
+fn losses(
+    trials: &mut Trials<'_>,
+    scoring: &Scoring,
+    winner: &Changes,
+    seeds: &[Seed],
+) -> Result<(f64, Vec<f64>), Stopped> {
+    // The prices of weaknesses measure harm, and not gain.
+    let scoring = &Scoring { weaknesses: Vec::new(), ..scoring.clone() };
+    let sample = Sample::new(seeds, &[]);
+    let gain = rate(trials, scoring, std::slice::from_ref(winner), sample)?[0].gain;
+    let reduced = rate(trials, scoring, &without_each(winner), sample)?;
+    Ok((gain, reduced.iter().map(|one| gain - one.gain).collect()))
+}
+
+/// The best of the `reduced` candidates that scores no lower than the winner, and violates no more
+/// constraints.
+fn simplify(
+    trials: &mut Trials<'_>,
+    space: &Space,
+    scoring: &Scoring,
+    winner: &Rated,
+    reduced: &[Rated],
+    sample: Sample<'_>,
+) -> Result<Option<Rated>, Stopped> {
+    let keeps_score = |one: &&Rated| {
+        one.score >= winner.score && !one.changes.is_empty() && space.is_valid(&one.changes)
+    };
+    let mut promising: Vec<&Rated> = reduced.iter().filter(keeps_score).collect();
+    promising.sort_by(|one, other| one.order(other));
+
+    if trials.plan.method.removes_at_once && promising.len() > 1 {
+        let mut needed = winner.changes.clone();
+        needed.retain(|gene, _| promising.iter().all(|one| one.changes.contains_key(gene)));
+        if space.is_valid(&needed) {
+            let rated = rate(trials, scoring, &[needed], sample)?.remove(0);
+            if keeps_score(&&rated) && rated.violation <= winner.violation {
+                return Ok(Some(rated));
+            }
+        }
+    }
+    for candidate in promising {
+        let rated =
+            rate(trials, scoring, std::slice::from_ref(&candidate.changes), sample)?.remove(0);
+        if rated.violation <= winner.violation {
+            return Ok(Some(rated));
+        }
+    }
+    Ok(None)
+}
+
+/// For each change of the winner, its share of the gain: what is lost without it, scaled so that
+/// the shares add up to 1.
+pub(crate) fn shares(
+    trials: &mut Trials<'_>,
+    scoring: &Scoring,
+    winner: &Changes,
+    seeds: &[Seed],
+) -> Result<Vec<f64>, Stopped> {
+    let (gain, losses) = losses(trials, scoring, winner, seeds)?;
+    // No change counts for more than the whole gain. Without it, its partner may do much harm,
+    // which says nothing about the gain.
+    let losses: Vec<f64> = losses.iter().map(|loss| loss.min(gain).max(0.0)).collect();
+    let total: f64 = losses.iter().sum();
+    Ok(losses.iter().map(|loss| if total > 0.0 { loss / total } else { 0.0 }).collect())
+}

@@ -1,0 +1,108 @@
+//! The verdict on the winner. If the held-out seeds show harm, the winner is replaced, and its
+//! successor gets new ones.
+
+use hms_study::outcomes::Stopped;
+use hms_study::outcomes::difference::pairs_for_power;
+
+use super::evolve::SearchEnd;
+use super::explain::evidence;
+use super::verdict::{Confirmation, Finding, Hearing};
+use super::{Phase, Run, Surroundings};
+use crate::plan::SearchError;
+use crate::plan::conditions::Condition;
+use crate::plan::method::Check;
+use crate::plan::seeds::{CASES_MIN, Sample};
+use crate::rating::trials::BASELINE;
+
+/// The most verdicts of a search.
+const VERDICTS_MAX: usize = 3;
+
+impl Run<'_> {
+    pub(super) fn confirm(&mut self) -> Result<(), SearchError> {
+        loop {
+            self.show(Phase::Confirming, self.plan.verdict_trials());
+            let mut confirmation = self.reach_verdict()?;
+            if self.guard.wants_another() && self.effort.earlier_verdicts + 1 < VERDICTS_MAX {
+                self.replace_winner()?;
+                self.guard()?;
+                self.effort.earlier_verdicts += usize::from(!self.winner().is_empty());
+                continue;
+            }
+            confirmation
+                .conclude(self.guard.setbacks.clone(), self.guard.objections.first().cloned());
+            if self.winner().is_empty() {
+                confirmation.finding = Finding::NothingFound;
+            }
+            self.confirmation = Some(confirmation);
+            return Ok(());
+        }
+    }
+
+    fn reach_verdict(&mut self) -> Result<Confirmation, SearchError> {
+        let plan = self.plan;
+        let count = self.count_cases();
+        let seeds = plan.seeds.held_out(self.winner(), self.effort.earlier_verdicts, count);
+        let sample = Sample::new(&seeds, &seeds[..plan.seeds.held_out_others]);
+        self.run_held_out(sample)?;
+        let hearing = Hearing {
+            table: self.trials.table,
+            criteria: self.trials.criteria(),
+            conditions: &plan.conditions[plan.last_phase()],
+            sample,
+            size: plan.sizes.verdict,
+        };
+        let stack = plan.space.apply(self.winner());
+        let confirmation = hearing.compare(&stack)?;
+        for judged in hearing.judge(&stack)? {
+            self.guard.setbacks.extend(judged.setbacks());
+            self.guard.object(&judged, self.guard.tolerance.elsewhere());
+        }
+        if plan.method.checks.contains(&Check::SingleCases) {
+            self.check(Check::SingleCases)?;
+        }
+        Ok(confirmation)
+    }
+
+    /// The held-out cases that the gain on the validation seeds needs, as far as the time allows.
+    fn count_cases(&mut self) -> usize {
+        let seeds = &self.plan.seeds;
+        let batch = (Condition::Scenario, &seeds.validation[..]);
+        let [before, after] = [BASELINE, self.winner()]
+            .map(|row| self.trials.figures(row, batch).unwrap_or_default());
+        let scoring = self.scoring_of_gains();
+        let gains =
+            Vec::from_iter(before.iter().zip(&after).map(|(old, new)| scoring.gain(old, new)));
+        let counts =
+            (seeds.held_out_min..=seeds.held_out_max).step_by(seeds.held_out_min.div_ceil(2));
+        let needed = pairs_for_power(&gains, &Vec::from_iter(counts));
+        let Surroundings { began, time: Some(time), pace: Some(pace), .. } = self.surroundings
+        else {
+            return needed;
+        };
+        // Each case takes two trials, and about one more for the rest of the verdict.
+        let in_time =
+            (pace.verdict_trials_in(time.saturating_sub(began.elapsed())) / 3).max(CASES_MIN);
+        if in_time < needed {
+            self.effort.ended = SearchEnd::Time;
+        }
+        needed.min(in_time)
+    }
+
+    /// Runs the trials of the verdict and of its evidence in one batch, since each batch takes as
+    /// long as its longest trial.
+    fn run_held_out(&mut self, sample: Sample<'_>) -> Result<(), Stopped> {
+        let winner = &self.winner().clone();
+        // The verdict may have few cases at the higher load, so the choice's size looks for collapses.
+        let more = &sample.scenario[..self.plan.seeds.held_out_higher_load];
+        self.trials.run(std::slice::from_ref(winner), &[(Condition::HigherLoad, more)])?;
+        let gainful = self.gainful_cases()?;
+        let parts = evidence::first_runs(&mut self.trials, winner, [&gainful, sample.scenario])?;
+        let mut runs = Vec::from_iter(
+            parts.iter().map(|(rest, seeds)| (rest, Condition::Scenario.into(), &seeds[..])),
+        );
+        for (condition, seeds) in sample.batches() {
+            runs.extend([BASELINE, winner].map(|row| (row, condition.into(), seeds)));
+        }
+        self.trials.at(self.plan.sizes.verdict, |trials| trials.run_each(runs.into_iter()))
+    }
+}

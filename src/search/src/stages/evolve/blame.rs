@@ -1,0 +1,148 @@
+//! Says which genes can cure the failures of a candidate, from where and why its calls failed,
+//! and from where its outages spent their time.
+
+use hms_scenario::model::Scenario;
+use hms_settings::{Healing, Symptom};
+use hms_study::outcomes::Reading;
+
+use crate::genes::space::Gene;
+use crate::rating::scoring::Scoring;
+
+/// The relevance of a gene that no failure points to, where a sure cure of all failures has 3.
+const BLAMELESS: f64 = 0.03;
+/// How much the failures of a service count for the calls to its callers.
+const FROM_DEPENDENCY: f64 = 0.4;
+/// How much failed calls count where a time of recovery is the objective.
+const CALLS_IN_RECOVERY: f64 = 0.1;
+
+/// What keeps a candidate from being better.
+pub(crate) struct Blame {
+    /// For each service and symptom, its part in the failures.
+    calls: Vec<[f64; Symptom::COUNT]>,
+    /// How much failed calls matter to the objectives.
+    weight_of_calls: f64,
+    /// The same for each weakness of the healing.
+    healing: [f64; Healing::COUNT],
+}
+
+impl Blame {
+    /// Failed requests and failed attempts weigh the same: a client may give up at the frontend
+    /// because attempts hang further down.
+    pub(crate) fn new(scenario: &Scenario, readings: &[&Reading], scoring: &Scoring) -> Blame {
+        let services = scenario.services.len();
+        let mut own = vec![[0.0; Symptom::COUNT]; services];
+        for count in [Reading::failed_requests, Reading::failed_attempts] {
+            let counts =
+                || readings.iter().flat_map(|one| (0..services).map(|at| (at, count(one, at))));
+            let total: f64 = counts().flat_map(|(_, counts)| counts).sum();
+            for (service, counts) in counts().filter(|_| total > 0.0) {
+                add(&mut own[service], counts, 0.5 / total);
+            }
+        }
+        // A rare symptom can cost much, as a hang does that stalls its clients. So each counts with
+        // the square root of its share.
+        let mut totals = [0.0; Symptom::COUNT];
+        own.iter().for_each(|shares| add(&mut totals, *shares, 1.0));
+        let sum: f64 = totals.iter().map(|total| total.sqrt()).sum();
+        for (share, total) in own.iter_mut().flat_map(|shares| shares.iter_mut().zip(totals)) {
+            *share = if total > 0.0 { *share / total.sqrt() / sum } else { 0.0 };
+        }
+        let mut shares = own.clone();
+        for (share, service) in shares.iter_mut().zip(&scenario.services) {
+            let mut callees: Vec<usize> =
+                service.calls().map(|call| call.service.index()).collect();
+            callees.sort_unstable();
+            callees.dedup();
+            callees.into_iter().for_each(|callee| add(share, own[callee], FROM_DEPENDENCY));
+        }
+        let phases = phases(readings);
+        let mut blame = Blame { calls: shares, weight_of_calls: 0.0, healing: Default::default() };
+        for (objective, weight) in scoring.criteria.objectives.iter().zip(&scoring.weights) {
+            let only = |one: Healing| std::array::from_fn(|at| f64::from(at == one as usize));
+            let (calls, healing) = match objective.column().split('_').next() {
+                Some("detection" | "detected") => (0.0, only(Healing::Detecting)),
+                Some("false" | "mistake" | "restarts") => (0.0, only(Healing::FalseAlarm)),
+                Some("restore" | "recovery") => (CALLS_IN_RECOVERY, phases),
+                _ => (1.0, phases),
+            };
+            blame.weight_of_calls += weight * calls;
+            add(&mut blame.healing, healing, *weight);
+        }
+        blame
+    }
+
+    /// How likely a change of this gene helps; above 0.
+    pub(crate) fn relevance(&self, gene: &Gene) -> f64 {
+        let remedy = gene.setting.cures;
+        let cured = |service: &usize| {
+            self.calls[*service].iter().zip(remedy).map(|(share, cure)| share * cure).sum::<f64>()
+        };
+        let healed = self.healing.iter().zip(gene.setting.heals).map(|(share, cure)| share * cure);
+        self.weight_of_calls * gene.services.iter().map(cured).sum::<f64>()
+            + healed.sum::<f64>()
+            + BLAMELESS
+    }
+}
+
+/// The shares of detecting, deciding and starting in the time to restore service; equal ones if no
+/// user has noticed a fault.
+fn phases(readings: &[&Reading]) -> [f64; Healing::COUNT] {
+    let mut seconds = [f64::EPSILON; Healing::COUNT];
+    for fault in readings.iter().flat_map(|reading| reading.restorations()) {
+        seconds[Healing::Detecting as usize] += fault.detecting.as_secs_f64();
+        seconds[Healing::Deciding as usize] += fault.deciding.as_secs_f64();
+        seconds[Healing::Starting as usize] += fault.starting.as_secs_f64();
+    }
+    seconds.map(|part| part / seconds.iter().sum::<f64>())
+}
+
+fn add<const N: usize>(sum: &mut [f64; N], values: [f64; N], weight: f64) {
+    sum.iter_mut().zip(values).for_each(|(sum, value)| *sum += weight * value);
+}
+
+#[cfg(test)]
+mod tests {
+    use hms_inputs::Inputs;
+    use hms_study::cache::Cache;
+    use hms_study::outcomes::{Size, Table};
+
+    use super::*;
+    use crate::fixture;
+    use crate::goals::figures::Figures;
+    use crate::plan::SearchPlan;
+    use crate::plan::request::Request;
+
+    const SCENARIO: &str = r#"version = 1
+name = "two"
+run = { duration = "10s", warmup = "1s" }
+cluster = { nodes = 2 }
+service = [
+  { name = "web", call = [{ service = "sick" }, { service = "sound" }] },
+  { name = "sick", errors = 0.3 },
+  { name = "sound" },
+]
+load = [{ service = "web", arrivals = "20/s" }]
+"#;
+
+    #[test]
+    fn errors_point_to_the_attempts_of_the_failing_service_and_not_to_its_timeout_or_its_neighbor()
+    {
+        let inputs: Inputs = fixture::inputs_of(SCENARIO, 1);
+        let cache = Cache::new();
+        let table = Table::new(&cache, 1, &|_| true).unwrap();
+        let reading =
+            table.read(std::slice::from_ref(&inputs), Size::Whole).unwrap().remove(0).unwrap();
+
+        let request = Request { objectives: vec!["error_rate".into()], ..Request::default() };
+        let plan = SearchPlan::new(&inputs, "default", &request).unwrap();
+        let scoring = Scoring::new(plan.criteria.clone(), Figures::default());
+        let blame = Blame::new(inputs.scenario(), &[&reading], &scoring);
+        let relevance = |place: &str, name: &str| {
+            let is_it = |gene: &&Gene| gene.place() == place && gene.setting.name == name;
+            blame.relevance(plan.genes().iter().find(is_it).unwrap())
+        };
+        let cure = relevance("web → sick", "retry.attempts");
+        assert!(cure > 5.0 * relevance("web → sick", "timeout"));
+        assert!(cure > 5.0 * relevance("web → sound", "retry.attempts"));
+    }
+}

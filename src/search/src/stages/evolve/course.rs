@@ -1,0 +1,119 @@
+//! The record of a search, from which its tables are made: every candidate, and every generation.
+
+use std::collections::BTreeSet;
+
+use hms_evolve::run::Evaluation;
+
+use super::{Search, Tried};
+use crate::genes::space::Changes;
+use crate::goals::figures::Figures;
+use crate::plan::conditions::Condition;
+use crate::rating::trials::{BASELINE, Trials};
+
+/// A search so far, over all phases.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Course {
+    pub(crate) candidates: Vec<Entry>,
+    pub(crate) steps: Vec<Step>,
+}
+
+/// A candidate with its results.
+#[derive(Clone, Debug)]
+pub(crate) struct Entry {
+    pub(crate) tried: Tried,
+    pub(crate) phase: usize,
+    /// The number of its seeds, and its figures on those that gave any.
+    pub(crate) seeds: u64,
+    pub(crate) figures: Option<Figures>,
+    /// By a campaign's goals, on its search seeds: itself, the baseline, and the leader it met.
+    pub(crate) own: Evaluation,
+    pub(crate) baseline: Evaluation,
+    pub(crate) leader: Evaluation,
+}
+
+/// The state of the search after a generation. Losses are those on [`Search::member_seeds`].
+#[derive(Clone, Debug)]
+pub(crate) struct Step {
+    pub(crate) phase: usize,
+    /// Trials so far, and those that racing has saved.
+    pub(crate) trials: u64,
+    pub(crate) saved: u64,
+    /// Candidates so far.
+    pub(crate) candidates: usize,
+    /// The least loss in each objective among the leaders.
+    pub(crate) best: Vec<f64>,
+    pub(crate) baseline: Vec<f64>,
+    /// The best preset of a campaign.
+    pub(crate) preset: Option<(String, Vec<f64>)>,
+    /// The leader under equal weights.
+    pub(crate) leader: Changes,
+    /// The population, and the leaders under all weights.
+    pub(crate) members: Vec<Member>,
+    /// The highest loss of a leader, as a share of the baseline's.
+    pub(super) loss: f64,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Member {
+    pub(crate) changes: Changes,
+    pub(crate) evaluation: Evaluation,
+}
+
+impl Search<'_> {
+    pub(super) fn record_step(&mut self, trials: &Trials<'_>) {
+        let batch = (Condition::Scenario, self.member_seeds());
+        let leaders = || self.trade_offs.iter().map(|one| &one.leader);
+        let figures: Vec<_> = leaders().flat_map(|one| trials.mean(one, batch)).collect();
+        let least = |at| figures.iter().map(|one| one.loss(at)).fold(f64::INFINITY, f64::min);
+        let members: BTreeSet<&Changes> =
+            self.population.iter().map(|one| &one.changes).chain(leaders()).collect();
+        let member = |one: &Changes| Member {
+            changes: one.clone(),
+            evaluation: trials.evaluation(one, batch.1),
+        };
+        self.steps.push(Step {
+            phase: trials.phase,
+            trials: trials.count(),
+            saved: self.saved,
+            candidates: self.history.len(),
+            best: (0..self.scoring.weights.len()).map(least).collect(),
+            baseline: self.scoring.unit.all_losses(),
+            preset: self.preset.clone(),
+            leader: self.trade_offs[0].leader.clone(),
+            members: members.into_iter().map(member).collect(),
+            loss: figures.iter().map(|one| self.scoring.loss(one)).fold(0.0, f64::max),
+        });
+    }
+
+    /// The earlier phases and this one. The start of a later phase is part of its first generation.
+    pub(crate) fn course(&self, trials: &Trials<'_>) -> Course {
+        let mut course = self.earlier.clone();
+        let before = course.candidates.len();
+        let first = course.steps.len();
+        for one in &self.history {
+            let (seeds, figures) = trials.overall(&one.changes);
+            let run = trials.seeds_run(&one.changes, self.seeds);
+            let [own, baseline, leader] =
+                [&one.changes, BASELINE, &self.history[one.leader].changes]
+                    .map(|changes| trials.evaluation(changes, &run));
+            let tried = Tried {
+                generation: first.max(first.saturating_sub(1) + one.generation),
+                parents: one.parents.map(|parent| Some(parent? + before as u64)),
+                leader: one.leader + before,
+                ..one.clone()
+            };
+            course.candidates.push(Entry {
+                tried,
+                phase: trials.phase,
+                seeds,
+                figures,
+                own,
+                baseline,
+                leader,
+            });
+        }
+        let step = |one: &Step| Step { candidates: before + one.candidates, ..one.clone() };
+        course.steps.extend(self.steps[first.min(1)..].iter().map(step));
+        course
+    }
+}

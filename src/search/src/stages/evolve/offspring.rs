@@ -1,0 +1,142 @@
+//! Asks the algorithm for the candidates of a generation, and tells it their results.
+
+use hms_evolve::Rng;
+use hms_evolve::algorithms::guided::OPERATORS;
+use hms_evolve::algorithms::{Algorithm, Asked, Guided, Origin};
+use hms_evolve::scores::Measured;
+
+use super::dense::Dense;
+use super::variation::Variation;
+use super::{Search, Tried};
+use crate::genes::space::Changes;
+use crate::plan::conditions::Condition;
+use crate::rating::Rated;
+use crate::rating::trials::{BASELINE, Trials};
+
+/// Vectors that are decoded for one new candidate at most. Many stand for known ones.
+const VECTORS_MAX: usize = 50;
+
+/// The algorithm of a search.
+pub(super) enum Strategy<'a> {
+    Guided(Box<Guided<Variation<'a>>>),
+    Dense(Box<Dense<'a>>),
+}
+
+impl<'a> Strategy<'a> {
+    pub(super) fn guided(&mut self) -> Option<&mut Guided<Variation<'a>>> {
+        match self {
+            Strategy::Guided(guided) => Some(guided),
+            Strategy::Dense(_) => None,
+        }
+    }
+
+    pub(super) fn rng(&mut self) -> &mut Rng {
+        match self {
+            Strategy::Guided(guided) => guided.rng_mut(),
+            Strategy::Dense(dense) => &mut dense.rng,
+        }
+    }
+
+    /// Gives the guided strategy a population that was rated anew. The losses of the others are
+    /// shares of the baseline's, and stay comparable.
+    pub(super) fn go_on_from(&mut self, population: &[Rated]) {
+        let Some(guided) = self.guided() else { return };
+        guided.restart(&[]);
+        for one in population {
+            let measured = Measured { objectives: &[-one.score], violation: one.violation };
+            guided.welcome(&one.changes, measured, None);
+        }
+    }
+}
+
+fn owned(asked: Asked<'_, Changes>) -> (u64, Changes, Origin, String) {
+    let operator = OPERATORS[usize::from(asked.origin.applied.operator)];
+    (asked.id, asked.genome.clone(), asked.origin, operator.to_owned())
+}
+
+impl Search<'_> {
+    /// Valid candidates that were not tried yet; fewer than `count` if few are left.
+    pub(super) fn ask(&mut self, trials: &Trials<'_>, count: usize) -> Vec<Changes> {
+        let first = self.history.len();
+        let queued = self.queued.len();
+        for changes in std::mem::take(&mut self.queued) {
+            match self.strategy.guided() {
+                Some(guided) => guided.queue(&[changes]),
+                None if self.space.is_valid(&changes) => self.remember(changes, [None; 2], "reuse"),
+                None => {}
+            }
+        }
+        for _ in 0..VECTORS_MAX * count + queued {
+            let asked = match &mut self.strategy {
+                Strategy::Guided(guided) => guided.ask().map(owned),
+                Strategy::Dense(_) if self.history.len() >= first + count => None,
+                Strategy::Dense(dense) => dense.ask(),
+            };
+            let Some((id, changes, origin, operator)) = asked else { break };
+            let is_known = self.positions.get(&changes).is_some_and(|known| *known < first);
+            if is_known || !self.space.is_valid(&changes) {
+                self.tell(trials, id, &changes);
+            } else {
+                self.remember(changes.clone(), origin.parents, &operator);
+                self.pending.push((id, changes));
+            }
+        }
+        self.history[first..].iter().map(|one| one.changes.clone()).collect()
+    }
+
+    /// See [`Guided::combine`].
+    pub(super) fn combine(&mut self, ranks: &[usize]) -> Option<Changes> {
+        let (id, changes, origin, operator) = owned(self.strategy.guided()?.combine(ranks)?);
+        self.remember(changes.clone(), origin.parents, &operator);
+        self.pending.push((id, changes.clone()));
+        Some(changes)
+    }
+
+    pub(super) fn remember(&mut self, changes: Changes, parents: [Option<u64>; 2], operator: &str) {
+        if !self.positions.contains_key(&changes) {
+            self.positions.insert(changes.clone(), self.history.len());
+            let (generation, operator) = (self.steps.len(), operator.to_owned());
+            let leader = self.positions[&self.population[0].changes];
+            self.history.push(Tried { changes, leader, generation, parents, operator });
+        }
+    }
+
+    /// Reports the result of a candidate. For the guided strategy, one that has lost its race has
+    /// failed.
+    pub(super) fn tell(&mut self, trials: &Trials<'_>, id: u64, changes: &Changes) {
+        if let Some(guided) = self.strategy.guided() {
+            let rated = self.population.iter().find(|one| one.changes == *changes);
+            let (loss, violation) =
+                rated.map_or((f64::NAN, 0.0), |one| (-one.score, one.violation));
+            return guided.tell(id, Measured { objectives: &[loss], violation });
+        }
+        let failed = || vec![f64::NAN; self.scoring.weights.len()];
+        let losses = self.estimate(trials, changes).unwrap_or_else(failed);
+        if let Strategy::Dense(dense) = &mut self.strategy {
+            dense.tell(id, self.positions.get(changes).copied().unwrap_or(0), &losses);
+        }
+    }
+
+    /// A candidate's loss in each objective, with its prices and violations: the leader's, plus
+    /// their difference on the seeds that the candidate has run. `None` if it has no result.
+    fn estimate(&self, trials: &Trials<'_>, changes: &Changes) -> Option<Vec<f64>> {
+        let all = self.full_sample().scenario;
+        let own = trials.seeds_run(changes, all);
+        let losses = |changes: &Changes, seeds: &[_]| {
+            let batch = (Condition::Scenario, Some(seeds).filter(|seeds| !seeds.is_empty())?);
+            let before = trials.mean(BASELINE, batch).ok()?;
+            let after = trials.mean(changes, batch).ok()?;
+            let violation = self.scoring.criteria.violation_in_scenario(&before, &after);
+            let loss = |at| {
+                violation - self.scoring.only(at).score(&before, &after, self.space.size(changes))
+            };
+            Some(Vec::from_iter((0..self.scoring.weights.len()).map(loss)))
+        };
+        let leader = &self.population[0].changes;
+        let differences = losses(changes, &own)?.into_iter().zip(losses(leader, &own)?);
+        // A lead on a few seeds is mostly chance, so it counts for these seeds alone.
+        let share = own.len() as f64 / all.len() as f64;
+        let differences = differences.map(|(own, other)| (own - other).max(share * (own - other)));
+        Some(losses(leader, all)?.into_iter().zip(differences).map(|(a, b)| a + b).collect())
+    }
+}

@@ -1,0 +1,67 @@
+//! A campaign starts from what its best presets do differently.
+
+use std::collections::BTreeMap;
+
+use hms_inputs::parameters::value_of;
+use hms_stack::Configuration;
+use hms_study::outcomes::Stopped;
+
+use super::Search;
+use super::variation::{CHANGES_MAX, nearest};
+use crate::genes::space::{Changes, Space};
+use crate::rating::trials::Trials;
+
+/// The presets that run more than the first seeds, and give candidates.
+const PRESETS_KEPT: usize = 3;
+
+impl Search<'_> {
+    /// Ranks the presets by constraints and first objective. The best fill half of a generation.
+    pub(super) fn start_from_presets(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
+        let Some(campaign) = self.plan.campaign() else { return Ok(()) };
+        let evaluator = campaign.evaluator_in(trials.phase, trials.table)?;
+        let mut field = Vec::from_iter(&campaign.presets);
+        let mut known = 0;
+        for count in [campaign.settings.seeds.0 as usize, self.active] {
+            let stacks = Vec::from_iter(field.iter().map(|preset| preset.stack.clone()));
+            let cells = evaluator.measure(&stacks, &self.seeds[..count])?;
+            trials.count_others(field.len() * (count - known) * campaign.scenarios.len());
+            known = count;
+            let mut ranked =
+                Vec::from_iter(cells.iter().map(|cells| campaign.goals.evaluate(cells)).zip(field));
+            ranked.retain(|(one, _)| one.failure.is_none());
+            ranked.sort_by(|(one, _), (other, _)| {
+                let by_violation = one.violation().max(0.0).total_cmp(&other.violation().max(0.0));
+                by_violation.then(one.objectives[0].total_cmp(&other.objectives[0]))
+            });
+            self.preset =
+                ranked.first().map(|(best, preset)| (preset.name.clone(), best.objectives.clone()));
+            field = ranked.into_iter().take(PRESETS_KEPT).map(|(_, preset)| preset).collect();
+        }
+        let space = self.space;
+        let starts = field.iter().flat_map(|preset| parts_of(space, &preset.stack));
+        self.queue(starts.filter(|one| space.is_valid(one)).take(campaign.settings.population / 2));
+        Ok(())
+    }
+}
+
+/// The genes in which a preset differs: together if a candidate can have so many changes, or else
+/// the main ones of each component.
+fn parts_of(space: &Space, preset: &Configuration) -> Vec<Changes> {
+    let mut changes = Vec::new();
+    for (at, gene) in space.genes.iter().enumerate().filter(|(_, gene)| gene.scope.is_none()) {
+        let value =
+            value_of(preset, gene.setting.name).filter(|value| Some(*value) != gene.baseline);
+        changes.extend(value.map(|value| (at, nearest(gene, value))));
+    }
+    changes.sort_by(|one, other| space.genes[other.0].weight.total_cmp(&space.genes[one.0].weight));
+    let mut parts: BTreeMap<_, Changes> = BTreeMap::new();
+    for &(gene, value) in &changes {
+        let component =
+            (changes.len() > CHANGES_MAX).then(|| space.genes[gene].setting.component());
+        let part = parts.entry(component).or_default();
+        if part.len() < CHANGES_MAX {
+            part.insert(gene, value);
+        }
+    }
+    parts.into_values().collect()
+}

@@ -1,0 +1,261 @@
+//! The race of a generation. All children run one seed, and the best of those that beat their
+//! parent three. What helped there is combined. The best then challenge the leader one by one, on
+//! all seeds and in the other conditions.
+
+use hms_evolve::proof::paired::t_above;
+use hms_machine::Seed;
+use hms_study::outcomes::Stopped;
+
+use super::offspring::Strategy;
+use super::{CHALLENGERS, COMBINATIONS, SECOND_ROUND, Search};
+use crate::campaign::settings::StoppingRule;
+use crate::genes::space::Changes;
+use crate::plan::conditions::Condition;
+use crate::plan::method::FirstRounds;
+use crate::plan::seeds::Sample;
+use crate::rating::trials::Trials;
+use crate::rating::{Rated, rank, rate};
+use crate::stages::attack::excesses;
+use crate::stress::faults::Faults;
+
+/// The seeds of the second round.
+const SECOND_SEEDS: usize = 3;
+
+impl Search<'_> {
+    /// Races the offspring, and updates the population. Returns whether it has a new leader.
+    pub(super) fn race(
+        &mut self,
+        trials: &mut Trials<'_>,
+        offspring: &[Changes],
+    ) -> Result<bool, Stopped> {
+        let challengers = match self.plan.method.first_rounds {
+            FirstRounds::OwnEpisodes => self.screen(trials, offspring)?,
+            FirstRounds::SharedSeeds => self.first_rounds(trials, offspring)?,
+        };
+        for child in challengers {
+            let Some(rated) = self.challenge(trials, child)? else { continue };
+            let leads = rated.is_feasible();
+            self.select_population(vec![rated]);
+            if leads {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Has those queued candidates challenge the leader that halve the excess of the `attacked` one
+    /// under these faults.
+    pub(crate) fn repair(
+        &mut self,
+        trials: &mut Trials<'_>,
+        attacked: &Changes,
+        faults: &[(&Faults, &[Seed])],
+    ) -> Result<(), Stopped> {
+        let harm = |trials: &mut Trials<'_>, changes: &Changes| {
+            excesses(trials, changes, faults).map(|all| all.iter().sum::<f64>())
+        };
+        let most = harm(trials, attacked)? / 2.0;
+        for child in std::mem::take(&mut self.queued) {
+            if self.space.is_valid(&child)
+                && harm(trials, &child)? < most
+                && let Some(rated) = self.challenge(trials, child)?
+            {
+                self.select_population(vec![rated]);
+            }
+        }
+        Ok(())
+    }
+
+    /// The offspring and their combinations that may challenge the leader, the best first.
+    fn first_rounds(
+        &mut self,
+        trials: &mut Trials<'_>,
+        offspring: &[Changes],
+    ) -> Result<Vec<Changes>, Stopped> {
+        let seeds = self.order_seeds(trials);
+        let settings = &self.plan.settings;
+        // Few seeds say nothing about a tail.
+        let has_tail = self.scoring.criteria.objectives.iter().any(|one| !one.0.is_mean());
+        let (offspring, count) = match settings.stopping_rule {
+            _ if has_tail => (offspring, self.active),
+            StoppingRule::Never => (offspring, self.active),
+            StoppingRule::Halving => (offspring, settings.seeds.0 as usize),
+            StoppingRule::Test(error) => {
+                (&self.not_surely_worse(trials, offspring, error)?[..], self.active)
+            }
+        };
+        let first = Sample::new(&seeds[..count], &[]);
+        let ranked = rank(trials, &self.scoring, offspring, first)?;
+        self.note_misses(trials, &ranked, first)?;
+        let mut entrants = self.promote(trials, &ranked, first, SECOND_ROUND)?;
+
+        // What has stopped one challenger is likely to stop its relatives.
+        let only = self.population.iter().find_map(|one| one.violated_in);
+        let others = if only.is_some() { self.other_seeds() } else { &[] };
+        let second =
+            Sample { scenario: &seeds[..self.active.min(count - 1 + SECOND_SEEDS)], others, only };
+        let ranked = rank(trials, &self.scoring, &entrants, second)?;
+        self.note_improvements(trials, &ranked, second)?;
+        entrants.extend(COMBINATIONS.iter().filter_map(|ranks| self.combine(ranks)));
+        let ranked = rank(trials, &self.scoring, &entrants, second)?;
+        self.promote(trials, &ranked, second, CHALLENGERS)
+    }
+
+    /// The offspring that are not significantly worse than the leader after the first seeds, after
+    /// twice as many, and so on. These looks share the probability `error` of a wrong stop.
+    fn not_surely_worse(
+        &self,
+        trials: &mut Trials<'_>,
+        offspring: &[Changes],
+        error: f64,
+    ) -> Result<Vec<Changes>, Stopped> {
+        let looks = std::iter::successors(Some(self.plan.settings.seeds.0 as usize), |count| {
+            Some(2 * count)
+        });
+        let looks: Vec<usize> = looks.take_while(|count| *count < self.active).collect();
+        let mut left = offspring.to_vec();
+        for count in &looks {
+            let batch = (Condition::Scenario, &self.seeds[..*count]);
+            trials.run(&left, &[batch])?;
+            let leader =
+                trials.figures(&self.population[0].changes, batch).expect("the leader is feasible");
+            left.retain(|child| {
+                let Ok(own) = trials.figures(child, batch) else { return false };
+                let behind =
+                    own.iter().zip(&leader).map(|(own, leader)| self.scoring.gain(own, leader));
+                t_above(&Vec::from_iter(behind)) >= error / looks.len() as f64
+            });
+        }
+        Ok(left)
+    }
+
+    /// The search seeds in a random order. Those on which the leader fails most tend to come first,
+    /// since no child can gain where nothing fails.
+    fn order_seeds(&mut self, trials: &Trials<'_>) -> Vec<Seed> {
+        let seeds = self.full_sample().scenario;
+        let figures = trials.figures(&self.population[0].changes, (Condition::Scenario, seeds));
+        let figures = figures.expect("the leader is feasible");
+        let mut weights: Vec<f64> =
+            figures.iter().map(|one| self.scoring.loss(one) + 1e-4).collect();
+        let draw = |_| {
+            let position = self.strategy.rng().weighted(&weights);
+            weights[position] = 0.0;
+            seeds[position]
+        };
+        seeds.iter().map(draw).collect()
+    }
+
+    /// Runs a child against the leader on more and more seeds, and then in the other conditions
+    /// unless it violates a constraint already. `None` if it falls behind.
+    fn challenge(&self, trials: &mut Trials<'_>, child: Changes) -> Result<Option<Rated>, Stopped> {
+        let pair = [child, self.population[0].changes.clone()];
+        let mut last = None;
+        for (scenario, others) in [
+            (self.member_seeds().len(), 0),
+            (self.active, 0),
+            (self.active, self.other_seeds().len()),
+        ] {
+            let sample = Sample::new(&self.seeds[..scenario], &self.seeds[..others]);
+            let mut rated = rate(trials, &self.scoring, &pair, sample)?;
+            if rated[0].score <= rated[1].score {
+                return Ok(None);
+            }
+            if !last.insert(rated.swap_remove(0)).is_feasible() {
+                break;
+            }
+        }
+        Ok(last)
+    }
+
+    /// The best `places` of the ranked offspring among those that beat their parent on the same
+    /// sample. The child of an infeasible parent must beat the leader, since a repair costs score.
+    fn promote(
+        &self,
+        trials: &mut Trials<'_>,
+        ranked: &[Rated],
+        sample: Sample<'_>,
+        places: usize,
+    ) -> Result<Vec<Changes>, Stopped> {
+        let parents = self.rate_parents(trials, ranked, sample)?;
+        let leader = std::slice::from_ref(&self.population[0].changes);
+        let leader = rate(trials, &self.scoring, leader, sample)?.remove(0);
+        let is_infeasible = |parent: &Rated| {
+            self.population.iter().any(|one| !one.is_feasible() && one.changes == parent.changes)
+        };
+        let mut promoted = Vec::new();
+        for (child, parent) in ranked.iter().zip(&parents) {
+            let rival = if is_infeasible(parent) { &leader } else { parent };
+            // A child whose changes have not acted is as infeasible as its parent.
+            let is_same = child.gain == parent.gain && is_infeasible(parent);
+            let fails_again = child.violated_in.is_some();
+            if child.score > rival.score && !is_same && !fails_again {
+                promoted.push(child.changes.clone());
+            }
+        }
+        promoted.truncate(places);
+        Ok(promoted)
+    }
+
+    /// Notes the new changes that did not help.
+    fn note_misses(
+        &mut self,
+        trials: &mut Trials<'_>,
+        ranked: &[Rated],
+        sample: Sample<'_>,
+    ) -> Result<(), Stopped> {
+        let parents = self.rate_parents(trials, ranked, sample)?;
+        let Some(guided) = self.strategy.guided() else { return Ok(()) };
+        let batch = (Condition::Scenario, sample.scenario);
+        for (child, parent) in ranked.iter().zip(parents) {
+            let has_acted =
+                trials.mean(&child.changes, batch) != trials.mean(&parent.changes, batch);
+            if child.score <= parent.score {
+                for gene in new_changes(child, &parent).keys() {
+                    guided.guide_mut().missed(*gene, has_acted);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Notes the new changes that helped, in the order of the children.
+    fn note_improvements(
+        &mut self,
+        trials: &mut Trials<'_>,
+        ranked: &[Rated],
+        sample: Sample<'_>,
+    ) -> Result<(), Stopped> {
+        let parents = self.rate_parents(trials, ranked, sample)?;
+        let Some(guided) = self.strategy.guided() else { return Ok(()) };
+        for (child, parent) in ranked.iter().zip(&parents) {
+            guided.helped(&child.changes, &parent.changes, child.score - parent.score);
+        }
+        Ok(())
+    }
+
+    /// The first parent of each child, rated on the same sample as the child. A vector can be
+    /// far from its parents, so the leader stands for them.
+    fn rate_parents(
+        &self,
+        trials: &mut Trials<'_>,
+        children: &[Rated],
+        sample: Sample<'_>,
+    ) -> Result<Vec<Rated>, Stopped> {
+        let parent_of = |child: &Rated| match (
+            &self.strategy,
+            self.history[self.positions[&child.changes]].parents[0],
+        ) {
+            (Strategy::Guided(_), Some(parent)) => self.history[parent as usize].changes.clone(),
+            _ => self.population[0].changes.clone(),
+        };
+        let parents: Vec<Changes> = children.iter().map(parent_of).collect();
+        rate(trials, &self.scoring, &parents, sample)
+    }
+}
+
+/// The changes of a child that its parent lacks.
+fn new_changes(child: &Rated, parent: &Rated) -> Changes {
+    let mut changes = child.changes.clone();
+    changes.retain(|gene, value| parent.changes.get(gene) != Some(value));
+    changes
+}

@@ -1,0 +1,163 @@
+//! The first rounds of a race over episodes. A change acts in few of them, so each child runs those
+//! in which it can cure the leader's failures, and its lead is scaled up to all.
+
+use hms_machine::Seed;
+use hms_study::outcomes::Stopped;
+
+use super::blame::Blame;
+use super::{CHALLENGERS, COMBINATIONS, SECOND_ROUND, Search};
+use crate::genes::space::Changes;
+use crate::plan::conditions::Condition;
+use crate::plan::seeds::Sample;
+use crate::rating::rate;
+use crate::rating::trials::{BASELINE, Case, Trials};
+
+/// The episodes of the first and of the second round, for each unit of the settings' `scale`.
+const EPISODES: [usize; 2] = [2, 5];
+/// Added to the leader's loss in an episode, since a child can do harm where nothing fails.
+const LOSS_MIN: f64 = 0.02;
+
+/// An episode, and how the leader fails in it.
+struct Episode {
+    seed: Seed,
+    blame: Blame,
+    weight: f64,
+    /// From 0 to 1. The children of a generation share it, so similar ones run the same episodes.
+    luck: f64,
+}
+
+/// A child against the leader.
+struct Screened {
+    child: Changes,
+    /// An estimate of how much higher it scores over all episodes.
+    lead: f64,
+    has_acted: bool,
+}
+
+impl Search<'_> {
+    /// The offspring and their combinations that may challenge the leader, the best first.
+    pub(super) fn screen(
+        &mut self,
+        trials: &mut Trials<'_>,
+        offspring: &[Changes],
+    ) -> Result<Vec<Changes>, Stopped> {
+        let leader = self.population[0].changes.clone();
+        let episodes = self.episodes(trials, &leader);
+        let [few, more] = EPISODES.map(|count| count * self.plan.seeds.scale);
+        let first = self.round(trials, &episodes, offspring, few)?;
+        if let Some(guided) = self.strategy.guided() {
+            for one in first.iter().filter(|one| one.lead <= 0.0) {
+                for gene in differing(&one.child, &leader) {
+                    guided.guide_mut().missed(gene, one.has_acted);
+                }
+            }
+        }
+        let mut entrants = self.best_that_hold(trials, first, SECOND_ROUND)?;
+        let second = self.round(trials, &episodes, &entrants, more)?;
+        if let Some(guided) = self.strategy.guided() {
+            second.iter().for_each(|one| guided.helped(&one.child, &leader, one.lead));
+        }
+        entrants.extend(COMBINATIONS.iter().filter_map(|ranks| self.combine(ranks)));
+        let third = self.round(trials, &episodes, &entrants, more)?;
+        self.best_that_hold(trials, third, CHALLENGERS)
+    }
+
+    fn episodes(&mut self, trials: &Trials<'_>, leader: &Changes) -> Vec<Episode> {
+        let seeds = self.full_sample().scenario;
+        let [baseline, own] = [BASELINE, leader].map(|one| {
+            trials.figures(one, (Condition::Scenario, seeds)).expect("both are feasible")
+        });
+        let episode = |(&seed, (baseline, own))| Episode {
+            seed,
+            blame: Blame::new(
+                &self.space.scenario,
+                trials.reading(leader, seed).as_slice(),
+                &self.scoring,
+            ),
+            // The worst episodes are often beyond any cure.
+            weight: (self.scoring.loss(own) + LOSS_MIN).sqrt() + self.scoring.harm(baseline, own),
+            luck: self.strategy.rng().open_uniform(),
+        };
+        seeds.iter().zip(baseline.iter().zip(&own)).map(episode).collect()
+    }
+
+    /// Runs each child on `count` episodes of its own. The best comes first.
+    fn round(
+        &self,
+        trials: &mut Trials<'_>,
+        episodes: &[Episode],
+        children: &[Changes],
+        count: usize,
+    ) -> Result<Vec<Screened>, Stopped> {
+        let leader = &self.population[0].changes;
+        let samples = Vec::from_iter(children.iter().map(|one| self.sample(episodes, one, count)));
+        let both = || children.iter().zip(&samples);
+        let case = Case::from(Condition::Scenario);
+        trials.run_each(both().map(|(child, (seeds, _))| (child, case.clone(), &seeds[..])))?;
+        let overall = trials.mean(leader, (case.clone(), self.full_sample().scenario));
+        let price = self.scoring.price_of_change(&overall.expect("the leader is feasible"));
+        let mut screened = Vec::new();
+        for (child, (seeds, factor)) in both() {
+            let mean = |one| trials.mean(one, (case.clone(), &seeds[..]));
+            let [Ok(baseline), Ok(led), Ok(own)] = [BASELINE, leader, child].map(mean) else {
+                continue;
+            };
+            let score = |figures| self.scoring.score(&baseline, figures, 0.0);
+            let lead = factor * (score(&own) - score(&led))
+                - price * (self.space.size(child) - self.space.size(leader));
+            let lead = if own.collapses(&baseline) > 0 { f64::NEG_INFINITY } else { lead };
+            screened.push(Screened { child: child.clone(), lead, has_acted: own != led });
+        }
+        screened.sort_by(|one, other| other.lead.total_cmp(&one.lead));
+        Ok(screened)
+    }
+
+    /// A child's episodes (priority sampling), and the factor from a mean difference in them to
+    /// that over all, if differences go with the weights.
+    fn sample(&self, episodes: &[Episode], child: &Changes, count: usize) -> (Vec<Seed>, f64) {
+        let leader = &self.population[0].changes;
+        let genes = || differing(child, leader).chain(differing(leader, child));
+        let weight = |episode: &Episode| {
+            let cures = genes().map(|gene| episode.blame.relevance(&self.space.genes[gene]));
+            episode.weight * cures.fold(f64::EPSILON, f64::max)
+        };
+        let mut all = Vec::from_iter(episodes.iter().map(|one| (weight(one), one)));
+        all.sort_by(|one, other| (one.1.luck / one.0).total_cmp(&(other.1.luck / other.0)));
+        let chosen = &all[..count.min(all.len())];
+        let mean =
+            |some: &[(f64, _)]| some.iter().map(|one| one.0).sum::<f64>() / some.len() as f64;
+        (chosen.iter().map(|(_, episode)| episode.seed).collect(), mean(&all) / mean(chosen))
+    }
+
+    /// The first children that are ahead, and do not fail where the infeasible member of the
+    /// population does: what has stopped one challenger is likely to stop its relatives.
+    fn best_that_hold(
+        &self,
+        trials: &mut Trials<'_>,
+        screened: Vec<Screened>,
+        places: usize,
+    ) -> Result<Vec<Changes>, Stopped> {
+        let stopped = self.population.iter().find(|one| !one.is_feasible());
+        let hazards = stopped.map(|one| trials.collapses(&one.changes)).unwrap_or_default();
+        let only = stopped.and_then(|one| one.violated_in);
+        let others = if only.is_some() { self.other_seeds() } else { &[] };
+        let mut best = Vec::new();
+        for Screened { child, lead, .. } in screened {
+            if lead <= 0.0 || best.len() == places {
+                break;
+            }
+            let (one, sample) = ([child.clone()], Sample { scenario: &[], others, only });
+            if trials.collapses_in(&child, &hazards)? == 0
+                && rate(trials, &self.scoring, &one, sample)?[0].is_feasible()
+            {
+                best.push(child);
+            }
+        }
+        Ok(best)
+    }
+}
+
+/// The genes that `one` changes, and `other` does not or otherwise.
+fn differing<'c>(one: &'c Changes, other: &'c Changes) -> impl Iterator<Item = usize> + 'c {
+    one.iter().filter(|(gene, value)| other.get(gene) != Some(value)).map(|(gene, _)| *gene)
+}

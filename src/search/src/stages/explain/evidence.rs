@@ -1,0 +1,136 @@
+//! What a reviewer asks of a change: why it helps, what it would have done to the traced requests,
+//! and how many attempts it allows.
+
+use hms_machine::Seed;
+use hms_stack::Value;
+use hms_study::outcomes::Stopped;
+use hms_study::units::{percent, time_text};
+
+use crate::genes::attempts::{adds_attempts, most_attempts};
+use crate::genes::space::{CALLEES_NAMED, Changes, Gene, Space, without_each};
+use crate::genes::traced;
+use crate::plan::conditions::Condition;
+use crate::rating::trials::{BASELINE, Trials};
+use crate::stages::answer::family::{ByFault, by_fault, clause, error_rates};
+
+/// The sentences for one change of the winner, which has run the validation and held-out `seeds`.
+pub(crate) fn of_change(
+    trials: &mut Trials<'_>,
+    space: &Space,
+    (winner, at): (&Changes, usize),
+    seeds: [&[Seed]; 2],
+) -> Result<Vec<String>, Stopped> {
+    let gene = &space.genes[at];
+    let value = gene.values[winner[&at]];
+    let callees = Vec::from_iter(gene.only_callees());
+    let names_scope = trials.plan.method.names_scope;
+    let sentences = [
+        (names_scope && callees.len() > CALLEES_NAMED)
+            .then(|| format!("For {}.", callees.join(", "))),
+        benefit(trials, space, (winner, at), seeds)?,
+        cut_calls(space, gene, value),
+        headroom(space, gene, value),
+        (names_scope && adds_attempts(gene.setting)).then(|| attempts(space, winner)).flatten(),
+    ];
+    Ok(sentences.into_iter().flatten().collect())
+}
+
+/// The kind of episode that suffers most without the change. The validation seeds pick it and the
+/// held-out ones measure it, since the best of several kinds looks too good.
+fn benefit(
+    trials: &mut Trials<'_>,
+    space: &Space,
+    (winner, at): (&Changes, usize),
+    [validation, held_out]: [&[Seed]; 2],
+) -> Result<Option<String>, Stopped> {
+    let mut rest = winner.clone();
+    rest.remove(&at);
+    for kind in helped(trials, [&rest, winner], validation)? {
+        let seeds = seeds_of(space, &kind, held_out);
+        let size = trials.plan.sizes.verdict;
+        if let Some(one) = trials.at(size, |trials| helped(trials, [&rest, winner], &seeds))?.pop()
+        {
+            let [without, with] = [one.baseline, one.optimized].map(percent);
+            let others = if winner.len() > 1 { "with only the other changes" } else { "today" };
+            return Ok(Some(format!(
+                "Helps most when {}: {with} errors, {without} {others}.",
+                one.fault
+            )));
+        }
+    }
+    let doubt = "The held-out cases do not confirm that this change cuts errors.";
+    Ok(space.scenario.episodes.is_some().then(|| doubt.to_owned()))
+}
+
+/// The winner without each change, with the held-out seeds that [`of_change`] runs it on first.
+pub(crate) fn first_runs(
+    trials: &mut Trials<'_>,
+    winner: &Changes,
+    [validation, held_out]: [&[Seed]; 2],
+) -> Result<Vec<(Changes, Vec<Seed>)>, Stopped> {
+    let mut runs = Vec::new();
+    for rest in without_each(winner) {
+        if let Some(kind) = helped(trials, [&rest, winner], validation)?.first() {
+            runs.push((rest, seeds_of(&trials.plan.space, kind, held_out)));
+        }
+    }
+    Ok(runs)
+}
+
+/// The kinds of episode in which the winner has visibly fewer errors than the rest of its changes,
+/// the greatest gain first.
+fn helped(
+    trials: &mut Trials<'_>,
+    [rest, winner]: [&Changes; 2],
+    seeds: &[Seed],
+) -> Result<Vec<ByFault>, Stopped> {
+    let fall = |one: &ByFault| (one.baseline - one.optimized) * one.cases as f64;
+    let batch = (Condition::Scenario, seeds);
+    trials.run(std::slice::from_ref(rest), &[batch])?;
+    let [without, with] = [rest, winner].map(|one| trials.figures(one, batch).unwrap_or_default());
+    let mut kinds = by_fault(&trials.plan.space.scenario, seeds, &error_rates([&without, &with]));
+    kinds.retain(|one| fall(one) > 0.0 && percent(one.baseline) != percent(one.optimized));
+    kinds.sort_by(|one, other| fall(other).total_cmp(&fall(one)));
+    Ok(kinds)
+}
+
+fn seeds_of(space: &Space, kind: &ByFault, seeds: &[Seed]) -> Vec<Seed> {
+    let is_of_kind = |seed: &Seed| {
+        space.scenario.episode(*seed).is_some_and(|one| clause(one.kind) == kind.fault)
+    };
+    seeds.iter().copied().filter(is_of_kind).collect()
+}
+
+fn cut_calls(space: &Space, gene: &Gene, value: Value) -> Option<String> {
+    let limit = traced::time_limit(gene.setting, value)?.as_secs_f64();
+    let all = || space.operations_of(gene).filter_map(|operation| operation.traced.as_ref());
+    let slowest = all().flat_map(|traced| &traced.slowest).max()?;
+    Some(format!(
+        "Would have cut {} of {} traced calls; the slowest took {}.",
+        space.operations_of(gene).map(|one| traced::slower_than(one, limit)).sum::<u64>(),
+        all().map(|traced| traced.requests).sum::<u64>(),
+        time_text(slowest.as_secs_f64()),
+    ))
+}
+
+/// The headroom of a limit at the service where it is least.
+fn headroom(space: &Space, gene: &Gene, value: Value) -> Option<String> {
+    let services = gene.services.iter().map(|at| &space.scenario.services[*at]);
+    let limits = services.filter_map(|service| {
+        let (limit, peak) = traced::limit_and_peak(gene.setting, value, service)?;
+        Some((limit / peak, peak, &service.name))
+    });
+    let (times, peak, name) = limits.min_by(|one, other| one.0.total_cmp(&other.0))?;
+    Some(format!("Admits {times:.1} times the traced peak of {peak} requests at once at {name}."))
+}
+
+/// The call that the winner can repeat most often.
+fn attempts(space: &Space, winner: &Changes) -> Option<String> {
+    let [before, after] =
+        [BASELINE, winner].map(|one| most_attempts(&space.scenario, &space.apply(one)));
+    let (target, most) = after.into_iter().max_by_key(|(_, most)| *most)?;
+    Some(format!(
+        "With all changes, at most {most} attempts of one call reach {} (today {}).",
+        space.scenario.services[target.0].name, before[&target],
+    ))
+}

@@ -1,0 +1,202 @@
+//! Makes the result: what each change gives, and what the user should know besides the verdict.
+
+pub(crate) mod evidence;
+pub(crate) mod sensitivity;
+mod weak_points;
+
+use hms_machine::Seed;
+use hms_scenario::model::Arrivals;
+use hms_settings::System;
+use hms_study::outcomes::Stopped;
+
+use super::answer::{Dropped, SearchResult};
+use super::front::Point;
+use super::verdict::Confirmation;
+use super::{Run, choice};
+use crate::genes::space::Changes;
+use crate::plan::change::{Change, stored_changes};
+use crate::plan::conditions::Condition;
+use crate::plan::{SearchError, SearchPlan};
+use crate::rating::recovery::Recovery;
+use crate::rating::scoring::Scoring;
+use crate::rating::trials::BASELINE;
+
+impl Run<'_> {
+    pub(super) fn explain(&mut self) -> Result<(), SearchError> {
+        let plan = self.plan;
+        let mut confirmation = self.confirmation.take().expect("the verdict comes first");
+        let held_out = confirmation.seeds.clone();
+        let is_confirmed = confirmation.finding.is_confirmed();
+        let changes = self.describe_winner(&held_out)?;
+        self.explain_family(&mut confirmation)?;
+        let front = self.points();
+        let folder = self.surroundings.folder;
+        let winner = &self.winner().clone();
+        let mut left_out = self.front[0].clone();
+        left_out.retain(|gene, _| !winner.contains_key(gene));
+        let scenario = plan.inputs().scenario();
+        let is_automatic = plan.objectives().is_empty() && !scenario.slos.is_empty();
+        self.effort.trials = self.effort.trials.max(self.trials.count());
+        self.result = Some(SearchResult {
+            scenario: if plan.scenarios().len() > 1 { plan.name() } else { scenario.name.clone() },
+            baseline: plan.baseline.clone(),
+            request: plan.request.clone(),
+            has_slos: plan.scenarios().iter().any(|inputs| !inputs.scenario().slos.is_empty()),
+            has_passed_over_slos: is_automatic && self.search.scoring.unit.slo_excess == 0.0,
+            baseline_note: plan.baseline_note(),
+            assumptions: plan.assumptions(),
+            next_steps: if is_confirmed { Vec::new() } else { plan.next_steps() },
+            has_closed_load: scenario
+                .loads
+                .iter()
+                .any(|load| matches!(load.arrivals, Arrivals::Closed { .. })),
+            folder: folder.to_owned(),
+            systems: systems_of(plan, &changes),
+            changes,
+            left_out: stored_changes(plan, &left_out),
+            dropped: self.dropped(),
+            front,
+            front_baseline: self.values(BASELINE).unwrap_or_default(),
+            recovery: self.trials.at(plan.sizes.verdict, |trials| Recovery {
+                baseline: trials.faults(BASELINE, &held_out),
+                optimized: trials.faults(winner, &held_out),
+            }),
+            confirmation,
+            stress: self.guard.stress.clone().filter(|_| is_confirmed),
+            tolerance: self.guard.tolerance,
+            effort: self.effort,
+            trials_run: 0,
+            study: None,
+        });
+        Ok(())
+    }
+
+    /// The scoring without the objectives in which the winner gains nothing. A point's shares are
+    /// those of the gains for which it would be picked.
+    pub(super) fn scoring_of_gains(&self) -> Scoring {
+        let scoring = &self.search.scoring;
+        let batch = (Condition::Scenario, &self.plan.seeds.validation[..]);
+        let [before, after] =
+            [BASELINE, self.winner()].map(|row| self.trials.mean(row, batch).unwrap_or_default());
+        let gains = |objective| f64::from(scoring.only(objective).gain(&before, &after) > 0.0);
+        Scoring { weights: (0..scoring.weights.len()).map(gains).collect(), ..scoring.clone() }
+    }
+
+    /// The validation seeds that explain the winner.
+    pub(super) fn gainful_cases(&mut self) -> Result<Vec<Seed>, Stopped> {
+        let scoring = self.scoring_of_gains();
+        let winner = &self.finalists[0].changes;
+        choice::cases_for_shares(&mut self.trials, &scoring, winner, &self.plan.seeds.validation)
+    }
+
+    /// The changes of the winner, the most important first.
+    fn describe_winner(&mut self, held_out: &[Seed]) -> Result<Vec<Change>, Stopped> {
+        let space = &self.plan.space;
+        let gainful = self.gainful_cases()?;
+        let scoring = self.scoring_of_gains();
+        let winner = &self.finalists[0].changes;
+        let shares = choice::shares(&mut self.trials, &scoring, winner, &gainful)?;
+        let mut changes = Vec::new();
+        for ((&at, &value), share) in winner.iter().zip(shares) {
+            let evidence =
+                evidence::of_change(&mut self.trials, space, (winner, at), [&gainful, held_out])?;
+            let gene = space.genes[at].clone();
+            changes.push(Change { value: gene.values[value], gene, share, evidence });
+        }
+        changes.sort_by(|first, second| second.share.total_cmp(&first.share));
+        Ok(changes)
+    }
+
+    /// Adds the weak points and the values to measure, where values or faults are assumed.
+    fn explain_family(&mut self, confirmation: &mut Confirmation) -> Result<(), Stopped> {
+        let Some(family) = &mut confirmation.family else { return Ok(()) };
+        let plan = self.plan;
+        family.earlier_verdicts = self.effort.earlier_verdicts;
+        family.dropped = self.dropped().into_iter().flat_map(|dropped| dropped.changes).collect();
+        family.weak_points =
+            weak_points::find(&mut self.trials, plan, plan.seeds.validation_sample().others)?;
+        if confirmation.finding.is_confirmed() {
+            let winner = &self.finalists[0].changes;
+            for gene in winner.keys().map(|gene| &plan.space.genes[*gene]) {
+                family.weak_points.retain(|point| {
+                    gene.setting.name != point.setting || gene.place() != point.service
+                });
+            }
+            let seeds = [&plan.seeds.validation[..], &confirmation.seeds];
+            family.to_measure = self.trials.at(plan.sizes.search, |trials| {
+                sensitivity::to_measure(trials, plan, winner, seeds)
+            })?;
+        }
+        Ok(())
+    }
+
+    /// For each rejected winner, the changes that neither the next nor the last one has.
+    fn dropped(&self) -> Vec<Dropped> {
+        let rejected = &self.guard.rejected;
+        let successors = rejected.iter().skip(1).map(|next| &next.changes).chain([self.winner()]);
+        let mut all = Vec::new();
+        for (rejected, successor) in rejected.iter().zip(successors) {
+            let mut lost = rejected.changes.clone();
+            lost.retain(|gene, value| {
+                [successor, self.winner()].iter().all(|kept| kept.get(gene) != Some(value))
+            });
+            let changes = Vec::from_iter(
+                stored_changes(self.plan, &lost).into_iter().map(|change| change.text),
+            );
+            if !changes.is_empty() {
+                all.push(Dropped { changes, setback: rejected.setbacks[0].clone() });
+            }
+        }
+        all
+    }
+
+    fn values(&self, changes: &Changes) -> Option<Vec<f64>> {
+        let figures =
+            self.trials.mean(changes, (Condition::Scenario, &self.plan.seeds.validation)).ok()?;
+        Some(self.trials.criteria().values(&figures))
+    }
+
+    /// The front and the second answer, in the order of the first objective.
+    fn points(&self) -> Vec<Point> {
+        let second = self.second_answer();
+        let mut points = Vec::new();
+        for changes in self.front.iter().chain(second.map(|second| &second.changes)) {
+            let Some(values) = self.values(changes).filter(|_| !changes.is_empty()) else {
+                continue;
+            };
+            let setback = second
+                .filter(|second| second.changes == *changes)
+                .map(|second| second.setbacks[0].clone());
+            let chosen = *changes == self.front[0];
+            points.push(Point {
+                point: 0,
+                values,
+                chosen,
+                changes: stored_changes(self.plan, changes),
+                setback,
+            });
+        }
+        points.sort_by(|first, second| {
+            first.values.partial_cmp(&second.values).expect("none is NaN")
+        });
+        points
+            .into_iter()
+            .zip(1..)
+            .map(|(point, number)| Point { point: number, ..point })
+            .collect()
+    }
+}
+
+/// The systems whose files can take these changes, that of the most important one first.
+fn systems_of(plan: &SearchPlan, changes: &[Change]) -> Vec<System> {
+    let mut systems = Vec::new();
+    for change in changes {
+        let system = hms_settings::system_of(plan.inputs().stack(), change.gene.setting);
+        systems.extend(system.filter(|system| !systems.contains(system)));
+    }
+    // The export of a mesh writes replicas and probes too.
+    if systems.iter().any(|system| matches!(system, System::Istio | System::GatewayApi)) {
+        systems.retain(|system| *system != System::Kubernetes);
+    }
+    systems
+}

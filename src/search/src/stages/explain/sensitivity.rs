@@ -1,0 +1,143 @@
+//! Finds the assumed values that are most worth measuring.
+//!
+//! Among dozens of values, some go with the gain by chance. So the correlation only names suspects,
+//! and each is then set to both ends of its range in otherwise equal cases.
+
+use hms_machine::Seed;
+use hms_scenario::model::{Assumption, EpisodeKind};
+use hms_study::outcomes::Stopped;
+use hms_study::units::signed_change;
+
+use crate::genes::space::Changes;
+use crate::plan::SearchPlan;
+use crate::plan::budget::SUSPECTED_VALUES;
+use crate::plan::conditions::Condition;
+use crate::rating::trials::{BASELINE, Trials};
+use crate::stages::answer::family::{Sensitivity, clause, error_rates, gain};
+
+/// The most values that are reported.
+const REPORTED: usize = 2;
+/// A value matters if the gains at its ends differ by this much.
+const DIFFERENCE_MIN: f64 = 0.03;
+
+/// The values on which the winner's gain depends most, after its verdict.
+pub(crate) fn to_measure(
+    trials: &mut Trials<'_>,
+    plan: &SearchPlan,
+    winner: &Changes,
+    [validation, held_out]: [&[Seed]; 2],
+) -> Result<Vec<Sensitivity>, Stopped> {
+    let pairs_on = |trials: &mut Trials<'_>, seeds: &[Seed]| {
+        let batch = (Condition::Scenario, seeds);
+        trials.run(std::slice::from_ref(winner), &[batch])?;
+        let [before, after] =
+            [BASELINE, winner].map(|one| trials.figures(one, batch).unwrap_or_default());
+        Ok(error_rates([&before, &after]))
+    };
+    let seeds = [held_out, validation].concat();
+    let of_verdict = trials.at(plan.sizes.verdict, |trials| pairs_on(trials, held_out))?;
+    let of_choice = trials.at(plan.sizes.survivors, |trials| pairs_on(trials, validation))?;
+    let pairs = [&of_verdict[..], &of_choice].concat();
+    if pairs.len() < seeds.len() {
+        return Ok(Vec::new());
+    }
+    let scenario = plan.inputs().stated_scenario();
+    let drawn = Vec::from_iter(seeds.iter().map(|seed| scenario.assumptions(*seed)));
+    let mut found = Vec::from_iter(of_episodes(plan, held_out, &of_verdict));
+    let seeds = &seeds[..plan.seeds.sensitivity];
+    // The gain in these few cases differs from the verdict's, so the ends are scaled to that.
+    let left = |pairs: &[(f64, f64)]| 1.0 - gain(pairs).unwrap_or(0.0);
+    let in_all = left(&of_verdict);
+    let in_few = left(&pairs_on(trials, seeds)?);
+    let scaled = |gain: f64| if in_few > 0.0 { 1.0 - (1.0 - gain) * in_all / in_few } else { gain };
+    for suspect in suspects(&drawn, &pairs) {
+        let mut values = Vec::from_iter(drawn.iter().map(|all| &all[suspect]));
+        values.sort_by(|one, other| one.position.total_cmp(&other.position));
+        let [low, high] = [values[0], values[values.len() - 1]];
+        let mut gain_at = |end| gain_with(trials, plan, winner, end, seeds);
+        if let (Some(one), Some(other)) = (gain_at(low)?, gain_at(high)?) {
+            found.push(describe(
+                plan,
+                &low.path,
+                &low.label,
+                [low.value.clone(), high.value.clone()],
+                [one, other].map(scaled),
+            ));
+        }
+    }
+    let difference = |one: &Sensitivity| (one.gains[0] - one.gains[1]).abs();
+    found.retain(|one| difference(one) >= DIFFERENCE_MIN);
+    found.sort_by(|one, other| difference(other).total_cmp(&difference(one)));
+    found.truncate(REPORTED);
+    Ok(found)
+}
+
+/// The rate of the kind of episode without which the least of the gain would remain.
+fn of_episodes(plan: &SearchPlan, seeds: &[Seed], pairs: &[(f64, f64)]) -> Option<Sensitivity> {
+    let scenario = plan.inputs().stated_scenario();
+    let kinds = Vec::from_iter(seeds.iter().filter_map(|seed| Some(scenario.episode(*seed)?.kind)));
+    let without = |kind: &EpisodeKind| {
+        let others = kinds.iter().zip(pairs).filter(|(other, _)| *other != kind);
+        Some((gain(&Vec::from_iter(others.map(|(_, pair)| *pair)))?, *kind))
+    };
+    let (least, kind) = EpisodeKind::ALL
+        .iter()
+        .filter_map(without)
+        .min_by(|one, other| one.0.total_cmp(&other.0))?;
+    let (path, label) = (
+        format!("episodes.{}", kind.name()),
+        format!("how often {}, relative to other faults", clause(kind)),
+    );
+    let rates = [0.0, scenario.episodes.as_ref()?.rate(kind)].map(|rate| rate.to_string());
+    Some(describe(plan, &path, &label, rates, [least, gain(pairs)?]))
+}
+
+/// The positions of the values that vary most with what the winner leaves of the errors.
+fn suspects(drawn: &[Vec<Assumption>], pairs: &[(f64, f64)]) -> Vec<usize> {
+    let left = 1.0 - gain(pairs).unwrap_or(0.0);
+    let strength = |at: usize| {
+        let positions = || drawn.iter().map(|all| all[at].position);
+        let mean = positions().sum::<f64>() / drawn.len() as f64;
+        let spread: f64 = positions().map(|one| (one - mean) * (one - mean)).sum();
+        let residuals = pairs.iter().map(|(before, after)| after - left * before);
+        let product: f64 = positions().zip(residuals).map(|(one, rest)| (one - mean) * rest).sum();
+        product.abs() / spread.sqrt().max(f64::EPSILON)
+    };
+    let mut all = Vec::from_iter((0..drawn[0].len()).map(|at| (strength(at), at)));
+    all.sort_by(|one, other| other.0.total_cmp(&one.0));
+    all.into_iter().take(SUSPECTED_VALUES).map(|(_, at)| at).collect()
+}
+
+/// The gain if a value is fixed; `None` if nothing fails then, or a trial does.
+fn gain_with(
+    trials: &mut Trials<'_>,
+    plan: &SearchPlan,
+    winner: &Changes,
+    fixed: &Assumption,
+    seeds: &[Seed],
+) -> Result<Option<f64>, Stopped> {
+    let Ok(inputs) = plan.inputs().with_values(&[(fixed.path.clone(), fixed.value.clone())]) else {
+        return Ok(None);
+    };
+    let sides = [BASELINE, winner].map(|one| inputs.with_stack(plan.space.apply(one)));
+    let means = trials.compare_others(&sides, seeds, |reading| reading.error_rate())?;
+    Ok(means.and_then(|[before, after]| gain(&[(before, after)])))
+}
+
+fn describe(
+    plan: &SearchPlan,
+    path: &str,
+    label: &str,
+    values: [String; 2],
+    gains: [f64; 2],
+) -> Sensitivity {
+    let line = hms_scenario::line_of(plan.inputs().scenario_text(), path);
+    let key = path.rsplit('.').next().unwrap_or(path);
+    let place = line.map_or_else(|| path.to_owned(), |line| format!("line {line}"));
+    let [low, high] =
+        [0, 1].map(|end| format!("{} % with `{key} = {}`", signed_change(gains[end]), values[end]));
+    let text = format!(
+        "Find out {label} ({place} of the scenario): errors change by about {low}, and by {high}."
+    );
+    Sensitivity { path: path.to_owned(), line, values, gains, text }
+}

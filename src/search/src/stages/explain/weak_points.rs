@@ -1,0 +1,66 @@
+//! Single replicas and long readiness delays, with what they cost when a replica crashes.
+//!
+//! Anyone can see their cure, and its gain depends only on how often a replica is assumed to fail.
+//! So they are listed apart, and are no part of the gain of the settings.
+
+use hms_machine::Seed;
+use hms_settings::Key;
+use hms_stack::Value;
+use hms_study::outcomes::Stopped;
+use hms_trial::settings::{self, Scope};
+
+use crate::plan::SearchPlan;
+use crate::rating::trials::Trials;
+use crate::stages::answer::family::WeakPoint;
+use crate::stress::faults::{Fault, Site};
+
+const DELAY: &str = Key::ReadinessInitialDelay.name();
+/// The shortest delay that is examined, in seconds.
+const LONG_DELAY: u32 = 10;
+
+/// The weak points of the baseline, the most costly first.
+pub(crate) fn find(
+    trials: &mut Trials<'_>,
+    plan: &SearchPlan,
+    seeds: &[Seed],
+) -> Result<Vec<WeakPoint>, Stopped> {
+    let (scenario, stack) = (plan.inputs().scenario(), plan.inputs().stack());
+    let mut found = Vec::new();
+    for (at, service) in scenario.services.iter().enumerate().filter(|(_, one)| !one.external) {
+        let scope = Scope::Service(service.name.clone());
+        let mut cures = Vec::new();
+        if service.replicas == 1 {
+            cures.push((Key::Replicas.name(), 2, "one replica".to_owned(), "with two"));
+        }
+        if let Some(Value::Integer(delay @ LONG_DELAY..)) =
+            settings::effective(scenario, stack, &scope, DELAY)
+        {
+            cures.push((DELAY, 0, format!("a readiness delay of {delay} s"), "without it"));
+        }
+        for (setting, value, weakness, cured) in cures {
+            let crash = Fault { duration: 1, ..Fault::full(Site::ReplicaDown(at)) };
+            let Ok(inputs) = plan.faults.inputs(&[crash], 1.0) else { continue };
+            let changed = settings::with_setting(stack, &scope, setting, Value::Integer(value));
+            let sides = [inputs.clone(), inputs.with_stack(changed)];
+            let size = plan.sizes.search;
+            let means = trials.at(size, |trials| {
+                trials.compare_others(&sides, seeds, |reading| {
+                    reading.requests() * reading.error_rate()
+                })
+            })?;
+            let Some(means) = means.filter(|[before, after]| before - after >= 1.0) else {
+                continue;
+            };
+            let [before, after] = means.map(|count| count * f64::from(size.divisor()));
+            let service = service.name.clone();
+            let text = format!(
+                "{service} has {weakness}: a crash fails {before:.0} requests, and {after:.0} {cured}."
+            );
+            let (setting, failed_requests) = (setting.to_owned(), [before, after]);
+            found.push(WeakPoint { service, setting, failed_requests, text });
+        }
+    }
+    let cost = |one: &WeakPoint| one.failed_requests[0] - one.failed_requests[1];
+    found.sort_by(|one, other| cost(other).total_cmp(&cost(one)));
+    Ok(found)
+}

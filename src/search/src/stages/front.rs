@@ -1,0 +1,100 @@
+//! The Pareto front of a search: the candidates that no other beats in every objective.
+
+use hms_evolve::scores::{Dominance, dominance};
+use hms_study::outcomes::{Setback, Stopped};
+use serde::{Deserialize, Serialize};
+
+use super::Run;
+use super::evolve::Search;
+use crate::genes::space::Changes;
+use crate::plan::budget::POINTS_MAX;
+use crate::plan::change::StoredChange;
+use crate::plan::conditions::Condition;
+use crate::plan::seeds::Sample;
+use crate::rating::trials::{BASELINE, Trials};
+use crate::rating::{Rated, rank};
+
+/// A point of the front.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Point {
+    /// Its number, from 1, in the order of the first objective.
+    pub point: usize,
+    /// Its objectives on the validation seeds.
+    pub values: Vec<f64>,
+    /// Whether the verdict is about this point.
+    pub chosen: bool,
+    /// Its changes.
+    pub changes: Vec<StoredChange>,
+    /// Of a second answer, which gains more than the recommended one: what it makes worse.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub setback: Option<Setback>,
+}
+
+impl Run<'_> {
+    pub(super) fn find_front(&mut self) -> Result<(), Stopped> {
+        let winner = self.finalists.swap_remove(0);
+        let sample = self.plan.seeds.validation_sample();
+        self.finalists = validate(&mut self.trials, &self.search, winner, sample)?;
+        self.front = self.finalists.iter().map(|point| point.changes.clone()).collect();
+        Ok(())
+    }
+}
+
+/// The front on the validation seeds, the winner first. If `winner` is infeasible or no gain, the point
+/// with the best score takes its place.
+fn validate(
+    trials: &mut Trials<'_>,
+    search: &Search<'_>,
+    winner: Rated,
+    sample: Sample<'_>,
+) -> Result<Vec<Rated>, Stopped> {
+    let found = trials.at(trials.plan.sizes.search, |trials| of_search(trials, search));
+    let mut ranked = rank(trials, &search.scoring, &found, sample)?;
+    let batch = (Condition::Scenario, sample.scenario);
+    let losses = |changes: &Changes| trials.mean(changes, batch).map(|one| one.all_losses());
+    let beats = |one: &Changes, other: &Changes| matches!((losses(one), losses(other)), (Ok(one), Ok(other)) if covers(&one, &other));
+    ranked.retain(|one| one.is_feasible() && !beats(BASELINE, &one.changes));
+    if ranked.is_empty() || (winner.is_feasible() && !beats(BASELINE, &winner.changes)) {
+        ranked.insert(0, winner);
+    }
+    // Of two that can be ordered, the one with the better score stays: the other is worse, or its
+    // further changes are not worth their price.
+    let mut front: Vec<Rated> = Vec::new();
+    for new in ranked {
+        let is_ordered =
+            |old: &Rated| beats(&old.changes, &new.changes) || beats(&new.changes, &old.changes);
+        if !front.iter().any(is_ordered) {
+            front.push(new);
+        }
+    }
+    Ok(front)
+}
+
+/// The front among the candidates that have run the first search seeds and keep the constraints
+/// there, evenly thinned.
+pub(crate) fn of_search(trials: &Trials<'_>, search: &Search<'_>) -> Vec<Changes> {
+    let seeds = search.member_seeds();
+    let mut tried: Vec<&Changes> = search.history.iter().map(|one| &one.changes).collect();
+    tried.retain(|changes| trials.seeds_run(changes, seeds).len() == seeds.len());
+    tried.sort_by_key(|changes| changes.len());
+    let mut front: Vec<(&Changes, Vec<f64>)> = Vec::new();
+    for changes in tried {
+        let Ok(figures) = trials.mean(changes, (Condition::Scenario, seeds)) else { continue };
+        let is_feasible =
+            search.scoring.criteria.violation_in_scenario(&search.scoring.unit, &figures) == 0.0;
+        let losses = figures.all_losses();
+        if is_feasible && !front.iter().any(|(_, other)| covers(other, &losses)) {
+            front.retain(|(_, other)| !covers(&losses, other));
+            front.push((changes, losses));
+        }
+    }
+    front.retain(|(changes, _)| !changes.is_empty());
+    front.sort_by(|one, other| one.1[0].total_cmp(&other.1[0]));
+    let count = front.len().min(POINTS_MAX);
+    (0..count).map(|at| front[at * (front.len() - 1) / (count - 1).max(1)].0.clone()).collect()
+}
+
+/// Whether the first losses are no higher in any objective.
+fn covers(one: &[f64], other: &[f64]) -> bool {
+    one == other || dominance(one, other) == Dominance::First
+}

@@ -1,0 +1,97 @@
+//! Runs generations until the search ends, which it does in the last phase.
+
+use super::evolve::{Search, SearchEnd};
+use super::{Phase, Run, SearchProgress};
+use crate::goals::objective::Objective;
+use crate::plan::SearchError;
+use crate::plan::change::stored_changes;
+use crate::plan::conditions::Condition;
+use crate::rating::objective::{baseline_figures, objective};
+use crate::rating::scoring::Scoring;
+use crate::rating::trials::{BASELINE, Trials};
+
+/// The search of a phase. The baseline's first trials give the unit of all scores, and the objective
+/// if none is named.
+pub(super) fn begin<'a>(trials: &mut Trials<'a>, phase: usize) -> Result<Search<'a>, SearchError> {
+    let plan = trials.plan;
+    let seeds = plan.seeds.of_members();
+    trials.enter(phase)?;
+    trials.run(&[], &[(Condition::Scenario, seeds)])?;
+    plan.check_baseline(&trials.cells(BASELINE, seeds))?;
+    if trials.criteria().objectives.is_empty() {
+        let objective = objective(plan, &baseline_figures(trials, seeds)?);
+        trials.set_objectives(vec![objective.unwrap_or_else(Objective::error_rate)]);
+    }
+    let scoring = Scoring::new(trials.criteria().clone(), baseline_figures(trials, seeds)?);
+    Ok(Search::new(plan, scoring, trials)?)
+}
+
+impl Run<'_> {
+    pub(super) fn evolve(&mut self) -> Result<(), SearchError> {
+        self.record()?;
+        let mut is_spent = false;
+        self.effort.ended = loop {
+            let phase = self.plan.phase_of(self.search.generation() as u64 + 1, is_spent);
+            if phase != self.trials.phase {
+                self.search = begin(&mut self.trials, phase)?;
+                self.search.follow(self.course.clone());
+            }
+            let used = self.share_used();
+            self.search.price_harm(&mut self.trials, used)?;
+            self.search.turn(&mut self.trials)?;
+            self.run_generation()?;
+            let end = self.search.end(&mut self.trials)?;
+            match end.or(self.is_time_up(0).then_some(SearchEnd::Time)) {
+                Some(end) if phase == self.plan.last_phase() => break end,
+                end => is_spent |= matches!(end, Some(SearchEnd::Trials | SearchEnd::Time)),
+            }
+        };
+        self.search.price_harm(&mut self.trials, 1.0)?;
+        self.search.balance(&mut self.trials)?;
+        self.leaders = vec![self.search.population[0].changes.clone()];
+        Ok(())
+    }
+
+    /// The share of the trials or of the time that the generations have used.
+    fn share_used(&self) -> f64 {
+        let of_trials = self.trials.count() as f64 / self.plan.search_trials as f64;
+        // Choice and verdict take about half of a time limit.
+        let spent = self.surroundings.began.elapsed();
+        let of_time = self.surroundings.time.map_or(0.0, |time| 2.0 * spent.div_duration_f64(time));
+        of_trials.max(of_time)
+    }
+
+    pub(super) fn run_generation(&mut self) -> Result<(), SearchError> {
+        self.show_generation();
+        self.search.run_generation(&mut self.trials)?;
+        self.record()
+    }
+
+    fn record(&mut self) -> Result<(), SearchError> {
+        self.course = self.search.course(&self.trials);
+        self.effort.generations = self.search.generation();
+        self.effort.candidates = self.course.candidates.len() - 1;
+        (self.surroundings.record)(self)
+    }
+
+    fn show_generation(&self) {
+        let last = self.search.steps.last().expect("the baseline is the first step");
+        let Scoring { criteria, unit, .. } = &self.search.scoring;
+        let objective = &criteria.objectives[0];
+        let [before, after] =
+            [unit.loss(0), last.best[0]].map(|loss| objective.text(objective.value(loss)));
+        let text = format!("{} {before} → {after}", objective.phrase());
+        let generation = self.search.generation() + 1;
+        let counts_errors =
+            criteria.objectives.iter().any(|objective| objective.column() == "client_loss");
+        let nothing_fails = generation == 1
+            && counts_errors
+            && unit.error_rate == 0.0
+            && self.plan.last_phase() == 0;
+        let changes =
+            stored_changes(self.plan, &last.leader).into_iter().map(|change| change.text).collect();
+        let progress =
+            self.progress(Phase::Searching { generation, text, changes }, self.trials_left());
+        (self.surroundings.show)(SearchProgress { nothing_fails, ..progress });
+    }
+}

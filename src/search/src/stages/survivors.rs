@@ -1,0 +1,204 @@
+//! The choice after a search on a scaled model: it completes the leader, and races the survivors at a
+//! larger size.
+
+use std::collections::BTreeSet;
+
+use hms_machine::Seed;
+use hms_stack::Value;
+use hms_study::outcomes::Stopped;
+
+use super::choice::{cases_by, choose_among};
+use super::evolve::Search;
+use super::evolve::variation::{
+    CHANGES_MAX, Variation, next_values, other_values, with_wide_timeouts,
+};
+use super::{Phase, Run};
+use crate::genes::space::Changes;
+use crate::plan::budget::FINALISTS;
+use crate::plan::conditions::Condition;
+use crate::plan::method::HARM_PRICES;
+use crate::plan::seeds::Sample;
+use crate::rating::scoring::Scoring;
+use crate::rating::trials::{BASELINE, Trials};
+use crate::rating::{Rated, rank, rate};
+
+/// The most changes that complete a leader.
+const ADDITIONS_MAX: usize = 4;
+/// The cases in which a leader's rivals are screened. A few hold most of the errors that it leaves.
+const WORST_CASES: usize = 7;
+
+impl Run<'_> {
+    pub(super) fn complete(&mut self) -> Result<(), Stopped> {
+        self.show(Phase::Choosing, self.later_trials());
+        self.leaders =
+            extend_leader(&mut self.trials, &self.search, self.plan.seeds.validation_sample())?;
+        Ok(())
+    }
+
+    /// All later trials have a larger size.
+    pub(super) fn race(&mut self) -> Result<(), Stopped> {
+        self.show(Phase::Choosing, self.plan.survivor_trials() + self.plan.verdict_trials());
+        let sample = self.plan.seeds.validation_sample();
+        let finalists = choose(&mut self.trials, &self.search, &self.leaders, sample)?;
+        self.set_finalists(finalists);
+        Ok(())
+    }
+}
+
+/// Adds broad changes to the leader while they pay. A generation tries each in too few cases to be
+/// sure, and these trials are cheap. Returns every step, the last first.
+fn extend_leader(
+    trials: &mut Trials<'_>,
+    search: &Search<'_>,
+    sample: Sample<'_>,
+) -> Result<Vec<Changes>, Stopped> {
+    let space = &trials.plan.space;
+    let variation = Variation::new(trials.plan, None);
+    // With few requests, much of the harm in single cases is chance. The race has its full price.
+    let scoring = Scoring { harm_price: HARM_PRICES[1].1, ..search.scoring.clone() };
+    let members = search.population.iter().take(FINALISTS).map(|one| one.changes.clone());
+    let mut steps =
+        vec![rank(trials, &scoring, &Vec::from_iter(members), sample)?.remove(0).changes];
+    for _ in 0..ADDITIONS_MAX {
+        if steps[0].len() == CHANGES_MAX {
+            // Needless changes would leave no room for another.
+            steps[0] = choose_among(trials, &scoring, &steps[..1])?.remove(0).changes;
+        }
+        let leader = steps[0].clone();
+        let children = [
+            variation.broad_changes(&leader),
+            with_wide_timeouts(space, &leader),
+            space.widened(&leader),
+        ]
+        .concat();
+        let entrants = entrants(trials, &scoring, &leader, children, sample)?;
+        let best = rank(trials, &scoring, &entrants, sample)?.remove(0).changes;
+        if best == steps[0] {
+            break;
+        }
+        steps.insert(0, best);
+    }
+    Ok(steps)
+}
+
+fn worst_cases(
+    trials: &mut Trials<'_>,
+    scoring: &Scoring,
+    leader: &Changes,
+    sample: Sample<'_>,
+) -> Result<Vec<Seed>, Stopped> {
+    let mut cases = cases_by(trials, leader, sample.scenario, |before, after| {
+        scoring.loss(after) + scoring.harm(before, after)
+    })?;
+    cases.truncate(WORST_CASES);
+    Ok(cases)
+}
+
+/// The leader and up to two candidates that beat it in its worst cases, until one does so in all.
+/// These are among its `rivals`, or combine the best with another.
+fn entrants(
+    trials: &mut Trials<'_>,
+    scoring: &Scoring,
+    leader: &Changes,
+    rivals: Vec<Changes>,
+    sample: Sample<'_>,
+) -> Result<Vec<Changes>, Stopped> {
+    let space = &trials.plan.space;
+    let is_allowed = |one: &Changes| (1..=CHANGES_MAX).contains(&one.len()) && space.is_valid(one);
+    let worst = worst_cases(trials, scoring, leader, sample)?;
+    let worst = Sample::new(&worst, &[]);
+    let all = BTreeSet::from_iter(rivals.into_iter().filter(is_allowed).chain([leader.clone()]));
+    let mut ahead = rate(trials, scoring, &Vec::from_iter(all), worst)?;
+    let to_beat = rate(trials, scoring, std::slice::from_ref(leader), worst)?[0].score;
+    // The constraints are on means over all cases, so the worst cases cannot judge them.
+    let by_score = |one: &Rated, other: &Rated| other.score.total_cmp(&one.score);
+    ahead.retain(|one| one.score > to_beat);
+    ahead.sort_by(by_score);
+    let with_best = |other: &Rated| combination(leader, &ahead[0].changes, &other.changes);
+    let mut both = Vec::from_iter(ahead.iter().map(with_best));
+    both.retain(|one| is_allowed(one) && ahead.iter().all(|known| known.changes != *one));
+    both.truncate(FINALISTS);
+    ahead
+        .extend(rate(trials, scoring, &both, worst)?.into_iter().filter(|one| one.score > to_beat));
+    ahead.sort_by(by_score);
+    let mut entrants = vec![leader.clone()];
+    for one in ahead.into_iter().take(FINALISTS - 1) {
+        entrants.push(one.changes);
+        if rank(trials, scoring, &entrants, sample)?[0].changes != *leader {
+            break;
+        }
+    }
+    Ok(entrants)
+}
+
+/// One rival of the leader, with what the other changes in further genes.
+fn combination(leader: &Changes, one: &Changes, other: &Changes) -> Changes {
+    let further = other.iter().filter(|(gene, _)| one.get(gene) == leader.get(gene));
+    one.iter().chain(further).map(|(gene, value)| (*gene, *value)).collect()
+}
+
+/// Chooses at the larger size between the last of the `steps` and its rivals: earlier leaders, and
+/// itself with other counts, limits and timeouts, since these scale badly.
+fn choose(
+    trials: &mut Trials<'_>,
+    search: &Search<'_>,
+    steps: &[Changes],
+    sample: Sample<'_>,
+) -> Result<Vec<Rated>, Stopped> {
+    let space = &trials.plan.space;
+    trials.resize(trials.plan.sizes.survivors);
+    // Gains count as shares of the baseline's loss, which is another at this size.
+    let batch = (Condition::Scenario, sample.scenario);
+    trials.run(&[], &[batch])?;
+    let unit = trials.mean(BASELINE, batch).unwrap_or_else(|_| search.scoring.unit.clone());
+    let scoring = &Scoring { unit, ..search.scoring.clone() };
+    let winner = &steps[0];
+    let has_other_count = |one: &Changes| {
+        one.iter().any(|(gene, value)| {
+            winner[gene] != *value && matches!(space.genes[*gene].values[0], Value::Integer(_))
+        })
+    };
+    let mut rivals =
+        Vec::from_iter(other_values(space, winner).into_iter().filter(has_other_count));
+    rivals.extend(with_wide_timeouts(space, winner));
+    rivals.extend(steps.iter().chain([&search.population[0].changes]).cloned());
+    // The scaled model may have stopped one for harm that only it shows.
+    let mut leaders = Vec::from_iter(search.steps.iter().map(|step| step.leader.clone()));
+    leaders.dedup();
+    rivals.extend(leaders.iter().skip(1).step_by(leaders.len().div_ceil(FINALISTS)).cloned());
+    // The choice tries the winner with fewer changes anyway.
+    rivals.retain(|one| one.iter().any(|(gene, value)| winner.get(gene) != Some(value)));
+    rivals.retain(|one| space.is_valid(one));
+    rivals.push(winner.clone());
+    // The one that gains most may do harm somewhere, and none with a value next to its own.
+    let worst = worst_cases(trials, scoring, winner, sample)?;
+    let rated = rate(trials, scoring, &rivals, Sample::new(&worst, &[]))?;
+    if let Some(boldest) = rated.iter().max_by(|one, other| one.gain.total_cmp(&other.gain)) {
+        rivals.extend(next_values(space, &boldest.changes));
+    }
+    let mut best = entrants(trials, scoring, winner, rivals, sample)?;
+    if !rate(trials, scoring, &best, sample)?.iter().any(Rated::is_feasible) {
+        best.extend_from_slice(&steps[1..]);
+    }
+    best.retain(|one| !one.is_empty());
+    let chosen = choose_among(trials, scoring, &best)?;
+    if search.population[0].changes.is_empty()
+        && (chosen[0].score <= 0.0 || !chosen[0].is_feasible())
+    {
+        return choose_among(trials, scoring, &[]);
+    }
+    Ok(chosen)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_combination_takes_each_gene_from_the_first_rival_that_changes_it() {
+        let leader = Changes::from([(0, 0), (1, 0)]);
+        let one = Changes::from([(0, 1), (1, 0)]);
+        let other = Changes::from([(0, 2), (2, 5)]);
+        assert_eq!(combination(&leader, &one, &other), Changes::from([(0, 1), (1, 0), (2, 5)]));
+    }
+}

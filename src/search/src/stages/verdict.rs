@@ -1,0 +1,320 @@
+//! Compares a stack with the baseline on held-out seeds, in the scenario and in the other conditions.
+
+use hms_evolve::Rng;
+use hms_evolve::noise::objective::Aggregate;
+use hms_evolve::proof::bootstrap::Interval;
+use hms_machine::Seed;
+use hms_stack::Configuration;
+use hms_study::outcomes::difference::{Question, answer};
+use hms_study::outcomes::{Cases, Judged, Setback, Size, Table};
+use serde::{Deserialize, Serialize};
+
+use super::answer::family::{Family, error_rates};
+use crate::goals::figures::Figures;
+use crate::goals::limits::Constraint;
+use crate::goals::objective::Objective;
+use crate::plan::SearchError;
+use crate::plan::conditions::{Condition, Conditions};
+use crate::plan::criteria::Criteria;
+use crate::plan::seeds::Sample;
+
+/// While the answer is open, each other condition gets up to so many seeds.
+const OTHER_SEEDS_MAX: usize = 18;
+/// A smaller share is not worth a change, however sure it is.
+const GAIN_MIN: f64 = 0.02;
+
+/// What the held-out seeds say about the winner.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Finding {
+    /// It is significantly better than the baseline.
+    Confirmed,
+    /// It is significantly better, but exceeds a limit, or is worse in some cases or in another objective.
+    ConfirmedWithWarnings,
+    /// The difference is not significant.
+    Inconclusive,
+    /// It is significantly better, but by too little to matter.
+    TooSmall,
+    /// It is significantly worse in an objective, or does harm.
+    Worse,
+    /// The search found no change that is worth its price.
+    NothingFound,
+}
+
+impl Finding {
+    /// Whether the changes are recommended. If not, the recommendation is to keep the baseline.
+    pub fn is_confirmed(self) -> bool {
+        matches!(self, Finding::Confirmed | Finding::ConfirmedWithWarnings)
+    }
+}
+
+/// Baseline and winner in one condition.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Comparison {
+    /// The condition.
+    pub condition: Condition,
+    /// The number of held-out seeds.
+    pub seeds: usize,
+    /// The baseline's mean figures.
+    pub baseline: Figures,
+    /// The winner's.
+    pub optimized: Figures,
+    /// The constraints that the winner violates.
+    pub violated: Vec<Constraint>,
+}
+
+/// Baseline and winner in one objective.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Outcome {
+    /// The objective.
+    pub objective: Objective,
+    /// The baseline's mean on the held-out seeds.
+    pub baseline: f64,
+    /// The winner's.
+    pub optimized: f64,
+    /// The share by which the loss is lower than the baseline's, with the interval that belongs to
+    /// the test. `None` if the baseline has no loss.
+    pub improvement: Option<Interval>,
+    /// The probability of such a difference if there were none (sign-flip test, two-sided), with
+    /// Holm's correction for the number of objectives.
+    pub p: f64,
+    /// The conclusion for this objective alone.
+    pub finding: Finding,
+}
+
+/// The winner against the baseline.
+#[derive(Clone, Debug, Serialize)]
+pub struct Confirmation {
+    /// The conclusion.
+    pub finding: Finding,
+    /// Each objective.
+    pub outcomes: Vec<Outcome>,
+    /// The [`Outcome::improvement`] of the error rate, whatever the objectives are.
+    pub error_rate_improvement: Option<Interval>,
+    /// The scenario first, then the other conditions.
+    pub comparisons: Vec<Comparison>,
+    /// The constraints of a campaign that the winner misses, in words.
+    pub missed: Vec<String>,
+    /// What the winner makes worse, outside the stress test.
+    pub setbacks: Vec<Setback>,
+    /// The setback for which it is not recommended, if any.
+    pub objection: Option<Setback>,
+    /// What depends on assumed values and faults, if the seeds draw any.
+    pub family: Option<Family>,
+    /// The held-out seeds.
+    #[serde(skip)]
+    pub(crate) seeds: Vec<Seed>,
+}
+
+/// A verdict that is to be reached.
+pub(crate) struct Hearing<'a> {
+    pub(crate) table: &'a Table<'a>,
+    pub(crate) criteria: &'a Criteria,
+    /// The scenarios, with the baseline.
+    pub(crate) conditions: &'a Conditions,
+    pub(crate) sample: Sample<'a>,
+    pub(crate) size: Size,
+}
+
+impl Hearing<'_> {
+    /// The figures of a stack on each seed of a condition; those of the baseline without a stack.
+    fn figures(
+        &self,
+        stack: Option<&Configuration>,
+        (condition, seeds): (Condition, &[Seed]),
+    ) -> Result<Vec<Figures>, SearchError> {
+        let mut rows = self.conditions[&condition].clone();
+        if let Some(stack) = stack {
+            rows.iter_mut().for_each(|row| *row = row.with_stack(stack.clone()));
+        }
+        let readings = self.table.rows(&rows, seeds, self.size)?;
+        let of_seed = |seed: usize| {
+            let in_all: Result<Vec<_>, String> =
+                readings.iter().map(|row| row[seed].clone()).collect();
+            self.criteria.figures(&in_all?)
+        };
+        (0..seeds.len()).map(of_seed).collect::<Result<_, String>>().map_err(|reason| {
+            let who = if stack.is_some() { "the best candidate" } else { "the baseline" };
+            SearchError::TrialFailed(format!(
+                "{who} fails on a held-out seed {}: {reason}",
+                condition.phrase()
+            ))
+        })
+    }
+
+    /// What a stack gains, and which limits it exceeds.
+    pub(crate) fn compare(&self, stack: &Configuration) -> Result<Confirmation, SearchError> {
+        let criteria = self.criteria;
+        let mut comparisons = Vec::new();
+        for batch @ (condition, seeds) in self.sample.batches() {
+            let baseline = criteria.over(&self.figures(None, batch)?);
+            let optimized = criteria.over(&self.figures(Some(stack), batch)?);
+            let is_violated = |limit: &Constraint| {
+                // A campaign's own limits hold in its scenarios, and excuse no errors elsewhere.
+                let guards_users = condition != Condition::Scenario
+                    && matches!(limit, Constraint::ErrorRate | Constraint::FullResponses);
+                (guards_users || !criteria.trades(*limit))
+                    && limit.violation(&baseline, &optimized) > 0.0
+            };
+            let violated = Constraint::ALL.into_iter().filter(is_violated).collect();
+            comparisons.push(Comparison {
+                condition,
+                seeds: seeds.len(),
+                baseline,
+                optimized,
+                violated,
+            });
+        }
+        let seeds = self.sample.scenario;
+        let before = self.figures(None, (Condition::Scenario, seeds))?;
+        let after = self.figures(Some(stack), (Condition::Scenario, seeds))?;
+        let outcomes = test_objectives(criteria, &before, &after);
+        let error_rate_improvement =
+            match outcomes.iter().find(|outcome| outcome.objective == Objective::error_rate()) {
+                Some(outcome) => outcome.improvement,
+                None => improvement(Aggregate::Mean, &error_rates([&before, &after])),
+            };
+        let cells = comparisons[0].optimized.beside(&comparisons[0].baseline);
+        let missed =
+            criteria.stated.iter().flat_map(|goals| goals.missed(&goals.evaluate(&cells), &cells));
+        let rng = &mut Rng::new(seeds[0].derive("evolve/verdict", 0), 0);
+        let has = |finding: &Finding| outcomes.iter().any(|outcome| outcome.finding == *finding);
+        let finding = [Finding::Confirmed, Finding::Worse, Finding::TooSmall].into_iter().find(has);
+        Ok(Confirmation {
+            finding: finding.unwrap_or(Finding::Inconclusive),
+            error_rate_improvement,
+            missed: missed.collect(),
+            setbacks: Vec::new(),
+            objection: None,
+            family: criteria
+                .family
+                .as_ref()
+                .map(|scenario| Family::of(scenario, seeds, [&before, &after], rng)),
+            seeds: seeds.to_vec(),
+            outcomes,
+            comparisons,
+        })
+    }
+
+    /// What a stack makes worse in each scenario of each condition.
+    pub(crate) fn judge(&self, stack: &Configuration) -> Result<Vec<Judged>, SearchError> {
+        let mut all = Vec::new();
+        let held_out = self.sample.scenario;
+        for (condition, first) in self.sample.batches() {
+            let scenarios = &self.conditions[&condition];
+            for baseline in scenarios {
+                let place = if scenarios.len() > 1 {
+                    format!(" in {}", baseline.scenario().name)
+                } else {
+                    String::new()
+                };
+                let cases = Cases {
+                    baseline: baseline.clone(),
+                    seeds: held_out[..first.len().max(OTHER_SEEDS_MAX).min(held_out.len())]
+                        .to_vec(),
+                    size: self.size,
+                    occasion: condition.occasion(),
+                    condition: format!("{}{place}", condition.phrase()),
+                };
+                let mut judged = cases.judge(self.table, stack, first.len())?;
+                judged
+                    .rises
+                    .retain(|(rise, _)| !self.criteria.accepts(rise.figure, Some(condition)));
+                all.push(judged);
+            }
+        }
+        Ok(all)
+    }
+}
+
+impl Confirmation {
+    /// Completes the finding with what the stack makes worse. An `objection` is a setback that is not
+    /// tolerated.
+    pub(crate) fn conclude(&mut self, mut setbacks: Vec<Setback>, objection: Option<Setback>) {
+        setbacks.retain(|setback| Some(setback) != objection.as_ref());
+        self.setbacks = objection.iter().cloned().chain(setbacks).collect();
+        self.setbacks.dedup();
+        self.objection = objection;
+        if self.objection.is_some() {
+            self.finding = Finding::Worse;
+        } else if self.finding == Finding::Confirmed && !self.warnings().is_empty() {
+            self.finding = Finding::ConfirmedWithWarnings;
+        }
+    }
+}
+
+/// Compares the figures of both sides on the same seeds in each objective.
+fn test_objectives(criteria: &Criteria, before: &[Figures], after: &[Figures]) -> Vec<Outcome> {
+    let question = |(at, objective): (usize, &Objective)| {
+        let pairs =
+            before.iter().zip(after).filter_map(|(old, new)| old.losses[at].zip(new.losses[at]));
+        Question::gain(objective.0.aggregate, &Vec::from_iter(pairs))
+    };
+    let questions = Vec::from_iter(criteria.objectives.iter().enumerate().map(question));
+    let baseline = criteria.over(before);
+    let optimized = criteria.over(after);
+    let mut outcomes = Vec::new();
+    for (at, (objective, difference)) in
+        criteria.objectives.iter().zip(answer(&questions)).enumerate()
+    {
+        let before = baseline.loss(at);
+        let after = optimized.loss(at);
+        let finding = if !difference.is_significant() {
+            Finding::Inconclusive
+        } else if after >= before {
+            Finding::Worse
+        } else if before - after < GAIN_MIN * before.abs().max(objective.least_unit()) {
+            Finding::TooSmall
+        } else {
+            Finding::Confirmed
+        };
+        outcomes.push(Outcome {
+            objective: objective.clone(),
+            baseline: objective.value(before),
+            optimized: objective.value(after),
+            improvement: difference.interval,
+            p: difference.p_corrected,
+            finding,
+        });
+    }
+    outcomes
+}
+
+/// By what share the second losses of these pairs are lower than the first, with the interval of the
+/// test; `None` if the first are all zero.
+pub(crate) fn improvement(aggregate: Aggregate, pairs: &[(f64, f64)]) -> Option<Interval> {
+    Question::gain(aggregate, pairs).alone().interval
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn finding(factor: impl Fn(usize) -> f64) -> Finding {
+        let with = |error_rate| Figures {
+            error_rate,
+            losses: vec![Some(error_rate)],
+            ..Figures::default()
+        };
+        let before: Vec<Figures> =
+            (0..40).map(|seed| with(0.1 + 0.001 * f64::from(seed))).collect();
+        let after: Vec<Figures> = before
+            .iter()
+            .enumerate()
+            .map(|(seed, one)| with(one.error_rate * factor(seed)))
+            .collect();
+
+        let mut criteria = Criteria::default();
+        criteria.objectives.push(Objective::error_rate());
+        test_objectives(&criteria, &before, &after)[0].finding
+    }
+
+    #[test]
+    fn a_steady_gain_is_confirmed_a_steady_loss_is_worse_and_noise_is_inconclusive() {
+        assert_eq!(finding(|_| 0.9), Finding::Confirmed);
+        assert_eq!(finding(|_| 4.509 / 4.512), Finding::TooSmall);
+        assert_eq!(finding(|_| 1.1), Finding::Worse);
+        assert_eq!(finding(|seed| if seed % 2 == 0 { 0.5 } else { 1.45 }), Finding::Inconclusive);
+        assert_eq!(finding(|_| 1.0), Finding::Inconclusive);
+    }
+}

@@ -1,0 +1,82 @@
+//! Searches whose trials run on other machines.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use hms_results::Build;
+
+use super::{Bench, CAMPAIGN};
+use crate::{
+    Opening, Request, SearchError, SearchOptions, SearchPlan, Workers, fixture, run_job, tune,
+};
+
+/// Workers in this process, which fail after a number of jobs.
+#[derive(Debug)]
+struct Mortal(AtomicUsize);
+
+impl Workers for Mortal {
+    fn slots(&self) -> usize {
+        3
+    }
+
+    fn run(&self, job: &str, _: &(dyn Fn() -> bool + Sync)) -> Result<Option<String>, String> {
+        let left = self.0.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |n| n.checked_sub(1));
+        left.map_err(|_| "all workers have died".to_owned())?;
+        run_job(job).map(Some)
+    }
+}
+
+#[test]
+fn workers_run_all_trials_of_a_campaign_also_those_of_its_presets() {
+    let bench = Bench::new(
+        &CAMPAIGN
+            .replace("presets = []", "presets = ['hedging.toml']")
+            .replace("generations = 3", "generations = 1"),
+    );
+    std::fs::write(bench.path("hedging.toml"), "hedge.enabled = true").unwrap();
+    let here = bench.search(&[]);
+    let workers = Mortal((here.trials_run as usize).into());
+    let options = SearchOptions {
+        out: &bench.path("there"),
+        opening: Opening::New,
+        jobs: 1,
+        workers: Some(&workers),
+        time: None,
+        build: &Build::default(),
+        watch: &|_| true,
+        show: &|_| {},
+    };
+    let there = tune(&SearchPlan::of_campaign(&bench.campaign(), false).unwrap(), &options);
+    assert_eq!(here.to_json(), there.unwrap().to_json());
+    assert_eq!(workers.0.into_inner(), 0);
+}
+
+#[test]
+fn a_search_whose_workers_die_resumes_and_ends_as_on_one_machine() {
+    let scenario = fixture::SCENARIO.replace("[[service]]", "[[service]]\nerrors = 0.3");
+    let request = Request { trials: Some(1), no_stress: true, ..Request::default() };
+    let plan = SearchPlan::new(&fixture::inputs_of(&scenario, 1), "default", &request).unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    let search = |name: &str, opening, workers: Option<&dyn Workers>| {
+        let options = SearchOptions {
+            out: &folder.path().join(name),
+            opening,
+            jobs: 1,
+            workers,
+            time: None,
+            build: &Build::default(),
+            watch: &|_| true,
+            show: &|_| {},
+        };
+        tune(&plan, &options)
+    };
+    let here = search("here", Opening::New, None).unwrap();
+    let died = search("there", Opening::New, Some(&Mortal(22.into())));
+    assert!(matches!(died, Err(SearchError::Workers(_))), "{died:?}");
+    let there = search("there", Opening::Resume, Some(&Mortal(usize::MAX.into()))).unwrap();
+    assert_eq!(here.to_json(), there.to_json());
+    assert_eq!(
+        there.trials_run,
+        here.trials_run - 20,
+        "two jobs have checked that something fails"
+    );
+}

@@ -1,0 +1,338 @@
+//! Finds what a change makes worse: looks at the sites of a grid, then closer at the suspicious
+//! ones, and tests a few of these on new cases.
+//!
+//! **Contract.** A test uses none of the cases that raised the suspicion, and its level is divided
+//! among all tests and looks (Bonferroni). So a change that makes nothing worse is flagged in at
+//! most 5 % of the examinations, however many sites there are.
+
+use std::collections::BTreeSet;
+
+use hms_scenario::model::EpisodeKind;
+
+use super::cases::Judged;
+use super::difference::{LEVEL, p_above};
+use super::grid::{Fault, Grid, GridError, Side, ranked};
+use super::judgement::{Figure, Rise, Severity, is_new_collapse};
+use super::reach::Touch;
+use super::size::Size;
+
+/// The first cases of a site: of the whole system, at a changed service, and at another one.
+const CASES_WHOLE: usize = 10;
+const CASES_NEAR: usize = 6;
+const CASES_FAR: usize = 2;
+/// With more changed services than this, they get no more cases than others, and the closer looks
+/// decide.
+const SERVICES_FEW: usize = 3;
+/// Faults are tried at the callers and callees of changed services, and at so many others, the
+/// nearest and busiest first. So the number of trials does not grow with the system.
+const OTHER_SERVICES_MAX: usize = 10;
+/// If so many failures would make a site worse, a run without any says that it is not (the rule of
+/// three). A system with few requests gets more cases for that, up to a limit.
+const FAILURES_TO_EXPECT: f64 = 3.0;
+const CASES_QUIET_MAX: usize = 24;
+/// The closer looks: so many sites get so many cases.
+const CLOSER_LOOKS: [(usize, usize); 2] = [(10, 5), (5, 10)];
+/// A site with less weight than this gets no closer look.
+const WEIGHT_MIN: f64 = 0.1;
+/// The most suspicions that are tested.
+const TESTS: usize = 4;
+/// The new cases after which a test is read, each with the size below which it is given up before.
+const LOOKS: [(usize, f64); 3] = [(10, 0.5), (22, 0.8), (48, 1.0)];
+/// The most suspicions that get further cases once the tests are used up.
+const SUSPICIONS_MAX: usize = 12;
+
+/// A figure that may be worse for the users of one entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Suspicion {
+    /// The figure.
+    pub figure: Figure,
+    /// The position of the site.
+    pub site: usize,
+    /// The position of the entry.
+    pub entry: usize,
+}
+
+/// How a test has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Test {
+    /// The figure is worse.
+    Significant,
+    /// It looks worse, but the cases have ended before that was clear.
+    Inconclusive,
+    /// The difference is below the threshold.
+    Small,
+}
+
+/// Two sides of a grid, and what tells them apart.
+pub struct Examination<'g, 'a> {
+    /// The trials so far.
+    pub grid: &'g mut Grid<'a>,
+    /// The baseline, and the change.
+    pub sides: [Side; 2],
+    /// A figure that the user accepts, and that raises no suspicion.
+    pub accepted: Option<Figure>,
+    /// The sites that are tried, each with its first cases.
+    first_cases: Vec<(usize, usize)>,
+    /// Those of the whole system and of the changed services.
+    near: Vec<usize>,
+}
+
+impl<'g, 'a> Examination<'g, 'a> {
+    /// Chooses the sites, and the length of their runs.
+    pub fn new(grid: &'g mut Grid<'a>, sides: [Side; 2], touches: &[Touch]) -> Self {
+        let scenario = grid.model.scenario();
+        let rates = scenario.services.iter().zip(scenario.request_rates());
+        let by_rate = ranked(rates, |(_, rates)| rates.iter().sum());
+        let names = by_rate.into_iter().map(|(service, _)| service.name.clone());
+        let (changed, mut others): (Vec<_>, Vec<_>) =
+            names.partition(|name| grid.reach.distance(name) == 0);
+        others.sort_by_key(|name| grid.reach.distance(name));
+        others.truncate(
+            others.partition_point(|name| grid.reach.distance(name) == 1) + OTHER_SERVICES_MAX,
+        );
+        let is_large = grid.is_large();
+        let mut first_cases = Vec::new();
+        let mut near = Vec::new();
+        for (position, site) in grid.sites.iter_mut().enumerate() {
+            let concerns = |touch: &&Touch| {
+                touch.service.is_none() || site.service.is_none() || touch.service == site.service
+            };
+            let own = Vec::from_iter(touches.iter().filter(concerns));
+            site.is_long = own.iter().any(|touch| needs_time(touch, site.fault));
+            let cases = match &site.service {
+                None if is_large && site.size == Size::Whole => CASES_FAR,
+                None => CASES_WHOLE,
+                Some(name) if own.is_empty() && !others.contains(name) => continue,
+                Some(_) if own.is_empty() || changed.len() > SERVICES_FEW => CASES_FAR,
+                Some(_) if site.is_long => CASES_NEAR / 2,
+                Some(_) => CASES_NEAR,
+            };
+            first_cases.push((position, cases));
+            near.extend((!own.is_empty()).then_some(position));
+        }
+        Examination { grid, sides, accepted: None, first_cases, near }
+    }
+
+    /// The sites that are tried.
+    pub fn sites(&self) -> Vec<usize> {
+        self.first_cases.iter().map(|(site, _)| *site).collect()
+    }
+
+    /// About how many trials it takes if one suspicion needs a test, as multiples of a short run:
+    /// at the size of the screening, and at full size.
+    pub fn expected_runs(&self) -> (usize, usize) {
+        let mut screened = CLOSER_LOOKS.iter().map(|(sites, cases)| sites * cases / 2).sum();
+        let mut whole = 2 * LOOKS[0].0;
+        for &(site, cases) in &self.first_cases {
+            let site = &self.grid.sites[site];
+            let runs = if site.is_long { 4 * cases } else { cases };
+            *if site.size == Size::Whole { &mut whole } else { &mut screened } += runs;
+        }
+        (2 * screened, 2 * whole)
+    }
+
+    /// The suspicions that are significant, or else those that are still open.
+    ///
+    /// # Errors
+    /// [`GridError`].
+    pub fn run(&mut self) -> Result<Vec<(Suspicion, Test)>, GridError> {
+        self.explore()?;
+        let mut worse: Vec<Suspicion> = Vec::new();
+        let mut open = Vec::new();
+        let mut tests = 0;
+        for (rank, suspicion) in self.suspicions().into_iter().enumerate() {
+            // Once the verdict is clear, only clear harm of another kind is worth more cases.
+            let is_costly = self.grid.sites[suspicion.site].is_long || self.grid.is_large();
+            let is_told = worse.iter().any(|known| known.figure == suspicion.figure);
+            if (is_costly && is_told) || (rank >= TESTS && !worse.is_empty()) {
+                continue;
+            }
+            let size = self.rise(self.sides, suspicion).size(Severity::Worse);
+            let result = if size < LOOKS[0].1 || (tests == TESTS && size < 1.0) {
+                Test::Small
+            } else if tests < TESTS {
+                tests += 1;
+                self.test(self.sides, suspicion, worse.is_empty())?
+            } else if rank < SUSPICIONS_MAX {
+                self.settle(suspicion)?
+            } else {
+                Test::Inconclusive
+            };
+            match result {
+                Test::Significant => worse.push(suspicion),
+                Test::Inconclusive => open.push((suspicion, result)),
+                Test::Small => {}
+            }
+        }
+        worse.sort();
+        let worse = Vec::from_iter(worse.into_iter().map(|found| (found, Test::Significant)));
+        Ok(if worse.is_empty() { open } else { worse })
+    }
+
+    /// The mean change of a figure so far.
+    pub fn rise(&self, sides: [Side; 2], suspicion: Suspicion) -> Rise {
+        self.grid.paired(sides, suspicion.site).rise(suspicion.figure, suspicion.entry)
+    }
+
+    /// The entry that suffers most in a figure at a site, and how strongly the cases so far point
+    /// to that. One case alone counts for less.
+    pub fn weigh(&self, sides: [Side; 2], site: usize, figure: Figure) -> (Suspicion, f64) {
+        let paired = self.grid.paired(sides, site);
+        let rise = paired.worst(figure);
+        let agreeing = paired.rises(figure, rise.entry).iter().filter(|by| **by > 0.0).count();
+        let weight = rise.size(Severity::Worse) * agreeing as f64 / (paired.cases() + 1) as f64;
+        (Suspicion { figure, site, entry: rise.entry }, weight)
+    }
+
+    fn cases(&self, site: usize) -> usize {
+        self.grid.readings(self.sides[0], site).len()
+    }
+
+    fn explore(&mut self) -> Result<(), GridError> {
+        self.grid.run(&self.sides, self.first_cases.clone())?;
+        let mut quiet = Vec::new();
+        for &site in &self.near {
+            let threshold = Figure::Errors.worse_from(self.grid.sites[site].fault.occasion(), 0.0);
+            let requests = self.grid.readings(self.sides[0], site)[0].requests().max(1.0);
+            let cases = (FAILURES_TO_EXPECT / threshold / requests).ceil() as usize;
+            quiet.push((site, cases.min(CASES_QUIET_MAX)));
+        }
+        self.grid.run(&self.sides, quiet)?;
+        for (count, cases) in CLOSER_LOOKS {
+            let weight = |site: usize| {
+                let weights = Figure::ALL.map(|figure| self.weigh(self.sides, site, figure).1);
+                (site, weights.into_iter().fold(0.0, f64::max))
+            };
+            let weighed = self.sites().into_iter().map(weight);
+            let sites = ranked(weighed.filter(|site| site.1 > WEIGHT_MIN), |site| site.1);
+            self.grid
+                .run(&self.sides, sites.into_iter().take(count).map(|site| (site.0, cases)))?;
+        }
+        Ok(())
+    }
+
+    /// The strongest of each figure, and then the others.
+    fn suspicions(&self) -> Vec<Suspicion> {
+        // No fault adds anything to a system that is down without one.
+        let (calm, _) = self.weigh(self.sides, 0, Figure::Errors);
+        let calm_errors = self.rise(self.sides, calm);
+        if is_new_collapse(calm_errors.before, calm_errors.after) {
+            return vec![calm];
+        }
+        let entries = self.grid.entries().len();
+        let mut found = Vec::new();
+        for site in self.sites() {
+            for figure in Figure::ALL.into_iter().filter(|figure| Some(*figure) != self.accepted) {
+                let (suspicion, weight) = self.weigh(self.sides, site, figure);
+                let size = self.rise(self.sides, suspicion).size(Severity::Worse);
+                // Harm without any fault shows at every site, and is the simplest account of them all.
+                let is_calm = self.grid.sites[site].fault == Fault::None && size >= 1.0;
+                if size >= LOOKS[0].1 {
+                    found.push((suspicion, size, if is_calm { f64::INFINITY } else { weight }));
+                }
+                // The entry that seems to suffer most may be one with few requests, and be cleared.
+                let paired = self.grid.paired(self.sides, site);
+                for entry in
+                    (0..entries).filter(|entry| *entry != suspicion.entry && figure.is_of_entry())
+                {
+                    let size = paired.rise(figure, entry).size(Severity::Worse);
+                    found.extend((size >= 1.0).then_some((
+                        Suspicion { entry, ..suspicion },
+                        size,
+                        0.0,
+                    )));
+                }
+            }
+        }
+        let mut figures = BTreeSet::new();
+        let (leading, others): (Vec<_>, Vec<_>) = ranked(found, |(_, _, weight)| *weight)
+            .into_iter()
+            .partition(|(suspicion, size, _)| figures.insert(suspicion.figure) && *size >= 1.0);
+        leading.into_iter().chain(others).map(|(suspicion, ..)| suspicion).collect()
+    }
+
+    /// Tests on new cases whether the second side is worse. Unless it `is_thorough`, it takes only
+    /// the first look.
+    ///
+    /// # Errors
+    /// [`GridError`].
+    pub fn test(
+        &mut self,
+        sides: [Side; 2],
+        suspicion: Suspicion,
+        is_thorough: bool,
+    ) -> Result<Test, GridError> {
+        let Suspicion { figure, site, entry } = suspicion;
+        let size = |own: &Self| own.rise(sides, suspicion).size(Severity::Worse);
+        let mut seen = None;
+        for (more, least) in if is_thorough { &LOOKS[..] } else { &LOOKS[..1] } {
+            if size(self) < *least {
+                return Ok(Test::Small);
+            }
+            self.grid.use_full_size(site);
+            let seen = *seen.get_or_insert(self.cases(site));
+            self.grid.run(&sides, [(site, seen + more)])?;
+            let p = p_above(&self.grid.paired(sides, site).rises(figure, entry)[seen..]);
+            if p <= LEVEL / (TESTS * LOOKS.len()) as f64 && size(self) >= 1.0 {
+                return Ok(Test::Significant);
+            }
+        }
+        Ok(if size(self) >= 1.0 { Test::Inconclusive } else { Test::Small })
+    }
+
+    /// Adds cases while a figure looks worse. That can clear it, but proves nothing against it.
+    fn settle(&mut self, suspicion: Suspicion) -> Result<Test, GridError> {
+        for (cases, _) in LOOKS {
+            self.grid.run(&self.sides, [(suspicion.site, cases)])?;
+            if self.rise(self.sides, suspicion).size(Severity::Worse) < 1.0 {
+                return Ok(Test::Small);
+            }
+        }
+        Ok(Test::Inconclusive)
+    }
+
+    /// Runs it, and returns each finding with all its cases.
+    ///
+    /// # Errors
+    /// [`GridError`].
+    pub fn findings(&mut self) -> Result<Vec<Judged>, GridError> {
+        let mut findings = Vec::new();
+        let mut all = self.run()?;
+        // A review ends with its first proof, and asks for more than one collapse.
+        for site in
+            self.sites().into_iter().filter(|site| self.grid.sites[*site].size == Size::Whole)
+        {
+            for (figure, severity) in
+                [(Figure::Collapse, Severity::Harm), (Figure::DuplicateWrites, Severity::Worse)]
+            {
+                let (suspicion, _) = self.weigh(self.sides, site, figure);
+                let rise = self.rise(self.sides, suspicion);
+                let is_known = all.iter().any(|(known, _)| *known == suspicion);
+                if rise.size(severity) >= 1.0 && !is_known && Some(figure) != self.accepted {
+                    let test =
+                        if rise.needs_no_test() { Test::Significant } else { Test::Inconclusive };
+                    all.push((suspicion, test));
+                }
+            }
+        }
+        for (suspicion, test) in all {
+            findings.push(Judged {
+                cases: self.grid.cases(self.sides[0], suspicion.site)?,
+                paired: self.grid.paired(self.sides, suspicion.site),
+                rises: vec![(self.rise(self.sides, suspicion), test == Test::Significant)],
+            });
+        }
+        Ok(findings)
+    }
+}
+
+/// Whether a change takes minutes to show under a fault.
+fn needs_time(touch: &Touch, fault: Fault) -> bool {
+    match fault {
+        Fault::Episode(EpisodeKind::Hang | EpisodeKind::Down) => touch.key.starts_with("probes."),
+        Fault::Episode(EpisodeKind::Surge) => touch.key.starts_with("autoscaler"),
+        // In a short run, a quicker release would replace more pods, and seem worse.
+        Fault::Episode(EpisodeKind::Release) => true,
+        Fault::None | Fault::Stated | Fault::Episode(_) => false,
+    }
+}

@@ -1,0 +1,433 @@
+//! Each kind of fault at each service, with its cases under several versions of the settings.
+//!
+//! **Contract.** A case is a seed whose episode falls into its site, so `hms run` repeats it in the
+//! grid's model. All versions meet the same cases.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use hms_inputs::cost::estimate;
+use hms_inputs::shell::quoted;
+use hms_inputs::{InputError, Inputs};
+use hms_machine::{Duration, Seed, ServiceId};
+use hms_scenario::model::{Episode, EpisodeKind, Scenario};
+use serde::{Serialize, Serializer};
+
+use super::cases::Cases;
+use super::judgement::{Impact, Occasion, Paired};
+use super::reach::Reach;
+use super::reading::{LONG_RUN, Reading};
+use super::size::Size;
+use super::table::{Stopped, Table};
+
+/// The measured time of an episode in a scenario that has none of its own.
+const SHORT_RUN: Duration = Duration::from_secs(60);
+/// The seeds of grids with different `--seed` begin so far apart.
+const SEED_STRIDE: u64 = 100_000;
+
+/// Fewer events take some seconds, and are not timed beforehand.
+const EVENTS_TIMED_MIN: f64 = 5e7;
+
+/// A column of the grid.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Fault {
+    /// No fault at all.
+    None,
+    /// The faults that the scenario states.
+    Stated,
+    /// An episode.
+    Episode(EpisodeKind),
+}
+
+impl Fault {
+    /// Its name in JSON: `none`, `stated`, or a key of `[episodes]`.
+    pub fn name(self) -> &'static str {
+        match self {
+            Fault::None => "none",
+            Fault::Stated => "stated",
+            Fault::Episode(kind) => kind.name(),
+        }
+    }
+
+    /// Its heading.
+    pub fn title(self) -> &'static str {
+        self.words().0
+    }
+
+    /// Such as `when a replica of cart hangs`.
+    pub fn condition(self, service: Option<&str>) -> String {
+        self.words().1.replace('_', service.unwrap_or_default())
+    }
+
+    /// What goes on in its cases.
+    pub fn occasion(self) -> Occasion {
+        match self {
+            Fault::None => Occasion::Calm,
+            Fault::Episode(EpisodeKind::Release) => Occasion::Release,
+            Fault::Stated | Fault::Episode(_) => Occasion::Fault,
+        }
+    }
+
+    fn words(self) -> (&'static str, &'static str) {
+        match self {
+            Fault::None => ("no fault", "without any fault"),
+            Fault::Stated => ("stated faults", "under the scenario's own faults"),
+            Fault::Episode(kind) => match kind {
+                EpisodeKind::Down => ("replica down", "when a replica of _ is down"),
+                EpisodeKind::Hang => ("replica hangs", "when a replica of _ hangs"),
+                EpisodeKind::Gray => ("replica fails", "when a replica of _ returns errors"),
+                EpisodeKind::SlowReplica => ("replica slow", "when a replica of _ is slow"),
+                EpisodeKind::SlowService => ("all slow", "when _ is slow"),
+                EpisodeKind::Errors => ("calls fail", "when some calls to _ fail"),
+                EpisodeKind::Stuck => ("calls stuck", "when some calls to _ get stuck"),
+                EpisodeKind::Surge => ("load surge", "when the load surges"),
+                EpisodeKind::Release => ("new version", "when _ gets a new version"),
+                EpisodeKind::Pair => ("two faults", "when two faults overlap"),
+            },
+        }
+    }
+}
+
+impl Serialize for Fault {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.name())
+    }
+}
+
+/// Why a grid has no result.
+#[derive(Debug, thiserror::Error)]
+pub enum GridError {
+    /// A version of the model is not valid.
+    #[error(transparent)]
+    Model(#[from] InputError),
+    /// A trial has failed.
+    #[error("a trial failed: {0}")]
+    Trial(String),
+    /// The caller has stopped it.
+    #[error(transparent)]
+    Stopped(#[from] Stopped),
+}
+
+/// A version of the settings.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Side(usize);
+
+/// Values of the scenario, as `--set` takes them.
+type Sets = Vec<(String, String)>;
+
+/// One kind of fault at one service.
+#[derive(Debug)]
+pub struct Site {
+    /// `None` for the whole system.
+    pub service: Option<String>,
+    /// The kind.
+    pub fault: Fault,
+    /// Whether its runs are made longer. Set it before the first trial.
+    pub is_long: bool,
+    /// Less than whole while the site of a large model is only screened.
+    pub size: Size,
+    seeds: Vec<Seed>,
+}
+
+impl Site {
+    /// Such as `when a replica of cart hangs`.
+    pub fn condition(&self) -> String {
+        self.fault.condition(self.service.as_deref())
+    }
+}
+
+/// The sites of a model, and their trials so far.
+pub struct Grid<'a> {
+    table: &'a Table<'a>,
+    pub(super) reach: Reach,
+    /// The part of the model that is within reach.
+    pub model: Inputs,
+    /// The first has no fault.
+    pub sites: Vec<Site>,
+    /// The trials so far.
+    pub trials: usize,
+    positions: BTreeMap<(Fault, Option<ServiceId>), usize>,
+    /// The scenario that tells the episode of a seed.
+    episodes: Arc<Scenario>,
+    next_seed: u64,
+    sides: Vec<Inputs>,
+    /// The model with some values, which most sides share.
+    variants: BTreeMap<Sets, Inputs>,
+    inputs: BTreeMap<(Side, Sets), Inputs>,
+    readings: BTreeMap<(Side, usize), Vec<Reading>>,
+}
+
+/// What makes a model run one column of the grid. It is the same for all kinds of episode.
+fn sets(model: &Inputs, fault: Fault, is_long: bool) -> Sets {
+    let Scenario { faults, swarm, episodes, run, .. } = &**model.stated_scenario();
+    let mut sets = Sets::new();
+    let mut set = |path: &str, value: &str| sets.push((path.to_owned(), value.to_owned()));
+    if let Fault::Episode(_) = fault {
+        let has_pods = model.stack().probes.enabled;
+        let usual = |kind| f64::from(kind != EpisodeKind::Release || has_pods);
+        let rate = |kind| episodes.as_ref().map_or(usual(kind), |own| own.rate(kind));
+        let kinds = Vec::from_iter(EpisodeKind::ALL.into_iter().filter(|kind| rate(*kind) > 0.0));
+        // A rare kind needs as many cases as any other.
+        if episodes.is_none() || kinds.iter().any(|kind| rate(*kind) != rate(kinds[0])) {
+            let rates = Vec::from_iter(kinds.iter().map(|kind| format!("{}=1", kind.name())));
+            set("episodes", &format!("{{{}}}", rates.join(",")));
+        }
+    } else if episodes.is_some() {
+        set("episodes", "");
+    }
+    if fault == Fault::Stated {
+        return sets;
+    }
+    if !faults.is_empty() {
+        set("fault", "");
+    }
+    if swarm.is_some() {
+        set("swarm", "");
+    }
+    let own = run.duration.saturating_sub(run.warmup);
+    let usual = if episodes.is_some() { own } else { own.min(SHORT_RUN) };
+    let measured = if is_long { usual.max(LONG_RUN) } else { usual };
+    if measured != own {
+        set("run.duration", &format!("{}s", (run.warmup + measured).as_secs_f64()));
+    }
+    sets
+}
+
+/// The column of an episode, and its service unless it concerns the whole system.
+pub(super) fn key_of(episode: &Episode) -> (Fault, Option<ServiceId>) {
+    (Fault::Episode(episode.kind), episode.service.filter(|_| episode.kind != EpisodeKind::Pair))
+}
+
+impl<'a> Grid<'a> {
+    /// The sites of a model that are within a reach, which has users.
+    ///
+    /// # Errors
+    /// [`GridError::Model`].
+    pub fn new(table: &'a Table<'a>, model: &Inputs, reach: Reach) -> Result<Self, GridError> {
+        let model = reach.narrow(model)?;
+        let stated = Arc::clone(model.stated_scenario());
+        let sets = sets(&model, Fault::Episode(EpisodeKind::Down), false);
+        let with_episodes = model.with_values(&sets)?;
+        let scenario = Arc::clone(with_episodes.stated_scenario());
+        let episodes = scenario.episodes.as_ref().expect("they were set");
+        let mut keys = vec![(Fault::None, None)];
+        if !stated.faults.is_empty() || stated.swarm.is_some() {
+            keys.push((Fault::Stated, None));
+        }
+        for kind in EpisodeKind::ALL.into_iter().filter(|kind| episodes.rate(*kind) > 0.0) {
+            let fault = Fault::Episode(kind);
+            if matches!(kind, EpisodeKind::Surge | EpisodeKind::Pair) {
+                keys.push((fault, None));
+            } else {
+                keys.extend(episodes.targets(kind).iter().map(|service| (fault, Some(*service))));
+            }
+        }
+        keys.sort_by_key(|(fault, service)| (*service, *fault));
+        let screening = Size::for_screening(&with_episodes);
+        let site = |&(fault, service): &(Fault, Option<ServiceId>)| Site {
+            service: service.map(|id| stated.services[id.index()].name.clone()),
+            fault,
+            is_long: false,
+            // Limits do not scale exactly, and one that is too low shows here.
+            size: if fault == Fault::None { Size::Whole } else { screening },
+            seeds: Vec::new(),
+        };
+        Ok(Grid {
+            table,
+            reach,
+            sites: keys.iter().map(site).collect(),
+            trials: 0,
+            positions: keys.into_iter().zip(0..).collect(),
+            episodes: scenario,
+            next_seed: model.seed().0.wrapping_mul(SEED_STRIDE),
+            model,
+            sides: Vec::new(),
+            variants: BTreeMap::from([(sets, with_episodes)]),
+            inputs: BTreeMap::new(),
+            readings: BTreeMap::new(),
+        })
+    }
+
+    /// Adds a version of the whole model.
+    ///
+    /// # Errors
+    /// [`GridError::Model`].
+    pub fn side(&mut self, version: &Inputs) -> Result<Side, GridError> {
+        self.sides.push(self.reach.narrow(version)?);
+        Ok(Side(self.sides.len() - 1))
+    }
+
+    /// The names of its entries.
+    pub fn entries(&self) -> Vec<&str> {
+        let scenario = self.model.scenario();
+        let entries = hms_trial::entries(scenario).into_iter();
+        entries.map(|entry| scenario.services[entry.index()].name.as_str()).collect()
+    }
+
+    /// About how long so many short runs take on this machine: some at the size of the screening,
+    /// and some at full size. `None` if the model is so small that they take seconds.
+    pub fn time_of(&self, screened: usize, whole: usize) -> Option<std::time::Duration> {
+        let size = self.sites.last()?.size;
+        let in_whole_runs = whole as f64 + screened as f64 / f64::from(size.divisor());
+        if estimate(&self.model).events * in_whole_runs < EVENTS_TIMED_MIN {
+            return None;
+        }
+        let of_whole = Size::Whole.seconds_of_run(&self.model);
+        let of_screened =
+            if size == Size::Whole { of_whole } else { size.seconds_of_run(&self.model) };
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        let seconds = screened as f64 * of_screened + whole as f64 * of_whole;
+        std::time::Duration::try_from_secs_f64(
+            seconds / cores.min(self.table.runner().threads()) as f64,
+        )
+        .ok()
+    }
+
+    /// The position of a site; `None` if the grid lacks it.
+    pub fn position(&self, fault: Fault, service: Option<&str>) -> Option<usize> {
+        self.sites.iter().position(|site| site.fault == fault && site.service.as_deref() == service)
+    }
+
+    fn sets_of(&self, site: usize) -> Sets {
+        sets(&self.model, self.sites[site].fault, self.sites[site].is_long)
+    }
+
+    /// What a side runs at a site.
+    ///
+    /// # Errors
+    /// [`GridError::Model`].
+    pub fn inputs(&mut self, side: Side, site: usize) -> Result<&Inputs, GridError> {
+        let key = (side, self.sets_of(site));
+        if !self.inputs.contains_key(&key) {
+            let version = &self.sides[side.0];
+            let inputs = if version.scenario_text() != self.model.scenario_text() {
+                version.with_values(&key.1)?
+            } else {
+                if !self.variants.contains_key(&key.1) {
+                    self.variants.insert(key.1.clone(), self.model.with_values(&key.1)?);
+                }
+                self.variants[&key.1].with_stack(version.stack().clone())
+            };
+            self.inputs.insert(key.clone(), inputs);
+        }
+        Ok(&self.inputs[&key])
+    }
+
+    /// Deals seeds to their sites until this one has so many.
+    fn find_seeds(&mut self, site: usize, cases: usize) {
+        while self.sites[site].seeds.len() < cases {
+            let seed = Seed(self.next_seed);
+            self.next_seed = self.next_seed.wrapping_add(1);
+            let episode = self.episodes.episode(seed).expect("it has episodes");
+            let keys = [key_of(&episode), (Fault::None, None), (Fault::Stated, None)];
+            for position in keys.iter().filter_map(|key| self.positions.get(key)) {
+                self.sites[*position].seeds.push(seed);
+            }
+        }
+    }
+
+    /// Runs the first so many cases of some sites under each of the sides.
+    ///
+    /// # Errors
+    /// [`GridError`].
+    pub fn run(
+        &mut self,
+        sides: &[Side],
+        wanted: impl IntoIterator<Item = (usize, usize)>,
+    ) -> Result<(), GridError> {
+        let mut open = Vec::new();
+        for (site, cases) in BTreeMap::from_iter(wanted) {
+            self.find_seeds(site, cases);
+            for &side in sides {
+                for case in self.readings(side, site).len()..cases {
+                    let seed = self.sites[site].seeds[case];
+                    open.push((side, site, self.inputs(side, site)?.with_seed(seed)));
+                }
+            }
+        }
+        let runs = open.iter().map(|(_, site, inputs)| (inputs, self.sites[*site].size));
+        let readings = self.table.read_mixed(&Vec::from_iter(runs))?;
+        self.trials += open.len();
+        for ((side, site, _), reading) in open.into_iter().zip(readings) {
+            // A trial that fails only with a change counts as if all requests had failed.
+            let of_first = self.readings(Side(0), site).get(self.readings(side, site).len());
+
+            let reading = reading.or_else(|why| {
+                of_first.map(Reading::with_only_errors).ok_or(GridError::Trial(why))
+            })?;
+            self.readings.entry((side, site)).or_default().push(reading);
+        }
+        Ok(())
+    }
+
+    /// The trials so far, in the order of the cases.
+    pub fn readings(&self, side: Side, site: usize) -> &[Reading] {
+        self.readings.get(&(side, site)).map_or(&[], Vec::as_slice)
+    }
+
+    /// What they have done to the users.
+    pub fn impacts(&self, side: Side, site: usize) -> Vec<Arc<Impact>> {
+        self.readings(side, site).iter().map(|reading| Arc::clone(&reading.impact)).collect()
+    }
+
+    /// Two sides in the cases that both have met.
+    pub fn paired(&self, [before, after]: [Side; 2], site: usize) -> Paired {
+        let occasion = self.sites[site].fault.occasion();
+        Paired::new(occasion, self.impacts(before, site), self.impacts(after, site))
+    }
+
+    /// The cases that a side has met at a site.
+    pub(super) fn cases(&mut self, side: Side, site: usize) -> Result<Cases, GridError> {
+        let baseline = self.inputs(side, site)?.clone();
+        let count = self.readings(side, site).len();
+        let site = &self.sites[site];
+        Ok(Cases {
+            baseline,
+            seeds: site.seeds[..count].to_vec(),
+            size: site.size,
+            occasion: site.fault.occasion(),
+            condition: site.condition(),
+        })
+    }
+
+    /// Whether sites are screened with fewer requests.
+    pub(super) fn is_large(&self) -> bool {
+        self.sites.iter().any(|site| site.size != Size::Whole)
+    }
+
+    /// Ends the screening of a site: it begins again, with new cases and all requests.
+    pub fn use_full_size(&mut self, position: usize) {
+        let site = &mut self.sites[position];
+        if site.size != Size::Whole {
+            site.size = Size::Whole;
+            site.seeds.clear();
+            self.readings.retain(|(_, own), _| *own != position);
+        }
+    }
+
+    /// The seed of a case.
+    pub fn seed(&self, site: usize, case: usize) -> Seed {
+        self.sites[site].seeds[case]
+    }
+
+    /// The episode of a case that has run, if it has one.
+    pub fn episode(&self, side: Side, site: usize, case: usize) -> Option<Episode> {
+        self.inputs[&(side, self.sets_of(site))].scenario().episode(self.seed(site, case))
+    }
+
+    /// The arguments of `hms run` that select a case.
+    pub fn arguments(&self, site: usize, case: usize) -> String {
+        let mut text = format!("--seed {}", self.seed(site, case).0);
+        for (path, value) in self.sets_of(site) {
+            text += &format!(" --set {}", quoted(format!("{path}={value}")));
+        }
+        text
+    }
+}
+
+/// The items by descending score; equal ones keep their order.
+pub fn ranked<T>(items: impl IntoIterator<Item = T>, score: impl Fn(&T) -> f64) -> Vec<T> {
+    let mut scored = Vec::from_iter(items.into_iter().map(|item| (score(&item), item)));
+    scored.sort_by(|first, second| second.0.total_cmp(&first.0));
+    scored.into_iter().map(|(_, item)| item).collect()
+}

@@ -1,0 +1,432 @@
+//! When one configuration is *worse* than another, when it does *harm*, and what a *collapse* is.
+//!
+//! Each is judged for one entry of the system and one kind of case, so neither a gain elsewhere nor
+//! the users of other services hide it. `docs/judgement.md` has the table.
+
+use std::sync::Arc;
+
+use hms_machine::format::compact;
+use hms_trial::Entry;
+use serde::{Deserialize, Serialize};
+
+use super::difference::p_above;
+use crate::units::{percent, time_text};
+
+/// A rate is worse if it rises by this share of itself,
+const RISE: f64 = 0.25;
+/// and by this much: errors in everyday operation, errors under a fault, and duplicate writes.
+const EVERYDAY_ERRORS: f64 = 0.001;
+const FAULT_ERRORS: f64 = 0.005;
+const DUPLICATES: f64 = 0.0005;
+/// Latency is worse from these factors on.
+const EVERYDAY_SLOWDOWN: f64 = 1.5;
+const FAULT_SLOWDOWN: f64 = 2.0;
+/// Users do not notice so many seconds, so they are added to both sides of that factor.
+const UNNOTICED: f64 = 0.02;
+/// Collapses and lost replicas are worse in this share of the cases.
+const CASE_SHARE: f64 = 0.15;
+
+/// Errors do harm if they double, and rise by this much.
+const HARMFUL_ERRORS: f64 = 0.03;
+/// The same number of duplicate writes varies by this share with the requests that have ended.
+const SAME_DUPLICATES: f64 = 0.01;
+
+/// A run has collapsed if more than this share of its last requests fail.
+const COLLAPSED: f64 = 0.5;
+/// A collapse is new if the other run has not collapsed, and fails so much fewer of them.
+const COLLAPSE_GAP: f64 = 0.4;
+
+/// What one trial has done to the users.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Impact {
+    /// In the order of [`hms_trial::entries`].
+    pub entries: Vec<Entry>,
+    /// The replicas that are not ready minutes after the fault; 0 in a shorter run.
+    pub lost_replicas: f64,
+}
+
+impl Impact {
+    /// What a trial that has failed counts as: all requests to the same entries fail.
+    pub(super) fn with_only_errors(&self) -> Impact {
+        let failed = |entry: &Entry| Entry { error_rate: 1.0, late_error_rate: 1.0, ..*entry };
+        Impact { entries: self.entries.iter().map(failed).collect(), ..*self }
+    }
+
+    /// Whether most requests to every entry still fail at the end.
+    pub fn has_collapsed(&self) -> bool {
+        self.entries.iter().all(|entry| entry.late_error_rate > COLLAPSED)
+    }
+
+    /// By how much the error rate is beyond what is worse than in another run of the same case, on
+    /// average over the entries.
+    pub fn errors_beyond(&self, other: &Impact) -> f64 {
+        let mut sum = 0.0;
+        for (other, own) in other.entries.iter().zip(&self.entries) {
+            let allowed = Figure::Errors.worse_from(Occasion::Fault, other.error_rate);
+            sum += (own.error_rate - other.error_rate - allowed).max(0.0);
+        }
+        sum / self.entries.len().max(1) as f64
+    }
+
+    /// The most serious figure in which this one run does harm, compared with another of the same
+    /// case. Unless it is a collapse, that is only a suspicion.
+    pub fn harm_unlike(&self, other: &Impact) -> Option<Figure> {
+        [Figure::Collapse, Figure::Errors].into_iter().find(|figure| {
+            (0..self.entries.len()).any(|entry| {
+                figure.rise(other, self, entry) >= figure.harm_from(figure.of(other, entry), 1)
+            })
+        })
+    }
+
+    /// Whether an entry has collapsed that has not in another run of the same case.
+    pub fn collapses_unlike(&self, other: &Impact) -> bool {
+        let mut pairs = other.entries.iter().zip(&self.entries);
+        pairs.any(|(other, own)| is_new_collapse(other.late_error_rate, own.late_error_rate))
+    }
+}
+
+/// Whether the second of two error rates shows a collapse, and the first does not.
+pub(super) fn is_new_collapse(before: f64, after: f64) -> bool {
+    after > COLLAPSED && before <= COLLAPSED && after - before > COLLAPSE_GAP
+}
+
+/// What goes on in a kind of case. Less is tolerated in everyday operation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Occasion {
+    /// Nothing.
+    Calm,
+    /// A release.
+    Release,
+    /// A fault, or unusual load.
+    Fault,
+}
+
+/// How bad a difference is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Severity {
+    /// It fails a review, and a search shows it.
+    Worse,
+    /// A search does not recommend it.
+    Harm,
+}
+
+/// A way in which users suffer, the most serious first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Figure {
+    /// The share of the cases in which most requests still fail at the end.
+    Collapse,
+    /// The error rate.
+    Errors,
+    /// The share of the requests for which a write is executed twice.
+    DuplicateWrites,
+    /// The 95th percentile of the latency, in seconds.
+    Latency,
+    /// The replicas that are not ready minutes after the fault.
+    LostReplicas,
+}
+
+impl Figure {
+    /// All of them, in their order.
+    pub const ALL: [Figure; 5] = [
+        Figure::Collapse,
+        Figure::Errors,
+        Figure::DuplicateWrites,
+        Figure::Latency,
+        Figure::LostReplicas,
+    ];
+
+    /// Whether each entry has its own value.
+    pub fn is_of_entry(self) -> bool {
+        self != Figure::LostReplicas
+    }
+
+    /// Its value in one trial, for the entry at this position.
+    pub fn of(self, impact: &Impact, entry: usize) -> f64 {
+        let entry = &impact.entries[entry];
+        match self {
+            Figure::Collapse => f64::from(entry.late_error_rate > COLLAPSED),
+            Figure::Errors => entry.error_rate,
+            Figure::DuplicateWrites => entry.duplicate_writes,
+            Figure::Latency => entry.latency_p95,
+            Figure::LostReplicas => impact.lost_replicas,
+        }
+    }
+
+    /// Its mean over some trials; 0 without any.
+    pub fn mean(self, impacts: &[Arc<Impact>], entry: usize) -> f64 {
+        let sum: f64 = impacts.iter().map(|impact| self.of(impact, entry)).sum();
+        sum / impacts.len().max(1) as f64
+    }
+
+    /// By how much the second trial is worse. Swapping them only changes the sign.
+    fn rise(self, before: &Impact, after: &Impact, entry: usize) -> f64 {
+        let old = &before.entries[entry];
+        let new = &after.entries[entry];
+        match self {
+            Figure::Collapse => {
+                let is_new = is_new_collapse(old.late_error_rate, new.late_error_rate);
+                let is_cured = is_new_collapse(new.late_error_rate, old.late_error_rate);
+                f64::from(is_new) - f64::from(is_cured)
+            }
+            // A rescued request is slow, and a failed one counts with its deadline. So latency has
+            // changed only as far as both figures agree.
+            Figure::Latency => {
+                let of_successes = slowdown(old.latency_p95, new.latency_p95);
+                let of_all = slowdown(old.latency_all_p95, new.latency_all_p95);
+                of_successes.min(of_all).max(0.0) + of_successes.max(of_all).min(0.0)
+            }
+            Figure::Errors | Figure::DuplicateWrites | Figure::LostReplicas => {
+                self.of(after, entry) - self.of(before, entry)
+            }
+        }
+    }
+
+    /// The least mean rise that is worse, from a baseline with this mean.
+    pub fn worse_from(self, occasion: Occasion, before: f64) -> f64 {
+        match (self, occasion) {
+            (Figure::Errors, Occasion::Fault) => FAULT_ERRORS.max(RISE * before.min(1.0 - before)),
+            // A release that already loses a few requests loses some more with any other pace.
+            (Figure::Errors, _) => before.clamp(EVERYDAY_ERRORS, FAULT_ERRORS).max(RISE * before),
+            (Figure::DuplicateWrites, _) => DUPLICATES.max(RISE * before),
+            (Figure::Latency, Occasion::Calm) => EVERYDAY_SLOWDOWN.ln(),
+            (Figure::Latency, _) => FAULT_SLOWDOWN.ln(),
+            // Without a fault, there is nothing to recover from.
+            (Figure::Collapse, Occasion::Calm) => f64::INFINITY,
+            (Figure::Collapse | Figure::LostReplicas, _) => CASE_SHARE,
+        }
+    }
+
+    /// The least mean rise over so many cases that is harm.
+    fn harm_from(self, before: f64, cases: usize) -> f64 {
+        match self {
+            Figure::Collapse => 0.5 / cases.max(1) as f64,
+            Figure::Errors => HARMFUL_ERRORS.max(before),
+            Figure::DuplicateWrites => (SAME_DUPLICATES * before).max(f64::EPSILON),
+            Figure::Latency | Figure::LostReplicas => f64::INFINITY,
+        }
+    }
+
+    /// Its name in a sentence.
+    pub fn phrase(self) -> &'static str {
+        match self {
+            Figure::Collapse => "cases still down at the end",
+            Figure::Errors => "error rate",
+            Figure::DuplicateWrites => "requests with a duplicate write",
+            Figure::Latency => "latency p95",
+            Figure::LostReplicas => "replicas missing at the end",
+        }
+    }
+
+    /// A value with its unit.
+    pub fn text(self, value: f64) -> String {
+        match self {
+            Figure::Collapse | Figure::Errors | Figure::DuplicateWrites => percent(value),
+            Figure::Latency => time_text(value),
+            Figure::LostReplicas => compact(value),
+        }
+    }
+}
+
+/// The logarithm of the factor by which users wait longer.
+fn slowdown(before: f64, after: f64) -> f64 {
+    ((after + UNNOTICED) / (before + UNNOTICED)).ln()
+}
+
+/// Two configurations in the same cases of one kind.
+#[derive(Clone, Debug)]
+pub struct Paired {
+    occasion: Occasion,
+    before: Vec<Arc<Impact>>,
+    after: Vec<Arc<Impact>>,
+}
+
+/// The mean change of one figure at one entry.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Rise {
+    /// The figure.
+    pub figure: Figure,
+    /// The position of the entry.
+    pub entry: usize,
+    /// The mean of the first configuration.
+    pub before: f64,
+    /// That of the second.
+    pub after: f64,
+    /// By how much the second is worse, on the scale of the thresholds.
+    pub by: f64,
+    worse_from: f64,
+    harm_from: f64,
+}
+
+impl Rise {
+    /// The rise as a multiple of a threshold, which it reaches with 1.
+    pub fn size(&self, severity: Severity) -> f64 {
+        match severity {
+            Severity::Worse => self.by / self.worse_from,
+            Severity::Harm => self.by / self.harm_from,
+        }
+    }
+
+    /// The highest threshold that it reaches.
+    pub fn severity(&self) -> Option<Severity> {
+        [Severity::Harm, Severity::Worse].into_iter().find(|severity| self.size(*severity) >= 1.0)
+    }
+
+    /// Whether one case is proof enough: a collapse, or a duplicate write where there was none.
+    pub fn needs_no_test(&self) -> bool {
+        self.figure == Figure::Collapse
+            || (self.figure == Figure::DuplicateWrites && self.before == 0.0)
+    }
+}
+
+impl Paired {
+    /// Pairs the trials in their order, as far as both sides have any.
+    pub fn new(
+        occasion: Occasion,
+        before: impl IntoIterator<Item = Arc<Impact>>,
+        after: impl IntoIterator<Item = Arc<Impact>>,
+    ) -> Paired {
+        let (before, after) = before.into_iter().zip(after).unzip();
+        Paired { occasion, before, after }
+    }
+
+    /// The same for trials that may have failed. A case is left out if the first has no result, and
+    /// all requests count as failed if only the second has none.
+    pub fn of_trials(
+        occasion: Occasion,
+        pairs: impl Iterator<Item = (Option<Arc<Impact>>, Option<Arc<Impact>>)>,
+    ) -> Paired {
+        let mut paired = Paired { occasion, before: Vec::new(), after: Vec::new() };
+        for (before, after) in pairs {
+            let Some(before) = before else { continue };
+            paired.after.push(after.unwrap_or_else(|| Arc::new(before.with_only_errors())));
+            paired.before.push(before);
+        }
+        paired
+    }
+
+    /// The number of cases.
+    pub fn cases(&self) -> usize {
+        self.before.len()
+    }
+
+    /// By how much the second is worse in each case.
+    pub fn rises(&self, figure: Figure, entry: usize) -> Vec<f64> {
+        let pairs = self.before.iter().zip(&self.after);
+        pairs.map(|(before, after)| figure.rise(before, after, entry)).collect()
+    }
+
+    /// Their mean.
+    pub fn rise(&self, figure: Figure, entry: usize) -> Rise {
+        let before = figure.mean(&self.before, entry);
+        Rise {
+            figure,
+            entry,
+            before,
+            after: figure.mean(&self.after, entry),
+            by: self.rises(figure, entry).iter().sum::<f64>() / self.cases().max(1) as f64,
+            worse_from: figure.worse_from(self.occasion, before),
+            harm_from: figure.harm_from(before, self.cases()),
+        }
+    }
+
+    /// The rise at the entry that suffers most.
+    pub fn worst(&self, figure: Figure) -> Rise {
+        let entries = self.before.first().map_or(0, |impact| impact.entries.len());
+        let mut worst = self.rise(figure, 0);
+        for rise in (1..entries).map(|entry| self.rise(figure, entry)) {
+            let badness = |rise: &Rise| (rise.severity(), rise.size(Severity::Worse));
+            if badness(&rise) > badness(&worst) {
+                worst = rise;
+            }
+        }
+        worst
+    }
+
+    /// The probability of such a rise if there were none, one-sided.
+    pub fn p(&self, rise: &Rise) -> f64 {
+        p_above(&self.rises(rise.figure, rise.entry))
+    }
+
+    /// A measure for searches: the errors beyond what is worse, plus the share of new collapses.
+    pub fn excess(&self) -> f64 {
+        let errors = self.worst(Figure::Errors);
+        (errors.by - errors.worse_from).max(0.0) + self.worst(Figure::Collapse).by.max(0.0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The severity of a figure, from one case with these entries on each side.
+    fn severity(
+        occasion: Occasion,
+        figure: Figure,
+        before: &[Entry],
+        after: &[Entry],
+    ) -> Option<Severity> {
+        let trial = |entries: &[Entry]| {
+            [Arc::new(Impact { entries: entries.to_vec(), lost_replicas: 0.0 })]
+        };
+        Paired::new(occasion, trial(before), trial(after)).worst(figure).severity()
+    }
+
+    fn failing(error_rate: f64) -> Entry {
+        Entry { error_rate, ..Entry::default() }
+    }
+
+    #[test]
+    fn errors_are_worse_from_a_quarter_more_and_harm_once_they_double_and_rise_by_three_points() {
+        for (occasion, before, after, expected) in [
+            (Occasion::Fault, 0.0, 0.004, None),
+            (Occasion::Release, 0.0, 0.004, Some(Severity::Worse)),
+            (Occasion::Fault, 0.0011, 0.008, Some(Severity::Worse)),
+            (Occasion::Fault, 0.10, 0.12, None),
+            (Occasion::Fault, 0.10, 0.19, Some(Severity::Worse)),
+            (Occasion::Fault, 0.10, 0.21, Some(Severity::Harm)),
+            (Occasion::Fault, 0.01, 0.039, Some(Severity::Worse)),
+            (Occasion::Fault, 0.01, 0.041, Some(Severity::Harm)),
+        ] {
+            let found = severity(occasion, Figure::Errors, &[failing(before)], &[failing(after)]);
+            assert_eq!(found, expected, "{before} → {after}");
+        }
+    }
+
+    #[test]
+    fn a_gain_at_one_entry_hides_no_harm_at_another() {
+        let before = [failing(0.5), failing(0.0)];
+        let after = [failing(0.0), failing(0.05)];
+        let found = severity(Occasion::Fault, Figure::Errors, &before, &after);
+        assert_eq!(found, Some(Severity::Harm));
+    }
+
+    #[test]
+    fn one_new_collapse_is_harm_unless_another_of_its_kind_is_cured() {
+        let severity = |before: &[f64], after: &[f64]| {
+            let trial = |late_error_rate: &f64| {
+                let entries = vec![Entry { late_error_rate: *late_error_rate, ..Entry::default() }];
+                Arc::new(Impact { entries, lost_replicas: 0.0 })
+            };
+            let paired =
+                Paired::new(Occasion::Fault, before.iter().map(trial), after.iter().map(trial));
+            paired.worst(Figure::Collapse).severity()
+        };
+        let mut one_in_twenty = [0.0; 20];
+        one_in_twenty[3] = 0.9;
+        assert_eq!(severity(&[0.0; 20], &one_in_twenty), Some(Severity::Harm));
+        assert_eq!(severity(&[1.0, 0.0], &[0.0, 1.0]), None);
+        assert_eq!(severity(&[0.45], &[0.55]), None, "both runs end about equally badly");
+    }
+
+    #[test]
+    fn serving_the_slow_requests_that_the_baseline_fails_is_not_slower() {
+        let failing = Entry { latency_p95: 0.01, latency_all_p95: 5.0, ..Entry::default() };
+        let rescuing = Entry { latency_p95: 1.0, latency_all_p95: 1.0, ..Entry::default() };
+        let slow = Entry { latency_p95: 11.0, latency_all_p95: 11.0, ..Entry::default() };
+        assert_eq!(severity(Occasion::Fault, Figure::Latency, &[failing], &[rescuing]), None);
+        let found = severity(Occasion::Fault, Figure::Latency, &[failing], &[slow]);
+        assert_eq!(found, Some(Severity::Worse));
+    }
+}

@@ -1,0 +1,40 @@
+//! The table of outcomes: how does this configuration fare in that case?
+//!
+//! A *case* is a scenario with a seed, and a *row* is a configuration. The risk map is the
+//! baseline's row. A review adds one row, a search many, and a stress test adds cases.
+//!
+//! | module | job |
+//! |---|---|
+//! | `table`, `size`, `remote`, `idle` | runs each trial once: at some size, here or on workers |
+//! | `reading` | what is kept of a trial |
+//! | `judgement` | *worse*, *harm* and *collapse*, for each entry of the system |
+//! | `difference` | the paired test, and the interval that belongs to it |
+//! | `cases` | some cases of one kind, on which two rows are compared until the answer is clear |
+//! | `seeds`, `grid` | the cases of episodes: a fair sample of all, or those of each fault and service |
+//! | `reach`, `examination` | the part of a system that a change reaches, and the search for what it makes worse |
+//!
+//! **Contract.** No other module knows a threshold for worse or harm, or a test of significance.
+//! Results depend neither on threads and workers, nor on what the cache holds.
+
+mod cases;
+pub mod difference;
+mod examination;
+mod grid;
+mod idle;
+mod judgement;
+mod reach;
+mod reading;
+mod remote;
+pub mod seeds;
+mod size;
+mod table;
+
+pub use cases::{Cases, Judged, Setback};
+pub use examination::{Examination, Suspicion, Test};
+pub use grid::{Fault, Grid, GridError, Side, Site, ranked};
+pub use judgement::{Figure, Impact, Occasion, Paired, Rise, Severity};
+pub use reach::{Reach, Touch};
+pub use reading::{FALLBACK_PRICE, Reading};
+pub use remote::{Workers, run_job};
+pub use size::Size;
+pub use table::{Stopped, Table};

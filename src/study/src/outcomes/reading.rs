@@ -1,0 +1,193 @@
+//! What the table keeps of a trial: its objectives, what it did to the users of each entry, and
+//! where and why calls failed.
+
+use std::sync::Arc;
+
+use hms_inputs::Inputs;
+use hms_machine::{Duration, Instant, Reason, ServiceId};
+use hms_scenario::model::Scenario;
+use hms_settings::Symptom;
+use hms_sim::world::Stage;
+use hms_trial::scaled::Scale;
+use hms_trial::{Entry, Outcome, Restoration, SeriesRow};
+
+use super::judgement::Impact;
+use super::size::Size;
+use crate::objectives::place;
+use crate::trials::{self, Measured, Step};
+
+/// The share of an error that a fallback response counts as.
+pub const FALLBACK_PRICE: f64 = 0.1;
+/// Probes, autoscalers and releases take about a minute. In so long a run, they have the time.
+pub(super) const LONG_RUN: Duration = Duration::from_secs(240);
+/// Values for each service: failed requests and failed attempts by symptom, and the response time.
+const PER_SERVICE: usize = 2 * Symptom::COUNT + 1;
+/// The most points of a curve.
+const POINTS: usize = 64;
+
+type Values = Vec<Option<f64>>;
+
+/// The figures of one trial.
+#[derive(Clone, Debug)]
+pub struct Reading {
+    /// In the order of [`hms_trial::DEFINITIONS`].
+    pub objectives: Values,
+    /// What it has done to the users.
+    pub impact: Arc<Impact>,
+    /// The values of the scenario's SLOs.
+    pub slos: Values,
+    /// The length of the run.
+    pub seconds: f64,
+    services: Vec<f64>,
+    /// Seconds and error rate in turn.
+    curve: Vec<f64>,
+    faults: Values,
+}
+
+impl Reading {
+    /// Its key in the cache.
+    pub(super) fn id(inputs: &Inputs, size: Size) -> String {
+        let text = format!("reading 4 of {} at {size:?}", inputs.run_id());
+        blake3::hash(text.as_bytes()).to_hex()[..32].into()
+    }
+
+    /// Runs a trial, and returns its values as the cache stores them: several lists, each after its
+    /// length. `None` if `watch` stopped it.
+    pub(super) fn measure(
+        inputs: &Inputs,
+        size: Size,
+        watch: &(dyn Fn(Step) -> bool + Sync),
+    ) -> Option<Measured> {
+        let (trial, scale) = size.trial(inputs);
+        let scenario = &trial.scenario;
+        trials::run_and_read(&trial, watch, |outcome| {
+            let entries = scale.entries(scenario, outcome).into_iter().flat_map(Entry::to_values);
+            let services = of_services(scenario, outcome, &scale).into_iter().flatten();
+            let faults = outcome.restorations(&scenario.run).flat_map(|fault| fault.to_values());
+            let lists: [Values; 7] = [
+                scale.objectives(outcome).collect(),
+                entries.map(Some).collect(),
+                vec![Some(lost_replicas(scenario, outcome))],
+                outcome.slos.clone(),
+                services.map(Some).collect(),
+                curve(scenario, outcome).into_iter().flatten().map(Some).collect(),
+                faults.collect(),
+            ];
+            lists.iter().flat_map(|list| [&[Some(list.len() as f64)], &list[..]].concat()).collect()
+        })
+    }
+
+    /// Reads the values of [`Reading::measure`].
+    pub(super) fn new(values: Values, scenario: &Scenario) -> Reading {
+        let mut values = values.into_iter();
+        let mut next_list = || -> Values {
+            let length = values.next().flatten().expect("each list follows its length");
+            values.by_ref().take(length as usize).collect()
+        };
+        let numbers = |list: Values| Vec::from_iter(list.into_iter().flatten());
+        let objectives = next_list();
+        let entries = numbers(next_list()).chunks(Entry::VALUES).map(Entry::from_values).collect();
+        let lost_replicas = numbers(next_list())[0];
+        Reading {
+            objectives,
+            impact: Arc::new(Impact { entries, lost_replicas }),
+            slos: next_list(),
+            services: numbers(next_list()),
+            curve: numbers(next_list()),
+            faults: next_list(),
+            seconds: scenario.run.duration.as_secs_f64(),
+        }
+    }
+
+    /// What the same case counts as with a stack whose trial has failed.
+    pub(super) fn with_only_errors(&self) -> Reading {
+        Reading { impact: Arc::new(self.impact.with_only_errors()), ..self.clone() }
+    }
+
+    /// Failed requests / requests, of all users together.
+    pub fn error_rate(&self) -> f64 {
+        self.objectives[place("client_loss").expect("the objective is defined")].unwrap_or(0.0)
+    }
+
+    /// The requests of all users.
+    pub fn requests(&self) -> f64 {
+        self.impact.entries.iter().map(|entry| entry.requests).sum()
+    }
+
+    /// Seconds, and the error rate of all users since the point before.
+    pub fn curve(&self) -> Vec<[f64; 2]> {
+        self.curve.as_chunks().0.to_vec()
+    }
+
+    /// The requests of clients that failed at a service, by symptom.
+    pub fn failed_requests(&self, service: usize) -> [f64; Symptom::COUNT] {
+        std::array::from_fn(|symptom| self.services[service * PER_SERVICE + symptom])
+    }
+
+    /// The attempts that failed at a service, by symptom.
+    pub fn failed_attempts(&self, service: usize) -> [f64; Symptom::COUNT] {
+        std::array::from_fn(|symptom| {
+            self.services[service * PER_SERVICE + Symptom::COUNT + symptom]
+        })
+    }
+
+    /// The mean time of a request at a service, in seconds.
+    pub fn response_time(&self, service: usize) -> f64 {
+        self.services[(service + 1) * PER_SERVICE - 1]
+    }
+
+    /// How each fault was overcome.
+    pub fn restorations(&self) -> impl Iterator<Item = Restoration> {
+        self.faults.chunks(Restoration::VALUES).filter_map(Restoration::from_values)
+    }
+}
+
+fn measured_rows<'a>(scenario: &Scenario, outcome: &'a Outcome) -> &'a [SeriesRow] {
+    let series = &outcome.recorder.series;
+    &series[series.partition_point(|row| row.at <= Instant::ZERO + scenario.run.warmup)..]
+}
+
+fn lost_replicas(scenario: &Scenario, outcome: &Outcome) -> f64 {
+    if scenario.run.duration.saturating_sub(scenario.run.warmup) < LONG_RUN {
+        return 0.0;
+    }
+    let rows = measured_rows(scenario, outcome);
+    let last_fifth = &rows[rows.len() * 4 / 5..];
+    let replicas: u32 = scenario.services.iter().map(|service| service.replicas).sum();
+    let ready = last_fifth.iter().map(|row| row.agents_ready).max().unwrap_or(replicas);
+    replicas.saturating_sub(ready).into()
+}
+
+fn curve(scenario: &Scenario, outcome: &Outcome) -> Vec<[f64; 2]> {
+    let point = |rows: &[SeriesRow]| {
+        let failed: u64 = rows.iter().map(|row| row.requests.failed).sum();
+        let ended: u64 = rows.iter().map(|row| row.requests.ended()).sum();
+        [rows[rows.len() - 1].at.as_secs_f64(), failed as f64 / ended.max(1) as f64]
+    };
+    let rows = measured_rows(scenario, outcome);
+    rows.chunks(rows.len().div_ceil(POINTS).max(1)).map(point).collect()
+}
+
+fn of_services(scenario: &Scenario, outcome: &Outcome, scale: &Scale) -> Vec<[f64; PER_SERVICE]> {
+    let reasons = &outcome.recorder.reasons;
+    let mut services = vec![[0.0; PER_SERVICE]; scenario.services.len()];
+    for (failed, count) in reasons.failed_requests() {
+        let weight = if failed.degraded { FALLBACK_PRICE } else { 1.0 };
+        let budget = failed.blame.stopped.filter(|stopped| *stopped == Reason::RetryBudget);
+        for symptom in [failed.blame.reason].into_iter().chain(budget).filter_map(Symptom::of) {
+            services[failed.blame.service.index()][symptom as usize] += weight * count as f64;
+        }
+    }
+    for (index, values) in services.iter_mut().enumerate() {
+        let Some(tally) = reasons.of(ServiceId::from_index(index)) else { continue };
+        for reason in Reason::ALL {
+            if let Some(symptom) = Symptom::of(reason) {
+                values[Symptom::COUNT + symptom as usize] += tally.failed_by(reason) as f64;
+            }
+        }
+        let time = tally.spent(Stage::Queue) + tally.worker_time();
+        values[PER_SERVICE - 1] =
+            scale.real_seconds(time.as_secs_f64() / tally.requests.max(1) as f64);
+    }
+    services
+}
