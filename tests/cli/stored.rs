@@ -6,6 +6,7 @@
 //! | `results-02af012d.tar.gz` | 02af012d | the same three |
 //! | `results-76e678f1.tar.gz` | 76e678f1 | the same three, a half-run plan of the sweep, and the export of the search `reads` |
 //! | `searches-76e678f1.tar.gz` | 76e678f1 | two searches of a scenario under Istio, which recommend retries |
+//! | `imports-33ff8902.tar.gz` | 33ff8902 | the tutorial's import with its lock, a review and a search of it, and a search with two objectives |
 //! | `bundle` | 02af012d | a complete plan |
 //! | `experiments-COMMIT.tar.gz` | each | the scenarios, stacks and campaigns of `experiments` that need no download; of 4d428a0 also the reports |
 
@@ -15,7 +16,7 @@ use std::path::Path;
 use std::process::Command;
 
 use flate2::read::GzDecoder;
-use hms_search::report::summary::Summary;
+use hms_search::summary::Summary;
 
 use super::{Bench, repository};
 
@@ -373,4 +374,54 @@ fn the_export_of_a_stored_search_measures_its_verdict_again_and_repeats_no_write
     }
     let with_a_write = bench.hms(&["export", "with-a-write", "--to", "istio"]);
     with_a_write.fails(2, &["would repeat the writes to bank (transfer)"]);
+}
+
+/// The output of a command whose words have no spaces.
+fn json_of(bench: &Bench, line: &str) -> serde_json::Value {
+    bench.hms(&Vec::from_iter(line.split(' ').chain(["--json"]))).json()
+}
+
+#[test]
+fn a_stored_import_is_reviewed_with_its_lock_and_its_ids_are_accepted() {
+    let bench = extracted("imports-33ff8902");
+    assert_eq!(json_of(&bench, "review shop.toml --with k8s")["verdict"], "unchanged");
+    let released = fs::read(bench.path("review.json")).unwrap();
+    let released: serde_json::Value = serde_json::from_slice(&released).unwrap();
+    let id = released["findings"][0]["accept"].as_str().unwrap();
+    let review = json_of(&bench, &format!("review shop.toml --with k8s retry.yaml --accept {id}"));
+    assert_eq!(review["verdict"], "unchanged");
+    assert_eq!(review["changes"][0]["id"], id);
+    for key in released.as_object().unwrap().keys() {
+        assert!(review.get(key).is_some(), "{key}");
+    }
+}
+
+#[test]
+fn a_stored_search_of_an_import_is_exported_and_its_changes_start_a_new_search() {
+    let bench = extracted("imports-33ff8902");
+    let export = json_of(&bench, "export shop-evolved --to istio --patch k8s");
+    assert_eq!(export["verdict"], "confirmed");
+    assert!(export["text"].as_str().unwrap().contains("500,502,503"), "{export:#}");
+    let warm = bench.hms(&["evolve", "shop.toml", "--warm-start", "shop-evolved", "--dry-run"]);
+    assert!(!warm.ok().is_empty() && !warm.stderr.contains("left out"), "{}", warm.stderr);
+}
+
+#[test]
+fn a_point_of_a_stored_front_is_confirmed_and_found_by_its_keys_from_then_on() {
+    let bench = extracted("imports-33ff8902");
+    let file = bench.path("front/answer.json");
+    let released: serde_json::Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
+    let picked = json_of(&bench, "evolve front --point 1");
+    assert_eq!(picked["conditions"], released["conditions"]);
+    for key in released.as_object().unwrap().keys() {
+        assert!(picked.get(key).is_some(), "{key}");
+    }
+    let mut stored: serde_json::Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
+    for change in stored["front"][0]["changes"].as_array_mut().unwrap() {
+        for words in ["label", "place", "after"] {
+            change[words] = "in other words".into();
+        }
+    }
+    fs::write(&file, stored.to_string()).unwrap();
+    assert_eq!(json_of(&bench, "evolve front --point 1")["changes"], picked["changes"]);
 }
