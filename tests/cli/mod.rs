@@ -16,6 +16,7 @@ mod gui;
 mod healing;
 mod import;
 mod interrupt;
+mod judgement;
 mod live;
 mod measurements;
 mod metrics;

@@ -216,6 +216,33 @@ fn a_copy_of_a_route_for_some_requests_is_judged_unless_it_sends_them_elsewhere(
     }
 }
 
+#[test]
+fn the_lines_that_an_export_adds_to_a_health_check_of_haproxy_are_judged_and_others_are_not() {
+    let servers = "  server a 10.0.0.1:80\n  server b 10.0.0.2:80\n";
+    let head =
+        "defaults\n  mode http\nfrontend in\n  bind :80\n  default_backend web\nbackend web\n";
+    let bench = Bench::new();
+    bench.write("haproxy.cfg", &format!("{head}{servers}"));
+    bench.hms(&["import", "haproxy.cfg", "--out", "my.toml"]).ok();
+    for (path, is_judged) in [("/", true), ("/typo", false)] {
+        let check = format!("  option httpchk GET {path}\n  http-check expect status 200-499\n");
+        bench
+            .write("haproxy.cfg", &format!("{head}{check}{}", servers.replace(":80", ":80 check")));
+        let found = bench
+            .hms(&[
+                "review",
+                "my.toml",
+                "--with",
+                "haproxy.cfg",
+                "--json",
+                "--set",
+                "episodes={down=1}",
+            ])
+            .json();
+        assert_eq!(found["verdict"] == "no_harm_found", is_judged, "{}", found["not_judged"]);
+    }
+}
+
 /// A Deployment with its Service, whose pods sleep for so many seconds before they stop.
 fn workload(name: &str, pre_stop: u32) -> String {
     let parts = Vec::from_iter(MANIFESTS.split("---\n").take(2)).join("---\n");

@@ -89,7 +89,6 @@ impl Problem {
         let table = Table::new(&self.cache, jobs, &watch).map_err(|error| error.to_string())?;
         let evaluator = self.campaign.evaluator(&table);
         let cells = evaluator.and_then(|evaluator| evaluator.measure(configurations, seeds));
-
         Ok(cells
             .map_err(|stopped| stopped.to_string())?
             .iter()

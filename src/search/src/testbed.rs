@@ -52,7 +52,6 @@ impl Testbed<'_> {
         let table = Table::new(&cache, 1, &|_| true).map_err(|error| error.to_string())?;
         let mut trials = new_trials(plan, &table);
         let seeds = plan.seeds.of_members();
-
         let batch = (Condition::Scenario, seeds);
         trials.run(&[], &[batch]).expect(NEVER_STOPPED);
         let scoring = Scoring::new(trials.criteria().clone(), trials.mean(BASELINE, batch)?);

@@ -304,7 +304,6 @@ pub fn measure(
     let table = Table::new(&cache, jobs, watch).map_err(|error| error.to_string())?;
     let rows = stacks.each_ref().map(|preset| inputs.with_stack(preset.stack.clone()));
     let Ok(measured) = table.objectives(&rows, seeds) else { return Ok(None) };
-
     let Scenario { name: scenario, faults, swarm, episodes, .. } = &**inputs.stated_scenario();
     let is_calm = faults.is_empty() && swarm.is_none() && episodes.is_none();
     let cases = Cases {

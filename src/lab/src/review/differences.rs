@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use hms_interop::source::Place;
+use hms_settings::System;
 use hms_trial::settings::Scope;
 
 use super::edits::Edit;
 use super::result::{Remark, listed};
 use super::routes::is_followed;
-use crate::import::lock::{Field, Lock, Object, likeness};
+use crate::import::lock::{Field, Lock, Object, digest, likeness};
 
 /// Parts of a field's path, and how the keys of its topic begin. The first row that fits counts.
 const TOPICS: [(&str, &str); 17] = [
@@ -43,6 +44,13 @@ const TARGETS: [&str; 7] = [
     "Probe.tcpSocket",
 ];
 
+/// The lines that an export adds to a proxy's file beside a setting, by the beginning of its key.
+const COMPANIONS: [(&str, &str); 3] = [
+    ("active_check.", "option httpchk GET /|http-check expect status 200-499|path: /"),
+    ("retry", "http-request wait-for-body time 60s|- 500|- 502|- 503|- 504"),
+    ("", "- name: \":method\"|exact: GET|exact: HEAD"),
+];
+
 /// A field that is new, has another value, or is gone.
 pub(super) struct Difference<'a> {
     /// The version that has the field.
@@ -60,6 +68,31 @@ impl Difference<'_> {
         let path = inner.map_or(path.as_str(), |(_, rest)| rest);
         let row = TOPICS.iter().find(|(parts, _)| parts.split(' ').any(|it| path.contains(it)));
         row.is_some_and(|(_, keys)| keys.split(' ').any(|it| edit.key.starts_with(it)))
+    }
+
+    /// Whether a new line of a proxy's file only opens a block, repeats an old line in the copy of
+    /// one of Envoy's routes, or is a companion of an edit.
+    fn is_scaffold(&self, old: &Lock, edits: &[Edit]) -> bool {
+        let Difference { object, field, .. } = self;
+        let is = |line: &str| digest(line) == field.digest;
+        let key = &field.path;
+        let openers = [
+            format!("{key}:"),
+            format!("- {key}:"),
+            format!("\"{key}\": {{"),
+            format!("\"{key}\": ["),
+        ];
+        let mut known =
+            old.objects.iter().filter(|it| it.name == object.name).flat_map(|it| &it.fields);
+        let is_copied = object.name == System::Envoy.name()
+            && edits.iter().any(|edit| edit.topic() == "route")
+            && known.any(|it| it.digest == field.digest);
+        let mut companions =
+            COMPANIONS.iter().filter(|(key, _)| edits.iter().any(|it| it.key.starts_with(key)));
+        object.is_file()
+            && (is_copied
+                || openers.iter().any(|it| is(it))
+                || companions.any(|(_, lines)| lines.split('|').any(is)))
     }
 
     /// Whether an edit is of this object and topic. `sources` are the differences at its place.
@@ -142,14 +175,16 @@ pub(super) fn not_modelled(
             && edits.iter().any(|(edit, sources)| it.is_explained_by(edit, sources))
     });
     let mut left: BTreeMap<&str, (&Place, BTreeSet<String>)> = BTreeMap::new();
-    for Difference { lock, object, field, place } in rest {
+    for difference @ Difference { lock, object, field, place } in rest {
         // An object that comes or goes with its settings also has to say what they are for.
         let is_address = field.path.ends_with("apiVersion")
             || (field.is_modelled && [".host", "Ref"].iter().any(|it| field.path.contains(it)));
         let is_whole =
             locks.iter().any(|lock| lock.objects.iter().all(|it| it.name != object.name));
         let is_frame = (is_address && !is_target(field) && is_whole)
-            || (std::ptr::eq(*lock, locks[1]) && is_followed(locks[0], object, field, all_edits));
+            || (std::ptr::eq(*lock, locks[1])
+                && (is_followed(locks[0], object, field, all_edits)
+                    || difference.is_scaffold(locks[0], all_edits)));
         if field.path.is_empty()
             || (is_frame && explained.iter().any(|it| it.object.name == object.name))
         {

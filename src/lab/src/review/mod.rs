@@ -172,7 +172,6 @@ pub fn review(
     let is_partial = !is_map && !cells.is_empty();
     let services_left_out =
         if is_partial { model.scenario().services.len() - tried.len() } else { 0 };
-
     let verdict = if is_map {
         Verdict::Risks
     } else if findings.iter().any(|finding| finding.kind == Kind::New) {

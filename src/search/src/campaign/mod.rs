@@ -344,7 +344,6 @@ impl SearchCampaign {
             hasher.update(&phase.generation.to_le_bytes());
             hasher.update(String::from_iter(phase.scenarios.iter().map(run_id)).as_bytes());
         }
-
         for preset in &self.presets {
             hasher.update(preset.name.as_bytes());
             hasher.update(hms_trial::render_stack(&preset.stack).as_bytes());

@@ -216,7 +216,6 @@ impl Goals {
         let (own, base) = values.split_at(DEFINITIONS.len());
         let needs_base = self.constraints.iter().any(|constraint| constraint.base);
         assert!(!needs_base || !base.is_empty(), "cells come with those of the baseline");
-
         let of = |constraint: &Constraint| {
             let definition = &DEFINITIONS[constraint.objective];
             let value = self.part(own, constraint.objective)?;

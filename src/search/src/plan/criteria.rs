@@ -81,7 +81,6 @@ impl Criteria {
         let figures = Figures::of(&combined(&[])?);
         let cases = readings.iter().filter(|_| self.family.is_some());
         let cases = cases.map(|reading| Arc::clone(&reading.impact)).collect();
-
         Ok(Figures {
             losses,
             cells,

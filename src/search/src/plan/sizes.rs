@@ -30,7 +30,6 @@ pub(crate) struct Sizes {
 impl Sizes {
     pub(crate) fn of(inputs: &Inputs) -> Sizes {
         let Size::OneIn(divisor) = Size::for_screening(inputs) else { return Sizes::default() };
-
         Sizes {
             search: Size::OneIn(divisor),
             survivors: Size::OneIn(((divisor - 1).isqrt() + 1).max(divisor.div_ceil(GROWTH_MAX))),

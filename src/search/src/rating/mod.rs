@@ -57,7 +57,6 @@ pub(crate) fn rate(
 ) -> Result<Vec<Rated>, Stopped> {
     let mut batches = sample.batches();
     batches.retain(|(condition, _)| trials.plan.method.ranked_in.contains(condition));
-
     let fault_seeds = &sample.scenario[..sample.scenario.len().div_ceil(4).min(FAULT_SEEDS)];
     let conditions = batches.iter().map(|(condition, seeds)| (Case::from(*condition), *seeds));
     let weaknesses = scoring.weaknesses.iter().map(|(faults, _)| (faults.into(), fault_seeds));
@@ -95,7 +94,6 @@ pub(crate) fn rate(
         for (faults, price) in &scoring.weaknesses {
             rated.score -= price * trials.paired(changes, (faults, fault_seeds)).excess();
         }
-
         rated
     };
     Ok(candidates.iter().map(rate_one).collect())

@@ -61,7 +61,6 @@ pub(crate) fn refuse_if_nothing_fails(
     for count in [2, SEARCH_SEEDS, all] {
         let seeds = &seeds[..count];
         trials.run(&[], &[(Condition::Scenario, seeds)])?;
-
         baseline = baseline_figures(&trials, seeds)?;
         let can_gain = match plan.objectives() {
             [] => objective(plan, &baseline).is_some(),

@@ -101,7 +101,6 @@ impl<'a> Trials<'a> {
         self.cases.clear();
         self.known.clear();
         self.criteria.units = self.plan.units(phase, self.table)?;
-
         Ok(())
     }
 
@@ -134,8 +133,7 @@ impl<'a> Trials<'a> {
         seeds: &[Seed],
         figure: fn(&Reading) -> f64,
     ) -> Result<Option<[f64; 2]>, Stopped> {
-        let runs = sides.iter().flat_map(|side| seeds.iter().map(|seed| side.with_seed(*seed)));
-        let readings = self.table.read(&Vec::from_iter(runs), self.size)?;
+        let readings = self.table.rows(sides, seeds, self.size)?.concat();
         self.count_others(readings.len());
         let Ok(readings) = readings.into_iter().collect::<Result<Vec<_>, _>>() else {
             return Ok(None);

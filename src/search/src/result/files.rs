@@ -183,7 +183,6 @@ fn markdown(plan: &SearchPlan, result: &SearchResult) -> String {
     if let [header, rows @ ..] = result.front_table().as_slice() {
         text += "\n## Pareto front on validation seeds\n\n";
         text += &crate::result::sections::table(header.clone(), rows.iter().cloned());
-
         for point in &result.front {
             let changes = Vec::from_iter(point.changes.iter().map(|change| plain(&change.text)));
             let _ = write!(text, "\n{}. {}\n", point.point, changes.join("; "));

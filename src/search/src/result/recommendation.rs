@@ -31,7 +31,7 @@ use crate::plan::tolerance::Tolerance;
 use crate::plan::{METHOD, SearchError, SearchPlan};
 use crate::stages::answer::SearchResult;
 use crate::stages::guard::checks::review;
-use crate::stages::verdict::{Confirmation, Finding, Hearing};
+use crate::stages::verdict::{Finding, Hearing};
 use crate::storage::no_recommendation::NoRecommendation;
 use crate::storage::{CELLS, EvolveError, Folder, SCENARIO_SEARCH};
 
@@ -68,6 +68,9 @@ pub(crate) struct Stored {
     /// What the changes may make worse.
     #[serde(default)]
     tolerance: Tolerance,
+    /// The warning of the stress test, which an export does not repeat.
+    #[serde(default)]
+    under_stress: Option<String>,
 }
 
 /// What the held-out seeds say about some changes, in sentences.
@@ -103,6 +106,7 @@ pub struct Recommendation {
     held_out: Option<(Vec<u64>, usize)>,
     size: Size,
     tolerance: Tolerance,
+    under_stress: Option<String>,
     folder: PathBuf,
 }
 
@@ -152,6 +156,7 @@ impl Stored {
             campaign: plan.campaign().map(Frozen::of),
             size: plan.sizes.verdict,
             tolerance: result.tolerance,
+            under_stress: result.stress_warning(),
             held_out: (result.confirmation.family.is_some() || plan.sizes.are_scaled()).then(
                 || {
                     let seeds = result.confirmation.seeds.iter().map(|seed| seed.0);
@@ -201,9 +206,7 @@ impl Recommendation {
         let (mut stored, inputs) = Stored::read(folder)?;
         let campaign = stored.take_campaign(&inputs, folder)?;
         let objectives = [vec![stored.objective], stored.other_objectives].concat();
-        let Stored {
-            verdict, changes, method, allows_duplicates, held_out, size, tolerance, ..
-        } = stored;
+        let Stored { verdict, changes, allows_duplicates, .. } = stored;
         if !verdict.finding.is_confirmed() {
             let (folder, conclusion) = (folder.to_owned(), verdict.conclusion);
             return Err(NoRecommendation::NotConfirmed { folder, conclusion });
@@ -225,11 +228,12 @@ impl Recommendation {
             inputs,
             changes,
             parameters,
-            held_out,
-            size,
-            tolerance,
+            held_out: stored.held_out,
+            size: stored.size,
+            tolerance: stored.tolerance,
+            under_stress: stored.under_stress,
             verdict,
-            is_outdated: method != METHOD,
+            is_outdated: stored.method != METHOD,
             allows_duplicates,
             folder: folder.to_owned(),
         })
@@ -270,7 +274,6 @@ impl Recommendation {
             scenarios = campaign.last_scenarios().iter().map(with_baseline).collect();
             count = campaign.settings.held_out as usize;
         }
-
         let (seeds, others) = match &self.held_out {
             Some((seeds, others)) if !seeds.is_empty() => {
                 (seeds.iter().copied().map(Seed).collect(), seeds.len().min(*others))
@@ -297,18 +300,15 @@ impl Recommendation {
             setbacks.extend(found);
         }
         confirmation.conclude(setbacks, objection);
-
-        Ok(Verdict::of(&confirmation))
-    }
-}
-
-impl Verdict {
-    fn of(confirmation: &Confirmation) -> Verdict {
-        Verdict {
+        Ok(Verdict {
             finding: confirmation.finding,
-            warnings: confirmation.warnings(),
+            warnings: confirmation
+                .warnings()
+                .into_iter()
+                .chain(self.under_stress.clone())
+                .collect(),
             headlines: confirmation.headlines(),
             conclusion: confirmation.conclusion(0),
-        }
+        })
     }
 }

@@ -5,8 +5,7 @@ use crate::plan::KNEE;
 use crate::plan::change::{Change, Changed};
 use crate::stages::answer::SearchResult;
 use crate::stages::answer::study::Study;
-use crate::stages::verdict;
-use crate::stages::verdict::Outcome;
+use crate::stages::verdict::{Finding, Outcome};
 
 /// The name of the baseline with the changes.
 const OPTIMIZED: &str = "optimized";
@@ -21,11 +20,8 @@ impl Summary {
         let comparison = &confirmation.comparisons[0];
         let outcomes = &confirmation.outcomes;
         let gain = |one: &Outcome| {
-            one.improvement.map(|interval| Gain {
-                share: interval.estimate,
-                low: interval.low,
-                high: interval.high,
-                shown: result.is_confirmed() && one.finding != verdict::Finding::Inconclusive,
+            Gain::of(one.improvement?, |_| {
+                result.is_confirmed() && one.finding != Finding::Inconclusive
             })
         };
         let measure = |one: &Outcome| Measure {
@@ -127,15 +123,13 @@ impl Advice {
         };
         let name = if result.is_confirmed() { winner } else { baseline };
         let reason = match result.confirmation.finding {
-            verdict::Finding::Confirmed | verdict::Finding::ConfirmedWithWarnings => {
+            Finding::Confirmed | Finding::ConfirmedWithWarnings => {
                 "held-out seeds confirm the gain"
             }
-            verdict::Finding::Inconclusive => "the difference is not significant on held-out seeds",
-            verdict::Finding::TooSmall => "the gain is too small to matter",
-            verdict::Finding::Worse => "the changes are significantly worse on held-out seeds",
-            verdict::Finding::NothingFound => {
-                "no candidate gained enough without doing harm elsewhere"
-            }
+            Finding::Inconclusive => "the difference is not significant on held-out seeds",
+            Finding::TooSmall => "the gain is too small to matter",
+            Finding::Worse => "the changes are significantly worse on held-out seeds",
+            Finding::NothingFound => "no candidate gained enough without doing harm elsewhere",
         };
         Advice { name: name.to_owned(), reason: reason.to_owned(), warnings }
     }

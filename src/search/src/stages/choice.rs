@@ -176,7 +176,6 @@ fn simplify(
     };
     let mut promising: Vec<&Rated> = reduced.iter().filter(keeps_score).collect();
     promising.sort_by(|one, other| one.order(other));
-
     if trials.plan.method.removes_at_once && promising.len() > 1 {
         let mut needed = winner.changes.clone();
         needed.retain(|gene, _| promising.iter().all(|one| one.changes.contains_key(gene)));

@@ -47,7 +47,6 @@ impl Run<'_> {
         let finalists = &self.finalists;
         let result = self.result.as_mut().expect("the result is made first");
         let confirmation = &result.confirmation;
-
         let evaluator = campaign.evaluator_in(self.trials.phase, self.trials.table)?;
         let chosen = names
             .iter()
@@ -115,7 +114,6 @@ impl Run<'_> {
         };
         study.other_scenarios = analyst.try_elsewhere(Some(&analysis))?;
         study.analysis = Some(analysis);
-
         self.result = Some(result);
         Ok(())
     }

@@ -130,7 +130,6 @@ impl Cases {
         let paired = Paired::of_trials(self.occasion, impacts(0).zip(impacts(1)));
         let seeds = self.seeds.iter().zip(&rows[0]).filter(|(_, baseline)| baseline.is_ok());
         let seeds = seeds.map(|(seed, _)| *seed).collect();
-
         Ok(Judged { cases: Cases { seeds, ..self.clone() }, paired, rises: Vec::new() })
     }
 

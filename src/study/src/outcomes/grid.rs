@@ -351,7 +351,6 @@ impl<'a> Grid<'a> {
         for ((side, site, _), reading) in open.into_iter().zip(readings) {
             // A trial that fails only with a change counts as if all requests had failed.
             let of_first = self.readings(Side(0), site).get(self.readings(side, site).len());
-
             let reading = reading.or_else(|why| {
                 of_first.map(Reading::with_only_errors).ok_or(GridError::Trial(why))
             })?;

@@ -147,7 +147,6 @@ pub(crate) fn compare_held_out(
             pairs,
         });
     }
-
     Ok(HeldOutVerdict {
         seeds: seeds.to_vec(),
         contenders,

@@ -35,7 +35,6 @@ pub(crate) fn control_search(
         return Ok((Progress::default(), None));
     };
     let progress = Cell::new(Progress::default());
-
     let record = |run: &Run<'_>| {
         let generation = run.search.generation() as u64;
         progress.set(Progress { generation, trials: run.trials.count() });

@@ -141,7 +141,6 @@ pub fn compare_early_stopping(
     };
     let table = Table::new(&cache, jobs, watch)?;
     let evaluator = campaign.evaluator(&table)?;
-
     // All master seeds are checked before the first round, whose results would be lost otherwise.
     for &master_seed in master_seeds {
         let seeds =
@@ -151,7 +150,6 @@ pub fn compare_early_stopping(
     }
     let rounds = master_seeds.iter().map(|seed| round(campaign, &evaluator, *seed, share, show));
     let measured: Result<Vec<_>, Stopped> = rounds.collect();
-
     // An interrupted experiment relies on the log, so a failure to write it is reported.
     if let Some(error) = cache.take_error() {
         return Err(error.into());

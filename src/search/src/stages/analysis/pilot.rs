@@ -88,9 +88,7 @@ pub fn pilot(
     let cache = Cache::new();
     let table = Table::new(&cache, jobs, watch)?;
     let evaluator = campaign.evaluator(&table)?;
-
     let seeds = first_seeds(&SeedPlan::new(campaign.settings.master_seed).search, SEEDS);
-
     let configurations = mutants(campaign, MUTANTS);
     let began = WallInstant::now();
     let cells = evaluator.measure(&configurations, &seeds)?;
@@ -151,7 +149,6 @@ fn advise(campaign: &SearchCampaign, cells: &[Vec<Measured>], target: usize) -> 
         ratios.extend((alone > 0.0).then(|| apart / alone));
         differences.extend(both.iter().any(|pair| pair.0 != pair.1).then(|| apart.sqrt()));
     }
-
     let difference = median(&mut differences).unwrap_or(0.0);
     let (power, seeds_needed) = chances(mean, difference, campaign.settings.held_out);
     Advice {

@@ -123,11 +123,13 @@ impl SearchResult {
 
     /// [`SearchResult::warnings`], and the worst case of the stress test.
     pub(crate) fn all_warnings(&self) -> Vec<String> {
-        let worst = self.stress.as_ref().and_then(StressTest::worst);
-        let worst = worst.and_then(|case| case.setback.as_ref()).map(Setback::warning);
         let mut warnings = self.warnings();
-        warnings.extend(worst.filter(|worst| !warnings.contains(worst)));
+        warnings.extend(self.stress_warning().filter(|worst| !warnings.contains(worst)));
         warnings
+    }
+
+    pub(crate) fn stress_warning(&self) -> Option<String> {
+        Some(self.stress.as_ref()?.worst()?.setback.as_ref()?.warning())
     }
 
     /// The main figures in a sentence each: the objectives, and the error rate.
@@ -274,8 +276,13 @@ impl SearchResult {
         let dropped = |dropped: &Dropped| {
             format!("{}. Worse {}.", dropped.changes.join("; "), dropped.setback.text())
         };
-        sections
-            .push(("Dropped or softened".to_owned(), self.dropped.iter().map(dropped).collect()));
+        // Without a winner, the second answer says the same.
+        if sections.is_empty() || !self.changes.is_empty() {
+            sections.push((
+                "Dropped or softened".to_owned(),
+                self.dropped.iter().map(dropped).collect(),
+            ));
+        }
         if let Some(family) = &self.confirmation.family {
             let to_measure = family.to_measure.iter().map(|value| value.text.clone()).collect();
             sections.push(("Assumed values on which the gain depends most".to_owned(), to_measure));

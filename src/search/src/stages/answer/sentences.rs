@@ -26,7 +26,6 @@ impl Confirmation {
                 if self.is_told(comparison, *constraint) {
                     continue;
                 }
-
                 let (name, text) = describe(*constraint);
                 let [before, after] = [&comparison.baseline, &comparison.optimized]
                     .map(|figures| text(constraint.of(figures)));

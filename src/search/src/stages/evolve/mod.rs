@@ -223,7 +223,6 @@ impl<'a> Search<'a> {
             }
             Patience::Trials => self.has_converged(2 * trials.count() < *search_trials),
         };
-
         let ends = [
             (self.has_met_target(trials)?, SearchEnd::Target),
             (!self.has_generations_left(), SearchEnd::Generations),
@@ -276,7 +275,6 @@ impl<'a> Search<'a> {
     pub(crate) fn run_generation(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
         self.update_blame(trials);
         self.propose();
-
         let mut left = self.plan.settings.population;
         let mut has_new_leader = false;
         loop {

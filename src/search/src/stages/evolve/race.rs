@@ -88,7 +88,6 @@ impl Search<'_> {
         let ranked = rank(trials, &self.scoring, offspring, first)?;
         self.note_misses(trials, &ranked, first)?;
         let mut entrants = self.promote(trials, &ranked, first, SECOND_ROUND)?;
-
         // What has stopped one challenger is likely to stop its relatives.
         let only = self.population.iter().find_map(|one| one.violated_in);
         let others = if only.is_some() { self.other_seeds() } else { &[] };

@@ -66,7 +66,6 @@ impl<'a> Variation<'a> {
         let relevance = |gene: &Gene| {
             // A change of all calls is tried in place of one for each service.
             let breadth = (self.breadth)(gene.services.len() as f64);
-
             blame.relevance(gene) * self.space.coverage(gene) * breadth
         };
         self.relevance = self.space.genes.iter().map(relevance).collect();

@@ -24,6 +24,7 @@ use crate::rating::trials::BASELINE;
 impl Run<'_> {
     pub(super) fn explain(&mut self) -> Result<(), SearchError> {
         let plan = self.plan;
+        self.recall_leader()?;
         let mut confirmation = self.confirmation.take().expect("the verdict comes first");
         let held_out = confirmation.seeds.clone();
         let is_confirmed = confirmation.finding.is_confirmed();

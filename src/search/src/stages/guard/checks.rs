@@ -7,6 +7,8 @@ use hms_study::outcomes::{
     Table, Touch, seeds,
 };
 
+use super::Rejected;
+use crate::genes::space::Changes;
 use crate::plan::SearchError;
 use crate::plan::budget::CASES_MAX;
 use crate::plan::conditions::Condition;
@@ -107,6 +109,36 @@ impl Run<'_> {
             };
             let judged = self.judge(&cases, SITE_CASES_FIRST)?;
             self.note(&judged);
+        }
+        Ok(())
+    }
+
+    /// Counts the leader from before the hardening as rejected, if it gains clearly more than the
+    /// winner and its weaknesses show on new seeds.
+    pub(in crate::stages) fn recall_leader(&mut self) -> Result<(), Stopped> {
+        let plan = self.plan;
+        let weaknesses = &self.search.scoring.weaknesses;
+        let is_new =
+            |leader: &&Changes| self.guard.rejected.iter().all(|it| it.changes != **leader);
+        let Some(leader) = self.leaders.first().filter(|_| !weaknesses.is_empty()).filter(is_new)
+        else {
+            return Ok(());
+        };
+        self.trials
+            .run(std::slice::from_ref(leader), &[(Condition::Scenario, &plan.seeds.validation)])?;
+        let seeds = plan.seeds.of_stress_test(0, STRESS_GROWTH * plan.seeds.stress);
+        let mut setbacks = Vec::new();
+        for (faults, _) in weaknesses.iter().filter(|_| self.is_bolder(leader)) {
+            if let Some(cases) =
+                self.trials.cases(&faults.into(), seeds.clone(), plan.sizes.survivors)
+            {
+                let judged =
+                    cases.judge(self.trials.table, &plan.space.apply(leader), plan.seeds.stress)?;
+                setbacks.extend(judged.setbacks().filter(|setback| setback.is_significant));
+            }
+        }
+        if !setbacks.is_empty() {
+            self.guard.rejected.insert(0, Rejected { changes: leader.clone(), setbacks });
         }
         Ok(())
     }

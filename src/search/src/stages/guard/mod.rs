@@ -97,20 +97,26 @@ impl Run<'_> {
         }
     }
 
-    /// The first rejected winner that gains clearly more than the present one, and only raises errors
-    /// or latency.
+    /// The first rejected winner that gains clearly more, and causes no collapse or duplicate write.
     pub(super) fn second_answer(&self) -> Option<&Rejected> {
-        let batch = (Condition::Scenario, &self.plan.seeds.validation[..]);
-        let careful = self.trials.figures(self.winner(), batch).ok()?;
-        self.guard.rejected.iter().find(|rejected| {
-            let Ok(bold) = self.trials.figures(&rejected.changes, batch) else { return false };
-            let pairs = careful.iter().zip(&bold);
-            let gains = Vec::from_iter(
-                pairs.map(|(careful, bold)| self.search.scoring.gain(careful, bold)),
-            );
-            rejected.setbacks.iter().all(|setback| Tolerance::Picked.allows(setback))
-                && gains.iter().sum::<f64>() >= BOLDER_GAIN_MIN * gains.len() as f64
-                && p_above(&gains) <= LEVEL
+        self.guard.rejected.iter().find(|Rejected { changes, setbacks }| {
+            setbacks.iter().all(|setback| Tolerance::Picked.allows(setback))
+                && self.is_bolder(changes)
         })
+    }
+
+    /// Whether a candidate that has run the validation seeds gains clearly more than the winner.
+    fn is_bolder(&self, candidate: &Changes) -> bool {
+        let batch = (Condition::Scenario, &self.plan.seeds.validation[..]);
+        let [Ok(careful), Ok(bold)] =
+            [self.winner(), candidate].map(|row| self.trials.figures(row, batch))
+        else {
+            return false;
+        };
+        let pairs = careful.iter().zip(&bold);
+        let gains =
+            Vec::from_iter(pairs.map(|(careful, bold)| self.search.scoring.gain(careful, bold)));
+        gains.iter().sum::<f64>() >= BOLDER_GAIN_MIN * gains.len() as f64
+            && p_above(&gains) <= LEVEL
     }
 }
