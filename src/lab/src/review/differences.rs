@@ -70,8 +70,8 @@ impl Difference<'_> {
         row.is_some_and(|(_, keys)| keys.split(' ').any(|it| edit.key.starts_with(it)))
     }
 
-    /// Whether a new line of a proxy's file only opens a block, repeats an old line in the copy of
-    /// one of Envoy's routes, or is a companion of an edit.
+    /// Whether a new line of a proxy's file only opens a block, is a companion of an edit, or
+    /// belongs to the copy of one of Envoy's routes.
     fn is_scaffold(&self, old: &Lock, edits: &[Edit]) -> bool {
         let Difference { object, field, .. } = self;
         let is = |line: &str| digest(line) == field.digest;
@@ -86,7 +86,7 @@ impl Difference<'_> {
             old.objects.iter().filter(|it| it.name == object.name).flat_map(|it| &it.fields);
         let is_copied = object.name == System::Envoy.name()
             && edits.iter().any(|edit| edit.topic() == "route")
-            && known.any(|it| it.digest == field.digest);
+            && (key == "retry_on" || known.any(|it| it.digest == field.digest));
         let mut companions =
             COMPANIONS.iter().filter(|(key, _)| edits.iter().any(|it| it.key.starts_with(key)));
         object.is_file()
