@@ -23,6 +23,7 @@ class Review:
         cells: The error rate `before` and `after`, for each `service` and `fault`.
         trials: The runs that were simulated.
         markdown: A comment for a pull request.
+        services_left_out: The services at which no fault was tried, since they are far from the change.
     """
 
     scenario: str
@@ -34,6 +35,7 @@ class Review:
     cells: list[dict[str, Any]]
     trials: int
     markdown: str
+    services_left_out: int = 0
 
     def __repr__(self) -> str:
         return f"<hms.Review: {self.headline}>"
