@@ -104,6 +104,8 @@ fn describe(kind: &FaultKind) -> String {
             None => change.name().to_owned(),
         },
         FaultKind::Poison { share } => format!("poison {}", percent(share.get())),
+        FaultKind::SlowStart { startup } => format!("starts take {startup}"),
+        FaultKind::SlowCheck { delay } => format!("checks {delay} late"),
         FaultKind::Delay { share, .. } => format!("delay for {} of calls", percent(share.get())),
         FaultKind::Errors { share, .. } => format!("errors for {} of calls", percent(share.get())),
         FaultKind::Gray { errors } => format!("gray, {} errors", percent(errors.get())),

@@ -20,6 +20,8 @@ pub(super) fn scaled(kind: &FaultKind, severity: Ratio) -> FaultKind {
         | FaultKind::Pause
         | FaultKind::Stack(_)
         | FaultKind::Hang
+        | FaultKind::SlowStart { .. }
+        | FaultKind::SlowCheck { .. }
         | FaultKind::Partition(_) => kind.clone(),
         FaultKind::SlowCpu { speed } => {
             let lost = (1.0 - speed.get()) * part;

@@ -38,6 +38,8 @@ pub(super) fn scope(kind: &FaultKind) -> Scope {
         FaultKind::AgentCrash
         | FaultKind::ReplicaDown
         | FaultKind::Delay { .. }
+        | FaultKind::SlowStart { .. }
+        | FaultKind::SlowCheck { .. }
         | FaultKind::Errors { .. }
         | FaultKind::CrashLoop { .. }
         | FaultKind::Hang

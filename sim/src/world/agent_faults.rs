@@ -7,7 +7,7 @@
 //!
 //! An external service does not restart after `agent_crash`: use `replica_down` or `outage`.
 
-use hms_machine::{Bytes, Distribution, Instant, Ratio};
+use hms_machine::{Bytes, Distribution, Duration, Instant, Ratio};
 use hms_scenario::model::FaultKind;
 
 use crate::faults::{FaultId, ScheduledFault};
@@ -22,6 +22,9 @@ pub(crate) struct AgentFaults {
     /// Faults that delay or fail calls in front of the replica.
     pub(super) injections: Vec<FaultId>,
     pub(super) loops: Vec<(FaultId, Distribution)>,
+    /// The start-up time, and the delay of checks.
+    slow_starts: Vec<(FaultId, Duration)>,
+    slow_checks: Vec<(FaultId, Duration)>,
     /// Multiplier of work and wait, and share of errors.
     pub(super) regressions: Vec<(FaultId, f64, Ratio)>,
     pub(super) gray: Vec<(FaultId, Ratio)>,
@@ -46,6 +49,8 @@ impl AgentFaults {
             FaultKind::ReplicaDown => self.downs.push(id),
             FaultKind::Delay { .. } | FaultKind::Errors { .. } => self.injections.push(id),
             FaultKind::CrashLoop { after } => self.loops.push((id, after.clone())),
+            FaultKind::SlowStart { startup } => self.slow_starts.push((id, *startup)),
+            FaultKind::SlowCheck { delay } => self.slow_checks.push((id, *delay)),
             FaultKind::Gray { errors } => self.gray.push((id, *errors)),
             FaultKind::Regression { factor, errors, .. } => {
                 self.regressions.push((id, *factor, *errors))
@@ -66,6 +71,8 @@ impl AgentFaults {
                 + faults.downs.len()
                 + faults.injections.len()
                 + faults.loops.len()
+                + faults.slow_starts.len()
+                + faults.slow_checks.len()
                 + faults.regressions.len()
                 + faults.gray.len()
                 + faults.leaks.len()
@@ -80,6 +87,8 @@ impl AgentFaults {
         self.injections.retain(|known| *known != id);
         self.loops.retain(|(known, _)| *known != id);
         self.regressions.retain(|(known, _, _)| *known != id);
+        self.slow_starts.retain(|(known, _)| *known != id);
+        self.slow_checks.retain(|(known, _)| *known != id);
         self.gray.retain(|(known, _)| *known != id);
         self.leaks.retain(|(known, _)| *known != id);
         self.handle_leaks.retain(|(known, _)| *known != id);
@@ -92,6 +101,16 @@ impl AgentFaults {
         self.handles += rate * now.saturating_since(self.handles_at).as_secs_f64();
         self.handles_at = now;
         self.handles
+    }
+
+    /// How long a start takes that would take `usual` without any fault.
+    pub(super) fn startup(&self, usual: Duration) -> Duration {
+        self.slow_starts.iter().map(|(_, startup)| *startup).max().unwrap_or(usual)
+    }
+
+    /// By how much the response to a check is late, if it is.
+    pub(super) fn check_delay(&self) -> Option<Duration> {
+        self.slow_checks.iter().map(|(_, delay)| *delay).max()
     }
 
     /// Multiplier of the work and the wait of a request.

@@ -107,6 +107,8 @@ pub(crate) struct Instance {
     pub(super) has_stuck_probe: bool,
     /// Probes that wait for a worker, and since when.
     pub(super) checks: VecDeque<(hms_machine::Probe, Instant)>,
+    /// Responses to probes that a fault holds back, each with when it is due.
+    pub(super) late_checks: Vec<(Instant, AgentEvent)>,
     /// Readiness probes that wait for dependencies.
     pub(super) deep_check: DeepCheck,
     /// Everything accepted and still without a response.
@@ -181,6 +183,7 @@ impl Instance {
             stuck: Vec::new(),
             has_stuck_probe: false,
             checks: VecDeque::new(),
+            late_checks: Vec::new(),
             deep_check: DeepCheck::default(),
             accepted: Vec::new(),
             state: StateFile::new(entry, snapshot),
@@ -311,6 +314,7 @@ impl<M: Machine> World<M> {
             let took = Duration::from_nanos_f64(
                 self.scenario.services[service.index()].startup.sample(&mut draw),
             );
+            let took = self.agents[agent.index()].faults.startup(took);
             let took = if self.was_running(id, kernel.now()) { Duration::ZERO } else { took };
             kernel.set_timer(
                 instance.timer,
@@ -528,6 +532,7 @@ impl<M: Machine> World<M> {
         instance.stuck.clear();
         instance.has_stuck_probe = false;
         instance.checks.clear();
+        instance.late_checks.clear();
         instance.deep_check = DeepCheck::default();
         instance.busy = 0;
         // A stuck process is gone with its life; what lives in the software or its data comes back

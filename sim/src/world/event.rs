@@ -79,6 +79,8 @@ pub enum Event {
     Agent(InstanceId, u32),
     /// A crash loop ends this life of the agent.
     CrashLoop(InstanceId, u32),
+    /// A late response to a probe is due.
+    LateCheck(InstanceId),
     /// The agent flushes its journal.
     Flush(InstanceId, u32),
     /// The agent checks entries for which no state replica has been confirmed yet.
@@ -134,6 +136,7 @@ impl Event {
             Event::Replace(service, fault) => (24, u64::from(service.0) | u64::from(fault.0) << 32),
             Event::Reconcile(service) => (25, u64::from(service.0)),
             Event::Publish(agent, node) => (26, u64::from(agent.0) | u64::from(node.0) << 32),
+            Event::LateCheck(instance) => (27, u64::from(instance.0)),
             Event::Operator => (19, 0),
             Event::Sample => (15, 0),
             Event::HostChange(change) => (18, u64::from(change)),
@@ -169,6 +172,7 @@ impl Event {
             21 => "end of an injected delay",
             22 => "measurement of an autoscaler",
             23 => "decision of an autoscaler",
+            27 => "late response to a probe",
             _ => "unknown event",
         }
     }

@@ -89,6 +89,8 @@ impl<M: Machine> World<M> {
             | FaultKind::HandleLeak { .. }
             | FaultKind::Regression { .. }
             | FaultKind::Delay { .. }
+            | FaultKind::SlowStart { .. }
+            | FaultKind::SlowCheck { .. }
             | FaultKind::Errors { .. }
             | FaultKind::Gray { .. } => {
                 for agent in self.agents_of(fault) {
@@ -242,6 +244,8 @@ impl<M: Machine> World<M> {
             | FaultKind::HandleLeak { .. }
             | FaultKind::Regression { .. }
             | FaultKind::Delay { .. }
+            | FaultKind::SlowStart { .. }
+            | FaultKind::SlowCheck { .. }
             | FaultKind::Errors { .. }
             | FaultKind::Gray { .. } => self.clear_agent_fault(id, kernel),
             FaultKind::ReplicaDown => {

@@ -412,6 +412,7 @@ impl<M: Machine> World<M> {
             Event::NodeTimeout(node) | Event::Memory(node) => Some(node),
             Event::Agent(instance, _)
             | Event::CrashLoop(instance, _)
+            | Event::LateCheck(instance)
             | Event::Flush(instance, _)
             | Event::Unconfirmed(instance, _) => Some(self.node_of(instance)),
             Event::Call(call) => self.caller_node(call),

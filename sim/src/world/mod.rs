@@ -421,6 +421,7 @@ impl<M: Machine> Model for World<M> {
             Event::Waited(job) => self.job_worked(job, kernel),
             Event::DelayOver(request) => self.on_delay_over(request, kernel),
             Event::Agent(instance, life) => self.on_agent_timer(instance, life, kernel),
+            Event::LateCheck(instance) => self.report_late_checks(instance, kernel),
             Event::CrashLoop(instance, life) => self.on_crash_loop_timer(instance, life, kernel),
             Event::Flush(instance, life) => self.flush_journal(instance, life, kernel),
             Event::Unconfirmed(instance, life) => {

@@ -11,7 +11,7 @@
 //! client. Its draws are keyed by the agent and by how many such probes came before, so that probes
 //! do not change the draws of requests.
 //!
-//! A probe of work does not meet the faults `delay` and `errors`.
+//! A probe of work does not meet the faults `delay`, `errors` and `slow_check`.
 
 use hms_machine::{
     AgentEvent, AgentId, CallOutcome, Duration, Instant, Machine, NodeId, Priority, Probe,
@@ -20,7 +20,7 @@ use hms_scenario::model::Health;
 
 use super::agents::Process;
 use super::calls::{Caller, child_trace};
-use super::event::{CallKey, InstanceId, JobKey, Request};
+use super::event::{CallKey, Event, InstanceId, JobKey, Request};
 use super::jobs::{Job, Origin};
 use super::{Kernel, World};
 
@@ -173,7 +173,40 @@ impl<M: Machine> World<M> {
             }
             return;
         }
-        self.report(id, AgentEvent::Probed { probe, ok, elapsed }, kernel);
+        self.respond_to_probe(id, probe, ok, elapsed, kernel);
+    }
+
+    /// Reports the result of a probe, late if the replica's checks are slow.
+    fn respond_to_probe(
+        &mut self,
+        id: InstanceId,
+        probe: Probe,
+        ok: bool,
+        elapsed: Duration,
+        kernel: &mut Kernel,
+    ) {
+        let instance = &mut self.instances[id.index()];
+        let server = &self.scenario.services[instance.place.service.index()].server;
+        if let Some(delay) = instance.faults.check_delay()
+            && probe != Probe::Work
+            && server.when_checked() != Health::Connect
+        {
+            let due = kernel.now().saturating_add(delay);
+            let elapsed = elapsed.saturating_add(delay);
+            instance.late_checks.push((due, AgentEvent::Probed { probe, ok, elapsed }));
+            kernel.schedule_at(due, Event::LateCheck(id));
+        } else {
+            self.report(id, AgentEvent::Probed { probe, ok, elapsed }, kernel);
+        }
+    }
+
+    #[cold]
+    pub(super) fn report_late_checks(&mut self, id: InstanceId, kernel: &mut Kernel) {
+        let now = kernel.now();
+        let held = &mut self.instances[id.index()].late_checks;
+        for (_, response) in Vec::from_iter(held.extract_if(.., |(due, _)| *due <= now)) {
+            self.report(id, response, kernel);
+        }
     }
 
     /// One of the `readiness_needs` has responded, or not.
@@ -187,11 +220,7 @@ impl<M: Machine> World<M> {
         let DeepCheck { probes, has_failed, .. } = std::mem::take(check);
         for arrived in probes {
             let elapsed = kernel.now() - arrived;
-            self.report(
-                id,
-                AgentEvent::Probed { probe: Probe::Readiness, ok: !has_failed, elapsed },
-                kernel,
-            );
+            self.respond_to_probe(id, Probe::Readiness, !has_failed, elapsed, kernel);
         }
     }
 

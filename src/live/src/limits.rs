@@ -216,6 +216,8 @@ fn unsupported(scenario: &Scenario) -> Vec<String> {
         EpisodeKind::Stuck,
         EpisodeKind::Pair,
         EpisodeKind::Release,
+        EpisodeKind::SlowStart,
+        EpisodeKind::SlowCheck,
     ] {
         if episodes.as_ref().is_some_and(|episodes| episodes.rate(kind) > 0.0) {
             reasons.push(format!("episodes.{}: this is only simulated; leave it out", kind.name()));

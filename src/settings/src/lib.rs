@@ -6,6 +6,7 @@
 //! each real system.
 
 mod component;
+mod counter_case;
 pub mod effects;
 mod key;
 pub mod parameters;
@@ -25,6 +26,7 @@ use hms_stack::overrides::SCENARIO_SETTINGS;
 pub use hms_stack::{Tunable, Value};
 
 pub use component::Group;
+pub use counter_case::{Cost, Costs, CounterCase};
 pub use key::Key;
 pub use row::field::{Encoding, Field, Part};
 pub use row::values::Values;

@@ -11,7 +11,9 @@
 use std::sync::Arc;
 
 use hms_machine::{Bytes, Distribution, Duration};
-use hms_scenario::model::{Arrivals, CallPolicy, FaultKind, Network, Scenario, Service, SloGoal};
+use hms_scenario::model::{
+    Arrivals, CallPolicy, FaultKind, Network, Scenario, Service, SloGoal, Target,
+};
 use hms_stack::overrides::Overrides;
 use hms_stack::{Configuration, Value, document};
 
@@ -178,6 +180,11 @@ impl Scale {
                 self.stretch_all(delay);
             } else if let FaultKind::Herd { requests } = &mut fault.kind {
                 *requests = (f64::from(*requests) / self.divisor).ceil() as u32;
+            } else if let (FaultKind::Hang, Target::Service(_), Some(length)) =
+                (&fault.kind, &fault.target, &mut fault.duration)
+            {
+                // A timeout that a stall outlasts at full size has to expire here too.
+                self.stretch_all(length);
             }
         }
         for slo in &mut scenario.slos {

@@ -99,6 +99,10 @@ fn label(key: &str) -> &str {
         "surge" => "The load surges",
         "pair" => "Two faults overlap",
         "release" => "A service is updated",
+        "stall" => "A replica stalls",
+        "service_stall" => "A service stalls",
+        "slow_start" => "A start is slow",
+        "slow_check" => "Health checks are slow",
         other => other,
     }
 }

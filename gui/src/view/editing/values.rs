@@ -93,8 +93,8 @@ pub(super) fn set(
     }
     let mut table = edit::table(scenario, place)?;
     if place.section == Section::Episodes && table.is_empty() {
-        // An empty table has all faults, and one with a key only that kind.
-        for kind in EpisodeKind::ALL.into_iter().filter(|kind| *kind != EpisodeKind::Release) {
+        // An empty table has the default kinds, and one with a key only that kind.
+        for kind in EpisodeKind::ALL.into_iter().filter(|kind| kind.is_default()) {
             table.insert(kind.name(), toml_edit::value(1));
         }
     }

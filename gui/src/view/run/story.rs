@@ -252,6 +252,8 @@ fn what_happened(chronicle: &Chronicle, episode: &Episode) -> Option<String> {
         FaultKind::AgentCrash => "crashed".to_owned(),
         FaultKind::Pause => "was paused".to_owned(),
         FaultKind::Hang => "hung".to_owned(),
+        FaultKind::SlowStart { .. } => "was slow to start".to_owned(),
+        FaultKind::SlowCheck { .. } => "responded late to health checks".to_owned(),
         FaultKind::SlowCpu { .. } | FaultKind::SlowNic { .. } | FaultKind::Delay { .. } => {
             "was slow".to_owned()
         }

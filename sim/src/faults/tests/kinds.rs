@@ -78,6 +78,8 @@ fn every_kind_is_scheduled_for_what_it_takes_hold_of() {
             | FaultKind::CrashLoop { .. }
             | FaultKind::ReplicaDown
             | FaultKind::Delay { .. }
+            | FaultKind::SlowStart { .. }
+            | FaultKind::SlowCheck { .. }
             | FaultKind::Errors { .. }
             | FaultKind::Hang
             | FaultKind::MemoryLeak { .. }

@@ -282,6 +282,8 @@ fn in_range(fault: &ScheduledFault) -> bool {
         FaultKind::Stack(_)
         | FaultKind::ReplicaDown
         | FaultKind::Delay { .. }
+        | FaultKind::SlowStart { .. }
+        | FaultKind::SlowCheck { .. }
         | FaultKind::Errors { .. } => false,
         FaultKind::Surge { factor } => within(ranges::SURGE, *factor),
         FaultKind::Gray { errors } => within(ranges::GRAY, errors.get()),

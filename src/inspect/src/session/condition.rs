@@ -115,7 +115,9 @@ pub fn effects(fault: &ScheduledFault, places: &Placement, hosts: usize) -> Effe
         | FaultKind::Gray { .. }
         | FaultKind::Errors { .. } => agents(Condition::Degraded),
         FaultKind::ReplicaDown => agents(Condition::Halted),
-        FaultKind::Delay { .. } => agents(Condition::Slow),
+        FaultKind::Delay { .. } | FaultKind::SlowStart { .. } | FaultKind::SlowCheck { .. } => {
+            agents(Condition::Slow)
+        }
         FaultKind::Outage { .. } => agents(Condition::CutOff),
         FaultKind::Regression { factor, .. } => {
             agents(if *factor > 1.0 { Condition::Slow } else { Condition::Degraded })

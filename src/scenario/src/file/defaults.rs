@@ -305,6 +305,14 @@ pub(crate) fn link_delay() -> RandomValue<Time> {
     })
 }
 
+pub(crate) fn slow_start() -> Time {
+    millis(30_000)
+}
+
+pub(crate) fn check_delay() -> Time {
+    millis(2_000)
+}
+
 pub(crate) fn call_delay() -> RandomValue<Time> {
     RandomValue::Constant(millis(500))
 }

@@ -87,8 +87,8 @@ pub struct TracedCalls {
 }
 
 /// Each seed draws one episode: a kind of fault, its service, strength and length. The values are
-/// relative rates. A kind that is 0 or not stated is left out; an empty table has all kinds but
-/// `release`.
+/// relative rates. A kind that is 0 or not stated is left out; an empty table has the kinds from
+/// `down` to `pair`. All ranges are assumed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "episodes")]
@@ -114,4 +114,17 @@ pub struct Episodes {
     /// A service is updated to a good version.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub release: Option<f64>,
+    /// A replica stalls for 5 to 50 % of the time that users wait, as in a garbage collection.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stall: Option<f64>,
+    /// A whole service stalls for 20 to 80 % of that time, as a database does under a lock.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub service_stall: Option<f64>,
+    /// A replica crashes, and its start takes 50 to 95 % of `slowest_start`, or of half the run if
+    /// that is less.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub slow_start: Option<f64>,
+    /// The health checks of a service take 50 to 95 % of `slowest_check`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub slow_check: Option<f64>,
 }

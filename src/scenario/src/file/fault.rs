@@ -373,6 +373,20 @@ fault_kinds! {
         /// Only calls to this operation of the target's service. Default: all calls.
         operation: Option<String>,
     }
+    /// Replicas that start during this fault take longer, as with a cold cache. Running ones are not
+    /// affected.
+    SlowStart = "slow_start" {
+        /// Their start-up time, in place of the service's.
+        #[serde(default = "defaults::slow_start")]
+        startup: Time,
+    }
+    /// Replicas respond late to probes and health checks, and serve requests as before. A check that
+    /// only connects is not affected.
+    SlowCheck = "slow_check" {
+        /// Additional time of each response.
+        #[serde(default = "defaults::check_delay")]
+        delay: Time,
+    }
 }
 
 /// One time or several, since the start of the run.

@@ -138,6 +138,13 @@ pub struct Service {
     /// probes, and otherwise `workers`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub health: Option<Health>,
+    /// The longest start of a healthy replica, which episodes and stress tests try. Default: twice
+    /// the longest `startup`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub slowest_start: Option<Time>,
+    /// The latest response of a healthy replica to a health check, likewise. Default: 1 s.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub slowest_check: Option<Time>,
     /// Settings of the calls to it that `hms evolve` leaves alone: `all`, `balancing`, or `retries`
     /// for what is retried. An import lists those that it could not write into your files.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

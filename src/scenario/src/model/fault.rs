@@ -230,6 +230,16 @@ pub enum FaultKind {
         /// Index of the only operation that is affected.
         operation: Option<usize>,
     },
+    /// Processes that start meanwhile take longer.
+    SlowStart {
+        /// Their start-up time.
+        startup: Duration,
+    },
+    /// Probes and health checks get their response late.
+    SlowCheck {
+        /// By how much.
+        delay: Duration,
+    },
 }
 
 impl FaultKind {
@@ -261,6 +271,8 @@ impl FaultKind {
             | FaultKind::Pause
             | FaultKind::Stack(_)
             | FaultKind::Hang
+            | FaultKind::SlowStart { .. }
+            | FaultKind::SlowCheck { .. }
             | FaultKind::Link(LinkFault::Clog)
             | FaultKind::Partition(_)
             | FaultKind::Disk(DiskFailure::Stall | DiskFailure::Full) => Strength::Whole,

@@ -18,6 +18,10 @@ pub struct Server {
     pub abandoned: Option<Abandoned>,
     /// How it responds to checks.
     pub health: Option<Health>,
+    /// See [`Scenario::slowest_start`](super::Scenario::slowest_start).
+    pub slowest_start: Option<Duration>,
+    /// See [`Scenario::slowest_check`](super::Scenario::slowest_check).
+    pub slowest_check: Option<Duration>,
     /// What follows from the stack. No file states it.
     pub deployment: Deployment,
 }

@@ -229,24 +229,25 @@ impl Resolver<'_> {
         shares: &[Vec<f64>],
     ) -> model::Episodes {
         let place = Place::default().key("episodes");
-        let file::Episodes {
-            down,
-            hang,
-            gray,
-            slow_replica,
-            slow_service,
-            errors,
-            stuck,
-            surge,
-            pair,
-            release,
-        } = *stated;
-        let rates =
-            [down, hang, gray, slow_replica, slow_service, errors, stuck, surge, pair, release];
-        let unstated = if rates.iter().all(Option::is_none) { 1.0 } else { 0.0 };
-        let mut rates = rates.map(|rate| rate.unwrap_or(unstated));
-        // A release is no fault, so it has to be asked for.
-        rates[EpisodeKind::Release as usize] = release.unwrap_or(0.0);
+        let rates = [
+            stated.down,
+            stated.hang,
+            stated.gray,
+            stated.slow_replica,
+            stated.slow_service,
+            stated.errors,
+            stated.stuck,
+            stated.surge,
+            stated.pair,
+            stated.release,
+            stated.stall,
+            stated.service_stall,
+            stated.slow_start,
+            stated.slow_check,
+        ];
+        let is_empty = rates.iter().all(Option::is_none);
+        let rates = EpisodeKind::ALL
+            .map(|kind| rates[kind as usize].unwrap_or(f64::from(is_empty && kind.is_default())));
         for (kind, rate) in EpisodeKind::ALL.into_iter().zip(rates) {
             let expected = format!("a relative rate from 0 to {RATE_MAX:e}");
             self.require(

@@ -341,6 +341,8 @@ impl Resolver<'_> {
             Detail::Poison { share } => FaultKind::Poison { share: share.0 },
             Detail::Gray { errors } => FaultKind::Gray { errors: errors.0 },
             Detail::Outage { severity } => FaultKind::Outage { severity: severity.0 },
+            Detail::SlowStart { startup } => FaultKind::SlowStart { startup: startup.0 },
+            Detail::SlowCheck { delay } => FaultKind::SlowCheck { delay: delay.0 },
             // The operation is looked up when the target is known.
             Detail::Delay { delay, share, operation: _ } => FaultKind::Delay {
                 delay: self.distribution(delay, &place.key("delay")),
@@ -385,7 +387,11 @@ fn scope(detail: &Detail) -> Scope {
         | Detail::MemoryLeak { .. }
         | Detail::HandleLeak { .. }
         | Detail::Gray { .. } => Scope::Agent,
-        Detail::Regression { .. } | Detail::Delay { .. } | Detail::Errors { .. } => Scope::Replicas,
+        Detail::Regression { .. }
+        | Detail::Delay { .. }
+        | Detail::Errors { .. }
+        | Detail::SlowStart { .. }
+        | Detail::SlowCheck { .. } => Scope::Replicas,
         Detail::Outage { .. } => Scope::Service,
         Detail::Surge { .. } | Detail::Herd { .. } | Detail::Poison { .. } => Scope::Load,
         Detail::Latency { .. }

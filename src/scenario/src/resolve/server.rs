@@ -32,6 +32,8 @@ impl Resolver<'_> {
             error_status: status.and_then(|status| self.error_status(status, spoken, place)),
             abandoned: service.abandoned.as_ref().and_then(super::family::first),
             health: service.health,
+            slowest_start: service.slowest_start.map(|time| time.0),
+            slowest_check: service.slowest_check.map(|time| time.0),
             deployment: model::Deployment::default(),
         }
     }

@@ -146,6 +146,8 @@ impl Resolver<'_> {
             error_status: _,
             abandoned: _,
             health: _,
+            slowest_start: _,
+            slowest_check: _,
             fixed,
             traced,
         } = service;

@@ -6,7 +6,7 @@ pub(crate) mod values;
 use hms_stack::Configuration;
 
 use crate::System;
-use crate::{Field, Healing, ON, Symptom, TUNABLES, Tunable, Unit, Value, Values};
+use crate::{Cost, Costs, Field, Healing, ON, Symptom, TUNABLES, Tunable, Unit, Value, Values};
 
 /// The narrowest scope in which a system can set something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,6 +53,8 @@ pub struct Setting {
     pub cures: [f64; Symptom::COUNT],
     /// The same for each symptom of [`Healing`].
     pub heals: [f64; Healing::COUNT],
+    /// What punishes the ends of its range; `None` if no search changes it unasked.
+    pub costs: Option<Costs>,
     /// `None` for times, switches, choices, and numbers such as a likelihood ratio.
     pub unit: Option<Unit>,
     /// Whether a search from this stack of HMS's own changes it unasked.
@@ -81,6 +83,7 @@ pub(crate) const fn row(
         weight: 1.0,
         cures: [0.0; Symptom::COUNT],
         heals: [0.0; Healing::COUNT],
+        costs: None,
         unit: None,
         is_main: None,
         fields: &[],
@@ -127,6 +130,10 @@ impl Setting {
 
     pub(crate) const fn weight(self, weight: f64) -> Setting {
         Setting { weight, ..self }
+    }
+
+    pub(crate) const fn costs(self, low: Cost, high: Cost) -> Setting {
+        Setting { costs: Some(Costs { low, high }), ..self }
     }
 
     pub(crate) const fn fields(self, fields: &'static [Field]) -> Setting {

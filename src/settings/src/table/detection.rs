@@ -22,6 +22,7 @@ const SILENCES: Values = Millis(&[100, 200, 300, 400, 500, 750, 1_000, 2_000, 3_
 
 pub(super) static ROWS: &[Setting] = &[
     row("health.pause", "accepted pause", Stack, SILENCES)
+        .costs(In(&[HostPause]), In(&[HostCrash]))
         .main_if(by_detector)
         .weight(3.0)
         .heals(&[(Detecting, 3.0), (FalseAlarm, 2.0)]),

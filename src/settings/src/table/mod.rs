@@ -40,6 +40,8 @@ pub(crate) fn rows() -> impl Iterator<Item = &'static Setting> {
 
 /// The words in which rows are written.
 mod words {
+    pub(super) use crate::Cost::*;
+    pub(super) use crate::CounterCase::*;
     pub(super) use crate::Encoding::*;
     pub(super) use crate::Healing::*;
     pub(super) use crate::Level::*;

@@ -86,7 +86,8 @@ pub(super) static ROWS: &[Setting] = &[
     )
     .main()
     .weight(2.0)
-    .heals(&[(Detecting, 2.5), (FalseAlarm, 1.0)]),
+    .heals(&[(Detecting, 2.5), (FalseAlarm, 1.0)])
+    .costs(In(&[Stall, SlowCheck]), In(&[Hang])),
     row(
         "supervisor.probe_failures",
         "liveness probe failure threshold",
@@ -96,7 +97,8 @@ pub(super) static ROWS: &[Setting] = &[
     .unit(Of("failed probes"))
     .main()
     .weight(1.5)
-    .heals(&[(Detecting, 2.0), (FalseAlarm, 1.5)]),
+    .heals(&[(Detecting, 2.0), (FalseAlarm, 1.5)])
+    .costs(In(&[Stall, SlowCheck]), In(&[Hang])),
     row(
         "supervisor.backoff",
         "backoff before a restart",
@@ -113,7 +115,8 @@ pub(super) static ROWS: &[Setting] = &[
     )
     .unit(Of("times the start-up time"))
     .main()
-    .heals(&[(Deciding, 2.0), (FalseAlarm, 0.5)]),
+    .heals(&[(Deciding, 2.0), (FalseAlarm, 0.5)])
+    .costs(In(&[Stall, HostPause]), In(&[HostCrash])),
     row(
         "supervisor.leader_stable",
         "wait before a new leader acts",
@@ -205,7 +208,8 @@ pub(super) static ROWS: &[Setting] = &[
     )
     .main_if(is_supervised)
     .weight(3.0)
-    .heals(&[(Deciding, 3.0), (FalseAlarm, 1.0)]),
+    .heals(&[(Deciding, 3.0), (FalseAlarm, 1.0)])
+    .costs(In(&[HostPause]), In(&[HostCrash])),
     row(
         "placement.settle",
         "wait before moving a replica again",

@@ -42,6 +42,7 @@ pub(super) static ROWS: &[Setting] = &[
     // A shorter one helps most where the attempt is then repeated elsewhere. gRPC has no field:
     // grpcio 1.86 ends it up to 2 s early (grpc/grpc#34547), so that one of 1 s fails every call.
     row("timeout", "timeout", Call, Timeouts)
+        .costs(In(&[ServiceStall]), In(&[Stuck]))
         .main_if(|stack| stack.retry.enabled)
         .weight(4.0)
         .goes_with(&[("retry.timeouts", ON)])

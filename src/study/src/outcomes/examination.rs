@@ -8,6 +8,7 @@
 use std::collections::BTreeSet;
 
 use hms_scenario::model::EpisodeKind;
+use hms_settings::Key;
 
 use super::cases::Judged;
 use super::difference::{LEVEL, p_above};
@@ -330,6 +331,11 @@ impl<'g, 'a> Examination<'g, 'a> {
 fn needs_time(touch: &Touch, fault: Fault) -> bool {
     match fault {
         Fault::Episode(EpisodeKind::Hang | EpisodeKind::Down) => touch.key.starts_with("probes."),
+        Fault::Episode(EpisodeKind::SlowStart) => {
+            [Key::Startup, Key::Liveness, Key::SupervisorStartTimeout]
+                .iter()
+                .any(|limit| touch.key.starts_with(limit.name()))
+        }
         Fault::Episode(EpisodeKind::Surge) => touch.key.starts_with("autoscaler"),
         // In a short run, a quicker release would replace more pods, and seem worse.
         Fault::Episode(EpisodeKind::Release) => true,

@@ -22,6 +22,8 @@ use super::table::{Stopped, Table};
 
 /// The measured time of an episode in a scenario that has none of its own.
 const SHORT_RUN: Duration = Duration::from_secs(60);
+/// No slow start makes a run longer than this.
+const LONGEST_RUN: Duration = Duration::from_secs(3_600);
 /// The seeds of grids with different `--seed` begin so far apart.
 const SEED_STRIDE: u64 = 100_000;
 
@@ -83,6 +85,10 @@ impl Fault {
                 EpisodeKind::Surge => ("load surge", "when the load surges"),
                 EpisodeKind::Release => ("new version", "when _ gets a new version"),
                 EpisodeKind::Pair => ("two faults", "when two faults overlap"),
+                EpisodeKind::Stall => ("replica stalls", "when a replica of _ stalls briefly"),
+                EpisodeKind::ServiceStall => ("all stall", "when _ stalls briefly"),
+                EpisodeKind::SlowStart => ("slow start", "when a replica of _ is slow to start"),
+                EpisodeKind::SlowCheck => ("slow checks", "when the health checks of _ are slow"),
             },
         }
     }
@@ -157,8 +163,9 @@ pub struct Grid<'a> {
     readings: BTreeMap<(Side, usize), Vec<Reading>>,
 }
 
-/// What makes a model run one column of the grid. It is the same for all kinds of episode.
-fn sets(model: &Inputs, fault: Fault, is_long: bool) -> Sets {
+/// What makes a model run one column of the grid. It is the same for all kinds of episode. The
+/// measured time is no less than `least`.
+fn sets(model: &Inputs, fault: Fault, least: Duration) -> Sets {
     let Scenario { faults, swarm, episodes, run, .. } = &**model.stated_scenario();
     let mut sets = Sets::new();
     let mut set = |path: &str, value: &str| sets.push((path.to_owned(), value.to_owned()));
@@ -186,7 +193,7 @@ fn sets(model: &Inputs, fault: Fault, is_long: bool) -> Sets {
     }
     let own = run.duration.saturating_sub(run.warmup);
     let usual = if episodes.is_some() { own } else { own.min(SHORT_RUN) };
-    let measured = if is_long { usual.max(LONG_RUN) } else { usual };
+    let measured = usual.max(least);
     if measured != own {
         set("run.duration", &format!("{}s", (run.warmup + measured).as_secs_f64()));
     }
@@ -206,7 +213,7 @@ impl<'a> Grid<'a> {
     pub fn new(table: &'a Table<'a>, model: &Inputs, reach: Reach) -> Result<Self, GridError> {
         let model = reach.narrow(model)?;
         let stated = Arc::clone(model.stated_scenario());
-        let sets = sets(&model, Fault::Episode(EpisodeKind::Down), false);
+        let sets = sets(&model, Fault::Episode(EpisodeKind::Down), Duration::ZERO);
         let with_episodes = model.with_values(&sets)?;
         let scenario = Arc::clone(with_episodes.stated_scenario());
         let episodes = scenario.episodes.as_ref().expect("they were set");
@@ -289,7 +296,25 @@ impl<'a> Grid<'a> {
     }
 
     fn sets_of(&self, site: usize) -> Sets {
-        sets(&self.model, self.sites[site].fault, self.sites[site].is_long)
+        let site = &self.sites[site];
+        sets(
+            &self.model,
+            site.fault,
+            if site.is_long { self.long_run(site) } else { Duration::ZERO },
+        )
+    }
+
+    /// The measured time of a long run. A slow start takes at most half of it.
+    fn long_run(&self, site: &Site) -> Duration {
+        let mut services = self.episodes.services.iter();
+        let service = services.position(|service| Some(&service.name) == site.service.as_ref());
+        match (site.fault, service) {
+            (Fault::Episode(EpisodeKind::SlowStart), Some(service)) => {
+                let slowest = self.episodes.slowest_start(ServiceId::from_index(service));
+                slowest.saturating_mul(2).clamp(LONG_RUN, LONGEST_RUN)
+            }
+            _ => LONG_RUN,
+        }
     }
 
     /// What a side runs at a site.

@@ -65,7 +65,9 @@ impl FaultClass {
             FaultKind::SlowCpu { .. }
             | FaultKind::SlowDisk { .. }
             | FaultKind::Regression { .. }
-            | FaultKind::Delay { .. } => Self::Slowdown,
+            | FaultKind::Delay { .. }
+            | FaultKind::SlowStart { .. }
+            | FaultKind::SlowCheck { .. } => Self::Slowdown,
             FaultKind::Surge { .. } | FaultKind::Herd { .. } => Self::Surge,
             FaultKind::Gray { .. } | FaultKind::Outage { .. } | FaultKind::Errors { .. } => {
                 Self::Errors

@@ -140,6 +140,8 @@ pub(super) fn leaves_traces(kind: &FaultKind, seen: Option<Seen>, elapsed: Durat
         | FaultKind::Poison { .. }
         | FaultKind::ReplicaDown
         | FaultKind::Delay { .. }
+        | FaultKind::SlowStart { .. }
+        | FaultKind::SlowCheck { .. }
         | FaultKind::Errors { .. }
         | FaultKind::Gray { .. }
         | FaultKind::Outage { .. } => false,

@@ -128,6 +128,8 @@ pub fn kind_name(kind: &FaultKind) -> &'static str {
         FaultKind::Gray { .. } => "gray",
         FaultKind::Outage { .. } => "outage",
         FaultKind::Delay { .. } => "delay",
+        FaultKind::SlowStart { .. } => "slow_start",
+        FaultKind::SlowCheck { .. } => "slow_check",
         FaultKind::Errors { .. } => "errors",
     }
 }
@@ -184,6 +186,8 @@ pub(super) fn promise(kind: &FaultKind) -> Promise {
         | FaultKind::Herd { .. }
         | FaultKind::Regression { .. }
         | FaultKind::Delay { .. }
+        | FaultKind::SlowStart { .. }
+        | FaultKind::SlowCheck { .. }
         | FaultKind::Errors { .. }
         | FaultKind::Gray { .. }
         | FaultKind::Outage { .. } => (false, false),

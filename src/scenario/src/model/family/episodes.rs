@@ -12,10 +12,19 @@ const START: Purpose = Purpose::named("episode/start");
 const LENGTH: Purpose = Purpose::named("episode/length");
 
 /// As shares of the measured time. Faults begin within less than their least length, so those of a
-/// pair overlap. The rest of the run shows whether the system recovers.
+/// pair overlap, unless one is a short stall.
+/// The rest of the run shows whether the system recovers.
 const STARTS: [f64; 2] = [0.02, 0.08];
 const LENGTHS: [f64; 2] = [0.15, 0.4];
 const SLOW_SERVICE_LENGTHS: [f64; 2] = [0.3, 0.5];
+/// The ranges of the faults that pass are assumed. A stall is a share of the users' patience, so that
+/// waiting serves them.
+const STALLS: [f64; 2] = [0.05, 0.5];
+const SERVICE_STALLS: [f64; 2] = [0.2, 0.8];
+/// As shares of a service's slowest start or check.
+const SLOWNESS: [f64; 2] = [0.5, 0.95];
+/// A replica is down for so long before its slow start.
+const CRASH: Duration = Duration::from_millis(100);
 
 /// What happens in an episode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -40,11 +49,19 @@ pub enum EpisodeKind {
     Pair,
     /// A service is updated to a good version.
     Release,
+    /// A replica stalls, for less time than users wait.
+    Stall,
+    /// All replicas of a service do, also those of a database.
+    ServiceStall,
+    /// A replica crashes, and is slow to start.
+    SlowStart,
+    /// A service responds late to health checks.
+    SlowCheck,
 }
 
 impl EpisodeKind {
     /// All kinds, in their order.
-    pub const ALL: [EpisodeKind; 10] = [
+    pub const ALL: [EpisodeKind; 14] = [
         Self::Down,
         Self::Hang,
         Self::Gray,
@@ -55,7 +72,21 @@ impl EpisodeKind {
         Self::Surge,
         Self::Pair,
         Self::Release,
+        Self::Stall,
+        Self::ServiceStall,
+        Self::SlowStart,
+        Self::SlowCheck,
     ];
+
+    /// The faults that pass by themselves, so that the right action is to wait.
+    pub const PASSING: [EpisodeKind; 4] =
+        [Self::Stall, Self::ServiceStall, Self::SlowStart, Self::SlowCheck];
+
+    /// Whether an empty `[episodes]` has it. Further ones would change what the seeds of existing
+    /// files draw.
+    pub fn is_default(self) -> bool {
+        self <= Self::Pair
+    }
 
     /// Its key in `[episodes]`.
     pub const fn name(self) -> &'static str {
@@ -70,6 +101,10 @@ impl EpisodeKind {
             Self::Surge => "surge",
             Self::Pair => "pair",
             Self::Release => "release",
+            Self::Stall => "stall",
+            Self::ServiceStall => "service_stall",
+            Self::SlowStart => "slow_start",
+            Self::SlowCheck => "slow_check",
         }
     }
 }
@@ -78,7 +113,7 @@ impl EpisodeKind {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Episodes {
     /// In the order of [`EpisodeKind::ALL`]. At least one kind with a target is above 0.
-    pub(crate) rates: [f64; 10],
+    pub(crate) rates: [f64; EpisodeKind::ALL.len()],
     /// The services that get calls, and those of them that are not external.
     pub(crate) called: Vec<ServiceId>,
     pub(crate) own: Vec<ServiceId>,
@@ -117,10 +152,19 @@ impl Episodes {
     pub fn targets(&self, kind: EpisodeKind) -> &[ServiceId] {
         use EpisodeKind as Kind;
         match kind {
-            Kind::Down | Kind::Hang | Kind::Gray | Kind::SlowReplica => &self.own,
-            Kind::SlowService | Kind::Errors | Kind::Stuck | Kind::Pair => &self.called,
-            Kind::Release if self.rates[kind as usize] > 0.0 => &self.own,
-            Kind::Surge | Kind::Release => &[],
+            _ if !kind.is_default() && self.rates[kind as usize] == 0.0 => &[],
+            Kind::Down
+            | Kind::Hang
+            | Kind::Gray
+            | Kind::SlowReplica
+            | Kind::Release
+            | Kind::Stall
+            | Kind::SlowStart
+            | Kind::SlowCheck => &self.own,
+            Kind::SlowService | Kind::Errors | Kind::Stuck | Kind::Pair | Kind::ServiceStall => {
+                &self.called
+            }
+            Kind::Surge => &[],
         }
     }
 
@@ -165,45 +209,60 @@ impl Episodes {
         use EpisodeKind as Kind;
         let uniform = |purpose| streams.draw(purpose, part, 0).uniform();
         let service = streams.draw(SERVICE, part, 0).pick(self.targets(kind)).copied();
-        let name = service.map_or("", |service| &scenario.services[service.index()].name);
         let measured = scenario.run.duration.saturating_sub(scenario.run.warmup);
         let delay = measured.mul_f64(between(STARTS, uniform(START)));
         let start = Instant::ZERO + scenario.run.warmup + delay;
-        if kind == Kind::Release {
-            return release(scenario, service.expect("the kind has a target"), start);
+        match (kind, service) {
+            (Kind::Release, Some(service)) => return release(scenario, service, start),
+            (Kind::SlowStart, Some(service)) => {
+                let slowest = scenario.slowest_start(service).min(measured.mul_f64(0.5));
+                let seconds = share_of(slowest, SLOWNESS, uniform(STRENGTH));
+                return slow_start(scenario, service, start, seconds);
+            }
+            _ => {}
         }
-        let (effect, clause) = self.effect(kind, name, uniform(STRENGTH));
-        let lengths = if kind == Kind::SlowService { SLOW_SERVICE_LENGTHS } else { LENGTHS };
-        let seconds = measured.as_secs_f64() * between(lengths, uniform(LENGTH));
-        let seconds: f64 = format!("{seconds:.1e}").parse().unwrap_or(seconds);
+        let (effect, clause) = self.effect(kind, scenario, service, uniform(STRENGTH));
+        let patience = self.patience.min(measured.mul_f64(0.5));
+        let (whole, shares) = match kind {
+            Kind::Stall => (patience, STALLS),
+            Kind::ServiceStall => (patience, SERVICE_STALLS),
+            Kind::SlowService => (measured, SLOW_SERVICE_LENGTHS),
+            _ => (measured, LENGTHS),
+        };
+        let seconds = share_of(whole, shares, uniform(LENGTH));
         let length = Duration::from_secs_f64(seconds);
-        let is_whole = matches!(kind, Kind::SlowService | Kind::Errors | Kind::Stuck);
+        let is_whole = matches!(
+            kind,
+            Kind::SlowService | Kind::Errors | Kind::Stuck | Kind::ServiceStall | Kind::SlowCheck
+        );
         let targets = match service {
             Some(service) if is_whole => vec![Target::Service(service)],
             Some(service) => vec![Target::RandomReplica(service)],
             None => (0..scenario.loads.len()).map(Target::Load).collect(),
         };
-        let rule = |target: Target| Fault {
-            name: match target {
+        let of_target = |target: Target| {
+            let name = match target {
                 Target::Load(load @ 1..) => {
                     format!("{} of {}", kind.name(), scenario.loads[load].name)
                 }
                 _ => kind.name().replace('_', " "),
-            },
-            kind: effect.clone(),
-            target,
-            start: Start::At(vec![start]),
-            until: None,
-            duration: Some(constant(length)),
-            group: None,
+            };
+            rule(&name, effect.clone(), target, start, Some(length))
         };
-        let faults = targets.into_iter().map(rule).collect();
+        let faults = targets.into_iter().map(of_target).collect();
         let text = format!("{clause} for {seconds} s");
         Episode { kind, service, text, start, end: start.saturating_add(length), faults }
     }
 
     /// The fault of a kind at a strength from 0 to 1, and a clause for it.
-    fn effect(&self, kind: EpisodeKind, service: &str, strength: f64) -> (FaultKind, String) {
+    fn effect(
+        &self,
+        kind: EpisodeKind,
+        scenario: &Scenario,
+        target: Option<ServiceId>,
+        strength: f64,
+    ) -> (FaultKind, String) {
+        let service = target.map_or("", |id| &scenario.services[id.index()].name);
         let times = |ends| (10.0 * between(ends, strength)).round() / 10.0;
         let part = |ends| {
             let percent = between(ends, strength).round();
@@ -239,7 +298,17 @@ impl Episodes {
                 let factor = times([1.5, 3.0]);
                 (FaultKind::Surge { factor }, format!("the load is {factor} times as high"))
             }
-            EpisodeKind::Pair | EpisodeKind::Release => unreachable!("these have no strength"),
+            EpisodeKind::Stall => (FaultKind::Hang, format!("{replica} stalls")),
+            EpisodeKind::ServiceStall => (FaultKind::Hang, format!("{service} stalls")),
+            EpisodeKind::SlowCheck => {
+                let slowest = scenario.slowest_check(target.expect("the kind has a target"));
+                let seconds = share_of(slowest, SLOWNESS, strength);
+                let fault = FaultKind::SlowCheck { delay: Duration::from_secs_f64(seconds) };
+                (fault, format!("the health checks of {service} are {seconds} s late"))
+            }
+            EpisodeKind::Pair | EpisodeKind::Release | EpisodeKind::SlowStart => {
+                unreachable!("these have rules of their own")
+            }
         }
     }
 }
@@ -247,18 +316,48 @@ impl Episodes {
 /// How long a release takes depends on the stack, so it counts to the end of the run.
 fn release(scenario: &Scenario, service: ServiceId, start: Instant) -> Episode {
     let kind = EpisodeKind::Release;
-    let fault = Fault {
-        name: kind.name().to_owned(),
-        kind: FaultKind::Change(ChangeFault::Push(Push::good_release(Some(service)))),
-        target: Target::Service(service),
-        start: Start::At(vec![start]),
-        until: None,
-        duration: None,
-        group: None,
-    };
+    let push = FaultKind::Change(ChangeFault::Push(Push::good_release(Some(service))));
+    let fault = rule(kind.name(), push, Target::Service(service), start, None);
     let text = format!("{} gets a new version", scenario.services[service.index()].name);
     let end = Instant::ZERO + scenario.run.duration;
     Episode { kind, service: Some(service), text, start, end, faults: vec![fault] }
+}
+
+/// Every further start is as slow, so a stack that gives one up gains nothing by it.
+fn slow_start(scenario: &Scenario, service: ServiceId, start: Instant, seconds: f64) -> Episode {
+    let startup = Duration::from_secs_f64(seconds);
+    let faults = vec![
+        rule("slow start", FaultKind::SlowStart { startup }, Target::Service(service), start, None),
+        rule("crash", FaultKind::ReplicaDown, Target::RandomReplica(service), start, Some(CRASH)),
+    ];
+    let name = &scenario.services[service.index()].name;
+    let text = format!("a replica of {name} crashes and needs {seconds} s to start");
+    let end = start.saturating_add(CRASH + startup);
+    Episode { kind: EpisodeKind::SlowStart, service: Some(service), text, start, end, faults }
+}
+
+fn rule(
+    name: &str,
+    kind: FaultKind,
+    target: Target,
+    start: Instant,
+    length: Option<Duration>,
+) -> Fault {
+    Fault {
+        name: name.to_owned(),
+        kind,
+        target,
+        start: Start::At(vec![start]),
+        until: None,
+        duration: length.map(constant),
+        group: None,
+    }
+}
+
+/// The share of a time at a position between two shares, in seconds with two digits.
+fn share_of(whole: Duration, shares: [f64; 2], position: f64) -> f64 {
+    let seconds = whole.as_secs_f64() * between(shares, position);
+    format!("{seconds:.1e}").parse().unwrap_or(seconds)
 }
 
 fn constant(time: Duration) -> Distribution {

@@ -17,6 +17,11 @@ pub use queue::Queue;
 
 use super::{Abandoned, Scenario, Service};
 
+/// Assumed where a service does not state how slow it can be. The second is the default timeout of
+/// a probe in Kubernetes.
+const SLOWEST_START_FACTOR: u64 = 2;
+const SLOWEST_CHECK: Duration = Duration::from_secs(1);
+
 /// What calm traces showed of a service.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct TracedService {
@@ -143,6 +148,17 @@ impl Scenario {
         let stated =
             Duration::from_nanos_f64(self.services[service.index()].startup.quantile(0.99));
         ranges.and_then(|own| own.startup).map_or(stated, |[_, high]| high)
+    }
+
+    /// The longest start of a healthy replica on a bad day.
+    pub fn slowest_start(&self, service: ServiceId) -> Duration {
+        let stated = self.services[service.index()].server.slowest_start;
+        stated.unwrap_or_else(|| self.slow_startup(service).saturating_mul(SLOWEST_START_FACTOR))
+    }
+
+    /// The latest response of a healthy replica to a health check.
+    pub fn slowest_check(&self, service: ServiceId) -> Duration {
+        self.services[service.index()].server.slowest_check.unwrap_or(SLOWEST_CHECK)
     }
 
     /// The episode of a seed, if the scenario has episodes.

@@ -178,6 +178,10 @@ pub(crate) fn clause(kind: EpisodeKind) -> &'static str {
         EpisodeKind::Surge => "the load surges",
         EpisodeKind::Pair => "two faults overlap",
         EpisodeKind::Release => "a service is updated",
+        EpisodeKind::Stall => "a replica stalls",
+        EpisodeKind::ServiceStall => "a service stalls",
+        EpisodeKind::SlowStart => "a start is slow",
+        EpisodeKind::SlowCheck => "health checks are slow",
     }
 }
 
