@@ -8,6 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::concurrency::Concurrency;
 use super::requests::{Origin, Requests};
 use super::times::quantile;
 use super::visits::Visit;
@@ -184,14 +185,24 @@ fn may_mean(address: &Address, server: &Address) -> bool {
         && ([0, server.database].contains(&address.database) || server.host != 0)
 }
 
-/// The pods that run at one time, for the median of a service's requests; `None` if no span names
-/// its pod. A rollout thus adds none.
-pub(super) fn replicas<'a>(visits: impl Iterator<Item = &'a Visit>) -> Option<u32> {
-    let named = visits.filter(|visit| visit.instance > 0);
-    let mut requests: Vec<(u64, u16)> = named.map(|visit| (visit.sent, visit.instance)).collect();
+/// The replicas of a service; `None` if no span names any. Processes that each serve one request at
+/// a time are the workers of one replica if they share host and port.
+pub(super) fn replicas(visits: &[Visit], concurrency: &Concurrency) -> Option<u32> {
+    let named = running(visits, |visit| visit.instance.replica.into())?;
+    let address = |visit: &Visit| u32::from(visit.instance.host) << 16 | u32::from(visit.port);
+    let may_be_workers = concurrency.processes == Some(named) && concurrency.most_in_one == 1;
+    let are_replicas = |count: &u32| may_be_workers && *count > 1 && named.is_multiple_of(*count);
+    Some(running(visits, address).filter(are_replicas).unwrap_or(named))
+}
+
+/// The pods or processes that run at one time, for the median of a service's requests; `None` if
+/// all have the name 0. A rollout thus adds none.
+pub(super) fn running(visits: &[Visit], name: impl Fn(&Visit) -> u32) -> Option<u32> {
+    let named = visits.iter().filter(|visit| name(visit) > 0);
+    let mut requests: Vec<(u64, u32)> = named.map(|visit| (visit.sent, name(visit))).collect();
     requests.sort_unstable();
     // Time is counted in requests, so that gaps in the recording do not matter.
-    let mut pods: BTreeMap<u16, Vec<usize>> = BTreeMap::new();
+    let mut pods: BTreeMap<u32, Vec<usize>> = BTreeMap::new();
     for (turn, (_, pod)) in requests.iter().enumerate() {
         pods.entry(*pod).or_default().push(turn);
     }

@@ -13,6 +13,7 @@
 //! - The load is constant, and measured times do not depend on it, except under a CPU limit.
 
 mod bursts;
+mod concurrency;
 mod evidence;
 mod identity;
 mod kinds;
@@ -35,6 +36,7 @@ use std::collections::BTreeMap;
 use hms_machine::Duration;
 use hms_machine::protocol::{ErrorStatus, Protocol, Wire, operation_of};
 
+pub(crate) use self::concurrency::Concurrency;
 pub(crate) use self::evidence::Access;
 use self::kinds::Sorted;
 pub(crate) use self::order::callers_first;
@@ -98,6 +100,7 @@ pub struct Service {
     pub(crate) error_status: Option<ErrorStatus>,
     /// The median time within its own spans and outside its calls; ns.
     pub(crate) time_inside: f64,
+    pub(crate) concurrency: Concurrency,
     /// Most traced requests in progress at once, as their callers saw them.
     pub(crate) peak: u32,
     pub(crate) operations: Vec<Operation>,

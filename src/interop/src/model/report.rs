@@ -108,14 +108,16 @@ fn columns(spans: &Spans) -> impl Iterator<Item = Note> {
 /// The services that had more pods than replicas.
 pub(super) fn replaced_pods(model: &Model, visits: &Visits) -> Option<Note> {
     let mut pods: BTreeMap<Symbol, BTreeSet<u16>> = BTreeMap::new();
-    for visit in visits.list.iter().filter(|visit| visit.instance > 0) {
-        pods.entry(visit.service).or_default().insert(visit.instance);
+    for visit in visits.list.iter().filter(|visit| visit.instance.replica > 0) {
+        pods.entry(visit.service).or_default().insert(visit.instance.replica);
     }
     let replaced =
         model.services.iter().zip(&visits.services).filter_map(|(service, (symbol, _))| {
             let seen = pods.get(symbol)?.len();
             let replicas = service.replicas? as usize;
-            (replicas < seen).then(|| format!("{} ({replicas} of {seen})", service.name))
+            let are_workers = service.concurrency.processes == Some(seen as u32);
+            (replicas < seen && !are_workers)
+                .then(|| format!("{} ({replicas} of {seen})", service.name))
         });
     Note::listing(NoteKind::Measured, "pods that run at one time", replaced)
 }

@@ -7,7 +7,7 @@ use super::bursts::{self, Observation};
 use super::evidence::{self, Evidence};
 use super::kinds::{Kind, Sorted};
 use super::times::{Bins, Figures, most_at_once, quantile, slowest};
-use super::{Bursts, Operation, Role, Service, Target, Throttling};
+use super::{Bursts, Concurrency, Operation, Role, Service, Target, Throttling};
 use super::{identity, routes, throttling};
 use crate::traces::{Spans, Symbol};
 
@@ -103,12 +103,14 @@ pub(super) fn fit(
         .collect();
     let visits = || sorted.visits[..sorted.requests].iter();
     let shown = || visits().map(|visit| &evidence[visit.evidence as usize]);
+    let concurrency = Concurrency::of(&sorted.visits[..sorted.requests]);
     Service {
         name: names.name(name).to_owned(),
         role,
         protocol: evidence::protocol(shown()),
         error_status: evidence::error_status(shown(), role),
-        replicas: identity::replicas(visits()),
+        replicas: identity::replicas(&sorted.visits[..sorted.requests], &concurrency),
+        concurrency,
         figures: Figures::new(visits().map(|visit| (visit.duration, visit.has_failed))),
         time_inside: quantile(&mut inside, 0.5),
         peak: most_at_once(visits().map(|visit| (visit.sent, visit.duration))),
@@ -200,7 +202,7 @@ fn fit_throttling(kinds: &[Timed], sorted: &Sorted) -> Option<Throttling> {
         for (request, &time) in timed.kind.complete.iter().zip(&timed.times) {
             let visit = &sorted.visits[*request];
             let observation = throttling::Observation {
-                replica: visit.instance,
+                replica: visit.instance.replica,
                 start: visit.sent,
                 time,
                 unhindered: timed.quartile,
@@ -230,7 +232,11 @@ fn fit_bursts(kinds: &[Timed], sorted: &Sorted) -> Option<(Bursts, Vec<f64>)> {
     for timed in kinds {
         for (request, time) in timed.kind.complete.iter().zip(&timed.times) {
             let (visit, is_slow) = (&sorted.visits[*request], timed.is_slow(*time));
-            observations.push(Observation { replica: visit.instance, start: visit.start, is_slow });
+            observations.push(Observation {
+                replica: visit.instance.replica,
+                start: visit.start,
+                is_slow,
+            });
             delays.push((*request, if is_slow { time - timed.median } else { 0.0 }));
         }
     }
@@ -259,7 +265,8 @@ fn pauses(delays: &[(usize, f64)], sorted: &Sorted) -> Vec<Option<f64>> {
         let (last, next) = (&sorted.visits[pair[0].0], &sorted.visits[pair[1].0]);
         let is_sibling = next.caller.is_some() && next.caller == last.caller;
         let since = next.offset.checked_sub(last.offset)?;
-        let follows = is_sibling && next.instance == last.instance && since >= last.duration;
+        let follows =
+            is_sibling && next.instance.replica == last.instance.replica && since >= last.duration;
         follows.then_some(since as f64 - pair[0].1)
     };
     [None].into_iter().chain(delays.windows(2).map(pause)).collect()

@@ -55,6 +55,11 @@ pub(super) fn slowest(times: impl Iterator<Item = u64>) -> Vec<u64> {
 
 /// The most intervals that overlap, from the start and the length of each.
 pub(super) fn most_at_once(intervals: impl Iterator<Item = (u64, u64)>) -> u32 {
+    open_at_each_start(intervals).into_iter().max().unwrap_or(0)
+}
+
+/// For each of some starts and lengths, how many are open once it has begun.
+pub(super) fn open_at_each_start(intervals: impl Iterator<Item = (u64, u64)>) -> Vec<u32> {
     let (mut starts, mut ends): (Vec<u64>, Vec<u64>) =
         intervals.map(|(start, length)| (start, start.saturating_add(length.max(1)))).unzip();
     starts.sort_unstable();
@@ -64,7 +69,7 @@ pub(super) fn most_at_once(intervals: impl Iterator<Item = (u64, u64)>) -> u32 {
         ended += ends[ended..index].iter().take_while(|end| **end <= start).count();
         (index + 1 - ended) as u32
     };
-    starts.into_iter().enumerate().map(open).max().unwrap_or(0)
+    starts.into_iter().enumerate().map(open).collect()
 }
 
 /// What the callers of a service, or the clients of a load, have seen.

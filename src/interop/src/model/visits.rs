@@ -12,7 +12,7 @@ use super::order::callers_first;
 use super::requests::{Origin, Request, Requests};
 use super::{Role, identity, operations, streams};
 use crate::settings::names::Names;
-use crate::traces::{Outcome, Spans, Symbol};
+use crate::traces::{Instance, Outcome, Spans, Symbol};
 
 /// Orphans are load if they are at least this share of their service's requests. Fewer are taken
 /// for the remains of traces that the export has cut.
@@ -23,7 +23,9 @@ const ORPHAN_SHARE_MIN: f64 = 0.05;
 pub(super) struct Visit {
     pub(super) service: Symbol,
     pub(super) operation: Symbol,
-    pub(super) instance: u16,
+    pub(super) instance: Instance,
+    /// The port at which it was served; 0 if its span names none.
+    pub(super) port: u16,
     /// The position of its caller; `None` if it comes from outside.
     pub(super) caller: Option<u32>,
     /// When it began, by the clock of its service; ns.
@@ -96,7 +98,7 @@ impl Visits {
             target.map_or(requests.span(request).name, |(_, operation)| operation)
         });
         let (evidence, evidence_of) = evidence::gather(requests, operations, names);
-        let builder = Builder { requests, targets, streams, rank, evidence, evidence_of };
+        let builder = Builder { requests, names, targets, streams, rank, evidence, evidence_of };
         let mut sources = Vec::new();
         for entry in entries {
             visits.list.extend(builder.visit(entry, 0, false));
@@ -260,6 +262,7 @@ fn busiest_first(counts: BTreeMap<Symbol, usize>) -> Vec<Symbol> {
 
 struct Builder<'a> {
     requests: &'a Requests,
+    names: &'a Spans,
     targets: Vec<Option<Target>>,
     /// Whether each request is a stream.
     streams: Vec<bool>,
@@ -284,7 +287,12 @@ impl Builder<'_> {
         Some(Visit {
             service,
             operation,
-            instance: if request.origin == Origin::Leaf { 0 } else { span.instance },
+            instance: if request.origin == Origin::Leaf {
+                Instance::default()
+            } else {
+                self.names.instance(span)
+            },
+            port: self.names.exchange(span).address.port,
             caller: None,
             start: span.start,
             sent: outer.start,

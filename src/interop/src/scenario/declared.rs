@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::text::lognormal;
 use super::{Notes, method};
 use crate::model::{
-    Access, Call, Figures, Load, Mode, Model, Operation, Role, Service, Target, callers_first,
+    Access, Call, Concurrency, Figures, Load, Mode, Model, Operation, Role, Service, Target,
+    callers_first,
 };
 use crate::note::NoteKind;
 use crate::settings::names::{self, Names};
@@ -192,6 +193,7 @@ fn service(name: &str, methods: Option<&BTreeSet<&str>>) -> Service {
         replicas: None,
         figures: Figures::default(),
         peak: 0,
+        concurrency: Concurrency::default(),
         time_inside: OWN_TIME.0 / 5.0,
         operations,
         bursts: None,

@@ -2,6 +2,7 @@
 //!
 //! Either may be missing. What no input states is assumed, marked in the text, and reported.
 
+mod allowances;
 mod declared;
 mod join;
 mod narrow;

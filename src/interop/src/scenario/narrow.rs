@@ -7,7 +7,7 @@ use hms_machine::protocol::Protocol;
 
 use super::Notes;
 use super::plan::{CORES_MIN, Plan, ServicePlan};
-use super::ranges::{Range, percentages};
+use super::ranges::{Range, mean_latencies, percentages};
 use super::text::number;
 use super::work::Work;
 use crate::model::{Model, QUOTA_PERIOD, Role, Service};
@@ -104,6 +104,7 @@ pub(super) fn ranges(
 ) {
     set_peaks(&mut plan.peaks, model, usage, notes);
     bound_queueing(plan, model, notes);
+    set_worker_processes(plan, model, notes);
     set_pools(plan, model, pools, notes);
 }
 
@@ -151,6 +152,21 @@ fn bound_queueing(plan: &mut Plan<'_>, model: &Model, notes: &mut Notes) {
     notes.list(NoteKind::Measured, heading, &narrowed);
 }
 
+fn set_worker_processes(plan: &mut Plan<'_>, model: &Model, notes: &mut Notes) {
+    let mut found = Vec::new();
+    for (service, plan) in model.services.iter().zip(&mut plan.services) {
+        let Some(workers) = service.concurrency.worker_processes(plan.replicas) else { continue };
+        if plan.calm.is_some_and(|calm| workers >= calm.fewest_possible_workers()) {
+            let all = workers * plan.replicas;
+            let source = format!("inferred: {all} processes, each with one request at a time");
+            plan.ranges.workers = Range::new([workers; 2], source);
+            found.push(format!("{} {workers}", service.name));
+        }
+    }
+    let heading = "`workers` of a replica, from processes that serve one request at a time";
+    notes.list(NoteKind::Measured, heading, &found);
+}
+
 fn set_pools(plan: &mut Plan<'_>, model: &Model, pools: &[Pool], notes: &mut Notes) {
     let names = Names::new(model.services.iter().map(|service| service.name.as_str()));
     let latencies = mean_latencies(model);
@@ -178,21 +194,6 @@ fn set_pools(plan: &mut Plan<'_>, model: &Model, pools: &[Pool], notes: &mut Not
         };
         notes.push(Note { kind, text, place: Some(pool.place.clone()) });
     }
-}
-
-/// For each service, the mean seconds of its slowest operation if all calls are made in a row.
-fn mean_latencies(model: &Model) -> Vec<f64> {
-    let mut latencies = vec![0.0; model.services.len()];
-    for (index, service) in model.services.iter().enumerate().rev() {
-        for operation in &service.operations {
-            let calls = operation.calls.iter();
-            let calls =
-                calls.map(|it| f64::from(it.count) * it.chance * latencies[it.target.service]);
-            let latency = operation.own_time.mean() / 1e9 + calls.sum::<f64>();
-            latencies[index] = latency.max(latencies[index]);
-        }
-    }
-    latencies
 }
 
 /// The error says why the pool cannot be the one that serves the requests.

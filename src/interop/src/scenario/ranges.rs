@@ -6,11 +6,12 @@
 use hms_machine::ServiceId;
 use hms_scenario::model::{Queue, Scenario};
 
+use super::allowances::Allowances;
 use super::join::Joined;
 use super::plan::{Plan, ServicePlan};
 use super::text::Toml;
+use super::work::most_constant;
 use crate::model::{Bins, Model, QUOTA_PERIOD, Role, Service};
-use crate::settings::{Scope, Value};
 
 /// At the busy end, workers are at most this busy, queueing is at most this share of the latency,
 /// and what the waits cannot make up for adds at most this share to it.
@@ -26,11 +27,14 @@ const QUEUEING_BUSY_MAX: f64 = 0.67;
 /// Fewer requests of an operation may all have missed the queue by chance.
 const FAST_REQUESTS_MIN: usize = 20;
 
-/// If even the smallest pool would be less busy than this, nobody has sized it to the load, and it
-/// has at least a small default size.
+/// If even a small pool would be less busy than this, nobody has sized it to the load. Overlapping
+/// spans raise the fewest workers up to these sizes, and no further, since a span may include a queue.
 const SIZED_BUSY_MIN: f64 = 0.2;
 const SIZED_WORKERS_MIN: u32 = 2;
 const DEFAULT_WORKERS_MIN: u32 = 8;
+
+/// Without a traced rate, the fewest workers are at most this busy.
+const ASSUMED_BUSY_MAX: f64 = 0.2;
 
 /// Calls come in batches from so many per user request on, or under throttling. They queue for
 /// longer than the model says, so the workers are enough for this share of the traced peak.
@@ -42,6 +46,8 @@ const STALLED_PEAK_SHARE: f64 = 0.8;
 /// At the busy end, work takes at most this share of the CPU, and of a fast request's own time.
 const CPU_BUSY_MAX: f64 = 0.6;
 const WORK_SHARE_MAX: f64 = 0.7;
+/// Requests that are faster than the most work add at most this share to the mean latency.
+const WORK_EXCESS_MAX: f64 = 0.01;
 /// Without traced throttling, a CPU quota is enough for so many standard deviations more requests.
 const QUOTA_HEADROOM: f64 = 2.5;
 
@@ -83,6 +89,7 @@ pub(super) struct Ranges {
     /// The waits are written for its low end. Under throttling, of a request that is not held.
     pub(super) work: Range<f64>,
     pub(super) startup: Range<f64>,
+    pub(super) allowances: Allowances,
 }
 
 impl Ranges {
@@ -92,6 +99,7 @@ impl Ranges {
             queue: Range::new(QUEUE, "assumed"),
             work: Range::new([work; 2], "assumed"),
             startup: Range::new(STARTUP.map(|seconds| 1e9 * seconds), "assumed"),
+            allowances: Allowances::default(),
         }
     }
 }
@@ -99,6 +107,7 @@ impl Ranges {
 /// Adds the busy ends to a plan. `ample` is the scenario that it gives so far.
 pub(super) fn widen(plan: &mut Plan<'_>, model: &Model, joined: &Joined<'_>, ample: &Scenario) {
     let mut peak = PEAK_MAX;
+    let latencies = mean_latencies(model);
     for (index, (service, plan)) in model.services.iter().zip(&mut plan.services).enumerate() {
         if service.role == Role::Client {
             continue;
@@ -110,13 +119,30 @@ pub(super) fn widen(plan: &mut Plan<'_>, model: &Model, joined: &Joined<'_>, amp
             (Some(calm), false) => widen_work(service, plan, &calm),
             (None, _) => {}
         }
-        widen_workers(model, service, plan);
-        let Ranges { queue, startup, .. } = &mut plan.ranges;
+        match plan.calm {
+            Some(calm) => {
+                widen_workers(model, service, plan, &calm);
+                if !is_work_measured && !plan.is_external && limiting_cores(plan).is_none() {
+                    widen_unlimited_work(service, plan, &calm);
+                }
+            }
+            None => {
+                let busy = plan.rate * latencies[index] / f64::from(plan.replicas);
+                let workers = &mut plan.ranges.workers;
+                let fewest = if plan.is_external { DEFAULT_WORKERS_MIN } else { 1 };
+                // The ample end is at most a tenth busy, so a fifth of it is at most half busy.
+                workers.low =
+                    ((busy / ASSUMED_BUSY_MAX).ceil() as u32).clamp(fewest, workers.high / 5);
+            }
+        }
+        let Ranges { queue, startup, allowances, .. } = &mut plan.ranges;
         queue.low = queue.low.max(plan.peak.div_ceil(plan.replicas));
         queue.high = queue.high.max(queue.low);
-        let longest = 1e9 * liveness_patience(joined, &service.name);
+        *allowances = Allowances::of(joined, &service.name);
+        // A service that took longer would never have run.
+        let longest = allowances.start.map_or(f64::INFINITY, |time| time.as_nanos() as f64);
         if longest < startup.high {
-            let source = "assumed: its liveness probe allows no more";
+            let source = "assumed: its probes allow no more";
             *startup = Range::new([startup.low.min(longest / 2.0), longest], source);
         }
     }
@@ -127,12 +153,30 @@ pub(super) fn widen(plan: &mut Plan<'_>, model: &Model, joined: &Joined<'_>, amp
     }
 }
 
-/// CPU time differs from a wait only under a CPU limit or an autoscaler.
-fn widen_work(service: &Service, plan: &mut ServicePlan<'_>, calm: &Queue) {
-    let Some(declared) = plan.declared else { return };
+/// The cores at which a replica is throttled, or an autoscaler adds another.
+fn limiting_cores(plan: &ServicePlan<'_>) -> Option<f64> {
+    let declared = plan.declared?;
     let target = declared.autoscaler.as_ref().zip(declared.cpu_request);
     let target = target.map(|(autoscaler, request)| autoscaler.cpu_target * request);
-    let Some(cores) = declared.cpu_limit.into_iter().chain(target).reduce(f64::min) else { return };
+    declared.cpu_limit.into_iter().chain(target).reduce(f64::min)
+}
+
+/// Without such a limit, a request may compute for all of its own time that the fewest workers do
+/// not need as queueing.
+fn widen_unlimited_work(service: &Service, plan: &mut ServicePlan<'_>, calm: &Queue) {
+    let Ranges { work, workers, .. } = &mut plan.ranges;
+    let held = calm.utilization(workers.low) * f64::from(workers.low) / calm.rate;
+    let queueing = 1e9 * (calm.latency - held);
+    let high = (most_constant(service, service.time_inside, WORK_EXCESS_MAX) - queueing)
+        .min(1e9 * CPU_BUSY_MAX / calm.rate);
+    if high >= 2.0 * work.low {
+        *work = Range::new([work.low, high], "assumed: up to the own time of its spans");
+    }
+}
+
+/// Under a limit the work comes first, and leaves less time for queueing.
+fn widen_work(service: &Service, plan: &mut ServicePlan<'_>, calm: &Queue) {
+    let Some((declared, cores)) = plan.declared.zip(limiting_cores(plan)) else { return };
     let in_period = calm.rate * QUOTA_PERIOD / 1e9;
     let in_busy_period = in_period + QUOTA_HEADROOM * (in_period * plan.batch).sqrt() + plan.batch;
     let unthrottled = declared.cpu_limit.unwrap_or(f64::INFINITY) * QUOTA_PERIOD / in_busy_period;
@@ -149,15 +193,10 @@ fn widen_work(service: &Service, plan: &mut ServicePlan<'_>, calm: &Queue) {
     }
 }
 
-fn widen_workers(model: &Model, service: &Service, plan: &mut ServicePlan<'_>) {
+fn widen_workers(model: &Model, service: &Service, plan: &mut ServicePlan<'_>, calm: &Queue) {
     let Ranges { workers, work, .. } = &mut plan.ranges;
-    let Some(calm) = plan.calm else {
-        // The ample end is at most a tenth busy, so this is at most half busy.
-        workers.low = workers.high / 5;
-        return;
-    };
     // The worse of what the model and the traces say, with the most work.
-    let mut busiest = calm;
+    let mut busiest = *calm;
     busiest.latency = calm.latency.max(service.figures.mean.as_secs_f64());
     busiest.wait -= (work.high - work.low) / 1e9;
     let is_sized = busiest.utilization(SIZED_WORKERS_MIN) >= SIZED_BUSY_MIN;
@@ -170,11 +209,17 @@ fn widen_workers(model: &Model, service: &Service, plan: &mut ServicePlan<'_>) {
     } else {
         0.0
     };
+    let usual = if is_sized { SIZED_WORKERS_MIN } else { DEFAULT_WORKERS_MIN };
+    // A database has no spans, and serves a pool of connections.
+    let seen = match service.role {
+        Role::Server => service.concurrency.fewest_workers(plan.replicas),
+        Role::Client | Role::Untraced => usual,
+    };
     let low = busiest
         .fewest_workers(QUEUEING_BUSY_MAX, queueing, EXCESS_MAX)
         .min(busiest.fewest_workers(WORKERS_BUSY_MAX, QUEUEING_UNSEEN, EXCESS_MAX))
         .max(workers_for_fast_operations(service, &busiest))
-        .max(if is_sized { SIZED_WORKERS_MIN } else { DEFAULT_WORKERS_MIN })
+        .max(seen.min(usual))
         .max((of_peak * f64::from(plan.peak) / f64::from(plan.replicas)).ceil() as u32);
     let high = workers.high.max(low.saturating_mul(2));
     let busy = percentages([high, low].map(|workers| busiest.utilization(workers)));
@@ -208,21 +253,17 @@ pub(super) fn percentages([low, high]: [f64; 2]) -> String {
     format!("{:.0} to {:.0} %", (100.0 * low).floor(), (100.0 * high).ceil())
 }
 
-/// The seconds for which the liveness probe of a service lets it start. A service that took longer
-/// would never have run.
-fn liveness_patience(joined: &Joined<'_>, service: &str) -> f64 {
-    let scopes = [Scope::Service(service.to_owned()), Scope::Stack];
-    let value = |key: &str| {
-        let of = |wanted| joined.scopes.iter().find(|(scope, _)| scope == wanted)?.1.get(key);
-        scopes.iter().find_map(of).map(|setting| &setting.value)
-    };
-    if value("probes.liveness") == Some(&Value::Switch(false)) {
-        return f64::INFINITY;
+/// For each service, the mean seconds of its slowest operation if all calls are made in a row.
+pub(super) fn mean_latencies(model: &Model) -> Vec<f64> {
+    let mut latencies = vec![0.0; model.services.len()];
+    for (index, service) in model.services.iter().enumerate().rev() {
+        for operation in &service.operations {
+            let calls = operation.calls.iter();
+            let calls =
+                calls.map(|it| f64::from(it.count) * it.chance * latencies[it.target.service]);
+            let latency = operation.own_time.mean() / 1e9 + calls.sum::<f64>();
+            latencies[index] = latency.max(latencies[index]);
+        }
     }
-    let number = |key, default| {
-        if let Some(Value::Integer(count)) = value(key) { f64::from(*count) } else { default }
-    };
-    let tolerated = number("probes.liveness_failure_threshold", 3.0) - 1.0;
-    let delay = number("probes.liveness_initial_delay_seconds", 0.0);
-    (delay + tolerated * number("probes.liveness_period_seconds", 10.0)).max(1.0)
+    latencies
 }

@@ -14,7 +14,7 @@ use super::write::Writer;
 use super::{Notes, Options, narrow, stack, text, wire};
 use crate::error::BadInput;
 use crate::model::{
-    Access, Bins, Call, Figures, Load, Mode, Model, Operation, Role, Service, Target,
+    Access, Bins, Call, Concurrency, Figures, Load, Mode, Model, Operation, Role, Service, Target,
 };
 use crate::settings::names::Names;
 use crate::settings::{self, Object, Scope};
@@ -127,6 +127,7 @@ fn outline(scenario: &Scenario) -> Model {
         replicas: None,
         figures: Figures::default(),
         peak: 0,
+        concurrency: Concurrency::default(),
         time_inside: 0.0,
         operations: own.operations.iter().map(operation).collect(),
         bursts: None,

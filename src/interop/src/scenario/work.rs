@@ -29,10 +29,7 @@ impl Work {
     pub(super) fn fit(service: &Service, mean: f64, cpu_limit: Option<f64>) -> Work {
         // A request that needs more than a quota is always throttled, on top of its traced time.
         let most = cpu_limit.filter(|cores| *cores < 1.0).map_or(f64::MAX, |it| it * QUOTA_PERIOD);
-        let allowed = EXCESS_MAX * service.figures.mean.as_nanos() as f64;
-        let constant = largest(mean.min(most), |work| {
-            mean_of(service, |own| (work - own).max(0.0)) <= allowed
-        });
+        let constant = most_constant(service, mean.min(most), EXCESS_MAX);
         let share = largest(1.0, |share| Work::Share { share, most }.mean(service) <= mean);
         let varying = Work::Share { share, most };
         // One value is easier to edit, and worth a small error.
@@ -64,6 +61,12 @@ impl Work {
         let taken = |shift: f64| Bins(own.0.map(|time| time.min(shift))).mean();
         Some((work, largest(own.0[own.0.len() - 1], |shift| taken(shift) <= work.mean())))
     }
+}
+
+/// The most work for every request, up to a limit, that makes a service slower by at most a share.
+pub(super) fn most_constant(service: &Service, limit: f64, excess: f64) -> f64 {
+    let allowed = excess * service.figures.mean.as_nanos() as f64;
+    largest(limit, |work| mean_of(service, |own| (work - own).max(0.0)) <= allowed)
 }
 
 /// The mean of a function of the own time, over all requests.

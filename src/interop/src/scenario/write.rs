@@ -29,11 +29,12 @@ const LATENCY_FACTOR: f64 = 2.0;
 const REQUESTS_PER_CUT: usize = 1_000;
 
 /// Writes what calm traces cannot show of a server.
-fn write_behaviour(out: &mut Toml, plan: &ServicePlan<'_>) {
+fn write_behaviour(out: &mut Toml, plan: &ServicePlan<'_>, has_workloads: bool) {
     plan.ranges.queue.write(out, "queue", |length| length.to_string());
     out.set_with("abandoned", r#"["continue", "deadline", "cancel"]"#, "assumed");
     if !plan.is_external {
         plan.ranges.startup.write(out, "startup", text::time);
+        plan.ranges.allowances.write(out, has_workloads);
     }
 }
 
@@ -190,7 +191,9 @@ impl Writer<'_> {
             let comment = "Each seed draws one fault, at any service. These are relative rates.";
             self.out.table("[episodes]", comment);
             for kind in EpisodeKind::ALL {
-                if kind != EpisodeKind::Release || self.has_workloads {
+                // Without manifests, a slow start is no more than a replica that is down.
+                let needs_pods = matches!(kind, EpisodeKind::Release | EpisodeKind::SlowStart);
+                if self.has_workloads || !needs_pods {
                     self.out.set_with(kind.name(), 1, "assumed");
                 }
             }
@@ -342,7 +345,7 @@ impl Writer<'_> {
             plan.ranges.work.write(out, "work", text::time);
         }
         if service.role != Role::Client {
-            write_behaviour(out, plan);
+            write_behaviour(out, plan, self.has_workloads);
         }
         if self.model.window.is_some() {
             write_traced(out, plan);

@@ -10,7 +10,8 @@ use super::Flaw;
 use super::effect::Effect;
 use super::exchange::{Address, Exchange, Status, System, http_method};
 use super::span::{
-    Flags, Kind, Location, NAME_LENGTH_MAX, Outcome, Span, Spans, Symbol, enum_value, hash,
+    Flags, Instance, Kind, Location, NAME_LENGTH_MAX, Outcome, Span, Spans, Symbol, enum_value,
+    hash,
 };
 use crate::label::{is_among, path_without_ids};
 
@@ -18,6 +19,9 @@ use crate::label::{is_among, path_without_ids};
 pub(super) const STATED_PEER: u8 = 5;
 /// The rank of a host in the cluster.
 const HOST_PEER: u8 = 4;
+/// The ranks of `service.instance.id` and of a host's name among the names of an instance.
+pub(super) const PROCESS: u8 = 3;
+const HOST: u8 = 2;
 
 /// What an attribute tells. Of several for one purpose, the one of the highest rank counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,6 +48,9 @@ pub(super) enum Attribute {
     RpcMethod,
     PeerHost,
     PeerPort,
+    /// `server.port`, which is the span's own if it is that of a server.
+    ServerPort,
+    OwnPort,
     Database,
     Kind,
     /// OTLP's status code; in a table, that of HTTP or gRPC too.
@@ -73,8 +80,8 @@ impl Attribute {
             }
             "service.namespace" => Attribute::ServiceNamespace,
             "k8s.pod.name" => Attribute::Instance { rank: 4 },
-            "service.instance.id" => Attribute::Instance { rank: 3 },
-            "host.name" | "hostname" => Attribute::Instance { rank: 2 },
+            "service.instance.id" => Attribute::Instance { rank: PROCESS },
+            "host.name" | "hostname" => Attribute::Instance { rank: HOST },
             "ip" => Attribute::Instance { rank: 1 },
             "peer.service" => Attribute::Peer { rank: STATED_PEER },
             "db.system" | "db.system.name" | "messaging.system" => Attribute::Store,
@@ -95,7 +102,9 @@ impl Attribute {
             "http.route" | "url.template" => Attribute::Route,
             "rpc.service" => Attribute::RpcService,
             "server.address" | "net.peer.name" | "peer.hostname" => Attribute::PeerHost,
-            "server.port" | "net.peer.port" | "peer.port" => Attribute::PeerPort,
+            "net.peer.port" | "peer.port" => Attribute::PeerPort,
+            "server.port" => Attribute::ServerPort,
+            "net.host.port" => Attribute::OwnPort,
             "db.namespace" | "db.name" | "db.instance" => Attribute::Database,
             "span.kind" => Attribute::Kind,
             "otel.status_code" => Attribute::Status,
@@ -128,7 +137,9 @@ impl Attribute {
             Attribute::Route | Attribute::Path => {
                 value.starts_with('/') || is_health_path(value) || value.contains("://")
             }
-            Attribute::PeerPort => port(value).is_some(),
+            Attribute::PeerPort | Attribute::ServerPort | Attribute::OwnPort => {
+                port(value).is_some()
+            }
             Attribute::Service
             | Attribute::Namespace
             | Attribute::Environment
@@ -161,8 +172,10 @@ pub(super) struct Draft {
     pub(super) end: Option<u64>,
     exchange: Exchange,
     location: Location,
+    instance: Instance,
     instance_rank: u8,
     peer_rank: u8,
+    own_port: u16,
 }
 
 impl Draft {
@@ -185,10 +198,7 @@ impl Draft {
             Attribute::Namespace => self.location[0] = spans.intern(value),
             Attribute::Environment => self.location[1] = spans.intern(value),
             Attribute::ServiceNamespace => self.location[2] = spans.intern(value),
-            Attribute::Instance { rank } if rank > self.instance_rank => {
-                self.instance_rank = rank;
-                self.span.instance = (hash(value) % 65_521) as u16 + 1;
-            }
+            Attribute::Instance { rank } => self.set_instance(rank, value),
             Attribute::Peer { rank } => self.set_peer(rank, value, spans),
             Attribute::Store => {
                 self.set_system(System::of_store(value));
@@ -216,6 +226,11 @@ impl Draft {
             }
             Attribute::PeerHost => self.set_host(value, spans),
             Attribute::PeerPort => self.exchange.address.port = port(value).unwrap_or(0),
+            Attribute::OwnPort => self.own_port = port(value).unwrap_or(0),
+            Attribute::ServerPort => {
+                self.apply(Attribute::PeerPort, value, spans);
+                self.apply(Attribute::OwnPort, value, spans);
+            }
             Attribute::Database => self.exchange.address.database = hash(value) as u32,
             Attribute::Kind => self.span.kind = Kind::named(value).unwrap_or(self.span.kind),
             Attribute::Status if is_error_status(value) => flags.set(Flags::ERROR),
@@ -242,10 +257,20 @@ impl Draft {
             }
             Attribute::UserAgent if is_health_agent(value) => flags.set(Flags::HEALTH_CHECK),
             // The value says nothing new.
-            Attribute::Instance { .. }
-            | Attribute::Component
-            | Attribute::Error
-            | Attribute::UserAgent => {}
+            Attribute::Component | Attribute::Error | Attribute::UserAgent => {}
+        }
+    }
+
+    fn set_instance(&mut self, rank: u8, name: &str) {
+        let name = (hash(name) % 65_521) as u16 + 1;
+        match rank {
+            PROCESS => self.instance.process = name,
+            HOST => self.instance.host = name,
+            _ => {}
+        }
+        if rank > self.instance_rank {
+            self.instance_rank = rank;
+            self.instance.replica = name;
         }
     }
 
@@ -295,16 +320,21 @@ impl Draft {
         }
     }
 
-    /// Joins the service with its location, once all attributes are read.
+    /// Joins the service with its location and names the instance, once all attributes are read.
     pub(super) fn locate(&mut self, spans: &mut Spans) {
         self.span.service = spans.locate(self.span.service, self.location);
+        self.span.instance = spans.intern_instance(self.instance);
     }
 
-    /// The part of the address that can mean another callee, and not just another replica.
+    /// The part of the address that can mean another callee, and not just another replica. Of a
+    /// server it is the port, which the workers of a replica share.
     fn telling_address(&self, spans: &Spans) -> Address {
         let Exchange { peer, address, system, .. } = self.exchange;
-        if !self.span.kind.is_outgoing() || address == Address::default() {
-            return Address::default();
+        if !self.span.kind.is_outgoing() {
+            return Address { port: self.own_port, ..Address::default() };
+        }
+        if address == Address::default() {
+            return address;
         }
         let is_store = matches!(system, Some(System::Store | System::TcpStore));
         if (is_store && self.peer_rank < STATED_PEER) || System::of_peer(spans.name(peer)).is_some()

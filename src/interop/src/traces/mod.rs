@@ -18,7 +18,7 @@ use std::io::{self, BufRead, BufReader, Read};
 
 pub(crate) use self::effect::{Effect, is_reading_name};
 pub(crate) use self::exchange::{Address, Exchange, Status, System, http_method};
-pub(crate) use self::span::{Kind, Location, Outcome, Span, Symbol};
+pub(crate) use self::span::{Instance, Kind, Location, Outcome, Span, Symbol};
 pub use self::span::{SPANS_MAX, Spans};
 pub use self::table::SpanTable;
 pub(crate) use self::table::service_of_pod;

@@ -88,10 +88,20 @@ pub(crate) struct Span {
     pub(crate) name: Symbol,
     /// For [`Spans::exchange`].
     pub(crate) exchange: u32,
-    /// A hash of the name of its pod or host; 0 if it has none.
+    /// For [`Spans::instance`].
     pub(crate) instance: u16,
     pub(crate) kind: Kind,
     pub(crate) flags: Flags,
+}
+
+/// Who has written a span, as hashes of names; 0 for one that is not stated.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Instance {
+    /// The name that is most likely that of a replica.
+    pub(crate) replica: u16,
+    /// `service.instance.id`, which some SDKs give to each worker process.
+    pub(crate) process: u16,
+    pub(crate) host: u16,
 }
 
 /// What is known of a span besides its names and times.
@@ -173,6 +183,9 @@ pub struct Spans {
     symbols: BTreeMap<Box<str>, Symbol>,
     exchanges: Vec<Exchange>,
     exchange_positions: BTreeMap<Exchange, u32>,
+    /// Number 1 comes first.
+    instances: Vec<Instance>,
+    instance_numbers: BTreeMap<Instance, u16>,
 }
 
 impl Spans {
@@ -240,6 +253,22 @@ impl Spans {
         *self.exchange_positions.entry(exchange).or_insert_with(|| {
             self.exchanges.push(exchange);
             self.exchanges.len() as u32 - 1
+        })
+    }
+
+    pub(crate) fn instance(&self, span: &Span) -> Instance {
+        let position = usize::from(span.instance).checked_sub(1);
+        position.map_or_else(Instance::default, |position| self.instances[position])
+    }
+
+    /// Once the numbers are used up, further instances count as unnamed.
+    pub(super) fn intern_instance(&mut self, instance: Instance) -> u16 {
+        if instance == Instance::default() || self.instances.len() == usize::from(u16::MAX) {
+            return self.instance_numbers.get(&instance).copied().unwrap_or(0);
+        }
+        *self.instance_numbers.entry(instance).or_insert_with(|| {
+            self.instances.push(instance);
+            self.instances.len() as u16
         })
     }
 

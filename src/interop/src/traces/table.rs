@@ -12,7 +12,7 @@
 use std::cell::Cell;
 use std::io::BufRead;
 
-use super::attribute::{Attribute, Draft, STATED_PEER};
+use super::attribute::{Attribute, Draft, PROCESS, STATED_PEER};
 use super::span::{NAME_LENGTH_MAX, Spans, parse_id, parse_span_id};
 use super::{Flaw, Format, Input};
 use crate::error::BadInput;
@@ -30,7 +30,7 @@ const END: &[&str] = &["endtimeunix", "endtime", "end"];
 const DURATION: &[&str] = &["duration"];
 
 /// The columns that hold an attribute. Of each line, the first that a table has is read.
-const ATTRIBUTES: [(Attribute, &[&str]); 25] = [
+const ATTRIBUTES: [(Attribute, &[&str]); 26] = [
     (Attribute::Kind, &["spankind", "kind", "spantype"]),
     (Attribute::Namespace, &["k8snamespacename", "k8snamespace", "namespace"]),
     (
@@ -40,7 +40,8 @@ const ATTRIBUTES: [(Attribute, &[&str]); 25] = [
     (Attribute::ServiceNamespace, &["servicenamespace"]),
     (Attribute::Peer { rank: STATED_PEER }, &["peerservice", "remoteservicename", "remoteservice"]),
     (Attribute::PeerHost, &["serveraddress", "netpeername", "peerhostname", "peer"]),
-    (Attribute::PeerPort, &["serverport", "netpeerport", "peerport"]),
+    (Attribute::PeerPort, &["netpeerport", "peerport"]),
+    (Attribute::ServerPort, &["serverport"]),
     (Attribute::Database, &["dbnamespace", "dbname", "dbinstance"]),
     (Attribute::Status, &["statuscode", "otelstatuscode", "status"]),
     (Attribute::HttpStatus, &["httpstatuscode", "httpstatus"]),
@@ -173,6 +174,9 @@ impl SpanTable {
             start: header.find_time(START).ok_or_else(|| missing("the start"))?,
             length,
         };
+        if let Some(column) = header.find(&["serviceinstanceid"]).filter(|own| Some(*own) == pod) {
+            table.attributes.push((Attribute::Instance { rank: PROCESS }, column));
+        }
         for column in table.unused_columns() {
             match attribute_of_column(&table.names[column]) {
                 Some(Attribute::Error) => table.error = table.error.or(Some(column)),
@@ -197,6 +201,7 @@ impl SpanTable {
         columns.extend(optional.into_iter().flatten());
         columns.extend(self.attributes.iter().map(|(_, column)| column));
         columns.sort_unstable();
+        columns.dedup();
         columns
     }
 
