@@ -1,7 +1,10 @@
 //! What a review shows of its grid: each cell with a telling case, and the replay of a finding.
 
+use hms_scenario::model::{FaultKind, Target};
 use hms_study::outcomes::{Figure, Grid, Severity, Side, Size, ranked};
 use hms_study::trials::{Step, run_and_read};
+use hms_study::units::time_text;
+use hms_trial::Trial;
 
 use super::error::Error;
 use super::result::{Cell, Example};
@@ -110,7 +113,8 @@ impl Replay {
             replay = Some(Replay {
                 arguments: grid.arguments(site, case),
                 error_rate: outcome.objective("client_loss").unwrap_or(0.0),
-                mechanism: outcome.diagnosis(&trial.scenario).map(|diagnosis| diagnosis.sentence),
+                mechanism: start_cut_short(&trial)
+                    .or_else(|| Some(outcome.diagnosis(&trial.scenario)?.sentence)),
                 failed_at: most
                     .map(|row| (row.service.clone(), row.reason.replace("time-out", "timeout"))),
             });
@@ -131,4 +135,21 @@ impl Replay {
             Figure::DuplicateWrites => None,
         }
     }
+}
+
+/// Names the condition on which a finding rests, if probes end the slow start of its case.
+fn start_cut_short(trial: &Trial) -> Option<String> {
+    trial.scenario.faults.iter().find_map(|fault| {
+        let (FaultKind::SlowStart { startup }, Target::Service(service)) = (&fault.kind, &fault.target) else {
+            return None;
+        };
+        let name = &trial.scenario.services[service.index()].name;
+        let probes = trial.stack.with_settings(&trial.stack.overrides.of_service(name)).probes;
+        let allowed = probes.time_to_start().filter(|allowed| probes.enabled && allowed < startup)?;
+        let [allowed, slowest] = [allowed, trial.scenario.slowest_start(*service)].map(|time| time_text(time.as_secs_f64()));
+        Some(format!(
+            "Pods of {name} that need more than {allowed} to start can be killed by their probe, and \
+             never come up. Starts are assumed to take up to {slowest} (`slowest_start`)."
+        ))
+    })
 }

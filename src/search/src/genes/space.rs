@@ -67,6 +67,19 @@ impl Gene {
         keys.filter(|(key, _)| *key == "to").map(|(_, callee)| callee).collect()
     }
 
+    /// The position of the next value between the one at a position and the baseline's. A time limit
+    /// that is not set counts as endless.
+    pub(crate) fn step_to_baseline(&self, position: usize) -> Option<usize> {
+        let own = number(self.values[position])?;
+        let baseline = match (self.baseline, self.setting.values) {
+            (None, Values::Timeouts) => f64::INFINITY,
+            (baseline, _) => number(baseline?)?,
+        };
+        let next = if own < baseline { position + 1 } else { position.checked_sub(1)? };
+        let is_on_same_side = (number(*self.values.get(next)?)? < baseline) == (own < baseline);
+        is_on_same_side.then_some(next)
+    }
+
     /// Whether it changes the same setting on all calls of another gene, and on more.
     pub(crate) fn covers(&self, other: &Gene) -> bool {
         self.setting.name == other.setting.name

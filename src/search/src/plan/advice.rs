@@ -1,7 +1,7 @@
 //! What a user must know about a plan, and what to change if it gains nothing.
 
 use hms_machine::protocol::Obstacle;
-use hms_scenario::model::Service;
+use hms_scenario::model::{EpisodeKind, Scenario, Service};
 use hms_settings::{Key, System};
 
 use super::SearchPlan;
@@ -61,7 +61,8 @@ impl SearchPlan {
                 `error_status`.",
             );
         }
-        notes.into_iter().map(str::to_owned).chain(self.sizes.note()).collect()
+        let lacking = note_on_missing_episodes(scenario);
+        notes.into_iter().map(str::to_owned).chain(lacking).chain(self.sizes.note()).collect()
     }
 
     /// What a search without a recommendation could not reach, and how to include it.
@@ -159,4 +160,18 @@ impl SearchPlan {
              errors = 0.5\ntarget = {{ service = {service}, replica = \"random\" }}"
         )
     }
+}
+
+/// Says so if a model has episodes but none that passes by itself, like the imports of earlier releases.
+fn note_on_missing_episodes(scenario: &Scenario) -> Option<String> {
+    let episodes = scenario.episodes.as_ref()?;
+    if EpisodeKind::PASSING.into_iter().any(|kind| episodes.rate(kind) > 0.0) {
+        return None;
+    }
+    let lines = EpisodeKind::PASSING.map(|kind| format!("`{} = 1`", kind.name()));
+    Some(format!(
+        "The model lacks the episodes of faults that pass by themselves, so short timeouts and \
+         hasty probes can look free. Import again, or list these in [episodes] with the other kinds: {}.",
+        lines.join(", ")
+    ))
 }

@@ -43,7 +43,7 @@ use crate::stress::faults::{Budget, FaultSpace};
 /// The name of a campaign's winner, in that folder and among its contenders.
 pub(crate) const KNEE: &str = "knee";
 /// The version of the search. Another one does not take over the folder, and so keeps its result.
-pub(crate) const METHOD: u32 = 5;
+pub(crate) const METHOD: u32 = 6;
 /// The default number of search trials for each gene, and the least and most in all.
 const TRIALS_PER_GENE: u64 = 8;
 const TRIALS_MIN: u64 = 600;

@@ -1,7 +1,7 @@
 //! Searches for faults under which a candidate is worse than the baseline, and tests them.
 //!
 //! An attack screens each fault on one seed, in a run of the scenario's own length. No fault lasts
-//! more than a third of that run.
+//! more than a third of that run. The counter-cases of the candidate's changes come first.
 
 use hms_evolve::Rng;
 use hms_machine::Seed;
@@ -14,6 +14,7 @@ use crate::genes::space::Changes;
 use crate::plan::budget::SUSPECTS;
 use crate::rating::scoring::Weakness;
 use crate::rating::trials::Trials;
+use crate::stress::counter_cases::counter_cases;
 use crate::stress::exploration::Exploration;
 use crate::stress::faults::{Faults, Site};
 
@@ -136,6 +137,7 @@ pub(crate) fn find_weaknesses(
     sites.sort_by_key(|site| !site.service().is_none_or(is_changed));
     let rng = Rng::new(plan.seed.derive("evolve/attack", 0), stream);
     let mut exploration = Exploration::new(space, &sites, plan.method.attack_faults, rng);
+    exploration.begin_with(counter_cases(space, &plan.space, candidate));
     exploration.batch = plan.method.attack_batch;
     // The seed depends on the faults alone, so that later attacks find the baseline's trials.
     let seed_of = |faults: &Faults| {

@@ -15,6 +15,9 @@ use crate::rating::scoring::Scoring;
 use crate::rating::trials::{BASELINE, Trials};
 use crate::rating::{Rated, rank, rate};
 
+/// The batches in which two candidates are compared for equal runs.
+const SAME_RUNS_LOOKS: usize = 6;
+
 impl Run<'_> {
     /// Chooses among the population. The winner is the baseline only if the search has found nothing
     /// else.
@@ -29,8 +32,9 @@ impl Run<'_> {
     }
 }
 
-/// Finds the best of some candidates, and removes the changes that it does not need. Returns all that
-/// was rated in all conditions, the winner first.
+/// Finds the best of some candidates, and removes the changes that it does not need. Of values that
+/// give the same runs, it takes the nearest to the baseline's. Returns all that was rated
+/// in all conditions, the winner first.
 pub(crate) fn choose_among(
     trials: &mut Trials<'_>,
     scoring: &Scoring,
@@ -56,9 +60,57 @@ pub(crate) fn choose_among(
         let reduced = rate(trials, scoring, &doubtful, Sample { others: &[], ..sample })?;
         match simplify(trials, space, scoring, &winner, &reduced, sample)? {
             Some(simpler) => finalists.insert(0, simpler),
-            None => return Ok(finalists),
+            None => break,
         }
     }
+    while let Some(milder) = milder_twin(trials, scoring, &finalists[0], sample)? {
+        finalists.retain(|finalist| finalist.changes != milder.changes);
+        finalists.insert(0, milder);
+    }
+    Ok(finalists)
+}
+
+/// The winner with one value a step nearer to the baseline's, if users get the same runs from it.
+fn milder_twin(
+    trials: &mut Trials<'_>,
+    scoring: &Scoring,
+    winner: &Rated,
+    sample: Sample<'_>,
+) -> Result<Option<Rated>, Stopped> {
+    let space = &trials.plan.space;
+    for (&gene, &value) in &winner.changes {
+        let Some(milder) = space.genes[gene].step_to_baseline(value) else { continue };
+        let mut twin = winner.changes.clone();
+        twin.insert(gene, milder);
+        if space.is_valid(&twin)
+            && give_same_runs(trials, [&winner.changes, &twin], sample.scenario)?
+        {
+            let rated = rate(trials, scoring, &[twin], sample)?.remove(0);
+            if rated.score >= winner.score && rated.violation <= winner.violation {
+                return Ok(Some(rated));
+            }
+        }
+    }
+    Ok(None)
+}
+
+/// Whether two candidates do the same to users on all seeds. Most differ on the first few.
+fn give_same_runs(
+    trials: &mut Trials<'_>,
+    candidates: [&Changes; 2],
+    seeds: &[Seed],
+) -> Result<bool, Stopped> {
+    for some in seeds.chunks(seeds.len().div_ceil(SAME_RUNS_LOOKS).max(1)) {
+        trials.run(&candidates.map(Clone::clone), &[(Condition::Scenario, some)])?;
+        for seed in some {
+            let [first, second] =
+                candidates.map(|changes| Some(&trials.reading(changes, *seed)?.impact));
+            if first != second {
+                return Ok(false);
+            }
+        }
+    }
+    Ok(true)
 }
 
 /// The seeds by a figure of the baseline and a candidate, the highest first.

@@ -17,8 +17,8 @@ const DRAWS_MAX: usize = 50 * BATCH;
 /// A search in progress.
 pub(crate) struct Exploration<'a> {
     space: &'a FaultSpace,
-    /// The sites that are still to be tried alone, the next one last.
-    sites: Vec<Site>,
+    /// The faults that are still to be tried alone, the next one last.
+    singles: Vec<Fault>,
     /// Faults that may still be proposed.
     left: usize,
     /// Faults that are tried at a time.
@@ -34,10 +34,10 @@ pub(crate) struct Exploration<'a> {
 impl<'a> Exploration<'a> {
     /// A search that proposes `count` faults. Two thirds at most are the `sites`, in their order.
     pub(crate) fn new(space: &'a FaultSpace, sites: &[Site], count: usize, rng: Rng) -> Self {
-        let sites = sites.iter().copied().take((2 * count).div_ceil(3)).rev().collect();
+        let sites = sites.iter().copied().take((2 * count).div_ceil(3));
         Exploration {
             space,
-            sites,
+            singles: sites.rev().map(Fault::full).collect(),
             left: count,
             batch: BATCH,
             proposed: BTreeSet::new(),
@@ -47,6 +47,12 @@ impl<'a> Exploration<'a> {
         }
     }
 
+    /// Tries these faults before all others, and in addition to them.
+    pub(crate) fn begin_with(&mut self, faults: Vec<Fault>) {
+        self.left += faults.len();
+        self.singles.extend(faults.into_iter().rev());
+    }
+
     /// The next faults to try; none at the end.
     pub(crate) fn ask(&mut self) -> Vec<Faults> {
         let mut batch = Vec::new();
@@ -54,8 +60,8 @@ impl<'a> Exploration<'a> {
             if batch.len() == self.batch.min(self.left) {
                 break;
             }
-            let faults = match self.sites.pop() {
-                Some(site) => vec![Fault::full(site)],
+            let faults = match self.singles.pop() {
+                Some(fault) => vec![fault],
                 None => self.mutant(),
             };
             let has = |site: &Site| faults.iter().any(|fault| fault.site == *site);

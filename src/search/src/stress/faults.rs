@@ -2,13 +2,14 @@
 //! strength and duration within a budget, and their words.
 //!
 //! With a strength S, a service is at most S times slower, a share of 1 − 1/S of its requests
-//! fails, its calls are delayed by 250 ms × (S − 1), or a load has S times its rate.
+//! fails, its calls are delayed by 250 ms × (S − 1), or a load has S times its rate. The
+//! faults that pass by themselves have limits of their own, within which waiting is the right action.
 
 use hms_evolve::Rng;
 use hms_inputs::plausibility::utilization;
 use hms_inputs::{InputError, Inputs, Texts};
-use hms_machine::Duration;
 use hms_machine::format::compact;
+use hms_machine::{Duration, ServiceId};
 use hms_scenario::model::Scenario;
 use hms_study::units::{percent, time_text};
 use toml::{Table, Value};
@@ -19,6 +20,8 @@ use crate::alterations::{scale_load, table};
 pub(crate) const LEVELS: u8 = 20;
 /// The delay of calls for each unit of strength above 1.
 const DELAY_MILLIS: f64 = 250.0;
+/// A stall, a slow start and a slow check take at most this share of the time that bounds them.
+const PASSING_SHARE: f64 = 0.8;
 /// The default duration, unless the run is too short for it.
 const DURATION: Duration = Duration::from_secs(20);
 /// The time between the end of the warm-up and the faults, unless the run is too short for it.
@@ -65,6 +68,11 @@ pub(crate) enum Site {
     ReplicaDown(usize),
     Surge(usize),
     HostDown,
+    Stall(usize),
+    ReplicaStalls(usize),
+    SlowStart(usize),
+    SlowChecks(usize),
+    HostPause,
 }
 
 impl Site {
@@ -77,18 +85,39 @@ impl Site {
             | Site::SlowReplica(service)
             | Site::ReplicaErrors(service)
             | Site::ReplicaHangs(service)
-            | Site::ReplicaDown(service) => Some(service),
-            Site::Surge(_) | Site::HostDown => None,
+            | Site::ReplicaDown(service)
+            | Site::Stall(service)
+            | Site::ReplicaStalls(service)
+            | Site::SlowStart(service)
+            | Site::SlowChecks(service) => Some(service),
+            Site::Surge(_) | Site::HostDown | Site::HostPause => None,
         }
     }
 
     /// Whether it affects one replica or one host.
     pub(crate) fn is_partial(self) -> bool {
-        !matches!(self, Site::Slow(_) | Site::Errors(_) | Site::Delay(_) | Site::Surge(_))
+        !matches!(
+            self,
+            Site::Slow(_)
+                | Site::Errors(_)
+                | Site::Delay(_)
+                | Site::Surge(_)
+                | Site::Stall(_)
+                | Site::SlowChecks(_)
+        )
     }
 
     pub(crate) fn has_strength(self) -> bool {
-        !matches!(self, Site::ReplicaHangs(_) | Site::ReplicaDown(_) | Site::HostDown)
+        !matches!(
+            self,
+            Site::ReplicaHangs(_)
+                | Site::ReplicaDown(_)
+                | Site::HostDown
+                | Site::Stall(_)
+                | Site::ReplicaStalls(_)
+                | Site::SlowStart(_)
+                | Site::HostPause
+        )
     }
 }
 
@@ -134,10 +163,15 @@ impl FaultSpace {
         file.remove("episodes");
         let mut sites: Vec<Site> = (0..scenario.loads.len()).map(Site::Surge).collect();
         // The only host has no other that could take over.
-        sites.extend((scenario.cluster.hosts.len() > 1).then_some(Site::HostDown));
+        if scenario.cluster.hosts.len() > 1 {
+            sites.extend([Site::HostDown, Site::HostPause]);
+        }
         for (at, service) in scenario.services.iter().enumerate() {
-            sites.extend([Site::Slow(at), Site::Errors(at), Site::Delay(at)]);
+            sites.extend([Site::Slow(at), Site::Errors(at), Site::Delay(at), Site::Stall(at)]);
             sites.extend([Site::ReplicaHangs(at), Site::ReplicaDown(at)]);
+            if !service.external {
+                sites.extend([Site::ReplicaStalls(at), Site::SlowStart(at), Site::SlowChecks(at)]);
+            }
             if service.replicas > 1 {
                 sites.extend([Site::SlowReplica(at), Site::ReplicaErrors(at)]);
             }
@@ -181,7 +215,7 @@ impl FaultSpace {
                 own * (1.0 + (self.budget.strength - 1.0) / scenario.loads.len() as f64)
             }
             // Retries, or the loss of a share of the replicas.
-            Site::Errors(_) | Site::Delay(_) => own * self.budget.strength.sqrt(),
+            Site::Errors(_) | Site::Delay(_) | Site::Stall(_) => own * self.budget.strength.sqrt(),
             Site::SlowReplica(service)
             | Site::ReplicaErrors(service)
             | Site::ReplicaHangs(service)
@@ -189,6 +223,9 @@ impl FaultSpace {
                 own * without_one(scenario.services[service].replicas as usize)
             }
             Site::HostDown => own * without_one(scenario.cluster.hosts.len()),
+            Site::ReplicaStalls(_) | Site::SlowStart(_) | Site::SlowChecks(_) | Site::HostPause => {
+                own
+            }
         }
     }
 
@@ -215,7 +252,7 @@ impl FaultSpace {
     /// The scenario's file with these faults in place of its own, and with its loads multiplied.
     pub(crate) fn file(&self, faults: &[Fault], load: f64) -> Table {
         let mut file = self.file.clone();
-        let mut rules: Vec<Value> = faults.iter().map(|fault| self.rule(*fault)).collect();
+        let mut rules: Vec<Value> = faults.iter().flat_map(|fault| self.rules(*fault)).collect();
         if load != 1.0 {
             rules.extend(scale_load(self.original.scenario(), &mut file, load));
         }
@@ -233,9 +270,27 @@ impl FaultSpace {
         Inputs::from_texts(texts, self.original.seed(), self.original.detail())
     }
 
+    /// The longest fault at a site. Users outlast the stall of a service, and that of a replica or a
+    /// host may also end before a new replica could be ready.
+    fn longest(&self, site: Site) -> Duration {
+        let scenario = self.original.stated_scenario();
+        let patience = scenario.loads.iter().map(|load| load.deadline).max().unwrap_or_default();
+        let startup = |at: usize| scenario.slow_startup(ServiceId::from_index(at));
+        let bound = match site {
+            Site::Stall(_) => patience,
+            Site::ReplicaStalls(at) => patience.max(startup(at)),
+            Site::HostPause => {
+                (0..scenario.services.len()).map(startup).fold(patience, Duration::max)
+            }
+            Site::SlowStart(at) => scenario.slowest_start(ServiceId::from_index(at)),
+            _ => return self.budget.duration,
+        };
+        bound.mul_f64(PASSING_SHARE).min(self.budget.duration)
+    }
+
     /// Its duration, in whole seconds where the levels are that far apart.
     pub(crate) fn duration(&self, fault: Fault) -> Duration {
-        let step = self.budget.duration.as_secs_f64() / f64::from(LEVELS);
+        let step = self.longest(fault.site).as_secs_f64() / f64::from(LEVELS);
         let unit = if step >= 1.0 {
             1e3
         } else if step >= 0.1 {
@@ -259,13 +314,33 @@ impl FaultSpace {
                 ("share of errors", rounded(share * (1.0 - 1.0 / self.budget.strength)))
             }
             Site::Delay(_) => ("delay (ms)", (DELAY_MILLIS * (factor - 1.0)).round().max(1.0)),
-            Site::ReplicaHangs(_) | Site::ReplicaDown(_) | Site::HostDown => {
-                ("duration (s)", self.duration(fault).as_secs_f64())
+            Site::SlowChecks(at) => {
+                let slowest = self.original.scenario().slowest_check(ServiceId::from_index(at));
+                (
+                    "delay (ms)",
+                    (1e3 * share * PASSING_SHARE * slowest.as_secs_f64()).round().max(1.0),
+                )
             }
+            Site::ReplicaHangs(_)
+            | Site::ReplicaDown(_)
+            | Site::HostDown
+            | Site::Stall(_)
+            | Site::ReplicaStalls(_)
+            | Site::SlowStart(_)
+            | Site::HostPause => ("duration (s)", self.duration(fault).as_secs_f64()),
         }
     }
 
-    fn rule(&self, fault: Fault) -> Value {
+    fn rules(&self, fault: Fault) -> Vec<Value> {
+        let Site::SlowStart(service) = fault.site else {
+            return vec![self.rule(fault, self.duration(fault))];
+        };
+        // Every further start is as slow, so a stack that gives one up gains nothing by it.
+        let crash = Fault::full(Site::ReplicaDown(service));
+        vec![self.rule(fault, self.budget.duration), self.rule(crash, Duration::from_millis(1))]
+    }
+
+    fn rule(&self, fault: Fault, length: Duration) -> Value {
         let (_, strength) = self.strength(fault);
         let (kind, parameter) = match fault.site {
             Site::Slow(_) | Site::SlowReplica(_) => {
@@ -274,25 +349,36 @@ impl FaultSpace {
             Site::Errors(_) | Site::ReplicaErrors(_) => ("gray", Some(("errors", strength.into()))),
             Site::Delay(_) => ("delay", Some(("delay", format!("{strength}ms").into()))),
             Site::Surge(_) => ("surge", Some(("factor", strength.into()))),
-            Site::ReplicaHangs(_) => ("hang", None),
+            Site::ReplicaHangs(_) | Site::Stall(_) | Site::ReplicaStalls(_) => ("hang", None),
+            Site::SlowStart(_) => {
+                ("slow_start", Some(("startup", duration_value(self.duration(fault)))))
+            }
+            Site::SlowChecks(_) => ("slow_check", Some(("delay", format!("{strength}ms").into()))),
+            Site::HostPause => ("pause", None),
             Site::ReplicaDown(_) => ("replica_down", None),
             Site::HostDown => ("crash", None),
         };
         let service =
             |at: usize| ("service", self.original.scenario().services[at].name.as_str().into());
         let target = match fault.site {
-            Site::Slow(at) | Site::Errors(at) | Site::Delay(at) => table([service(at)]),
+            Site::Slow(at)
+            | Site::Errors(at)
+            | Site::Delay(at)
+            | Site::Stall(at)
+            | Site::SlowStart(at)
+            | Site::SlowChecks(at) => table([service(at)]),
             Site::SlowReplica(at)
             | Site::ReplicaErrors(at)
             | Site::ReplicaHangs(at)
+            | Site::ReplicaStalls(at)
             | Site::ReplicaDown(at) => table([service(at), ("replica", "random".into())]),
             Site::Surge(load) => table([("load", Value::Integer(load as i64))]),
-            Site::HostDown => table([("random_nodes", 1.into())]),
+            Site::HostDown | Site::HostPause => table([("random_nodes", 1.into())]),
         };
         let common = [
             ("kind", kind.into()),
             ("at", duration_value(self.start())),
-            ("for", duration_value(self.duration(fault))),
+            ("for", duration_value(length)),
             ("target", target.into()),
         ];
         table(common.into_iter().chain(parameter)).into()
@@ -324,8 +410,16 @@ impl FaultSpace {
                     format!("the load {} is {factor} times higher", scenario.loads[at].name)
                 }
                 Site::HostDown => "a host crashes and reboots".to_owned(),
+                Site::Stall(_) => format!("{name} stalls"),
+                Site::ReplicaStalls(_) => format!("a replica of {name} stalls"),
+                Site::SlowStart(_) => format!("a replica of {name} crashes and is ready only"),
+                Site::SlowChecks(_) => {
+                    format!("the health checks of {name} are {} late", time_text(strength / 1e3))
+                }
+                Site::HostPause => "a host pauses".to_owned(),
             };
-            let restarts = matches!(fault.site, Site::ReplicaDown(_) | Site::HostDown);
+            let restarts =
+                matches!(fault.site, Site::ReplicaDown(_) | Site::HostDown | Site::SlowStart(_));
             let link = if restarts { "after" } else { "for" };
             format!("{what} {link} {}", time_text(self.duration(*fault).as_secs_f64()))
         };

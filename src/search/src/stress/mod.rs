@@ -16,6 +16,7 @@
 //! trials and the program, and not on threads.
 
 mod boundary;
+pub(crate) mod counter_cases;
 mod damage;
 pub(crate) mod exploration;
 pub(crate) mod faults;

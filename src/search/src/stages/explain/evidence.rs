@@ -1,6 +1,7 @@
 //! What a reviewer asks of a change: why it helps, what it would have done to the traced requests,
 //! and how many attempts it allows.
 
+use hms_inputs::parameters::number;
 use hms_machine::Seed;
 use hms_stack::Value;
 use hms_study::outcomes::Stopped;
@@ -31,6 +32,7 @@ pub(crate) fn of_change(
         cut_calls(space, gene, value),
         headroom(space, gene, value),
         (names_scope && adds_attempts(gene.setting)).then(|| attempts(space, winner)).flatten(),
+        end_of_range(gene, value),
     ];
     Ok(sentences.into_iter().flatten().collect())
 }
@@ -99,6 +101,19 @@ fn seeds_of(space: &Space, kind: &ByFault, seeds: &[Seed]) -> Vec<Seed> {
         space.scenario.episode(*seed).is_some_and(|one| clause(one.kind) == kind.fault)
     };
     seeds.iter().copied().filter(is_of_kind).collect()
+}
+
+/// Says so if the search could not go further, so that the best value may lie beyond.
+fn end_of_range(gene: &Gene, value: Value) -> Option<String> {
+    let own = number(value).filter(|_| !matches!(value, Value::Switch(_)))?;
+    let range = || gene.values.iter().copied().chain(gene.baseline).filter_map(number);
+    let end = match (range().any(|other| other < own), range().any(|other| other > own)) {
+        (true, true) => return None,
+        (false, true) => "lowest",
+        (true, false) => "highest",
+        (false, false) => "only",
+    };
+    Some(format!("This is the {end} value that the search offers."))
 }
 
 fn cut_calls(space: &Space, gene: &Gene, value: Value) -> Option<String> {

@@ -1,0 +1,65 @@
+//! The faults that the table of settings names as the price of a candidate's changes.
+
+use std::collections::BTreeSet;
+
+use hms_settings::CounterCase;
+use hms_study::outcomes::ranked;
+
+use super::faults::{Fault, FaultSpace, LEVELS, Site};
+use crate::genes::space::{Changes, Space};
+
+/// A change of many services meets its counter-cases at so many of them, the busiest first.
+const SERVICES_MAX: usize = 3;
+/// A fault that passes tells two waits apart only if it ends between them, so it has several levels.
+const PASSING_LEVELS: [u8; 4] = [3, 6, 12, LEVELS];
+
+/// The counter-cases of all changes, at the services that they touch.
+pub(crate) fn counter_cases(faults: &FaultSpace, space: &Space, changes: &Changes) -> Vec<Fault> {
+    let rates = space.scenario.request_rates();
+    let mut sites = BTreeSet::new();
+    for (&gene, &value) in changes {
+        let gene = &space.genes[gene];
+        let services = ranked(gene.services.iter().copied(), |at| rates[*at].iter().sum());
+        for case in gene.setting.counter_cases(gene.baseline, gene.values[value]) {
+            let places = match case {
+                CounterCase::Surge => &Vec::from_iter(0..space.scenario.loads.len()),
+                _ => &services,
+            };
+            let own = places.iter().filter_map(|place| site_of(case, *place));
+            sites.extend(own.filter(|site| faults.sites.contains(site)).take(SERVICES_MAX));
+        }
+    }
+    sites.into_iter().flat_map(at_levels).collect()
+}
+
+/// The site of a case at a service or load. Every candidate runs without faults anyway, and a search
+/// changes the settings of releases only if its scenario has one.
+fn site_of(case: CounterCase, at: usize) -> Option<Site> {
+    Some(match case {
+        CounterCase::Stall => Site::ReplicaStalls(at),
+        CounterCase::ServiceStall => Site::Stall(at),
+        CounterCase::SlowStart => Site::SlowStart(at),
+        CounterCase::SlowCheck => Site::SlowChecks(at),
+        CounterCase::HostPause => Site::HostPause,
+        CounterCase::HostCrash => Site::HostDown,
+        CounterCase::Down => Site::ReplicaDown(at),
+        CounterCase::Hang | CounterCase::Stuck => Site::ReplicaHangs(at),
+        CounterCase::Gray => Site::ReplicaErrors(at),
+        CounterCase::SlowReplica => Site::SlowReplica(at),
+        CounterCase::SlowService => Site::Slow(at),
+        CounterCase::Errors => Site::Errors(at),
+        CounterCase::Surge => Site::Surge(at),
+        CounterCase::Release | CounterCase::Calm => return None,
+    })
+}
+
+fn at_levels(site: Site) -> Vec<Fault> {
+    let full = Fault::full(site);
+    match site {
+        Site::Stall(_) | Site::ReplicaStalls(_) | Site::HostPause => {
+            PASSING_LEVELS.map(|duration| Fault { duration, ..full }).to_vec()
+        }
+        Site::SlowChecks(_) => PASSING_LEVELS.map(|strength| Fault { strength, ..full }).to_vec(),
+        _ => vec![full],
+    }
+}
