@@ -39,6 +39,7 @@ pub(super) static ROWS: &[Setting] = &[
         Callee,
         Choices(&["random", "round_robin", "power_of_two"]),
     )
+    .costs(In(&[SlowReplica]), In(&[Gray]))
     .weight(0.5)
     .main_if(|stack| stack.retry.enabled)
     .cures(BALANCING)
@@ -108,6 +109,7 @@ pub(super) static ROWS: &[Setting] = &[
         Callee,
         Counts(&[1, 2, 3, 5, 10, 20]),
     )
+    .costs(In(&[Errors]), In(&[Gray]))
     .unit(Of("failures in a row"))
     .main()
     .switches_on(OUTLIER)
@@ -128,6 +130,7 @@ pub(super) static ROWS: &[Setting] = &[
         Callee,
         Shares(&[0.1, 0.34, 0.5, 0.67, 1.0]),
     )
+    .costs(In(&[Gray]), In(&[Errors, ServiceStall]))
     .unit(Share)
     .main()
     .switches_on(OUTLIER)
@@ -145,6 +148,7 @@ pub(super) static ROWS: &[Setting] = &[
         Callee,
         Millis(&[1_000, 3_000, 10_000, 30_000, 60_000]),
     )
+    .costs(In(&[Gray]), In(&[Stall, Errors]))
     .weight(0.4)
     .switches_on(OUTLIER)
     .main()
@@ -162,6 +166,7 @@ pub(super) static ROWS: &[Setting] = &[
         Callee,
         Millis(&[1_000, 2_000, 5_000, 10_000]),
     )
+    .costs(In(&[Gray]), In(&[Stall]))
     .weight(0.2)
     .switches_on(OUTLIER)
     .cures(EJECTION)
@@ -170,6 +175,7 @@ pub(super) static ROWS: &[Setting] = &[
         EnvoyCluster.at(&["outlier_detection", "interval"], Time).position(1),
     ]),
     row("outlier.enabled", "outlier detection", Callee, Values::Switch)
+        .costs(In(&[Gray]), In(&[Errors, ServiceStall]))
         .weight(0.5)
         .cures(EJECTION)
         .fields(&[
@@ -203,12 +209,14 @@ pub(super) static ROWS: &[Setting] = &[
         Callee,
         Millis(&[250, 500, 1_000, 2_000, 5_000]),
     )
+    .costs(In(&[ServiceStall, SlowCheck]), In(&[Hang]))
     .weight(1.5)
     .switches_on(CHECKS)
     .main()
     .cures(ACTIVE)
     .fields(&[EnvoyCheck.at(&["interval"], Time).no_gene(), HaproxyCheck.at(&["inter"], Time)]),
     row("active_check.fall", "health check failure threshold", Callee, Counts(&[1, 2, 3, 5]))
+        .costs(In(&[ServiceStall, SlowCheck]), In(&[Hang]))
         .weight(0.4)
         .switches_on(CHECKS)
         .main()
@@ -218,6 +226,7 @@ pub(super) static ROWS: &[Setting] = &[
             HaproxyCheck.at(&["fall"], Count),
         ]),
     row("active_check.rise", "health check success threshold", Callee, Counts(&[1, 2, 5, 10]))
+        .costs(In(&[Gray]), In(&[ServiceStall]))
         .weight(0.3)
         .switches_on(CHECKS)
         .cures(ACTIVE)
@@ -231,6 +240,7 @@ pub(super) static ROWS: &[Setting] = &[
         Callee,
         Counts(&[2, 3, 5, 10, 20]),
     )
+    .costs(In(&[Errors]), In(&[Gray]))
     .switches_on(&["active_check.enabled", "active_check.observe"])
     .cures(ACTIVE)
     .fields(&[HaproxyCheck
@@ -242,6 +252,7 @@ pub(super) static ROWS: &[Setting] = &[
         Callee,
         Counts(&[1, 2, 3, 5, 10, 20]),
     )
+    .costs(In(&[Errors]), In(&[Hang]))
     .switches_on(&["passive_check.enabled"])
     .main()
     .cures(PASSIVE)
@@ -252,11 +263,13 @@ pub(super) static ROWS: &[Setting] = &[
         Callee,
         Millis(&[1_000, 2_000, 5_000, 10_000, 30_000]),
     )
+    .costs(In(&[Hang]), In(&[Errors, ServiceStall]))
     .switches_on(&["passive_check.enabled"])
     .main()
     .cures(PASSIVE)
     .fields(&[NginxServer.at(&["fail_timeout"], Time)]),
     row("passive_check.enabled", "ejection", Callee, Values::Switch)
+        .costs(In(&[Hang]), In(&[Errors, ServiceStall]))
         .cures(PASSIVE)
         .fields(&[NginxServer.at(&["max_fails"], Presence)]),
 ];

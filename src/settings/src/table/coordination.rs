@@ -9,6 +9,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[150, 200, 300, 500, 750]),
     )
+    .costs(In(&[HostPause]), In(&[HostCrash]))
     .main()
     .goes_with(&[("coordination.heartbeat", millis(50))])
     .heals(&[(Deciding, 1.5), (FalseAlarm, 0.5)]),
@@ -18,6 +19,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[400, 600, 750, 1_000, 1_500, 2_000]),
     )
+    .costs(In(&[HostPause]), In(&[HostCrash]))
     .main()
     .goes_with(&[
         ("coordination.election_min", millis(300)),
@@ -30,6 +32,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[25, 50, 100, 150]),
     )
+    .costs(In(&[Calm]), In(&[HostPause]))
     .main()
     .weight(0.2)
     .heals(&[(Deciding, 0.3), (FalseAlarm, 0.5)]),
@@ -39,10 +42,12 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Counts(&[1, 2, 3, 5]),
     )
+    .costs(In(&[Errors]), In(&[Gray]))
     .main_if(|stack| stack.breaker.enabled)
     .weight(0.1)
     .cures(&[(Error, 0.5), (Silence, 0.5)]),
     row("rollout.abreast", "max unavailable", Stack, Counts(&[2, 3, 5, 10]))
+        .costs(Nothing("Releases take longer, which users do not notice."), In(&[Release]))
         .unit(Of("nodes"))
         .main()
         .weight(0.05)
@@ -56,6 +61,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[5_000, 10_000, 20_000, 60_000]),
     )
+    .costs(In(&[Calm]), In(&[Surge]))
     .main()
     .weight(0.1)
     .cures(&[(Overload, 0.3), (Limit, 0.3)]),
@@ -65,6 +71,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Shares(&[0.1, 0.25, 0.5, 1.0]),
     )
+    .costs(In(&[Calm]), In(&[Surge]))
     .unit(Share)
     .main()
     .weight(0.1)

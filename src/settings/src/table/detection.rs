@@ -27,6 +27,7 @@ pub(super) static ROWS: &[Setting] = &[
         .weight(3.0)
         .heals(&[(Detecting, 3.0), (FalseAlarm, 2.0)]),
     row("health.heartbeat", "heartbeat interval", Stack, Millis(&[25, 50, 100, 200, 300]))
+        .costs(In(&[Calm]), In(&[HostCrash]))
         .main_if(by_detector)
         .heals(&[(Detecting, 1.5), (FalseAlarm, 0.5)]),
     row(
@@ -35,10 +36,12 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Reals(&[2.0, 3.0, 5.0, 8.0, 12.0, 16.0]),
     )
+    .costs(In(&[HostPause]), In(&[HostCrash]))
     .main_if(by_detector)
     .weight(0.5)
     .heals(&[(Detecting, 1.0), (FalseAlarm, 1.0)]),
     row("health.min_std", "least deviation of heartbeats", Stack, Millis(&[5, 10, 20, 50, 100]))
+        .costs(In(&[HostPause]), In(&[HostCrash]))
         .main_if(|stack| by_detector(stack) && has(stack, "health.detector", "phi_normal"))
         .weight(0.5)
         .heals(&[(Detecting, 1.0), (FalseAlarm, 1.0)]),
@@ -48,14 +51,17 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[200, 300, 500, 750, 1_000, 2_000, 5_000, 10_000, 20_000]),
     )
+    .costs(In(&[HostPause]), In(&[HostCrash]))
     .main_if(by_detector)
     .weight(3.0)
     .heals(&[(Detecting, 3.0), (FalseAlarm, 2.0)]),
     row("health.chen_alpha", "accepted lateness of a heartbeat", Stack, SILENCES)
+        .costs(In(&[HostPause]), In(&[HostCrash]))
         .main_if(by_detector)
         .weight(3.0)
         .heals(&[(Detecting, 3.0), (FalseAlarm, 2.0)]),
     row("health.chen_delta", "accepted delay of a heartbeat", Stack, SILENCES)
+        .costs(In(&[HostPause]), In(&[HostCrash]))
         .main_if(by_detector)
         .weight(3.0)
         .heals(&[(Detecting, 3.0), (FalseAlarm, 2.0)]),
@@ -68,18 +74,22 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[300, 500, 750, 1_000, 2_000, 5_000]),
     )
+    .costs(In(&[HostPause]), In(&[HostCrash]))
     .main_if(by_heartbeats)
     .weight(3.0)
     .heals(&[(Detecting, 3.0), (FalseAlarm, 2.0)]),
     plain("contract.loss").unit(Share),
     row("swim.suspicion_floor", "accepted pause", Stack, SILENCES)
+        .costs(In(&[HostPause]), In(&[HostCrash]))
         .main()
         .weight(3.0)
         .heals(&[(Detecting, 3.0), (FalseAlarm, 2.0)]),
     row("swim.probe_every", "probe period", Stack, Millis(&[25, 50, 100, 200, 500, 1_000]))
+        .costs(In(&[Calm]), In(&[HostCrash]))
         .main()
         .heals(&[(Detecting, 2.0), (FalseAlarm, 1.0)]),
     row("swim.suspicion", "time to refute a suspicion", Stack, Counts(&[1, 2, 3, 4, 6, 8]))
+        .costs(In(&[HostPause]), In(&[HostCrash]))
         .unit(Of("times log10(members) periods"))
         .main()
         .heals(&[(Detecting, 1.5), (FalseAlarm, 1.5)]),
@@ -95,6 +105,10 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[2_000, 5_000, 10_000, 30_000]),
     )
+    .costs(
+        Nothing("It takes a faulty link, which is no counter-case."),
+        Nothing("It takes a faulty link, which is no counter-case."),
+    )
     .main_if(by_heartbeats)
     .weight(0.2)
     .cures(&[(Silence, 0.5), (Overload, 0.3)]),
@@ -104,6 +118,10 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Reals(&[5.0, 7.0, 9.0, 12.0, 18.0]),
     )
+    .costs(
+        Nothing("It takes a faulty link, which is no counter-case."),
+        Nothing("It takes a faulty link, which is no counter-case."),
+    )
     .main_if(by_heartbeats)
     .weight(0.2)
     .heals(&[(Detecting, 0.3), (FalseAlarm, 1.0)]),
@@ -112,15 +130,18 @@ pub(super) static ROWS: &[Setting] = &[
     plain("links.loss_bad").unit(Share),
     plain("links.loss_usual").unit(Share),
     row("checks.every", "health check period", Stack, Millis(&[50, 100, 200, 500, 1_000]))
+        .costs(In(&[Stall, Calm]), In(&[Gray]))
         .main()
         .weight(0.7)
         .heals(&[(Detecting, 1.5), (FalseAlarm, 0.5)]),
     row("checks.bad_in_a_row", "health check failure threshold", Stack, Counts(&[1, 2, 3, 5, 8]))
+        .costs(In(&[Stall]), In(&[Gray]))
         .unit(Of("readings"))
         .main()
         .weight(0.7)
         .heals(&[(Detecting, 1.5), (FalseAlarm, 1.5)]),
     row("checks.work_probe_every", "work probe period", Stack, Millis(&[50, 100, 200, 500, 1_000]))
+        .costs(In(&[Calm]), In(&[Gray]))
         .main()
         .weight(0.5)
         .heals(&[(Detecting, 1.0)]),
@@ -130,6 +151,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Shares(&[0.02, 0.05, 0.1, 0.2, 0.5]),
     )
+    .costs(In(&[Errors]), In(&[Gray]))
     .unit(Share)
     .main()
     .weight(0.3)
@@ -141,6 +163,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Reals(&[2.0, 3.0, 5.0, 10.0, 20.0]),
     )
+    .costs(In(&[Surge]), In(&[SlowReplica]))
     .unit(Times)
     .main()
     .weight(0.3)
@@ -151,6 +174,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[200, 500, 1_000, 2_000, 5_000]),
     )
+    .costs(In(&[Gray]), In(&[Stall]))
     .main()
     .weight(0.3)
     .heals(&[(Starting, 0.5), (FalseAlarm, 0.3)]),
@@ -170,6 +194,10 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[15_000, 30_000, 60_000, 120_000, 300_000]),
     )
+    .costs(
+        Nothing("It takes a leak, which is no counter-case."),
+        Nothing("It takes a leak, which is no counter-case."),
+    )
     .main_if(|stack| stack.checks.enabled)
     .weight(0.1)
     .heals(&[(Detecting, 0.3), (FalseAlarm, 0.3)]),
@@ -184,6 +212,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Reals(&[5.0, 7.0, 9.0, 12.0, 18.0]),
     )
+    .costs(In(&[Calm]), In(&[Gray]))
     .main_if(|stack| stack.checks.enabled)
     .weight(0.1)
     .heals(&[(Detecting, 0.3), (FalseAlarm, 0.5)]),
@@ -213,6 +242,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[20_000, 30_000, 40_000, 60_000, 120_000]),
     )
+    .costs(In(&[HostPause]), In(&[HostCrash]))
     .main()
     .weight(0.5)
     .cures(&[(Silence, 1.0)])

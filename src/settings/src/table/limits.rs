@@ -14,6 +14,7 @@ const PER_SIDECAR: &str = "Each sidecar and gateway pod counts this limit for it
 
 pub(super) static ROWS: &[Setting] = &[
     row("connections.per_service", "connection limit", Callee, AT_ONCE)
+        .costs(In(&[ServiceStall, SlowService]), In(&[Surge]))
         .switches_on(CONNECTIONS)
         .cures(LIMITS)
         .fields(&[
@@ -24,6 +25,7 @@ pub(super) static ROWS: &[Setting] = &[
             EnvoyThresholds.at(&["max_connections"], Count).no_gene(),
         ]),
     row("connections.queue", "limit of pending requests", Callee, Counts(&[1, 4, 16, 64, 256]))
+        .costs(In(&[ServiceStall]), In(&[Surge]))
         .weight(0.3)
         .switches_on(CONNECTIONS)
         .cures(LIMITS)
@@ -33,6 +35,7 @@ pub(super) static ROWS: &[Setting] = &[
             EnvoyThresholds.at(&["max_pending_requests"], Count).no_gene(),
         ]),
     row("connections.per_replica", "connection limit per replica", Callee, AT_ONCE)
+        .costs(In(&[ServiceStall, SlowService]), In(&[Surge]))
         .weight(2.0)
         .switches_on(CONNECTIONS)
         .main()
@@ -42,12 +45,14 @@ pub(super) static ROWS: &[Setting] = &[
             NginxServer.at(&["max_conns"], Count).with(|row| row.note(PER_PROXY)),
         ]),
     row("connections.queue_timeout", "queue timeout", Callee, Timeouts)
+        .costs(In(&[ServiceStall]), In(&[Surge]))
         .weight(0.7)
         .switches_on(CONNECTIONS)
         .main()
         .cures(LIMITS)
         .fields(&[HaproxyBackend.at(&["timeout queue"], Time)]),
     row("bulkhead.caller", "limit of concurrent requests", Call, AT_ONCE)
+        .costs(In(&[ServiceStall, SlowService]), In(&[Surge]))
         .unit(Of("calls"))
         .main()
         .weight(0.5)
@@ -64,6 +69,7 @@ pub(super) static ROWS: &[Setting] = &[
         ]),
     plain("bulkhead.agent").unit(Of("calls")),
     row("hedge.share", "limit of hedged requests", Call, Shares(&[0.01, 0.02, 0.05, 0.1, 0.2]))
+        .costs(In(&[Stuck]), In(&[SlowService]))
         .unit(Share)
         .main()
         .cures(&[(Silence, 2.0), (Overload, 0.7)]),
@@ -73,6 +79,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Shares(&[0.75, 0.9, 0.95, 0.99]),
     )
+    .costs(In(&[Calm]), In(&[Stuck]))
     .unit(Share)
     .main_if(|stack| stack.hedge.delay.name() == "quantile")
     .weight(0.5)
@@ -80,16 +87,19 @@ pub(super) static ROWS: &[Setting] = &[
     plain("hedge.hedges").unit(Of("hedges")),
     plain("hedge.warm_up").unit(Of("latencies")),
     row("throttle.multiplier", "throttling threshold", Stack, Reals(&[1.1, 1.5, 2.0, 3.0, 5.0]))
+        .costs(In(&[ServiceStall]), In(&[Surge]))
         .unit(Of("requests per accepted one"))
         .main()
         .weight(0.5)
         .cures(LIMITS),
     plain("throttle.rejection_max").unit(Share),
     row("rate_limit.rate", "rate limit", Stack, Values::Around)
+        .costs(In(&[Surge]), In(&[SlowService]))
         .unit(Of("calls per second"))
         .main()
         .cures(LIMITS),
     row("rate_limit.burst", "burst above the rate limit", Stack, Values::Around)
+        .costs(In(&[Surge]), In(&[Surge]))
         .unit(Of("calls"))
         .main()
         .weight(0.3)
@@ -100,11 +110,13 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Counts(&[20, 50, 100, 200, 500]),
     )
+    .costs(In(&[ServiceStall]), In(&[Surge]))
     .unit(Of("calls"))
     .main()
     .weight(0.5)
     .cures(LIMITS),
     row("concurrency.limit_min", "lowest concurrency limit", Stack, Counts(&[2, 5, 10, 20, 50]))
+        .costs(In(&[ServiceStall]), In(&[Surge]))
         .unit(Of("calls"))
         .main_if(|stack| stack.concurrency.algorithm.name() != "fixed")
         .weight(0.5)
@@ -124,6 +136,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Reals(&[0.75, 1.0, 1.25, 1.5, 2.0, 3.0]),
     )
+    .costs(In(&[Surge]), In(&[ServiceStall]))
     .unit(Times)
     .main()
     .weight(0.4)
@@ -134,6 +147,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Reals(&[2.0, 5.0, 10.0, 20.0, 50.0, 100.0]),
     )
+    .costs(In(&[ServiceStall]), In(&[Surge]))
     .unit(Of("mean service times"))
     .main()
     .weight(0.4)

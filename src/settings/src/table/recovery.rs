@@ -16,11 +16,13 @@ fn is_supervised(stack: &Configuration) -> bool {
 pub(super) static ROWS: &[Setting] = &[
     // Only a manifest can state them: a proxy would need the addresses of new servers.
     row("replicas", "replicas", Service, Values::MoreReplicas)
+        .costs(In(&[Down, Surge]), In(&[Calm]))
         .main_if(is_supervised)
         .weight(0.5)
         .cures(&[(Error, 0.1), (Silence, 0.2), (Refusal, 0.2), (Overload, 1.0), (Limit, 0.3)])
         .fields(&[Deployment.at(&["replicas"], Count)]),
     row("probes.readiness_period_seconds", "readiness probe period in seconds", Service, PERIODS)
+        .costs(In(&[ServiceStall, SlowCheck]), In(&[Hang]))
         .main()
         .heals(&[(Detecting, 2.0), (FalseAlarm, 1.0)])
         .cures(PROBES)
@@ -31,6 +33,7 @@ pub(super) static ROWS: &[Setting] = &[
         Service,
         THRESHOLDS,
     )
+    .costs(In(&[ServiceStall, SlowCheck]), In(&[Hang]))
     .weight(0.4)
     .main()
     .heals(&[(Detecting, 2.0), (FalseAlarm, 1.0)])
@@ -42,6 +45,7 @@ pub(super) static ROWS: &[Setting] = &[
         Service,
         Counts(&[1, 2, 3, 5]),
     )
+    .costs(In(&[ServiceStall, SlowCheck]), In(&[Hang]))
     .weight(0.1)
     .cures(PROBES)
     .fields(&[Deployment.at(&["readinessProbe", "timeoutSeconds"], CountOrUnset).position(1)]),
@@ -51,6 +55,7 @@ pub(super) static ROWS: &[Setting] = &[
     plain("probes.readiness_success_threshold")
         .fields(&[Deployment.at(&["readinessProbe", "successThreshold"], CountOrUnset)]),
     row("probes.liveness_period_seconds", "liveness probe period in seconds", Service, PERIODS)
+        .costs(In(&[ServiceStall, SlowCheck, SlowStart]), In(&[Hang]))
         .weight(0.4)
         .main()
         .heals(&[(Detecting, 2.0), (FalseAlarm, 1.0)])
@@ -62,6 +67,7 @@ pub(super) static ROWS: &[Setting] = &[
         Service,
         THRESHOLDS,
     )
+    .costs(In(&[ServiceStall, SlowCheck, SlowStart]), In(&[Hang]))
     .weight(0.2)
     .main()
     .heals(&[(Detecting, 2.0), (FalseAlarm, 1.0)])
@@ -73,6 +79,7 @@ pub(super) static ROWS: &[Setting] = &[
         Service,
         Counts(&[0, 10, 30, 60, 120]),
     )
+    .costs(In(&[SlowStart]), In(&[Hang]))
     .weight(0.1)
     .cures(PROBES)
     .fields(&[Deployment.at(&["livenessProbe", "initialDelaySeconds"], CountOrUnset).position(2)]),
@@ -84,27 +91,28 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[50, 100, 150, 250, 500, 1_000]),
     )
+    .costs(In(&[Stall, SlowCheck]), In(&[Hang]))
     .main()
     .weight(2.0)
-    .heals(&[(Detecting, 2.5), (FalseAlarm, 1.0)])
-    .costs(In(&[Stall, SlowCheck]), In(&[Hang])),
+    .heals(&[(Detecting, 2.5), (FalseAlarm, 1.0)]),
     row(
         "supervisor.probe_failures",
         "liveness probe failure threshold",
         Stack,
         Counts(&[1, 2, 3, 5, 8]),
     )
+    .costs(In(&[Stall, SlowCheck]), In(&[Hang]))
     .unit(Of("failed probes"))
     .main()
     .weight(1.5)
-    .heals(&[(Detecting, 2.0), (FalseAlarm, 1.5)])
-    .costs(In(&[Stall, SlowCheck]), In(&[Hang])),
+    .heals(&[(Detecting, 2.0), (FalseAlarm, 1.5)]),
     row(
         "supervisor.backoff",
         "backoff before a restart",
         Stack,
         Millis(&[10, 25, 50, 100, 250, 1_000]),
     )
+    .costs(In(&[Down]), In(&[Down]))
     .main()
     .heals(&[(Deciding, 1.5), (Starting, 1.0)]),
     row(
@@ -113,16 +121,17 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Reals(&[0.1, 0.25, 0.5, 1.0, 2.0]),
     )
+    .costs(In(&[Stall, HostPause]), In(&[HostCrash]))
     .unit(Of("times the start-up time"))
     .main()
-    .heals(&[(Deciding, 2.0), (FalseAlarm, 0.5)])
-    .costs(In(&[Stall, HostPause]), In(&[HostCrash])),
+    .heals(&[(Deciding, 2.0), (FalseAlarm, 0.5)]),
     row(
         "supervisor.leader_stable",
         "wait before a new leader acts",
         Stack,
         Millis(&[100, 200, 300, 500, 1_000, 2_000]),
     )
+    .costs(In(&[HostPause]), In(&[HostCrash]))
     .main_if(|stack| stack.placement.enabled && !stack.coordination.enabled)
     .weight(0.7)
     .heals(&[(Deciding, 1.5)]),
@@ -131,6 +140,10 @@ pub(super) static ROWS: &[Setting] = &[
         "wait before leaving a bad disk",
         Stack,
         Millis(&[500, 1_000, 3_000, 10_000]),
+    )
+    .costs(
+        Nothing("It takes a faulty disk, which is no counter-case."),
+        Nothing("It takes a faulty disk, which is no counter-case."),
     )
     .main()
     .weight(0.2)
@@ -146,11 +159,13 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Counts(&[1, 2, 3, 5, 10, 20]),
     )
+    .costs(In(&[Down]), In(&[Down]))
     .unit(Of("restarts"))
     .main_if(is_supervised)
     .weight(0.3)
     .heals(&[(Deciding, 0.5), (Starting, 0.5)]),
     row("ladder.relocate_limit", "moves before a stronger action", Stack, Counts(&[1, 2, 5, 10]))
+        .costs(In(&[Down]), In(&[Down]))
         .unit(Of("moves"))
         .main_if(is_supervised)
         .weight(0.2)
@@ -161,6 +176,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[1_000, 2_000, 5_000, 10_000, 30_000]),
     )
+    .costs(In(&[Down]), In(&[Down]))
     .main_if(is_supervised)
     .weight(0.2)
     .heals(&[(Deciding, 0.5), (Starting, 0.5)]),
@@ -172,6 +188,7 @@ pub(super) static ROWS: &[Setting] = &[
     plain("ladder.skip_below").unit(Share),
     plain("ladder.skip_tries").unit(Of("tries")),
     row("guard.starts_at_once", "simultaneous starts on a host", Stack, Counts(&[1, 2, 4, 8, 16]))
+        .costs(In(&[HostCrash]), In(&[HostCrash]))
         .unit(Of("replicas"))
         .main_if(is_supervised)
         .weight(0.3)
@@ -182,6 +199,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[500, 1_000, 3_000, 10_000]),
     )
+    .costs(In(&[Stall]), In(&[Hang]))
     .main_if(is_supervised)
     .weight(0.2)
     .heals(&[(Deciding, 0.7), (FalseAlarm, 0.3)]),
@@ -191,6 +209,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[500, 1_000, 3_000, 10_000, 30_000]),
     )
+    .costs(In(&[SlowStart]), In(&[Down]))
     .main_if(is_supervised)
     .weight(0.4)
     .heals(&[(Deciding, 0.5), (Starting, 1.5)]),
@@ -206,16 +225,17 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[50, 100, 200, 500, 1_000, 2_000, 5_000]),
     )
+    .costs(In(&[HostPause]), In(&[HostCrash]))
     .main_if(is_supervised)
     .weight(3.0)
-    .heals(&[(Deciding, 3.0), (FalseAlarm, 1.0)])
-    .costs(In(&[HostPause]), In(&[HostCrash])),
+    .heals(&[(Deciding, 3.0), (FalseAlarm, 1.0)]),
     row(
         "placement.settle",
         "wait before moving a replica again",
         Stack,
         Millis(&[1_000, 2_000, 5_000, 10_000, 30_000]),
     )
+    .costs(In(&[HostPause]), In(&[HostCrash]))
     .main_if(is_supervised)
     .weight(0.4)
     .heals(&[(Deciding, 1.0), (FalseAlarm, 0.3)]),
@@ -225,6 +245,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[2_000, 5_000, 10_000, 30_000]),
     )
+    .costs(In(&[SlowStart]), In(&[HostCrash]))
     .main_if(is_supervised)
     .weight(0.2)
     .heals(&[(Deciding, 0.5), (Starting, 0.5)]),
@@ -236,12 +257,17 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[2_000, 5_000, 10_000, 30_000, 60_000]),
     )
+    .costs(In(&[Calm]), In(&[Down]))
     .main()
     .weight(0.3)
     .heals(&[(Starting, 1.5)]),
     plain("state.checkpoint_entries").unit(Of("changes")),
     plain("state.holders").unit(Of("state replicas")),
     row("quarantine.deaths", "crashes before a request is refused", Stack, Counts(&[1, 2, 3, 5]))
+        .costs(
+            In(&[Down]),
+            Nothing("It takes a request that kills its process, which is no counter-case."),
+        )
         .unit(Of("crashes"))
         .main()
         .weight(0.1)

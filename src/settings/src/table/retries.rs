@@ -35,6 +35,10 @@ pub(super) static ROWS: &[Setting] = &[
         Callee,
         Choices(&["same", "other"]),
     )
+    .costs(
+        In(&[Down, Gray]),
+        Nothing("The cache that a retry finds on the same replica is not modeled."),
+    )
     .weight(2.0)
     .cures(super::balancing::BALANCING)
     .fields(&[HaproxyBackend
@@ -42,7 +46,7 @@ pub(super) static ROWS: &[Setting] = &[
     // A shorter one helps most where the attempt is then repeated elsewhere. gRPC has no field:
     // grpcio 1.86 ends it up to 2 s early (grpc/grpc#34547), so that one of 1 s fails every call.
     row("timeout", "timeout", Call, Timeouts)
-        .costs(In(&[ServiceStall]), In(&[Stuck]))
+        .costs(In(&[ServiceStall, SlowService]), In(&[Stuck]))
         .main_if(|stack| stack.retry.enabled)
         .weight(4.0)
         .goes_with(&[("retry.timeouts", ON)])
@@ -60,6 +64,7 @@ pub(super) static ROWS: &[Setting] = &[
             Resilience4j.at(&["timelimiter", "timeoutDuration"], Time),
         ]),
     row("deadline", "deadline", Call, Timeouts)
+        .costs(In(&[ServiceStall, SlowService]), In(&[Stuck]))
         .weight(0.5)
         .cures(&[(Silence, 0.5), (Overload, 1.0)])
         .fields(&[
@@ -68,6 +73,7 @@ pub(super) static ROWS: &[Setting] = &[
             EnvoyRoute.at(&["timeout"], Time),
         ]),
     row("connect_timeout", "connect timeout", Callee, Millis(&[50, 100, 250, 500, 1_000]))
+        .costs(In(&[HostPause]), In(&[HostCrash]))
         .weight(0.5)
         .cures(&[(Silence, 2.0), (Refusal, 0.3)])
         .fields(&[
@@ -77,6 +83,7 @@ pub(super) static ROWS: &[Setting] = &[
             NginxLocation.at(&["connect_timeout"], Time),
         ]),
     row("retry.attempts", "attempts", Call, Counts(&[1, 2, 3, 4, 5]))
+        .costs(In(&[Errors]), In(&[Surge, SlowService]))
         .unit(Of("attempts"))
         .main()
         .weight(2.0)
@@ -102,6 +109,7 @@ pub(super) static ROWS: &[Setting] = &[
                 .except(ONE_ATTEMPT, "remove retryPolicy"),
         ]),
     row("retry.pause", "backoff", Call, Millis(&[10, 25, 50, 100, 250, 500, 1_000]))
+        .costs(In(&[Down]), In(&[Errors]))
         .main()
         .weight(0.5)
         .cures(&[(Error, 1.0), (Silence, 0.3), (Refusal, 1.5), (Overload, 1.0), (Limit, 1.0)])
@@ -121,12 +129,14 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[100, 250, 500, 1_000, 2_000, 5_000]),
     )
+    .costs(In(&[Down]), In(&[Errors]))
     .main_if(|stack| stack.retry.attempts > 1)
     .weight(0.5)
     .cures(&[(Error, 0.3), (Silence, 0.3), (Refusal, 1.5), (Limit, 1.0)])
     .heals(&[(Starting, 0.5)]),
     plain("retry.pause_max").fields(&[EnvoyRetries.at(&["retry_back_off", "max_interval"], Time)]),
     row("retry.errors", "retry on errors", Call, Values::Switch)
+        .costs(In(&[Errors]), In(&[Errors]))
         .weight(2.0)
         .cures(&[(Error, 2.0), (Refusal, 0.2), (Overload, 0.3), (Limit, 0.3)])
         .fields(&[
@@ -153,6 +163,7 @@ pub(super) static ROWS: &[Setting] = &[
                 .with(|row| row.goes_with(MORE_ATTEMPTS)),
         ]),
     row("retry.timeouts", "retry on timeouts", Call, Values::Switch)
+        .costs(In(&[Stuck]), In(&[Surge, SlowService]))
         .weight(1.5)
         .cures(AFTER_CONNECTING)
         .fields(&[
@@ -177,6 +188,10 @@ pub(super) static ROWS: &[Setting] = &[
             NginxLocation.at(&["next_upstream"], Words("timeout")),
         ]),
     row("retry.resets", "retry on resets", Call, Values::Switch)
+        .costs(
+            In(&[Down]),
+            Nothing("It takes a request that kills its process, which is no counter-case."),
+        )
         .weight(0.5)
         .cures(AFTER_CONNECTING)
         .fields(&[HaproxyBackend
@@ -186,6 +201,7 @@ pub(super) static ROWS: &[Setting] = &[
     plain("retry.jitter").unit(Share),
     plain("retry.poison_resets").unit(Of("attempts")),
     row("retry_budget.share", "retry budget", Callee, Shares(&[0.05, 0.1, 0.2, 0.5]))
+        .costs(In(&[Errors]), In(&[Surge, SlowService]))
         .unit(Share)
         .main()
         .switches_on(&["retry_budget.enabled"])
@@ -208,6 +224,7 @@ pub(super) static ROWS: &[Setting] = &[
         Call,
         Shares(&[0.1, 0.25, 0.5, 0.75, 0.9, 1.0]),
     )
+    .costs(In(&[Errors]), In(&[SlowService]))
     .unit(Share)
     .main()
     .weight(0.5)
@@ -216,6 +233,7 @@ pub(super) static ROWS: &[Setting] = &[
         .at(&["circuitbreaker", "failureRateThreshold"], WholePercent)
         .with(|row| row.weight(1.0))]),
     row("breaker.minimum_calls", "breaker minimum calls", Call, Counts(&[5, 10, 20, 50, 100]))
+        .costs(In(&[Errors]), In(&[SlowService]))
         .unit(Of("calls"))
         .main()
         .weight(0.3)
@@ -230,6 +248,7 @@ pub(super) static ROWS: &[Setting] = &[
         Call,
         Millis(&[250, 1_000, 2_000, 5_000, 10_000, 30_000]),
     )
+    .costs(In(&[SlowService]), In(&[ServiceStall]))
     .main()
     .weight(0.3)
     .cures(BREAKER)
@@ -253,6 +272,7 @@ pub(super) static ROWS: &[Setting] = &[
     plain("breaker.successes").unit(Of("probes")),
     plain("breaker.window_calls").unit(Of("calls")),
     row("fallback.second", "second fallback", Stack, Choices(&["none", "other-zone"]))
+        .costs(In(&[Errors]), In(&[Surge]))
         .main()
         .weight(0.1)
         .cures(&[(Error, 0.3), (Overload, 0.5)]),

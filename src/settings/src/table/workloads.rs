@@ -13,10 +13,11 @@ const SHORTAGE: &[(Symptom, f64)] = &[(Overload, 1.0), (Limit, 1.0), (Refusal, 0
 
 pub(super) static ROWS: &[Setting] = &[
     row("deployment.pre_stop_seconds", "preStop sleep in seconds", Service, Counts(&[5, 10]))
+        .costs(In(&[Release]), In(&[Release]))
         .note("The `sleep` action needs Kubernetes 1.30 or later.")
         .cures(&[(Refusal, 2.0)])
         .fields(&[Deployment.at(&["lifecycle", "preStop", "sleep", "seconds"], Count)]),
-    plain("supervisor.shutdown").fields(&[Deployment
+    plain("supervisor.shutdown").costs(In(&[Release]), In(&[Hang])).fields(&[Deployment
         .at(&["terminationGracePeriodSeconds"], Seconds)
         .with(|row| {
             row.label("grace period").values(Millis(&[10_000, 30_000, 60_000])).weight(0.05)
@@ -27,14 +28,17 @@ pub(super) static ROWS: &[Setting] = &[
         Service,
         Choices(&["rolling_update", "recreate"]),
     )
+    .costs(In(&[Release]), In(&[Release]))
     .note("Two versions then run at once, which the program and its volumes must allow.")
     .cures(SHORTAGE)
     .fields(&[Deployment.at(&["strategy", "type"], Choice(STRATEGIES))]),
     row("deployment.max_surge_percent", "max surge in percent", Service, Counts(&[25, 50, 100]))
+        .costs(Nothing("Releases take longer, which users do not notice."), In(&[Release]))
         .weight(0.1)
         .cures(SHORTAGE)
         .fields(&[Deployment.at(SURGE, Count).between("", "%")]),
     row("deployment.max_surge_pods", "max surge in pods", Service, Counts(&[1, 2, 4]))
+        .costs(Nothing("Releases take longer, which users do not notice."), In(&[Release]))
         .weight(0.1)
         .cures(SHORTAGE)
         .fields(&[Deployment.at(SURGE, Count)]),
@@ -44,11 +48,13 @@ pub(super) static ROWS: &[Setting] = &[
         Service,
         Counts(&[0, 10, 25]),
     )
+    .costs(Nothing("Releases take longer, which users do not notice."), In(&[Release]))
     .weight(0.4)
     .goes_with(&[("deployment.max_surge_percent", Value::Integer(25))])
     .cures(SHORTAGE)
     .fields(&[Deployment.at(UNAVAILABLE, Count).between("", "%")]),
     row("deployment.max_unavailable_pods", "max unavailable in pods", Service, Counts(&[0, 1]))
+        .costs(Nothing("Releases take longer, which users do not notice."), In(&[Release]))
         .weight(0.4)
         .goes_with(&[("deployment.max_surge_percent", Value::Integer(25))])
         .cures(SHORTAGE)
@@ -59,6 +65,7 @@ pub(super) static ROWS: &[Setting] = &[
         Service,
         Counts(&[30, 60, 120]),
     )
+    .costs(In(&[HostPause]), In(&[HostCrash]))
     .note("It is the toleration of `node.kubernetes.io/unreachable`.")
     .cures(SHORTAGE)
     .heals(&[(Deciding, 2.0)])
@@ -69,6 +76,7 @@ pub(super) static ROWS: &[Setting] = &[
         Service,
         Counts(&[10, 30, 100]),
     )
+    .costs(In(&[SlowStart]), Nothing("It takes a start that never ends, which is no counter-case."))
     .switches_on(&["probes.startup"])
     .cures(SHORTAGE)
     .heals(&[(Starting, 2.0)])
@@ -85,6 +93,12 @@ pub(super) static ROWS: &[Setting] = &[
         Service,
         Values::Switch,
     )
+    .costs(
+        Nothing(
+            "It takes a replica that alone cannot reach a dependency, which is no counter-case.",
+        ),
+        In(&[ServiceStall]),
+    )
     .cures(&[(Limit, 3.0)])
     .fields(&[Deployment
         .at(&["readinessProbe"], Presence)
@@ -95,14 +109,17 @@ pub(super) static ROWS: &[Setting] = &[
         Service,
         Counts(&[64, 128, 256, 512, 1_024, 2_048, 4_096, 8_192, 16_384]),
     )
+    .costs(In(&[Surge]), Nothing("Memory has no price in the model."))
     .weight(0.5)
     .cures(&[(Refusal, 1.0), (Limit, 1.0)])
     .fields(&[Deployment.at(&["resources", "limits", "memory"], Count).between("", "Mi")]),
     row("autoscaler.max", "most replicas", Service, Values::MoreReplicas)
+        .costs(In(&[Surge]), In(&[Surge]))
         .weight(0.5)
         .cures(SHORTAGE)
         .fields(&[Autoscaler.at(&["maxReplicas"], Count)]),
     row("autoscaler.cpu_target", "CPU target", Service, Shares(&[0.3, 0.4, 0.5, 0.6, 0.7, 0.8]))
+        .costs(In(&[Calm]), In(&[Surge]))
         .unit(Share)
         .weight(0.5)
         .cures(SHORTAGE)
@@ -110,6 +127,7 @@ pub(super) static ROWS: &[Setting] = &[
             Autoscaler.at(&["metrics", "resource", "target", "averageUtilization"], WholePercent)
         ]),
     row("autoscaler.up_window", "scale-up window", Service, Millis(&[0, 30_000, 60_000]))
+        .costs(In(&[Surge]), In(&[Surge]))
         .weight(0.2)
         .cures(SHORTAGE)
         .fields(&[Autoscaler.at(&["behavior", "scaleUp", "stabilizationWindowSeconds"], Seconds)]),
@@ -119,6 +137,7 @@ pub(super) static ROWS: &[Setting] = &[
         Service,
         Millis(&[60_000, 300_000, 600_000, 1_800_000]),
     )
+    .costs(In(&[Surge]), In(&[Surge]))
     .cures(SHORTAGE)
     .fields(&[Autoscaler.at(&["behavior", "scaleDown", "stabilizationWindowSeconds"], Seconds)]),
 ];
