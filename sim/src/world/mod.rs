@@ -200,7 +200,7 @@ impl<M: Machine> World<M> {
         let directory = Arc::new(directory(&scenario, &topology, &placement));
         let world = World {
             network: Network::new(&scenario.network, &topology),
-            recorder: Recorder::new(setup.detail, scenario.run.warmup, scenario.loads.len()),
+            recorder: Recorder::new(setup.detail, &scenario),
             nodes: Vec::new(),
             agents: Vec::new(),
             instances: Vec::new(),

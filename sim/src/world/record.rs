@@ -6,6 +6,7 @@ use hms_machine::{
     AgentId, Bytes, CallOutcome, Component, ConsensusEvent, Duration, Exit, Instant, NodeId,
     Record, StateSource,
 };
+use hms_scenario::model::{Scenario, SloGoal};
 
 use super::calls::Ending;
 use super::harm::{BUCKET, Harm};
@@ -22,7 +23,7 @@ use crate::faults::FaultId;
 /// Number of the stack's components.
 pub(crate) const COMPONENTS: usize = Component::ALL.len();
 
-/// In an open load, a shorter wait is no stall, however unusual it is.
+/// In an open load without a latency objective, a shorter wait is no stall, however unusual it is.
 const OPEN_STALL_MIN: Duration = Duration::from_secs(1);
 
 /// A request is delayed beyond this many times the mean latency without faults. Even of a
@@ -385,10 +386,22 @@ pub fn record_latency(histogram: &mut Histogram<u64>, latency: Duration, count: 
     }
 }
 
+/// The strictest limit that the scenario's SLOs set on the latency of a load.
+fn latency_objective(scenario: &Scenario, index: usize) -> Option<Duration> {
+    let limits = scenario.slos.iter().filter_map(|slo| match slo.goal {
+        SloGoal::Latency { load, most, .. } => {
+            load.is_none_or(|load| load == index).then_some(most)
+        }
+        SloGoal::SuccessRate { .. } | SloGoal::Outage { .. } => None,
+    });
+    limits.min()
+}
+
 impl Recorder {
     /// A recorder without records.
-    pub fn new(detail: Detail, warmup: Duration, loads: usize) -> Self {
-        let load = || LoadRecord {
+    pub fn new(detail: Detail, scenario: &Scenario) -> Self {
+        let warmup = scenario.run.warmup;
+        let load = |index| LoadRecord {
             requests: Requests::default(),
             succeeded: latency_histogram(3),
             ended: latency_histogram(3),
@@ -396,7 +409,7 @@ impl Recorder {
             late: Requests::default(),
             duplicate_writes: 0,
             stalls: Stalls::default(),
-            waits: Stalls::default(),
+            waits: Stalls::with_objective(latency_objective(scenario, index)),
         };
         Recorder {
             trace: Vec::new(),
@@ -406,7 +419,7 @@ impl Recorder {
             updates: Vec::new(),
             deletions: Vec::new(),
             series: Vec::new(),
-            loads: (0..loads).map(|_| load()).collect(),
+            loads: (0..scenario.loads.len()).map(load).collect(),
             stack_cpu_by: [Duration::ZERO; COMPONENTS],
             stack_bytes_by: [0; COMPONENTS],
             harm: Harm::default(),
@@ -480,7 +493,8 @@ impl Recorder {
             now,
             ending == Ending::Succeeded && !is_stalled,
         );
-        let is_slow = !is_closed && record.waits.count(waited) && latency > OPEN_STALL_MIN;
+        let tolerated = record.waits.objective.unwrap_or(OPEN_STALL_MIN);
+        let is_slow = !is_closed && record.waits.count(waited) && latency > tolerated;
         if ending != Ending::Succeeded {
             self.request_log.blame(load, started, blame);
         } else if is_slow {

@@ -22,6 +22,8 @@ const SAMPLE_MIN: u64 = 50;
 /// The waiting of the clients of one closed load.
 #[derive(Clone, Debug, Default)]
 pub struct Stalls {
+    /// The latency objective of an open load, if the scenario states one.
+    pub(super) objective: Option<Duration>,
     /// Requests that began before the first success waited for the cluster to start.
     first_success: Option<Instant>,
     /// Successes without a fault, during the warm-up and after it.
@@ -69,6 +71,11 @@ pub(super) struct Waited {
 }
 
 impl Stalls {
+    /// For an open load with this latency objective.
+    pub(super) fn with_objective(objective: Option<Duration>) -> Stalls {
+        Stalls { objective, ..Stalls::default() }
+    }
+
     /// Counts a request, and returns whether it succeeded only after an unusually long wait.
     pub(super) fn count(&mut self, request: Waited) -> bool {
         let Waited { started, ended, ending, is_measured, is_calm } = request;
@@ -108,14 +115,14 @@ impl Stalls {
         sample.total / sample.count.max(1)
     }
 
-    /// A wait is unusually long beyond this: twice the longest without faults, and a [`BUCKET`] at
-    /// least. `None` before any request has succeeded.
+    /// A wait is unusually long beyond this: twice the longest without faults, and at least a
+    /// [`BUCKET`] or the latency objective. `None` before any request has succeeded.
     pub fn limit(&self) -> Option<Duration> {
         let sample = self.sample();
         // A small sample has not met the tail yet, so its margin is wider: up to 16 times with a
         // single success.
         let factor = 2 * (1 + (SAMPLE_MIN - 1).checked_div(sample.count)?.isqrt());
-        Some(sample.longest.saturating_mul(factor).max(BUCKET))
+        Some(sample.longest.saturating_mul(factor).max(self.objective.unwrap_or(BUCKET)))
     }
 
     /// The time that clients have waited beyond the usual latency, for stalled successes and for

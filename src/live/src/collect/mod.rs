@@ -74,7 +74,7 @@ pub(crate) fn collect(
         setup,
         now: Instant::ZERO,
         seq: 0,
-        recorder: Recorder::new(Detail::Changes, scenario.run.warmup, scenario.loads.len()),
+        recorder: Recorder::new(Detail::Changes, scenario),
         truth: Truth::new(setup),
         calls: Calls::default(),
         ledgers: BTreeMap::new(),

@@ -135,3 +135,48 @@ fn waiting_clients_of_a_closed_load_are_not_served_although_no_sent_request_fail
     assert!(outcome.objective("client_loss") > Some(0.1));
     assert_times(&outcome, &[(6.0, false)]);
 }
+
+/// The only replica of a service loses its host.
+const HOST_CRASH: &str = r#"
+version = 1
+run = { duration = "15s", warmup = "2s" }
+cluster = { nodes = 3 }
+service = [{ name = "web", nodes = [2], startup = "300ms" }]
+load = [{ service = "web", arrivals = "50/s", timeout = "250ms" }]
+fault = [{ kind = "crash", at = "4s", target = { node = 2 } }]
+"#;
+
+#[test]
+fn a_replica_is_moved_as_much_sooner_as_the_patience_is_shorter() {
+    for name in ["default", "full"] {
+        let seconds_until_start = |millis| {
+            let mut stack = committed(name);
+            stack.placement.patience = Duration::from_millis(millis);
+            let fault = super::run(HOST_CRASH, stack, 1).incidents[0].restoration;
+            (fault.detecting + fault.deciding).as_secs_f64()
+        };
+        let patient = seconds_until_start(1_000);
+        for millis in [700, 500, 450, 250, 50] {
+            let gain = patient - seconds_until_start(millis);
+            let expected = 1.0 - millis as f64 / 1e3;
+            assert!((gain - expected).abs() < 0.03, "{name} gains {gain} s with {millis} ms");
+        }
+    }
+}
+
+#[test]
+fn a_service_that_a_fault_keeps_slower_than_its_latency_objective_is_not_restored() {
+    for (delay, objective, seconds) in [(900, 100, 10.0), (80, 50, 10.0), (300, 500, 0.0)] {
+        let scenario = format!(
+            "version = 1
+            run = {{ duration = '20s', warmup = '2s' }}
+            cluster = {{ nodes = 1 }}
+            service = [{{ name = 'web' }}]
+            load = [{{ service = 'web', arrivals = '20/s', timeout = '3s' }}]
+            slo = [{{ latency = '{objective}ms' }}]
+            {}delay = '{delay}ms'",
+            fault("delay", 5, 10, "web")
+        );
+        assert_times(&super::run(&scenario, committed("default"), 1), &[(seconds, false)]);
+    }
+}

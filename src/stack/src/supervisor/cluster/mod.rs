@@ -257,13 +257,12 @@ impl Cluster {
         self.leadership.follow(candidate, lowest, now)
     }
 
-    /// Calls the roll: finds out which nodes this one reaches and which of them follow it. True
-    /// once the responses of all reachable nodes must have arrived.
+    /// Calls the roll: finds out which nodes this one reaches and which of them follow it.
     fn call_roll<M: From<ClusterMessage>>(
         &mut self,
         directory: &Directory,
         cx: &mut Context<'_, M>,
-    ) -> bool {
+    ) {
         let (since, ask_at) = *self.roll_call.get_or_insert((cx.now, cx.now));
         if ask_at <= cx.now {
             self.roll_call = Some((since, cx.now.saturating_add(AGAIN)));
@@ -274,7 +273,20 @@ impl Cluster {
                 cx.send(node, ClusterMessage::RequestVote { asked: cx.now }.into())
             });
         }
-        since.saturating_add(AGAIN) <= cx.now
+    }
+
+    /// Whether the responses of all reachable nodes must have arrived. A shorter patience ends the
+    /// roll call sooner, if only hosts that seem down are missing.
+    fn is_roll_complete(&mut self, view: LeaderView<'_>, now: Instant) -> bool {
+        let Some((since, _)) = self.roll_call else { return false };
+        let waited = now.saturating_since(since);
+        if waited >= AGAIN {
+            return true;
+        }
+        waited >= view.configuration.placement.patience
+            && view.peers.members().all(|node| self.reaches(node) || self.down.contains_key(&node))
+            // So far it may lead only by the votes of an earlier roll call.
+            && (!self.needs_votes(view.configuration) || self.is_followed(view, now))
     }
 
     /// A node reports whether it suspects another one.
@@ -356,15 +368,15 @@ impl Cluster {
         let has_to_move = view.configuration.moves() && (abandoned || !self.leaving.is_empty());
         let unproven = self.needs_votes(view.configuration) && !self.leads;
         let mut moved = Vec::new();
-        let mut all_answered = false;
         if self.leadership.acts(cx.now) && (has_to_move || unproven) {
-            all_answered = self.call_roll(view.directory, cx);
+            self.call_roll(view.directory, cx);
         } else {
             self.roll_call = None;
             self.votes.clear();
             self.refused.clear();
         }
         self.note_leadership(view, cx);
+        let all_answered = self.is_roll_complete(view, cx.now);
         if all_answered && self.doubts_itself(view) {
             // When the other nodes can be reached again, they return one by one. None may be taken
             // for failed in the meantime.
@@ -374,7 +386,9 @@ impl Cluster {
         }
         let again = self.anything_to_do() || self.roll_call.is_some();
         let again = again.then(|| cx.now.saturating_add(AGAIN.min(placement.patience)));
-        self.look_at = again.into_iter().chain(self.leadership.deadline(cx.now)).min();
+        let next_move = self.roll_call.and_then(|_| self.next_move(view, assignments, cx.now));
+        self.look_at =
+            [again, next_move, self.leadership.deadline(cx.now)].into_iter().flatten().min();
         moved
     }
 

@@ -50,6 +50,22 @@ impl Cluster {
         orders
     }
 
+    /// When the patience with the next replica of a silent host ends.
+    pub(super) fn next_move(
+        &self,
+        view: LeaderView<'_>,
+        assignments: &Assignments,
+        now: Instant,
+    ) -> Option<Instant> {
+        let on_host = |(node, since): (&NodeId, &Instant)| {
+            let replicas = assignments.agents_of(*node);
+            let ends =
+                replicas.iter().map(|replica| since.saturating_add(patience(*replica, view)));
+            ends.filter(|end| *end > now).min()
+        };
+        self.down.iter().filter_map(on_host).min()
+    }
+
     /// Chooses a new node for an agent and moves it there, if the guard permits.
     fn move_one<M>(
         &mut self,

@@ -23,8 +23,9 @@
 //!   the fault.
 //! - A relapse counts with the time before it. A fault that is over while another one fails all
 //!   requests can count as 0.
-//! - With an open load, a stall also has to exceed one second; while a needed replica is down or
-//!   cut off, 100 ms and ten times the usual latency are enough.
+//! - With an open load, a stall also has to exceed the load's latency objective, or one second
+//!   without one. While a needed replica is down or cut off, 100 ms and ten times the usual latency
+//!   are enough.
 
 use std::collections::BTreeMap;
 
