@@ -30,18 +30,24 @@ class Tier:
 
 
 @dataclass(frozen=True)
-class System:
-    """The tiers, the requests per second, and the share of them that write."""
+class Traffic:
+    """The requests per second, and the share of them that write."""
 
     seed: int
-    tiers: tuple[Tier, ...]
     rate: float
     writes: float
 
 
 @dataclass(frozen=True)
+class System(Traffic):
+    """The tiers, with their traffic."""
+
+    tiers: tuple[Tier, ...]
+
+
+@dataclass(frozen=True)
 class Fault:
-    """`strength` is a share of errors or a factor. Without `replica`, all are affected."""
+    """`strength` is a share of errors, a factor or a delay. No `replica` means all."""
 
     kind: str
     tier: str
@@ -59,6 +65,10 @@ class Fault:
             "gray": f"{target} fails {100 * self.strength:.0f} %",
             "slow-replica": slower,
             "slow-tier": slower,
+            "cut-off": f"{target} is cut off from the database",
+            "lock": f"a table is locked for {self.length:g} s",
+            "stall": f"{target} stalls for {self.length:g} s",
+            "slow-queries": f"queries take {1000 * self.strength:g} ms longer",
             "surge": f"{self.strength:g} times the load",
         }[self.kind]
 
@@ -89,7 +99,7 @@ def draw_system(seed: int) -> System:
         queue = draws.choice((32, 64, 128))
         tiers.insert(0, Tier(name, replicas, workers, queue, read, read * write_factor))
         call = held * QUEUEING
-    return System(seed, tuple(tiers), rate, writes)
+    return System(seed, rate, writes, tuple(tiers))
 
 
 def draw_fault(system: System, kind: str, seconds: int) -> Fault:
@@ -110,15 +120,15 @@ def draw_fault(system: System, kind: str, seconds: int) -> Fault:
 
 
 def draw_load(
-    system: System, seconds: int, fault: Fault | None = None, pair: int = 0
+    traffic: Traffic, seconds: int, fault: Fault | None = None, pair: int = 0
 ) -> list[tuple[float, Request]]:
     """Requests with their times, of a Poisson process."""
-    draws = random.Random(f"load {system.seed} {fault and fault.kind} {pair}")
-    periods: list[tuple[float, float, float]] = [(0, seconds, system.rate)]
+    draws = random.Random(f"load {traffic.seed} {fault and fault.kind} {pair}")
+    periods: list[tuple[float, float, float]] = [(0, seconds, traffic.rate)]
     if fault and fault.kind == "surge":
-        periods.append((fault.at, fault.at + fault.length, system.rate * (fault.strength - 1)))
+        periods.append((fault.at, fault.at + fault.length, traffic.rate * (fault.strength - 1)))
     load = []
     for now, end, rate in periods:
         while (now := now + draws.expovariate(rate)) < end:
-            load.append((now, Request(draws.randbytes(16).hex(), draws.random() < system.writes)))
+            load.append((now, Request(draws.randbytes(16).hex(), draws.random() < traffic.writes)))
     return sorted(load, key=lambda each: each[0])

@@ -1,0 +1,43 @@
+"""The bookshop's sizes, load and faults. Times are in seconds.
+
+The faults were fixed before HMS gave any advice. Do not adapt them to a patch.
+"""
+
+from dataclasses import dataclass
+
+from system import Fault, Traffic
+
+
+@dataclass(frozen=True)
+class Service:
+    """`port` is the proxy's in the configurations, and those of the replicas follow it."""
+
+    name: str
+    wsgi: str
+    port: int
+    replicas: int
+    processes: int
+    threads: int
+
+
+STOREFRONT = Service("storefront", "storefront:app", 8000, replicas=2, processes=1, threads=8)
+CATALOG = Service("catalog", "catalog.wsgi", 8100, replicas=3, processes=2, threads=1)
+SERVICES = (STOREFRONT, CATALOG)
+DATABASE = "postgresql"
+
+TRAFFIC = Traffic(seed=1, rate=8, writes=0.2)
+PATIENCE = 10
+QUERY_DELAY = 0.02
+"""Added to every query, so that a surge exhausts the workers before the machine's cores."""
+LOAD_SECONDS = 28
+PAIRS = 3
+
+FAULTS = (
+    Fault("down", CATALOG.name, replica=0, strength=1, at=4, length=15),
+    Fault("hang", CATALOG.name, replica=1, strength=1, at=4, length=15),
+    Fault("cut-off", CATALOG.name, replica=2, strength=1, at=4, length=15),
+    Fault("lock", DATABASE, replica=None, strength=1, at=4, length=6),
+    Fault("stall", CATALOG.name, replica=None, strength=1, at=4, length=4),
+    Fault("slow-queries", DATABASE, replica=None, strength=0.1, at=4, length=15),
+    Fault("surge", STOREFRONT.name, replica=None, strength=8, at=4, length=6),
+)
