@@ -19,6 +19,9 @@ class Service:
     processes: int
     threads: int
 
+    def replica_port(self, number: int) -> int:
+        return self.port + 1 + number
+
 
 STOREFRONT = Service("storefront", "storefront:app", 8000, replicas=2, processes=1, threads=8)
 CATALOG = Service("catalog", "catalog.wsgi", 8100, replicas=3, processes=2, threads=1)

@@ -10,11 +10,31 @@ from system import Request
 
 RESOURCES = {"web": "/purchases", "orders": "/orders", "ledger": "/charges"}
 BODY = '{"cents":100}'
+LENGTH = re.compile(r"\r\ncontent-length: (\d+)\r\n", re.IGNORECASE)
 CONTEXT = re.compile(r"\r\nx-trace: (\w+)-(\w*)\r\n", re.IGNORECASE)
 
 
 def route(tier: str, is_write: bool) -> tuple[str, str]:
     return ("POST", RESOURCES[tier]) if is_write else ("GET", RESOURCES[tier] + "/{id}")
+
+
+async def exchange(port: int, message: str, timeout: float | None) -> bool:
+    """Whether a request on a new connection gets a whole response with the status 200."""
+    with contextlib.suppress(ConnectionError, EOFError, TimeoutError):
+        async with asyncio.timeout(timeout):
+            reader, writer = await asyncio.open_connection("127.0.0.1", port)
+            with contextlib.closing(writer):
+                writer.write(message.encode())
+                head, _ = await read_message(reader)
+                return head.startswith("HTTP/1.1 200")
+    return False
+
+
+async def read_message(reader: asyncio.StreamReader) -> tuple[str, bytes]:
+    """The head of a request or response, and the body if its length is stated."""
+    head = (await reader.readuntil(b"\r\n\r\n")).decode()
+    length = LENGTH.search(head)
+    return head, await reader.readexactly(int(length[1]) if length else 0)
 
 
 class Http:
@@ -52,13 +72,7 @@ class Http:
         head = f"{method} {path.format(id=42)} HTTP/1.1\r\nHost: {tier}\r\n"
         head += f"X-Trace: {request.trace}-{request.parent}\r\n"
         rest = f"Content-Length: {len(BODY)}\r\n\r\n{BODY}" if request.is_write else "\r\n"
-        with contextlib.suppress(ConnectionError, TimeoutError):
-            async with asyncio.timeout(timeout):
-                reader, writer = await asyncio.open_connection("127.0.0.1", self.ports[tier])
-                with contextlib.closing(writer):
-                    writer.write((head + rest).encode())
-                    return (await reader.readline()).startswith(b"HTTP/1.1 200")
-        return False
+        return await exchange(self.ports[tier], head + rest, timeout)
 
     def describe(self, tier: str, is_write: bool, kind: int) -> tuple[str, Attributes]:
         method, template = route(tier, is_write)
@@ -80,10 +94,8 @@ async def respond(
     """Serves the requests of one connection. Those without a trace are health checks."""
     with contextlib.suppress(ConnectionError, EOFError):
         while True:
-            head = (await reader.readuntil(b"\r\n\r\n")).decode()
+            head, _ = await read_message(reader)
             is_write = head.startswith("POST")
-            if is_write:
-                await reader.readexactly(len(BODY))
             context = CONTEXT.search(head)
             request = Request(context[1], is_write, context[2]) if context else None
             status = await replica.handle(request)

@@ -11,39 +11,29 @@ import importlib.util
 import itertools
 import json
 import os
-import resource
 import shutil
-import signal
-import statistics
 import subprocess
 import sys
 import tempfile
-import tomllib
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any
 
 from report import VERSIONS, Advice, Prediction, Result, Row, details, summary
-from system import FAULTS, PATIENCE, Fault, draw_fault, draw_load, draw_system
+from system import FAULTS, PATIENCE, draw_fault, draw_load, draw_system
 from testbed import (
     CONFIGURATIONS,
-    DRAIN_SECONDS,
     LATENESS_MAX,
     Case,
     Outcome,
     RunError,
     original_configuration,
+    prepare_process,
     run_all,
 )
+from workbench import LEAD, Scenario, Workbench, simulated_faults, write_scenario
 
 RUNS_AT_ONCE = 6
 """They take about a quarter of a core. An even number keeps original and patched together."""
-LEAD = 3
-"""The seconds before a simulated load."""
-EXIT_WORSE = 7
-"""Of `hms export`, if what it can write is worse than the original."""
-
-Scenario = dict[str, Any]
 
 
 @dataclass(frozen=True)
@@ -88,58 +78,21 @@ SHORT = Plan(
 )
 
 
-def run(folder: Path, *command: str) -> str:
-    """The output of a command that must succeed."""
-    return subprocess.run(command, cwd=folder, check=True, capture_output=True, text=True).stdout
-
-
-def toml_value(value: Any) -> str:
-    if isinstance(value, dict):
-        pairs = (f"{json.dumps(key)} = {toml_value(item)}" for key, item in value.items())
-        return f"{{ {', '.join(pairs)} }}"
-    if isinstance(value, list):
-        return f"[{', '.join(map(toml_value, value))}]"
-    return json.dumps(value)
-
-
-def write_scenario(path: Path, scenario: dict[str, Any]) -> None:
-    path.write_text("".join(f"{key} = {toml_value(value)}\n" for key, value in scenario.items()))
-
-
-def simulated_faults(fault: Fault) -> list[dict[str, Any]]:
-    """The fault in a scenario whose load begins after `LEAD` seconds. A surge is in the load."""
-    if fault.kind == "surge":
-        return []
-    kinds: dict[str, dict[str, Any]] = {
-        "down": {"kind": "replica_down"},
-        "hang": {"kind": "hang"},
-        "gray": {"kind": "gray", "errors": fault.strength},
-        "slow-replica": {"kind": "regression", "factor": fault.strength},
-        "slow-tier": {"kind": "regression", "factor": fault.strength},
-    }
-    replica = {} if fault.replica is None else {"replica": fault.replica}
-    times = {"at": f"{LEAD + fault.at:.3f}s", "for": f"{fault.length}s"}
-    return [kinds[fault.kind] | times | {"target": {"service": fault.tier, **replica}}]
-
-
 class Proof:
     """The steps for one proxy and seed. Their files go into `folder`."""
 
     def __init__(self, hms: str, folder: Path, proxy: str, seed: int, plan: Plan) -> None:
-        self.program = hms
+        self.workbench = Workbench(hms, folder, proxy)
         self.folder = folder
         self.proxy = proxy
         self.plan = plan
         drawn = draw_system(seed)
         self.system = replace(drawn, rate=drawn.rate * plan.load_factor)
         self.faults = [draw_fault(self.system, kind, plan.load_seconds) for kind in plan.faults]
-        self.configuration = folder / CONFIGURATIONS[proxy]
+        self.configuration = self.workbench.configuration
 
     def log(self, text: str) -> None:
         print(f"{self.proxy}, seed {self.system.seed}: {text}", file=sys.stderr)
-
-    def hms(self, *arguments: str) -> Any:
-        return json.loads(run(self.folder, self.program, *arguments, "--json", "--quiet"))
 
     def run_cases(self, cases: list[Case]) -> list[Outcome]:
         for _ in range(1 + self.plan.repeats):
@@ -160,10 +113,7 @@ class Proof:
 
     def import_system(self, version: str) -> Scenario:
         """Writes VERSION.toml. Returns it with the truth in place of what the import assumes."""
-        flags = ("--patience", f"{PATIENCE}s", "--out", f"{version}.toml")
-        notes = self.hms("import", "spans.jsonl", self.configuration.name, *flags)
-        (self.folder / f"{version}.json").write_text(json.dumps(notes, indent=2))
-        scenario = tomllib.loads((self.folder / f"{version}.toml").read_text())
+        scenario = self.workbench.import_system("spans.jsonl", PATIENCE, version)
         services = {service["name"]: service for service in scenario["service"]}
         for tier in self.system.tiers:
             service = services[tier.name]
@@ -183,43 +133,11 @@ class Proof:
             faults = [it for fault in self.faults for it in simulated_faults(fault)]
             stated = {"run": truth["run"] | times, "fault": faults}
             write_scenario(self.folder / file, truth | stated)
-        flags = ("--seed", str(self.system.seed), "--out", "evolved", *self.plan.evolve_flags)
-        answer = self.hms("evolve", file, *flags)
-        if not answer["verdict"].startswith("confirmed"):
-            return Advice(answer["verdict"])
-        try:
-            export = self.hms(
-                "export", "evolved", "--to", self.proxy, "--patch", self.configuration.name
-            )
-        except subprocess.CalledProcessError as error:
-            if error.returncode != EXIT_WORSE:
-                raise
-            return Advice(error.stderr.strip())
-        (self.folder / "export.json").write_text(json.dumps(export, indent=2))
-        return Advice(export["verdict"], export["text"], (answer["family"] or {}).get("range"))
+        return self.workbench.search(file, "--seed", str(self.system.seed), *self.plan.evolve_flags)
 
     def predict(self, scenario: Scenario, case: Case) -> Prediction:
-        """Simulates the fault and the arrival times of a real run."""
-        assert case.fault
-        name = case.folder.name
-        (load,) = scenario["load"]
-        runs = []
-        for seed in range(1, 1 + self.plan.simulated_runs):
-            times = "".join(f"{LEAD + at:.6f},0,0\n" for at, _ in case.load)
-            (self.folder / f"{name}.csv").write_text(f"time_s,service_s,size\n{times}")
-            end = LEAD + self.plan.load_seconds + DRAIN_SECONDS
-            changes = {
-                "run": {"duration": f"{end}s", "running": True},
-                "load": [load | {"arrivals": {"kind": "timestamps", "file": f"{name}.csv"}}],
-                "fault": simulated_faults(case.fault),
-            }
-            write_scenario(self.folder / f"{name}.toml", scenario | changes)
-            flags = ("--seed", str(seed), "--out", "run", "--force")
-            runs.append(self.hms("run", f"{name}.toml", *flags)["objectives"])
-        return Prediction(
-            error_rate=statistics.fmean(it["client_loss"]["value"] for it in runs),
-            duplicate_writes=statistics.fmean(it["duplicate_writes"]["value"] for it in runs),
-        )
+        seeds = range(1, 1 + self.plan.simulated_runs)
+        return self.workbench.predict(scenario, case, self.plan.load_seconds, seeds)
 
     def prove(self) -> Result:
         self.folder.mkdir(parents=True)
@@ -232,9 +150,7 @@ class Proof:
         advice = self.search(scenarios["original"])
         if not advice.patch:
             return Result(self.proxy, self.system, advice, [])
-        (self.folder / "changes.diff").write_text(advice.patch)
-        run(self.folder, "git", "apply", "changes.diff")
-        texts["patched"] = self.configuration.read_text()
+        texts["patched"] = self.workbench.apply(advice.patch)
         # The prediction is for the patched file as it is, not for what the search had in mind.
         scenarios["patched"] = self.import_system("patched")
 
@@ -292,13 +208,7 @@ def parse_proofs() -> tuple[list[Proof], Path]:
 
 def main() -> int:
     proofs, out = parse_proofs()
-    # The proxies must be ended whatever ends this program, and asyncio cleans up after SIGINT.
-    signal.signal(signal.SIGINT, signal.default_int_handler)
-    for number in (signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, lambda *_: signal.raise_signal(signal.SIGINT))
-    # Every waiting request holds sockets: more than the usual limit of 1,024 in all.
-    _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (min(files_max, 16_384), files_max))
+    prepare_process()
     os.environ.setdefault("GRPC_VERBOSITY", "ERROR")
     print(f"The files are in {out}", file=sys.stderr)
     results = []

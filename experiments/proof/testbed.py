@@ -6,12 +6,18 @@ Replicas and users of all runs share one event loop. Each run has its own ports 
 import asyncio
 import contextlib
 import gc
+import os
 import re
+import resource
+import signal
 import socket
+import statistics
 import subprocess
 import time
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 from backend import Records, Replica, Transport
 from over_http import Http
@@ -76,6 +82,95 @@ class Outcome:
     lateness: float
 
 
+@dataclass(frozen=True)
+class Response:
+    """What a user got, how long that took, and by how many seconds the request was sent late."""
+
+    is_success: bool
+    seconds: float
+    lateness: float
+
+
+async def send_load(
+    load: list[tuple[float, Request]], call: Callable[[Request], Awaitable[bool]]
+) -> list[Response]:
+    """Sends each request at its time, however many are still waiting."""
+
+    async def send(request: Request, lateness: float) -> Response:
+        sent_at = time.monotonic()
+        is_success = await call(request)
+        return Response(is_success, time.monotonic() - sent_at, lateness)
+
+    start = time.monotonic()
+    sent = []
+    async with asyncio.TaskGroup() as tasks:
+        for at, request in load:
+            await asyncio.sleep(start + at - time.monotonic())
+            sent.append(tasks.create_task(send(request, time.monotonic() - start - at)))
+    return [task.result() for task in sent]
+
+
+class Process:
+    """A server in a process group of its own, so that signals reach its workers too."""
+
+    def __init__(self, command: list[str], log: Path, **options: Any) -> None:
+        self.log = log
+        with log.open("ab") as output:
+            self.leader = subprocess.Popen(
+                command, stdout=output, stderr=output, process_group=0, **options
+            )
+
+    def send(self, number: signal.Signals) -> None:
+        if self.leader.returncode is None:
+            os.killpg(self.leader.pid, number)
+
+    def end(self, number: signal.Signals = signal.SIGKILL) -> None:
+        self.send(number)
+        self.leader.wait()
+
+    def check(self) -> None:
+        if self.leader.poll() is not None:
+            raise RunError(f"a server has ended. {self.log}:\n{self.log.read_text()[-2000:]}")
+
+
+def start_proxy(
+    proxy: str, configuration: str, folder: Path, cleanup: contextlib.AsyncExitStack
+) -> Process:
+    folder.mkdir(parents=True, exist_ok=True)
+    (folder / CONFIGURATIONS[proxy]).write_text(configuration)
+    if proxy == "nginx":
+        (folder / "main.conf").write_text(NGINX_MAIN)
+    log = folder / "proxy.log"
+    log.unlink(missing_ok=True)
+    process = Process(COMMANDS[proxy].split(), log, cwd=folder)
+    cleanup.callback(process.end)
+    return process
+
+
+def reserve_port(cleanup: contextlib.AsyncExitStack) -> int:
+    """A port that no other program gets, not even while its replica is down."""
+    holder = cleanup.enter_context(socket.socket())
+    holder.bind(("127.0.0.1", 0))
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
+    return int(holder.getsockname()[1])
+
+
+def move_ports(configuration: str, ports: dict[int, int]) -> str:
+    return ADDRESS.sub(lambda address: f"{address[1]}{ports[int(address[2])]}", configuration)
+
+
+def prepare_process() -> None:
+    """Sets the signals and limits of a program that runs servers."""
+    # The servers must be ended whatever ends this program, and asyncio cleans up after SIGINT.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    for number in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, lambda *_: signal.raise_signal(signal.SIGINT))
+    # Every waiting request holds sockets: more than the usual limit of 1,024 in all.
+    _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (min(files_max, 16_384), files_max))
+
+
 def stated_port(tier: str, replica: int | None = None) -> int:
     """A port in the configurations: that of a replica, or the proxy's for the tier."""
     return 9100 + 100 * TIERS.index(tier) + (0 if replica is None else replica + 1)
@@ -122,22 +217,14 @@ class Testbed:
         if case.spans:
             case.spans.clear()
         self.records = Records(case.spans)
-        self.ports = {port: self.reserve_port() for port in stated_ports(system)}
+        self.ports = {port: reserve_port(cleanup) for port in stated_ports(system)}
         self.users = self.transport()
         self.servers = {
             Replica(tier, number, self.transport(), self.records): contextlib.AsyncExitStack()
             for tier in system.tiers
             for number in range(tier.replicas)
         }
-        self.process: subprocess.Popen[bytes] | None = None
-
-    def reserve_port(self) -> int:
-        """A port that no other program gets, not even while its replica is down."""
-        holder = self.cleanup.enter_context(socket.socket())
-        holder.bind(("127.0.0.1", 0))
-        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
-        return int(holder.getsockname()[1])
+        self.process: Process | None = None
 
     def port(self, tier: str, replica: int | None = None) -> int:
         return self.ports[stated_port(tier, replica)]
@@ -162,16 +249,8 @@ class Testbed:
 
     async def start_proxy(self) -> None:
         folder = self.case.folder
-        folder.mkdir(parents=True, exist_ok=True)
-        text = ADDRESS.sub(lambda it: f"{it[1]}{self.ports[int(it[2])]}", self.case.configuration)
-        (folder / CONFIGURATIONS[self.proxy]).write_text(text)
-        if self.proxy == "nginx":
-            (folder / "main.conf").write_text(NGINX_MAIN)
-        with (folder / "proxy.log").open("wb") as log:
-            command = COMMANDS[self.proxy].split()
-            self.process = subprocess.Popen(command, cwd=folder, stdout=log, stderr=log)
-        self.cleanup.callback(self.process.wait)
-        self.cleanup.callback(self.process.kill)
+        text = move_ports(self.case.configuration, self.ports)
+        self.process = start_proxy(self.proxy, text, folder, self.cleanup)
         end = time.monotonic() + START_SECONDS
         for tier in TIERS:
             # Without a trace it is a health check, which leaves no record.
@@ -182,9 +261,8 @@ class Testbed:
                 await asyncio.sleep(0.1)
 
     def check_proxy(self) -> None:
-        if self.process and self.process.poll() is not None:
-            log = self.case.folder / "proxy.log"
-            raise RunError(f"{self.proxy} has ended. {log}:\n{log.read_text()[-2000:]}")
+        if self.process:
+            self.process.check()
 
     async def inject(self, fault: Fault) -> None:
         targets = [
@@ -220,15 +298,12 @@ class Testbed:
             await self.start_proxy()
         await started.wait()
         start = time.monotonic()
-        lateness = 0.0
-        sent = []
         async with asyncio.TaskGroup() as tasks:
             if self.case.fault:
                 tasks.create_task(self.inject(self.case.fault))
-            for at, request in self.case.load:
-                await asyncio.sleep(start + at - time.monotonic())
-                lateness += time.monotonic() - start - at
-                sent.append(tasks.create_task(self.users.call(TIERS[0], request, PATIENCE)))
+            sent = await send_load(
+                self.case.load, lambda request: self.users.call(TIERS[0], request, PATIENCE)
+            )
         end = start + self.case.load[-1][0] + DRAIN_SECONDS
         while time.monotonic() < end and any(replica.admitted for replica in self.servers):
             await asyncio.sleep(0.1)
@@ -237,11 +312,11 @@ class Testbed:
         late = sent[sum(at < self.case.load[-1][0] - LATE_SECONDS for at, _ in self.case.load) :]
         return Outcome(
             requests=len(sent),
-            failed=sum(not task.result() for task in sent),
+            failed=sum(not response.is_success for response in sent),
             written_twice=len({trace for _, trace in repeated}),
             charged_twice=sum(tier == TIERS[-1] for tier, _ in repeated),
-            late_error_rate=sum(not task.result() for task in late) / len(late),
-            lateness=lateness / len(sent),
+            late_error_rate=sum(not response.is_success for response in late) / len(late),
+            lateness=statistics.fmean(response.lateness for response in sent),
         )
 
 
