@@ -105,7 +105,9 @@ async def send_load(
     sent = []
     async with asyncio.TaskGroup() as tasks:
         for at, request in load:
-            await asyncio.sleep(start + at - time.monotonic())
+            # Even a sleep of no time waits for a turn of the loop, which would throttle a surge.
+            if (wait := start + at - time.monotonic()) > 0:
+                await asyncio.sleep(wait)
             sent.append(tasks.create_task(send(request, time.monotonic() - start - at)))
     return [task.result() for task in sent]
 
