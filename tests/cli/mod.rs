@@ -3,6 +3,7 @@
 mod accuracy;
 mod advise;
 mod bench;
+mod bookshop;
 mod changes;
 mod compare;
 mod conformance;
