@@ -45,7 +45,7 @@ def simulated_faults(fault: Fault) -> list[dict[str, Any]]:
         "down": {"kind": "replica_down"},
         "hang": {"kind": "hang"},
         "gray": {"kind": "gray", "errors": fault.strength},
-        "cut-off": {"kind": "gray", "errors": 1.0},
+        "cut-off": {"kind": "errors"},
         "lock": {"kind": "hang"},
         "stall": {"kind": "hang"},
         "slow-queries": {"kind": "delay", "delay": f"{fault.strength}s"},

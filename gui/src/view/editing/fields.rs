@@ -103,6 +103,7 @@ fn label(key: &str) -> &str {
         "service_stall" => "A service stalls",
         "slow_start" => "A start is slow",
         "slow_check" => "Health checks are slow",
+        "fail_fast" => "A replica fails at once",
         other => other,
     }
 }

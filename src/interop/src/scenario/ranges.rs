@@ -46,7 +46,8 @@ const STALLED_PEAK_SHARE: f64 = 0.8;
 /// At the busy end, work takes at most this share of the CPU, and of a fast request's own time.
 const CPU_BUSY_MAX: f64 = 0.6;
 const WORK_SHARE_MAX: f64 = 0.7;
-/// Requests that are faster than the most work add at most this share to the mean latency.
+/// The most work adds at most this share to the mean latency by the requests that are faster, and
+/// as much by the queueing for which it leaves no time.
 const WORK_EXCESS_MAX: f64 = 0.01;
 /// Without traced throttling, a CPU quota is enough for so many standard deviations more requests.
 const QUOTA_HEADROOM: f64 = 2.5;
@@ -166,10 +167,11 @@ fn limiting_cores(plan: &ServicePlan<'_>) -> Option<f64> {
 fn widen_unlimited_work(service: &Service, plan: &mut ServicePlan<'_>, calm: &Queue) {
     let Ranges { work, workers, .. } = &mut plan.ranges;
     let held = calm.utilization(workers.low) * f64::from(workers.low) / calm.rate;
-    let queueing = 1e9 * (calm.latency - held);
-    let high = (most_constant(service, service.time_inside, WORK_EXCESS_MAX) - queueing)
+    let queueing = 1e9 * ((1.0 - WORK_EXCESS_MAX) * calm.latency - held).max(0.0);
+    let high = (most_constant(service, 1e9 * calm.latency, WORK_EXCESS_MAX) - queueing)
+        .min(service.time_inside)
         .min(1e9 * CPU_BUSY_MAX / calm.rate);
-    if high >= 2.0 * work.low {
+    if high > work.low {
         *work = Range::new([work.low, high], "assumed: up to the own time of its spans");
     }
 }

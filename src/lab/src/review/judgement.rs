@@ -292,12 +292,20 @@ impl<'g, 'a> Judgement<'g, 'a> {
         })
     }
 
-    /// One finding for each change and figure. What needs no fault comes first.
+    /// One finding for each change and figure. What needs no fault comes first, and a fault of a
+    /// database or another external service before those that the user's own code has.
     fn most_serious(&self, findings: Vec<Finding>) -> Vec<Finding> {
         let mut findings =
             ranked(findings, |finding| finding.after.unwrap_or_default() - finding.before);
         let sites = &self.examination.grid.sites;
-        findings.sort_by_key(|finding| (sites[finding.cell].fault != Fault::None, finding.harm));
+        let services = &self.subject.model.scenario().services;
+        findings.sort_by_key(|finding| {
+            let site = &sites[finding.cell];
+            let is_external = services
+                .iter()
+                .any(|service| service.external && Some(&service.name) == site.service.as_ref());
+            (site.fault != Fault::None, finding.harm, !is_external)
+        });
         let mut seen = BTreeSet::new();
         findings.retain(|finding| seen.insert((finding.accept.clone(), finding.harm)));
         findings

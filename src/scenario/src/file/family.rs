@@ -127,4 +127,7 @@ pub struct Episodes {
     /// The health checks of a service take 50 to 95 % of `slowest_check`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub slow_check: Option<f64>,
+    /// A replica fails all requests at once and passes its probes, as when it has lost its database.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub fail_fast: Option<f64>,
 }

@@ -244,6 +244,7 @@ impl Resolver<'_> {
             stated.service_stall,
             stated.slow_start,
             stated.slow_check,
+            stated.fail_fast,
         ];
         let is_empty = rates.iter().all(Option::is_none);
         let rates = EpisodeKind::ALL

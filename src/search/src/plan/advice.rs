@@ -168,7 +168,8 @@ fn note_on_missing_episodes(scenario: &Scenario) -> Option<String> {
     if EpisodeKind::PASSING.into_iter().any(|kind| episodes.rate(kind) > 0.0) {
         return None;
     }
-    let lines = EpisodeKind::PASSING.map(|kind| format!("`{} = 1`", kind.name()));
+    let kinds = EpisodeKind::PASSING.into_iter().chain([EpisodeKind::FailFast]);
+    let lines = Vec::from_iter(kinds.map(|kind| format!("`{} = 1`", kind.name())));
     Some(format!(
         "The model lacks the episodes of faults that pass by themselves, so short timeouts and \
          hasty probes can look free. Import again, or list these in [episodes] with the other kinds: {}.",

@@ -126,6 +126,12 @@ impl Seeds {
             (true, false) => CASES_MIN,
             (true, true) => EPISODES_MIN,
         };
+        let held_out_max = match (is_scaled, shape.has_episodes) {
+            (true, _) => CASES_GROWTH_MAX * held_out_min,
+            // A change may help in one kind of episode only, of which a small verdict has too few.
+            (false, true) => CASES_GROWTH_MAX.max(scale) * settings.held_out as usize,
+            (false, false) => held_out,
+        };
         let episodes = shape.has_episodes.then(|| Arc::clone(inputs.stated_scenario()));
         let plan = SeedPlan::new(inputs.seed());
         Seeds {
@@ -138,7 +144,7 @@ impl Seeds {
                 .div_ceil(VALIDATION_ONE_IN)
                 .min(scale * VALIDATION_OTHERS_MAX),
             held_out_min,
-            held_out_max: if is_scaled { CASES_GROWTH_MAX * held_out_min } else { held_out },
+            held_out_max,
             held_out_others: if is_scaled { SCALED_OTHERS } else { others },
             held_out_higher_load: if is_scaled { CASES_MIN } else { others },
             stress: others.min(HELD_OUT_OTHERS),

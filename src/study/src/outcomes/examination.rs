@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 
 use hms_scenario::model::EpisodeKind;
-use hms_settings::Key;
+use hms_settings::{CounterCase, Key};
 
 use super::cases::Judged;
 use super::difference::{LEVEL, p_above};
@@ -27,6 +27,10 @@ const SERVICES_FEW: usize = 3;
 /// Faults are tried at the callers and callees of changed services, and at so many others, the
 /// nearest and busiest first. So the number of trials does not grow with the system.
 const OTHER_SERVICES_MAX: usize = 10;
+/// Only the longer stalls punish a timeout or a limit, so two cases would often miss that. So many
+/// services get as many stalls as the whole system gets cases.
+const STALLING_MAX: usize = 4;
+const SERVICE_STALL: Fault = Fault::Episode(EpisodeKind::ServiceStall);
 /// If so many failures would make a site worse, a run without any says that it is not (the rule of
 /// three). A system with few requests gets more cases for that, up to a limit.
 const FAILURES_TO_EXPECT: f64 = 3.0;
@@ -91,6 +95,12 @@ impl<'g, 'a> Examination<'g, 'a> {
         others.truncate(
             others.partition_point(|name| grid.reach.distance(name) == 1) + OTHER_SERVICES_MAX,
         );
+        let mut stalling = Vec::from_iter(changed.iter().chain(&others));
+        // A database is most likely to stall, and holds up all its callers.
+        stalling.sort_by_key(|name| {
+            !scenario.services.iter().any(|service| service.external && service.name == **name)
+        });
+        stalling.truncate(if touches.iter().any(is_punished_by_stalls) { STALLING_MAX } else { 0 });
         let is_large = grid.is_large();
         let mut first_cases = Vec::new();
         let mut near = Vec::new();
@@ -103,6 +113,9 @@ impl<'g, 'a> Examination<'g, 'a> {
             let cases = match &site.service {
                 None if is_large && site.size == Size::Whole => CASES_FAR,
                 None => CASES_WHOLE,
+                Some(name) if site.fault == SERVICE_STALL && stalling.contains(&name) => {
+                    CASES_WHOLE
+                }
                 Some(name) if own.is_empty() && !others.contains(name) => continue,
                 Some(_) if own.is_empty() || changed.len() > SERVICES_FEW => CASES_FAR,
                 Some(_) if site.is_long => CASES_NEAR / 2,
@@ -325,6 +338,12 @@ impl<'g, 'a> Examination<'g, 'a> {
         }
         Ok(findings)
     }
+}
+
+fn is_punished_by_stalls(touch: &Touch) -> bool {
+    hms_settings::setting(&touch.key).is_some_and(|setting| {
+        setting.counter_cases(None, setting.tunable().default).contains(&CounterCase::ServiceStall)
+    })
 }
 
 /// Whether a change takes minutes to show under a fault.

@@ -85,6 +85,7 @@ impl Fault {
                 EpisodeKind::Surge => ("load surge", "when the load surges"),
                 EpisodeKind::Release => ("new version", "when _ gets a new version"),
                 EpisodeKind::Pair => ("two faults", "when two faults overlap"),
+                EpisodeKind::FailFast => ("fails fast", "when a replica of _ fails at once"),
                 EpisodeKind::Stall => ("replica stalls", "when a replica of _ stalls briefly"),
                 EpisodeKind::ServiceStall => ("all stall", "when _ stalls briefly"),
                 EpisodeKind::SlowStart => ("slow start", "when a replica of _ is slow to start"),

@@ -57,11 +57,13 @@ pub enum EpisodeKind {
     SlowStart,
     /// A service responds late to health checks.
     SlowCheck,
+    /// A replica fails all requests at once, and so looks idle to a balancer.
+    FailFast,
 }
 
 impl EpisodeKind {
     /// All kinds, in their order.
-    pub const ALL: [EpisodeKind; 14] = [
+    pub const ALL: [EpisodeKind; 15] = [
         Self::Down,
         Self::Hang,
         Self::Gray,
@@ -76,6 +78,7 @@ impl EpisodeKind {
         Self::ServiceStall,
         Self::SlowStart,
         Self::SlowCheck,
+        Self::FailFast,
     ];
 
     /// The faults that pass by themselves, so that the right action is to wait.
@@ -105,6 +108,7 @@ impl EpisodeKind {
             Self::ServiceStall => "service_stall",
             Self::SlowStart => "slow_start",
             Self::SlowCheck => "slow_check",
+            Self::FailFast => "fail_fast",
         }
     }
 }
@@ -160,7 +164,8 @@ impl Episodes {
             | Kind::Release
             | Kind::Stall
             | Kind::SlowStart
-            | Kind::SlowCheck => &self.own,
+            | Kind::SlowCheck
+            | Kind::FailFast => &self.own,
             Kind::SlowService | Kind::Errors | Kind::Stuck | Kind::Pair | Kind::ServiceStall => {
                 &self.called
             }
@@ -297,6 +302,10 @@ impl Episodes {
             EpisodeKind::Surge => {
                 let factor = times([1.5, 3.0]);
                 (FaultKind::Surge { factor }, format!("the load is {factor} times as high"))
+            }
+            EpisodeKind::FailFast => {
+                let fault = FaultKind::Errors { share: Ratio::ONE, operation: None };
+                (fault, format!("{replica} fails all requests at once"))
             }
             EpisodeKind::Stall => (FaultKind::Hang, format!("{replica} stalls")),
             EpisodeKind::ServiceStall => (FaultKind::Hang, format!("{service} stalls")),

@@ -182,6 +182,7 @@ pub(crate) fn clause(kind: EpisodeKind) -> &'static str {
         EpisodeKind::ServiceStall => "a service stalls",
         EpisodeKind::SlowStart => "a start is slow",
         EpisodeKind::SlowCheck => "health checks are slow",
+        EpisodeKind::FailFast => "a replica fails at once",
     }
 }
 
