@@ -128,3 +128,53 @@ fn keeping_the_settings_comes_with_what_was_out_of_reach() {
         assert!(text.contains(part), "{text}");
     }
 }
+
+#[test]
+fn a_sweep_gives_no_time_to_detect_for_a_fault_that_ends_within_a_second() {
+    let bench = bench();
+    for kind in ["pause", "hang"] {
+        bench.write(
+            "mine.toml",
+            &SCENARIO.replace("\"crash\"", &format!("'{kind}', for = '200ms'")),
+        );
+        bench.write(
+            "sweep.toml",
+            "version = 1\nscenario = 'mine.toml'\nreplicates = 2\nobjectives = ['detection_mean']",
+        );
+        hms(&bench, &format!("sweep sweep.toml --out {kind}")).ok();
+        let means =
+            hms_results::Columns::read(&bench.path(kind).join("configurations.parquet")).unwrap();
+        let row = means.text("objective").unwrap().iter().position(|name| name == "detection_mean");
+        assert!(means.number("mean").unwrap()[row.unwrap()].is_nan(), "{kind}");
+    }
+}
+
+#[test]
+fn comparisons_leave_out_the_faults_that_users_notice_on_neither_side() {
+    let bench = bench();
+    let harmless = "fault = [{ kind = 'delay', delay = '1us', at = '2500ms', for = '1ms', target.service = 'api' }, ";
+    bench.write("diluted.toml", &SCENARIO.replace("fault = [", harmless));
+    bench.write("hasty.toml", "placement.patience = '100ms'");
+    bench.write("sweep.toml", "version = 1\nscenario = 'diluted.toml'\nreplicates = 2\n[axes]\n'stack.placement.patience' = ['1s', '100ms']");
+    hms(&bench, "sweep sweep.toml --out sweep").ok();
+    hms(&bench, "run diluted.toml --out first").ok();
+    hms(&bench, "run diluted.toml --stack hasty.toml --out second").ok();
+    let crash =
+        number(&hms(&bench, "run mine.toml --json").json()["objectives"]["restore_mean"]["value"]);
+    let assert_undiluted =
+        |time: &Value| assert!((number(time) / crash - 1.0).abs() < 0.25, "{time} for {crash}");
+    for sides in [
+        "first second",
+        "sweep@0 sweep@1",
+        "diluted.toml --stack default --stack hasty.toml --seeds 2",
+    ] {
+        let found = hms(&bench, &format!("compare {sides} --json")).json();
+        assert_eq!(found["unnoticed_faults"], found["worlds"], "{sides}");
+        assert_undiluted(&found["objectives"]["restore_mean"]["first"]["mean"]);
+    }
+    let search = SHORT.replace("mine", "diluted") + " --genes placement --trials 100";
+    let answer = hms(&bench, &search).json();
+    assert_undiluted(&answer["objectives"][0]["baseline"]);
+    assert_undiluted(&answer["conditions"][0]["baseline"]["healing"]["time_to_restore"]);
+    assert!(answer["notes"].to_string().contains("on neither side"));
+}

@@ -268,3 +268,14 @@ fn what_cannot_run_live_is_rejected_with_what_would_fit() {
     bench.hms(&["live-process"]).fails(2, &["only a live run"]);
     assert!(!bench.path("results").exists());
 }
+
+#[test]
+fn the_whole_stack_runs_a_system_that_is_already_running_and_says_what_is_left_out() {
+    let bench = Bench::new();
+    bench.hms(&["live", "self-healing", "--dry-run"]).ok();
+    // No request could succeed if the replicas had to start.
+    let values = ["run.running=true", "service[0].startup=1min"];
+    let ended = hms(&bench, "live three.toml --stack full --json", &values);
+    assert!(ended.stderr.contains("the optimizer changes nothing"), "{}", ended.stderr);
+    assert!(ended.json()["objectives"]["availability"]["value"].as_f64() > Some(0.5));
+}

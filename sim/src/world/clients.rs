@@ -8,6 +8,7 @@ use hms_scenario::model::Arrivals;
 use super::calls::{Caller, Ending, NewCall, child_trace};
 use super::event::Event;
 use super::reasons::Blame;
+use super::startup::load_begins;
 use super::writes::root_of;
 use super::{Kernel, World};
 use crate::faults::FaultId;
@@ -81,8 +82,9 @@ impl<M: Machine> World<M> {
                     client as u32,
                     &self.streams,
                 );
-                let at =
-                    self.clients[load].surges.bend(self.load_begins(), thought - Instant::ZERO);
+                let at = self.clients[load]
+                    .surges
+                    .bend(load_begins(&self.scenario.run), thought - Instant::ZERO);
                 kernel.schedule_at(at, Event::Think { load: load as u32, client: client as u32 });
             }
         }
@@ -110,7 +112,7 @@ impl<M: Machine> World<M> {
     pub(super) fn on_open_loop_arrival(&mut self, load: usize, kernel: &mut Kernel) {
         let ordinal = self.clients[load].next;
         self.next_arrival(load, kernel);
-        if kernel.now() >= self.load_begins() {
+        if kernel.now() >= load_begins(&self.scenario.run) {
             self.request(load, NOBODY, ordinal, kernel);
         }
     }

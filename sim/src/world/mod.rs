@@ -93,6 +93,7 @@ pub use request_log::{Flow, RequestLog, RequestRow};
 pub use sampling::Gauges;
 pub use scaling::ScalingRow;
 pub use stalls::Stalls;
+pub use startup::load_begins;
 pub use symptoms::{Blocked, CheckFailure, FailedCheck, Lookups, Saturation, Symptoms};
 pub use traffic::{CallCounts, ServiceCounts, Traffic, TrafficRow};
 

@@ -10,6 +10,7 @@
 //! when the callers have been told so.
 
 use hms_machine::{Duration, Instant, Machine};
+use hms_scenario::model::Run;
 
 use super::World;
 use super::event::InstanceId;
@@ -44,15 +45,15 @@ impl Startup {
     }
 }
 
-impl<M: Machine> World<M> {
-    /// No client sends a request before this.
-    pub(super) fn load_begins(&self) -> Instant {
-        if self.scenario.run.running { Instant::ZERO + INTRODUCTIONS } else { Instant::ZERO }
-    }
+/// No client sends a request before this, and the first process of a replica needs no start-up time.
+pub fn load_begins(run: &Run) -> Instant {
+    if run.running { Instant::ZERO + INTRODUCTIONS } else { Instant::ZERO }
+}
 
+impl<M: Machine> World<M> {
     /// Whether a process stands for one that has been running since before the run.
     pub(super) fn was_running(&self, id: InstanceId, now: Instant) -> bool {
-        self.instances[id.index()].start == 1 && now < self.load_begins()
+        self.instances[id.index()].start == 1 && now < load_begins(&self.scenario.run)
     }
 
     /// Tells the nodes if the start is over. This is checked before each request of a client,

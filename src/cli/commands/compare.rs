@@ -12,6 +12,7 @@ use hms_lab::compare::{self, Event, Objectives, Outcome};
 use hms_lab::comparison::{self, Better, Compared, LEVEL, Side, SideError};
 use hms_machine::Seed;
 use hms_machine::format::counted;
+use hms_study::noticed::RESTORE_MEAN;
 use hms_study::outcomes::Severity;
 use hms_study::presets::Preset;
 use hms_trial::Detail;
@@ -39,6 +40,7 @@ test decides which side is better, with Holm's correction for the number of obje
 --json prints one object:
   first, second, worlds, left_out: [n, n], scenarios_differ, not_measured (objectives that older results lack),
   fallback_responses: { first, second } (their share of the requests; they count as successes),
+  unnoticed_faults (users noticed them on neither side; restore_mean leaves them out),
   differences: [{ name, first, second }], failures: [{ scenario, seed, seed_text, reason }],
   setbacks: [{ condition, figure, entry, baseline, changed, severity, is_significant }] (as `hms review` judges; null for folders),
   objectives: { name: { unit, maximise, pairs, first, second, difference, low, high, p, p_corrected,
@@ -270,6 +272,14 @@ fn text(outcome: &Outcome) -> String {
         let _ = writeln!(text, "\n{}", side_by_side("time to restore service", restore));
     }
     let _ = writeln!(text, "\n{}\n", side_by_side("objective", &found.objectives));
+    if !outcome.haste.is_empty() {
+        let _ = writeln!(text, "{}\n", side_by_side("further figures", &outcome.haste));
+    }
+    let shows_restore =
+        restore.iter().chain(&found.objectives).any(|figure| figure.objective.name == RESTORE_MEAN);
+    if shows_restore && let Some(sentence) = outcome.noticed.sentence() {
+        let _ = writeln!(text, "{}", output::wrapped("", &sentence));
+    }
     if let Some(Compared { means: Some((first, second)), objective, .. }) = fallbacks {
         let [first, second] = [first, second].map(|share| mean(Some(*share), objective));
         let _ = writeln!(

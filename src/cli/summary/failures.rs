@@ -26,7 +26,7 @@ const STAGES: [(&str, &str); 7] = [
     ("calls to others", "calls"),
     ("journal", "journal"),
     ("network", "network"),
-    ("waiting in vain", "wasted work"),
+    ("waiting in vain", "no response"),
     ("pauses before retries", "backoff"),
 ];
 

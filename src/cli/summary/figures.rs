@@ -20,7 +20,8 @@ const MAIN: [(&str, &str); 5] = [
 ];
 
 /// The objectives that `--details` adds.
-const DETAILS: [(&str, &str); 10] = [
+const DETAILS: [(&str, &str); 11] = [
+    ("suspicion_mean", "mean time to suspect"),
     ("recovery_p95", "time to recover p95"),
     ("availability", "success rate"),
     ("client_outage", "outage per fault"),
@@ -34,7 +35,8 @@ const DETAILS: [(&str, &str); 10] = [
 ];
 
 /// Objectives that both views show unless they are zero.
-const UNLESS_ZERO: [(&str, &str); 5] = [
+const UNLESS_ZERO: [(&str, &str); 6] = [
+    ("needless_recoveries", "needless recoveries"),
     ("degraded", "fallback responses"),
     ("state_lost", "state entries lost"),
     ("started_twice", "duplicate processes"),

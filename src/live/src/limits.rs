@@ -121,13 +121,6 @@ pub(crate) fn fitting(
     // The reasons name what the file states, and not the faults of this seed's episode.
     let Scenario { faults, episodes, .. } = spec.parse_stated_scenario()?;
     reasons.extend(unsupported(&Scenario { faults, episodes, ..scenario.clone() }));
-    if spec.parse_stack()?.optimizer.enabled {
-        reasons.push(
-            "optimizer.enabled: its planner is only simulated; --set \
-                stack.optimizer.enabled=false would fit"
-                .to_owned(),
-        );
-    }
     reasons.extend(too_busy(&scenario, capacity));
     let setup = small.then(|| Setup::new(scenario, spec.seed));
     reasons.extend(setup.iter().flat_map(|setup| too_heavy(setup, limits, capacity)));
@@ -179,7 +172,7 @@ fn unsupported(scenario: &Scenario) -> Vec<String> {
         name: _,
         description: _,
         objectives: _,
-        run,
+        run: _,
         cluster,
         network: _,
         services,
@@ -220,9 +213,6 @@ fn unsupported(scenario: &Scenario) -> Vec<String> {
         if episodes.as_ref().is_some_and(|episodes| episodes.rate(kind) > 0.0) {
             reasons.push(format!("episodes.{}: this is only simulated; leave it out", kind.name()));
         }
-    }
-    if run.running {
-        reasons.push("run.running: real processes have to start; take it out".to_owned());
     }
     if !cluster.changes.is_empty() {
         reasons.push(

@@ -4,6 +4,7 @@
 pub mod cache;
 pub mod campaign;
 mod expression;
+pub mod noticed;
 pub mod objectives;
 pub mod outcomes;
 pub mod paired_comparison;

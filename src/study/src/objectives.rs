@@ -1,8 +1,8 @@
 //! What the objectives of a run mean for a comparison: values as losses, and what it means that a
 //! run does not give a value.
 //!
-//! A run need not give every objective. A censored time (nothing was detected, nothing recovered,
-//! no request succeeded) counts as the whole length of the run if there were incidents to detect,
+//! A run need not give every objective. A censored time (nothing was mitigated, no request
+//! succeeded) counts as the whole length of the run if there were incidents to detect,
 //! and is left out if there were none. The number of mistakes counts as zero if anything was
 //! detected at all, and as the worst if nothing was. [`Missing`] defines which rule applies to
 //! which objective, so that no configuration looks better because it detects less.
@@ -20,6 +20,8 @@ pub enum Missing {
     NothingToRepair,
     /// There was nothing bad to measure.
     NothingBad,
+    /// No fault called for it. A run censors these figures itself, so nothing replaces them.
+    NoOccasion,
 }
 
 /// What it means that a run does not give this objective.
@@ -39,6 +41,8 @@ pub fn missing(definition: &Definition) -> Missing {
         "duplicate_writes" => Missing::NothingBad,
         // The schedule has no fault that can be judged, whatever the stack does.
         "restore_mean" | "restore_p95" | "restore_censored" => Missing::NothingBad,
+        "detected" | "detection_mean" | "detection_p50" | "detection_p99" | "suspicion_mean"
+        | "recovery_p50" | "recovery_p95" => Missing::NoOccasion,
         _ => Missing::Never,
     }
 }
@@ -48,7 +52,7 @@ pub fn missing(definition: &Definition) -> Missing {
 /// never looks better because of it.
 pub fn assumed(definition: &Definition, values: &[Option<f64>], horizon: f64) -> Option<f64> {
     let nothing_bad = || {
-        (missing(definition) != Missing::Never)
+        (!matches!(missing(definition), Missing::Never | Missing::NoOccasion))
             .then(|| end(definition, definition.maximise, horizon))
     };
     worst(definition, values, horizon).or_else(nothing_bad)
@@ -65,7 +69,7 @@ pub(crate) fn worst(definition: &Definition, values: &[Option<f64>], horizon: f6
         Missing::Never => true,
         Missing::NoMistake => share("detected").is_none_or(|detected| detected == 0.0),
         Missing::NothingToRepair => share("recovered").is_none_or(|recovered| recovered < 1.0),
-        Missing::NothingBad => false,
+        Missing::NothingBad | Missing::NoOccasion => false,
     };
     (called_for && failed).then(|| end(definition, !definition.maximise, horizon))
 }
@@ -137,7 +141,8 @@ mod tests {
             ("availability", 1.0),
         ]);
         let table = [
-            ("detection_p99", [None, Some(60.0), Some(60.0)]),
+            // A run that has overlooked a fault gives this itself.
+            ("detection_p99", [None; 3]),
             ("service_recovery_p95", [None, Some(60.0), Some(60.0)]),
             ("goodput_kept", [None, Some(0.0), Some(0.0)]),
             ("false_positive_share", [Some(0.0), Some(1.0), Some(0.0)]),

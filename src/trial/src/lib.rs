@@ -368,6 +368,13 @@ impl Trial {
                 timeline: &timeline,
             }),
             recoveries: checkers::recoveries::check(&recoveries),
+            needless_recoveries: checkers::needless::count(
+                trace,
+                &incidents,
+                history,
+                Instant::ZERO + scenario.run.warmup,
+                end,
+            ),
             state: checkers::state::check(trace),
             cascades: checkers::cascades::check(&evidence),
             leadership: checkers::leadership::check(trace, &timeline, &recorder.deletions),

@@ -32,6 +32,8 @@ pub struct Recovery {
     pub failed: Option<Instant>,
     /// Ground truth: when the agent first responded to a request afterwards.
     pub served: Option<Instant>,
+    /// When the order was taken back.
+    pub(crate) withdrawn: Option<Instant>,
 }
 
 impl Recovery {
@@ -48,6 +50,13 @@ impl Recovery {
 
 /// Reads all actions off a trace, in the order of their beginning.
 pub(crate) fn collect(trace: &[TraceRow]) -> Vec<Recovery> {
+    let mut all = with_withdrawn(trace);
+    all.retain(|recovery| recovery.withdrawn.is_none());
+    all
+}
+
+/// The same with the orders that were taken back.
+pub(crate) fn with_withdrawn(trace: &[TraceRow]) -> Vec<Recovery> {
     let mut all: Vec<Recovery> = Vec::new();
     // Agents whose open move the leader has ordered as well.
     let mut ordered: BTreeSet<AgentId> = BTreeSet::new();
@@ -82,6 +91,7 @@ pub(crate) fn collect(trace: &[TraceRow]) -> Vec<Recovery> {
                     verified: None,
                     failed: None,
                     served: None,
+                    withdrawn: None,
                 });
             }
             TraceKind::Stack { record: Record::RecoveryVerified { agent, .. }, .. } => {
@@ -90,11 +100,10 @@ pub(crate) fn collect(trace: &[TraceRow]) -> Vec<Recovery> {
                 }
             }
             TraceKind::Stack { record: Record::RecoveryWithdrawn(agent), .. } => {
-                let open = all.iter().rposition(|recovery| recovery.agent == agent);
-                if let Some(open) =
-                    open.filter(|open| all[*open].verified.is_none() && all[*open].failed.is_none())
+                if let Some(open) = last(&mut all, agent)
+                    .filter(|open| open.verified.is_none() && open.failed.is_none())
                 {
-                    all.remove(open);
+                    open.withdrawn = Some(row.at);
                 }
             }
             TraceKind::Stack { record: Record::RecoveryFailed { agent, .. }, .. } => {
@@ -127,7 +136,7 @@ pub(crate) fn note_successes(all: &mut [Recovery], harm: &[HarmRow]) {
 }
 
 fn last(all: &mut [Recovery], agent: AgentId) -> Option<&mut Recovery> {
-    all.iter_mut().rev().find(|recovery| recovery.agent == agent)
+    all.iter_mut().rev().find(|recovery| recovery.agent == agent && recovery.withdrawn.is_none())
 }
 
 #[cfg(test)]

@@ -41,10 +41,14 @@ pub struct Optimization {
 
 /// A column's name for people, within a sentence: `time to restore service`.
 pub fn label(column: &str) -> String {
-    if column == "overhead_cpu" {
-        return "CPU overhead".to_owned();
+    match column {
+        "overhead_cpu" => "CPU overhead".to_owned(),
+        "suspicion_mean" => "time to suspect".to_owned(),
+        "wasted_work" => "busy time held by abandoned requests".to_owned(),
+        _ => Objective::named(column)
+            .map_or(column.to_owned(), |known| known.phrase())
+            .replace('_', " "),
     }
-    Objective::named(column).map_or(column.to_owned(), |known| known.phrase()).replace('_', " ")
 }
 
 /// The name of an axis, and the text of its ticks. A unit of several words stands in the name.

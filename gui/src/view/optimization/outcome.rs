@@ -219,8 +219,10 @@ fn gains_and_costs(result: &StoredResult, search: &Search) -> Table {
     add("duplicate_writes", |all| all.duplicate_writes);
     add("restore_mean", |all| all.healing?.time_to_restore);
     add("detection_mean", |all| all.healing?.time_to_detect);
+    add("suspicion_mean", |all| all.healing?.time_to_suspect);
     add("false_alarms", |all| Some(all.healing?.false_alarms));
     add("restarts", |all| Some(all.healing?.recoveries));
+    add("needless_recoveries", |all| all.healing?.needless_recoveries);
     add("latency_all_p99", |all| Some(all.latency_p99));
     add("attempts_per_request", |all| Some(all.attempts_per_request));
     add("wasted_work", |all| Some(all.wasted_work));

@@ -5,6 +5,8 @@ mod report;
 
 use hms_inputs::{InputError, Inputs};
 use hms_machine::Seed;
+use hms_study::noticed::{Noticed, RESTORE_MEAN};
+use hms_study::objectives::place;
 use hms_study::outcomes::Setback;
 use hms_study::presets::{self, FALLBACKS, JUDGED, Preset, objective};
 use hms_study::trials::Step;
@@ -20,7 +22,10 @@ use crate::cost::{self, Expensive, TooLarge};
 const LEGACY: [&str; 2] = ["availability", "false_positives"];
 
 /// The time to restore service, and the share of faults for which it is censored.
-const RESTORE: [&str; 2] = ["restore_mean", "restore_censored"];
+const RESTORE: [&str; 2] = [RESTORE_MEAN, "restore_censored"];
+
+/// What haste gains and costs.
+const HASTE: [&str; 2] = ["suspicion_mean", "needless_recoveries"];
 
 /// The objectives to compare. The more there are, the stricter is the correction.
 #[derive(Clone, Debug, Default)]
@@ -103,6 +108,11 @@ pub struct Outcome {
     /// The time to restore service, which leads the default objectives. It is compared separately,
     /// so that their verdicts, on which scripts rely, do not depend on it.
     pub restore: Vec<Compared>,
+    /// The faults that the mean time to restore service leaves out.
+    pub noticed: Noticed,
+    /// The time to suspect and the needless recoveries, unless they are 0 on both sides. They
+    /// follow the default objectives, and are compared separately too.
+    pub haste: Vec<Compared>,
     /// What the second side makes worse for users; `None` for folders, which keep no entries apart.
     pub setbacks: Option<Vec<Setback>>,
     has_default_objectives: bool,
@@ -203,7 +213,8 @@ pub fn run(
 ///
 /// # Errors
 /// [`Error::NothingInCommon`].
-pub fn sides(first: Side, second: Side, objectives: &Objectives) -> Result<Outcome, Error> {
+pub fn sides(mut first: Side, mut second: Side, objectives: &Objectives) -> Result<Outcome, Error> {
+    let noticed = leave_out_unnoticed(&mut first, &mut second);
     let mut definitions = objectives.definitions();
     if matches!(objectives, Objectives::Default) {
         definitions
@@ -216,9 +227,14 @@ pub fn sides(first: Side, second: Side, objectives: &Objectives) -> Result<Outco
     let fallbacks = compare_separately(&first, &second, &[FALLBACKS]).pop();
     let has_default_objectives = matches!(objectives, Objectives::Default);
     let mut restore = Vec::new();
+    let mut haste = Vec::new();
     if has_default_objectives {
         restore = compare_separately(&first, &second, &RESTORE);
         restore.retain(|one| one.pairs > 0);
+        haste = compare_separately(&first, &second, &HASTE);
+        haste.retain(|figure| {
+            figure.means.is_some_and(|(first, second)| first.mean + second.mean > 0.0)
+        });
     }
     Ok(Outcome {
         first,
@@ -226,9 +242,25 @@ pub fn sides(first: Side, second: Side, objectives: &Objectives) -> Result<Outco
         comparison,
         fallbacks,
         restore,
+        noticed,
+        haste,
         setbacks: None,
         has_default_objectives,
     })
+}
+
+/// Takes the faults that users noticed on neither side out of both mean times to restore service.
+fn leave_out_unnoticed(first: &mut Side, second: &mut Side) -> Noticed {
+    let pairs = first
+        .noticed
+        .iter()
+        .filter_map(|(run, faults)| Some([faults.as_slice(), second.noticed.get(run)?.as_slice()]));
+    let noticed = Noticed::of(pairs);
+    let restore = place(RESTORE_MEAN).expect("the objective is defined");
+    for values in first.cells.values_mut().chain(second.cells.values_mut()).flatten() {
+        values[restore] = values[restore].map(|mean| noticed.undiluted(mean));
+    }
+    noticed
 }
 
 /// Compares the objectives of these names, with a correction of their own.

@@ -14,6 +14,7 @@ pub(super) fn to_json(outcome: &Outcome, legacy: &[Compared]) -> Value {
         .iter()
         .chain(legacy)
         .chain(&outcome.restore)
+        .chain(&outcome.haste)
         .map(|one| (one.objective.name.to_owned(), objective(one)))
         .collect();
     let differences = found
@@ -36,6 +37,7 @@ pub(super) fn to_json(outcome: &Outcome, legacy: &[Compared]) -> Value {
         "differences": Value::from_iter(differences),
         "failures": Value::from_iter(failures),
         "objectives": objectives,
+        "unnoticed_faults": outcome.noticed.left_out,
         "setbacks": outcome.setbacks,
     })
 }

@@ -39,6 +39,8 @@ pub struct Side {
     pub texts: BTreeMap<String, String>,
     /// By scenario and seed.
     pub cells: BTreeMap<RunKey, Measured>,
+    /// Whether users noticed each fault of these runs, where that is known.
+    pub noticed: BTreeMap<RunKey, Vec<bool>>,
     /// Objectives that were not measured when its results were written.
     pub unknown: Vec<&'static str>,
 }

@@ -120,6 +120,7 @@ impl Side {
             settings: BTreeMap::new(),
             texts: BTreeMap::new(),
             cells: BTreeMap::new(),
+            noticed: BTreeMap::new(),
             unknown: Vec::new(),
         };
         for (inputs, objectives) in runs {
@@ -180,12 +181,14 @@ fn of_run(named: &str, folder: &Path) -> Result<Side, SideError> {
     let cell = DEFINITIONS.iter().map(|definition| value(definition.name)).collect();
     let stack =
         parse_stack(&folder.join(hms_results::STACK).display().to_string(), &manifest.stack_text)?;
+    let run = (manifest.scenario.clone(), Seed(manifest.seed));
     Ok(Side {
         name: named.to_owned(),
         stack,
         settings: BTreeMap::new(),
         texts: [(manifest.scenario.clone(), digest(&manifest.scenario_text))].into(),
-        cells: [((manifest.scenario.clone(), Seed(manifest.seed)), Ok(cell))].into(),
+        noticed: noticed_in(folder)?.into_values().map(|faults| (run.clone(), faults)).collect(),
+        cells: [(run, Ok(cell))].into(),
         unknown: DEFINITIONS
             .iter()
             .map(|one| one.name)
@@ -194,9 +197,23 @@ fn of_run(named: &str, folder: &Path) -> Result<Side, SideError> {
     })
 }
 
+/// Whether users noticed each fault in a folder, by the id of its run.
+fn noticed_in(folder: &Path) -> Result<BTreeMap<String, Vec<bool>>, SideError> {
+    let path = folder.join(hms_results::Table::Incidents.file());
+    if !path.is_file() {
+        return Ok(BTreeMap::new());
+    }
+    hms_results::check_table(&path)?;
+    hms_study::noticed::read(&path).map_err(|error| {
+        let help = "Repeat the command that wrote it";
+        SweepError::Damaged { path, problem: error.to_string(), help }.into()
+    })
+}
+
 fn of_campaign(named: &str, folder: &Path, number: Option<&str>) -> Result<Side, SideError> {
     let StoredCampaign { configurations, unknown } = read_stored(folder)?;
     let one = &configurations[meant(folder, &configurations, number)?];
+    let mut noticed = noticed_in(folder)?;
     let measured = |end: &End| -> Measured {
         match end {
             End::Measured { objectives, .. } => Ok(objectives.clone()),
@@ -219,6 +236,11 @@ fn of_campaign(named: &str, folder: &Path, number: Option<&str>) -> Result<Side,
             .runs
             .iter()
             .map(|(seed, end)| ((one.scenario.clone(), *seed), measured(end)))
+            .collect(),
+        noticed: one
+            .run_ids
+            .iter()
+            .filter_map(|(seed, id)| Some(((one.scenario.clone(), *seed), noticed.remove(id)?)))
             .collect(),
         unknown,
     })
@@ -303,7 +325,7 @@ pub fn measure(
     let cache = Cache::new();
     let table = Table::new(&cache, jobs, watch).map_err(|error| error.to_string())?;
     let rows = stacks.each_ref().map(|preset| inputs.with_stack(preset.stack.clone()));
-    let Ok(measured) = table.objectives(&rows, seeds) else { return Ok(None) };
+    let Ok(readings) = table.rows(&rows, seeds, Size::Whole) else { return Ok(None) };
     let Scenario { name: scenario, faults, swarm, episodes, .. } = &**inputs.stated_scenario();
     let is_calm = faults.is_empty() && swarm.is_none() && episodes.is_none();
     let cases = Cases {
@@ -314,15 +336,18 @@ pub fn measure(
         condition: format!("in {scenario}"),
     };
     let Ok(judged) = cases.judge(&table, &stacks[1].stack, seeds.len()) else { return Ok(None) };
+    let runs =
+        |place: usize| seeds.iter().map(|seed| (scenario.clone(), *seed)).zip(&readings[place]);
     let side = |place: usize| Side {
         name: stacks[place].name.clone(),
         stack: stacks[place].stack.clone(),
         settings: BTreeMap::new(),
         texts: BTreeMap::new(),
-        cells: seeds
-            .iter()
-            .zip(&measured[place])
-            .map(|(seed, cell)| ((scenario.clone(), *seed), cell.clone()))
+        cells: runs(place)
+            .map(|(run, reading)| (run, reading.clone().map(|reading| reading.objectives)))
+            .collect(),
+        noticed: runs(place)
+            .filter_map(|(run, reading)| Some((run, reading.as_ref().ok()?.noticed())))
             .collect(),
         unknown: Vec::new(),
     };

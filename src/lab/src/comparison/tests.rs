@@ -6,13 +6,13 @@ use hms_trial::DEFINITIONS;
 
 use super::*;
 
-/// A side that gives availability and detection on this many seeds of one scenario.
+/// A side that gives availability and time to mitigate on this many seeds of one scenario.
 fn side(name: &str, seeds: std::ops::Range<u64>, give: impl Fn(u64) -> (f64, Option<f64>)) -> Side {
     let cell = |seed: u64| -> Measured {
-        let (availability, detection) = give(seed);
+        let (availability, mitigation) = give(seed);
         let value = |definition: &Definition| match definition.name {
             "availability" => Some(availability),
-            "detection_p99" => detection,
+            "service_recovery_p95" => mitigation,
             "incidents" => Some(1.0),
             _ => None,
         };
@@ -24,6 +24,7 @@ fn side(name: &str, seeds: std::ops::Range<u64>, give: impl Fn(u64) -> (f64, Opt
         settings: BTreeMap::new(),
         texts: BTreeMap::new(),
         cells: seeds.map(|seed| (("scenario".to_owned(), Seed(seed)), cell(seed))).collect(),
+        noticed: BTreeMap::new(),
         unknown: Vec::new(),
     }
 }
@@ -34,7 +35,7 @@ fn common(seed: u64) -> f64 {
 }
 
 fn asked() -> Vec<&'static Definition> {
-    ["availability", "detection_p99"].map(|name| objective(name).unwrap()).to_vec()
+    ["availability", "service_recovery_p95"].map(|name| objective(name).unwrap()).to_vec()
 }
 
 #[test]
@@ -45,13 +46,13 @@ fn what_the_worlds_share_cancels_and_each_objective_is_judged_in_its_direction()
         (0.9 * common(seed) + 0.01 + wobble, Some(10.0 * common(seed) + 0.5 + wobble))
     });
     let found = compare(&first, &second, &asked()).unwrap();
-    let [availability, detection] = found.objectives.as_slice() else { panic!("two objectives") };
+    let [availability, mitigation] = found.objectives.as_slice() else { panic!("two objectives") };
     assert_eq!(
-        (availability.better, detection.better),
+        (availability.better, mitigation.better),
         (Better::Second, Better::First),
         "more and sooner is better"
     );
-    assert_eq!((availability.ahead, detection.ahead), ((0, 12), (12, 0)));
+    assert_eq!((availability.ahead, mitigation.ahead), ((0, 12), (12, 0)));
     let difference = availability.difference.unwrap();
     assert!(
         (difference.estimate - 0.011).abs() < 1e-9
@@ -190,11 +191,13 @@ fn who_never_notices_is_worse_than_who_does() {
 #[test]
 fn what_older_results_were_written_without_is_left_out_and_not_taken_for_the_worst() {
     let own = |seed: u64| (0.9, Some(1.0 + common(seed)));
-    let older =
-        Side { unknown: vec!["detection_p99"], ..side("older", 0..8, |seed| (own(seed).0, None)) };
+    let older = Side {
+        unknown: vec!["service_recovery_p95"],
+        ..side("older", 0..8, |seed| (own(seed).0, None))
+    };
     for (first, second) in [(&older, &side("new", 0..8, own)), (&side("new", 0..8, own), &older)] {
         let found = compare(first, second, &asked()).unwrap();
-        assert_eq!((found.unknown, found.objectives.len()), (vec!["detection_p99"], 1));
+        assert_eq!((found.unknown, found.objectives.len()), (vec!["service_recovery_p95"], 1));
     }
 }
 

@@ -13,7 +13,7 @@ use hms_machine::{AgentId, Component, Duration, Exit, Instant, NodeId, Record};
 use hms_sim::cluster::storage::Entries;
 use hms_sim::faults::FaultId;
 use hms_sim::world::{
-    Audit, ConsensusRow, Detail, Ledger, Recorder, Stage, Totals, TraceKind, TraceRow,
+    Audit, ConsensusRow, Detail, Ledger, Recorder, Stage, Totals, TraceKind, TraceRow, load_begins,
 };
 use hms_stack::Configuration;
 use hms_trial::checkers::consensus::last_voters;
@@ -259,7 +259,9 @@ impl Collector<'_> {
             // A fault has ended the process, and its node has not noticed yet.
             (_, None) => {}
             (AgentStep::StartedUp { took }, _) => {
-                if self.was_calm(took) {
+                let run = &self.setup.scenario.run;
+                let was_running = run.running && self.now < load_begins(run).saturating_add(took);
+                if self.was_calm(took) && !was_running {
                     self.measurements.startup[service.index()].push(took.as_secs_f64());
                 }
             }

@@ -10,7 +10,7 @@ use hms_machine::{
 };
 use hms_scenario::model::CallPolicy;
 use hms_sim::faults::FaultId;
-use hms_sim::world::draws;
+use hms_sim::world::{draws, load_begins};
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::calls::{Caller, NewCall};
@@ -136,6 +136,8 @@ impl Driver {
             .service(agent)
             .startup
             .sample_duration(&mut self.setup.streams.draw(draws::STARTUP, agent.0.into(), start));
+        let was_running = start == 1 && id.started < load_begins(&self.setup.scenario.run);
+        let startup = if was_running { Duration::ZERO } else { startup };
         self.observe_at(id.started, Observation::Agent(agent, AgentStep::Starting));
         let (mut command, socket) = self.role.program.command(&format!("{agent}@{}", self.id))?;
         let (mut messages, socket) = wire::split(socket)?;

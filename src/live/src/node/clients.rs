@@ -9,7 +9,7 @@ use hms_machine::{Duration, Instant};
 use hms_scenario::model::{Arrivals, FaultKind};
 use hms_sim::faults::Victims;
 use hms_sim::workload::{ArrivalProcess, Surges, closed};
-use hms_sim::world::draws;
+use hms_sim::world::{draws, load_begins};
 
 use super::calls::{Caller, NewCall};
 use super::{Driver, Timer};
@@ -37,7 +37,7 @@ impl Driver {
                 let thought =
                     closed::first_request(model, load, client, &setup.streams) - Instant::ZERO;
                 self.at(
-                    surges.bend(Instant::ZERO, thought),
+                    surges.bend(load_begins(&setup.scenario.run), thought),
                     Timer::Arrival { client: Some(client), ordinal: 0 },
                 );
             }
@@ -64,6 +64,9 @@ impl Driver {
     pub(super) fn arrival(&mut self, at: Instant, client: Option<u32>, ordinal: u64) {
         if client.is_none() {
             self.plan_arrival();
+        }
+        if at < load_begins(&self.setup.scenario.run) {
+            return;
         }
         let Some(Clients { load, ref body, .. }) = self.clients else { return };
         let model = &self.setup.scenario.loads[load];

@@ -188,7 +188,8 @@ const INCIDENTS: &[ColumnDefinition] = columns! {
         clients were served as before; 0 if none noticed it. If censored, it runs to the end of \
         the run.";
     "restore_censored" Flag "" maybe "Whether the run ended before service was restored.";
-    "restore_detecting_s" Float "s" maybe "The part of `restore_s` before the fault was detected.";
+    "restore_detecting_s" Float "s" maybe "The part of `restore_s` before the alarm that led to \
+        the recovery.";
     "restore_deciding_s" Float "s" maybe "The part from then until an affected replica began to \
         start; all the rest if none did.";
     "restore_starting_s" Float "s" maybe "The part from then on.";

@@ -50,6 +50,10 @@ pub struct Figures {
     /// What each seed has done to the users, if the scenario is a family of systems.
     #[serde(skip)]
     pub(crate) cases: Vec<Arc<Impact>>,
+    /// Whether users noticed each fault of a single trial. It is empty in a campaign, whose limits
+    /// and tables count all faults.
+    #[serde(skip)]
+    pub(crate) noticed: Vec<bool>,
 }
 
 /// How fast a stack heals, and what that costs.
@@ -59,10 +63,14 @@ pub struct Healing {
     pub time_to_restore: Option<f64>,
     /// Mean seconds until a fault is detected (`detection_mean`).
     pub time_to_detect: Option<f64>,
+    /// Mean seconds until a crashed host is suspected (`suspicion_mean`).
+    pub time_to_suspect: Option<f64>,
     /// Alarms without a cause, per node and hour.
     pub false_alarms: f64,
-    /// Recovery actions in a run (`restarts`). Under the same faults, further ones are needless.
+    /// Recovery actions in a run (`restarts`).
     pub recoveries: f64,
+    /// Those where waiting would have served as soon; `None` in folders of earlier releases.
+    pub needless_recoveries: Option<f64>,
     /// The stack's share of the hosts' CPU time (`overhead_cpu`).
     pub overhead: f64,
     /// Acknowledged entries that were lost in a run.
@@ -91,8 +99,10 @@ impl Figures {
             healing: Some(Healing {
                 time_to_restore: value("restore_mean"),
                 time_to_detect: value("detection_mean"),
+                time_to_suspect: value("suspicion_mean"),
                 false_alarms: value("false_alarms").unwrap_or(0.0),
                 recoveries: value("restarts").unwrap_or(0.0),
+                needless_recoveries: value("needless_recoveries"),
                 overhead: value("overhead_cpu").unwrap_or(0.0),
                 state_lost: value("state_lost").unwrap_or(0.0),
                 started_twice: value("started_twice").unwrap_or(0.0),
@@ -100,6 +110,7 @@ impl Figures {
             losses: Vec::new(),
             cells: Vec::new(),
             cases: Vec::new(),
+            noticed: Vec::new(),
         }
     }
 
@@ -129,6 +140,7 @@ impl Figures {
             healing: Healing::mean(trials),
             cells: trials.iter().flat_map(|one| one.cells.clone()).collect(),
             cases: trials.iter().flat_map(|one| one.cases.clone()).collect(),
+            noticed: Vec::new(),
             losses,
         }
     }
@@ -166,8 +178,10 @@ impl Healing {
         Some(Healing {
             time_to_restore: mean(|one| one.time_to_restore),
             time_to_detect: mean(|one| one.time_to_detect),
+            time_to_suspect: mean(|one| one.time_to_suspect),
             false_alarms: mean(|one| Some(one.false_alarms))?,
             recoveries: mean(|one| Some(one.recoveries))?,
+            needless_recoveries: mean(|one| one.needless_recoveries),
             overhead: mean(|one| Some(one.overhead))?,
             state_lost: mean(|one| Some(one.state_lost))?,
             started_twice: mean(|one| Some(one.started_twice))?,

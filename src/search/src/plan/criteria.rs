@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use hms_inputs::Inputs;
 use hms_scenario::model::Scenario;
+use hms_study::noticed::{Noticed, RESTORE_MEAN};
 use hms_study::outcomes::{Figure, Reading};
 use hms_trial::DEFINITIONS;
 
@@ -81,13 +82,37 @@ impl Criteria {
         let figures = Figures::of(&combined(&[])?);
         let cases = readings.iter().filter(|_| self.family.is_some());
         let cases = cases.map(|reading| Arc::clone(&reading.impact)).collect();
+        let noticed = readings.iter().filter(|_| self.stated.is_none()).flat_map(Reading::noticed);
         Ok(Figures {
+            noticed: noticed.collect(),
             losses,
             cells,
             cases,
             healing: figures.healing.filter(|_| self.heals),
             ..figures
         })
+    }
+
+    /// Takes the faults that users noticed on neither side out of the mean times to restore service
+    /// of two stacks on the same seeds.
+    pub(crate) fn leave_out_unnoticed(
+        &self,
+        before: &mut [Figures],
+        after: &mut [Figures],
+    ) -> Noticed {
+        let pairs = before.iter().zip(after.iter());
+        let noticed = Noticed::of(pairs.map(|(old, new)| [&old.noticed[..], &new.noticed[..]]));
+        let objective =
+            self.objectives.iter().position(|objective| objective.column() == RESTORE_MEAN);
+        for figures in before.iter_mut().chain(after) {
+            let loss = objective.and_then(|at| figures.losses[at].as_mut());
+            let shown =
+                figures.healing.as_mut().and_then(|healing| healing.time_to_restore.as_mut());
+            for mean in loss.into_iter().chain(shown) {
+                *mean = noticed.undiluted(*mean);
+            }
+        }
+        noticed
     }
 
     /// The figures over several seeds: means, but for the objectives that are tails.

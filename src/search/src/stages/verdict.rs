@@ -5,6 +5,7 @@ use hms_evolve::noise::objective::Aggregate;
 use hms_evolve::proof::bootstrap::Interval;
 use hms_machine::Seed;
 use hms_stack::Configuration;
+use hms_study::noticed::Noticed;
 use hms_study::outcomes::difference::{Question, answer};
 use hms_study::outcomes::{Cases, Judged, Setback, Size, Table};
 use serde::{Deserialize, Serialize};
@@ -101,6 +102,9 @@ pub struct Confirmation {
     pub objection: Option<Setback>,
     /// What depends on assumed values and faults, if the seeds draw any.
     pub family: Option<Family>,
+    /// The faults that the mean time to restore service leaves out.
+    #[serde(skip)]
+    pub(crate) noticed: Noticed,
     /// The held-out seeds.
     #[serde(skip)]
     pub(crate) seeds: Vec<Seed>,
@@ -147,8 +151,11 @@ impl Hearing<'_> {
         let criteria = self.criteria;
         let mut comparisons = Vec::new();
         for batch @ (condition, seeds) in self.sample.batches() {
-            let baseline = criteria.over(&self.figures(None, batch)?);
-            let optimized = criteria.over(&self.figures(Some(stack), batch)?);
+            let mut before = self.figures(None, batch)?;
+            let mut after = self.figures(Some(stack), batch)?;
+            criteria.leave_out_unnoticed(&mut before, &mut after);
+            let baseline = criteria.over(&before);
+            let optimized = criteria.over(&after);
             let is_violated = |limit: &Constraint| {
                 // A campaign's own limits hold in its scenarios, and excuse no errors elsewhere.
                 let guards_users = condition != Condition::Scenario
@@ -166,8 +173,9 @@ impl Hearing<'_> {
             });
         }
         let seeds = self.sample.scenario;
-        let before = self.figures(None, (Condition::Scenario, seeds))?;
-        let after = self.figures(Some(stack), (Condition::Scenario, seeds))?;
+        let mut before = self.figures(None, (Condition::Scenario, seeds))?;
+        let mut after = self.figures(Some(stack), (Condition::Scenario, seeds))?;
+        let noticed = criteria.leave_out_unnoticed(&mut before, &mut after);
         let outcomes = test_objectives(criteria, &before, &after);
         let error_rate_improvement =
             match outcomes.iter().find(|outcome| outcome.objective == Objective::error_rate()) {
@@ -190,6 +198,7 @@ impl Hearing<'_> {
                 .family
                 .as_ref()
                 .map(|scenario| Family::of(scenario, seeds, [&before, &after], rng)),
+            noticed,
             seeds: seeds.to_vec(),
             outcomes,
             comparisons,

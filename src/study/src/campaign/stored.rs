@@ -34,6 +34,8 @@ pub struct StoredConfiguration {
     pub stack_text: String,
     /// Seed and end of each run.
     pub runs: Vec<(Seed, End)>,
+    /// The id of the run of each seed.
+    pub run_ids: BTreeMap<Seed, String>,
 }
 
 impl StoredConfiguration {
@@ -84,6 +86,7 @@ pub fn read_stored(folder: &Path) -> Result<StoredCampaign, SweepError> {
             settings: one.settings,
             stack_text: read(&folder.join(one.stack_text))?,
             runs: Vec::new(),
+            run_ids: BTreeMap::new(),
         });
     }
     let path = folder.join(RUNS);
@@ -91,13 +94,15 @@ pub fn read_stored(folder: &Path) -> Result<StoredCampaign, SweepError> {
     let frame = read_frame(&path, help)?;
     let mut fill = || -> PolarsResult<()> {
         let (places, seeds) = (frame.column("configuration")?.u32()?, frame.column("seed")?.u64()?);
-        for (row, (_, end)) in rows::read(&frame)?.into_iter().enumerate() {
+        for (row, (id, end)) in rows::read(&frame)?.into_iter().enumerate() {
             let lacks = || polars_err!(ComputeError: "a run without configuration or seed");
             let place = places
                 .get(row)
                 .and_then(|place| configurations.get_mut(place as usize))
                 .ok_or_else(lacks)?;
-            place.runs.push((Seed(seeds.get(row).ok_or_else(lacks)?), end));
+            let seed = Seed(seeds.get(row).ok_or_else(lacks)?);
+            place.runs.push((seed, end));
+            place.run_ids.insert(seed, id);
         }
         Ok(())
     };

@@ -136,6 +136,11 @@ impl Reading {
         self.services[(service + 1) * PER_SERVICE - 1]
     }
 
+    /// Whether users noticed each fault.
+    pub fn noticed(&self) -> Vec<bool> {
+        self.restorations().map(|fault| fault.is_noticed()).collect()
+    }
+
     /// How each fault was overcome.
     pub fn restorations(&self) -> impl Iterator<Item = Restoration> {
         self.faults.chunks(Restoration::VALUES).filter_map(Restoration::from_values)

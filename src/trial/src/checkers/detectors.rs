@@ -14,13 +14,14 @@
 //! host itself: its calls rest on the belief either way. Everything but T_D is measured from the
 //! end of the warm-up on.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use hms_machine::statistics::{quantile, ratio};
+use hms_machine::statistics::{mean, quantile, ratio};
 use hms_machine::{Instant, NodeId, Record};
 use hms_scenario::model::Cluster;
 use hms_sim::world::{TraceKind, TraceRow};
 
+use crate::incidents::is_late;
 use crate::timeline::Timeline;
 
 /// Quality of failure detection.
@@ -36,6 +37,9 @@ pub struct Detectors {
     pub detection_p99: Option<f64>,
     /// Longest T_D, s.
     pub detection_max: Option<f64>,
+    /// Mean T_D of the first observer, s. A host that nobody suspected counts for as long as it was
+    /// down. Failures in the warm-up and in the last moments of the run are left out.
+    pub suspicion_mean: Option<f64>,
     /// Suspicions.
     pub suspicions: usize,
     /// Of those, mistakes.
@@ -79,6 +83,7 @@ pub(crate) fn check(
         detection_p50: quantile(&mut times, 0.5),
         detection_p99: quantile(&mut times, 0.99),
         detection_max: quantile(&mut times, 1.0),
+        suspicion_mean: mean_time_to_suspect(cluster, trace, warmup, timeline.end),
         suspicions: reader.suspicions,
         mistakes: reader.count,
         mistake_duration: ratio(reader.mistaken, count),
@@ -87,6 +92,45 @@ pub(crate) fn check(
         per_node_hour: ratio(count, node_hours),
         per_detection: ratio(count, reader.suspicions as f64),
     }
+}
+
+/// See [`Detectors::suspicion_mean`].
+fn mean_time_to_suspect(
+    cluster: &Cluster,
+    trace: &[TraceRow],
+    warmup: Instant,
+    end: Instant,
+) -> Option<f64> {
+    let mut suspicions: BTreeSet<(NodeId, NodeId)> = BTreeSet::new();
+    let mut unsuspected: BTreeMap<NodeId, Instant> = BTreeMap::new();
+    let mut times = Vec::new();
+    for row in trace {
+        let settled = match row.kind {
+            TraceKind::NodeDown(host) => {
+                suspicions.retain(|(observer, _)| *observer != host);
+                let has_left = cluster.absences(host).iter().any(|absent| absent.contains(&row.at));
+                if !has_left && row.at >= warmup && !is_late(row.at, end - Instant::ZERO) {
+                    unsuspected.entry(host).or_insert(row.at);
+                }
+                suspicions.iter().any(|(_, peer)| *peer == host).then_some(host)
+            }
+            TraceKind::NodeUp(host) => Some(host),
+            TraceKind::Stack { node, record: Record::Suspected(peer), .. } => {
+                suspicions.insert((node, peer));
+                Some(peer)
+            }
+            TraceKind::Stack { node, record: Record::Trusted(peer), .. } => {
+                suspicions.remove(&(node, peer));
+                None
+            }
+            _ => None,
+        };
+        if let Some(since) = settled.and_then(|host| unsuspected.remove(&host)) {
+            times.push(row.at - since);
+        }
+    }
+    times.extend(unsuspected.into_values().map(|since| end.saturating_since(since)));
+    mean(times.into_iter().map(|time| Some(time.as_secs_f64())))
 }
 
 #[derive(Default)]
@@ -200,6 +244,7 @@ mod tests {
         ]);
         assert_eq!((found.failures, found.missed), (2, 1));
         assert_eq!((found.detection_p50, found.detection_max), (Some(1.0), Some(4.0)));
+        assert_eq!(found.suspicion_mean, Some(1.0));
         assert_eq!(
             (found.mistakes, found.per_detection, found.query_accuracy),
             (0, Some(0.0), Some(1.0))

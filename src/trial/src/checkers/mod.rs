@@ -11,6 +11,7 @@ pub mod changes;
 pub mod consensus;
 pub mod detectors;
 pub mod leadership;
+pub(crate) mod needless;
 pub mod overhead;
 pub mod quorum;
 pub mod recoveries;
@@ -25,6 +26,8 @@ pub struct Findings {
     pub alarms: alarms::Alarms,
     /// Actions of the stack and whether they helped.
     pub recoveries: recoveries::Recoveries,
+    /// Restarts and moves after the warm-up where waiting would have served as soon.
+    pub needless_recoveries: usize,
     /// State kept and lost.
     pub state: state::State,
     /// Failures that recovery actions or overload have spread, in order of time.

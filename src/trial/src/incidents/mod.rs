@@ -42,6 +42,7 @@ pub(crate) use outage::over;
 pub use outage::{CauseKind, Outage, OutageCause};
 pub use restoration::{Restoration, RestoreSummary};
 pub use targets::{Promise, fault_targets, kind_name};
+pub(crate) use worst::is_late;
 
 /// How long after an action or an incident a neighbouring failure is attributed to it: the ten
 /// seconds in which clients' retries are over.
@@ -64,6 +65,9 @@ pub struct Incident {
     pub start: Instant,
     /// End of the fault; `None` if it lasts beyond the run.
     pub end: Option<Instant>,
+    /// When the schedule ends the fault if nothing is done, even beyond the run. Unlike `end`, it
+    /// gives a hang its length.
+    pub passes: Option<Instant>,
     /// When the fault began to show; `None` if it never did.
     pub shown: Option<Instant>,
     /// Whether it is a crash or a pause of hosts that stood still and were suspected already: there

@@ -83,6 +83,7 @@ impl<'a> Open<'a> {
             victims: victims_text(fault, scenario),
             start: fault.start,
             end: if instant { Some(fault.start) } else { fault.end.filter(|end| *end <= run_end) },
+            passes: fault.end,
             shown: None,
             known,
             finds_no_process,

@@ -4,10 +4,11 @@
 //! summarizes many faults.
 
 use hms_machine::statistics::quantile;
-use hms_machine::{AgentId, Duration, ServiceId};
-use hms_sim::world::TraceKind;
+use hms_machine::{AgentId, Cause, Duration, Instant, Rung, ServiceId};
+use hms_sim::world::{TraceKind, TraceRow};
 
-use super::{Evidence, FaultClass, Incident};
+use super::{DetectionKind, Evidence, FaultClass, Incident, Subject, seen};
+use crate::recovery::Recovery;
 
 /// What one fault meant for users.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -28,7 +29,7 @@ pub struct Restoration {
     pub time: Duration,
     /// Whether `time` is censored: it then runs to the end of the run.
     pub is_censored: bool,
-    /// The part of `time` before the fault was detected.
+    /// The part of `time` before the alarm that led to the recovery.
     pub detecting: Duration,
     /// The part from then until an affected replica began to start; all the rest if none did.
     pub deciding: Duration,
@@ -39,6 +40,11 @@ pub struct Restoration {
 impl Restoration {
     /// The length of [`Restoration::to_values`].
     pub const VALUES: usize = 9;
+
+    /// Whether users noticed the fault.
+    pub fn is_noticed(&self) -> bool {
+        self.time > Duration::ZERO
+    }
 
     /// As numbers for a cache. Times are in nanoseconds, which is exact up to 104 days.
     pub fn to_values(&self) -> [Option<f64>; Self::VALUES] {
@@ -91,7 +97,15 @@ pub(super) fn with_phases(incident: &Incident, evidence: &Evidence<'_>) -> Resto
         .take_while(|row| row.at < restored)
         .find(|row| matches!(row.kind, TraceKind::AgentStarting { agent, .. } if is_hit(agent)))
         .map_or(restored, |row| row.at);
-    let detected = incident.detected.map_or(started, |at| at.clamp(incident.start, started));
+    let recovery = evidence.recoveries.iter().find(|recovery| {
+        recovery.rung != Rung::Retry
+            && (incident.start..=started).contains(&recovery.start)
+            && is_hit(recovery.agent)
+    });
+    let until = recovery.map_or(started, |recovery| recovery.start);
+    let last = evidence.trace.partition_point(|row| row.at <= until);
+    let alarm = decisive_alarm(incident, recovery, &evidence.trace[first..last]);
+    let detected = alarm.map_or(started, |at| at.clamp(incident.start, started));
     let rest = evidence.timeline.end.saturating_since(incident.shown.unwrap_or(incident.start));
     let detection = incident.detection_or_worst(rest);
     Restoration {
@@ -101,6 +115,38 @@ pub(super) fn with_phases(incident: &Incident, evidence: &Evidence<'_>) -> Resto
         deciding: started - detected,
         starting: restored - started,
         ..found
+    }
+}
+
+/// When the alarm that led to `recovery` was raised in `rows`. Without a recovery, that is the
+/// suspicion of a host that stands still, and the first alarm about any other fault.
+fn decisive_alarm(
+    incident: &Incident,
+    recovery: Option<&Recovery>,
+    rows: &[TraceRow],
+) -> Option<Instant> {
+    let mut alarms = rows.iter().filter_map(|row| {
+        let TraceKind::Stack { record, .. } = row.kind else { return None };
+        let alarm = seen(record)?;
+        let is_about_fault = match alarm.subject {
+            Subject::Node(node) => incident.nodes.contains(&node),
+            Subject::Agent(agent) => incident.affected.contains(&agent),
+            Subject::Service(_) => false,
+        };
+        is_about_fault.then_some((row.at, alarm))
+    });
+    let stops_host = matches!(incident.restoration.kind, FaultClass::HostCrash | FaultClass::Pause);
+    match recovery.map(|recovery| recovery.cause) {
+        None if !stops_host => incident.detected,
+        None | Some(Cause::NodeDown | Cause::ZoneDown) => {
+            alarms.find(|(_, alarm)| alarm.kind == DetectionKind::Suspicion).map(|(at, _)| at)
+        }
+        // A replica is often reported as degraded before it counts as failed.
+        Some(cause) => alarms
+            .filter(|(_, alarm)| alarm.cause == Some(cause))
+            .min_by_key(|(at, alarm)| (alarm.kind != DetectionKind::Failure, *at))
+            .map(|(at, _)| at)
+            .or(incident.detected),
     }
 }
 

@@ -11,7 +11,7 @@
 use hms_machine::{Duration, Instant};
 use hms_scenario::model::Run;
 
-use super::Incident;
+use super::{FaultClass, Incident};
 
 /// Time within which faults have to be detected. Those that are over by then are left out.
 const DETECTED_WITHIN: Duration = Duration::from_secs(1);
@@ -21,7 +21,7 @@ const DETECTED_WITHIN: Duration = Duration::from_secs(1);
 const LATE: Duration = Duration::from_secs(10);
 
 /// Whether this instant is in the last tenth of a run of this length, of at most ten seconds.
-pub(super) fn is_late(at: Instant, run: Duration) -> bool {
+pub(crate) fn is_late(at: Instant, run: Duration) -> bool {
     let last = LATE.min(Duration::from_nanos(run.as_nanos() / 10));
     at.as_nanos() > run.as_nanos() - last.as_nanos()
 }
@@ -74,7 +74,8 @@ impl Incident {
     /// Whether it showed, and for long enough that it had to be detected. A momentary fault with
     /// lasting effects has no length.
     fn calls_for_notice(&self) -> bool {
-        let brief = self.end.is_some_and(|end| {
+        let end = if self.restoration.kind == FaultClass::Hang { self.passes } else { self.end };
+        let brief = end.is_some_and(|end| {
             end > self.start && end.saturating_since(self.start) < DETECTED_WITHIN
         });
         self.shown.is_some() && !brief

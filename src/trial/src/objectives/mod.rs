@@ -201,7 +201,8 @@ definitions! {
         sent counts as one, so 1 means no retry and no hedged request.";
     "wasted_work", Ratio, false, "Worker time of requests whose caller had stopped waiting when \
         they ended (timeout, deadline, a faster hedged request) / worker time of all requests \
-        that ended, over all services.";
+        that ended, over all services. The time for which a request holds a worker while it hangs \
+        or waits for a call counts, and idle time does not.";
     "replica_seconds", ReplicaSeconds, false, "Replicas of all services x measured time, whether \
         they were up or not: what the capacity costs.";
     "async_loss", Ratio, false, "Asynchronous calls that have not succeeded by the end of the \
@@ -225,6 +226,12 @@ definitions! {
     "detection_mean", Seconds, false, "Mean time to detect (MTTD). A fault that was never detected \
         (censored) counts with the time from its first effect to the end of the run.";
     "latency_all_p50", Seconds, false, "Median latency over all requests, counted as in latency_all_p99.";
+    "suspicion_mean", Seconds, false, "Mean time to suspect (T_D of Chen et al. 2002): from the \
+        crash of a host until the first failure detector suspects it. A host that was never \
+        suspected counts for as long as it was down. Null if no host crashed.";
+    "needless_recoveries", Count, false, "Restarts and moves of replicas that had no fault, or \
+        whose stall, slow start or other fault would have passed before the replacement was \
+        ready. Moves that were cancelled count too.";
 }
 
 /// Reads all objectives off a run.

@@ -171,6 +171,7 @@ impl<'a> Reader<'a> {
             detectors,
             alarms: _,
             recoveries,
+            needless_recoveries,
             state,
             cascades,
             leadership,
@@ -193,6 +194,8 @@ impl<'a> Reader<'a> {
             "restored" => self.restored(),
             "first_attempt" => recoveries.first_attempt,
             "recoveries" => Some(recoveries.started as f64),
+            "needless_recoveries" => Some(*needless_recoveries as f64),
+            "suspicion_mean" => detectors.suspicion_mean,
             "moved" => Some(self.count_records(|record| matches!(record, Record::Moved { .. }))),
             "quarantined" => {
                 Some(self.count_records(|record| matches!(record, Record::Quarantined { .. })))

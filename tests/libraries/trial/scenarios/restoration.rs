@@ -94,7 +94,7 @@ fn a_slower_restart_adds_to_the_time_of_deciding_alone() {
         run(&fault("hang", 10, 40, "stock"), stack).incidents[0].restoration
     });
     assert_eq!((quick.kind, quick.service), (FaultClass::Hang, Some(ServiceId(1))));
-    assert_eq!(quick.detection, Some(slow.detecting));
+    assert_eq!((quick.detection, quick.detecting), (slow.detection, slow.detecting));
     assert!((2.0..2.5).contains(&(slow.deciding - quick.deciding).as_secs_f64()), "{slow:?}");
     for one in [quick, slow] {
         assert!((0.7..1.4).contains(&one.starting.as_secs_f64()), "{one:?}");
@@ -179,4 +179,60 @@ fn a_service_that_a_fault_keeps_slower_than_its_latency_objective_is_not_restore
         );
         assert_times(&super::run(&scenario, committed("default"), 1), &[(seconds, false)]);
     }
+}
+
+#[test]
+fn the_wait_of_the_failure_detector_counts_as_detecting() {
+    let mut stack = committed("default");
+    stack.health.pause = Duration::from_secs(5);
+    let outcome = super::run(HOST_CRASH, stack, 1);
+    let fault = outcome.incidents[0].restoration;
+    assert!((5.0..5.5).contains(&fault.detecting.as_secs_f64()), "{fault:?}");
+    assert!((0.9..1.2).contains(&fault.deciding.as_secs_f64()), "{fault:?}");
+    assert_eq!(outcome.objective("suspicion_mean"), Some(fault.detecting.as_secs_f64()));
+    let blind = super::run(HOST_CRASH, committed("off"), 1);
+    assert_eq!(blind.objective("suspicion_mean"), Some(11.0));
+}
+
+#[test]
+fn a_recovery_is_needless_if_the_fault_would_have_passed_before_the_replacement_was_ready() {
+    let scenario =
+        HOST_CRASH.replace("\"300ms\"", "'4s'").replace("\"15s\"", "'20s', running = true");
+    let mut stack = committed("default");
+    stack.supervisor.start_patience = 0.0;
+    for (kind, seconds, needless) in [
+        ("hang", 3, 1.0),
+        ("hang", 12, 0.0),
+        ("pause", 3, 1.0),
+        ("pause", 12, 0.0),
+        ("crash", 3, 0.0),
+    ] {
+        let scenario = scenario.replace("\"crash\"", &format!("'{kind}', for = '{seconds}s'"));
+        let outcome = super::run(&scenario, stack.clone(), 1);
+        assert!(outcome.objective("restarts") >= Some(1.0), "{kind} of {seconds} s");
+        assert_eq!(
+            outcome.objective("needless_recoveries"),
+            Some(needless),
+            "{kind} of {seconds} s"
+        );
+    }
+}
+
+#[test]
+fn the_restart_of_a_lasting_hang_is_needed_although_the_guard_has_held_it() {
+    let outcome = run(&fault("hang", 10, 40, "stock"), committed("full"));
+    assert_eq!(outcome.objective("restarts"), Some(1.0));
+    assert_eq!(outcome.objective("needless_recoveries"), Some(0.0));
+}
+
+#[test]
+fn restarts_of_a_replica_that_is_only_slow_to_start_are_needless() {
+    let scenario = HOST_CRASH
+        .replace("\"300ms\"", "'60s'")
+        .replace("\"15s\"", "'200s', running = true")
+        .replace("\"crash\"", "'agent_crash'");
+    let outcome = super::run(&scenario, committed("kubernetes"), 1);
+    let restarts = outcome.objective("restarts").unwrap();
+    assert!(restarts > 1.0);
+    assert_eq!(outcome.objective("needless_recoveries"), Some(restarts - 1.0));
 }

@@ -29,6 +29,9 @@ use crate::plan::request::Request;
 use crate::plan::tolerance::Tolerance;
 use crate::rating::recovery::Recovery;
 
+/// Wasted work that exceeds the error rate by this much looks like a mistake, and gets a note.
+const WASTE_SURPRISING: f64 = 0.25;
+
 /// The result of a search.
 #[derive(Clone, Debug)]
 pub struct SearchResult {
@@ -169,6 +172,17 @@ impl SearchResult {
                 optimized.censored()
             ));
         }
+        if shows_time && let Some(sentence) = self.confirmation.noticed.sentence() {
+            notes.push(sentence + " Progress, charts and the Pareto front count them as 0.");
+        }
+        let Figures { wasted_work, error_rate, .. } = self.confirmation.in_scenario().baseline;
+        if !self.changes.is_empty() && wasted_work > error_rate + WASTE_SURPRISING {
+            notes.push(
+                "Abandoned requests can take most of the workers' busy time although few requests \
+                 fail: one that hangs holds its worker far longer than one that succeeds."
+                    .to_owned(),
+            );
+        }
         if self.has_closed_load {
             notes.push(
                 "The load is closed: requests that waiting users could not send count as failed."
@@ -209,19 +223,29 @@ impl SearchResult {
                 time_text(figures.latency_p99)
             }),
             row("attempts per request", &|figures| two_decimals(figures.attempts_per_request)),
-            row("wasted work, share of worker time", &|figures| percent(figures.wasted_work)),
+            row("busy time held by abandoned requests", &|figures| percent(figures.wasted_work)),
             row("replica-seconds", &|figures| whole(figures.replica_seconds)),
         ]);
         let Some((before, after)) = baseline.healing.zip(optimized.healing) else { return rows };
         for (label, times) in [
             ("mean time to restore service", before.time_to_restore.zip(after.time_to_restore)),
             ("mean time to detect", before.time_to_detect.zip(after.time_to_detect)),
+            (
+                "mean time to suspect a crashed host",
+                before.time_to_suspect.zip(after.time_to_suspect),
+            ),
         ] {
             rows.extend(times.map(|both| [label.to_owned(), time_text(both.0), time_text(both.1)]));
         }
         for cost in [Constraint::FalseAlarms, Constraint::Recoveries, Constraint::Overhead] {
             let (label, text) = describe(cost);
             rows.push(row(label, &|figures| text(cost.of(figures))));
+            if cost == Constraint::Recoveries
+                && let Some((before, after)) =
+                    before.needless_recoveries.zip(after.needless_recoveries)
+            {
+                rows.push(["needless recoveries per run".to_owned(), text(before), text(after)]);
+            }
         }
         rows
     }

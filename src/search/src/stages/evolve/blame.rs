@@ -60,8 +60,10 @@ impl Blame {
         for (objective, weight) in scoring.criteria.objectives.iter().zip(&scoring.weights) {
             let only = |one: Healing| std::array::from_fn(|at| f64::from(at == one as usize));
             let (calls, healing) = match objective.column().split('_').next() {
-                Some("detection" | "detected") => (0.0, only(Healing::Detecting)),
-                Some("false" | "mistake" | "restarts") => (0.0, only(Healing::FalseAlarm)),
+                Some("detection" | "detected" | "suspicion") => (0.0, only(Healing::Detecting)),
+                Some("false" | "mistake" | "restarts" | "needless") => {
+                    (0.0, only(Healing::FalseAlarm))
+                }
                 Some("restore" | "recovery") => (CALLS_IN_RECOVERY, phases),
                 _ => (1.0, phases),
             };
