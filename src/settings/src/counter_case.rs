@@ -39,7 +39,7 @@ pub enum CounterCase {
     Surge,
     /// A service gets a new version.
     Release,
-    /// No fault: the cost is in replicas, attempts or CPU time.
+    /// No fault: the cost is in replicas, attempts, latency, false alarms or CPU time.
     Calm,
 }
 

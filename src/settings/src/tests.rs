@@ -38,6 +38,21 @@ fn every_setting_can_be_set_at_its_level_and_has_only_legal_values() {
 }
 
 #[test]
+fn exactly_the_settings_that_a_search_changes_unasked_have_costs() {
+    let mut wrong = Vec::new();
+    for row in table::rows() {
+        let is_searched = row.is_main.is_some() || row.in_systems().next().is_some();
+        let has_costs = row.costs.is_some_and(|Costs { low, high }| {
+            [low, high].iter().all(|cost| !matches!(cost, Cost::In([]) | Cost::Nothing("")))
+        });
+        if is_searched != has_costs {
+            wrong.push(row.name);
+        }
+    }
+    assert!(wrong.is_empty(), "add or remove `.costs(low, high)`: {wrong:?}");
+}
+
+#[test]
 fn advice_is_in_the_syntax_of_each_system() {
     let time = Value::Duration(hms_machine::Duration::from_millis(250));
     for (system, name, value, line) in [
@@ -168,6 +183,47 @@ const INTRODUCTION: &str = "\
 This page is generated: `HMS_UPDATE_REFERENCE=1 cargo test --workspace reference`.
 ";
 
+const COUNTER_CASES: &str = "
+## Counter-cases
+
+These cases punish a value that is too low or too high. *Low* also stands for off, and for the first choice. \
+A test simulates each in [small worlds](../../tests/libraries/trial/counter_cases/worlds.toml), and finds \
+another value that does clearly better on every seed. So the cost exists, but your system need not have it.
+
+A sentence in italics says why no case punishes that end. A search can take it for free, so judge such a change yourself.
+
+| key | too low | too high |
+|---|---|---|
+";
+
+fn case_text(case: CounterCase) -> &'static str {
+    match case {
+        CounterCase::Stall => "a replica stalls",
+        CounterCase::ServiceStall => "a service stalls",
+        CounterCase::SlowStart => "a slow start",
+        CounterCase::SlowCheck => "slow health checks",
+        CounterCase::HostPause => "a host pauses",
+        CounterCase::HostCrash => "a host crashes",
+        CounterCase::Down => "a replica crashes",
+        CounterCase::Hang => "a replica hangs",
+        CounterCase::Gray => "a replica fails requests",
+        CounterCase::SlowReplica => "a slow replica",
+        CounterCase::SlowService => "a slow service",
+        CounterCase::Errors => "errors at all replicas",
+        CounterCase::Stuck => "stuck calls",
+        CounterCase::Surge => "a surge",
+        CounterCase::Release => "a release",
+        CounterCase::Calm => "normal operation",
+    }
+}
+
+fn cost_text(cost: Cost) -> String {
+    match cost {
+        Cost::In(cases) => Vec::from_iter(cases.iter().copied().map(case_text)).join(", "),
+        Cost::Nothing(reason) => format!("*{reason}*"),
+    }
+}
+
 fn reference_row(setting: &Setting) -> String {
     let level = match setting.level {
         Level::Call => "a call",
@@ -203,6 +259,13 @@ fn the_reference_of_settings_is_current() {
             let place = setting.native.unwrap().place();
             let place = place.trim_end_matches(": ");
             writeln!(page, "{} `{place}` |", reference_row(setting)).unwrap();
+        }
+    }
+    page.push_str(COUNTER_CASES);
+    for row in table::rows() {
+        if let Some(Costs { low, high }) = row.costs {
+            writeln!(page, "| `{}` | {} | {} |", row.name, cost_text(low), cost_text(high))
+                .unwrap();
         }
     }
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../experiments/stacks/settings.md");

@@ -1,6 +1,7 @@
 //! Tests of `hms-trial`.
 
 mod committed;
+mod counter_cases;
 mod detection;
 mod papers;
 mod real_systems;

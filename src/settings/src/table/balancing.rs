@@ -109,7 +109,7 @@ pub(super) static ROWS: &[Setting] = &[
         Callee,
         Counts(&[1, 2, 3, 5, 10, 20]),
     )
-    .costs(In(&[Errors]), In(&[Gray]))
+    .costs(In(&[Errors, ServiceStall]), In(&[Gray]))
     .unit(Of("failures in a row"))
     .main()
     .switches_on(OUTLIER)
@@ -148,7 +148,7 @@ pub(super) static ROWS: &[Setting] = &[
         Callee,
         Millis(&[1_000, 3_000, 10_000, 30_000, 60_000]),
     )
-    .costs(In(&[Gray]), In(&[Stall, Errors]))
+    .costs(In(&[Gray]), In(&[ServiceStall, Errors]))
     .weight(0.4)
     .switches_on(OUTLIER)
     .main()
@@ -166,7 +166,7 @@ pub(super) static ROWS: &[Setting] = &[
         Callee,
         Millis(&[1_000, 2_000, 5_000, 10_000]),
     )
-    .costs(In(&[Gray]), In(&[Stall]))
+    .costs(In(&[Gray]), In(&[ServiceStall]))
     .weight(0.2)
     .switches_on(OUTLIER)
     .cures(EJECTION)
@@ -240,7 +240,7 @@ pub(super) static ROWS: &[Setting] = &[
         Callee,
         Counts(&[2, 3, 5, 10, 20]),
     )
-    .costs(In(&[Errors]), In(&[Gray]))
+    .costs(In(&[Errors, ServiceStall]), In(&[Gray]))
     .switches_on(&["active_check.enabled", "active_check.observe"])
     .cures(ACTIVE)
     .fields(&[HaproxyCheck

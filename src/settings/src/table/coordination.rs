@@ -32,7 +32,10 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[25, 50, 100, 150]),
     )
-    .costs(In(&[Calm]), In(&[HostPause]))
+    .costs(
+        In(&[Calm]),
+        Nothing("Needless elections take lost heartbeats, which no counter-case has."),
+    )
     .main()
     .weight(0.2)
     .heals(&[(Deciding, 0.3), (FalseAlarm, 0.5)]),
@@ -42,12 +45,15 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Counts(&[1, 2, 3, 5]),
     )
-    .costs(In(&[Errors]), In(&[Gray]))
+    .costs(
+        Nothing("It misleads others only if one caller's own link fails."),
+        Nothing("Each caller's own breaker still opens; no cost was measured."),
+    )
     .main_if(|stack| stack.breaker.enabled)
     .weight(0.1)
     .cures(&[(Error, 0.5), (Silence, 0.5)]),
     row("rollout.abreast", "max unavailable", Stack, Counts(&[2, 3, 5, 10]))
-        .costs(Nothing("Releases take longer, which users do not notice."), In(&[Release]))
+        .costs(Nothing("Releases take longer, which no figure counts."), In(&[Release]))
         .unit(Of("nodes"))
         .main()
         .weight(0.05)
@@ -61,7 +67,10 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[5_000, 10_000, 20_000, 60_000]),
     )
-    .costs(In(&[Calm]), In(&[Surge]))
+    .costs(
+        Nothing("It plans more often, and plans use no CPU time in the model."),
+        Nothing("It adapts later to a lasting change; no cost was measured in a surge."),
+    )
     .main()
     .weight(0.1)
     .cures(&[(Overload, 0.3), (Limit, 0.3)]),
@@ -71,7 +80,10 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Shares(&[0.1, 0.25, 0.5, 1.0]),
     )
-    .costs(In(&[Calm]), In(&[Surge]))
+    .costs(
+        Nothing("It plans more often, and plans use no CPU time in the model."),
+        Nothing("It ignores a small lasting change, which is no counter-case."),
+    )
     .unit(Share)
     .main()
     .weight(0.1)

@@ -27,7 +27,7 @@ pub(super) static ROWS: &[Setting] = &[
         .weight(3.0)
         .heals(&[(Detecting, 3.0), (FalseAlarm, 2.0)]),
     row("health.heartbeat", "heartbeat interval", Stack, Millis(&[25, 50, 100, 200, 300]))
-        .costs(In(&[Calm]), In(&[HostCrash]))
+        .costs(In(&[HostPause, Calm]), In(&[HostCrash]))
         .main_if(by_detector)
         .heals(&[(Detecting, 1.5), (FalseAlarm, 0.5)]),
     row(
@@ -85,7 +85,7 @@ pub(super) static ROWS: &[Setting] = &[
         .weight(3.0)
         .heals(&[(Detecting, 3.0), (FalseAlarm, 2.0)]),
     row("swim.probe_every", "probe period", Stack, Millis(&[25, 50, 100, 200, 500, 1_000]))
-        .costs(In(&[Calm]), In(&[HostCrash]))
+        .costs(In(&[HostPause, Calm]), In(&[HostCrash]))
         .main()
         .heals(&[(Detecting, 2.0), (FalseAlarm, 1.0)]),
     row("swim.suspicion", "time to refute a suspicion", Stack, Counts(&[1, 2, 3, 4, 6, 8]))
@@ -106,8 +106,8 @@ pub(super) static ROWS: &[Setting] = &[
         Millis(&[2_000, 5_000, 10_000, 30_000]),
     )
     .costs(
-        Nothing("It takes a faulty link, which is no counter-case."),
-        Nothing("It takes a faulty link, which is no counter-case."),
+        Nothing("Its cost needs a link that fails repeatedly, which is no counter-case."),
+        Nothing("Its cost needs a link that fails briefly, which is no counter-case."),
     )
     .main_if(by_heartbeats)
     .weight(0.2)
@@ -119,8 +119,8 @@ pub(super) static ROWS: &[Setting] = &[
         Reals(&[5.0, 7.0, 9.0, 12.0, 18.0]),
     )
     .costs(
-        Nothing("It takes a faulty link, which is no counter-case."),
-        Nothing("It takes a faulty link, which is no counter-case."),
+        Nothing("False alarms need a noisy network, which is no counter-case."),
+        Nothing("Its cost needs a faulty link, which is no counter-case."),
     )
     .main_if(by_heartbeats)
     .weight(0.2)
@@ -130,12 +130,12 @@ pub(super) static ROWS: &[Setting] = &[
     plain("links.loss_bad").unit(Share),
     plain("links.loss_usual").unit(Share),
     row("checks.every", "health check period", Stack, Millis(&[50, 100, 200, 500, 1_000]))
-        .costs(In(&[Stall, Calm]), In(&[Gray]))
+        .costs(In(&[Calm]), In(&[Gray]))
         .main()
         .weight(0.7)
         .heals(&[(Detecting, 1.5), (FalseAlarm, 0.5)]),
     row("checks.bad_in_a_row", "health check failure threshold", Stack, Counts(&[1, 2, 3, 5, 8]))
-        .costs(In(&[Stall]), In(&[Gray]))
+        .costs(In(&[Calm]), In(&[Gray]))
         .unit(Of("readings"))
         .main()
         .weight(0.7)
@@ -151,7 +151,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Shares(&[0.02, 0.05, 0.1, 0.2, 0.5]),
     )
-    .costs(In(&[Errors]), In(&[Gray]))
+    .costs(In(&[Gray]), In(&[Gray]))
     .unit(Share)
     .main()
     .weight(0.3)
@@ -163,7 +163,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Reals(&[2.0, 3.0, 5.0, 10.0, 20.0]),
     )
-    .costs(In(&[Surge]), In(&[SlowReplica]))
+    .costs(In(&[Calm]), In(&[SlowReplica]))
     .unit(Times)
     .main()
     .weight(0.3)
@@ -174,7 +174,10 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[200, 500, 1_000, 2_000, 5_000]),
     )
-    .costs(In(&[Gray]), In(&[Stall]))
+    .costs(
+        Nothing("A status changes more often; no cost was measured."),
+        Nothing("A recovery is reported later; no cost was measured."),
+    )
     .main()
     .weight(0.3)
     .heals(&[(Starting, 0.5), (FalseAlarm, 0.3)]),
@@ -195,8 +198,8 @@ pub(super) static ROWS: &[Setting] = &[
         Millis(&[15_000, 30_000, 60_000, 120_000, 300_000]),
     )
     .costs(
-        Nothing("It takes a leak, which is no counter-case."),
-        Nothing("It takes a leak, which is no counter-case."),
+        Nothing("Its cost needs a leak, which is no counter-case."),
+        Nothing("Its cost needs memory that grows for a while, which is no counter-case."),
     )
     .main_if(|stack| stack.checks.enabled)
     .weight(0.1)
@@ -212,7 +215,10 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Reals(&[5.0, 7.0, 9.0, 12.0, 18.0]),
     )
-    .costs(In(&[Calm]), In(&[Gray]))
+    .costs(
+        Nothing("False alarms need errors without a fault, which no counter-case adds."),
+        In(&[Gray]),
+    )
     .main_if(|stack| stack.checks.enabled)
     .weight(0.1)
     .heals(&[(Detecting, 0.3), (FalseAlarm, 0.5)]),

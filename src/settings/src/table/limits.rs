@@ -79,7 +79,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Shares(&[0.75, 0.9, 0.95, 0.99]),
     )
-    .costs(In(&[Calm]), In(&[Stuck]))
+    .costs(In(&[Calm]), In(&[Calm]))
     .unit(Share)
     .main_if(|stack| stack.hedge.delay.name() == "quantile")
     .weight(0.5)
@@ -94,7 +94,7 @@ pub(super) static ROWS: &[Setting] = &[
         .cures(LIMITS),
     plain("throttle.rejection_max").unit(Share),
     row("rate_limit.rate", "rate limit", Stack, Values::Around)
-        .costs(In(&[Surge]), In(&[SlowService]))
+        .costs(In(&[Surge]), In(&[Surge]))
         .unit(Of("calls per second"))
         .main()
         .cures(LIMITS),
@@ -116,7 +116,7 @@ pub(super) static ROWS: &[Setting] = &[
     .weight(0.5)
     .cures(LIMITS),
     row("concurrency.limit_min", "lowest concurrency limit", Stack, Counts(&[2, 5, 10, 20, 50]))
-        .costs(In(&[ServiceStall]), In(&[Surge]))
+        .costs(In(&[ServiceStall]), In(&[SlowService]))
         .unit(Of("calls"))
         .main_if(|stack| stack.concurrency.algorithm.name() != "fixed")
         .weight(0.5)
@@ -136,7 +136,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Reals(&[0.75, 1.0, 1.25, 1.5, 2.0, 3.0]),
     )
-    .costs(In(&[Surge]), In(&[ServiceStall]))
+    .costs(In(&[Surge]), In(&[Surge]))
     .unit(Times)
     .main()
     .weight(0.4)
@@ -147,7 +147,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Reals(&[2.0, 5.0, 10.0, 20.0, 50.0, 100.0]),
     )
-    .costs(In(&[ServiceStall]), In(&[Surge]))
+    .costs(In(&[Surge]), In(&[Surge]))
     .unit(Of("mean service times"))
     .main()
     .weight(0.4)

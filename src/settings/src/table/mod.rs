@@ -10,7 +10,7 @@
 //! have none.
 //!
 //! Weights and cures are estimates from how each mechanism works. They decide only what a search
-//! tries first, never what wins.
+//! tries first, never what wins. Costs are measured, by `tests/libraries/trial/counter_cases`.
 
 mod balancing;
 mod coordination;

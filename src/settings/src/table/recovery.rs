@@ -112,7 +112,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[10, 25, 50, 100, 250, 1_000]),
     )
-    .costs(In(&[Down]), In(&[Down]))
+    .costs(In(&[SlowCheck, Down]), In(&[Down]))
     .main()
     .heals(&[(Deciding, 1.5), (Starting, 1.0)]),
     row(
@@ -121,7 +121,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Reals(&[0.1, 0.25, 0.5, 1.0, 2.0]),
     )
-    .costs(In(&[Stall, HostPause]), In(&[HostCrash]))
+    .costs(In(&[Stall, HostPause]), In(&[Hang, HostCrash]))
     .unit(Of("times the start-up time"))
     .main()
     .heals(&[(Deciding, 2.0), (FalseAlarm, 0.5)]),
@@ -142,8 +142,8 @@ pub(super) static ROWS: &[Setting] = &[
         Millis(&[500, 1_000, 3_000, 10_000]),
     )
     .costs(
-        Nothing("It takes a faulty disk, which is no counter-case."),
-        Nothing("It takes a faulty disk, which is no counter-case."),
+        Nothing("Its cost needs a disk that stalls, which is no counter-case."),
+        Nothing("Its cost needs a disk that fails, which is no counter-case."),
     )
     .main()
     .weight(0.2)
@@ -188,7 +188,7 @@ pub(super) static ROWS: &[Setting] = &[
     plain("ladder.skip_below").unit(Share),
     plain("ladder.skip_tries").unit(Of("tries")),
     row("guard.starts_at_once", "simultaneous starts on a host", Stack, Counts(&[1, 2, 4, 8, 16]))
-        .costs(In(&[HostCrash]), In(&[HostCrash]))
+        .costs(In(&[HostCrash]), Nothing("In the model, starts do not compete for the CPU."))
         .unit(Of("replicas"))
         .main_if(is_supervised)
         .weight(0.3)
@@ -199,7 +199,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[500, 1_000, 3_000, 10_000]),
     )
-    .costs(In(&[Stall]), In(&[Hang]))
+    .costs(In(&[SlowCheck]), In(&[Down]))
     .main_if(is_supervised)
     .weight(0.2)
     .heals(&[(Deciding, 0.7), (FalseAlarm, 0.3)]),
@@ -209,7 +209,10 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[500, 1_000, 3_000, 10_000, 30_000]),
     )
-    .costs(In(&[SlowStart]), In(&[Down]))
+    .costs(
+        Nothing("In the model, a replica that starts too early waits and does not crash."),
+        Nothing("A replica cannot become ready before its dependencies; no cost was measured."),
+    )
     .main_if(is_supervised)
     .weight(0.4)
     .heals(&[(Deciding, 0.5), (Starting, 1.5)]),
@@ -245,7 +248,10 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[2_000, 5_000, 10_000, 30_000]),
     )
-    .costs(In(&[SlowStart]), In(&[HostCrash]))
+    .costs(
+        Nothing("Its cost needs a move that is held up, which is no counter-case."),
+        Nothing("Its cost needs a move that no host accepts, which is no counter-case."),
+    )
     .main_if(is_supervised)
     .weight(0.2)
     .heals(&[(Deciding, 0.5), (Starting, 0.5)]),
@@ -265,8 +271,8 @@ pub(super) static ROWS: &[Setting] = &[
     plain("state.holders").unit(Of("state replicas")),
     row("quarantine.deaths", "crashes before a request is refused", Stack, Counts(&[1, 2, 3, 5]))
         .costs(
-            In(&[Down]),
-            Nothing("It takes a request that kills its process, which is no counter-case."),
+            Nothing("Harmless requests may be refused after a crash; no cost was measured."),
+            Nothing("Its cost needs a request that kills its process, which is no counter-case."),
         )
         .unit(Of("crashes"))
         .main()

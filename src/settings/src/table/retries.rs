@@ -37,7 +37,7 @@ pub(super) static ROWS: &[Setting] = &[
     )
     .costs(
         In(&[Down, Gray]),
-        Nothing("The cache that a retry finds on the same replica is not modeled."),
+        Nothing("The model has no session that a retry loses on another replica."),
     )
     .weight(2.0)
     .cures(super::balancing::BALANCING)
@@ -73,7 +73,10 @@ pub(super) static ROWS: &[Setting] = &[
             EnvoyRoute.at(&["timeout"], Time),
         ]),
     row("connect_timeout", "connect timeout", Callee, Millis(&[50, 100, 250, 500, 1_000]))
-        .costs(In(&[HostPause]), In(&[HostCrash]))
+        .costs(
+            Nothing("In the model, a host that can be reached always connects in time."),
+            In(&[HostCrash]),
+        )
         .weight(0.5)
         .cures(&[(Silence, 2.0), (Refusal, 0.3)])
         .fields(&[
@@ -83,7 +86,7 @@ pub(super) static ROWS: &[Setting] = &[
             NginxLocation.at(&["connect_timeout"], Time),
         ]),
     row("retry.attempts", "attempts", Call, Counts(&[1, 2, 3, 4, 5]))
-        .costs(In(&[Errors]), In(&[Surge, SlowService]))
+        .costs(In(&[Errors]), In(&[Surge, SlowService, ServiceStall]))
         .unit(Of("attempts"))
         .main()
         .weight(2.0)
@@ -129,7 +132,7 @@ pub(super) static ROWS: &[Setting] = &[
         Stack,
         Millis(&[100, 250, 500, 1_000, 2_000, 5_000]),
     )
-    .costs(In(&[Down]), In(&[Errors]))
+    .costs(In(&[Down, ServiceStall]), In(&[Down]))
     .main_if(|stack| stack.retry.attempts > 1)
     .weight(0.5)
     .cures(&[(Error, 0.3), (Silence, 0.3), (Refusal, 1.5), (Limit, 1.0)])
@@ -163,7 +166,7 @@ pub(super) static ROWS: &[Setting] = &[
                 .with(|row| row.goes_with(MORE_ATTEMPTS)),
         ]),
     row("retry.timeouts", "retry on timeouts", Call, Values::Switch)
-        .costs(In(&[Stuck]), In(&[Surge, SlowService]))
+        .costs(In(&[Stuck]), In(&[Surge, SlowService, ServiceStall]))
         .weight(1.5)
         .cures(AFTER_CONNECTING)
         .fields(&[
@@ -190,7 +193,9 @@ pub(super) static ROWS: &[Setting] = &[
     row("retry.resets", "retry on resets", Call, Values::Switch)
         .costs(
             In(&[Down]),
-            Nothing("It takes a request that kills its process, which is no counter-case."),
+            Nothing(
+                "It repeats writes and requests that kill a process, which no counter-case adds.",
+            ),
         )
         .weight(0.5)
         .cures(AFTER_CONNECTING)
@@ -201,7 +206,7 @@ pub(super) static ROWS: &[Setting] = &[
     plain("retry.jitter").unit(Share),
     plain("retry.poison_resets").unit(Of("attempts")),
     row("retry_budget.share", "retry budget", Callee, Shares(&[0.05, 0.1, 0.2, 0.5]))
-        .costs(In(&[Errors]), In(&[Surge, SlowService]))
+        .costs(In(&[Errors, ServiceStall]), In(&[Surge, SlowService]))
         .unit(Share)
         .main()
         .switches_on(&["retry_budget.enabled"])
@@ -224,7 +229,7 @@ pub(super) static ROWS: &[Setting] = &[
         Call,
         Shares(&[0.1, 0.25, 0.5, 0.75, 0.9, 1.0]),
     )
-    .costs(In(&[Errors]), In(&[SlowService]))
+    .costs(In(&[Errors, ServiceStall]), In(&[SlowService]))
     .unit(Share)
     .main()
     .weight(0.5)
@@ -233,7 +238,7 @@ pub(super) static ROWS: &[Setting] = &[
         .at(&["circuitbreaker", "failureRateThreshold"], WholePercent)
         .with(|row| row.weight(1.0))]),
     row("breaker.minimum_calls", "breaker minimum calls", Call, Counts(&[5, 10, 20, 50, 100]))
-        .costs(In(&[Errors]), In(&[SlowService]))
+        .costs(In(&[ServiceStall]), In(&[Down]))
         .unit(Of("calls"))
         .main()
         .weight(0.3)
@@ -248,7 +253,7 @@ pub(super) static ROWS: &[Setting] = &[
         Call,
         Millis(&[250, 1_000, 2_000, 5_000, 10_000, 30_000]),
     )
-    .costs(In(&[SlowService]), In(&[ServiceStall]))
+    .costs(In(&[Down]), In(&[ServiceStall]))
     .main()
     .weight(0.3)
     .cures(BREAKER)

@@ -13,7 +13,7 @@ const SHORTAGE: &[(Symptom, f64)] = &[(Overload, 1.0), (Limit, 1.0), (Refusal, 0
 
 pub(super) static ROWS: &[Setting] = &[
     row("deployment.pre_stop_seconds", "preStop sleep in seconds", Service, Counts(&[5, 10]))
-        .costs(In(&[Release]), In(&[Release]))
+        .costs(In(&[Release]), Nothing("Releases take longer, which no figure counts."))
         .note("The `sleep` action needs Kubernetes 1.30 or later.")
         .cures(&[(Refusal, 2.0)])
         .fields(&[Deployment.at(&["lifecycle", "preStop", "sleep", "seconds"], Count)]),
@@ -28,17 +28,23 @@ pub(super) static ROWS: &[Setting] = &[
         Service,
         Choices(&["rolling_update", "recreate"]),
     )
-    .costs(In(&[Release]), In(&[Release]))
+    .costs(Nothing("Two versions run at once, which does no harm in the model."), In(&[Release]))
     .note("Two versions then run at once, which the program and its volumes must allow.")
     .cures(SHORTAGE)
     .fields(&[Deployment.at(&["strategy", "type"], Choice(STRATEGIES))]),
     row("deployment.max_surge_percent", "max surge in percent", Service, Counts(&[25, 50, 100]))
-        .costs(Nothing("Releases take longer, which users do not notice."), In(&[Release]))
+        .costs(
+            In(&[Release]),
+            Nothing("The additional pods of a release have no price in the model."),
+        )
         .weight(0.1)
         .cures(SHORTAGE)
         .fields(&[Deployment.at(SURGE, Count).between("", "%")]),
     row("deployment.max_surge_pods", "max surge in pods", Service, Counts(&[1, 2, 4]))
-        .costs(Nothing("Releases take longer, which users do not notice."), In(&[Release]))
+        .costs(
+            In(&[Release]),
+            Nothing("The additional pods of a release have no price in the model."),
+        )
         .weight(0.1)
         .cures(SHORTAGE)
         .fields(&[Deployment.at(SURGE, Count)]),
@@ -48,13 +54,13 @@ pub(super) static ROWS: &[Setting] = &[
         Service,
         Counts(&[0, 10, 25]),
     )
-    .costs(Nothing("Releases take longer, which users do not notice."), In(&[Release]))
+    .costs(Nothing("Releases take longer, which no figure counts."), In(&[Release]))
     .weight(0.4)
     .goes_with(&[("deployment.max_surge_percent", Value::Integer(25))])
     .cures(SHORTAGE)
     .fields(&[Deployment.at(UNAVAILABLE, Count).between("", "%")]),
     row("deployment.max_unavailable_pods", "max unavailable in pods", Service, Counts(&[0, 1]))
-        .costs(Nothing("Releases take longer, which users do not notice."), In(&[Release]))
+        .costs(Nothing("Releases take longer, which no figure counts."), In(&[Release]))
         .weight(0.4)
         .goes_with(&[("deployment.max_surge_percent", Value::Integer(25))])
         .cures(SHORTAGE)
@@ -76,7 +82,10 @@ pub(super) static ROWS: &[Setting] = &[
         Service,
         Counts(&[10, 30, 100]),
     )
-    .costs(In(&[SlowStart]), Nothing("It takes a start that never ends, which is no counter-case."))
+    .costs(
+        In(&[SlowStart]),
+        Nothing("Its cost needs a start that hangs, which is no counter-case."),
+    )
     .switches_on(&["probes.startup"])
     .cures(SHORTAGE)
     .heals(&[(Starting, 2.0)])
@@ -95,7 +104,7 @@ pub(super) static ROWS: &[Setting] = &[
     )
     .costs(
         Nothing(
-            "It takes a replica that alone cannot reach a dependency, which is no counter-case.",
+            "Its cost needs one pod that is cut off from a dependency, which is no counter-case.",
         ),
         In(&[ServiceStall]),
     )
@@ -109,7 +118,7 @@ pub(super) static ROWS: &[Setting] = &[
         Service,
         Counts(&[64, 128, 256, 512, 1_024, 2_048, 4_096, 8_192, 16_384]),
     )
-    .costs(In(&[Surge]), Nothing("Memory has no price in the model."))
+    .costs(In(&[ServiceStall]), Nothing("Memory has no price in the model."))
     .weight(0.5)
     .cures(&[(Refusal, 1.0), (Limit, 1.0)])
     .fields(&[Deployment.at(&["resources", "limits", "memory"], Count).between("", "Mi")]),

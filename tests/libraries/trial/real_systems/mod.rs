@@ -36,7 +36,7 @@ fn stack_text(name: &str) -> StackText {
 }
 
 /// The stack of this name with some more lines.
-fn stack(name: &str, changes: &str) -> Configuration {
+pub(super) fn stack(name: &str, changes: &str) -> Configuration {
     let file = StackText {
         name: "test".to_owned(),
         identity: "test".to_owned(),
@@ -55,7 +55,7 @@ fn trial(scenario: &str, stack: Configuration, seed: u64) -> Trial {
     Trial::new(Arc::new(document.scenario), stack, Seed(seed))
 }
 
-fn run(scenario: &str, stack: Configuration, seed: u64) -> Outcome {
+pub(super) fn run(scenario: &str, stack: Configuration, seed: u64) -> Outcome {
     trial(scenario, stack, seed).run().expect("the run ends by itself")
 }
 
