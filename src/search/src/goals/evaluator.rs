@@ -183,18 +183,18 @@ mod tests {
     use crate::goals::{Goals, Target};
 
     /// A run with incidents that were detected after this many seconds, or never.
-    fn run(incidents: f64, detection: Option<f64>) -> Measured {
+    fn run(incidents: f64, mitigation: Option<f64>) -> Measured {
         let mut row = vec![None; DEFINITIONS.len()];
         row[place("incidents").unwrap()] = Some(incidents);
-        row[place("detection_p99").unwrap()] = detection;
+        row[place("service_recovery_p95").unwrap()] = mitigation;
         Ok(row)
     }
 
     #[test]
-    fn never_to_detect_in_one_of_two_scenarios_is_worse_than_to_detect_late() {
-        let detection = place("detection_p99").unwrap();
+    fn never_to_mitigate_in_one_of_two_scenarios_is_worse_than_to_mitigate_late() {
+        let mitigation = place("service_recovery_p95").unwrap();
         let goals = Goals {
-            targets: vec![Target::single(detection)],
+            targets: vec![Target::single(mitigation)],
             constraints: Vec::new(),
             horizon: 100.0,
         };
@@ -214,21 +214,21 @@ mod tests {
         assert_eq!(
             loss(run(0.0, None), Combination::Mean),
             1.0,
-            "nothing called for detection in the second"
+            "nothing called for mitigation in the second"
         );
     }
 
     #[test]
     fn the_worst_of_scenarios_is_found_by_what_others_lose_there() {
-        let detection = place("detection_p99").unwrap();
+        let mitigation = place("service_recovery_p95").unwrap();
         let least = [10.0, 0.5].map(|least| {
             let mut row = vec![None; DEFINITIONS.len()];
-            row[detection] = Some(least);
+            row[mitigation] = Some(least);
             row
         });
         let found = [run(3.0, Some(20.0)), run(1.0, Some(2.0))];
         let of = |combination, least: &[Vec<Option<f64>>]| {
-            combine(found.to_vec(), &[100.0, 100.0], combination, least).unwrap()[detection]
+            combine(found.to_vec(), &[100.0, 100.0], combination, least).unwrap()[mitigation]
                 .unwrap()
         };
         assert_eq!((of(Combination::Worst, &[]), of(Combination::Worst, &least)), (20.0, 4.0));

@@ -7,14 +7,14 @@ use hms_trial::DEFINITIONS;
 use crate::goals::{Constraint, Goals, Target};
 
 fn goals(constraints: Vec<Constraint>) -> Goals {
-    let recovery = place("recovery_p95").unwrap();
+    let recovery = place("service_recovery_p95").unwrap();
     Goals { targets: vec![Target::single(recovery)], constraints, horizon: 100.0 }
 }
 
 /// A cell that gives recovery, availability and one incident.
 fn cell(recovery: Option<f64>, availability: f64) -> Measured {
     let value = |name: &str| match name {
-        "recovery_p95" => recovery,
+        "service_recovery_p95" => recovery,
         "availability" => Some(availability),
         "incidents" => Some(1.0),
         _ => None,
@@ -48,9 +48,12 @@ fn a_time_that_never_came_counts_as_the_whole_run_unless_there_was_no_occasion()
     assert_eq!(goals.losses(&Ok(quiet.clone())), Ok(vec![None]));
     let evaluate = goals.evaluate(&[Ok(quiet.clone()), cell(Some(4.0), 1.0)]);
     assert_eq!(evaluate.objectives, [4.0]);
-    assert_eq!(goals.evaluate(&[Ok(quiet)]).failure.as_deref(), Some("no seed gives recovery_p95"));
+    assert_eq!(
+        goals.evaluate(&[Ok(quiet)]).failure.as_deref(),
+        Some("no seed gives service_recovery_p95")
+    );
     let nan = goals.evaluate(&[cell(Some(f64::NAN), 1.0)]);
-    assert_eq!(nan.failure.as_deref(), Some("recovery_p95 is not a number"));
+    assert_eq!(nan.failure.as_deref(), Some("service_recovery_p95 is not a number"));
 }
 
 /// Recovery within the baseline's plus an allowance, availability as good as the baseline's; with a
@@ -58,14 +61,17 @@ fn a_time_that_never_came_counts_as_the_whole_run_unless_there_was_no_occasion()
 fn bounds(probability: Option<f64>) -> Vec<Constraint> {
     let bound = |text: &str, least, limit| Constraint {
         text: text.to_owned(),
-        objective: place(if least { "availability" } else { "recovery_p95" }).unwrap(),
+        objective: place(if least { "availability" } else { "service_recovery_p95" }).unwrap(),
         limit,
         base: true,
         least,
         probability,
         standing: false,
     };
-    vec![bound("recovery_p95 <= base + 0.5", false, 0.5), bound("availability >= base", true, 0.0)]
+    vec![
+        bound("service_recovery_p95 <= base + 0.5", false, 0.5),
+        bound("availability >= base", true, 0.0),
+    ]
 }
 
 /// A cell followed by the baseline's.
@@ -91,7 +97,7 @@ fn a_bound_may_be_the_baselines_value_on_the_same_seed() {
     );
     assert!((worse.violations[1] - 0.01).abs() < 1e-9 && worse.violations[2] < 0.0, "{worse:?}");
     let missed = [
-        "`recovery_p95 <= base + 0.5` missed by 0.2500 s",
+        "`service_recovery_p95 <= base + 0.5` missed by 0.2500 s",
         "`availability >= base` missed by 0.01000 ratio",
     ];
     assert_eq!(goals.missed(&worse, &[]), missed);
@@ -106,7 +112,7 @@ fn a_bound_may_be_the_baselines_value_on_the_same_seed() {
         .collect();
     let told = goals.missed(&goals.evaluate(&cells), &cells).remove(0);
     assert!(
-        told.starts_with("`recovery_p95 <= base + 0.5` missed by 0.2500 [-0.")
+        told.starts_with("`service_recovery_p95 <= base + 0.5` missed by 0.2500 [-0.")
             && told.ends_with("] s"),
         "{told}"
     );

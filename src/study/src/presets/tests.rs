@@ -349,14 +349,10 @@ fn named(name: &str) -> Preset {
 fn a_preset_hurts_where_it_is_shown_to_be_worse_and_nowhere_else() {
     let presets = ["worse", DEFAULT, "unsure", "better", "blind"].map(named);
     let seeds: Vec<Seed> = (1..=12).map(Seed).collect();
-    let rows = |apart: &dyn Fn(usize) -> f64, detection: Option<f64>| -> Vec<Measured> {
+    let rows = |apart: &dyn Fn(usize) -> f64, outage: Option<f64>| -> Vec<Measured> {
         let row = |place: usize| {
             let lost = Some(0.5 - 0.03 * place as f64 - apart(place));
-            measured(&[
-                ("client_loss", lost),
-                ("detection_p99", detection),
-                ("incidents", Some(2.0)),
-            ])
+            measured(&[("client_loss", lost), ("client_outage", outage), ("incidents", Some(2.0))])
         };
         (0..12).map(row).collect()
     };
@@ -375,12 +371,11 @@ fn a_preset_hurts_where_it_is_shown_to_be_worse_and_nowhere_else() {
         let difference = |hurt: &Hurt| hurt.difference.map(|it| (it.estimate * 1e6).round() / 1e6);
         found.hurts.iter().map(|hurt| (hurt.objective.name, difference(hurt))).collect()
     };
-    assert_eq!(hurts("worse"), [("client_loss", Some(0.05)), ("detection_p99", Some(2.0))]);
-    // As many requests succeed with it, and it detects no fault.
+    assert_eq!(hurts("worse"), [("client_loss", Some(0.05)), ("client_outage", Some(2.0))]);
+    // As many requests succeed with it, and it gives no length of outages.
     let blind = ranked.iter().find(|found| presets[found.preset].name == "blind").unwrap();
-    let detection =
-        blind.compared.iter().find(|one| one.objective.name == "detection_p99").unwrap();
-    assert_eq!((detection.alone, detection.pairs), ((12, 0), 12));
+    let outage = blind.compared.iter().find(|one| one.objective.name == "client_outage").unwrap();
+    assert_eq!((outage.alone, outage.pairs), ((12, 0), 12));
     for name in [DEFAULT, "unsure", "better"] {
         assert_eq!(hurts(name), [], "{name}");
     }
@@ -403,24 +398,24 @@ fn a_preset_hurts_where_it_is_shown_to_be_worse_and_nowhere_else() {
 fn what_a_preset_never_gives_is_worse_where_it_is_called_for() {
     let presets = [DEFAULT, "blind"].map(named);
     let seeds: Vec<Seed> = (1..=12).map(Seed).collect();
-    let rows = |detection: &dyn Fn(u32) -> Option<f64>| -> Vec<Measured> {
+    let rows = |outage: &dyn Fn(u32) -> Option<f64>| -> Vec<Measured> {
         (0..12)
-            .map(|place| measured(&[("detection_p99", detection(place)), ("incidents", Some(2.0))]))
+            .map(|place| measured(&[("client_outage", outage(place)), ("incidents", Some(2.0))]))
             .collect()
     };
     let all = [rows(&|place| Some(1.0 + 0.1 * f64::from(place))), rows(&|_| None)];
     let ranked = rank(&presets, &seeds, &all, definition("client_loss"), 60.0);
     let blind = ranked.iter().find(|found| found.preset == 1).unwrap();
-    let detection =
-        DEFINITIONS.iter().position(|definition| definition.name == "detection_p99").unwrap();
+    let outage =
+        DEFINITIONS.iter().position(|definition| definition.name == "client_outage").unwrap();
     assert_eq!(
-        blind.means[detection].map(|mean| mean.mean),
+        blind.means[outage].map(|mean| mean.mean),
         Some(60.0),
-        "it never noticed: the length of the run"
+        "it never ended: the length of the run"
     );
     // Absence counts as the longest time that was seen: eleven seeds of twelve are worse, and one
     // is that very time.
-    assert_eq!(blind.hurts, [Hurt { objective: definition("detection_p99"), difference: None }]);
+    assert_eq!(blind.hurts, [Hurt { objective: definition("client_outage"), difference: None }]);
 }
 
 #[test]
