@@ -62,17 +62,21 @@ pub struct Costs {
 }
 
 impl Setting {
-    /// The cases that punish a change from one value to another. They are those of both ends if the
-    /// values have no order, or if the setting was not set.
-    pub fn counter_cases(&self, from: Option<Value>, to: Value) -> Vec<CounterCase> {
+    /// The costs of the end towards which a change goes; of both ends if the values have no order, or
+    /// if the setting was not set.
+    pub fn costs_towards(&self, from: Option<Value>, to: Value) -> Vec<Cost> {
         let Some(Costs { low, high }) = self.costs else { return Vec::new() };
-        let ends = match (from.and_then(number), number(to)) {
+        match (from.and_then(number), number(to)) {
             (Some(from), Some(to)) if to < from => vec![low],
             (Some(_), Some(_)) => vec![high],
             _ => vec![low, high],
-        };
+        }
+    }
+
+    /// The cases that punish a change from one value to another.
+    pub fn counter_cases(&self, from: Option<Value>, to: Value) -> Vec<CounterCase> {
         let mut cases = Vec::new();
-        for end in ends {
+        for end in self.costs_towards(from, to) {
             if let Cost::In(own) = end {
                 cases.extend(own);
             }

@@ -43,6 +43,7 @@ keys! {
     BulkheadCaller = "bulkhead.caller",
     ConnectionsPerReplica = "connections.per_replica",
     ConnectionsPerService = "connections.per_service",
+    ConnectionsQueueTimeout = "connections.queue_timeout",
     DeploymentEviction = "deployment.eviction_seconds",
     MaxSurgePercent = "deployment.max_surge_percent",
     MaxSurgePods = "deployment.max_surge_pods",

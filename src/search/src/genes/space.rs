@@ -53,6 +53,8 @@ pub struct Gene {
     pub(crate) weight: f64,
     /// The switches and choices that must change for it to act.
     pub(crate) needs: Vec<(&'static str, Value)>,
+    /// A further value that it sets in its scopes, whatever its own.
+    along: Option<(&'static str, Value)>,
     /// The scopes of its overrides: [`Gene::scope`], or the parts of it that the gene changes.
     parts: Vec<Scope>,
     /// Positions of its calls among all calls of the scenario; empty for a setting of a service.
@@ -97,6 +99,7 @@ impl Gene {
             self.setting
                 .assignments(value)
                 .chain(off)
+                .chain(self.along)
                 .map(move |(name, value)| (scope.clone(), name, value))
         })
     }
@@ -173,6 +176,7 @@ impl Space {
             reads_only: false,
             weight: 1.0,
             needs: Vec::new(),
+            along: None,
             parts: Vec::new(),
             calls: BTreeSet::new(),
         }
@@ -195,6 +199,7 @@ impl Space {
                 self.genes.push(Gene {
                     weight: 1.0,
                     needs: Vec::new(),
+                    along: None,
                     parts: vec![scope.clone()],
                     scope: Some(scope),
                     setting,
@@ -260,6 +265,7 @@ impl Space {
                 let mut gene = Gene {
                     weight: 1.0,
                     needs: Vec::new(),
+                    along: None,
                     parts: self.parts_of(&scope, &all, &members, reads_only),
                     scope: Some(scope.clone()),
                     setting,
@@ -269,6 +275,9 @@ impl Space {
                     reads_only,
                     calls: members,
                 };
+                if system == Some(System::Haproxy) && setting.is(Key::ConnectionsPerReplica) {
+                    gene.along = self.missing_queue_timeout(&gene.calls);
+                }
                 gene.values = self.values_on_calls(&gene, &scope);
                 // Imported files repeat a value for each service, which then wins over one for all.
                 if gene.values.is_empty()
@@ -283,6 +292,20 @@ impl Space {
                 }
             }
         }
+    }
+
+    /// The users' patience as a queue timeout, if these calls have none. HAProxy would take its connect
+    /// timeout instead, and fail the requests that a stall holds up for longer.
+    fn missing_queue_timeout(&self, calls: &BTreeSet<usize>) -> Option<(&'static str, Value)> {
+        let name = Key::ConnectionsQueueTimeout.name();
+        let tunable = hms_settings::tunable(name)?;
+        let is_unset = |call: &usize| {
+            let scope = self.scope_of(&self.calls[*call]);
+            settings::effective(&self.scenario, &self.baseline, &scope, name)
+                == Some(tunable.default)
+        };
+        let patience = Value::Duration(self.scenario.loads.iter().map(|load| load.deadline).max()?);
+        (calls.iter().all(is_unset) && tunable.admits(patience)).then_some((name, patience))
     }
 
     /// For each timeout, those of some calls whose callees have always responded within it. One

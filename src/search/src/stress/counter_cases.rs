@@ -29,7 +29,7 @@ pub(crate) fn counter_cases(faults: &FaultSpace, space: &Space, changes: &Change
             sites.extend(own.filter(|site| faults.sites.contains(site)).take(SERVICES_MAX));
         }
     }
-    sites.into_iter().flat_map(at_levels).collect()
+    sites.into_iter().flat_map(variants).collect()
 }
 
 /// The site of a case at a service or load. Every candidate runs without faults anyway, and a search
@@ -53,13 +53,14 @@ fn site_of(case: CounterCase, at: usize) -> Option<Site> {
     })
 }
 
-fn at_levels(site: Site) -> Vec<Fault> {
+fn variants(site: Site) -> Vec<Fault> {
     let full = Fault::full(site);
     match site {
         Site::Stall(_) | Site::ReplicaStalls(_) | Site::HostPause => {
             PASSING_LEVELS.map(|duration| Fault { duration, ..full }).to_vec()
         }
         Site::SlowChecks(_) => PASSING_LEVELS.map(|strength| Fault { strength, ..full }).to_vec(),
+        Site::ReplicaErrors(at) => vec![full, Fault::full(Site::ReplicaFailsFast(at))],
         _ => vec![full],
     }
 }

@@ -73,6 +73,7 @@ pub(crate) enum Site {
     SlowStart(usize),
     SlowChecks(usize),
     HostPause,
+    ReplicaFailsFast(usize),
 }
 
 impl Site {
@@ -89,7 +90,8 @@ impl Site {
             | Site::Stall(service)
             | Site::ReplicaStalls(service)
             | Site::SlowStart(service)
-            | Site::SlowChecks(service) => Some(service),
+            | Site::SlowChecks(service)
+            | Site::ReplicaFailsFast(service) => Some(service),
             Site::Surge(_) | Site::HostDown | Site::HostPause => None,
         }
     }
@@ -117,6 +119,7 @@ impl Site {
                 | Site::ReplicaStalls(_)
                 | Site::SlowStart(_)
                 | Site::HostPause
+                | Site::ReplicaFailsFast(_)
         )
     }
 }
@@ -173,7 +176,11 @@ impl FaultSpace {
                 sites.extend([Site::ReplicaStalls(at), Site::SlowStart(at), Site::SlowChecks(at)]);
             }
             if service.replicas > 1 {
-                sites.extend([Site::SlowReplica(at), Site::ReplicaErrors(at)]);
+                sites.extend([
+                    Site::SlowReplica(at),
+                    Site::ReplicaErrors(at),
+                    Site::ReplicaFailsFast(at),
+                ]);
             }
         }
         let utilization = utilization(scenario);
@@ -219,6 +226,7 @@ impl FaultSpace {
             Site::SlowReplica(service)
             | Site::ReplicaErrors(service)
             | Site::ReplicaHangs(service)
+            | Site::ReplicaFailsFast(service)
             | Site::ReplicaDown(service) => {
                 own * without_one(scenario.services[service].replicas as usize)
             }
@@ -327,6 +335,7 @@ impl FaultSpace {
             | Site::Stall(_)
             | Site::ReplicaStalls(_)
             | Site::SlowStart(_)
+            | Site::ReplicaFailsFast(_)
             | Site::HostPause => ("duration (s)", self.duration(fault).as_secs_f64()),
         }
     }
@@ -354,6 +363,7 @@ impl FaultSpace {
                 ("slow_start", Some(("startup", duration_value(self.duration(fault)))))
             }
             Site::SlowChecks(_) => ("slow_check", Some(("delay", format!("{strength}ms").into()))),
+            Site::ReplicaFailsFast(_) => ("errors", None),
             Site::HostPause => ("pause", None),
             Site::ReplicaDown(_) => ("replica_down", None),
             Site::HostDown => ("crash", None),
@@ -369,6 +379,7 @@ impl FaultSpace {
             | Site::SlowChecks(at) => table([service(at)]),
             Site::SlowReplica(at)
             | Site::ReplicaErrors(at)
+            | Site::ReplicaFailsFast(at)
             | Site::ReplicaHangs(at)
             | Site::ReplicaStalls(at)
             | Site::ReplicaDown(at) => table([service(at), ("replica", "random".into())]),
@@ -415,6 +426,9 @@ impl FaultSpace {
                 Site::SlowStart(_) => format!("a replica of {name} crashes and is ready only"),
                 Site::SlowChecks(_) => {
                     format!("the health checks of {name} are {} late", time_text(strength / 1e3))
+                }
+                Site::ReplicaFailsFast(_) => {
+                    format!("a replica of {name} fails all requests at once")
                 }
                 Site::HostPause => "a host pauses".to_owned(),
             };

@@ -9,6 +9,8 @@ const CONNECTIONS: &[&str] = &["connections.enabled"];
 
 const PER_PROXY: &str =
     "Each proxy counts this limit for itself, so check it again when their number changes.";
+const MAXCONN: &str = "Each proxy counts maxconn for itself, so check it again when their number \
+    changes. It needs a `timeout queue` as long as users wait, which `hms export` adds if you have none.";
 const PER_SIDECAR: &str = "Each sidecar and gateway pod counts this limit for itself, also that \
     of the callee, so check it again when the number of pods changes.";
 
@@ -41,7 +43,7 @@ pub(super) static ROWS: &[Setting] = &[
         .main()
         .cures(LIMITS)
         .fields(&[
-            HaproxyServer.at(&["maxconn"], Count).with(|row| row.note(PER_PROXY)),
+            HaproxyServer.at(&["maxconn"], Count).with(|row| row.note(MAXCONN)),
             NginxServer.at(&["max_conns"], Count).with(|row| row.note(PER_PROXY)),
         ]),
     row("connections.queue_timeout", "queue timeout", Callee, Timeouts)

@@ -156,11 +156,11 @@ pub(super) static ROWS: &[Setting] = &[
                 )
                 .with(|row| row.weight(0.5)),
             HaproxyBackend.at(&["retry-on"], Words("500 503")).with(with_redispatch),
-            // An error that is retried also counts against its server, and by default one is enough
-            // to take the server out.
+            // An error that is retried also counts against its server, so errors that all servers
+            // share would take them all out.
             NginxLocation
                 .at(&["next_upstream"], Words("http_500 http_503"))
-                .with(|row| row.goes_with(&[("passive_check.max_fails", Value::Integer(5))])),
+                .with(|row| row.goes_with(&[("passive_check.enabled", OFF)])),
             GrpcMethod
                 .at(&["retryPolicy", "retryableStatusCodes"], Words("UNKNOWN, INTERNAL"))
                 .with(|row| row.goes_with(MORE_ATTEMPTS)),

@@ -3,6 +3,7 @@
 
 use hms_inputs::parameters::number;
 use hms_machine::Seed;
+use hms_settings::Cost;
 use hms_stack::Value;
 use hms_study::outcomes::Stopped;
 use hms_study::units::{percent, time_text};
@@ -33,6 +34,7 @@ pub(crate) fn of_change(
         headroom(space, gene, value),
         (names_scope && adds_attempts(gene.setting)).then(|| attempts(space, winner)).flatten(),
         end_of_range(gene, value),
+        unseen_cost(gene, value),
     ];
     Ok(sentences.into_iter().flatten().collect())
 }
@@ -114,6 +116,14 @@ fn end_of_range(gene: &Gene, value: Value) -> Option<String> {
         (false, false) => "only",
     };
     Some(format!("This is the {end} value that the search offers."))
+}
+
+/// Says so if the search has taken a change for free, so that the user has to judge its cost.
+fn unseen_cost(gene: &Gene, value: Value) -> Option<String> {
+    match gene.setting.costs_towards(gene.baseline, value)[..] {
+        [Cost::Nothing(why)] => Some(format!("The simulation shows no cost of this change. {why}")),
+        _ => None,
+    }
 }
 
 fn cut_calls(space: &Space, gene: &Gene, value: Value) -> Option<String> {
