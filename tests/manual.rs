@@ -151,7 +151,7 @@ fn the_tutorial_for_sres_prints_what_it_shows() {
 
 #[test]
 #[ignore = "long"]
-fn the_tutorial_for_researchers_and_the_readme_print_what_they_show_and_restore_service_sooner() {
+fn the_tutorial_for_researchers_and_the_readme_print_what_they_show_and_the_search_beats_haste() {
     // In one folder, the search runs only once.
     let reader = Reader::new();
     assert!(reader.follow("docs/tutorial-research.md", Blocks::All) > 5);
@@ -161,11 +161,14 @@ fn the_tutorial_for_researchers_and_the_readme_print_what_they_show_and_restore_
     let answer: serde_json::Value = reader.run("hms evolve self-healing --json").parse().unwrap();
     let number = |path: &str| answer.pointer(path).unwrap().as_f64().unwrap();
     let named = ["baseline", "objective", "verdict"].map(|key| answer[key].as_str().unwrap());
-    assert_eq!(named, ["full", "time_to_restore", "confirmed"], "{answer:#}");
+    assert_eq!(named, ["full", "error_rate", "confirmed"], "{answer:#}");
     assert!(number("/improvement/low") >= 0.15, "{answer:#}");
-    assert!(number("/error_rate_improvement/high") > 0.0, "{answer:#}");
     assert!(number("/generations") <= 100.0);
     assert!(answer["changes"].as_array().unwrap().iter().all(|one| one["setting"] != "replicas"));
+    let line = "hms compare self-healing --stack results/self-healing-evolved --stack hasty.toml --seeds 8 --json";
+    let comparison: serde_json::Value = reader.run(line).parse().unwrap();
+    let of_haste = &comparison["setbacks"][0];
+    assert!(of_haste["figure"] == "errors" && of_haste["is_significant"] == true, "{of_haste}");
 }
 
 #[test]

@@ -22,6 +22,7 @@ mod live;
 mod measurements;
 mod metrics;
 mod outages;
+mod passing_faults;
 mod plans;
 mod platforms;
 mod presets;

@@ -90,8 +90,10 @@ fn retries_that_repeat_writes_are_harm_and_so_is_their_removal() {
     let retrying = MANIFESTS.replace("retryOn: connect-failure", "retryOn: 5xx, perTryTimeout: 1s");
     let bench = imported(MANIFESTS);
     let added = review(&bench, &retrying, &["--jobs", "1"], "harm");
-    assert_eq!(added["findings"][0]["harm"], "duplicate_writes");
-    assert_eq!(added["findings"][1]["kind"], "better");
+    // Three attempts of a second also end before a stall does.
+    assert_eq!(added["findings"][0]["sentence"], "More requests fail when web stalls briefly.");
+    assert_eq!(added["findings"][1]["harm"], "duplicate_writes");
+    assert_eq!(added["findings"][2]["kind"], "better");
     assert_eq!(added, review(&bench, &retrying, &["--jobs", "3"], "harm"));
     let without = MANIFESTS.split("    retries").next().unwrap();
     assert_eq!(review(&imported(&retrying), without, &[], "harm")["findings"][0]["harm"], "errors");
@@ -201,13 +203,13 @@ fn an_edit_excuses_only_the_fields_of_its_object_and_topic() {
 #[test]
 fn a_copy_of_a_route_for_some_requests_is_judged_unless_it_sends_them_elsewhere() {
     let copy = "  - match: [{method: {exact: POST}}]\n    route: [{destination: {host: web}}]\n    \
-        timeout: 4s\n    retries: {attempts: 1, retryOn: connect-failure}\n  - route:";
+        timeout: 6s\n    retries: {attempts: 1, retryOn: connect-failure}\n  - route:";
     let bench = imported(MANIFESTS);
     review(&bench, &MANIFESTS.replace("  - route:", copy), &[], "no_harm_found");
     for (old, new) in
         [("host: web", "host: web, subset: v9"), ("method:", "port: 1, method:"), ("POST", "PUT")]
     {
-        let changed = MANIFESTS.replace("  - route:", &copy.replace(old, new)).replace("5s", "6s");
+        let changed = MANIFESTS.replace("  - route:", &copy.replace(old, new)).replace("5s", "7s");
         bench.write("k8s.yaml", &changed);
         let found = bench
             .hms(&[&["review", "my.toml", "--with", "k8s.yaml", "--json"][..], &ONE_FAULT].concat())

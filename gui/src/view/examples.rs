@@ -34,7 +34,7 @@ pub const DETECTION: [&str; 2] = ["time_to_detect", "false_alarms"];
 pub const EXAMPLES: [Example; 5] = [
     Example {
         title: "Self-healing",
-        description: "Hosts crash, hang and pause. Evolve the stack that heals them.",
+        description: "Some faults pass, others need a restart. Evolve the stack for both.",
         name: "self-healing",
         trouble: "catalog",
         objectives: &[],

@@ -40,8 +40,7 @@ fn the_form_states_the_flags_of_the_command() {
     let view = &bench.state().view;
     assert!((1..genes).contains(&view.plan.genes.len()), "{:?}", view.refusal);
     let line = view.drafts.evolve_line(&view.request).unwrap();
-    for part in ["hms evolve self-healing ", "time_to_restore", "time_to_detect", "health", "nsga2"]
-    {
+    for part in ["hms evolve self-healing ", "error_rate", "time_to_detect", "health", "nsga2"] {
         assert!(line.contains(part) && !line.contains("supervisor"), "{line}");
     }
 }
@@ -93,7 +92,7 @@ fn a_point_of_the_front_is_confirmed_without_a_change_and_then_run_and_exported(
 fn three_clicks_evolve_the_self_healing_cluster() {
     let (_folder, mut bench) = self_healing();
     click(&mut bench, "Start optimization");
-    bench.get_by_label_contains("the time to restore service from");
+    bench.get_by_label_contains("the error rate from");
     // It differs from machine to machine.
     bench.state_mut().view.plan.trial_time = None;
     bench.set_size(egui::vec2(1_400.0, 880.0));

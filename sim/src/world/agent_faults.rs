@@ -22,7 +22,7 @@ pub(crate) struct AgentFaults {
     /// Faults that delay or fail calls in front of the replica.
     pub(super) injections: Vec<FaultId>,
     pub(super) loops: Vec<(FaultId, Distribution)>,
-    /// The start-up time, and the delay of checks.
+    /// The least start-up time, and the delay of checks.
     slow_starts: Vec<(FaultId, Duration)>,
     slow_checks: Vec<(FaultId, Duration)>,
     /// Multiplier of work and wait, and share of errors.
@@ -105,7 +105,7 @@ impl AgentFaults {
 
     /// How long a start takes that would take `usual` without any fault.
     pub(super) fn startup(&self, usual: Duration) -> Duration {
-        self.slow_starts.iter().map(|(_, startup)| *startup).max().unwrap_or(usual)
+        self.slow_starts.iter().map(|(_, startup)| *startup).fold(usual, Duration::max)
     }
 
     /// By how much the response to a check is late, if it is.

@@ -23,7 +23,7 @@ use crate::faults::FaultId;
 /// Number of the stack's components.
 pub(crate) const COMPONENTS: usize = Component::ALL.len();
 
-/// In an open load without a latency objective, a shorter wait is no stall, however unusual it is.
+/// In an open load a shorter wait is no stall, unless it misses a latency objective.
 const OPEN_STALL_MIN: Duration = Duration::from_secs(1);
 
 /// A request is delayed beyond this many times the mean latency without faults. Even of a
@@ -493,7 +493,7 @@ impl Recorder {
             now,
             ending == Ending::Succeeded && !is_stalled,
         );
-        let tolerated = record.waits.objective.unwrap_or(OPEN_STALL_MIN);
+        let tolerated = record.waits.objective.unwrap_or(OPEN_STALL_MIN).min(OPEN_STALL_MIN);
         let is_slow = !is_closed && record.waits.count(waited) && latency > tolerated;
         if ending != Ending::Succeeded {
             self.request_log.blame(load, started, blame);

@@ -116,13 +116,15 @@ impl Stalls {
     }
 
     /// A wait is unusually long beyond this: twice the longest without faults, and at least a
-    /// [`BUCKET`] or the latency objective. `None` before any request has succeeded.
+    /// [`BUCKET`] or a shorter latency objective. `None` before any request has succeeded.
     pub fn limit(&self) -> Option<Duration> {
         let sample = self.sample();
         // A small sample has not met the tail yet, so its margin is wider: up to 16 times with a
         // single success.
         let factor = 2 * (1 + (SAMPLE_MIN - 1).checked_div(sample.count)?.isqrt());
-        Some(sample.longest.saturating_mul(factor).max(self.objective.unwrap_or(BUCKET)))
+        Some(
+            sample.longest.saturating_mul(factor).max(self.objective.unwrap_or(BUCKET).min(BUCKET)),
+        )
     }
 
     /// The time that clients have waited beyond the usual latency, for stalled successes and for

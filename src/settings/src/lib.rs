@@ -6,7 +6,6 @@
 //! each real system.
 
 mod component;
-mod counter_case;
 pub mod effects;
 mod key;
 pub mod parameters;
@@ -26,8 +25,8 @@ use hms_stack::overrides::SCENARIO_SETTINGS;
 pub use hms_stack::{Tunable, Value};
 
 pub use component::Group;
-pub use counter_case::{Cost, Costs, CounterCase};
 pub use key::Key;
+pub use row::counter_case::{Cost, Costs, CounterCase};
 pub use row::field::{Encoding, Field, Part};
 pub use row::values::Values;
 pub use row::{Level, Setting};

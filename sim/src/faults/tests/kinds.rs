@@ -35,6 +35,8 @@ fn all_kinds() -> Vec<FaultKind> {
         FaultKind::Errors { share: half, operation: Some(0) },
         FaultKind::Pause,
         FaultKind::Hang,
+        FaultKind::SlowStart { startup: hms_machine::Duration::from_secs(9) },
+        FaultKind::SlowCheck { delay: hms_machine::Duration::from_secs(2) },
         FaultKind::SlowCpu { speed: half },
         FaultKind::SlowDisk { factor: 5.0 },
         FaultKind::SlowNic { delay },

@@ -186,11 +186,17 @@ fn may_mean(address: &Address, server: &Address) -> bool {
 }
 
 /// The replicas of a service; `None` if no span names any. Processes that each serve one request at
-/// a time are the workers of one replica if they share host and port.
+/// a time are the workers of one replica if they name no pod, and share a host and their only port.
 pub(super) fn replicas(visits: &[Visit], concurrency: &Concurrency) -> Option<u32> {
     let named = running(visits, |visit| visit.instance.replica.into())?;
     let address = |visit: &Visit| u32::from(visit.instance.host) << 16 | u32::from(visit.port);
-    let may_be_workers = concurrency.processes == Some(named) && concurrency.most_in_one == 1;
+    let mut addresses = BTreeMap::new();
+    let may_be_worker = |visit: &Visit| {
+        let has_pod = visit.instance.replica != visit.instance.process;
+        !has_pod
+            && *addresses.entry(visit.instance.process).or_insert(address(visit)) == address(visit)
+    };
+    let may_be_workers = concurrency.most_in_one == 1 && visits.iter().all(may_be_worker);
     let are_replicas = |count: &u32| may_be_workers && *count > 1 && named.is_multiple_of(*count);
     Some(running(visits, address).filter(are_replicas).unwrap_or(named))
 }

@@ -156,7 +156,10 @@ fn set_worker_processes(plan: &mut Plan<'_>, model: &Model, notes: &mut Notes) {
     let mut found = Vec::new();
     for (service, plan) in model.services.iter().zip(&mut plan.services) {
         let Some(workers) = service.concurrency.worker_processes(plan.replicas) else { continue };
-        if plan.calm.is_some_and(|calm| workers >= calm.fewest_possible_workers()) {
+        // Otherwise the processes may be replicas that an autoscaler had added.
+        if service.replicas == Some(plan.replicas)
+            && plan.calm.is_some_and(|calm| workers >= calm.fewest_possible_workers())
+        {
             let all = workers * plan.replicas;
             let source = format!("inferred: {all} processes, each with one request at a time");
             plan.ranges.workers = Range::new([workers; 2], source);

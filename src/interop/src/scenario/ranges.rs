@@ -8,9 +8,9 @@ use hms_scenario::model::{Queue, Scenario};
 
 use super::allowances::Allowances;
 use super::join::Joined;
-use super::plan::{Plan, ServicePlan};
+use super::plan::{LATENCY, Plan, ServicePlan};
 use super::text::Toml;
-use super::work::most_constant;
+use super::work::{mean_of, most_constant};
 use crate::model::{Bins, Model, QUOTA_PERIOD, Role, Service};
 
 /// At the busy end, workers are at most this busy, queueing is at most this share of the latency,
@@ -49,6 +49,8 @@ const WORK_SHARE_MAX: f64 = 0.7;
 /// The most work adds at most this share to the mean latency by the requests that are faster, and
 /// as much by the queueing for which it leaves no time.
 const WORK_EXCESS_MAX: f64 = 0.01;
+/// It leaves some of the waits, which are written as rounded fits.
+const WAIT_SHARE_MAX: f64 = 0.9;
 /// Without traced throttling, a CPU quota is enough for so many standard deviations more requests.
 const QUOTA_HEADROOM: f64 = 2.5;
 
@@ -168,8 +170,11 @@ fn widen_unlimited_work(service: &Service, plan: &mut ServicePlan<'_>, calm: &Qu
     let Ranges { work, workers, .. } = &mut plan.ranges;
     let held = calm.utilization(workers.low) * f64::from(workers.low) / calm.rate;
     let queueing = 1e9 * ((1.0 - WORK_EXCESS_MAX) * calm.latency - held).max(0.0);
+    // The wait of the queue includes bursts, from which no work can come.
+    let wait = (1e9 * calm.wait).min(mean_of(service, |own| own) - work.low - 2.0 * LATENCY);
     let high = (most_constant(service, 1e9 * calm.latency, WORK_EXCESS_MAX) - queueing)
         .min(service.time_inside)
+        .min(work.low + WAIT_SHARE_MAX * wait)
         .min(1e9 * CPU_BUSY_MAX / calm.rate);
     if high > work.low {
         *work = Range::new([work.low, high], "assumed: up to the own time of its spans");
@@ -214,7 +219,9 @@ fn widen_workers(model: &Model, service: &Service, plan: &mut ServicePlan<'_>, c
     let usual = if is_sized { SIZED_WORKERS_MIN } else { DEFAULT_WORKERS_MIN };
     // A database has no spans, and serves a pool of connections.
     let seen = match service.role {
-        Role::Server => service.concurrency.fewest_workers(plan.replicas),
+        Role::Server => {
+            service.concurrency.fewest_workers(plan.replicas.max(service.replicas.unwrap_or(1)))
+        }
         Role::Client | Role::Untraced => usual,
     };
     let low = busiest

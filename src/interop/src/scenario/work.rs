@@ -70,7 +70,7 @@ pub(super) fn most_constant(service: &Service, limit: f64, excess: f64) -> f64 {
 }
 
 /// The mean of a function of the own time, over all requests.
-fn mean_of(service: &Service, function: impl Fn(f64) -> f64) -> f64 {
+pub(super) fn mean_of(service: &Service, function: impl Fn(f64) -> f64) -> f64 {
     let operations = service.operations.iter();
     let sums = operations.map(|it| it.requests as f64 * Bins(it.own_time.0.map(&function)).mean());
     sums.sum::<f64>() / service.figures.requests as f64

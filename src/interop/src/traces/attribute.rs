@@ -19,7 +19,8 @@ use crate::label::{is_among, path_without_ids};
 pub(super) const STATED_PEER: u8 = 5;
 /// The rank of a host in the cluster.
 const HOST_PEER: u8 = 4;
-/// The ranks of `service.instance.id` and of a host's name among the names of an instance.
+/// The ranks of a pod, of `service.instance.id` and of a host among the names of an instance.
+pub(super) const POD_NAME: u8 = 4;
 pub(super) const PROCESS: u8 = 3;
 const HOST: u8 = 2;
 
@@ -79,7 +80,7 @@ impl Attribute {
                 Attribute::Environment
             }
             "service.namespace" => Attribute::ServiceNamespace,
-            "k8s.pod.name" => Attribute::Instance { rank: 4 },
+            "k8s.pod.name" => Attribute::Instance { rank: POD_NAME },
             "service.instance.id" => Attribute::Instance { rank: PROCESS },
             "host.name" | "hostname" => Attribute::Instance { rank: HOST },
             "ip" => Attribute::Instance { rank: 1 },

@@ -12,7 +12,7 @@
 use std::cell::Cell;
 use std::io::BufRead;
 
-use super::attribute::{Attribute, Draft, PROCESS, STATED_PEER};
+use super::attribute::{Attribute, Draft, POD_NAME, PROCESS, STATED_PEER};
 use super::span::{NAME_LENGTH_MAX, Spans, parse_id, parse_span_id};
 use super::{Flaw, Format, Input};
 use crate::error::BadInput;
@@ -22,7 +22,8 @@ const TRACE: &[&str] = &["traceid"];
 const ID: &[&str] = &["spanid", "id"];
 const PARENT: &[&str] = &["parentspanid", "parentid", "parentspan", "parent"];
 const SERVICE: &[&str] = &["servicename", "service", "resourceservicename", "processservicename"];
-const POD: &[&str] = &["podname", "k8spodname", "pod", "serviceinstanceid", "instance", "hostname"];
+const POD: &[&str] = &["podname", "k8spodname", "pod"];
+const INSTANCE: &[&str] = &["serviceinstanceid", "instance", "hostname"];
 const NAME: &[&str] = &["operationname", "spanname", "operation", "name"];
 const ERROR: &[&str] = &["error", "haserror", "iserror"];
 const START: &[&str] = &["starttimeunix", "starttime", "start", "timestamp"];
@@ -143,7 +144,7 @@ impl SpanTable {
                        start_time and duration_us (or _ns, _ms)";
             Flaw::new(format!("the table has no column for {what}"), fix).at(file, None)
         };
-        let (service, pod) = (header.find(SERVICE), header.find(POD));
+        let (service, pod) = (header.find(SERVICE), header.find(POD).or(header.find(INSTANCE)));
         if service.is_none() && pod.is_none() {
             return Err(missing("the service"));
         }
@@ -174,7 +175,9 @@ impl SpanTable {
             start: header.find_time(START).ok_or_else(|| missing("the start"))?,
             length,
         };
-        if let Some(column) = header.find(&["serviceinstanceid"]).filter(|own| Some(*own) == pod) {
+        if let Some(column) = header.find(POD) {
+            table.attributes.push((Attribute::Instance { rank: POD_NAME }, column));
+        } else if let Some(column) = header.find(&["serviceinstanceid"]) {
             table.attributes.push((Attribute::Instance { rank: PROCESS }, column));
         }
         for column in table.unused_columns() {

@@ -32,7 +32,7 @@ use hms_inputs::shell::quoted;
 pub use hms_interop::source::Place;
 use hms_machine::format::counted;
 use hms_study::cache::Cache;
-use hms_study::outcomes::{Examination, Grid, Reach, Table};
+use hms_study::outcomes::{Examination, Grid, Reach, Table, note_on_missing_episodes};
 pub use hms_study::outcomes::{Fault, Figure};
 use hms_study::trials::Step;
 
@@ -192,6 +192,7 @@ pub fn review(
         not_judged,
         cells,
         services_left_out,
+        missing_episodes: note_on_missing_episodes(model.stated_scenario()),
         trials,
     })
 }

@@ -77,8 +77,10 @@ impl Review {
                 counted(count, "service")
             ),
         };
+        let missing =
+            self.missing_episodes.as_ref().map_or_else(String::new, |note| format!("{note}\n"));
         format!(
-            "Users' error rate in % over a run with one fault{marks}.{size}{left_out}\nWhole system: {}.",
+            "{missing}Users' error rate in % over a run with one fault{marks}.{size}{left_out}\nWhole system: {}.",
             whole.join("; ")
         )
     }

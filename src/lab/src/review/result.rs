@@ -27,6 +27,9 @@ pub struct Review {
     pub cells: Vec<Cell>,
     /// The services at which no fault was tried, since the change cannot reach them or many are nearer.
     pub services_left_out: usize,
+    /// Says so if the model lacks kinds of episode that could show harm.
+    #[serde(skip)]
+    pub(super) missing_episodes: Option<String>,
     /// The runs that were simulated.
     pub trials: usize,
 }

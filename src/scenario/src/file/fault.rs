@@ -376,7 +376,7 @@ fault_kinds! {
     /// Replicas that start during this fault take longer, as with a cold cache. Running ones are not
     /// affected.
     SlowStart = "slow_start" {
-        /// Their start-up time, in place of the service's.
+        /// Their least start-up time.
         #[serde(default = "defaults::slow_start")]
         startup: Time,
     }

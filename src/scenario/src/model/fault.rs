@@ -232,7 +232,7 @@ pub enum FaultKind {
     },
     /// Processes that start meanwhile take longer.
     SlowStart {
-        /// Their start-up time.
+        /// Their least start-up time.
         startup: Duration,
     },
     /// Probes and health checks get their response late.

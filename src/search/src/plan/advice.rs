@@ -1,8 +1,9 @@
 //! What a user must know about a plan, and what to change if it gains nothing.
 
 use hms_machine::protocol::Obstacle;
-use hms_scenario::model::{EpisodeKind, Scenario, Service};
+use hms_scenario::model::Service;
 use hms_settings::{Key, System};
+use hms_study::outcomes::note_on_missing_episodes;
 
 use super::SearchPlan;
 use crate::goals::figures::Figures;
@@ -160,19 +161,4 @@ impl SearchPlan {
              errors = 0.5\ntarget = {{ service = {service}, replica = \"random\" }}"
         )
     }
-}
-
-/// Says so if a model has episodes but none that passes by itself, like the imports of earlier releases.
-fn note_on_missing_episodes(scenario: &Scenario) -> Option<String> {
-    let episodes = scenario.episodes.as_ref()?;
-    if EpisodeKind::PASSING.into_iter().any(|kind| episodes.rate(kind) > 0.0) {
-        return None;
-    }
-    let kinds = EpisodeKind::PASSING.into_iter().chain([EpisodeKind::FailFast]);
-    let lines = Vec::from_iter(kinds.map(|kind| format!("`{} = 1`", kind.name())));
-    Some(format!(
-        "The model lacks the episodes of faults that pass by themselves, so short timeouts and \
-         hasty probes can look free. Import again, or list these in [episodes] with the other kinds: {}.",
-        lines.join(", ")
-    ))
 }

@@ -60,6 +60,12 @@ fn variants(site: Site) -> Vec<Fault> {
             PASSING_LEVELS.map(|duration| Fault { duration, ..full }).to_vec()
         }
         Site::SlowChecks(_) => PASSING_LEVELS.map(|strength| Fault { strength, ..full }).to_vec(),
+        // No factor of the budget makes a quick service slow enough for a timeout.
+        Site::Slow(at) => {
+            let delays =
+                PASSING_LEVELS.map(|strength| Fault { site: Site::Delay(at), strength, ..full });
+            [full].into_iter().chain(delays).collect()
+        }
         Site::ReplicaErrors(at) => vec![full, Fault::full(Site::ReplicaFailsFast(at))],
         _ => vec![full],
     }

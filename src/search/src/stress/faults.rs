@@ -342,14 +342,14 @@ impl FaultSpace {
 
     fn rules(&self, fault: Fault) -> Vec<Value> {
         let Site::SlowStart(service) = fault.site else {
-            return vec![self.rule(fault, self.duration(fault))];
+            return vec![self.rule(fault, Some(self.duration(fault)))];
         };
         // Every further start is as slow, so a stack that gives one up gains nothing by it.
         let crash = Fault::full(Site::ReplicaDown(service));
-        vec![self.rule(fault, self.budget.duration), self.rule(crash, Duration::from_millis(1))]
+        vec![self.rule(fault, None), self.rule(crash, Some(Duration::from_millis(1)))]
     }
 
-    fn rule(&self, fault: Fault, length: Duration) -> Value {
+    fn rule(&self, fault: Fault, length: Option<Duration>) -> Value {
         let (_, strength) = self.strength(fault);
         let (kind, parameter) = match fault.site {
             Site::Slow(_) | Site::SlowReplica(_) => {
@@ -389,10 +389,10 @@ impl FaultSpace {
         let common = [
             ("kind", kind.into()),
             ("at", duration_value(self.start())),
-            ("for", duration_value(length)),
             ("target", target.into()),
         ];
-        table(common.into_iter().chain(parameter)).into()
+        let length = length.map(|length| ("for", duration_value(length)));
+        table(common.into_iter().chain(length).chain(parameter)).into()
     }
 
     /// The faults as a clause: `orders-db is 2.3 times slower for 6 s`.
@@ -423,7 +423,7 @@ impl FaultSpace {
                 Site::HostDown => "a host crashes and reboots".to_owned(),
                 Site::Stall(_) => format!("{name} stalls"),
                 Site::ReplicaStalls(_) => format!("a replica of {name} stalls"),
-                Site::SlowStart(_) => format!("a replica of {name} crashes and is ready only"),
+                Site::SlowStart(_) => format!("a replica of {name} crashes and is not ready"),
                 Site::SlowChecks(_) => {
                     format!("the health checks of {name} are {} late", time_text(strength / 1e3))
                 }
@@ -432,8 +432,7 @@ impl FaultSpace {
                 }
                 Site::HostPause => "a host pauses".to_owned(),
             };
-            let restarts =
-                matches!(fault.site, Site::ReplicaDown(_) | Site::HostDown | Site::SlowStart(_));
+            let restarts = matches!(fault.site, Site::ReplicaDown(_) | Site::HostDown);
             let link = if restarts { "after" } else { "for" };
             format!("{what} {link} {}", time_text(self.duration(*fault).as_secs_f64()))
         };

@@ -1,5 +1,6 @@
 //! A row of the table, and how it is declared.
 
+pub(crate) mod counter_case;
 pub(crate) mod field;
 pub(crate) mod values;
 

@@ -201,6 +201,21 @@ fn sets(model: &Inputs, fault: Fault, least: Duration) -> Sets {
     sets
 }
 
+/// Says so if a model has episodes but none that passes by itself, like the imports of earlier releases.
+pub fn note_on_missing_episodes(scenario: &Scenario) -> Option<String> {
+    let episodes = scenario.episodes.as_ref()?;
+    if EpisodeKind::PASSING.into_iter().any(|kind| episodes.rate(kind) > 0.0) {
+        return None;
+    }
+    let kinds = EpisodeKind::PASSING.into_iter().chain([EpisodeKind::FailFast]);
+    let lines = Vec::from_iter(kinds.map(|kind| format!("`{} = 1`", kind.name())));
+    Some(format!(
+        "The model lacks the episodes of faults that pass by themselves, so short timeouts and \
+         hasty probes can look free. Import again, or list these in [episodes] with the other kinds: {}.",
+        lines.join(", ")
+    ))
+}
+
 /// The column of an episode, and its service unless it concerns the whole system.
 pub(super) fn key_of(episode: &Episode) -> (Fault, Option<ServiceId>) {
     (Fault::Episode(episode.kind), episode.service.filter(|_| episode.kind != EpisodeKind::Pair))

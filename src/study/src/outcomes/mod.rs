@@ -31,7 +31,7 @@ mod table;
 
 pub use cases::{Cases, Judged, Setback};
 pub use examination::{Examination, Suspicion, Test};
-pub use grid::{Fault, Grid, GridError, Side, Site, ranked};
+pub use grid::{Fault, Grid, GridError, Side, Site, note_on_missing_episodes, ranked};
 pub use judgement::{Figure, Impact, Occasion, Paired, Rise, Severity};
 pub use reach::{Reach, Touch};
 pub use reading::{FALLBACK_PRICE, Reading};

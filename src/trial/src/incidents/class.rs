@@ -65,9 +65,7 @@ impl FaultClass {
             FaultKind::SlowCpu { .. }
             | FaultKind::SlowDisk { .. }
             | FaultKind::Regression { .. }
-            | FaultKind::Delay { .. }
-            | FaultKind::SlowStart { .. }
-            | FaultKind::SlowCheck { .. } => Self::Slowdown,
+            | FaultKind::Delay { .. } => Self::Slowdown,
             FaultKind::Surge { .. } | FaultKind::Herd { .. } => Self::Surge,
             FaultKind::Gray { .. } | FaultKind::Outage { .. } | FaultKind::Errors { .. } => {
                 Self::Errors
@@ -78,7 +76,9 @@ impl FaultClass {
             | FaultKind::ClockDrift { .. }
             | FaultKind::ClockStrobe { .. }
             | FaultKind::Stack(_)
-            | FaultKind::Change(_) => Self::Other,
+            | FaultKind::Change(_)
+            | FaultKind::SlowStart { .. }
+            | FaultKind::SlowCheck { .. } => Self::Other,
         }
     }
 

@@ -49,7 +49,8 @@ impl Incident {
     /// where something was left, or the fault was never detected. `None`: there was nothing to
     /// detect, or the fault itself lasts beyond the run.
     pub fn recovery_or_worst(&self, run: Duration) -> Option<Duration> {
-        let counts = self.calls_for_notice() && self.end.is_some();
+        let is_noticed_hang = self.restoration.kind == FaultClass::Hang && self.detected.is_some();
+        let counts = (self.calls_for_notice() || is_noticed_hang) && self.end.is_some();
         counts.then(|| self.recovery_time().filter(|_| self.detected.is_some()).unwrap_or(run))
     }
 

@@ -114,7 +114,7 @@ fn an_unknown_key_is_reported_with_the_nearest() {
     18 | replcias = 2
        | ^^^^^^^^
        = at: service[2].replcias
-       = expected: one of `abandoned`, `autoscaler`, `bursts`, `cache`, `call`, `cpu_limit`, `default_answer`, `error_status`, `errors`, `external`, `fan_out`, `fencing`, `fixed`, `health`, `journal`, `lease`, `look_aside`, `max_connection_age`, `memory`, `name`, `needs`, `nodes`, `operation`, `protocol`, `queue`, `readiness_needs`, `replicas`, `reply`, `request`, `startup`, `traced`, `wait`, `work`, `workers`
+       = expected: one of `abandoned`, `autoscaler`, `bursts`, `cache`, `call`, `cpu_limit`, `default_answer`, `error_status`, `errors`, `external`, `fan_out`, `fencing`, `fixed`, `health`, `journal`, `lease`, `look_aside`, `max_connection_age`, `memory`, `name`, `needs`, `nodes`, `operation`, `protocol`, `queue`, `readiness_needs`, `replicas`, `reply`, `request`, `slowest_check`, `slowest_start`, `startup`, `traced`, `wait`, `work`, `workers`
        = help: did you mean `replicas`?
 
     test.toml: 1 error
@@ -161,7 +161,7 @@ fn an_unknown_kind_is_reported_with_the_nearest() {
     17 | kind = "slowcpu"
        |        ^^^^^^^^^
        = at: fault[0].kind
-       = expected: one of `crash`, `agent_crash`, `replica_down`, `crash_loop`, `pause`, `hang`, `slow_cpu`, `slow_disk`, `slow_nic`, `latency`, `loss`, `duplicate`, `reorder`, `corrupt`, `clog`, `throttle`, `partition`, `clock_step`, `clock_drift`, `clock_strobe`, `monitor_late`, `monitor_blind`, `metrics_lost`, `supervisor_dead`, `alert_storm`, `elections_stuck`, `disk_stall`, `disk_full`, `disk_errors`, `bit_flips`, `misdirected`, `memory_leak`, `handle_leak`, `surge`, `herd`, `regression`, `poison`, `push`, `store_cut_off`, `gray`, `outage`, `delay`, `errors`
+       = expected: one of `crash`, `agent_crash`, `replica_down`, `crash_loop`, `pause`, `hang`, `slow_cpu`, `slow_disk`, `slow_nic`, `latency`, `loss`, `duplicate`, `reorder`, `corrupt`, `clog`, `throttle`, `partition`, `clock_step`, `clock_drift`, `clock_strobe`, `monitor_late`, `monitor_blind`, `metrics_lost`, `supervisor_dead`, `alert_storm`, `elections_stuck`, `disk_stall`, `disk_full`, `disk_errors`, `bit_flips`, `misdirected`, `memory_leak`, `handle_leak`, `surge`, `herd`, `regression`, `poison`, `push`, `store_cut_off`, `gray`, `outage`, `delay`, `errors`, `slow_start`, `slow_check`
        = help: did you mean `slow_cpu`?
 
     test.toml: 1 error

@@ -41,9 +41,9 @@ fn the_range_of_workers_begins_at_a_busy_pool_or_just_below() {
 }
 
 #[test]
-fn an_idle_service_has_at_least_a_small_default_pool() {
+fn an_idle_service_may_have_a_single_worker() {
     let web = service(&measured(&[(20, PAGE)]), &SystemSettings::default(), 1.0);
-    assert_eq!(web["workers"].to_string(), "[8, 100]");
+    assert_eq!(web["workers"].to_string(), "[1, 100]");
 }
 
 #[test]

@@ -340,7 +340,7 @@ fn slow_start(scenario: &Scenario, service: ServiceId, start: Instant, seconds: 
         rule("crash", FaultKind::ReplicaDown, Target::RandomReplica(service), start, Some(CRASH)),
     ];
     let name = &scenario.services[service.index()].name;
-    let text = format!("a replica of {name} crashes and needs {seconds} s to start");
+    let text = format!("a replica of {name} crashes and needs at least {seconds} s to start");
     let end = start.saturating_add(CRASH + startup);
     Episode { kind: EpisodeKind::SlowStart, service: Some(service), text, start, end, faults }
 }
