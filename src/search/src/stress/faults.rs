@@ -154,6 +154,8 @@ pub(crate) struct FaultSpace {
     file: Table,
     /// For each service, the share of its capacity that the load needs.
     utilization: Vec<f64>,
+    /// The longest time from the crash of a host until it begins to boot.
+    host_down: Duration,
 }
 
 impl FaultSpace {
@@ -184,8 +186,19 @@ impl FaultSpace {
             }
         }
         let utilization = utilization(scenario);
-        let mut space =
-            FaultSpace { budget, sites: Vec::new(), original: inputs.clone(), file, utilization };
+        // The boot counts as a part of the fault. An outage that lasted into the end of the run would
+        // look like a collapse.
+        let boot = scenario.cluster.hosts.iter().map(|host| host.boot.mean()).fold(0.0, f64::max);
+        let before_boot = budget.duration.saturating_sub(Duration::from_nanos_f64(boot));
+        let host_down = before_boot.max(budget.duration / u64::from(LEVELS));
+        let mut space = FaultSpace {
+            budget,
+            sites: Vec::new(),
+            original: inputs.clone(),
+            file,
+            utilization,
+            host_down,
+        };
         sites.sort_by(|one, other| space.pressure(*other).total_cmp(&space.pressure(*one)));
         space.sites = sites;
         space
@@ -201,7 +214,7 @@ impl FaultSpace {
         // The usual time has room for a quick restart.
         let restart = Duration::from_secs((restart / 1e9) as u64).saturating_sub(QUICK_RESTART);
         let length = self.start() + self.budget.duration + restart + time;
-        let mut changed = self.clone();
+        let mut changed = FaultSpace { host_down: self.budget.duration, ..self.clone() };
         let run = changed.file.entry("run").or_insert_with(|| Value::Table(Table::new()));
         let run = run.as_table_mut().expect("the scenario was parsed before");
         run.insert("duration".to_owned(), duration_value(length));
@@ -291,6 +304,7 @@ impl FaultSpace {
                 (0..scenario.services.len()).map(startup).fold(patience, Duration::max)
             }
             Site::SlowStart(at) => scenario.slowest_start(ServiceId::from_index(at)),
+            Site::HostDown => return self.host_down,
             _ => return self.budget.duration,
         };
         bound.mul_f64(PASSING_SHARE).min(self.budget.duration)
