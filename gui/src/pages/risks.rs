@@ -21,7 +21,7 @@ use crate::widgets::card::{
 /// Between two cells.
 const SPACE: f32 = 4.0;
 /// Of the row of headings.
-const HEADING_HEIGHT: f32 = 22.0;
+const HEADING_HEIGHT: f32 = 32.0;
 /// From this error rate on, a cell has its full color.
 const FULL_RATE: f64 = 0.3;
 
@@ -197,14 +197,15 @@ fn matrix_ui(ui: &mut Ui, review: &Review, selected: usize) -> Option<usize> {
     let headings_ui = |ui: &mut Ui, faults: &[Fault]| {
         let (_, row) = ui.allocate_space(vec2(width, HEADING_HEIGHT));
         for (column, fault) in faults.iter().enumerate() {
-            let at = slot(row, column).center_bottom();
-            ui.painter().text(
-                at,
-                Align2::CENTER_BOTTOM,
-                fault.title(),
-                bold(Size::Small),
-                Colors::of(ui).weak,
-            );
+            let mut at = slot(row, column).center_bottom();
+            // A column is as wide as one word.
+            for word in fault.title().rsplit(' ') {
+                let color = Colors::of(ui).weak;
+                at.y = ui
+                    .painter()
+                    .text(at, Align2::CENTER_BOTTOM, word, bold(Size::Small), color)
+                    .top();
+            }
         }
     };
     let mut clicked = None;

@@ -11,6 +11,8 @@ use hms_trial::settings::replaces_pods;
 
 /// Memory has no price in any objective, so a limit rises at most by this factor.
 const MEMORY_FACTOR_MAX: f64 = 4.0;
+/// The default `failureThreshold` of Kubernetes.
+const FAILURE_THRESHOLD: f64 = 3.0;
 
 /// A service under the baseline.
 pub(super) struct Workload<'a> {
@@ -69,6 +71,12 @@ impl<'a> Workload<'a> {
                     && probes
                         .time_to_start()
                         .is_some_and(|time| time < self.scenario.slow_startup(self.id))
+            }
+            // An owner who tolerates more missed probes than by default has seen healthy pods miss them.
+            Some(Key::ReadinessFailureThreshold | Key::LivenessFailureThreshold)
+                if self.scenario.is_family() && old > FAILURE_THRESHOLD && new < old =>
+            {
+                false
             }
             Some(Key::ReadinessDependencies) => {
                 probes.readiness && new < old && !self.service.readiness_needs.is_empty()

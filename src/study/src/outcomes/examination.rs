@@ -166,7 +166,9 @@ impl<'g, 'a> Examination<'g, 'a> {
                 Test::Small
             } else if tests < TESTS {
                 tests += 1;
-                self.test(self.sides, suspicion, worse.is_empty())?
+                // Short stalls show nothing, so that the first look seldom settles one.
+                let is_stall = self.grid.sites[suspicion.site].fault == SERVICE_STALL;
+                self.test(self.sides, suspicion, worse.is_empty() || is_stall)?
             } else if rank < SUSPICIONS_MAX {
                 self.settle(suspicion)?
             } else {

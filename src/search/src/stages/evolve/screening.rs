@@ -14,6 +14,9 @@ use crate::rating::trials::{BASELINE, Case, Trials};
 
 /// The episodes of the first and of the second round, for each unit of the settings' `scale`.
 const EPISODES: [usize; 2] = [2, 5];
+/// With no more possible changes than a generation has children, each runs all episodes. A change
+/// that is dismissed gets no second chance, and the trials would be left over.
+const CHANGES_FEW: usize = 16;
 /// Added to the leader's loss in an episode, since a child can do harm where nothing fails.
 const LOSS_MIN: f64 = 0.02;
 
@@ -43,7 +46,12 @@ impl Search<'_> {
     ) -> Result<Vec<Changes>, Stopped> {
         let leader = self.population[0].changes.clone();
         let episodes = self.episodes(trials, &leader);
-        let [few, more] = EPISODES.map(|count| count * self.plan.seeds.scale);
+        let changes: usize = self.space.genes.iter().map(|gene| gene.values.len()).sum();
+        let [few, more] = if changes <= CHANGES_FEW {
+            [episodes.len(); 2]
+        } else {
+            EPISODES.map(|count| count * self.plan.seeds.scale)
+        };
         let first = self.round(trials, &episodes, offspring, few)?;
         if let Some(guided) = self.strategy.guided() {
             for one in first.iter().filter(|one| one.lead <= 0.0) {
