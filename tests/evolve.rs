@@ -246,7 +246,7 @@ fn a_campaign_tunes_single_calls_and_its_folder_alone_gives_a_point_and_an_expor
 
 #[test]
 #[ignore = "long"]
-fn the_quickstart_campaign_confirms_a_gain_with_few_changes() {
+fn the_quickstart_campaign_drops_the_hasty_probe_that_its_own_faults_reward() {
     let folder = tempfile::tempdir().unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_hms"));
     let found = json(
@@ -256,8 +256,10 @@ fn the_quickstart_campaign_confirms_a_gain_with_few_changes() {
             .output()
             .unwrap(),
     );
-    assert_eq!(found["answer"]["verdict"], "confirmed");
-    assert!(found["recommended"]["changes"].as_array().unwrap().len() <= 4);
+    let dropped = &found["answer"]["dropped"][0];
+    assert!(dropped["changes"].to_string().contains("liveness probe period"), "{dropped}");
+    assert!(dropped["setback"]["condition"].to_string().contains("health checks"), "{dropped}");
+    assert!(!found["answer"]["changes"].to_string().contains("probe_every"), "{found}");
 }
 
 #[test]

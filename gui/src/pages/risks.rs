@@ -187,7 +187,7 @@ fn matrix_ui(ui: &mut Ui, review: &Review, selected: usize) -> Option<usize> {
     let names = (0.2 * width).min(190.0);
     let pitch = (width - names + SPACE) / columns.len().max(whole.len()) as f32;
     let free = ui.available_height() - 2.0 * (HEADING_HEIGHT + SPACE);
-    let height = (free / (rows.len() + 1) as f32 - SPACE).floor().clamp(24.0, 60.0);
+    let height = (free / (rows.len() + 1) as f32 - SPACE).floor().clamp(32.0, 60.0);
     let slot = |row: Rect, column: usize| {
         Rect::from_min_size(
             row.min + vec2(names + pitch * column as f32, 0.0),
@@ -251,8 +251,9 @@ fn cell_ui(ui: &mut Ui, rect: Rect, cell: &Cell, is_selected: bool) -> bool {
     let size = if rect.width() < 105.0 { Size::Small } else { Size::Body };
     let font = if cell.differs || cell.is_harmed { bold(size) } else { regular(size) };
     let text = format!("{} %{}", cell.text(), if cell.is_long { "*" } else { "" });
+    let text = if matches!(size, Size::Small) { text.replace("→ ", "→\n") } else { text };
     let patch = Button::new(RichText::new(text).font(font).color(colors.text))
-        .truncate()
+        .wrap_mode(egui::TextWrapMode::Extend)
         .fill(colors.ground.lerp_to_gamma(color, share))
         .stroke(if is_selected { Stroke::new(1.5, colors.text) } else { Stroke::NONE });
     let cases = hms_machine::format::counted(cell.cases, "case");

@@ -144,7 +144,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
                     .map(|figure| figure.name)
                     .collect(),
             )?;
-            next("hms evolve quickstart", json);
+            next("hms evolve self-healing", json);
             Ok(())
         }
     }
