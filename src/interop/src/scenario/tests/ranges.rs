@@ -42,8 +42,10 @@ fn the_range_of_workers_begins_at_a_busy_pool_or_just_below() {
 
 #[test]
 fn an_idle_service_may_have_a_single_worker() {
-    let web = service(&measured(&[(20, PAGE)]), &SystemSettings::default(), 1.0);
-    assert_eq!(web["workers"].to_string(), "[1, 100]");
+    for (trace, workers) in [("1 - web page server 0 5", "[1, 100]"), (PAGE, "[2, 100]")] {
+        let web = service(&measured(&[(20, trace)]), &SystemSettings::default(), 1.0);
+        assert_eq!(web["workers"].to_string(), workers);
+    }
 }
 
 #[test]
