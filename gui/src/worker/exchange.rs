@@ -68,6 +68,7 @@ pub fn export(desk: &Desk, request: ExportRequest) {
     let options = export::Options {
         system: request.system,
         patch: request.files.clone(),
+        from_repository: true,
         namespaces: Vec::new(),
         out: None,
         force: false,

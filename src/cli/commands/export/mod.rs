@@ -104,6 +104,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if let Some(system) = *to {
         let (patch, out) = (patch.clone(), out.clone());
         let options = Options {
+            from_repository: false,
             namespaces: namespace.clone(),
             system,
             patch,

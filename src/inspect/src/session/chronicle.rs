@@ -52,6 +52,9 @@ pub struct Chronicle {
     pub hash: String,
     /// Events dispatched.
     pub events: u64,
+    /// The mechanism behind its outages, in a sentence. A stored run has none.
+    pub why: Option<String>,
+    tables: Tables,
 }
 
 /// A column of the series.
@@ -110,6 +113,10 @@ pub struct Episode {
     pub outage_seconds: Option<f64>,
     /// Time to restore service, seconds; none if the run was stored before this was measured.
     pub restore_seconds: Option<f64>,
+    /// Its parts: detecting, deciding and starting.
+    pub restore_parts: [f64; 3],
+    /// From its first effect to its first detection, seconds, even if no objective counts it.
+    pub time_to_detect: Option<f64>,
     /// Whether the run ended before service was restored.
     pub is_censored: bool,
     /// Requests of clients that failed, got a fallback response or stalled because of it.
@@ -143,6 +150,7 @@ impl Chronicle {
         let table = |table| frame(table, inputs, &outcome);
         let tables = Tables { incidents: table(Table::Incidents), series: table(Table::Series) };
         let picture = plots::Run::of(inputs, &outcome);
+        let why = outcome.diagnosis(inputs.scenario()).map(|diagnosis| diagnosis.sentence);
         let schedule = Arc::clone(&outcome.schedule);
         let rest = Rest {
             picture,
@@ -157,7 +165,7 @@ impl Chronicle {
             traffic.end_interval();
             Arc::from(traffic)
         });
-        Chronicle { traffic, ..Chronicle::new(inputs, schedule, &tables, rest) }
+        Chronicle { traffic, why, ..Chronicle::new(inputs, schedule, &tables, rest) }
     }
 
     /// Reads it from the folder of a run. Every file is checked against the manifest.
@@ -203,11 +211,22 @@ impl Chronicle {
             picture,
             columns: columns(&tables.series),
             traffic: None,
+            why: None,
+            tables: tables.clone(),
             hash,
             events,
         };
         chronicle.episodes = episodes(&tables.incidents, &chronicle);
         chronicle
+    }
+
+    /// The incidents or the series as `hms run` writes them. It keeps no other table.
+    pub fn table(&self, table: Table) -> Option<DataFrame> {
+        match table {
+            Table::Incidents => Some(self.tables.incidents.clone()),
+            Table::Series => Some(self.tables.series.clone()),
+            _ => None,
+        }
     }
 
     /// The end of the run.
@@ -236,6 +255,7 @@ impl Chronicle {
     }
 }
 
+#[derive(Clone, Debug)]
 struct Tables {
     incidents: DataFrame,
     series: DataFrame,
@@ -330,6 +350,8 @@ fn episodes(incidents: &DataFrame, chronicle: &Chronicle) -> Vec<Episode> {
     ]
     .map(instants);
     let restore = floats("restore_s");
+    let parts = ["restore_detecting_s", "restore_deciding_s", "restore_starting_s"].map(floats);
+    let times_to_detect = floats("detection_s");
     let [censored, missed, judged] = ["restore_censored", "missed_requests", "judged"]
         .map(|name| chronicle.incidents.number(name).expect(CHECKED));
     let outage = floats("client_outage_s");
@@ -361,6 +383,8 @@ fn episodes(incidents: &DataFrame, chronicle: &Chronicle) -> Vec<Episode> {
             service_seconds: service[row],
             outage_seconds: outage[row].filter(|_| suffered[row].is_some()),
             restore_seconds: restore[row],
+            restore_parts: parts.each_ref().map(|part| part[row].unwrap_or(0.0)),
+            time_to_detect: times_to_detect[row],
             is_censored: restore[row]
                 .map_or(suffered[row].is_some() && restored[row].is_none(), |_| {
                     censored[row] > 0.0

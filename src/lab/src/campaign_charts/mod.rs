@@ -1,7 +1,7 @@
 //! Charts of a sweep and of a search, from the tables in its folder.
 
 mod sweep;
-mod titles;
+pub mod titles;
 
 use std::path::Path;
 
@@ -10,7 +10,7 @@ use hms_results::{Columns, ResultsError, Role};
 use hms_search::charts::Charts;
 use hms_search::{FRONT, GENERATIONS, NoRecommendation, algorithm_study, folder};
 
-pub use self::sweep::sweep_charts;
+pub use self::sweep::{SweepChart, sweep_charts, sweep_objectives};
 
 /// A chart and the name of its file.
 pub type NamedChart = (String, Chart);

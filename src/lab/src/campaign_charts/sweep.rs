@@ -38,23 +38,46 @@ struct Mean {
 pub fn sweep_charts(folder: &Path) -> Result<Vec<NamedChart>, SweepError> {
     let layout = Layout::read(folder)?;
     let table = Columns::read(&folder.join(CONFIGURATIONS))?;
-    let mut names = Vec::from_iter(layout.objectives.iter().map(|objective| objective.name));
-    if names.is_empty() {
-        names.extend([RESTORE_MEAN].into_iter().chain(JUDGED).chain([slos::SHARE_MET]));
-    }
     let mut named = Vec::new();
-    for objective in names.into_iter().filter_map(Objective::named) {
-        let mut means = means_of(&objective, &table);
-        means.truncate(layout.factors.first().map_or(1, |factor| factor.labels.len()));
-        if means.iter().all(|mean| mean.value.is_nan()) {
-            continue;
-        }
-        for (number, chart) in (1..).zip(charts_of(&objective, &means, &layout)) {
+    for objective in sweep_objectives(&layout) {
+        for (number, SweepChart { chart, .. }) in
+            (1..).zip(SweepChart::all(&objective, &layout, &table))
+        {
             let suffix = if number > 1 { format!("-{number}") } else { String::new() };
             named.push((format!("{}{suffix}", objective.column()), chart));
         }
     }
     Ok(named)
+}
+
+/// The objectives of a sweep's campaign, or else the main ones.
+pub fn sweep_objectives(layout: &Layout) -> Vec<Objective> {
+    let mut names = Vec::from_iter(layout.objectives.iter().map(|objective| objective.name));
+    if names.is_empty() {
+        names.extend([RESTORE_MEAN].into_iter().chain(JUDGED).chain([slos::SHARE_MET]));
+    }
+    names.into_iter().filter_map(Objective::named).collect()
+}
+
+/// A chart that knows what its points stand for.
+#[derive(Clone, Debug)]
+pub struct SweepChart {
+    /// The chart.
+    pub chart: Chart,
+    /// The position of each point or cell, with its configuration.
+    pub points: Vec<([f64; 2], usize)>,
+}
+
+impl SweepChart {
+    /// Those of one objective, from the table of configurations; none if no run has measured it.
+    pub fn all(objective: &Objective, layout: &Layout, table: &Columns) -> Vec<SweepChart> {
+        let mut means = means_of(objective, table);
+        means.truncate(layout.factors.first().map_or(1, |factor| factor.labels.len()));
+        if means.iter().all(|mean| mean.value.is_nan()) {
+            return Vec::new();
+        }
+        charts_of(objective, &means, layout)
+    }
 }
 
 /// The rows of an objective, which are in the order of the configurations.
@@ -72,7 +95,7 @@ fn means_of(objective: &Objective, table: &Columns) -> Vec<Mean> {
     rows.enumerate().map(mean).collect()
 }
 
-fn charts_of(objective: &Objective, means: &[Mean], layout: &Layout) -> Vec<Chart> {
+fn charts_of(objective: &Objective, means: &[Mean], layout: &Layout) -> Vec<SweepChart> {
     let title = titles::of_objective(objective);
     let blank = Chart {
         up: titles::with_unit(&title, objective.axis().1),
@@ -138,7 +161,7 @@ impl Levels {
 }
 
 /// Lines over numbers, or dots over names. No chart has more curves than there are colors.
-fn curves(means: &[Mean], across: &Factor, others: &[&Factor], blank: &Chart) -> Vec<Chart> {
+fn curves(means: &[Mean], across: &Factor, others: &[&Factor], blank: &Chart) -> Vec<SweepChart> {
     let levels = Levels::of(across, means);
     let numbers = across.numbers.as_ref().map(|(numbers, _)| numbers);
     let [least, most] = range(numbers.into_iter().flatten().copied());
@@ -146,6 +169,7 @@ fn curves(means: &[Mean], across: &Factor, others: &[&Factor], blank: &Chart) ->
     for together in groups(means, others).chunks_mut(CURVE_COLORS.len()) {
         let middle = (together.len() - 1) as f64 / 2.0;
         let mut curves = Vec::new();
+        let mut points = Vec::new();
         for (place, (name, group)) in together.iter_mut().enumerate() {
             group.sort_by_key(|mean| levels.positions[mean.configuration]);
             let x = |configuration: usize| match numbers {
@@ -154,6 +178,9 @@ fn curves(means: &[Mean], across: &Factor, others: &[&Factor], blank: &Chart) ->
                     levels.positions[configuration] as f64 + DOT_SPACING * (place as f64 - middle)
                 }
             };
+            points.extend(
+                group.iter().map(|mean| ([x(mean.configuration), mean.value], mean.configuration)),
+            );
             curves.push(ChartCurve {
                 name: if others.is_empty() { "mean".to_owned() } else { name.clone() },
                 points: group.iter().map(|mean| [x(mean.configuration), mean.value]).collect(),
@@ -163,14 +190,15 @@ fn curves(means: &[Mean], across: &Factor, others: &[&Factor], blank: &Chart) ->
                 ..ChartCurve::default()
             });
         }
-        charts.push(Chart {
+        let chart = Chart {
             subtitle: format!("{}, with their 95 % intervals", blank.subtitle),
             across: titles::of_factor(across),
             ticks: if numbers.is_some() { Vec::new() } else { levels.labels.clone() },
             is_logarithmic: least > 0.0 && most >= LOGARITHMIC_FROM * least,
             curves,
             ..blank.clone()
-        });
+        };
+        charts.push(SweepChart { chart, points });
     }
     charts
 }
@@ -182,17 +210,21 @@ fn heat_maps(
     up: &Factor,
     others: &[&Factor],
     blank: &Chart,
-) -> Vec<Chart> {
+) -> Vec<SweepChart> {
     let columns = Levels::of(across, means);
     let rows = Levels::of(up, means);
     let range = range(means.iter().map(|mean| mean.value));
     let mut charts = Vec::new();
     for (name, group) in groups(means, others) {
         let mut values = vec![vec![f64::NAN; columns.labels.len()]; rows.labels.len()];
+        let mut points = Vec::new();
         for Mean { configuration, value, .. } in group {
-            values[rows.positions[configuration]][columns.positions[configuration]] = value;
+            let row = rows.positions[configuration];
+            let column = columns.positions[configuration];
+            values[row][column] = value;
+            points.push(([column as f64, row as f64], configuration));
         }
-        charts.push(Chart {
+        let chart = Chart {
             title: if others.is_empty() {
                 blank.title.clone()
             } else {
@@ -203,7 +235,8 @@ fn heat_maps(
             ticks: columns.labels.clone(),
             map: Some(HeatMap { name: blank.up.clone(), rows: rows.labels.clone(), values, range }),
             ..blank.clone()
-        });
+        };
+        charts.push(SweepChart { chart, points });
     }
     charts
 }

@@ -9,7 +9,8 @@ pub(super) fn with_unit(name: &str, unit: &str) -> String {
     if unit.is_empty() { name.to_owned() } else { format!("{name} ({unit})") }
 }
 
-pub(super) fn of_objective(objective: &Objective) -> String {
+/// What is measured, without its unit.
+pub fn of_objective(objective: &Objective) -> String {
     match objective.column() {
         "suspicion_mean" => "Time to suspect a crashed host".to_owned(),
         "false_positives" => "Wrong alarms".to_owned(),
@@ -20,20 +21,28 @@ pub(super) fn of_objective(objective: &Objective) -> String {
 
 /// What varies, with its unit.
 pub(super) fn of_factor(factor: &Factor) -> String {
-    let path = factor.path.as_str();
-    let name = match path.strip_prefix(OF_STACK).and_then(hms_settings::setting) {
+    with_unit(&of_path(&factor.path), factor.numbers.as_ref().map_or("", |(_, unit)| unit))
+}
+
+/// The name of a setting or a value of the scenario, by its path in a campaign.
+pub fn of_path(path: &str) -> String {
+    match path.strip_prefix(OF_STACK).and_then(hms_settings::setting) {
         Some(setting) => capitalized(setting.label),
         None => match Vec::from_iter(path.split('.'))[..] {
+            ["scenario", "fault", fault, "for"] if fault.contains(' ') => {
+                format!("Length of “{fault}”")
+            }
+            ["scenario", "service", service, "replicas"] => format!("Replicas of {service}"),
+            ["scenario", "service", service, "startup"] => format!("Start-up time of {service}"),
             ["scenario", "fault", fault, "for"] => format!("Length of {fault}"),
             ["scenario", "load", load, "arrivals"] => format!("Request rate of {load}"),
             _ => capitalized(&key_of(path).replace(['.', '_'], " ")),
         },
-    };
-    with_unit(&name, factor.numbers.as_ref().map_or("", |(_, unit)| unit))
+    }
 }
 
 /// The values of some factors in a configuration. A name speaks for itself; any other gets its key.
-pub(super) fn of_values(factors: &[&Factor], configuration: usize) -> String {
+pub fn of_values(factors: &[&Factor], configuration: usize) -> String {
     let texts = factors.iter().map(|factor| {
         let label = &factor.labels[configuration];
         let is_name = label.starts_with(char::is_alphabetic) && label.parse::<bool>().is_err();

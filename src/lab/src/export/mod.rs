@@ -42,6 +42,8 @@ pub struct Options {
     pub system: System,
     /// The user's files and folders. Without any, the result is a fragment.
     pub patch: Vec<PathBuf>,
+    /// Whether the paths of a diff begin at the root of the files' Git repository, if they have one.
+    pub from_repository: bool,
     /// The namespaces whose manifests are patched; empty: all.
     pub namespaces: Vec<String>,
     /// A file that gets the text.
@@ -185,11 +187,24 @@ pub fn export(
     progress: &dyn Fn(Event),
     stop: Stop<'_>,
 ) -> Result<Outcome, Error> {
-    let recommendation = read_recommendation(folder)?;
+    export_changes(&read_recommendation(folder)?, folder, options, progress, stop)
+}
+
+/// Exports any confirmed changes. `folder` is only for the commands that messages propose.
+///
+/// # Errors
+/// [`Error`].
+pub fn export_changes(
+    recommendation: &Recommendation,
+    folder: &Path,
+    options: &Options,
+    progress: &dyn Fn(Event),
+    stop: Stop<'_>,
+) -> Result<Outcome, Error> {
     let unless_stopped = |error: BadInput| if stop() { Error::Interrupted } else { error.into() };
     let (found, selection) = read_files(folder, options, stop).map_err(unless_stopped)?;
     let translation = Translation::new(&recommendation.inputs);
-    let (changes, withheld) = safe_changes(&recommendation);
+    let (changes, withheld) = safe_changes(recommendation);
     let mut written =
         settings::export(options.system, &translation.request(&changes, &found.settings))?;
     written.files.retain(|file| file.before.as_ref() != Some(&file.after));
@@ -213,7 +228,7 @@ pub fn export(
     } else {
         let comments =
             rendered::carry_back(&mut written, &selection.parts, stop).map_err(unless_stopped)?;
-        let root = paths::make_relative(&mut written.files)?;
+        let root = paths::make_relative(&mut written.files, options.from_repository)?;
         let names = written.files.iter().map(|file| file.name.clone()).collect();
         let text = comments + &unified_diff(&written.files);
         if shows_secret(&text, &written.files) {
@@ -221,8 +236,8 @@ pub fn export(
         }
         (text, root, names)
     };
-    let effect = translation.effect(&recommendation, &written.applied).map_err(Error::Verdict)?;
-    if let Some(writes) = endangered_writes(&recommendation, &effect.stack) {
+    let effect = translation.effect(recommendation, &written.applied).map_err(Error::Verdict)?;
+    if let Some(writes) = endangered_writes(recommendation, &effect.stack) {
         let headline = format!("As they can be written, they would repeat the writes to {writes}.");
         return Err(Error::Worse { headlines: vec![headline], omitted });
     }

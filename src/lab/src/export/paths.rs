@@ -13,16 +13,25 @@ use hms_interop::patch::FileChange;
 use crate::import::files::bad;
 
 /// Renames the files to their paths from the working folder. If one lies outside, the paths begin
-/// in the innermost folder that has them all, which is returned.
-pub(super) fn make_relative(files: &mut [FileChange]) -> Result<Option<PathBuf>, BadInput> {
+/// in the innermost folder that has them all, which is returned. With `from_repository`, the
+/// root of their repository comes before both.
+pub(super) fn make_relative(
+    files: &mut [FileChange],
+    from_repository: bool,
+) -> Result<Option<PathBuf>, BadInput> {
     let paths: Vec<PathBuf> = files.iter().map(real_path).collect::<Result<_, _>>()?;
     let has_all = |folder: &Path| paths.iter().all(|path| path.starts_with(folder));
-    let working = fs::canonicalize(".").ok().filter(|folder| has_all(folder));
+    let mut above = paths.iter().take(1).flat_map(|path| path.ancestors());
+    let repository =
+        above.find(|folder| from_repository && has_all(folder) && folder.join(".git").exists());
+    let working =
+        fs::canonicalize(".").ok().filter(|folder| repository.is_none() && has_all(folder));
     let common = || {
         let folder = paths.first()?.ancestors().skip(1).find(|folder| has_all(folder))?;
         Some(folder.to_owned())
     };
-    let root = working.clone().or_else(common).unwrap_or_default();
+    let root =
+        repository.map(Path::to_owned).or(working.clone()).or_else(common).unwrap_or_default();
     for (file, path) in files.iter_mut().zip(&paths) {
         let parts = path.strip_prefix(&root).unwrap_or(path).iter();
         file.name = parts.map(|part| part.to_string_lossy()).collect::<Vec<_>>().join("/");

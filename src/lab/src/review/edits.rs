@@ -8,6 +8,7 @@ use hms_interop::source::Place;
 use hms_scenario::{apply_overrides, value_of};
 use hms_stack::overrides::REPLICAS;
 use hms_stack::{Configuration, Value, document};
+use hms_study::remedies::Remedy;
 use hms_trial::settings::{Overrides, Scope, effective};
 
 use crate::import::lock::Lock;
@@ -80,10 +81,25 @@ impl Edit {
         matches!(self.action, Action::Override(key, _) if key != REPLICAS.name)
     }
 
+    /// The override that it sets, if it is one.
+    pub(super) fn as_override(&self) -> Option<(Scope, &'static str, Value)> {
+        let Action::Override(key, Some(value)) = self.action else { return None };
+        Some((self.scope.clone(), key, value))
+    }
+
     pub(super) fn text(&self) -> String {
         let [before, after] = self.values.each_ref().map(|it| it.as_deref().unwrap_or("unset"));
         format!("{} {before} → {after}", self.key).replace('"', "")
     }
+}
+
+/// The values of a remedy that the model does not have yet.
+pub(super) fn of_remedy(model: &Inputs, remedy: &Remedy) -> Vec<Edit> {
+    let edits = remedy
+        .values
+        .iter()
+        .map(|(key, value)| Edit::setting(model, remedy.scope.clone(), key.name(), Some(*value)));
+    edits.filter(|edit| edit.values[0] != edit.values[1]).collect()
 }
 
 /// What differs between two stacks, unless the model has the new value already.

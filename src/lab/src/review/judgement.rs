@@ -272,6 +272,7 @@ impl<'g, 'a> Judgement<'g, 'a> {
             other => symptom(other),
         };
         Ok(Finding {
+            remedy: None,
             kind,
             harm: suspicion.figure,
             entry: self.entry_name(suspicion),

@@ -16,6 +16,7 @@ mod differences;
 mod edits;
 mod error;
 mod examples;
+mod fix;
 mod judgement;
 mod proposal;
 mod report;
@@ -37,6 +38,7 @@ pub use hms_study::outcomes::{Fault, Figure};
 use hms_study::trials::Step;
 
 pub use self::error::Error;
+pub use self::fix::{Fix, fix};
 use self::judgement::{Judgement, Subject};
 use self::proposal::{Group, Proposal};
 pub use self::result::{Cell, Change, Example, Finding, Kind, Remark, Review, Verdict};
@@ -125,12 +127,23 @@ pub fn review(
     if model.scenario().loads.is_empty() {
         return Err(Error::NoLoad);
     }
-    let is_map = options.with.is_empty();
-    let Proposal { mut groups, not_modelled: mut not_judged } = if is_map {
-        Proposal::default()
-    } else {
-        Proposal::read(model, &options.scenario, &options.with, stop)?
+    let proposal = match options.with.as_slice() {
+        [] => None,
+        files => Some(Proposal::read(model, &options.scenario, files, stop)?),
     };
+    review_proposal(model, proposal, options, progress, stop)
+}
+
+/// Judges a proposal, or without one maps today's risks.
+fn review_proposal(
+    model: &Inputs,
+    proposal: Option<Proposal>,
+    options: &Options,
+    progress: &(dyn Fn(Event) + Sync),
+    stop: Stop<'_>,
+) -> Result<Review, Error> {
+    let is_map = proposal.is_none();
+    let Proposal { mut groups, not_modelled: mut not_judged } = proposal.unwrap_or_default();
     for group in &mut groups {
         group.change.is_accepted = options.accept.contains(&group.change.id);
     }

@@ -3,6 +3,7 @@
 use hms_interop::source::Place;
 use hms_machine::Seed;
 use hms_study::outcomes::{Fault, Figure};
+use hms_study::remedies::Remedy;
 use serde::Serialize;
 
 /// The most items that a sentence lists.
@@ -124,6 +125,9 @@ pub struct Finding {
     pub why: Option<String>,
     /// The change that causes it, or the remedy of a risk.
     pub setting: Option<String>,
+    /// The values of that remedy.
+    #[serde(skip)]
+    pub remedy: Option<Remedy>,
     /// Where that setting is.
     pub place: Option<Place>,
     /// The command that runs its most telling case.

@@ -135,6 +135,7 @@ impl Map<'_, '_> {
             after: None,
             why: replay.why(figure),
             setting: None,
+            remedy: None,
             place: None,
             replay: format!("{} {}", self.run, replay.arguments),
             replay_error_rate: replay.error_rate,
@@ -143,7 +144,9 @@ impl Map<'_, '_> {
         let service =
             self.grid.sites[site].service.clone().or(replay.failed_at.map(|(service, _)| service));
         let Some(service) = service else { return Ok(finding) };
-        if let Some((side, edits)) = self.best_remedy(risk, &service)? {
+        if let Some((side, remedy)) = self.best_remedy(risk, &service)? {
+            let edits = edits::of_remedy(&self.grid.model, &remedy);
+            finding.remedy = Some(remedy);
             let after = self.mean(side, risk);
             let settings = listed(edits.iter().map(Edit::text));
             finding.after = Some(after);
@@ -163,11 +166,14 @@ impl Map<'_, '_> {
         &mut self,
         risk: Suspicion,
         service: &str,
-    ) -> Result<Option<(Side, Vec<Edit>)>, Error> {
+    ) -> Result<Option<(Side, Remedy)>, Error> {
         let mut valid = Vec::new();
-        for edits in remedies(&self.grid.model, service) {
-            if let Ok(version) = edits::apply(&self.grid.model, &edits) {
-                valid.push((self.grid.side(&version)?, edits));
+        for remedy in usual(&self.grid.model, service) {
+            let edits = edits::of_remedy(&self.grid.model, &remedy);
+            if !edits.is_empty()
+                && let Ok(version) = edits::apply(&self.grid.model, &edits)
+            {
+                valid.push((self.grid.side(&version)?, remedy));
             }
         }
         let impacts = self.grid.impacts(self.today, risk.site);
@@ -175,10 +181,10 @@ impl Map<'_, '_> {
         let sides = Vec::from_iter(valid.iter().map(|(side, _)| *side));
         self.grid.run(&sides, [(risk.site, CASES_TRIED.max(1 + first.unwrap_or(0)))])?;
         valid.retain(|(side, _)| self.helps(*side, risk));
-        for (side, edits) in ranked(valid, |(side, _)| -self.mean(*side, risk)) {
+        for (side, remedy) in ranked(valid, |(side, _)| -self.mean(*side, risk)) {
             self.grid.run(&[side], [(risk.site, CASES)])?;
             if self.helps(side, risk) {
-                return Ok(Some((side, edits)));
+                return Ok(Some((side, remedy)));
             }
         }
         Ok(None)
@@ -190,22 +196,6 @@ impl Map<'_, '_> {
         without.size(Severity::Worse) >= 1.0
             && Figure::ALL.iter().all(|figure| with.worst(*figure).size(Severity::Worse) < 1.0)
     }
-}
-
-/// The [`usual`] remedies for a service, as edits that change something.
-fn remedies(model: &Inputs, service: &str) -> Vec<Vec<Edit>> {
-    let mut all = Vec::new();
-    for Remedy { scope, values } in usual(model, service) {
-        let edit = |(key, value): (Key, Value)| {
-            Edit::setting(model, scope.clone(), key.name(), Some(value))
-        };
-        let mut edits = Vec::from_iter(values.into_iter().map(edit));
-        edits.retain(|edit| edit.values[0] != edit.values[1]);
-        if !edits.is_empty() {
-            all.push(edits);
-        }
-    }
-    all
 }
 
 /// Where the imported files have a setting or its service, or else where the scenario does.

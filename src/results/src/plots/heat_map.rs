@@ -33,8 +33,7 @@ pub(super) fn draw(chart: &Chart, map: &HeatMap, theme: &Theme) -> Canvas {
     let columns = labeled_ticks(&chart.ticks, panel.right - panel.left, theme.small());
     panel.draw_across(&mut canvas, theme, &columns, Some(&chart.across));
 
-    let [low, high] = map.range;
-    let scale = Scale::Linear { low, high: if high > low { high } else { low + 1.0 } };
+    let scale = map.scale();
     for (row, values) in map.values.iter().enumerate() {
         for (column, value) in values.iter().enumerate() {
             let [x, y] = [column as f64, row as f64];
@@ -73,6 +72,19 @@ fn draw_scale(canvas: &mut Canvas, bar: &Panel, name: &str, theme: &Theme) {
         canvas.text((bar.right + 8.0, bar.y(tick.value)), label, theme.small());
     }
     canvas.text((RIGHT, TOP - 15.0 * theme.zoom), name, theme.label().align(Align::Right));
+}
+
+impl HeatMap {
+    /// Red, green and blue of a cell with this value.
+    pub fn color(&self, value: f64) -> [u8; 3] {
+        let Color(red, green, blue, _) = shade(self.scale().share(value));
+        [red, green, blue]
+    }
+
+    fn scale(&self) -> Scale {
+        let [low, high] = self.range;
+        Scale::Linear { low, high: if high > low { high } else { low + 1.0 } }
+    }
 }
 
 /// The color at a share of the scale.

@@ -68,6 +68,12 @@ impl Gene {
         positions.min_by(|first, second| distance(first).total_cmp(&distance(second))).unwrap_or(0)
     }
 
+    /// The position of a value, or else of the nearest one.
+    pub(crate) fn nearest_to(&self, wanted: Value) -> usize {
+        let equal = self.values.iter().position(|value| *value == wanted);
+        equal.or(number(wanted).map(|wanted| self.nearest(wanted))).unwrap_or(0)
+    }
+
     /// Whether it changes the same setting on all calls or services of another gene, and on more.
     pub(crate) fn covers(&self, other: &Gene) -> bool {
         self.setting.name == other.setting.name

@@ -23,6 +23,7 @@ use std::sync::Arc;
 use hms_inputs::input_files::StackSource;
 use hms_inputs::{InputError, Inputs};
 use hms_machine::Seed;
+use hms_study::remedies::Remedy;
 
 use self::change::StoredChange;
 use self::conditions::{Condition, Conditions, conditions_of};
@@ -199,6 +200,31 @@ impl SearchPlan {
         let left_out;
         (self.start, left_out) = self.find(changes);
         left_out
+    }
+
+    /// The changes of its genes that come nearest to a remedy of a review; none if it has no such
+    /// gene.
+    pub fn changes_like(&self, remedy: &Remedy) -> Vec<StoredChange> {
+        let name = remedy.scope.keys().pop().map(|(_, name)| name);
+        let services = &self.inputs().scenario().services;
+        let service = services.iter().position(|service| Some(service.name.as_str()) == name);
+        let mut changes = Changes::new();
+        for (key, value) in &remedy.values {
+            let genes = self.genes().iter().enumerate().filter(|(_, gene)| {
+                gene.setting.is(*key)
+                    && service.is_some_and(|service| gene.services.contains(&service))
+            });
+            // As few other services as possible, and as many calls to this one.
+            let fittest = genes.min_by_key(|(_, gene)| {
+                (gene.services.len(), std::cmp::Reverse(gene.extent().len()))
+            });
+            if let Some((position, gene)) =
+                fittest.filter(|(_, gene)| gene.baseline != Some(*value))
+            {
+                changes.insert(position, gene.nearest_to(*value));
+            }
+        }
+        change::stored_changes(self, &changes)
     }
 
     /// Stored changes as a candidate, and those that it cannot have.

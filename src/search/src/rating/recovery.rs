@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use hms_machine::Seed;
 use hms_trial::Restoration;
 use serde::{Deserialize, Serialize};
 
@@ -32,19 +33,77 @@ pub(crate) struct Times {
     pub(crate) is_censored: bool,
     /// The parts of the time to restore service: detecting, deciding and starting.
     pub(crate) phases: [f64; 3],
+    /// `None` in folders of earlier releases, and beyond the first scenario of a campaign.
+    #[serde(default)]
+    origin: Option<FaultOrigin>,
+}
+
+/// Where a fault can be seen again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FaultOrigin {
+    /// The seed of its run.
+    pub seed: u64,
+    /// Its position among the faults that count in that run.
+    pub position: usize,
+}
+
+impl Recovery {
+    /// The fault of a kind whose times before and after are nearest to the means of that kind.
+    pub fn typical(&self, kind: &str) -> Option<FaultOrigin> {
+        let mean = |faults: &Faults| {
+            Some(faults.phases().into_iter().find(|(name, _)| name == kind)?.1.iter().sum::<f64>())
+        };
+        let mean_before = mean(&self.baseline)?;
+        let mean_after = mean(&self.optimized)?;
+        self.nearest(|before, after| {
+            let distance = (before.time_to_restore - mean_before).abs()
+                + (after.time_to_restore - mean_after).abs();
+            (before.kind == kind).then_some(distance)
+        })
+    }
+
+    /// The fault whose time to detect is nearest to this, before or after the changes.
+    pub fn detected_in(&self, seconds: f64, is_after: bool) -> Option<FaultOrigin> {
+        self.nearest(|before, after| {
+            let times = if is_after { after } else { before };
+            Some((times.time_to_detect? - seconds).abs())
+        })
+    }
+
+    /// The same for the time to restore service.
+    pub fn restored_in(&self, seconds: f64, is_after: bool) -> Option<FaultOrigin> {
+        self.nearest(|before, after| {
+            let times = if is_after { after } else { before };
+            Some((times.time_to_restore - seconds).abs())
+        })
+    }
+
+    fn nearest(&self, distance: impl Fn(&Times, &Times) -> Option<f64>) -> Option<FaultOrigin> {
+        let pairs = self.baseline.0.iter().zip(&self.optimized.0);
+        let known = pairs.filter_map(|(before, after)| distance(before, after).zip(after.origin));
+        known.min_by(|first, second| first.0.total_cmp(&second.0)).map(|(_, origin)| origin)
+    }
 }
 
 impl Faults {
-    pub(crate) fn of(restorations: impl Iterator<Item = Restoration>) -> Faults {
-        let times = |one: Restoration| Times {
-            kind: one.kind.label().to_owned(),
-            time_to_detect: one.detection.map(|time| time.as_secs_f64()),
-            is_undetected: one.is_undetected,
-            time_to_restore: one.time.as_secs_f64(),
-            is_censored: one.is_censored,
-            phases: [one.detecting, one.deciding, one.starting].map(|time| time.as_secs_f64()),
-        };
-        Faults(restorations.map(times).collect())
+    /// Adds the faults of a run, with its seed if that alone finds the run again.
+    pub(crate) fn add(
+        &mut self,
+        seed: Option<Seed>,
+        restorations: impl Iterator<Item = Restoration>,
+    ) {
+        for (position, fault) in restorations.enumerate() {
+            self.0.push(Times {
+                kind: fault.kind.label().to_owned(),
+                time_to_detect: fault.detection.map(|time| time.as_secs_f64()),
+                is_undetected: fault.is_undetected,
+                time_to_restore: fault.time.as_secs_f64(),
+                is_censored: fault.is_censored,
+                phases: [fault.detecting, fault.deciding, fault.starting]
+                    .map(|time| time.as_secs_f64()),
+                origin: seed.map(|seed| FaultOrigin { seed: seed.0, position }),
+            });
+        }
     }
 
     /// Their number.

@@ -228,8 +228,13 @@ impl<'a> Trials<'a> {
     /// The times of a candidate's faults on seeds of the scenario that it has run.
     pub(crate) fn faults(&self, changes: &Changes, seeds: &[Seed]) -> recovery::Faults {
         let known = &self.known[&self.key(changes, Condition::Scenario)];
-        let results = seeds.iter().flat_map(|seed| &known[seed]);
-        recovery::Faults::of(results.flat_map(|one| &one.0).flat_map(Reading::restorations))
+        let mut faults = recovery::Faults(Vec::new());
+        for seed in seeds {
+            for (scenario, reading) in known[seed].iter().flat_map(|result| &result.0).enumerate() {
+                faults.add((scenario == 0).then_some(*seed), reading.restorations());
+            }
+        }
+        faults
     }
 
     /// Trials so far.

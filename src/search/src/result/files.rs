@@ -78,6 +78,8 @@ pub(crate) fn begin(folder: &Path, plan: &SearchPlan) -> Result<(), FileError> {
     }
     if plan.campaign().is_some() {
         crate::result::sections::remove(folder)?;
+    } else {
+        super::launch::write(folder, plan)?;
     }
     files::replace(&folder.join(BASE_STACK), plan.inputs().stack_text().as_bytes())
 }
@@ -172,7 +174,7 @@ fn write_plots(folder: &Path, result: &SearchResult) -> Result<String, FileError
         plots.push((name, title, draw_chart(&chart, Format::Svg, Tone::Light)));
     }
     if let Some(bars) = charts::phases(&result.recovery) {
-        let title = "Where the time goes".to_owned();
+        let title = bars.title.clone();
         let bars = Bars { title: titled(&title), ..bars };
         plots.push((PHASES.to_owned(), title, draw_bars(&bars, Format::Svg, Tone::Light)));
     }

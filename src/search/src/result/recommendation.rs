@@ -115,7 +115,7 @@ pub struct Recommendation {
     size: Size,
     tolerance: Tolerance,
     under_stress: Option<String>,
-    folder: PathBuf,
+    folder: Option<PathBuf>,
 }
 
 impl NoRecommendation {
@@ -207,6 +207,29 @@ impl Stored {
 }
 
 impl Recommendation {
+    /// Changes that a review has confirmed, and not a search.
+    pub fn of_review(
+        inputs: Inputs,
+        changes: Vec<(Scope, &'static str, Value)>,
+        verdict: Verdict,
+    ) -> Recommendation {
+        Recommendation {
+            criteria: Criteria::new(&inputs, vec![Objective::error_rate()], false),
+            inputs,
+            changes,
+            parameters: Vec::new(),
+            verdict,
+            is_outdated: false,
+            allows_duplicates: false,
+            campaign: None,
+            held_out: None,
+            size: Size::Whole,
+            tolerance: Tolerance::Nothing,
+            under_stress: None,
+            folder: None,
+        }
+    }
+
     /// Reads the folder of a search of a scenario.
     ///
     /// # Errors
@@ -252,7 +275,7 @@ impl Recommendation {
             verdict,
             is_outdated: stored.method != METHOD,
             allows_duplicates,
-            folder: folder.to_owned(),
+            folder: Some(folder.to_owned()),
         })
     }
 
@@ -269,12 +292,13 @@ impl Recommendation {
         watch: &(dyn Fn(Step) -> bool + Sync),
     ) -> Result<Verdict, SearchError> {
         // The folder's log only saves time: it has the baseline's trials.
-        let (log, program) = (self.folder.join(CELLS), ProgramId::here(build));
-        let locked = Folder::if_free(&self.folder);
-        let cache = if locked.is_some() && Cache::fits(&log, &program).unwrap_or(false) {
-            Cache::open(&log, &program).unwrap_or_default()
-        } else {
-            Cache::new()
+        let program = ProgramId::here(build);
+        let locked = self.folder.as_deref().and_then(Folder::if_free);
+        let cache = match locked.as_ref().map(|folder| folder.path.join(CELLS)) {
+            Some(log) if Cache::fits(&log, &program).unwrap_or(false) => {
+                Cache::open(&log, &program).unwrap_or_default()
+            }
+            _ => Cache::new(),
         };
         let table = Table::new(&cache, jobs, watch).map_err(EvolveError::from)?;
         let mut criteria = self.criteria.clone();

@@ -39,7 +39,7 @@ pub(super) const LAUNCH: &str = "campaign.json";
 const TEXTS: &str = "texts";
 const LOCK: &str = "lock";
 pub(super) const SHARDS: &str = "shards";
-const SHARD_RUNS: &str = "runs.parquet";
+pub(super) const SHARD_RUNS: &str = "runs.parquet";
 const SHARD_INCIDENTS: &str = "incidents.parquet";
 
 /// Why the results of a campaign cannot be kept.
@@ -102,7 +102,7 @@ pub(super) struct Launch {
     #[serde(default)]
     program: Option<String>,
     pub(super) name: String,
-    seed: u64,
+    pub(super) seed: u64,
     /// Empty in folders of earlier releases.
     #[serde(default)]
     seed_text: String,
@@ -120,11 +120,11 @@ pub(super) struct Launched {
     /// Path to TOML value.
     pub(super) settings: BTreeMap<String, String>,
     /// Path of the text in the folder.
-    scenario_text: String,
+    pub(super) scenario_text: String,
     /// The same.
     pub(super) stack_text: String,
     /// Name in the scenario to path in the folder.
-    side_files: BTreeMap<String, String>,
+    pub(super) side_files: BTreeMap<String, String>,
 }
 
 impl Launch {
@@ -541,7 +541,7 @@ fn shard_name(number: u32) -> String {
     format!("{number:06}")
 }
 
-fn read_rows(path: &Path, help: &'static str) -> Result<Vec<(String, End)>, SweepError> {
+pub(super) fn read_rows(path: &Path, help: &'static str) -> Result<Vec<(String, End)>, SweepError> {
     let damaged = |problem: String| SweepError::Damaged { path: path.to_owned(), problem, help };
     rows::read(&read_frame(path, help)?).map_err(|error| damaged(error.to_string()))
 }

@@ -14,7 +14,7 @@ use std::path::Path;
 use hms_results::Columns;
 use hms_results::plots::{Chart, ChartCurve, CurveRole};
 
-pub(super) use self::recovery::phases;
+pub use self::recovery::phases;
 use self::rows::Rows;
 use super::folder::{History, read_recovery};
 use super::verdict_tables::{BASELINE, OPTIMIZED, VALIDATION};
@@ -39,8 +39,10 @@ pub struct Charts {
     pub curves: Vec<(String, Vec<Chart>)>,
     /// The Pareto front in the first two objectives, if there are several.
     pub front: Option<Chart>,
-    detection: Option<Chart>,
-    restoration: Option<Chart>,
+    /// The times to detect of the held-out faults, before and after.
+    pub detection: Option<Chart>,
+    /// Their times to restore service.
+    pub restoration: Option<Chart>,
     pub(super) mechanisms: Vec<mechanisms::Mechanism>,
 }
 

@@ -24,7 +24,8 @@ pub(super) fn distribution(recovery: &Recovery, of: fn(&Faults) -> Vec<[f64; 2]>
     })
 }
 
-pub(crate) fn phases(recovery: &Recovery) -> Option<Bars> {
+/// Where the time to restore service goes, by kind of fault; `None` if users noticed no fault.
+pub fn phases(recovery: &Recovery) -> Option<Bars> {
     let mut bars = Vec::new();
     for (before, after) in recovery.baseline.phases().into_iter().zip(recovery.optimized.phases()) {
         if before.1.iter().chain(&after.1).any(|time| *time > 0.0) {
@@ -33,7 +34,7 @@ pub(crate) fn phases(recovery: &Recovery) -> Option<Bars> {
         }
     }
     (!bars.is_empty()).then(|| Bars {
-        title: String::new(),
+        title: "Where the time goes".to_owned(),
         subtitle: format!("{} faults on held-out seeds", recovery.baseline.len()),
         across: "mean time to restore service (s)".to_owned(),
         parts: vec!["detect", "decide", "start"],

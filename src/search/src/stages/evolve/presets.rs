@@ -7,7 +7,7 @@ use hms_stack::Configuration;
 use hms_study::outcomes::Stopped;
 
 use super::Search;
-use super::variation::{CHANGES_MAX, nearest};
+use super::variation::CHANGES_MAX;
 use crate::genes::space::{Changes, Space};
 use crate::rating::trials::Trials;
 
@@ -51,7 +51,7 @@ fn parts_of(space: &Space, preset: &Configuration) -> Vec<Changes> {
     for (at, gene) in space.genes.iter().enumerate().filter(|(_, gene)| gene.scope.is_none()) {
         let value =
             value_of(preset, gene.setting.name).filter(|value| Some(*value) != gene.baseline);
-        changes.extend(value.map(|value| (at, nearest(gene, value))));
+        changes.extend(value.map(|value| (at, gene.nearest_to(value))));
     }
     changes.sort_by(|one, other| space.genes[other.0].weight.total_cmp(&space.genes[one.0].weight));
     let mut parts: BTreeMap<_, Changes> = BTreeMap::new();

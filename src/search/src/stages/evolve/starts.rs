@@ -8,7 +8,7 @@ use hms_settings::Values;
 use hms_study::outcomes::Stopped;
 use hms_study::remedies::{self, Remedy};
 
-use super::variation::{CHANGES_MAX, Variation, nearest};
+use super::variation::{CHANGES_MAX, Variation};
 use super::{Search, Tried};
 use crate::genes::rules::Rule;
 use crate::genes::space::{Changes, Gene, Space};
@@ -135,7 +135,7 @@ fn as_changes(space: &Space, service: usize, remedy: &Remedy) -> Changes {
         };
         let genes = space.searched().iter().enumerate().filter(fits);
         if let Some((position, gene)) = genes.max_by_key(|(_, gene)| gene.extent().len()) {
-            changes.insert(position, nearest(gene, *value));
+            changes.insert(position, gene.nearest_to(*value));
         }
     }
     changes

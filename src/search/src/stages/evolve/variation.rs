@@ -229,7 +229,7 @@ impl Guide for Variation<'_> {
         if rng.chance(0.5) {
             changes.remove(&from);
         }
-        changes.insert(to, nearest(&genes[to], genes[from].values[value]));
+        changes.insert(to, genes[to].nearest_to(genes[from].values[value]));
     }
 
     fn admits(&self, changes: &Changes) -> bool {
@@ -258,7 +258,7 @@ pub(crate) fn with_wide_timeouts(space: &Space, parent: &Changes) -> Vec<Changes
 pub(crate) fn other_values(space: &Space, parent: &Changes) -> Vec<Changes> {
     let milder = |(position, value): (&usize, &usize)| {
         let gene = &space.genes[*position];
-        let baseline = gene.baseline.map_or(gene.values.len() - 1, |own| nearest(gene, own));
+        let baseline = gene.baseline.map_or(gene.values.len() - 1, |own| gene.nearest_to(own));
         let mut child = parent.clone();
         child.insert(*position, (value + baseline).div_ceil(2));
         child
@@ -271,7 +271,7 @@ pub(crate) fn other_values(space: &Space, parent: &Changes) -> Vec<Changes> {
 pub(crate) fn milder(space: &Space, parent: &Changes, position: usize) -> Vec<Changes> {
     let gene = &space.genes[position];
     let own = parent[&position];
-    let mildest = gene.baseline.map_or(gene.values.len() - 1, |baseline| nearest(gene, baseline));
+    let mildest = gene.baseline.map_or(gene.values.len() - 1, |baseline| gene.nearest_to(baseline));
     let distance = own.abs_diff(mildest);
     let doubling = std::iter::successors(Some(1), |step| Some(2 * step));
     let steps =
@@ -307,10 +307,4 @@ fn value_weights(gene: &Gene, calm: Option<&Reading>) -> Vec<f64> {
         _ => 0.3,
     };
     gene.values.iter().map(weight).collect()
-}
-
-/// The position of the gene's value that is nearest to `value`.
-pub(crate) fn nearest(gene: &Gene, value: hms_stack::Value) -> usize {
-    let equal = gene.values.iter().position(|own| *own == value);
-    equal.or(number(value).map(|wanted| gene.nearest(wanted))).unwrap_or(0)
 }
