@@ -48,6 +48,9 @@ fn main() {
     if chosen("frames") || chosen("steps") {
         steps();
     }
+    if chosen("frames") || chosen("sweep") {
+        sweep();
+    }
     if chosen("open") {
         open();
     }
@@ -289,6 +292,46 @@ fn measure(mut app: App, title: &str, size: egui::Vec2, end: Instant) {
         at(0.5),
         at(0.99)
     );
+}
+
+/// Sweeps of 10,000 short runs: as lines, and as a heat map.
+fn sweep() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let scenario = "version = 1\nname = 'short'\nrun = { duration = '1s', warmup = '0s' }\ncluster = { nodes = 2 }\n\
+        service = [{ name = 'api', errors = 0.5 }]\nload = [{ name = 'users', service = 'api', arrivals = '20/s' }]";
+    std::fs::write(folder.path().join("short.toml"), scenario).expect("it can be written");
+    let rates = Vec::from_iter((10..210).map(|rate| format!("{rate}/s")));
+    let second_axes = [
+        (
+            "lines",
+            "'stack.health.detector' = ['timeout', 'phi_normal', 'phi_exponential', 'chen', 'chen_s']",
+        ),
+        ("heat maps", "'stack.retry.attempts' = [1, 2, 3, 4, 5]"),
+    ];
+    for (name, second) in second_axes {
+        let file = folder.path().join("sweep.toml");
+        let text = format!(
+            "version = 1\nscenario = 'short.toml'\nobjectives = ['client_loss', 'goodput', 'latency_p50']\n\
+            [axes]\n'scenario.load[0].arrivals' = {rates:?}\n{second}"
+        );
+        std::fs::write(&file, text).expect("it can be written");
+        let campaign = hms_study::campaign::load(&file).expect("it is valid");
+        let out = folder.path().join(name);
+        let options = hms_lab::sweep::Options { out: Some(out.clone()), ..Default::default() };
+        hms_lab::sweep::run(&campaign, &options, &|_| {}, &|| false).expect("it runs");
+        let began = WallInstant::now();
+        let snapshot = hms_study::campaign::Snapshot::read(&out).expect("it can be read");
+        let mut app = App::new(Options::default());
+        app.want(Command::Go(Page::Experiments));
+        app.view.experiments.measured =
+            hms_lab::campaign_charts::sweep_objectives(&snapshot.layout);
+        app.view.experiments.shown =
+            Some(hms_gui::view::experiment::Results::Sweep(Arc::new(snapshot)));
+        app.view.experiments.plot();
+        assert_eq!(app.view.experiments.charts.len(), 3);
+        println!("opening {} runs: {:.2} s", campaign.run_count(), began.elapsed().as_secs_f64());
+        measure(app, name, egui::vec2(1_600.0, 1_000.0), Instant::ZERO);
+    }
 }
 
 /// Opens a stored run with a million rows, as the app does.

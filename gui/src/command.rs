@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use hms_lab::export::System;
 use hms_machine::{Instant, NodeId};
-use hms_search::{Pick, Request};
+use hms_search::{FaultOrigin, Objective, Pick, Request};
 use hms_stack::{Configuration, Value};
 
 use crate::view::RunId;
@@ -13,9 +13,10 @@ pub use crate::view::draft::Draft;
 use crate::view::editing::Edit;
 use crate::view::examples::Example;
 use crate::view::exchange::ImportRequest;
+use crate::view::experiment::Design;
 use crate::view::graph::Selection;
 use crate::view::injection::Injection;
-use crate::view::page::Page;
+use crate::view::page::{Page, Tab};
 use crate::view::panel::Panel;
 
 /// A command. Panels collect commands while a frame is drawn; the app carries them out afterwards.
@@ -52,8 +53,17 @@ pub enum Command {
     KeepEdits,
     /// Draw another run behind the shown one, or none.
     Overlay(Option<RunId>),
-    /// Show the risks of the model in place of its run, or the run again.
-    ShowRisks(bool),
+    /// Go to a tab of Simulate.
+    ShowTab(Tab),
+    /// Run a fault of the search's held-out seeds before and after. If the folder does not say where it
+    /// is, the longest outage of the search's own seed stands in.
+    OpenFault(Option<FaultOrigin>),
+    /// Draw the convergence of the search in this folder behind the shown one, or none.
+    OverlaySearch(Option<PathBuf>),
+    /// Do something with the remedies of the risks.
+    Remedies(RemedyAction),
+    /// Do something on the page Experiments.
+    Experiment(ExperimentAction),
     /// Review the model with the settings in these files; without any, as it is.
     Review(Vec<PathBuf>),
     /// Stop that.
@@ -171,6 +181,10 @@ pub enum Command {
     ExportPicture(hms_results::plots::Kind, hms_results::plots::Format),
     /// Write a chart that is on screen.
     ExportChart(Box<hms_results::plots::Chart>, hms_results::plots::Format),
+    /// Write bars that are on screen.
+    ExportBars(Box<hms_results::plots::Bars>, hms_results::plots::Format),
+    /// Write a table of a search or sweep under a name, from its file.
+    ExportFile(&'static str, PathBuf, hms_results::export::Format),
     /// Write a table of the shown run.
     ExportTable(hms_results::Table, hms_results::export::Format),
     /// Write a table that is on screen.
@@ -199,6 +213,48 @@ pub enum Command {
     Leave(bool),
 }
 
+/// What a user does with remedies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RemedyAction {
+    /// Tick or untick that of the finding at this position.
+    Toggle(usize),
+    /// Judge the ticked ones together.
+    Confirm,
+    /// Leave that judgement, and show the risks again.
+    Back,
+    /// Save their patch.
+    SavePatch,
+    /// Add them to the settings of the model.
+    Apply,
+    /// Let the next search try them first.
+    Search,
+}
+
+/// What a user does with an experiment.
+#[derive(Clone, Debug, PartialEq)]
+pub enum ExperimentAction {
+    /// Change the form.
+    Design(Design),
+    /// Add stack files or scripts to those that are compared.
+    Compare(Vec<PathBuf>),
+    /// Plot these objectives.
+    Measure(Vec<Objective>),
+    /// Run the form or the opened campaign.
+    Run,
+    /// Run what the shown sweep lacks.
+    Continue,
+    /// Run what has waited because it takes long, or drop it.
+    Agree(bool),
+    /// Stop; finished runs are kept.
+    Stop,
+    /// Put what was opened aside, and go back to the form.
+    New,
+    /// Save the campaign of the form with its files.
+    Save,
+    /// Run the median run of a configuration again, and show it.
+    OpenRun(usize, Objective),
+}
+
 /// What a file dialog asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
@@ -208,7 +264,11 @@ pub enum Kind {
     Stack,
     /// A results folder.
     Results,
-    /// An optimization campaign.
+    /// Another search, to draw behind the shown one.
+    OtherSearch,
+    /// Stack files or scripts to compare.
+    Compared,
+    /// The campaign of a sweep or a search.
     Campaign,
     /// Files with traces or settings.
     Import,

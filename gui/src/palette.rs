@@ -71,27 +71,26 @@ pub fn actions(view: &View) -> Vec<Action> {
         action("Reset layout", None, Command::ResetLayout),
         action("Quit", keys(CTRL, Key::Q), Command::Quit),
     ];
-    let pages = [Page::Start].into_iter().chain(Page::STEPS).chain([Page::Inspect]);
-    let numbers = [Key::Num0, Key::Num1, Key::Num2, Key::Num3, Key::Num4, Key::Num5];
-    actions.extend(pages.zip(numbers).map(|(page, key)| {
-        action(&format!("Go to {}", page.title()), keys(Modifiers::ALT, key), Command::Go(page))
-    }));
-    let digits = [
-        Key::Num1,
-        Key::Num2,
-        Key::Num3,
-        Key::Num4,
-        Key::Num5,
-        Key::Num6,
-        Key::Num7,
-        Key::Num8,
-        Key::Num9,
-        Key::M,
-    ];
-    let panels = Panel::ALL.into_iter().zip(digits);
-    actions.extend(panels.map(|(panel, key)| {
-        action(&format!("Show {}", panel.title()), keys(CTRL, key), Command::Focus(panel))
-    }));
+    let pages =
+        [Page::Start].into_iter().chain(Page::STEPS).chain([Page::Inspect, Page::Experiments]);
+    let digits =
+        [Key::Num0, Key::Num1, Key::Num2, Key::Num3, Key::Num4, Key::Num5, Key::Num6, Key::Num7];
+    for (page, key) in pages.zip(digits) {
+        // Ctrl+0 resets the zoom.
+        let modifier = if page == Page::Start { Modifiers::ALT } else { CTRL };
+        actions.push(action(
+            &format!("Go to {}", page.title()),
+            keys(modifier, key),
+            Command::Go(page),
+        ));
+    }
+    for (panel, key) in Panel::ALL.into_iter().zip(&digits[1..]) {
+        actions.push(action(
+            &format!("Show {}", panel.title()),
+            keys(Modifiers::ALT, *key),
+            Command::Focus(panel),
+        ));
+    }
     if let Some(line) = view.run().and_then(|run| run.command_line.clone()) {
         actions.push(action("Copy the command of the run", None, Command::Copy(line)));
     }

@@ -16,7 +16,8 @@ Arguments:
 Options:
       --run              Run the scenario at once
       --measure SEEDS    Measure the scorecard at once
-      --panel PANEL      Bring a panel of Inspect to the front: launch, live, timeline, travel, recovery, compare, scorecard, evolution, history, metrics
+      --panel PANEL      Bring a panel of Inspect to the front: timeline, travel, compare,
+                         scorecard, evolution, history, metrics
       --watch SECONDS    With --run and --screenshot: take the picture while the run is about there
       --incident NUMBER  Look at an incident, from 0
       --light            Light theme
@@ -118,8 +119,10 @@ fn read_arguments(mut arguments: impl Iterator<Item = String>) -> Result<Option<
 }
 
 fn panel(name: &str) -> Result<Panel, String> {
-    let known =
-        Panel::ALL.into_iter().find(|panel| format!("{panel:?}").eq_ignore_ascii_case(name));
+    let known = Panel::ALL
+        .into_iter()
+        .chain([Panel::Launch, Panel::Live, Panel::Recovery])
+        .find(|panel| format!("{panel:?}").eq_ignore_ascii_case(name));
     known.ok_or_else(|| format!("there is no panel `{name}`"))
 }
 

@@ -1,23 +1,9 @@
-//! Plays runs: the first one at a speed at which it can be watched, and those that have ended from
-//! the selected instant on.
+//! Plays a run that has ended, from the selected instant on.
 
-use hms_machine::{Duration, Instant};
+use hms_machine::Instant;
 
 use super::App;
 use crate::command::Command;
-use crate::view::player::first_speed;
-
-/// Whether somebody still has to see how fast a run goes.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(super) enum First {
-    /// No run was started and no speed was chosen yet.
-    #[default]
-    Ahead,
-    /// The first run goes at this speed.
-    Shown(Option<f64>),
-    /// The speed is the user's affair.
-    Over,
-}
 
 impl App {
     /// Moves the selected instant on while the player runs.
@@ -55,31 +41,5 @@ impl App {
         let begins = plays && (self.view.instant >= end || is_untouched);
         let instant = if begins { Instant::ZERO } else { self.view.instant };
         self.carry_out(Command::Seek(instant));
-    }
-
-    /// Chooses the speed of a run that is about to start, if it is the first and nobody has chosen
-    /// one.
-    pub(super) fn introduce(&mut self, length: Duration, replicates: u32) {
-        // Pictures, and windows that were opened for another panel, are to be ready soon.
-        let watched =
-            self.options.screenshot.is_none() && self.options.panel.is_none() && replicates == 1;
-        if self.first_speed == First::Ahead {
-            self.first_speed = First::Over;
-            if watched && let Some(speed) = first_speed(length) {
-                self.first_speed = First::Shown(Some(speed));
-                self.view.speed = Some(speed);
-            }
-        }
-    }
-
-    /// The first run has ended: the next ones are as fast as possible, unless the user has chosen a
-    /// speed meanwhile.
-    pub(super) fn introduced(&mut self) {
-        if let First::Shown(speed) = self.first_speed {
-            self.first_speed = First::Over;
-            if self.view.speed == speed {
-                self.view.speed = None;
-            }
-        }
     }
 }

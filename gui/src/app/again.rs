@@ -26,10 +26,10 @@ impl App {
             Some(Ok(inputs)) => {
                 let is_start = self.view.page == Page::Start;
                 if is_start && !self.view.drafts.is_edited() {
-                    self.adopt_inputs(&inputs, None);
+                    self.adopt_inputs(&inputs, recent.configuration);
                     return self.go(Page::Simulate);
                 }
-                let request = self.request(inputs, 1, None);
+                let request = self.request(inputs, 1, recent.configuration);
                 if self.start_runs(vec![request], self.view.speed).is_some() && is_start {
                     (self.view.page, self.view.shown) = (Page::Simulate, None);
                 }

@@ -10,7 +10,7 @@ use crate::command::Command;
 use crate::panels::{Panel, focus, layout};
 use crate::view::compare::{Question, hold};
 use crate::view::examples::BLANK;
-use crate::view::page::Page;
+use crate::view::page::{Page, Tab};
 use crate::worker::{Report, Task, pick};
 
 impl App {
@@ -42,7 +42,10 @@ impl App {
             return self.replacing = Some(command);
         }
         match command {
-            Command::Go(page) => self.go(page),
+            Command::Go(page) => {
+                self.view.messages.clear();
+                self.go(page);
+            }
             Command::OpenExample(example) => {
                 self.begin_with(example.text(), Page::Simulate);
                 self.view.request = example.request();
@@ -72,6 +75,7 @@ impl App {
             Command::Overlay(run) => (self.view.overlay, self.view.finding) = (run, None),
             Command::NewOptimization => {
                 self.view.study = None;
+                self.view.start.clear();
                 self.view.close_optimization();
             }
             Command::Ask(request) => self.view.request = request,
@@ -98,12 +102,19 @@ impl App {
                 self.view.patch_files = files;
                 self.export(None);
             }
-            Command::ShowRisks(is_shown) => self.view.risks.is_shown = is_shown,
+            Command::ShowTab(tab) => self.show_tab(tab),
+            Command::OpenFault(origin) => self.open_fault(origin),
+            Command::OverlaySearch(None) => self.view.other_search = None,
+            Command::OverlaySearch(Some(folder)) => {
+                _ = self.workers.start(move |desk| crate::worker::read_other(desk, &folder))
+            }
+            Command::Remedies(action) => self.act_on_remedies(action),
+            Command::Experiment(action) => self.act_on_experiment(action),
             Command::Review(files) => self.reset_review(files),
             Command::CancelReview => {
                 self.view.risks.job.into_iter().for_each(|job| self.workers.stop(job))
             }
-            Command::SavePatch => self.save_patch(),
+            Command::SavePatch => self.save_patch(self.view.exported.clone()),
             Command::Pick(kind) => pick(&mut self.workers, kind),
             Command::Open(path) => self.open(&path),
             Command::Save(draft) => self.save_draft(draft),
@@ -131,7 +142,7 @@ impl App {
             Command::Cancel => self.running.into_iter().for_each(|job| self.workers.stop(job)),
             Command::Speed(speed) => {
                 self.view.speed = speed;
-                self.first_speed = super::advance::First::Over;
+
                 self.running.into_iter().for_each(|job| self.workers.set_speed(job, speed));
             }
             Command::Play(plays) => self.set_playing(plays),
@@ -174,20 +185,18 @@ impl App {
                     Writing::Bytes(bytes),
                 );
             }
-            Command::ExportTable(table, format) => {
-                match self.view.run().and_then(|run| run.folder.clone()) {
-                    Some(folder) => {
-                        self.ask_place(
-                            &format!("{}.{}", table.name(), format.name()),
-                            Writing::Table { folder, table, format },
-                        );
-                    }
-                    None => self.view.say(
-                        true,
-                        "Complete tables come from a results folder: keep the run as one first.",
-                    ),
-                }
+            Command::ExportBars(bars, format) => {
+                let bytes = plots::draw_bars(&bars, format, plots::Tone::Light);
+                self.ask_place(
+                    &format!("{}.{}", file_name(&bars.title), format.name()),
+                    Writing::Bytes(bytes),
+                );
             }
+            Command::ExportFile(name, file, format) => self.ask_place(
+                &format!("{}.{}", file_name(name), format.name()),
+                Writing::File(file, format),
+            ),
+            Command::ExportTable(table, format) => self.export_table(table, format),
             Command::ExportSheet(sheet, format) => {
                 self.ask_place(
                     &format!("{}.{}", file_name(&sheet.name), format.name()),
@@ -208,10 +217,23 @@ impl App {
         }
     }
 
-    /// Brings a panel to the front.
+    /// Brings a panel to the front, or the page that has taken its place.
     pub(super) fn focus(&mut self, panel: Panel) {
-        (self.view.page, self.view.has_model) = (Page::Inspect, true);
-        focus(&mut self.tree, panel);
+        self.view.has_model = true;
+        match panel {
+            Panel::Launch => self.view.page = Page::Model,
+            Panel::Live => self.show_tab(Tab::Hosts),
+            Panel::Recovery => self.show_tab(Tab::Figures),
+            _ => {
+                self.view.page = Page::Inspect;
+                focus(&mut self.tree, panel);
+            }
+        }
+    }
+
+    pub(super) fn show_tab(&mut self, tab: Tab) {
+        self.view.page = Page::Simulate;
+        self.view.tab = tab;
     }
 
     fn compare(&mut self, question: Question) {

@@ -8,9 +8,9 @@ use hms_stack::{Configuration, Value};
 
 use super::{App, Checking};
 use crate::command::Draft;
-use crate::panels::Panel;
 use crate::view::draft::{DraftText, Model};
 use crate::view::form::{self, Form};
+use crate::view::page::Page;
 use crate::worker::check;
 
 impl App {
@@ -52,7 +52,7 @@ impl App {
                 false,
                 "The drafted stack is this configuration and nothing else: run it, or save it.",
             );
-            self.focus(Panel::Launch);
+            self.view.page = Page::Model;
         }
     }
 

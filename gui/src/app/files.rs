@@ -4,17 +4,15 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use hms_inputs::input_files::FileKind;
-use hms_inputs::input_files::StackSource;
+use hms_inputs::input_files::{FileKind, StackSource};
 use hms_inputs::text_files::read_text;
-use hms_results::export;
-use hms_results::plots;
-use hms_results::{MANIFEST, Table};
+use hms_results::{MANIFEST, Table, export, plots};
 
 use super::App;
 use crate::command::{Command, Draft};
 use crate::view::Study;
 use crate::view::draft::DraftText;
+use crate::view::experiment::CampaignFiles;
 use crate::view::page::Page;
 use crate::view::run::RunView;
 use crate::worker::{
@@ -30,6 +28,9 @@ pub(super) enum Writing {
         table: Table,
         format: export::Format,
     },
+    /// A table of a search or sweep.
+    File(PathBuf, export::Format),
+    Campaign(CampaignFiles),
     Run(Arc<RunView>),
     Sheet(Box<export::Sheet>, export::Format),
     /// A screenshot of the window.
@@ -52,6 +53,12 @@ impl App {
                     .say(true, format!("Cannot open {}: {}.", path.display(), error.source));
             }
         };
+        let document = text.parse::<toml_edit::DocumentMut>().ok();
+        let lists_algorithms =
+            document.as_ref().and_then(|file| file.get("search")?.get("algorithms")).is_some();
+        if FileKind::of(&text) == FileKind::Campaign || lists_algorithms {
+            return self.open_experiment(path);
+        }
         if FileKind::of(&text) == FileKind::Evolution {
             let name = path.file_stem().map_or_else(
                 || "search".to_owned(),
@@ -62,6 +69,10 @@ impl App {
         }
         let draft =
             if FileKind::of(&text) == FileKind::Stack { Draft::Stack } else { Draft::Scenario };
+        if !is_model_file(&text, draft) {
+            let name = path.display();
+            return self.view.say(true, format!("{name} is no scenario, stack or campaign of HMS, so the model stays as it is. For the files of your system, use File, “Import files”."));
+        }
         let known = self.view.drafts.text(draft);
         if known.is_edited() {
             let name = known.name();
@@ -213,6 +224,26 @@ impl App {
         self.ask_place(&name, Writing::Run(run));
     }
 
+    /// Saves a table of the shown run, as `hms export` does.
+    pub(super) fn export_table(&mut self, table: Table, format: export::Format) {
+        let Some(run) = self.view.run() else { return };
+        let mut bytes = Vec::new();
+        let writing = match (run.folder.clone(), run.chronicle.table(table)) {
+            (Some(folder), _) => Writing::Table { folder, table, format },
+            (None, Some(frame)) => match export::write_table(frame, format, &mut bytes) {
+                Ok(()) => Writing::Bytes(bytes),
+                Err(error) => return self.view.say(true, error.to_string()),
+            },
+            (None, None) => {
+                return self.view.say(
+                    true,
+                    "That table comes from a results folder: keep the run as one first.",
+                );
+            }
+        };
+        self.ask_place(&format!("{}.{}", table.name(), format.name()), writing);
+    }
+
     pub(super) fn export_picture(&mut self, kind: plots::Kind, format: plots::Format) {
         let Some(run) = self.view.run() else { return };
         let bytes = plots::draw(kind, format, plots::Tone::Light, &run.chronicle.picture);
@@ -277,10 +308,55 @@ impl App {
             Writing::Sheet(sheet, format) => {
                 self.workers.start(move |desk| write_sheet(desk, &sheet, format, &path));
             }
+            Writing::File(file, format) => {
+                self.workers.start(move |desk| {
+                    let mut bytes = Vec::new();
+                    match export::export_file(&file, format, &mut bytes) {
+                        Ok(_) => write_file(desk, &path, &bytes),
+                        Err(error) => desk.say(true, error.to_string()),
+                    }
+                });
+            }
+            Writing::Campaign(files) => match files.write(&path) {
+                Ok(campaign) => self.view.say(
+                    false,
+                    format!("Saved {} with the files that it names.", campaign.display()),
+                ),
+                Err(why) => self.view.say(true, why),
+            },
             Writing::Window => self.screenshot = Some(path),
             Writing::Run(run) => {
                 self.workers.start(move |desk| keep(desk, &run, &path));
             }
+        }
+    }
+}
+
+/// Whether a text is meant as this draft, with or without mistakes. Files of other programs have
+/// tables such as `[service]` or `[health]` too, but hardly the other marks.
+fn is_model_file(text: &str, draft: Draft) -> bool {
+    let has_line = |beginning: &&str| {
+        text.lines()
+            .any(|line| line.trim_start_matches([' ', '\t', '\u{feff}']).starts_with(beginning))
+    };
+    match draft {
+        Draft::Scenario => {
+            let marks = [
+                "version",
+                "[run]",
+                "run =",
+                "[cluster",
+                "cluster =",
+                "[[service]]",
+                "service = [",
+                "[[load]]",
+                "[[fault]]",
+            ];
+            marks.into_iter().filter(has_line).count() >= 2
+        }
+        Draft::Stack => {
+            ["version = 1", "extends", "[[override]]", "script.", "[script"].iter().any(has_line)
+                || hms_trial::parse_stack(text).is_ok()
         }
     }
 }

@@ -1,6 +1,6 @@
 //! One frame: receive the workers' reports, draw, carry out commands.
 
-use egui::{CentralPanel, ComboBox, Frame, Margin, Panel as Edge, RichText, Ui};
+use egui::{CentralPanel, ComboBox, Frame, Margin, Panel as Edge, Ui};
 
 use super::{AUTO_SAVE, App};
 use crate::command::Command;
@@ -13,6 +13,8 @@ use crate::{palette, theme};
 
 /// Frames after the last job until a screenshot is taken: layout and fonts are stable by then.
 const SETTLED: u32 = 12;
+/// Good news goes after so many seconds.
+const MESSAGE_SECONDS: f64 = 6.0;
 
 impl App {
     /// Draws a frame.
@@ -41,15 +43,14 @@ impl App {
             .frame(edge)
             .exact_size(bar::HEIGHT)
             .show(ui, |ui| bar::bar_ui(ui, &self.view, &mut commands));
-        if !self.view.messages.is_empty() {
-            Edge::bottom("messages").show(ui, |ui| messages(ui, self, &mut commands));
-        }
+
         if self.view.page == Page::Inspect {
             self.inspect_ui(ui, edge, &mut commands);
         } else {
             let page = CentralPanel::default().frame(Frame::new().fill(colors.ground));
             page.show(ui, |ui| self.pages.ui(ui, &self.view, &mut commands));
         }
+        self.messages_ui(&context, &mut commands);
         self.replace_dialog_ui(&context, &mut commands);
         self.palette.ui(ui, &self.view, &mut commands);
         self.quit_dialog_ui(&context, &mut commands);
@@ -71,6 +72,54 @@ impl App {
             self.carry_out_in(Command::Screenshot(path), &context);
         }
         self.act_on_options(&context);
+    }
+
+    /// The last messages, over the page so that nothing moves. An error stays until the user
+    /// dismisses it or goes to another page.
+    fn messages_ui(&mut self, context: &egui::Context, commands: &mut Vec<Command>) {
+        let now = context.input(|input| input.time);
+        if self.message_since.0 != self.view.said {
+            self.message_since = (self.view.said, now);
+        }
+        let left = self.message_since.1 + MESSAGE_SECONDS - now;
+        let all = &self.view.messages;
+        let newest_first = all.iter().enumerate().rev();
+        let shown = Vec::from_iter(
+            newest_first
+                .filter(|(place, message)| message.wrong || (left > 0.0 && place + 1 == all.len()))
+                .take(3),
+        );
+        if shown.is_empty() {
+            return;
+        }
+        if left > 0.0 {
+            context.request_repaint_after(std::time::Duration::from_secs_f64(left + 0.5));
+        }
+        let area = egui::Area::new(egui::Id::unique("messages").with(self.view.said))
+            .order(egui::Order::Foreground);
+        let has_error = shown.iter().any(|(_, message)| message.wrong);
+        area.anchor(egui::Align2::CENTER_BOTTOM, [0.0, -56.0]).interactable(has_error).show(
+            context,
+            |ui| {
+                ui.set_max_width(640.0);
+                for (place, message) in shown {
+                    let color =
+                        if message.wrong { Colors::of(ui).bad } else { Colors::of(ui).accent };
+                    Frame::popup(ui.style())
+                        .inner_margin(10)
+                        .stroke(egui::Stroke::new(1.5, color))
+                        .show(ui, |ui| {
+                            egui::ScrollArea::vertical()
+                                .id_salt(place)
+                                .max_height(150.0)
+                                .show(ui, |ui| ui.label(&message.text));
+                            if message.wrong && ui.small_button("Dismiss").clicked() {
+                                commands.push(Command::Dismiss(place));
+                            }
+                        });
+                }
+            },
+        );
     }
 
     /// The expert panels, between their menus and the time bar.
@@ -197,26 +246,5 @@ fn runs(ui: &mut Ui, app: &App, commands: &mut Vec<Command>) {
         && ui.button("Close run").clicked()
     {
         commands.push(Command::Close(run.id));
-    }
-}
-
-/// The last messages; an error stays until the user removes it.
-fn messages(ui: &mut Ui, app: &App, commands: &mut Vec<Command>) {
-    let messages = &app.view.messages;
-    // Of what went well, only the last is of interest.
-    let shown = messages
-        .iter()
-        .enumerate()
-        .rev()
-        .filter(|(place, message)| message.wrong || place + 1 == messages.len());
-    for (place, message) in shown.take(3) {
-        ui.horizontal_wrapped(|ui| {
-            if ui.small_button("Dismiss").clicked() {
-                commands.push(Command::Dismiss(place));
-            }
-            let text = RichText::new(&message.text);
-            let wrong = theme::text(ui.visuals(), theme::BAD);
-            ui.label(if message.wrong { text.color(wrong) } else { text });
-        });
     }
 }

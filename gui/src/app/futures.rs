@@ -9,11 +9,8 @@ use hms_machine::{Instant, NodeId};
 use super::App;
 use super::trials::Purpose;
 use crate::command::Command;
-use crate::panels::Panel;
 use crate::view::RunId;
 use crate::view::injection::{AFTER, Injection};
-use crate::view::page::Page;
-use crate::view::player::{FIRST_SPEED, first_speed};
 
 /// A fault in a host.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -102,10 +99,7 @@ impl App {
         let host = run.node_name(node);
         let scenario =
             run.chronicle.inputs.scenario_text().to_owned() + &injection.rule(node, &host, at);
-        // Only the panels show a run while it is in progress.
-        let is_watched = self.view.page == Page::Inspect;
-        let speed = self.view.speed.or_else(|| first_speed(end.saturating_since(at)));
-        let speed = is_watched.then(|| speed.unwrap_or(5.0 * FIRST_SPEED));
+        let speed = self.view.speed;
         let Some(id) = self.branch(at, Fork { scenario: Some(scenario), stack: None }, speed)
         else {
             return;
@@ -114,14 +108,5 @@ impl App {
             id,
             Purpose::Injected { fault: injection.name(&host, at), before: Some(run.id) },
         ));
-        if is_watched {
-            let text = format!(
-                "From {:.3} s on, in a fork: {}.",
-                at.as_secs_f64(),
-                injection.describe(&host)
-            );
-            self.view.say(false, text);
-            self.focus(Panel::Live);
-        }
     }
 }

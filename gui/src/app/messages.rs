@@ -5,7 +5,6 @@ use std::sync::Arc;
 use super::App;
 use super::trials::Purpose;
 use crate::command::Command;
-use crate::panels::Panel;
 use crate::view::page::Page;
 use crate::view::run::{Led, Moment, RunView};
 use crate::worker::{Report, Travel, open};
@@ -50,9 +49,12 @@ impl App {
                 }
             }
             Report::Moment(moment) => self.arrive(*moment),
-            Report::Surveyed(campaign) => {
-                view.campaign = Some(*campaign);
-                self.carry_out(Command::Focus(Panel::Compare));
+            Report::Experiment(job, news) => self.hear_of_experiment(job, news),
+            Report::OtherSearch(other) => self.overlay_search(other),
+            Report::Fixed(job, fixed) => {
+                if view.risks.job == Some(job) {
+                    view.risks.fixed = Some(*fixed);
+                }
             }
             Report::Near { job, presets, scenarios, campaigns } => {
                 if job == self.listing {
@@ -124,13 +126,14 @@ impl App {
         view.optimizing.take_if(|progress| progress.job == job);
         self.search_jobs.retain(|known| *known != job);
         view.risks.job.take_if(|known| *known == job);
+        view.experiments.job.take_if(|known| *known == job);
         view.querying.take_if(|known| *known == job);
         view.jobs.retain(|(known, _)| *known != job);
         self.writings.remove(&job);
         if self.running == Some(job) {
             self.running = None;
             view.live = None;
-            self.introduced();
+
             self.start_pending_fork();
         }
         let view = &mut self.view;
@@ -182,7 +185,7 @@ impl App {
         self.view.runs.push(Arc::clone(&run));
         self.view.runs.sort_by_key(|run| run.id);
         // The first of two runs that are shown together waits for the second.
-        if matches!(self.awaited, Some((last, Purpose::Beside { .. })) if last != id)
+        if matches!(self.awaited, Some((last, Purpose::Beside { .. } | Purpose::Fault { .. })) if last != id)
             && self.running.is_some()
         {
             return;
@@ -190,11 +193,12 @@ impl App {
         let is_opened = run.wall.is_none();
         if is_opened && self.view.page == Page::Start {
             if !self.view.drafts.is_edited() {
-                self.adopt_inputs(&run.chronicle.inputs, None);
+                self.adopt_inputs(&run.chronicle.inputs, Some(run.configuration.clone()));
             }
             self.view.has_model = true;
         }
         if is_opened && self.view.page != Page::Inspect {
+            self.leave_risks();
             self.view.page = Page::Simulate;
         }
         let awaited = self.awaited.take_if(|(awaited, _)| *awaited == id);
@@ -213,9 +217,9 @@ impl App {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use hms_machine::Instant;
 
+    use super::*;
     use crate::app::files::Writing;
     use crate::app::{Checking, Options};
     use crate::command::Draft;

@@ -5,6 +5,7 @@ mod advance;
 mod again;
 mod carry_out;
 mod drafts;
+mod experiments;
 mod farewell;
 mod files;
 mod frame;
@@ -167,9 +168,8 @@ pub struct App {
     exporting: Option<u64>,
     /// Searches that have not ended yet, those that were stopped included.
     search_jobs: Vec<u64>,
-    /// The speed of a run that is shown to somebody who has not chosen one; the runs after it are
-    /// as fast as possible.
-    first_speed: advance::First,
+    /// The number of the last message, and when it was first drawn, in the window's seconds.
+    message_since: (u64, f64),
     /// Whether the user has agreed to lose what is not kept.
     leaves: bool,
     /// The latest job that lists nearby files. An earlier one may end after it.
@@ -218,7 +218,7 @@ impl App {
         view.speed = options.watch.filter(|_| options.screenshot.is_some()).map(|_| APPROACH);
         let mut app = App {
             view,
-            tree,
+            tree: crate::panels::restored(tree),
             dark: dark && !options.light,
             pages: Pages::default(),
             panels: Panels::default(),
@@ -241,7 +241,7 @@ impl App {
             planning: None,
             exporting: None,
             search_jobs: Vec::new(),
-            first_speed: advance::First::default(),
+            message_since: (0, 0.0),
             leaves: false,
             listing: 0,
             comparing: None,
@@ -254,13 +254,12 @@ impl App {
         };
         app.look_near(std::path::Path::new("."));
         // These options are about what the panels show.
-        let is_inspected =
-            options.watch.is_some() || options.incident.is_some() || options.measure.is_some();
+        let is_inspected = options.incident.is_some() || options.measure.is_some();
         if is_inspected || options.panel.is_some() {
             app.go(crate::view::page::Page::Inspect);
         }
         app.carry_out(Command::Drop(options.open));
-        if let Some(panel) = options.panel {
+        if let Some(panel) = options.panel.or(options.watch.map(|_| Panel::Live)) {
             app.carry_out(Command::Focus(panel));
         }
         app

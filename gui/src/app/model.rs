@@ -9,13 +9,13 @@ use hms_results::MANIFEST;
 
 use super::App;
 use super::trials::Purpose;
-use crate::command::{Command, Draft};
+use crate::command::{Command, Draft, ExperimentAction};
 use crate::view::EditedField;
 use crate::view::draft::{DraftText, name_of_stack};
 use crate::view::editing::{Edit, Key, merge};
 use crate::view::exchange::{ImportRequest, Imported};
 use crate::view::graph::Selection;
-use crate::view::page::Page;
+use crate::view::page::{Page, Tab};
 use crate::view::undo::Texts;
 use crate::worker::{holds_results, import};
 
@@ -69,11 +69,14 @@ impl App {
         view.close_optimization();
         (view.study, view.request, view.plan, view.refusal, self.planned) = Default::default();
         view.patch_files.clear();
+        view.start.clear();
+        view.experiments.forget_model();
     }
 
     /// Makes a built-in scenario the model.
     pub(super) fn begin_with(&mut self, text: &str, page: Page) {
         self.view.drafts.seed = 1;
+        self.view.tab = Tab::Services;
         self.open_scenario(None, text);
         self.go(page);
     }
@@ -96,6 +99,19 @@ impl App {
     /// Opens the files of HMS among some paths. The others are imported, or else patched or
     /// reviewed if the export or the risks are shown.
     pub(super) fn drop_files(&mut self, paths: Vec<PathBuf>) {
+        let is_stack = |path: &PathBuf| {
+            read_text(path).is_ok_and(|text| FileKind::of(&text) == FileKind::Stack)
+        };
+        let can_be_compared = |path: &PathBuf| {
+            path.extension()
+                .is_some_and(|ending| ending == "rhai" || (ending == "toml" && is_stack(path)))
+        };
+        if self.view.page == Page::Experiments
+            && self.view.experiments.opened.is_none()
+            && paths.iter().all(can_be_compared)
+        {
+            return self.act_on_experiment(ExperimentAction::Compare(paths));
+        }
         let is_own = |path: &PathBuf| {
             path.extension().is_some_and(|ending| ending == "toml")
                 || path.ends_with(MANIFEST)
@@ -103,9 +119,7 @@ impl App {
         };
         let (mut own, mut others): (Vec<_>, Vec<_>) = paths.into_iter().partition(is_own);
         // A scenario brings its own stack, so one that comes with it is opened afterwards.
-        own.sort_by_cached_key(|path| {
-            read_text(path).is_ok_and(|text| FileKind::of(&text) == FileKind::Stack)
-        });
+        own.sort_by_cached_key(is_stack);
         own.into_iter().for_each(|path| self.carry_out(Command::Open(path)));
         if others.is_empty() {
             return;
@@ -113,7 +127,7 @@ impl App {
         if self.view.page == Page::Export {
             return self.carry_out(Command::PatchFiles(others));
         }
-        if self.view.page == Page::Simulate && self.view.risks.is_shown {
+        if self.view.page == Page::Simulate && self.view.tab == Tab::Risks {
             return self.reset_review(others);
         }
         // On the model of an import, more files add to it.
@@ -272,7 +286,7 @@ impl App {
                     edited.added.map(|fault| Purpose::Injected { fault, before: unchanged });
             }
             Edit::Inject { .. } => view.selection = None,
-            Edit::RemoveFault(_) => {}
+            Edit::RemoveFault(_) | Edit::Override(_) => {}
         }
     }
 }

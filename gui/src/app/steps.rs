@@ -6,6 +6,8 @@ use std::sync::Arc;
 use hms_inputs::input_files::check_overrides;
 use hms_lab::evolve::Start;
 use hms_lab::export::System;
+use hms_machine::Seed;
+use hms_search::{FaultOrigin, Launch};
 use hms_stack::Configuration;
 
 use super::App;
@@ -14,22 +16,22 @@ use super::trials::{MISTAKES, Purpose};
 use crate::view::Study;
 use crate::view::exchange::{ExportRequest, Exported};
 use crate::view::optimization::{Optimization, Progress};
-use crate::view::page::Page;
+use crate::view::page::{Page, Tab};
 use crate::view::recent::{Recent, remember};
 use crate::view::search::Search;
 use crate::worker::{Task, export, optimize, plan};
 
-const RUNNING: &str = "An optimization is running: wait for it, or stop it.";
+pub(super) const RUNNING: &str = "An optimization is running: wait for it, or stop it.";
 
 impl App {
     pub(super) fn go(&mut self, page: Page) {
+        self.leave_risks();
         let view = &mut self.view;
         view.page = page;
-        view.risks.is_shown = false;
         view.has_model |= page != Page::Start;
         view.messages.retain(|message| message.wrong);
         match page {
-            Page::Start | Page::Model | Page::Optimize | Page::Inspect => {}
+            Page::Start | Page::Model | Page::Optimize | Page::Experiments | Page::Inspect => {}
             Page::Simulate => self.simulate = Some(Purpose::Draft),
             Page::Export => {
                 if view.exported.is_none() {
@@ -54,10 +56,12 @@ impl App {
         let Some(inputs) = self.view.drafts.ready().cloned() else { return };
         let view = &mut self.view;
         let asked = (inputs.run_id().to_owned(), view.request.clone());
-        if view.page == Page::Optimize
-            && !view.shows_campaign()
-            && self.planned.as_ref() != Some(&asked)
-        {
+        if view.page == Page::Experiments {
+            view.experiments.suit(&inputs);
+        }
+        let shows_cost = view.page == Page::Experiments
+            || (view.page == Page::Optimize && !view.shows_campaign());
+        if shows_cost && self.planned.as_ref() != Some(&asked) {
             if self.planned.replace(asked).is_none_or(|(known, _)| known != inputs.run_id()) {
                 view.plan.trial_time = None;
             }
@@ -92,6 +96,16 @@ impl App {
     /// Searches. `start` says what a campaign does if a search of it is shown.
     pub(super) fn optimize(&mut self, start: Start) {
         let view = &self.view;
+        if let Some(stopped) = view
+            .optimization
+            .as_ref()
+            .filter(|search| search.outcome.is_none() && start == Start::Resume)
+            && let Some(launch) = stopped.launch.clone()
+        {
+            let folder = stopped.search.folder.clone();
+            self.view.request = launch.request.clone();
+            return self.start_task(Task::Continue(launch, folder));
+        }
         let task = match (&view.study, &view.drafts.inputs) {
             (Some(study), _) if view.search.is_some() => Task::Campaign(study.clone(), start),
             // Without a complete generation, starting again loses nothing.
@@ -99,13 +113,16 @@ impl App {
                 Task::Campaign(study.clone(), Start::Fresh)
             }
             (Some(study), _) => Task::Campaign(study.clone(), Start::Auto),
-            (None, Some(inputs)) => Task::Model {
-                // The check of a seed that was just typed may still be under way.
-                inputs: inputs.with_seed(hms_machine::Seed(view.drafts.seed)),
-                baseline: view.drafts.configuration(),
-                request: view.request.clone(),
-                results: self.results_folder(),
-            },
+            (None, Some(inputs)) => Task::Model(
+                Launch {
+                    // The check of a seed that was just typed may still be under way.
+                    inputs: inputs.with_seed(hms_machine::Seed(view.drafts.seed)),
+                    baseline: view.drafts.configuration(),
+                    request: view.request.clone(),
+                    start: view.start.clone(),
+                },
+                self.results_folder(),
+            ),
             (None, None) => return self.view.say(true, MISTAKES),
         };
         self.start_task(task);
@@ -116,7 +133,10 @@ impl App {
         if view.optimizing.is_some() {
             return view.say(true, RUNNING);
         }
-        if !matches!(task, Task::Confirm(..) | Task::Campaign(_, Start::Resume)) {
+        if !matches!(
+            task,
+            Task::Confirm(..) | Task::Continue(..) | Task::Campaign(_, Start::Resume)
+        ) {
             view.close_optimization();
         }
         let job = self.workers.start(move |desk| optimize(desk, task));
@@ -143,15 +163,19 @@ impl App {
                 self.go(Page::Optimize);
             }
             self.view.study.take_if(|study| study.folder != *folder);
-            if let Some(result) = &optimization.result
-                && !optimization.is_campaign
-                && !self.view.drafts.is_edited()
-            {
-                self.adopt_inputs(&result.inputs, Some(result.findings.baseline.clone()));
-                self.view.request = result.findings.request.clone();
+            self.view.other_search = None;
+            if let Some(launch) = &optimization.launch {
+                if !self.view.drafts.is_edited() {
+                    self.adopt_inputs(&launch.inputs, Some(launch.baseline.clone()));
+                }
+                self.view.request = launch.request.clone();
+                self.view.start = launch.start.clone();
             }
         }
-        if let Some(recent) = Recent::of_optimization(&optimization) {
+        if let Some(recent) = Recent::of_optimization(
+            &optimization,
+            self.view.study.as_ref().map(|study| study.campaign.as_path()),
+        ) {
             remember(&mut self.view.recent, recent);
         }
         self.view.exported = None;
@@ -200,7 +224,32 @@ impl App {
             (None, None) => (inputs.clone(), self.view.drafts.configuration()),
         };
         if self.run_beside((inputs.with_stack(stack), name), baseline) {
-            self.view.page = Page::Simulate;
+            self.show_tab(Tab::Services);
+        }
+    }
+
+    /// Runs the seed of a fault with the baseline and with the result.
+    pub(super) fn open_fault(&mut self, origin: Option<FaultOrigin>) {
+        let Some(search) = self.view.optimization.clone() else { return };
+        let winner = search.stacks().first().and_then(|winner| winner.stack.clone());
+        let Some((inputs, winner)) = search.inputs.as_ref().zip(winner) else { return };
+        let before = inputs.with_seed(origin.map_or(inputs.seed(), |origin| Seed(origin.seed)));
+        let after = (before.with_stack(winner), "optimized".to_owned());
+        let position = origin.map(|origin| origin.position);
+        let purpose = |shown, behind| Purpose::Fault { shown, behind, position };
+        if self.run_pair(after, (before, search.baseline().to_owned()), purpose) {
+            self.view.shown.take_if(|_| self.running.is_some());
+            self.show_tab(Tab::OneFault);
+        }
+    }
+
+    pub(super) fn overlay_search(&mut self, other: Arc<Optimization>) {
+        let mut shown = self.view.optimization.iter().flat_map(|search| &search.objectives);
+        if shown.any(|charts| other.objectives.iter().any(|known| known.column == charts.column)) {
+            self.view.other_search = Some(other);
+        } else {
+            self.view
+                .say(true, "That search improves something else, so the two cannot share a chart.");
         }
     }
 
@@ -228,8 +277,8 @@ impl App {
         self.exporting.replace(job).into_iter().for_each(|earlier| self.workers.stop(earlier));
     }
 
-    pub(super) fn save_patch(&mut self) {
-        let Some(exported) = &self.view.exported else { return };
+    pub(super) fn save_patch(&mut self, exported: Option<Exported>) {
+        let Some(exported) = exported else { return };
         if let Some(patch) = exported.patch() {
             self.ask_place(exported.file_name(), Writing::Bytes(patch.text.clone().into_bytes()));
         }

@@ -10,7 +10,7 @@ use super::App;
 use crate::panels::Panel;
 use crate::view::RunId;
 use crate::view::compare::MORE_SEEDS;
-use crate::view::page::Page;
+use crate::view::page::{Page, Tab};
 use crate::view::run::RunView;
 use crate::worker::{Request, measure, run};
 
@@ -32,6 +32,13 @@ pub(super) enum Purpose {
         shown: RunId,
         /// The run behind it.
         behind: RunId,
+    },
+    /// To see one fault in two such runs.
+    Fault {
+        shown: RunId,
+        behind: RunId,
+        /// Among the faults that count.
+        position: Option<usize>,
     },
 }
 
@@ -83,22 +90,22 @@ impl App {
         Request { command_line, ..self.request(inputs, replicates, Some(configuration)) }
     }
 
-    /// Runs the draft for the panels, where it can be watched; on other pages, goes to its run.
+    /// Runs the draft, as often and as fast as the user has chosen.
     pub(super) fn run(&mut self) {
-        if self.view.page != Page::Inspect {
-            return self.go(Page::Simulate);
+        let drafts = &self.view.drafts;
+        if drafts.checked != Some(drafts.revision) {
+            return self.options.run = true;
         }
-        let Some(inputs) = self.view.drafts.ready().cloned() else {
-            return self.view.say(true, MISTAKES);
-        };
-        let replicates = self.view.drafts.replicates;
-        if self.running.is_none() {
-            self.introduce(inputs.scenario().run.duration, replicates);
-        }
-        let request = self.request_of_draft(inputs, replicates);
-        if self.start_runs(vec![request], self.view.speed).is_some() && self.options.panel.is_none()
+        let Some(inputs) = drafts.ready().cloned() else { return self.view.say(true, MISTAKES) };
+        let request = self.request_of_draft(inputs, drafts.replicates);
+        let has_started = self.start_runs(vec![request], self.view.speed).is_some();
+        if has_started
+            && self.view.page != Page::Inspect
+            && self.options.panel != Some(Panel::Launch)
         {
-            self.focus(Panel::Live);
+            self.leave_risks();
+            self.view.has_model = true;
+            self.show_tab(if self.view.speed.is_some() { Tab::Hosts } else { self.view.tab });
         }
     }
 
@@ -124,6 +131,16 @@ impl App {
     /// Shows the run of some inputs beside that of others, and makes those that are missing. Each
     /// comes with the name of its settings. Returns whether that is possible now.
     pub(super) fn run_beside(&mut self, shown: (Inputs, String), behind: (Inputs, String)) -> bool {
+        self.run_pair(shown, behind, |shown, behind| Purpose::Beside { shown, behind })
+    }
+
+    /// The same for any purpose that two runs have.
+    pub(super) fn run_pair(
+        &mut self,
+        shown: (Inputs, String),
+        behind: (Inputs, String),
+        purpose: impl Fn(RunId, RunId) -> Purpose,
+    ) -> bool {
         let mut requests = Vec::new();
         let mut id_of = |(inputs, name): (Inputs, String)| {
             let is_same = |request: &&Request| request.inputs.run_id() == inputs.run_id();
@@ -137,12 +154,12 @@ impl App {
         };
         let (behind, shown) = (id_of(behind), id_of(shown));
         let Some(last) = requests.last().map(|request| request.first) else {
-            self.present(shown, Purpose::Beside { shown, behind });
+            self.present(shown, purpose(shown, behind));
             return true;
         };
         let has_started = self.start_runs(requests, None).is_some();
         if has_started {
-            self.awaited = Some((last, Purpose::Beside { shown, behind }));
+            self.awaited = Some((last, purpose(shown, behind)));
         }
         has_started
     }
@@ -183,7 +200,9 @@ impl App {
     /// Shows a run at the instant that matters, beside the run before it, and with its sentence.
     pub(super) fn present(&mut self, id: RunId, purpose: Purpose) {
         let (id, behind) = match purpose {
-            Purpose::Beside { shown, behind } => (shown, Some(behind)),
+            Purpose::Beside { shown, behind } | Purpose::Fault { shown, behind, .. } => {
+                (shown, Some(behind))
+            }
             Purpose::Draft if self.view.shown == Some(id) => return,
             Purpose::Draft => (id, self.view.shown),
             Purpose::Injected { before, .. } => (id, before),
@@ -206,7 +225,7 @@ impl App {
                 instant = run.middle_of(fault).unwrap_or(instant);
                 run.injection_sentence(fault, other.as_deref())
             }
-            Purpose::Draft | Purpose::Beside { .. } => {
+            Purpose::Draft | Purpose::Beside { .. } | Purpose::Fault { .. } => {
                 let has_other_settings = |other: &Arc<RunView>| {
                     let [own, other] = [&run, other].map(|one| &one.chronicle.inputs);
                     (own.seed(), own.scenario_text()) == (other.seed(), other.scenario_text())
@@ -221,6 +240,11 @@ impl App {
         };
         self.view.finding = finding.map(|sentence| (id, sentence));
         self.seek(instant);
+        if let Purpose::Fault { position, .. } = purpose {
+            let episodes = &run.chronicle.episodes;
+            let mut counted = (0..episodes.len()).filter(|place| episodes[*place].is_judged);
+            self.select_incident(position.and_then(|position| counted.nth(position)));
+        }
         if self.view.page == Page::Inspect && matches!(purpose, Purpose::Beside { .. }) {
             self.focus(Panel::Compare);
         }

@@ -1,12 +1,16 @@
 //! The bar at the top of the window: what is open, the four steps, and the button that leads on.
 
+use std::path::PathBuf;
+
 use egui::{Align, Button, Color32, Label, Layout, Rect, RichText, Stroke, Ui, UiBuilder, vec2};
+use hms_inputs::Inputs;
 
 use crate::command::{Command, Draft, Kind};
 use crate::theme::{Colors, Size, bold};
 use crate::view::View;
-use crate::view::page::Page;
+use crate::view::page::{Page, Tab};
 use crate::widgets::card::{BUTTON_HEIGHT, button, primary};
+use crate::widgets::choose::choose_ui;
 
 /// Its height.
 pub const HEIGHT: f32 = 52.0;
@@ -36,9 +40,17 @@ pub fn bar_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         commands.extend(command);
     }
     let inspect = button("Inspect").selected(view.page == Page::Inspect);
-    let help = "Timeline, beliefs, forks, metrics, scorecard and all settings";
+    let help = "Timeline, beliefs, forks, metrics and scorecard";
     if right.add(inspect).on_hover_text(help).clicked() {
         commands.push(Command::Go(Page::Inspect));
+    }
+    let experiments = button("Experiments").selected(view.page == Page::Experiments);
+    if right
+        .add(experiments)
+        .on_hover_text("Vary a value, and compare stacks, scripts or algorithms")
+        .clicked()
+    {
+        commands.push(Command::Go(Page::Experiments));
     }
 }
 
@@ -50,16 +62,41 @@ fn left_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     }
     ui.add_space(4.0);
     ui.menu_button("File", |ui| file_menu(ui, view, commands));
-    let is_of_campaign =
-        view.shows_campaign() && matches!(view.page, Page::Optimize | Page::Export);
-    if let Some(model) = view.drafts.model.as_ref().filter(|_| view.has_model && !is_of_campaign) {
-        let name = format!("{}  ·  {}", model.inputs.scenario().name, view.drafts.configuration());
+    if let Some(name) = subject(view) {
         ui.add(Label::new(RichText::new(name).weak()).truncate());
     }
 }
 
+/// The scenario and the settings that the page is about, which need not be the model.
+fn subject(view: &View) -> Option<String> {
+    let name =
+        |inputs: &Inputs, settings: &str| format!("{}  ·  {settings}", inputs.scenario().name);
+    let shows_run =
+        view.page == Page::Inspect || (view.page == Page::Simulate && view.tab != Tab::Risks);
+    let shows_search = matches!(view.page, Page::Optimize | Page::Export);
+    if shows_run && let Some(run) = view.run() {
+        return Some(name(&run.chronicle.inputs, &run.configuration));
+    }
+    if shows_search
+        && let Some(launch) = view.optimization.as_ref().and_then(|search| search.launch.as_ref())
+    {
+        return Some(name(&launch.inputs, &launch.baseline));
+    }
+    if (shows_search && view.shows_campaign())
+        || (view.page == Page::Experiments && view.experiments.opened.is_some())
+    {
+        return None;
+    }
+    let model = view.drafts.model.as_ref().filter(|_| view.has_model)?;
+    Some(name(&model.inputs, &view.drafts.configuration()))
+}
+
 fn file_menu(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     let drafts = &view.drafts;
+    let scenarios = Vec::from_iter(view.scenarios.iter().map(PathBuf::as_path));
+    choose_ui(ui, "Scenarios", "Choose a scenario", &scenarios, commands);
+    let presets = Vec::from_iter(view.presets.iter().filter_map(|preset| preset.path.as_deref()));
+    choose_ui(ui, "Stacks", "Choose a stack", &presets, commands);
     let entries = [
         ("Import files…", true, vec![Command::Pick(Kind::Import)]),
         ("Open a scenario…", true, vec![Command::Pick(Kind::Scenario)]),
@@ -68,6 +105,16 @@ fn file_menu(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         ("Open results…", true, vec![Command::Pick(Kind::Results)]),
         ("Save the scenario", view.has_model, vec![Command::Save(Draft::Scenario)]),
         ("Save the settings", view.has_model, vec![Command::Save(Draft::Stack)]),
+        (
+            "Discard edits of the scenario",
+            drafts.scenario.is_edited(),
+            vec![Command::Discard(Draft::Scenario)],
+        ),
+        (
+            "Discard edits of the settings",
+            drafts.stack.is_edited(),
+            vec![Command::Discard(Draft::Stack)],
+        ),
         ("Discard all edits", drafts.is_edited(), vec![Command::DiscardAll(None)]),
         ("Keep run as results", view.run().is_some(), vec![Command::Keep]),
         ("Light or dark", true, vec![Command::ToggleTheme]),
@@ -108,6 +155,12 @@ fn next_step(view: &View) -> Option<(&'static str, Option<Command>)> {
     let is_correct = view.drafts.inputs.is_some();
     Some(match view.page {
         Page::Start | Page::Inspect => return None,
+        Page::Experiments => {
+            ("Export", when(view.experiments.shown.is_some(), Command::Go(Page::Export)))
+        }
+        Page::Simulate if view.tab == Tab::OneFault && view.optimization.is_some() => {
+            ("Back to the result", Some(Command::Go(Page::Optimize)))
+        }
         Page::Model => {
             ("Simulate", when(is_correct && view.importing.is_none(), Command::Go(Page::Simulate)))
         }
@@ -116,8 +169,16 @@ fn next_step(view: &View) -> Option<(&'static str, Option<Command>)> {
         }
         Page::Simulate => ("Optimize this", when(is_correct, Command::Go(Page::Optimize))),
         Page::Optimize if view.optimizing.is_some() => ("Export", None),
+        Page::Optimize
+            if view
+                .optimization
+                .as_ref()
+                .is_some_and(|search| search.outcome.is_none() && search.launch.is_some()) =>
+        {
+            ("Continue optimization", Some(Command::Optimize))
+        }
         Page::Optimize if view.is_optimization_stale() => {
-            ("Optimize the present model", when(is_correct, Command::NewOptimization))
+            ("Optimize this model", when(is_correct, Command::NewOptimization))
         }
         Page::Optimize => match &view.optimization {
             Some(ended) if ended.outcome.is_some() => {

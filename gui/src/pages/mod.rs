@@ -1,7 +1,8 @@
-//! The start page and the four steps. Like a panel, each is a struct with its own state, and a
+//! The start page, the four steps and Experiments. Like a panel, each is a struct with its own state, and a
 //! method that draws it from the view into the whole window.
 
 pub mod bar;
+mod experiments;
 mod export;
 mod model;
 mod optimize;
@@ -16,6 +17,7 @@ use crate::command::Command;
 use crate::theme::{Colors, GAP, MARGIN, Size, bold};
 use crate::view::View;
 use crate::view::page::Page;
+use crate::view::wording::in_app;
 use crate::widgets::card::{self, region};
 
 /// All pages, with their state.
@@ -25,6 +27,7 @@ pub struct Pages {
     model: model::ModelPage,
     simulate: simulate::SimulatePage,
     optimize: optimize::OptimizePage,
+    experiments: experiments::ExperimentsPage,
 }
 
 impl Pages {
@@ -39,6 +42,7 @@ impl Pages {
             Page::Simulate => self.simulate.ui(&mut ui, area, view, commands),
             Page::Optimize => self.optimize.ui(&mut ui, area, view, commands),
             Page::Export => export::ui(&mut ui, area, view, commands),
+            Page::Experiments => self.experiments.ui(&mut ui, area, view, commands),
             Page::Inspect => {}
         }
     }
@@ -48,7 +52,7 @@ impl Pages {
 fn headline(ui: &mut Ui, area: Rect, sentence: &str) -> Rect {
     let mut top = region(ui, area.shrink2(vec2(0.0, 2.0)), "sentence");
     let height = top
-        .add(Label::new(RichText::new(sentence).font(bold(Size::Sentence))).wrap())
+        .add(Label::new(RichText::new(in_app(sentence)).font(bold(Size::Sentence))).wrap())
         .rect
         .height();
     card::split_top(area, height + 4.0).1
@@ -59,7 +63,7 @@ fn warn(ui: &mut Ui, area: Rect, warnings: &[&str]) -> Rect {
     if warnings.is_empty() {
         return area;
     }
-    let text = RichText::new(warnings.join(" ")).color(Colors::of(ui).warn);
+    let text = RichText::new(in_app(&warnings.join(" "))).color(Colors::of(ui).warn);
     let height = region(ui, area, warnings[0]).label(text).rect.height();
     card::split_top(area, height).1
 }
@@ -68,7 +72,7 @@ fn warn(ui: &mut Ui, area: Rect, warnings: &[&str]) -> Rect {
 fn warn_if_stale(ui: &mut Ui, area: Rect, view: &View) -> Rect {
     let warning = match view.optimization.as_ref().map(|search| &search.inputs) {
         Some(None) if !view.shows_campaign() => {
-            "To continue this search, open its scenario and start the optimization again."
+            "An earlier version began this search. To repeat it, open its scenario and start the optimization again."
         }
         _ if view.is_optimization_stale() => {
             "This result is not of the present model: it was made before your edits, or for another one."

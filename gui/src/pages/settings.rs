@@ -6,6 +6,7 @@ use egui::containers::menu::MenuButton;
 use egui::{CollapsingHeader, ScrollArea, Ui};
 use hms_inputs::Inputs;
 use hms_machine::Instant;
+use hms_sim::services::placement::Placement;
 
 use crate::command::Command;
 use crate::view::View;
@@ -122,6 +123,7 @@ pub(super) fn episode_sentence(inputs: &Inputs) -> Option<String> {
 /// the selected call.
 pub(super) fn inject_menu(
     ui: &mut Ui,
+    model: &Model,
     selection: &Selection,
     at: Instant,
     commands: &mut Vec<Command>,
@@ -132,7 +134,16 @@ pub(super) fn inject_menu(
     };
     MenuButton::from_button(button("Inject a fault")).ui(ui, |ui| {
         ui.weak(format!("{target}, for 15 s from {} on", crate::figures::clock(at)));
-        for &fault in faults {
+        let scenario = model.inputs.scenario();
+        let places = Placement::new(scenario);
+        let first = places
+            .agents
+            .iter()
+            .find(|place| scenario.services[place.service.index()].name == *target);
+        let of_host = first
+            .into_iter()
+            .flat_map(|place| [Fault::HostCrash(place.node.0), Fault::Partition(place.node.0)]);
+        for fault in faults.iter().copied().chain(of_host) {
             if ui.button(fault.title()).clicked() {
                 commands.push(Command::Change(Edit::Inject { fault, target: target.clone(), at }));
             }

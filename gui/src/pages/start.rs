@@ -15,7 +15,6 @@ use crate::widgets::card::{button, columns, primary, region};
 use crate::widgets::{graph, keys};
 
 const WIDTH_MAX: f32 = 1_120.0;
-const RECENT_SHOWN: usize = 6;
 
 /// State of the page.
 #[derive(Default)]
@@ -61,7 +60,7 @@ impl StartPage {
         if !view.recent.is_empty() {
             heading(ui, "Recent");
         }
-        for (place, recent) in view.recent.iter().enumerate().take(RECENT_SHOWN) {
+        for (place, recent) in view.recent.iter().enumerate() {
             if ui.add(Link::new(format!("{}  ·  {}", recent.title, recent.figures))).clicked() {
                 commands.push(Command::RunAgain(place));
             }

@@ -1,15 +1,11 @@
 //! The panels. Each is a struct with its own state (scroll position, typed text) and a method that
 //! draws it from the view.
 
-mod campaign;
 mod compare;
 mod evolution;
 mod history;
 mod host;
-mod launch;
-mod live;
 mod metrics;
-mod recovery;
 mod rollouts;
 mod scorecard;
 mod state;
@@ -33,11 +29,8 @@ pub(crate) use state::StateCache;
 /// All panels, with their state.
 #[derive(Default)]
 pub struct Panels {
-    launch: launch::LaunchPanel,
-    live: live::LivePanel,
     timeline: timeline::TimelinePanel,
     travel: travel::TravelPanel,
-    recovery: recovery::RecoveryPanel,
     compare: compare::ComparePanel,
     scorecard: scorecard::ScorecardPanel,
     evolution: evolution::EvolutionPanel,
@@ -50,14 +43,11 @@ pub fn layout() -> Tree<Panel> {
     let mut tiles = Tiles::default();
     let upper: Vec<TileId> = [
         Panel::Timeline,
-        Panel::Live,
-        Panel::Recovery,
         Panel::Compare,
         Panel::Scorecard,
         Panel::Evolution,
         Panel::History,
         Panel::Metrics,
-        Panel::Launch,
     ]
     .map(|panel| tiles.insert_pane(panel))
     .to_vec();
@@ -71,6 +61,13 @@ pub fn layout() -> Tree<Panel> {
     let root =
         tiles.insert_container(Linear::new_binary(LinearDir::Vertical, [upper, travel], 0.66));
     Tree::new(egui::Id::unique("panels"), root, tiles)
+}
+
+/// A stored layout, unless it has panels that are now parts of pages.
+pub fn restored(tree: Tree<Panel>) -> Tree<Panel> {
+    let is_gone =
+        |tile: &Tile<Panel>| matches!(tile, Tile::Pane(panel) if !Panel::ALL.contains(panel));
+    if tree.tiles.tiles().any(is_gone) { layout() } else { tree }
 }
 
 /// Draws panels where the layout has them.
@@ -87,11 +84,9 @@ impl Behavior<Panel> for Desktop<'_> {
     fn pane_ui(&mut self, ui: &mut Ui, _tile: TileId, panel: &mut Panel) -> UiResponse {
         let Desktop { view, panels, commands } = self;
         egui::Frame::new().inner_margin(8).show(ui, |ui| match panel {
-            Panel::Launch => panels.launch.ui(ui, view, commands),
-            Panel::Live => panels.live.ui(ui, view, commands),
+            Panel::Launch | Panel::Live | Panel::Recovery => {}
             Panel::Timeline => panels.timeline.ui(ui, view, commands),
             Panel::Travel => panels.travel.ui(ui, view, commands),
-            Panel::Recovery => panels.recovery.ui(ui, view, commands),
             Panel::Compare => panels.compare.ui(ui, view, commands),
             Panel::Scorecard => panels.scorecard.ui(ui, view, commands),
             Panel::Evolution => panels.evolution.ui(ui, view, commands),
@@ -135,7 +130,7 @@ impl Behavior<Panel> for Desktop<'_> {
 /// Brings a panel to the front; one that was closed is put back.
 pub fn focus(tree: &mut Tree<Panel>, panel: Panel) {
     if panel == Panel::Travel && hides_travel(tree) {
-        focus(tree, Panel::Live);
+        focus(tree, Panel::Timeline);
     }
     if tree.tiles.find_pane(&panel).is_none() {
         let pane = tree.tiles.insert_pane(panel);
@@ -166,8 +161,9 @@ pub fn make_room(tree: &mut Tree<Panel>) {
 }
 
 fn hides_travel(tree: &Tree<Panel>) -> bool {
-    let front = tabs_of(tree, Panel::Live).and_then(|(_, tabs)| tree.tiles.get_pane(&tabs.active?));
-    matches!(front, Some(Panel::Evolution | Panel::Launch | Panel::Scorecard | Panel::History))
+    let front =
+        tabs_of(tree, Panel::Timeline).and_then(|(_, tabs)| tree.tiles.get_pane(&tabs.active?));
+    matches!(front, Some(Panel::Evolution | Panel::Scorecard | Panel::History))
 }
 
 /// The tabs among which a panel is.

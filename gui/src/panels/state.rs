@@ -5,7 +5,7 @@ use std::sync::Arc;
 use hms_inspect::session::{Affected, Truth, affected};
 use hms_machine::Instant;
 
-use crate::view::run::RunView;
+use crate::view::run::{Moment, RunView};
 use crate::view::{RunId, View};
 
 /// A cluster at an instant.
@@ -27,23 +27,37 @@ pub(crate) struct StateCache {
 }
 
 impl StateCache {
-    /// The state at the selected instant: from the restored simulation state if there is one, else
-    /// from the index over the trace.
+    /// The state at the selected instant.
     pub(crate) fn at(&mut self, run: &RunView, view: &View) -> Arc<State> {
         let moment = view
             .moment
             .as_ref()
             .filter(|moment| moment.run == run.id && moment.now == view.instant);
-        let of = Some((run.id, view.instant, moment.map(|moment| moment.rows)));
+        self.at_instant(run, view.instant, moment)
+    }
+
+    /// From the restored simulation state if there is one, else from the index over the trace.
+    pub(crate) fn at_instant(
+        &mut self,
+        run: &RunView,
+        instant: Instant,
+        moment: Option<&Moment>,
+    ) -> Arc<State> {
+        let of = Some((run.id, instant, moment.map(|moment| moment.rows)));
         if self.of != of {
             let chronicle = &run.chronicle;
             let truth = moment.map_or_else(
-                || run.truth.at(&chronicle.trace, view.instant),
+                || run.truth.at(&chronicle.trace, instant),
                 |moment| moment.truth.clone(),
             );
-            let hosts = chronicle.topology.hosts();
-            let affected = affected(&chronicle.schedule, &chronicle.places, &truth, hosts);
-            (self.of, self.state) = (of, Arc::new(State { truth, affected }));
+            let affected = affected(
+                &chronicle.schedule,
+                &chronicle.places,
+                &truth,
+                chronicle.topology.hosts(),
+            );
+            self.of = of;
+            self.state = Arc::new(State { truth, affected });
         }
         Arc::clone(&self.state)
     }

@@ -10,14 +10,14 @@ use hms_results::export::Sheet;
 use super::absence;
 use super::words::describe;
 use crate::command::Command;
-use crate::figures::{NOTHING, clock, meaning, meaning_of_time, seconds};
+use crate::figures::{NOTHING, SERVED, clock, meaning, meaning_of_time, seconds};
 use crate::theme;
 use crate::view::lanes::{LOOKS, Lane, Look, Subject};
 use crate::view::run::{Push, RunView};
 use crate::view::{RunId, View};
 use crate::widgets::lanes::{Shown, Window, lanes_ui};
 use crate::widgets::legend::{entry, patch};
-use crate::widgets::table::{heading, save_table, table};
+use crate::widgets::table::{heading, save_table, table, table_menu};
 
 /// State of the panel.
 #[derive(Default)]
@@ -188,7 +188,7 @@ fn link_name(link: Link) -> &'static str {
         Link::Action => "action",
         Link::Verified => "verified",
         Link::Failed => "did not help",
-        Link::Served => "answers again",
+        Link::Served => "replica works",
         Link::End => "fault ends",
     }
 }
@@ -207,7 +207,10 @@ fn incidents(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command
     let episodes = &run.chronicle.episodes;
     ui.horizontal(|ui| {
         ui.strong(format!("Incidents ({})", episodes.len() + run.pushes.len()));
-        save_table(ui, "Save incidents", commands, || run.incidents_sheet());
+        commands.extend(
+            table_menu(ui, "Save incidents")
+                .map(|format| Command::ExportTable(hms_results::Table::Incidents, format)),
+        );
     });
     // The figures of the tables, which objectives are made of.
     let time = |value: Option<f64>| value.map_or_else(|| NOTHING.to_owned(), seconds);
@@ -261,7 +264,7 @@ fn incidents(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command
                 });
                 let cells = [
                     clock(episode.start),
-                    time(episode.detection_seconds.filter(|_| episode.detected.is_some())),
+                    time(episode.time_to_detect),
                     if episode.is_censored {
                         "never".to_owned()
                     } else {
@@ -319,6 +322,11 @@ fn steps(
         save_table(ui, "Save chain", commands, || chain_sheet(run, episode, chain));
     });
     ScrollArea::vertical().id_salt("steps").auto_shrink(false).show(ui, |ui| {
+        if let Some(time) =
+            episode.restore_seconds.filter(|time| *time > 0.0 && !episode.is_censored)
+        {
+            ui.weak(format!("Restored after {}. {SERVED}", seconds(time)));
+        }
         for step in chain {
             let after = seconds(step.at.saturating_since(episode.start).as_secs_f64());
             let text = format!("+{after}  {}: {}", link_name(step.link), describe(run, step.row));

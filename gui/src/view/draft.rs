@@ -274,12 +274,12 @@ pub fn stack_names() -> Vec<&'static str> {
     names
 }
 
-/// The name of the built-in stack that equals a configuration; otherwise `your settings`.
+/// The name of the built-in stack that equals a configuration; otherwise `stored settings`.
 pub fn name_of_stack(stack: &Configuration) -> String {
     let is_same = |name: &&'static str| {
         StackSource::BuiltIn(name).read().is_ok_and(|known| known.configuration() == stack)
     };
-    stack_names().into_iter().find(is_same).unwrap_or(OWN).to_owned()
+    stack_names().into_iter().find(is_same).unwrap_or("stored settings").to_owned()
 }
 
 /// A path, quoted for a shell.

@@ -47,11 +47,6 @@ impl Injection {
         }
     }
 
-    /// What happens to a host, in words.
-    pub fn describe(self, host: &str) -> String {
-        format!("{host} is {}", self.done())
-    }
-
     /// The name of the fault. It has the instant in it, since names are unique and a host may be
     /// affected again.
     pub fn name(self, host: &str, at: Instant) -> String {

@@ -1,13 +1,14 @@
 //! The input of a frame: immutable models that are built off the UI thread, and the selection that
 //! all panels share.
 
-pub mod campaign;
 pub mod compare;
 pub mod distribution;
 pub mod draft;
 pub mod editing;
 pub mod examples;
 pub mod exchange;
+pub mod experiment;
+pub mod fault;
 #[cfg(test)]
 pub(crate) mod fixture;
 pub mod form;
@@ -28,22 +29,22 @@ pub mod run;
 pub mod scenario_form;
 pub mod search;
 pub mod undo;
+pub mod wording;
 
 use std::collections::VecDeque;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use hms_inputs::Inputs;
-use hms_machine::{Instant, NodeId};
-use hms_search::Request;
-use hms_study::presets::Preset;
-use hms_study::scorecard;
-
-use campaign::Campaign;
 use draft::Drafts;
 use editing::Key;
 use exchange::{Exported, Imported};
 use graph::Selection;
+use hms_inputs::Inputs;
+use hms_machine::{Instant, NodeId};
+use hms_search::Request;
+use hms_search::folder::StoredChange;
+use hms_study::presets::Preset;
+use hms_study::scorecard;
 use live::Live;
 use optimization::{Optimization, Plan, Progress};
 use page::Page;
@@ -61,6 +62,8 @@ pub struct RunId(pub u64);
 pub struct View {
     /// What fills the window.
     pub page: Page,
+    /// What the page Simulate shows.
+    pub tab: page::Tab,
     /// The draft.
     pub drafts: Drafts,
     /// Whether the user has chosen a model. Until then the draft is the quickstart.
@@ -75,6 +78,8 @@ pub struct View {
     pub importing: Option<u64>,
     /// What the search of the draft is asked for.
     pub request: Request,
+    /// The changes that it tries first.
+    pub start: Vec<StoredChange>,
     /// What that search would do.
     pub plan: Plan,
     /// Why it cannot run.
@@ -85,6 +90,8 @@ pub struct View {
     pub is_paused: bool,
     /// Its results so far, or those that were opened.
     pub optimization: Option<Arc<Optimization>>,
+    /// Another search, whose convergence is drawn behind that one.
+    pub other_search: Option<Arc<Optimization>>,
     /// The review of the model.
     pub risks: risks::Risks,
     /// The user's files that an export patches.
@@ -125,8 +132,8 @@ pub struct View {
     pub scorecard: Option<Scorecard>,
     /// The last comparison of two runs.
     pub comparison: Option<Box<compare::Held>>,
-    /// The campaign that was opened last.
-    pub campaign: Option<Campaign>,
+    /// The page Experiments.
+    pub experiments: experiment::Experiments,
     /// The optimization campaign that was opened last.
     pub study: Option<Study>,
     /// The tables of `optimization`, for the panels.
@@ -142,6 +149,8 @@ pub struct View {
     pub losses: Option<Vec<String>>,
     /// Messages, newest last.
     pub messages: VecDeque<Message>,
+    /// How many there have been.
+    pub said: u64,
     /// Jobs in progress, by name.
     pub jobs: Vec<(u64, String)>,
 }
@@ -237,6 +246,7 @@ impl View {
     pub fn close_optimization(&mut self) {
         self.optimization = None;
         self.search = None;
+        self.other_search = None;
         self.exported = None;
     }
 
@@ -260,7 +270,8 @@ impl View {
 
     /// Adds a message.
     pub fn say(&mut self, wrong: bool, text: impl Into<String>) {
-        self.messages.push_back(Message { wrong, text: text.into() });
+        self.messages.push_back(Message { wrong, text: wording::in_app(&text.into()) });
+        self.said += 1;
         if self.messages.len() > MESSAGES_MAX {
             self.messages.pop_front();
         }

@@ -14,6 +14,8 @@ pub enum Page {
     Optimize,
     /// The last step: the changes as a patch.
     Export,
+    /// Sweeps, and comparisons of algorithms.
+    Experiments,
     /// The expert panels.
     Inspect,
 }
@@ -30,7 +32,35 @@ impl Page {
             Page::Simulate => "Simulate",
             Page::Optimize => "Optimize",
             Page::Export => "Export",
+            Page::Experiments => "Experiments",
             Page::Inspect => "Inspect",
         }
     }
+}
+
+/// What the page Simulate shows.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Tab {
+    /// The run on the service graph.
+    #[default]
+    Services,
+    /// The run on the map of hosts, also while it is in progress.
+    Hosts,
+    /// The phases of one fault, beside those of the compared run.
+    OneFault,
+    /// All figures of the run.
+    Figures,
+    /// The review of the model.
+    Risks,
+}
+
+impl Tab {
+    /// All, with their titles.
+    pub const ALL: [(Tab, &str); 5] = [
+        (Tab::Services, "Services"),
+        (Tab::Hosts, "Hosts"),
+        (Tab::OneFault, "One fault"),
+        (Tab::Figures, "Figures"),
+        (Tab::Risks, "Risks"),
+    ];
 }

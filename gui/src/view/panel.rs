@@ -5,15 +5,15 @@ use serde::{Deserialize, Serialize};
 /// A panel, by its purpose.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Panel {
-    /// Choose and edit what is run, and run it.
+    /// Leads to the page Model. Stored layouts and `--panel` may still name it.
     Launch,
-    /// Watch a run.
+    /// Likewise, leads to the tab Hosts of Simulate.
     Live,
     /// What happened when.
     Timeline,
     /// Any instant: beliefs compared with the truth, and forks.
     Travel,
-    /// How fast faults were detected and repaired.
+    /// Likewise, leads to its tab Figures.
     Recovery,
     /// Comparison of runs.
     Compare,
@@ -28,13 +28,10 @@ pub enum Panel {
 }
 
 impl Panel {
-    /// Every panel.
-    pub const ALL: [Panel; 10] = [
-        Panel::Launch,
-        Panel::Live,
+    /// The panels of Inspect.
+    pub const ALL: [Panel; 7] = [
         Panel::Timeline,
         Panel::Travel,
-        Panel::Recovery,
         Panel::Compare,
         Panel::Scorecard,
         Panel::Evolution,

@@ -17,15 +17,12 @@ pub struct Player {
     pub speed: f64,
 }
 
-/// The speed at which a first run is shown: a fault and its repair take seconds to watch.
-pub const FIRST_SPEED: f64 = 20.0;
-
-/// A first run is shown at a speed at which it takes no longer than this, seconds.
-const PATIENCE: f64 = 20.0;
+/// At this speed, a fault and its repair take seconds to watch.
+const SPEED: f64 = 20.0;
 
 impl Default for Player {
     fn default() -> Self {
-        Player { plays: false, speed: FIRST_SPEED }
+        Player { plays: false, speed: SPEED }
     }
 }
 
@@ -53,14 +50,6 @@ impl Player {
     }
 }
 
-/// The speed at which somebody sees a run for the first time; none (as fast as possible) for one
-/// that would take too long.
-pub fn first_speed(length: Duration) -> Option<f64> {
-    [FIRST_SPEED, 5.0 * FIRST_SPEED]
-        .into_iter()
-        .find(|speed| length.as_secs_f64() / speed <= PATIENCE)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -84,11 +73,5 @@ mod tests {
             (next.as_secs_f64() * 1e3).round() / 1e3
         };
         assert_eq!([after(10.0), after(15.0), after(20.0)], [15.0, 16.5, 40.0]);
-    }
-
-    #[test]
-    fn a_first_run_takes_seconds_to_watch_and_never_minutes() {
-        let speed = |seconds| first_speed(Duration::from_secs(seconds));
-        assert_eq!([speed(180), speed(900), speed(7_200)], [Some(20.0), Some(100.0), None]);
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! The same scenario, stack and seed give the same run, so the inputs are all that has to be kept.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use hms_inputs::{InputError, Inputs, SideFile, Texts, detail_from_name, detail_name};
 use hms_machine::Seed;
@@ -20,12 +20,15 @@ pub struct Recent {
     pub figures: String,
     /// Where it comes from.
     pub source: Source,
+    /// The name of the settings of a run.
+    #[serde(default)]
+    pub configuration: Option<String>,
 }
 
 /// Where a run comes from.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Source {
-    /// A results folder.
+    /// A results folder, or the campaign of a search.
     Folder(PathBuf),
     /// Its inputs.
     Inputs {
@@ -72,24 +75,34 @@ impl Recent {
             },
         };
         let errors = &run.figures[0].value;
-        let recent =
-            Recent { title: run.label.clone(), figures: format!("error rate {errors}"), source };
+        let recent = Recent {
+            title: run.label.clone(),
+            figures: format!("error rate {errors}"),
+            source,
+            configuration: Some(run.configuration.clone()),
+        };
         (recent.bytes() <= BYTES_MAX).then_some(recent)
     }
 
-    /// How to open a search again; `None` until it has ended.
-    pub fn of_optimization(optimization: &Optimization) -> Option<Recent> {
-        let result = optimization.result.as_ref()?;
-        let Line { name, values: [before, after], .. } =
-            optimization.outcome.as_ref()?.tables.first()?.lines.first()?;
-        let figures = match optimization.confirmed() {
-            Some(_) => format!("{name} {before} to {after}"),
-            None => "no change recommended".to_owned(),
+    /// How to open a folder or file again, wherever the app starts next time.
+    pub fn of_path(path: &Path, title: String, figures: String) -> Option<Recent> {
+        let source = Source::Folder(std::path::absolute(path).ok()?);
+        Some(Recent { title, figures, source, configuration: None })
+    }
+
+    /// How to open a search again. One that a `campaign` file states needs that to continue.
+    pub fn of_optimization(optimization: &Optimization, campaign: Option<&Path>) -> Option<Recent> {
+        let first =
+            optimization.outcome.as_ref().and_then(|outcome| outcome.tables.first()?.lines.first());
+        let figures = match (first, optimization.confirmed()) {
+            (Some(Line { name, values: [before, after], .. }), Some(_)) => {
+                format!("{name} {before} to {after}")
+            }
+            (Some(_), None) => "no change recommended".to_owned(),
+            (None, _) => "not finished".to_owned(),
         };
-        // The app may start in another folder next time.
-        let folder = std::path::absolute(&optimization.search.folder).ok()?;
-        let title = format!("{} optimization", result.inputs.scenario().name);
-        Some(Recent { title, figures, source: Source::Folder(folder) })
+        let title = format!("{} optimization", optimization.inputs.as_ref()?.scenario().name);
+        Recent::of_path(campaign.unwrap_or(&optimization.search.folder), title, figures)
     }
 
     fn bytes(&self) -> usize {
@@ -149,6 +162,7 @@ mod tests {
     #[test]
     fn the_list_is_short_and_has_each_run_once() {
         let recent = |name: usize| Recent {
+            configuration: None,
             title: name.to_string(),
             figures: String::new(),
             source: Source::Folder(PathBuf::from(name.to_string())),

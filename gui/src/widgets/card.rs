@@ -154,3 +154,14 @@ pub fn pill(painter: &Painter, colors: &Colors, center: egui::Pos2, text: &str, 
     painter.rect_filled(rect, rect.height() / 2.0, colors.tint(color));
     painter.galley(center - galley.size() / 2.0, galley, color);
 }
+
+/// A row with a name on the left, and its control on the right.
+pub fn labeled(ui: &mut Ui, name: &str, control: impl FnOnce(&mut Ui) -> Response) -> Response {
+    ui.spacing_mut().interact_size = vec2(40.0, 22.0);
+    let row = ui.horizontal(|ui| {
+        let label = ui.weak(name);
+        ui.with_layout(Layout::right_to_left(Align::Center), |ui| control(ui).labelled_by(label.id))
+            .inner
+    });
+    row.inner
+}

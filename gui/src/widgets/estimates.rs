@@ -1,43 +1,112 @@
-//! Draws a [`Chart`] of estimates: lines with their bands, dots with their bars, and the names of those
-//! that have a role beside them.
+//! Draws a [`Chart`] of estimates: lines with their bands, dots with their bars, or a heat map. Names
+//! stand beside their curves.
 
 use egui::{Align2, Color32, Mesh, Pos2, Rect, Shape, Stroke, Ui, vec2};
-use hms_results::plots::{Chart, ChartCurve, CurveRole};
+use hms_results::plots::{Chart, ChartCurve, CurveRole, HeatMap};
 
 use super::scatter::{Axis, Scatter};
-use crate::theme::{Colors, Size, bold};
+use crate::theme;
+use crate::theme::{Colors, Size, bold, regular};
 
 /// A name stands this far above or below its point.
-const NAME_OFFSETS: [f32; 4] = [-13.0, 13.0, -28.0, 28.0];
+const NAME_OFFSETS: [f32; 8] = [-13.0, 13.0, -28.0, 28.0, -43.0, 43.0, -58.0, 58.0];
 
 /// Draws into the rest of `ui`. `up_text` is the text of a value.
 pub fn draw(ui: &Ui, chart: &Chart, up_text: &dyn Fn(f64) -> String) -> Scatter {
-    let points = || chart.curves.iter().flat_map(|curve| &curve.points);
-    let across = match chart.ticks.len() {
-        // With fewer, the ticks would not be whole numbers.
-        0 => Axis::linear(points().map(|[x, _]| *x).fold(4.0, f64::max)),
-        count => Axis::positions(count),
-    };
+    // Single precision drops the noise of a tick such as 3 times 0.1.
     let across_text =
-        |x: f64| chart.ticks.get(x as usize).cloned().unwrap_or_else(|| format!("{x:.0}"));
-    let highs = chart.curves.iter().flat_map(|curve| &curve.interval).map(|[_, high]| *high);
-    let up = Axis::around(points().map(|[_, y]| *y), highs);
+        |x: f64| chart.ticks.get(x as usize).cloned().unwrap_or_else(|| (x as f32).to_string());
+    if let Some(map) = &chart.map {
+        let rows = (Axis::cells(map.rows.len()), &(|row: f64| map.rows[row as usize].clone()) as _);
+        let scatter = Scatter::draw(ui, (Axis::cells(chart.ticks.len()), &across_text), rows);
+        draw_cells(ui, &scatter, map, up_text);
+        return scatter;
+    }
+    let [across, up] = axes(chart);
     let scatter = Scatter::draw(ui, (across, &across_text), (up, up_text));
     let colors = Colors::of(ui);
-    let color_of = |curve: &ChartCurve| match curve.role {
+    for (from, until) in &chart.bands {
+        let stretch = scatter.position([*from, 0.0]).x..=scatter.position([*until, 0.0]).x;
+        ui.painter().rect_filled(
+            Rect::from_x_y_ranges(stretch, scatter.plot.y_range()),
+            0.0,
+            colors.band,
+        );
+    }
+    let has_several = chart.curves.iter().filter(|curve| curve.role == CurveRole::Data).count() > 1;
+    let color_of = |position: usize| match chart.curves[position].role {
+        CurveRole::Data if position > 0 && has_several => theme::curve(position),
         CurveRole::Data => colors.accent,
         CurveRole::Baseline => colors.bad,
         CurveRole::Result => colors.good,
         CurveRole::Reference => colors.weak,
     };
-    for curve in &chart.curves {
-        draw_curve(ui, &scatter, curve, color_of(curve));
+    for (position, curve) in chart.curves.iter().enumerate() {
+        draw_curve(ui, &scatter, curve, color_of(position));
     }
     let mut taken = Vec::new();
-    for curve in chart.curves.iter().rev().filter(|curve| curve.role != CurveRole::Data) {
-        taken.extend(draw_name(ui, &scatter, curve, color_of(curve), &taken));
+    for (position, curve) in chart.curves.iter().enumerate().rev() {
+        if curve.role != CurveRole::Data || (has_several && !chart.ticks.contains(&curve.name)) {
+            taken.extend(draw_name(
+                ui,
+                &scatter,
+                curve,
+                theme::text(ui.visuals(), color_of(position)),
+                &taken,
+            ));
+        }
     }
     scatter
+}
+
+fn axes(chart: &Chart) -> [Axis; 2] {
+    let values = |axis: usize| {
+        chart.curves.iter().flat_map(|curve| &curve.points).map(move |point| point[axis])
+    };
+    let least = values(0).fold(f64::INFINITY, f64::min);
+    let most = values(0).fold(f64::NEG_INFINITY, f64::max);
+    let across = match chart.ticks.len() {
+        0 if chart.is_logarithmic => Axis::logarithmic(values(0)),
+        0 if least < most && chart.curves[0].marked => {
+            Axis::between(least - 0.02 * (most - least), most)
+        }
+        // With fewer, the ticks would not be whole numbers.
+        0 => Axis::linear(most.max(4.0)),
+        count => Axis::positions(count),
+    };
+    let highs = chart.curves.iter().flat_map(|curve| &curve.interval).map(|[_, high]| *high);
+    let up = if chart.curves.iter().all(|curve| curve.role == CurveRole::Data) {
+        Axis::linear(1.1 * values(1).chain(highs).fold(0.0, f64::max))
+    } else {
+        Axis::around(values(1), highs)
+    };
+    [across, up]
+}
+
+fn draw_cells(ui: &Ui, scatter: &Scatter, map: &HeatMap, text: &dyn Fn(f64) -> String) {
+    let mut mesh = Mesh::default();
+    let below_texts = ui.painter().add(Shape::Noop);
+    for (row, values) in map.values.iter().enumerate() {
+        for (column, value) in values.iter().enumerate().filter(|(_, value)| value.is_finite()) {
+            let cell = Rect::from_points(
+                &[-0.5, 0.5]
+                    .map(|side| scatter.position([column as f64 + side, row as f64 + side])),
+            );
+            let [red, green, blue] = map.color(*value);
+            mesh.add_colored_rect(cell, Color32::from_rgb(red, green, blue));
+            if cell.width() > 48.0 && cell.height() > 15.0 {
+                let ink = if green < 130 { Color32::WHITE } else { Color32::BLACK };
+                ui.painter().text(
+                    cell.center(),
+                    Align2::CENTER_CENTER,
+                    text(*value),
+                    regular(Size::Small),
+                    ink,
+                );
+            }
+        }
+    }
+    ui.painter().set(below_texts, mesh);
 }
 
 fn draw_curve(ui: &Ui, scatter: &Scatter, curve: &ChartCurve, color: Color32) {
@@ -62,11 +131,15 @@ fn draw_curve(ui: &Ui, scatter: &Scatter, curve: &ChartCurve, color: Color32) {
     } else if curve.role.is_dashed() {
         painter.extend(Shape::dashed_line(&line, Stroke::new(1.3, color), 6.0, 4.0));
     } else {
+        let has_room = 8.0 * (line.len() as f32) < scatter.plot.width();
+        if curve.marked && has_room {
+            line.iter().for_each(|dot| _ = painter.circle_filled(*dot, 3.8, color));
+        }
         painter.line(line, Stroke::new(2.2, color));
     }
 }
 
-/// Writes the name at the last dot or in the middle of the last stretch of a line, inside the plot and
+/// Writes the name at the last dot or on the last stretch of a line, inside the plot and
 /// where no other name is. Returns its place.
 fn draw_name(
     ui: &Ui,
@@ -76,7 +149,10 @@ fn draw_name(
     taken: &[Rect],
 ) -> Option<Rect> {
     let anchor: Pos2 = match scatter.line(&curve.points)[..] {
-        [.., from, until] if !curve.dots => from.lerp(until, 0.5),
+        [.., from, until] if curve.role == CurveRole::Baseline && !curve.dots => {
+            from.lerp(until, 0.3)
+        }
+        [.., from, until] if !curve.dots => from.lerp(until, 0.6),
         [.., last] => last,
         [] => return None,
     };

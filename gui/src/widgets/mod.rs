@@ -13,6 +13,7 @@ pub mod lanes;
 pub mod legend;
 pub mod marked;
 pub mod parallel;
+pub mod phases;
 pub mod plane;
 pub mod save;
 pub mod scatter;

@@ -26,7 +26,8 @@ impl Axis {
         Axis::between(0.0, if highest > 0.0 { highest } else { 1.0 })
     }
 
-    fn between(low: f64, high: f64) -> Axis {
+    /// From `low` to a little above `high`, which must be greater.
+    pub fn between(low: f64, high: f64) -> Axis {
         let step = round_up((high - low) / 6.0, &[1.0, 2.0, 5.0]);
         let ticks = ((low / step).ceil() as i64..=(high / step) as i64).map(|at| at as f64 * step);
         Axis {
@@ -41,6 +42,11 @@ impl Axis {
     pub fn positions(count: usize) -> Axis {
         let ticks = (0..count).map(|position| position as f64).collect();
         Axis { low: -0.3, high: count as f64 - 0.7, is_logarithmic: false, ticks }
+    }
+
+    /// The same with room for a whole cell around each.
+    pub fn cells(count: usize) -> Axis {
+        Axis { low: -0.5, high: count as f64 - 0.5, ..Axis::positions(count) }
     }
 
     /// From none to all.
@@ -64,7 +70,7 @@ impl Axis {
     }
 
     /// Around all positive values. Zero is drawn at its lower end.
-    fn logarithmic(values: impl Iterator<Item = f64>) -> Axis {
+    pub fn logarithmic(values: impl Iterator<Item = f64>) -> Axis {
         let positive = values.filter(|value| *value > 0.0 && value.is_finite());
         let range = positive.fold(None, |range: Option<(f64, f64)>, value| {
             Some(range.map_or((value, value), |(low, high)| (low.min(value), high.max(value))))
@@ -111,7 +117,8 @@ impl Scatter {
         let response = ui.interact(area, ui.make_persistent_id("chart"), Sense::click());
         let scatter = Scatter { plot, response, across, up };
         let font = regular(Size::Small);
-        for tick in &scatter.up.ticks {
+        let every = (14.0 * scatter.up.ticks.len() as f32 / plot.height().max(1.0)) as usize + 1;
+        for tick in scatter.up.ticks.iter().step_by(every) {
             let y = scatter.position([0.0, *tick]).y;
             painter.hline(plot.x_range(), y, Stroke::new(1.0, colors.line));
             painter.text(
@@ -143,6 +150,16 @@ impl Scatter {
     /// Where the points of a line are drawn.
     pub fn line(&self, points: &[[f64; 2]]) -> Vec<Pos2> {
         points.iter().filter(|[_, up]| up.is_finite()).map(|point| self.position(*point)).collect()
+    }
+
+    /// Of some points, each with what it stands for, the one that is drawn nearest to a place.
+    pub fn nearest<T>(
+        &self,
+        place: Pos2,
+        points: impl Iterator<Item = ([f64; 2], T)>,
+    ) -> Option<([f64; 2], T)> {
+        let drawn = points.filter(|([_, up], _)| up.is_finite());
+        drawn.min_by_key(|(point, _)| self.position(*point).distance_sq(place) as u64)
     }
 
     /// Where a point is drawn.

@@ -24,24 +24,27 @@ pub fn heading(ui: &mut Ui, title: &str, help: &str) {
     }
 }
 
-/// A menu that saves a table as CSV or Parquet. The table is built only on request.
-pub fn save_table(
-    ui: &mut Ui,
-    title: &str,
-    commands: &mut Vec<Command>,
-    make: impl FnOnce() -> Sheet,
-) {
-    let wanted = ui.menu_button(title, |ui| {
-        let mut wanted = None;
+/// A menu of the formats of tables; returns the one that was chosen.
+pub fn table_menu(ui: &mut Ui, title: &str) -> Option<Format> {
+    let mut wanted = None;
+    ui.menu_button(title, |ui| {
         for (format, name) in [(Format::Csv, "As CSV…"), (Format::Parquet, "As Parquet…")] {
             if ui.button(name).clicked() {
                 wanted = Some(format);
                 ui.close();
             }
         }
-        wanted
     });
-    if let Some(format) = wanted.inner.flatten() {
-        commands.push(Command::ExportSheet(Box::new(make()), format));
-    }
+    wanted
+}
+
+/// A menu that saves a table. The table is built only on request.
+pub fn save_table(
+    ui: &mut Ui,
+    title: &str,
+    commands: &mut Vec<Command>,
+    make: impl FnOnce() -> Sheet,
+) {
+    commands
+        .extend(table_menu(ui, title).map(|format| Command::ExportSheet(Box::new(make()), format)));
 }

@@ -256,3 +256,15 @@ fn draw_curve(painter: &Painter, points: impl Iterator<Item = Pos2>, stroke: Str
         }
     }
 }
+
+/// The names of both charts, each with what makes it for saving.
+pub fn for_saving<'a>(
+    run: &'a RunView,
+    view: &'a View,
+) -> impl Iterator<Item = (&'static str, impl Fn() -> Chart + 'a)> {
+    let other = view.overlaid().map(|other| &**other);
+    ["Failed requests", "Latency"]
+        .into_iter()
+        .zip(SERIES)
+        .map(move |(name, series)| (name, move || series.chart(run, other)))
+}

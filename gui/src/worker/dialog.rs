@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use rfd::FileHandle;
 
 use super::{Desk, Report, Workers};
-use crate::command::{Command, Kind};
+use crate::command::{Command, ExperimentAction, Kind};
 use crate::view::exchange::ImportRequest;
 
 /// Asks for files or a folder to open.
@@ -15,7 +15,9 @@ pub fn pick(workers: &mut Workers, kind: Kind) {
     let dialog = rfd::AsyncFileDialog::new().set_title(match kind {
         Kind::Scenario => "Open a scenario",
         Kind::Stack => "Open a stack configuration",
-        Kind::Campaign => "Open an optimization campaign",
+        Kind::Campaign => "Open a campaign",
+        Kind::OtherSearch => "Choose the folder of another search",
+        Kind::Compared => "Choose stack files or scripts",
         Kind::Results => "Open a results folder",
         Kind::Import | Kind::ImportFolder => "Import traces, manifests or proxy settings",
         Kind::Review => "Choose the folder with the changed settings",
@@ -32,6 +34,12 @@ pub fn pick(workers: &mut Workers, kind: Kind) {
         Kind::Results => {
             ask(workers, dialog.pick_folder(), move |folder| Command::Open(path(folder)))
         }
+        Kind::OtherSearch => ask(workers, dialog.pick_folder(), move |folder| {
+            Command::OverlaySearch(Some(path(folder)))
+        }),
+        Kind::Compared => ask(workers, dialog.pick_files(), move |files| {
+            Command::Experiment(ExperimentAction::Compare(paths(files)))
+        }),
         Kind::Import => ask(workers, dialog.pick_files(), move |files| import(paths(files))),
         Kind::ImportFolder => {
             ask(workers, dialog.pick_folder(), move |folder| import(vec![path(folder)]))

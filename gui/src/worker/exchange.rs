@@ -5,17 +5,21 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use hms_inputs::Inputs;
+use hms_lab::export::System;
+use hms_lab::review::Review;
 use hms_lab::{export, import, review};
 use hms_machine::format::counted;
 use hms_results::Build;
+use hms_trial::settings::Scope;
 
 use super::{Desk, Report};
-use crate::view::exchange::{ExportRequest, ImportRequest, Imported};
+use crate::view::exchange::{ExportRequest, Exported, ImportRequest, Imported};
+use crate::view::risks::Fixed;
 
 /// Imports into a new scenario file in `folder`.
 pub fn import(desk: &Desk, request: ImportRequest, folder: &Path) {
     if let Err(error) = fs::create_dir_all(folder) {
-        let fix = "Start the app in another folder, or name one with --results.";
+        let fix = "Start the app in a folder that you can write to.";
         return desk
             .say(true, format!("Cannot write the model to {}: {error}. {fix}", folder.display()));
     }
@@ -65,16 +69,7 @@ fn sentence(outcome: &import::Outcome) -> String {
 
 /// Writes the recommended changes as a text. No file is changed.
 pub fn export(desk: &Desk, request: ExportRequest) {
-    let options = export::Options {
-        system: request.system,
-        patch: request.files.clone(),
-        from_repository: true,
-        namespaces: Vec::new(),
-        out: None,
-        force: false,
-        jobs: 0,
-        build: Build::default(),
-    };
+    let options = options_of(&request);
     let outcome = match export::export(&request.folder, &options, &|_| {}, &|| desk.control.stops())
     {
         Err(export::Error::Interrupted) => return,
@@ -85,20 +80,72 @@ pub fn export(desk: &Desk, request: ExportRequest) {
 
 /// Reviews a model.
 pub fn review(desk: &Desk, model: &Inputs, options: &review::Options) {
+    let outcome = match review::review(model, options, &counter(desk), &|| desk.control.stops()) {
+        Err(review::Error::Interrupted) => return,
+        outcome => outcome.map_err(|error| error.to_string()),
+    };
+    desk.report(Report::Reviewed(desk.job, Box::new(outcome)));
+}
+
+fn options_of(request: &ExportRequest) -> export::Options {
+    export::Options {
+        system: request.system,
+        patch: request.files.clone(),
+        from_repository: true,
+        namespaces: Vec::new(),
+        out: None,
+        force: false,
+        jobs: 0,
+        build: Build::default(),
+    }
+}
+
+/// Reports the progress of a review.
+fn counter(desk: &Desk) -> impl Fn(review::Event) + Sync {
     let expected = AtomicU64::new(1);
     let trials = AtomicU64::new(0);
-    let count = |event| match event {
+    move |event| match event {
         review::Event::Planned { trials, .. } => expected.store(trials as u64, Ordering::Relaxed),
         review::Event::TrialEnded => {
             let done = trials.fetch_add(1, Ordering::Relaxed);
             let share = done as f32 / expected.load(Ordering::Relaxed) as f32;
             desk.report(Report::Reviewing(desk.job, share.min(0.98)));
         }
-    };
+    }
+}
 
-    let outcome = match review::review(model, options, &count, &|| desk.control.stops()) {
+/// Judges the remedies of some findings together, and writes their patch of `files` if they pass.
+pub fn fix(desk: &Desk, model: &Inputs, risks: &Review, chosen: &[usize], files: Vec<PathBuf>) {
+    let stop = &|| desk.control.stops();
+    let fix = match review::fix(model, risks, chosen, &counter(desk), stop) {
+        Ok(fix) => fix,
         Err(review::Error::Interrupted) => return,
-        outcome => outcome.map_err(|error| error.to_string()),
+        Err(error) => return desk.say(true, error.to_string()),
     };
-    desk.report(Report::Reviewed(desk.job, Box::new(outcome)));
+    let exported = fix.recommendation.as_ref().and_then(|confirmed| {
+        let request =
+            ExportRequest { folder: PathBuf::new(), system: system_for(confirmed)?, files };
+        let outcome = export::export_changes(
+            confirmed,
+            &request.folder,
+            &options_of(&request),
+            &|_| {},
+            stop,
+        );
+        Some(Exported { request, outcome: Some(outcome.map_err(|error| error.to_string())) })
+    });
+    if !stop() {
+        desk.report(Report::Fixed(desk.job, Box::new(Fixed { fix, exported })));
+    }
+}
+
+/// Kubernetes for replicas and probes alone, and else the proxy. The export of a mesh writes both.
+fn system_for(confirmed: &hms_search::Recommendation) -> Option<System> {
+    let systems = System::of_stack(confirmed.inputs.stack());
+    let is_of_pods = confirmed.changes.iter().all(|(scope, ..)| matches!(scope, Scope::Service(_)));
+    systems
+        .iter()
+        .rfind(|system| (**system == System::Kubernetes) == is_of_pods)
+        .or(systems.last())
+        .copied()
 }

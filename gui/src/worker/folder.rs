@@ -16,7 +16,7 @@ use hms_study::presets;
 use hms_study::scorecard::{self, Scored};
 
 use super::{Desk, Report};
-use crate::view::campaign::Campaign;
+
 use crate::view::draft::quoted;
 use crate::view::run::{Origin, RunView};
 use crate::view::search::Search;
@@ -37,6 +37,9 @@ pub fn open(desk: &Desk, id: RunId, path: &Path) {
     } else {
         path
     };
+    if matches!(FolderKind::of(folder), FolderKind::Sweep | FolderKind::Algorithms) {
+        return super::experiment::read(desk, folder);
+    }
     if Search::is_in(folder) {
         return super::optimize::read(desk, folder, None);
     }
@@ -47,12 +50,6 @@ pub fn open(desk: &Desk, id: RunId, path: &Path) {
             folder.display()
         );
         return desk.say(true, text);
-    }
-    if Campaign::is_in(folder) {
-        return match Campaign::read(folder) {
-            Ok(campaign) => desk.report(Report::Surveyed(Box::new(campaign))),
-            Err(error) => desk.say(true, error.to_string()),
-        };
     }
     if !holds_results(folder) {
         return desk.say(

@@ -3,6 +3,7 @@
 
 mod dialog;
 mod exchange;
+mod experiment;
 mod folder;
 mod metrics;
 mod optimize;
@@ -20,28 +21,28 @@ use std::sync::{Arc, PoisonError, RwLock};
 use std::thread;
 use std::time::Duration;
 
+pub use dialog::{pick, save_as};
+pub use exchange::{export, fix, import, review};
+pub use experiment::{News, experiment};
+pub use folder::{
+    holds_results, keep, look_near, measure, open, replace, write_file, write_sheet, write_table,
+};
 use hms_inputs::InputError;
 use hms_study::presets::Preset;
+pub use optimize::{Task, optimize, plan, read_other};
+pub use travel::{Ask, Branch, Travel, restore};
+pub use trial::{Request, TRAVELS_MAX, check, run};
 
 use crate::command::Command;
-use crate::view::campaign::Campaign;
 use crate::view::compare::Held;
 use crate::view::draft::Model;
 use crate::view::exchange::{ExportRequest, Imported};
 use crate::view::live::Live;
 use crate::view::metrics::QueryResult;
 use crate::view::optimization::{Optimization, Plan, Progress};
+use crate::view::risks::Fixed;
 use crate::view::run::{Moment, RunView};
 use crate::view::{RunId, Scorecard};
-
-pub use dialog::{pick, save_as};
-pub use exchange::{export, import, review};
-pub use folder::{
-    holds_results, keep, look_near, measure, open, replace, write_file, write_sheet, write_table,
-};
-pub use optimize::{Task, optimize, plan};
-pub use travel::{Ask, Branch, Travel, restore};
-pub use trial::{Request, TRAVELS_MAX, check, run};
 
 /// A worker's report.
 pub enum Report {
@@ -69,8 +70,12 @@ pub enum Report {
     Restored(RunId, Travel),
     /// The simulation state at an instant.
     Moment(Box<Moment>),
-    /// A campaign was read.
-    Surveyed(Box<Campaign>),
+    /// This job has news of an experiment.
+    Experiment(u64, News),
+    /// A search was read, to be drawn behind the shown one.
+    OtherSearch(Arc<Optimization>),
+    /// This job has judged remedies.
+    Fixed(u64, Box<Fixed>),
     /// Configurations for comparison were read, and scenarios and campaigns were found.
     Near {
         /// The job that has looked for them.

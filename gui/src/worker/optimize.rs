@@ -7,12 +7,13 @@ use std::time::{Duration, Instant};
 
 use hms_inputs::Inputs;
 use hms_lab::evolve::{Options, Start, scenario};
-use hms_search::{Gene, Phase, Pick, Request, SearchError, SearchPlan};
+use hms_search::{Gene, Launch, Phase, Pick, Request, SearchError, SearchPlan};
 
 use super::{Desk, Report};
 use crate::view::Study;
 use crate::view::optimization::{Optimization, Plan, Progress};
 use crate::view::search::Search;
+use crate::view::wording::in_app;
 
 /// The window gets the count of trials, and a paused thread looks up, this often.
 const TICK: Duration = Duration::from_millis(200);
@@ -23,19 +24,11 @@ const CHOOSING: &str = "Choosing the winner on new seeds, and removing needless 
 const CONFIRMING: &str = "Confirming the gain on seeds that the search never used…";
 
 /// What to optimize.
-#[expect(clippy::large_enum_variant, reason = "a search has one, which is moved once")]
 pub enum Task {
-    /// The model, in its default folder. A search that is there continues.
-    Model {
-        /// The scenario with the baseline.
-        inputs: Inputs,
-        /// The name of the baseline.
-        baseline: String,
-        /// What the form says.
-        request: Request,
-        /// The parent of the folder.
-        results: PathBuf,
-    },
+    /// The model, in its default folder within this one. A search that is there continues.
+    Model(Launch, PathBuf),
+    /// The search that was stopped in this folder.
+    Continue(Launch, PathBuf),
     /// A campaign.
     Campaign(Study, Start),
     /// Another choice of the search that has ended in this folder.
@@ -87,7 +80,7 @@ fn refuse(desk: &Desk, error: &SearchError) {
     } else if let SearchError::NothingFails { .. } = error {
         text = format!("{cause}. In Model, click a service and inject a fault, or raise the load.");
     }
-    desk.report(Report::Refused(desk.job, text));
+    desk.report(Report::Refused(desk.job, in_app(&text)));
 }
 
 /// Reports what the folder of a search holds, if a generation is complete.
@@ -97,6 +90,23 @@ pub(super) fn read(desk: &Desk, folder: &Path, inputs: Option<&Inputs>) {
             Ok(read) => desk.report(Report::Optimized(desk.job, Arc::new(read))),
             Err(error) => desk.say(true, error.to_string()),
         }
+    }
+}
+
+/// Reads a search to compare the shown one with.
+pub fn read_other(desk: &Desk, folder: &Path) {
+    if !Search::is_in(folder) {
+        return desk.say(
+            true,
+            format!(
+                "{} holds no search. Choose a folder that Optimize has written.",
+                folder.display()
+            ),
+        );
+    }
+    match Optimization::read(folder, None) {
+        Ok(other) => desk.report(Report::OtherSearch(Arc::new(other))),
+        Err(error) => desk.say(true, error.to_string()),
     }
 }
 
@@ -115,8 +125,12 @@ pub fn optimize(desk: &Desk, task: Task) {
                 Err(error) => return desk.say(true, error.to_string()),
             }
         }
-        Task::Model { inputs, baseline, request, results } => {
-            let problem = match SearchPlan::new(&inputs, &baseline, &request) {
+        Task::Continue(launch, folder) => match launch.plan() {
+Ok(plan) if plan.is_in(&folder) => watch.search(&plan, &folder, Start::Resume),
+Ok(_) => return desk.say(true, "Another version of hms began this search, so it cannot continue. Press “Search again”."),
+Err(error) => return refuse(desk, &error),
+},
+Task::Model(launch, results) => { let problem = match launch.plan() {
                 Ok(problem) => problem,
                 Err(error) => return refuse(desk, &error),
             };

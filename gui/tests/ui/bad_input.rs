@@ -3,7 +3,7 @@
 use egui_kittest::kittest::Queryable;
 use hms_gui::command::{Command, Draft};
 
-use crate::bench::{SCENARIO, bench, folder, until};
+use crate::bench::{Bench, SCENARIO, bench, click, folder, model_tab, new_user, settle, until};
 
 fn shows_error(bench: &mut crate::bench::Bench, about: &str) {
     let about = about.to_owned();
@@ -14,7 +14,7 @@ fn shows_error(bench: &mut crate::bench::Bench, about: &str) {
 
 #[test]
 fn a_mistake_in_a_scenario_is_reported_with_its_place_and_the_edit_stays() {
-    let mut bench = bench();
+    let mut bench = model_tab("Scenario TOML");
     let text = SCENARIO.replace("duration", "duratoin");
     bench.state_mut().want(Command::Edit(Draft::Scenario, text.clone()));
     until(&mut bench, "the mistake", |app| !app.view.drafts.scenario.problems.is_empty());
@@ -150,8 +150,8 @@ fn a_search_or_campaign_that_was_cut_off_is_refused_by_the_name_of_the_file() {
         std::fs::write(path.join(name), &bytes).unwrap();
     }
     assert!(bench.state().view.search.is_none());
-    let campaign = path.join("campaign");
-    std::fs::create_dir(&campaign).unwrap();
+    let sweep = crate::fresh::sweep();
+    let campaign = sweep.path().join("sweep");
     std::fs::write(campaign.join("configurations.parquet"), "PAR1 and no more").unwrap();
     bench.state_mut().want(Command::Open(campaign));
     shows_error(&mut bench, "configurations.parquet");
@@ -170,15 +170,15 @@ fn a_search_that_was_stopped_at_once_says_how_to_go_on() {
 
 #[test]
 fn a_stack_that_is_wrong_is_reported_beside_its_text_and_the_form_keeps_the_last_values() {
-    let mut bench = bench();
+    let mut bench = model_tab("Services");
     until(&mut bench, "the check", |app| app.view.drafts.is_ready());
     let text = "version = 1\n[health]\nheartbeat = \"-3s\"\n";
     bench.state_mut().want(Command::Edit(Draft::Stack, text.to_owned()));
     until(&mut bench, "the mistake", |app| !app.view.drafts.stack.problems.is_empty());
-    bench.get_by_label("Stack: text").click();
+    bench.get_by_label("Settings TOML").click();
     bench.run_steps(3);
     bench.get_by_label_contains("line 3");
-    bench.get_by_label("Stack: form").click();
+    bench.get_by_label("Self-healing stack").click();
     bench.run_steps(3);
     bench.get_by_label_contains("the form shows the last valid values");
     assert_eq!(bench.state().view.drafts.stack.text, text);
@@ -196,4 +196,34 @@ fn what_was_to_run_once_it_was_checked_does_not_run_when_it_is_wrong() {
     until(&mut bench, "the check", |app| app.view.drafts.is_ready());
     bench.run_steps(5);
     assert!(bench.state().view.live.is_none() && bench.state().view.runs.is_empty());
+}
+
+#[test]
+fn a_file_of_another_kind_leaves_the_model_alone() {
+    let (folder, mut bench) = new_user();
+    settle(&mut bench);
+    click(&mut bench, "Self-healing");
+    let model =
+        |bench: &Bench| bench.state().view.drafts.ready().map(|model| model.run_id().to_owned());
+    let before = model(&bench);
+    for text in [
+        "",
+        "[package]\nversion = '1.0'\n",
+        "[health]\npath = '/up'\n",
+        "[run]\ntimeout = 5\n",
+        "no TOML",
+    ] {
+        let file = folder.path().join("foreign.toml");
+        std::fs::write(&file, text).unwrap();
+        bench.state_mut().want(Command::Open(file));
+        settle(&mut bench);
+        bench.get_by_label_contains("so the model stays as it is");
+        click(&mut bench, "Dismiss");
+    }
+    bench
+        .state_mut()
+        .want(Command::Open("../experiments/campaigns/quickstart-timeouts.toml".into()));
+    settle(&mut bench);
+    bench.get_by_label("Press Run to start this campaign.");
+    assert_eq!(model(&bench), before);
 }

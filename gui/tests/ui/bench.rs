@@ -4,6 +4,7 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use egui::accesskit::Role;
 use egui_kittest::Harness;
 use egui_kittest::kittest::Queryable;
 use hms_gui::app::{App, Options};
@@ -54,7 +55,7 @@ for = "2s"
 sides = [[0], [1, 2]]
 "#;
 
-/// An app with the small scenario drafted, and Launch in front.
+/// An app with the small scenario drafted, on the page Inspect.
 pub(crate) fn bench() -> Bench {
     bench_with(Options::default(), SCENARIO)
 }
@@ -63,9 +64,24 @@ pub(crate) fn bench_with(options: Options, scenario: &str) -> Bench {
     let mut app = App::new(options);
     app.want(Command::Edit(Draft::Scenario, scenario.to_owned()));
     if app.view.page == Page::Start {
-        app.want(Command::Focus(Panel::Launch));
+        app.want(Command::Focus(Panel::Timeline));
     }
     window(app)
+}
+
+/// The same on a tab of Model.
+pub(crate) fn model_tab(tab: &str) -> Bench {
+    let mut bench = bench();
+    settle(&mut bench);
+    click(&mut bench, "1 Model");
+    click(&mut bench, tab);
+    bench
+}
+
+/// Presses a control that may be out of view, and waits as [`click`] does.
+pub(crate) fn press(bench: &mut Bench, role: Role, label: &str) {
+    bench.get_by_role_and_label(role, label).click_accesskit();
+    settle(bench);
 }
 
 /// An app as a new user meets it, which writes into a folder of its own.
@@ -100,9 +116,9 @@ pub(crate) fn settle(bench: &mut Bench) {
     }
 }
 
-fn window(app: App) -> Bench {
+pub(crate) fn window(app: App) -> Bench {
     Harness::builder()
-        .with_size([1280.0, 800.0])
+        .with_size([1280.0, 720.0])
         .with_theme(egui::Theme::Dark)
         .with_os(egui::os::OperatingSystem::Nix)
         .build_ui_state(

@@ -6,7 +6,7 @@ use egui_kittest::kittest::Queryable;
 use hms_gui::app::Options;
 use hms_gui::command::{Command, Draft};
 
-use crate::bench::{SCENARIO, bench_with, folder, until};
+use crate::bench::{SCENARIO, bench_with, click, folder, until};
 
 #[test]
 fn built_in_files_are_offered_anywhere_and_edits_of_them_are_saved_elsewhere() {
@@ -28,6 +28,7 @@ fn built_in_files_are_offered_anywhere_and_edits_of_them_are_saved_elsewhere() {
         app.view.campaigns.iter().any(|path| path.starts_with(&unpacked))
     });
     assert!(bench.state().view.presets.iter().any(|preset| preset.name == "envoy"));
+    click(&mut bench, "File");
     bench.get_by_label("Choose a scenario").click_accesskit();
     bench.run_steps(4);
     assert!(bench.query_by_label("mine").is_some() && bench.query_by_label("foreign").is_none());

@@ -46,7 +46,7 @@ fn arrows_choose_a_host_on_the_map() {
 fn enter_opens_the_menu_that_saves_a_chart() {
     let mut bench = ran(Panel::Live);
     assert!(bench.query_by_label("Save as SVG…").is_none());
-    bench.get_by_role_and_label(Role::Image, "Requests").focus();
+    bench.get_by_role_and_label(Role::Image, "Failed requests per second").focus();
     bench.run_steps(3);
     press(&mut bench, Key::Enter);
     bench.get_by_label("Save as SVG…");
@@ -56,7 +56,7 @@ fn enter_opens_the_menu_that_saves_a_chart() {
 
 #[test]
 fn a_curve_is_hidden_by_its_name() {
-    let mut bench = ran(Panel::Live);
+    let mut bench = ran(Panel::Recovery);
     let shown = |bench: &Bench| {
         bench.get_by_role_and_label(Role::CheckBox, "failed").accesskit_node().toggled()
     };
@@ -93,7 +93,7 @@ fn an_axis_is_brushed_by_number() {
 #[test]
 fn the_panel_in_front_is_reached_by_tab_from_its_digit() {
     let mut bench = ran(Panel::Live);
-    bench.key_press_modifiers(Modifiers::COMMAND, Key::Num7);
+    bench.key_press_modifiers(Modifiers::ALT, Key::Num4);
     bench.run_steps(3);
     let measure = |bench: &Bench| bench.get_by_label("Measure the drafted scenario").is_focused();
     for _ in 0..200 {

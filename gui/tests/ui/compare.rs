@@ -1,5 +1,4 @@
-//! Comparisons: of stored runs, of forks with their originals, over more seeds, and of the
-//! configurations of a sweep.
+//! Comparisons: of stored runs, of forks with their originals, and over more seeds.
 
 use egui::accesskit::Role;
 use egui_kittest::kittest::Queryable;
@@ -12,7 +11,7 @@ use hms_study::presets::switched_off;
 use hms_trial::render_stack;
 
 use crate::bench::{Bench, SCENARIO, bench_with, folder, ran, until};
-use crate::fresh::{sweep, write_run};
+use crate::fresh::write_run;
 
 /// An app in which two stored runs of one scenario and seed are compared: with healing, and
 /// without.
@@ -99,22 +98,4 @@ fn forks_of_one_instant_have_names_of_their_own_and_are_compared_with_their_orig
         labels[2],
         "small seed 1, from 2.5 s without “a replica dies”, without “a host is cut off”"
     );
-}
-
-#[test]
-fn the_configurations_of_a_sweep_are_distinguished_by_what_differs() {
-    let folder = sweep();
-    let mut bench =
-        bench_with(Options { panel: Some(Panel::Compare), ..Options::default() }, SCENARIO);
-    bench.state_mut().want(Command::Open(folder.path().join("sweep")));
-    until(&mut bench, "the sweep", |app| app.view.campaign.is_some() && !app.is_busy());
-    bench.run_steps(4);
-    for heartbeat in ["50ms", "200ms"] {
-        bench.get_by_label(&format!("stack.health.heartbeat = {heartbeat}"));
-    }
-    bench.get_by_role_and_label(Role::ComboBox, "Objective").click_accesskit();
-    bench.run_steps(3);
-    bench.get_by_role_and_label(Role::Button, "availability").click_accesskit();
-    bench.run_steps(3);
-    assert!(bench.get_all_by_label_contains(" % (").next().is_some(), "a share with its interval");
 }

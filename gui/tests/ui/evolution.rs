@@ -118,7 +118,7 @@ fn a_candidate_is_taken_into_launch_as_a_whole_without_leftovers() {
         .iter()
         .position(|name| name == "baseline")
         .unwrap();
-    bench.get_by_label("Use in Launch").click_accesskit();
+    bench.get_by_label("Use in the model").click_accesskit();
     bench.run_steps(3);
     until(&mut bench, "the check", |app| app.view.drafts.is_ready());
     let drafts = &bench.state().view.drafts;

@@ -8,7 +8,7 @@ use hms_gui::app::{App, Options};
 use hms_gui::command::{Command, Draft};
 use hms_gui::panels::Panel;
 
-use crate::bench::{SCENARIO, bench};
+use crate::bench::{SCENARIO, bench, click, settle, window};
 
 /// What eframe keeps in a file.
 #[derive(Default)]
@@ -80,4 +80,18 @@ fn a_drawer_that_holds_something_else_is_left_alone() {
     drawer.set_string(eframe::APP_KEY, "(tree: nonsense".to_owned());
     let app = App::restored(Options::default(), Some(&drawer));
     assert!(app.view.drafts.scenario.text.contains("quickstart"));
+}
+
+#[test]
+fn a_layout_with_a_panel_of_an_earlier_release_loses_no_edits() {
+    let mut drawer = Drawer::default();
+    bench().state_mut().save(&mut drawer);
+    let stored = drawer.get_string(eframe::APP_KEY).unwrap();
+    assert!(stored.contains("Pane(Metrics)"));
+    drawer.set_string(eframe::APP_KEY, stored.replace("Pane(Metrics)", "Pane(Launch)"));
+    let mut again = window(App::restored(Options::default(), Some(&drawer)));
+    settle(&mut again);
+    click(&mut again, "Inspect");
+    assert!(again.query_by_label("Launch").is_none());
+    assert_eq!(again.state().view.drafts.scenario.text, SCENARIO);
 }

@@ -5,6 +5,7 @@ use egui_kittest::kittest::Queryable;
 use hms_gui::command::Command;
 use hms_gui::palette::actions;
 use hms_gui::panels::Panel;
+use hms_gui::view::page::Page;
 
 use crate::bench::{SCENARIO, bench, bench_with, ran, until};
 
@@ -24,7 +25,6 @@ const DIGITS: [Key; 9] = [
 fn each_panel_has_a_digit_that_brings_it_to_the_front() {
     let mut bench = bench();
     let shows = [
-        (Panel::Live, "Nothing runs."),
         (Panel::Compare, "No run to compare."),
         (Panel::Scorecard, "compares the results with their targets"),
         (Panel::Evolution, "No search is open."),
@@ -32,10 +32,13 @@ fn each_panel_has_a_digit_that_brings_it_to_the_front() {
     ];
     for (panel, text) in shows {
         let place = Panel::ALL.iter().position(|known| *known == panel).unwrap();
-        bench.key_press_modifiers(Modifiers::COMMAND, DIGITS[place]);
+        bench.key_press_modifiers(Modifiers::ALT, DIGITS[place]);
         bench.run_steps(4);
         assert!(bench.get_all_by_label_contains(text).next().is_some(), "{panel:?}");
     }
+    bench.key_press_modifiers(Modifiers::COMMAND, Key::Num2);
+    bench.run_steps(2);
+    assert_eq!(bench.state().view.page, Page::Simulate);
 }
 
 #[test]

@@ -11,9 +11,8 @@ use hms_gui::panels::Panel;
 use crate::bench::{Bench, bench};
 use crate::kept::Drawer;
 
-const RECOVERY: &str = "No run to show. Run a scenario, or open a results folder (Ctrl+O).";
-const LIVE: &str =
-    "Nothing runs. Press Run in Launch (Ctrl+Enter) to watch a cluster break and heal.";
+const NO_RUN: &str = "No run to show. Run a scenario, or open a results folder (Ctrl+O).";
+const COMPARE: &str = "No run to compare. Run a scenario twice, with other stacks or seeds, or fork one in Time travel.";
 
 /// The app as it was left, in a window of its own.
 fn restart(bench: &mut Bench) -> Bench {
@@ -70,25 +69,25 @@ fn a_panel_that_was_closed_stays_closed_and_comes_back_when_it_is_asked_for() {
 #[test]
 fn a_panel_that_was_split_off_stands_beside_the_others_and_is_put_back() {
     let mut bench = bench();
-    bench.state_mut().want(Command::Focus(Panel::Live));
+    bench.state_mut().want(Command::Focus(Panel::Compare));
     bench.run_steps(3);
-    assert_eq!(bench.get_all_by_label(RECOVERY).count(), 1, "time travel says so");
-    let tab = bench.get_by_label("Recovery").rect();
-    let live = bench.get_by_label(LIVE).rect();
+    assert_eq!(bench.get_all_by_label(NO_RUN).count(), 1, "time travel says so");
+    let tab = bench.get_by_label("Timeline").rect();
+    let front = bench.get_by_label(COMPARE).rect();
     // The right edge of the panel in front.
-    drag(&mut bench, tab.left_center() + vec2(12.0, 0.0), pos2(1_270.0, live.bottom() + 120.0));
+    drag(&mut bench, tab.left_center() + vec2(12.0, 0.0), pos2(1_270.0, front.bottom() + 120.0));
     let both = |bench: &Bench| {
-        (bench.get_all_by_label(RECOVERY).count(), bench.query_by_label(LIVE).is_some())
+        (bench.get_all_by_label(NO_RUN).count(), bench.query_by_label(COMPARE).is_some())
     };
     assert_eq!(
         both(&bench),
         (2, true),
-        "recovery says so as well, and the live run is still there"
+        "the timeline says so as well, and the comparison is still there"
     );
     let mut again = restart(&mut bench);
     assert_eq!(both(&again), (2, true));
     again.state_mut().want(Command::ResetLayout);
-    again.state_mut().want(Command::Focus(Panel::Live));
+    again.state_mut().want(Command::Focus(Panel::Compare));
     again.run_steps(4);
     assert_eq!(both(&again), (1, true));
 }
@@ -103,9 +102,9 @@ fn every_panel_can_be_closed_and_the_window_lives_on() {
         assert!(bench.query_by_label(panel.title()).is_none(), "{panel:?}");
     }
     let mut again = restart(&mut bench);
-    again.state_mut().want(Command::Focus(Panel::Live));
+    again.state_mut().want(Command::Focus(Panel::Compare));
     again.run_steps(4);
-    again.get_by_label(LIVE);
+    again.get_by_label(COMPARE);
 }
 
 #[test]

@@ -39,15 +39,12 @@ fn a_recent_run_is_had_again_after_a_restart_as_it_was() {
     let hash = bench.state().view.run().unwrap().chronicle.hash.clone();
     let mut drawer = Drawer::default();
     bench.state_mut().save(&mut drawer);
-    let app =
-        App::restored(Options { panel: Some(Panel::Launch), ..Options::default() }, Some(&drawer));
+    let app = App::restored(Options::default(), Some(&drawer));
     let mut again = egui_kittest::Harness::builder()
         .with_size([1280.0, 800.0])
         .build_ui_state(|ui, app: &mut App| app.frame(ui), app);
     again.run_steps(3);
-    again.get_by_label("Recent runs").click();
-    again.run_steps(20);
-    again.get_by_label("Again: small seed 1").click();
+    again.get_by_label_contains("small seed 1").click();
     again.step();
     until(&mut again, "the run", |app| !app.view.runs.is_empty() && !app.is_busy());
     assert_eq!(again.state().view.run().unwrap().chronicle.hash, hash);

@@ -8,6 +8,7 @@ mod compare;
 mod dropped;
 mod editing;
 mod evolution;
+mod experiments;
 mod exports;
 mod fresh;
 mod history;

@@ -1,12 +1,17 @@
 //! The Optimize page with HMS's own stack: its form, its front, its changes and its export.
 
+use std::path::Path;
+
+use eframe::App as _;
 use egui::accesskit::Role;
 use egui_kittest::kittest::Queryable;
+use hms_gui::app::{App, Options};
+use hms_gui::command::Command;
 use hms_gui::view::optimization::Optimization;
 use hms_search::RESULT_FILE;
 use hms_search::folder::{StoredResult, with_overrides};
 
-use crate::bench::{Bench, click, limit_trials, new_user, settle};
+use crate::bench::{Bench, click, limit_trials, new_user, press, settle, until, window};
 use crate::pictures::picture;
 
 fn self_healing() -> (tempfile::TempDir, Bench) {
@@ -15,11 +20,6 @@ fn self_healing() -> (tempfile::TempDir, Bench) {
     click(&mut bench, "Self-healing");
     click(&mut bench, "Optimize this");
     (folder, bench)
-}
-
-fn press(bench: &mut Bench, role: Role, label: &str) {
-    bench.get_by_role_and_label(role, label).click_accesskit();
-    settle(bench);
 }
 
 fn result(bench: &Bench) -> StoredResult {
@@ -89,12 +89,81 @@ fn a_point_of_the_front_is_confirmed_without_a_change_and_then_run_and_exported(
 
 #[test]
 #[ignore = "long, and needs Mesa's Vulkan renderer"]
-fn three_clicks_evolve_the_self_healing_cluster() {
+fn four_clicks_evolve_the_self_healing_cluster_and_explain_a_fault() {
     let (_folder, mut bench) = self_healing();
     click(&mut bench, "Start optimization");
     bench.get_by_label_contains("the error rate from");
     // It differs from machine to machine.
     bench.state_mut().view.plan.trial_time = None;
-    bench.set_size(egui::vec2(1_400.0, 880.0));
     picture(&mut bench, "optimize");
+    click(&mut bench, "Open one of: Host crashes");
+    bench.get_by_label_contains("A host crashes: users are served again after");
+    picture(&mut bench, "one_fault");
+
+    // The frames of README's recording: see `gui/record`.
+    let Some(folder) = std::env::var_os("HMS_PICTURES") else { return };
+    bench.state_mut().want(Command::ToggleTheme);
+    bench.get_by_label("Play").click_accesskit();
+    for frame in 0..33 {
+        bench.step();
+        bench
+            .render()
+            .unwrap()
+            .save(Path::new(&folder).join(format!("frame-{frame:02}.png")))
+            .unwrap();
+    }
+}
+
+#[test]
+fn a_search_continues_after_a_restart_and_its_bars_open_one_of_its_faults() {
+    let (folder, mut bench) = self_healing();
+    bench.state_mut().view.request.genes = vec!["supervisor.probe_failures".to_owned()];
+    limit_trials(&mut bench, 60);
+    let request = bench.state().view.request.clone();
+    bench.get_by_label("Start optimization").click();
+    until(&mut bench, "its first tables", |app| app.view.optimization.is_some());
+    bench.get_by_label("Convergence chart");
+    let mut drawer = crate::kept::Drawer::default();
+    bench.state_mut().save(&mut drawer);
+    click(&mut bench, "Stop");
+
+    let mut bench = window(App::restored(Options::default(), Some(&drawer)));
+    settle(&mut bench);
+    for label in ["Draw a system", "HMS", "self-healing optimization  ·  not finished"] {
+        click(&mut bench, label);
+    }
+    bench.get_by_label("self-healing  ·  full");
+    assert_eq!(bench.state().view.request, request);
+    click(&mut bench, "Continue optimization");
+    let search = folder.path().join("results/self-healing-evolved");
+    let faults = hms_results::Columns::read(&search.join(hms_search::FAULTS)).unwrap();
+
+    click(&mut bench, "Open one of: Process hangs");
+    let view = &bench.state().view;
+    let episodes = [view.overlaid(), view.run()]
+        .map(|run| &run.unwrap().chronicle.episodes[view.incident.unwrap()]);
+    assert_eq!(episodes[0].kind, "hang");
+    let shown = episodes.map(|episode| episode.restore_seconds.unwrap());
+    let (before, after) = faults.number("time_to_restore").unwrap().split_at(faults.rows / 2);
+    assert!(
+        before
+            .iter()
+            .zip(after)
+            .any(|(before, after)| (before - shown[0]).abs() + (after - shown[1]).abs() < 1e-6)
+    );
+    bench.get_by_label_contains("liveness probe failure threshold: 3");
+
+    bench.get_by_label("Time since the fault").focus();
+    bench.run_steps(3);
+    (0..60).for_each(|_| bench.key_press(egui::Key::ArrowLeft));
+    bench.run_steps(3);
+    assert_eq!(bench.get_all_by_label("The fault has not begun.").count(), 2);
+
+    click(&mut bench, "Back to the result");
+    bench.state_mut().want(Command::OverlaySearch(Some(search)));
+    settle(&mut bench);
+    let view = &bench.state().view;
+    let shown = view.optimization.as_ref().unwrap();
+    let chart = shown.convergence(&shown.objectives[0], view.other_search.as_deref());
+    assert!(chart.curves.iter().any(|curve| curve.name == "self-healing-evolved"));
 }

@@ -1,56 +1,34 @@
 //! Each panel, clicked through by accessibility label.
 
+use egui::accesskit::Role;
 use egui_kittest::kittest::{NodeT, Queryable};
 use hms_gui::command::Command;
 use hms_gui::panels::Panel;
 use hms_gui::view::run::Led;
 use hms_gui::worker::TRAVELS_MAX;
 
-use crate::bench::{bench, ran, until};
+use crate::bench::{bench, click, model_tab, press, ran, until};
 
 #[test]
-fn launch_runs_what_is_drafted_and_recovery_shows_its_figures() {
-    let mut bench = bench();
-    until(&mut bench, "the check", |app| app.view.drafts.is_ready());
-    bench.get_by_label("Run").click();
-    bench.step();
-    until(&mut bench, "the run", |app| !app.view.runs.is_empty());
-    let run = bench.state().view.run().unwrap();
-    assert_eq!(run.chronicle.inputs.scenario().name, "small");
-    assert_eq!(run.chronicle.episodes.len(), 2);
-    bench.get_by_label("Recovery").click();
-    bench.run_steps(4);
+fn simulate_runs_several_seeds_and_shows_their_figures() {
+    let mut bench = model_tab("2 Simulate");
+    bench.state_mut().want(Command::Replicates(2));
+    press(&mut bench, Role::Button, "More runs");
+    press(&mut bench, Role::Button, "Run");
+    assert_eq!(bench.state().view.run().unwrap().label, "small seed 2");
+    click(&mut bench, "Figures");
     bench.get_by_label("client loss");
-    bench.get_by_label_contains("agent crash");
+    assert!(bench.get_all_by_label_contains("agent crash").next().is_some());
 }
 
 #[test]
-fn launch_shows_the_form_and_a_switch_in_it_changes_the_text() {
-    let mut bench = bench();
-    until(&mut bench, "the check", |app| app.view.drafts.is_ready());
-    bench.get_by_label("Stack: form").click();
-    bench.run_steps(4);
-    assert!(bench.query_all_by_label("health.heartbeat").next().is_some());
-    assert!(bench.query_by_label("health.pause_guard").is_none());
-    bench.get_by_label("All parameters").click();
-    bench.run_steps(4);
-    bench.get_by_label("health").click();
-    bench.run_steps(20);
-    bench.get_by_role_and_label(egui::accesskit::Role::CheckBox, "pause_guard").click_accesskit();
-    bench.run_steps(4);
-    until(&mut bench, "the check", |app| app.view.drafts.is_ready());
-    let drafts = &bench.state().view.drafts;
-    assert!(drafts.stack.text.contains("pause_guard = false"), "{}", drafts.stack.text);
-    assert!(!drafts.inputs.as_ref().unwrap().stack().health.pause_guard);
-}
-
-#[test]
-fn launch_offers_scenarios_and_stacks_of_the_repository_without_a_dialog() {
+fn the_menu_offers_scenarios_and_stacks_of_the_repository_without_a_dialog() {
     let mut bench = bench();
     let scenario = &mut bench.state_mut().view.drafts.scenario;
     scenario.saved = scenario.text.clone();
     until(&mut bench, "what is near", |app| !app.view.scenarios.is_empty() && !app.is_busy());
     for (menu, entry) in [("Choose a scenario", "quickstart"), ("Choose a stack", "envoy")] {
+        click(&mut bench, "File");
         bench.get_by_label(menu).click_accesskit();
         bench.run_steps(4);
         bench.get_by_label(entry).click_accesskit();
@@ -75,7 +53,7 @@ fn live_run_can_be_watched_slowly_paused_and_cancelled() {
     // A run that is as fast as possible ends before anybody looks.
     bench.state_mut().want(Command::Focus(Panel::Live));
     bench.run_steps(2);
-    bench.get_by_label("0.1 x real time").click();
+    bench.state_mut().want(Command::Speed(Some(0.1)));
     bench.run_steps(2);
     bench.state_mut().want(Command::Run);
     until(&mut bench, "something to watch", |app| {
@@ -86,7 +64,9 @@ fn live_run_can_be_watched_slowly_paused_and_cancelled() {
     let now = bench.state().view.live.as_ref().unwrap().now;
     bench.run_steps(10);
     assert_eq!(bench.state().view.live.as_ref().unwrap().now, now);
-    bench.get_by_label("1 x real time").click();
+    bench.get_by_role_and_label(Role::ComboBox, "Speed").click();
+    bench.run_steps(3);
+    bench.get_by_label("1× real time").click();
     bench.run_steps(2);
     bench.get_all_by_label("Continue").next().unwrap().click();
     let at = |speed| {

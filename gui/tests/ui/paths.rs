@@ -3,8 +3,8 @@
 use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
-use std::sync::Arc;
 
+use egui::accesskit::Role;
 use egui::vec2;
 use egui_kittest::kittest::Queryable;
 use hms_gui::command::Command;
@@ -14,7 +14,7 @@ use hms_lab::evolve::{Options, scenario};
 use hms_machine::Seed;
 use hms_search::{SearchPlan, percent};
 
-use crate::bench::{Bench, click, limit_trials, new_user, settle};
+use crate::bench::{Bench, click, limit_trials, new_user, press, settle};
 use crate::dropped::drop_on;
 use crate::pictures::picture;
 
@@ -55,7 +55,7 @@ pub(crate) fn traces() -> String {
 pub(crate) fn compare_picture(bench: &mut Bench, name: &str) {
     picture(bench, name);
     let Some(folder) = std::env::var_os("HMS_PICTURES") else { return };
-    for size in [vec2(2_560.0, 1_440.0), vec2(1_280.0, 800.0)] {
+    for size in [vec2(2_560.0, 1_440.0), vec2(1_280.0, 720.0)] {
         bench.set_size(size);
         for theme in ["dark", "light"] {
             bench.run_steps(4);
@@ -64,12 +64,6 @@ pub(crate) fn compare_picture(bench: &mut Bench, name: &str) {
             bench.state_mut().want(Command::ToggleTheme);
         }
     }
-}
-
-/// Changes what the pages say of the folder of the search, which is another one in every run.
-fn hide_folder(bench: &mut Bench) {
-    let search = bench.state_mut().view.optimization.as_mut().expect("there is a search");
-    Arc::make_mut(&mut Arc::make_mut(search).search).folder = "results/retry-storm-evolved".into();
 }
 
 #[test]
@@ -143,11 +137,22 @@ fn optimize_the_retry_storm(look: fn(&mut Bench, &str)) {
 
     click(&mut bench, "4 Export");
     bench.get_by_label_contains("This Istio fragment has the changes.");
-    hide_folder(&mut bench);
+
     look(&mut bench, "export");
-    click(&mut bench, "Save candidates as Parquet");
-    click(&mut bench, "Save series of the run as CSV");
-    click(&mut bench, "Save convergence as PNG");
+    press(&mut bench, Role::Button, "Save candidates as Parquet");
+    press(&mut bench, Role::Button, "Save series of the run as CSV");
+    press(&mut bench, Role::Button, "Save convergence as PNG");
+    for table in ["verdict", "faults"] {
+        press(&mut bench, Role::Button, &format!("Save {table} as Parquet"));
+        let [saved, of_command] = [folder.path(), &result.folder]
+            .map(|folder| fs::read(folder.join(format!("{table}.parquet"))).unwrap());
+        assert!(saved == of_command, "{table}");
+    }
+    press(&mut bench, Role::Button, "Save incidents of the run as CSV");
+    let columns =
+        Vec::from_iter(hms_results::Table::Incidents.columns().iter().map(|column| column.name))
+            .join(",");
+    assert!(fs::read_to_string(folder.path().join("incidents.csv")).unwrap().starts_with(&columns));
     for file in ["candidates.parquet", "series.csv", "convergence.png"] {
         assert!(fs::metadata(folder.path().join(file)).unwrap().len() > 500, "{file}");
     }
@@ -167,7 +172,7 @@ fn optimize_the_retry_storm(look: fn(&mut Bench, &str)) {
         click(&mut bench, button);
     }
     bench.get_by_label_contains("This result is not of the present model");
-    for button in ["3 Optimize", "Optimize the present model"] {
+    for button in ["3 Optimize", "Optimize this model"] {
         click(&mut bench, button);
     }
     bench.get_by_label("Start optimization");
@@ -231,7 +236,7 @@ fn no_page_asks_for_another_frame_when_nothing_happens() {
     let (_folder, mut bench) = new_user();
     settle(&mut bench);
     click(&mut bench, "Draw a system");
-    for page in Page::STEPS.into_iter().chain([Page::Inspect, Page::Start]) {
+    for page in Page::STEPS.into_iter().chain([Page::Experiments, Page::Inspect, Page::Start]) {
         bench.state_mut().want(Command::Go(page));
         settle(&mut bench);
         bench.remove_cursor();

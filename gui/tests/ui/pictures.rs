@@ -6,7 +6,7 @@ use egui_kittest::wgpu::{create_render_state, default_wgpu_setup};
 use hms_gui::command::Command;
 use hms_gui::panels::Panel;
 
-use crate::bench::{Bench, bench_with, ran, searched, until};
+use crate::bench::{Bench, bench_with, model_tab, ran, searched, until};
 
 /// Mesa's software driver for Vulkan made the stored pictures. Others round edges differently.
 fn assert_reference_renderer() {
@@ -39,10 +39,8 @@ pub(crate) fn picture(bench: &mut Bench, name: &str) {
 
 #[test]
 #[ignore = "needs Mesa's Vulkan renderer"]
-fn launch() {
-    let mut bench = bench_with(hms_gui::app::Options::default(), crate::bench::SCENARIO);
-    until(&mut bench, "the check", |app| app.view.drafts.is_ready() && !app.is_busy());
-    picture(&mut bench, "launch");
+fn stack_form() {
+    picture(&mut model_tab("Self-healing stack"), "stack_form");
 }
 
 #[test]
@@ -126,10 +124,7 @@ fn replay() {
 #[test]
 #[ignore = "needs Mesa's Vulkan renderer"]
 fn scenario_form() {
-    let mut bench = bench_with(hms_gui::app::Options::default(), crate::bench::SCENARIO);
-    until(&mut bench, "the check", |app| app.view.drafts.is_ready() && !app.is_busy());
-    bench.get_by_label("Scenario: form").click();
-    bench.run_steps(4);
+    let mut bench = model_tab("Scenario keys");
     bench.get_by_label("api").click();
     bench.run_steps(20);
     picture(&mut bench, "scenario_form");

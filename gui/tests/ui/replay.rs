@@ -1,5 +1,4 @@
-//! A run that is watched: the first one goes slowly, its end stays on screen, and it can be played,
-//! changed and compared.
+//! A run that is watched: its end stays on screen, and it can be played, changed and compared.
 
 use egui_kittest::kittest::Queryable;
 use hms_gui::command::Command;
@@ -11,28 +10,6 @@ use crate::bench::{bench, ran, until};
 
 const fn at(millis: u64) -> Instant {
     Instant::from_nanos(millis * 1_000_000)
-}
-
-#[test]
-fn the_first_run_can_be_watched_and_the_next_ones_are_fast() {
-    let mut bench = bench();
-    until(&mut bench, "the check", |app| app.view.drafts.is_ready());
-    bench.get_by_label("Run").click();
-    bench.step();
-    until(&mut bench, "the run at its speed", |app| {
-        app.view.live.as_ref().is_some_and(|live| live.speed == Some(20.0))
-    });
-    until(&mut bench, "its end", |app| app.view.runs.len() == 1 && !app.is_busy());
-    assert_eq!(bench.state().view.speed, None);
-}
-
-#[test]
-fn a_speed_that_was_chosen_holds_for_the_first_run_as_well() {
-    let mut bench = bench();
-    until(&mut bench, "the check", |app| app.view.drafts.is_ready());
-    bench.state_mut().want(Command::Speed(None));
-    bench.state_mut().want(Command::Run);
-    assert_eq!(bench.state().view.speed, None);
 }
 
 #[test]
@@ -108,7 +85,7 @@ fn a_run_in_progress_ends_before_a_host_is_cut_off_in_its_fork() {
 
 #[test]
 fn the_same_faults_without_healing_are_compared_with_the_run() {
-    let mut bench = ran(Panel::Live);
+    let mut bench = ran(Panel::Timeline);
     bench.get_by_label("Same faults without healing").click();
     bench.step();
     until(&mut bench, "the comparison", |app| {

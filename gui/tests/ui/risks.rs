@@ -1,5 +1,6 @@
 //! The view Risks: today's risks, and a change that is dropped on it.
 
+use std::collections::BTreeSet;
 use std::fs;
 
 use egui_kittest::kittest::Queryable;
@@ -72,4 +73,46 @@ fn picture_of_a_review() {
         &[("frontend", 4), ("checkout", 3), ("orders", 1)],
     );
     compare_picture(&mut bench, "risks");
+}
+
+#[test]
+fn ticked_remedies_become_a_patch_for_the_root_of_the_repository() {
+    let (folder, mut bench) = new_user();
+    let git = |arguments: &[&str]| {
+        std::process::Command::new("git")
+            .args(arguments)
+            .current_dir(folder.path())
+            .status()
+            .unwrap()
+            .success()
+    };
+    let file = folder.path().join("deploy/base/shop.yaml");
+    fs::create_dir_all(file.parent().unwrap()).unwrap();
+    fs::write(&file, manifests(&[("web", 1)])).unwrap();
+    assert!(git(&["init", "--quiet"]));
+    settle(&mut bench);
+    drop_on(&mut bench, std::slice::from_ref(&file));
+    settle(&mut bench);
+    click(&mut bench, "Simulate");
+    click(&mut bench, "Risks");
+    bench.get_all_by_label_contains("replicas 1 → 2").next().unwrap().click_accesskit();
+    settle(&mut bench);
+    click(&mut bench, "Confirm remedies");
+    let risks = &bench.state().view.risks;
+    let fix = &risks.fixed.as_ref().unwrap().fix;
+    assert!(fix.recommendation.is_some(), "{} {:?}", fix.headline, fix.gains);
+    let seeds = |review: &hms_lab::review::Review| {
+        BTreeSet::from_iter(review.cells.iter().map(|cell| cell.example.seed))
+    };
+    assert!(seeds(&fix.review).is_disjoint(&seeds(risks.review().unwrap())));
+    click(&mut bench, "Save patch");
+    assert!(git(&["apply", "changes.diff"]));
+    assert_eq!(fs::read_to_string(&file).unwrap(), manifests(&[("web", 2)]));
+
+    click(&mut bench, "Search from them");
+    bench.get_by_label("web: replicas 1 → 2");
+    for label in ["2 Simulate", "Risks", "Add to the model"] {
+        click(&mut bench, label);
+    }
+    assert!(bench.state().view.drafts.ready().unwrap().stack_text().contains("replicas = 2"));
 }

@@ -4,19 +4,11 @@ use egui::accesskit::Role;
 use egui::{Key, Modifiers};
 use egui_kittest::kittest::Queryable;
 
-use crate::bench::{Bench, bench, until};
-
-fn form() -> Bench {
-    let mut bench = bench();
-    until(&mut bench, "the check", |app| app.view.drafts.is_ready());
-    bench.get_by_label("Scenario: form").click();
-    bench.run_steps(4);
-    bench
-}
+use crate::bench::{click, model_tab, until};
 
 #[test]
 fn a_service_gets_other_replicas_by_typing_a_number() {
-    let mut bench = form();
+    let mut bench = model_tab("Scenario keys");
     bench.get_by_label("api").click();
     bench.run_steps(20);
     bench.get_by_role_and_label(Role::TextInput, "replicas").focus();
@@ -39,7 +31,7 @@ fn a_service_gets_other_replicas_by_typing_a_number() {
 
 #[test]
 fn a_service_a_load_and_a_fault_are_added_by_click_and_are_right_at_once() {
-    let mut bench = form();
+    let mut bench = model_tab("Scenario keys");
     for button in ["Add a service", "Add a load", "Add a fault"] {
         bench.get_by_label(button).click_accesskit();
         bench.run_steps(4);
@@ -51,10 +43,11 @@ fn a_service_a_load_and_a_fault_are_added_by_click_and_are_right_at_once() {
 
 #[test]
 fn edits_are_discarded_by_a_button() {
-    let mut bench = form();
+    let mut bench = model_tab("Scenario keys");
     bench.get_by_label("Add a service").click_accesskit();
     bench.run_steps(4);
-    bench.get_by_label("Discard edits of scenario").click();
+    click(&mut bench, "File");
+    bench.get_by_label("Discard edits of the scenario").click();
     bench.run_steps(4);
     let draft = &bench.state().view.drafts.scenario;
     assert!(!draft.is_edited() && draft.text == draft.saved);
@@ -62,7 +55,7 @@ fn edits_are_discarded_by_a_button() {
 
 #[test]
 fn tab_leaves_the_editor_and_writes_nothing() {
-    let mut bench = bench();
+    let mut bench = model_tab("Scenario TOML");
     until(&mut bench, "the check", |app| app.view.drafts.is_ready());
     let before = bench.state().view.drafts.scenario.text.clone();
     bench.get_by_label("Text of the scenario").focus();

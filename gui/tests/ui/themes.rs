@@ -10,7 +10,7 @@ use image::RgbaImage;
 
 use crate::bench::{Bench, ran, until};
 
-const SIZES: [(f32, f32); 3] = [(1280.0, 800.0), (1600.0, 1000.0), (2560.0, 1440.0)];
+const SIZES: [(f32, f32); 3] = [(1280.0, 720.0), (1600.0, 1000.0), (2560.0, 1440.0)];
 
 /// Shares of the pixels that have the colour of the ground, and that stand out from it as text
 /// does.

@@ -151,3 +151,44 @@ fn without_opengl_the_program_says_what_it_needs() {
     assert!(!well);
     assert!(stderr.contains("no window can be opened") && stderr.contains("OpenGL"), "{stderr}");
 }
+
+#[test]
+#[ignore = "needs Xvfb, xdotool and xclip"]
+fn another_program_reads_what_the_window_has_copied() {
+    let display = display().expect("Xvfb starts");
+    let (_guard, path) = folder();
+    let scenario = path.join("small.toml");
+    std::fs::write(&scenario, SCENARIO).unwrap();
+    let on_display = |program: &str, arguments: &[&str]| {
+        let mut command = Command::new(program);
+        command.args(arguments).current_dir(&path).env("DISPLAY", &display.name).env("HOME", &path);
+        command
+            .env("LIBGL_ALWAYS_SOFTWARE", "1")
+            .env_remove("WAYLAND_DISPLAY")
+            .env_remove("XDG_DATA_HOME");
+        command
+    };
+    let mut program =
+        on_display(env!("CARGO_BIN_EXE_hms-gui"), &["small.toml", "--run"]).spawn().unwrap();
+    let began = Instant::now();
+    let mut clipboard = Vec::new();
+    // Until the window is there and the run has ended, the palette has no such entry.
+    while clipboard.is_empty() && began.elapsed() < Duration::from_secs(180) {
+        let focus = ["search", "--name", "HMS workbench", "windowfocus"];
+        for keys in [
+            &focus[..],
+            &["key", "Escape"],
+            &["key", "ctrl+k"],
+            &["type", "copy"],
+            &["key", "Return"],
+        ] {
+            on_display("xdotool", keys).output().unwrap();
+            std::thread::sleep(Duration::from_millis(500));
+        }
+        clipboard =
+            on_display("xclip", &["-out", "-selection", "clipboard"]).output().unwrap().stdout;
+    }
+    program.kill().unwrap();
+    program.wait().unwrap();
+    assert_eq!(String::from_utf8_lossy(&clipboard), "hms run small.toml --seed 1");
+}

@@ -20,8 +20,16 @@ pub(crate) fn export_settings(
     namespaces: Vec<String>,
 ) -> PyResult<String> {
     let system = named("system", to, &System::ALL, System::name)?;
-    let options =
-        Options { system, patch, namespaces, out, force, jobs: 0, build: hms_cli::build() };
+    let options = Options {
+        system,
+        patch,
+        from_repository: false,
+        namespaces,
+        out,
+        force,
+        jobs: 0,
+        build: hms_cli::build(),
+    };
     let outcome =
         interruptible(py, |go_on| export::export(&folder, &options, &|_| {}, &|| !go_on()))?;
     Ok(outcome.map_err(raise)?.to_json().to_string())

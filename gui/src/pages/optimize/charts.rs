@@ -9,8 +9,11 @@ use egui::{
 
 use crate::command::Command;
 use crate::theme::{Colors, Size, bold, regular};
+use crate::view::View;
 use crate::view::optimization::{Click, Dot, ObjectiveCharts, Optimization, Plane, axis, label};
 use crate::view::panel::Panel;
+use crate::view::recent::Source;
+use crate::view::search::Search;
 use crate::widgets::card::{note, small, title};
 use crate::widgets::estimates;
 use crate::widgets::save::save_by_menu;
@@ -22,13 +25,14 @@ const REACH: f32 = 7.0;
 pub(super) fn convergence_ui(
     ui: &mut Ui,
     optimization: &Optimization,
+    view: &View,
     shown: &mut usize,
     commands: &mut Vec<Command>,
 ) {
     let Some(charts) = optimization.objectives.get(*shown) else { return };
     let search = &optimization.search;
     let (name, up_text) = axis(search, &charts.column);
-    let chart = &charts.convergence;
+    let chart = &optimization.convergence(charts, view.other_search.as_deref());
     ui.horizontal(|ui| {
         ui.heading("Convergence");
         if optimization.objectives.len() == 1 {
@@ -44,7 +48,8 @@ pub(super) fn convergence_ui(
         if ui.link("Explore").on_hover_text(help).clicked() {
             commands.push(Command::Focus(Panel::Evolution));
         }
-        note(ui, "by trials, on the same seeds; band: 95 % interval");
+        ui.menu_button(small("Overlay"), |ui| overlay_ui(ui, view, commands));
+        note(ui, "by trials; band: 95 % interval");
     });
     let scatter = estimates::draw(ui, chart, &|value| up_text(value / charts.factor));
     let colors = Colors::of(ui);
@@ -58,25 +63,44 @@ pub(super) fn convergence_ui(
     save_by_menu(ui, &response, "Convergence chart", commands, || chart.clone());
 }
 
-/// The curve of the change at position `shown`, with a menu of the others.
+fn overlay_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+    let shown = view.search.as_ref().and_then(|search| std::path::absolute(&search.folder).ok());
+    for recent in &view.recent {
+        if let Source::Folder(folder) = &recent.source
+            && Some(folder) != shown.as_ref()
+            && Search::is_in(folder)
+            && ui
+                .button(folder.file_name().unwrap_or_default().to_string_lossy())
+                .on_hover_text(&recent.figures)
+                .clicked()
+        {
+            commands.push(Command::OverlaySearch(Some(folder.clone())));
+        }
+    }
+    if ui.button("Another search…").clicked() {
+        commands.push(Command::Pick(crate::command::Kind::OtherSearch));
+    }
+    if view.other_search.is_some() && ui.button("None").clicked() {
+        commands.push(Command::OverlaySearch(None));
+    }
+}
+
+/// The curve of the change at position `shown`.
 pub(super) fn curve_ui(
     ui: &mut Ui,
     optimization: &Optimization,
     charts: &ObjectiveCharts,
-    shown: &mut usize,
+    shown: usize,
     commands: &mut Vec<Command>,
 ) {
-    *shown = (*shown).min(charts.curves.len() - 1);
-    let chart = &charts.curves[*shown];
-    ui.horizontal(|ui| {
-        ui.heading("Why this value");
-        let menu = ui.menu_button(small(format!("{}. {}", *shown + 1, chart.across)), |ui| {
-            for (place, other) in charts.curves.iter().enumerate() {
-                ui.selectable_value(shown, place, &other.title);
-            }
-        });
-        menu.response.on_hover_text("Choose another change");
-    });
+    let changes = optimization.result.as_ref().map_or(&[][..], |result| &result.findings.changes);
+    let of_change = changes
+        .get(shown)
+        .and_then(|change| charts.changes.iter().position(|text| *text == change.text));
+    let Some(chart) = of_change.map(|position| &charts.curves[position]) else {
+        return title(ui, "Why this value", "the selected change has no curve");
+    };
+    title(ui, "Why this value", &chart.across);
     let (_, up_text) = axis(&optimization.search, &charts.column);
     let scatter = estimates::draw(ui, chart, &|value| up_text(value / charts.factor));
     let response = scatter.response.on_hover_text(format!("{}\n{}", chart.title, chart.subtitle));

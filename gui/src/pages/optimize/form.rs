@@ -1,6 +1,6 @@
 //! The side of the page: what the search improves and may change, and the buttons that run it.
 
-use egui::{Align, ComboBox, DragValue, Layout, Response, ScrollArea, Ui, vec2};
+use egui::{ComboBox, DragValue, ScrollArea, Ui};
 use hms_search::{Objective, Request, algorithms};
 use hms_settings::Group;
 
@@ -9,7 +9,7 @@ use crate::pages::progress_bar;
 use crate::theme::GAP;
 use crate::view::View;
 use crate::view::optimization::{Plan, label};
-use crate::widgets::card::{button, primary, region, small, split_top, tick};
+use crate::widgets::card::{button, labeled, primary, region, small, split_top, tick};
 
 const FIELD_WIDTH: f32 = 104.0;
 /// The height of the cost and the buttons below it.
@@ -24,11 +24,13 @@ pub(super) fn ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         if view.shows_campaign() {
             return campaign_ui(ui, view, commands);
         }
+        ui.spacing_mut().item_spacing.y = 3.0;
+        ui.spacing_mut().interact_size.y = 18.0;
         let mut request = view.request.clone();
         let objectives = objectives_ui(ui, &mut request, view);
-        ui.add_space(GAP);
+        ui.add_space(GAP / 2.0);
         genes_ui(ui, &mut request, &view.plan);
-        ui.add_space(GAP);
+        ui.add_space(GAP / 2.0);
         ui.heading("Search");
         algorithm_ui(ui, &mut request, objectives);
         let trials = request.trials.unwrap_or(view.plan.search_trials);
@@ -36,6 +38,14 @@ pub(super) fn ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         commands.extend(number_ui(ui, "Seed", view.drafts.seed).map(Command::Seed));
         if request != view.request {
             commands.push(Command::Ask(request));
+        }
+        if !view.start.is_empty() {
+            ui.add_space(GAP / 2.0);
+            ui.heading("Tries first");
+            view.start.iter().for_each(|change| _ = ui.label(small(&change.text)));
+            if ui.link("Start without them").clicked() {
+                commands.push(Command::NewOptimization);
+            }
         }
     });
     region(ui, foot, "foot").vertical_centered_justified(|ui| foot_ui(ui, view, commands));
@@ -100,7 +110,7 @@ fn algorithm_ui(ui: &mut Ui, request: &mut Request, objectives: usize) {
     };
     let names = algorithms(objectives);
     let chosen = title(request.algorithm.as_deref().unwrap_or(names[0]));
-    field_ui(ui, "Algorithm", |ui| {
+    labeled(ui, "Algorithm", |ui| {
         let combo = ComboBox::from_id_salt("algorithm").width(FIELD_WIDTH).selected_text(chosen);
         let entries = |ui: &mut Ui| {
             for (place, name) in names.iter().enumerate() {
@@ -115,16 +125,8 @@ fn algorithm_ui(ui: &mut Ui, request: &mut Request, objectives: usize) {
 /// Returns the new value, if it has changed.
 fn number_ui(ui: &mut Ui, name: &str, old: u64) -> Option<u64> {
     let mut value = old;
-    field_ui(ui, name, |ui| ui.add_sized([FIELD_WIDTH, 22.0], DragValue::new(&mut value)));
+    labeled(ui, name, |ui| ui.add_sized([FIELD_WIDTH, 22.0], DragValue::new(&mut value)));
     (value != old).then_some(value)
-}
-
-fn field_ui(ui: &mut Ui, name: &str, field: impl FnOnce(&mut Ui) -> Response) {
-    ui.spacing_mut().interact_size = vec2(40.0, 22.0);
-    ui.horizontal(|ui| {
-        let label = ui.weak(name);
-        ui.with_layout(Layout::right_to_left(Align::Center), |ui| field(ui).labelled_by(label.id));
-    });
 }
 
 /// The file of a campaign states what the form would.
@@ -135,11 +137,11 @@ fn campaign_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     ui.label(path.and_then(|path| path.file_name()).unwrap_or_default().to_string_lossy());
     ui.weak("Its file states the objectives, genes, algorithm and budget.");
     if let Some(search) = &view.search {
-        ui.add_space(GAP);
+        ui.add_space(GAP / 2.0);
         ui.heading("Objectives and constraints");
         search.objectives().into_iter().for_each(|name| _ = ui.label(label(name)));
     }
-    ui.add_space(GAP);
+    ui.add_space(GAP / 2.0);
     if ui.link("Optimize the model instead").clicked() {
         commands.push(Command::NewOptimization);
     }
@@ -172,7 +174,7 @@ fn foot_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         commands.push(command);
     }
     ui.add_space(4.0);
-    if !has_lost_campaign && ui.link("Copy the command").clicked() {
+    if !has_lost_campaign && view.start.is_empty() && ui.link("Copy the command").clicked() {
         let of_campaign = view.study.as_ref().map(|study| study.command_line());
         let unsaved = "The command needs files: save the scenario and the settings first (File).";
         let line = of_campaign.or_else(|| view.drafts.evolve_line(&view.request));

@@ -26,7 +26,7 @@ const LEFT: f32 = 0.555;
 /// In less width, cards stand below each other.
 const ROW_WIDTH_MIN: f32 = 720.0;
 /// In less height, the cards scroll.
-const HEIGHT_MIN: f32 = 600.0;
+const HEIGHT_MIN: f32 = 520.0;
 
 /// State of the page.
 #[derive(Default)]
@@ -80,7 +80,13 @@ impl OptimizePage {
         view: &View,
         commands: &mut Vec<Command>,
     ) {
-        let last = (0.25 * height).max(tables::height(search).min(0.36 * height));
+        self.change = self.change.min(
+            search
+                .result
+                .as_ref()
+                .map_or(0, |result| result.findings.changes.len().saturating_sub(1)),
+        );
+        let last = (0.25 * height).max(tables::height(search, self.change).min(0.4 * height));
         let first = if search.outcome.is_some() { 0.53 * (height - last) } else { 0.55 * height };
         self.objective = self.objective.min(search.objectives.len().saturating_sub(1));
         let convergence = if let Some(plane) = search.planes.get(self.objective) {
@@ -91,23 +97,29 @@ impl OptimizePage {
             search.objectives.first().filter(|charts| !charts.curves.is_empty())
         {
             let (left, right) = pair(ui, first);
-            charts::curve_ui(
-                &mut card(ui, right, "curve"),
-                search,
-                shown,
-                &mut self.change,
-                commands,
-            );
+            charts::curve_ui(&mut card(ui, right, "curve"), search, shown, self.change, commands);
             left
         } else {
             row(ui, first)
         };
         let mut convergence = card(ui, convergence, "convergence");
-        charts::convergence_ui(&mut convergence, search, &mut self.objective, commands);
+        charts::convergence_ui(&mut convergence, search, view, &mut self.objective, commands);
         let Some(outcome) = &search.outcome else {
             let rest = row(ui, height - first - GAP);
             return self.model_ui(&mut card(ui, rest, "model"), view);
         };
+        if search.result.as_ref().is_some_and(|result| result.findings.changes.is_empty()) {
+            // Without a change there is no before and after.
+            let rest = row(ui, height - first - GAP);
+            return tables::ui(
+                &mut card(ui, rest, "changes"),
+                &mut self.tab,
+                &mut self.change,
+                &[],
+                view,
+                commands,
+            );
+        }
         let mut tables = outcome.tables.as_slice();
         if let Some(free) = recovery::ui(ui, height - first - last - 2.0 * GAP, search, commands)
             && let Some(table) = tables.split_off_first()
@@ -122,7 +134,14 @@ impl OptimizePage {
             ScrollArea::vertical().show(&mut card, |ui| tables::table_ui(ui, table, outcome));
         }
         let rest = row(ui, last);
-        tables::ui(&mut card(ui, rest, "changes"), &mut self.tab, tables, view, commands);
+        tables::ui(
+            &mut card(ui, rest, "changes"),
+            &mut self.tab,
+            &mut self.change,
+            tables,
+            view,
+            commands,
+        );
     }
 
     fn model_ui(&mut self, ui: &mut Ui, view: &View) {

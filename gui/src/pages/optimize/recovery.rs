@@ -1,17 +1,20 @@
-//! Recovery before and after, over the faults of all held-out seeds.
+//! Recovery before and after, over the faults of all held-out seeds. A click opens one of them.
 
-use egui::{Align, Align2, Layout, Rect, ScrollArea, Sense, Stroke, Ui, pos2, vec2};
+use egui::accesskit::Role;
+use egui::{
+    Align, Align2, CursorIcon, Layout, Rect, ScrollArea, Sense, Stroke, Ui, WidgetInfo, pos2, vec2,
+};
 use hms_machine::format::counted;
-use hms_search::{Faults, percent, time_text};
+use hms_search::{Faults, Recovery, percent, time_text};
 
 use super::{pair, row};
 use crate::command::Command;
 use crate::theme::{self, Colors, Size, bold, regular};
 use crate::view::optimization::Optimization;
-use crate::widgets::card::{card, columns, fitted, title};
-use crate::widgets::legend;
+use crate::widgets::card::{card, columns, fitted};
 use crate::widgets::save::save_by_menu;
 use crate::widgets::scatter::{Axis, Scatter};
+use crate::widgets::{keys, legend};
 
 /// The axis of a distribution ends with this share of its faults, or a few would squeeze the rest.
 const SHOWN_SHARE: f64 = 0.97;
@@ -27,21 +30,22 @@ pub(super) fn ui(
     search: &Optimization,
     commands: &mut Vec<Command>,
 ) -> Option<Rect> {
-    let Some(recovery) = search.result.as_ref().and_then(|result| result.recovery.as_ref()) else {
+    let Some(recovery) = search.recovery() else {
         return Some(row(ui, height));
     };
     let sides = [&recovery.baseline, &recovery.optimized];
     let faults = counted(recovery.baseline.len(), "fault");
     let mut plots = vec![
-        ("Time to detect", "share of faults", sides.map(Faults::detection_curve), [0; 2]),
+        ("Time to detect", "share of faults", sides.map(Faults::detection_curve), [0; 2], 0),
         (
             "Time to restore service",
             &faults,
             sides.map(Faults::restore_curve),
             sides.map(Faults::censored),
+            1,
         ),
     ];
-    plots.retain(|(_, _, curves, censored)| {
+    plots.retain(|(_, _, curves, censored, _)| {
         *censored != [0; 2] || curves.iter().flatten().any(|[seconds, _]| *seconds > 0.0)
     });
     if plots.is_empty() {
@@ -50,16 +54,39 @@ pub(super) fn ui(
     let (left, right) = pair(ui, height);
     let has_both = plots.len() == 2;
     let places = if has_both { columns(left) } else { [right; 2] };
-    for ((name, note, curves, censored), place) in plots.into_iter().zip(places) {
+    for ((name, note, curves, censored, which), place) in plots.into_iter().zip(places) {
         let ui = &mut card(ui, place, name);
-        title(ui, name, note);
+        let fault_at = [Recovery::detected_in, Recovery::restored_in][which];
+        ui.horizontal(|ui| {
+            ui.heading(name);
+            if !has_both && ui.link("Open the longest").clicked() {
+                commands.push(Command::OpenFault(fault_at(
+                    recovery,
+                    curves[0].last().map_or(0.0, |last| last[0]),
+                    false,
+                )));
+            }
+            crate::widgets::card::note(ui, note);
+        });
         let names = [search.baseline(), "optimized"];
         let scatter = distribution_ui(ui, names, &curves, censored);
-        let chart = || search.chart(name, ["seconds", "share"], names.into_iter().zip(curves));
-        save_by_menu(ui, &scatter.response, &format!("{name} chart"), commands, chart);
+        let response = scatter.response.clone().on_hover_cursor(CursorIcon::PointingHand);
+        if let Some(pointer) = response.interact_pointer_pos().filter(|_| response.clicked()) {
+            let points = curves
+                .iter()
+                .zip([false, true])
+                .flat_map(|(curve, is_after)| curve.iter().map(move |point| (*point, is_after)));
+            let nearest = scatter.nearest(pointer, points);
+            commands.push(Command::OpenFault(
+                nearest.and_then(|([seconds, _], is_after)| fault_at(recovery, seconds, is_after)),
+            ));
+        }
+        if let Some(chart) = &search.distributions[which] {
+            save_by_menu(ui, &response, &format!("{name} chart"), commands, || chart.clone());
+        }
     }
     if has_both {
-        phases_ui(&mut card(ui, right, "phases"), sides);
+        phases_ui(&mut card(ui, right, "phases"), recovery, commands);
     }
     (!has_both).then_some(left)
 }
@@ -99,7 +126,8 @@ fn distribution_ui(
     scatter
 }
 
-fn phases_ui(ui: &mut Ui, sides: [&Faults; 2]) {
+fn phases_ui(ui: &mut Ui, recovery: &Recovery, commands: &mut Vec<Command>) {
+    let sides = [&recovery.baseline, &recovery.optimized];
     let colors = Colors::of(ui);
     let phases = [("detect", theme::BELIEF), ("decide", Colors::PRIMARY), ("start", colors.quiet)];
     ui.horizontal(|ui| {
@@ -113,18 +141,32 @@ fn phases_ui(ui: &mut Ui, sides: [&Faults; 2]) {
     let [before, after] = sides.map(Faults::phases);
     let total = |times: &[f64; 3]| times.iter().sum::<f64>();
     let longest = before.iter().chain(&after).map(|(_, times)| total(times)).fold(1e-9, f64::max);
-    let height = (ui.available_height() / before.len() as f32).clamp(42.0, 64.0).floor();
+    let height = (ui.available_height() / before.len() as f32).clamp(36.0, 64.0).floor();
     ui.spacing_mut().item_spacing.y = 0.0;
     ScrollArea::vertical().show(ui, |ui| {
         // Both sides meet the same faults, so they have the same kinds.
         for ((kind, before), (_, after)) in before.iter().zip(&after) {
-            let (row, _) =
-                ui.allocate_exact_size(vec2(ui.available_width(), height), Sense::hover());
+            let (row, response) =
+                ui.allocate_exact_size(vec2(ui.available_width(), height), Sense::click());
+            response.widget_info(|| {
+                WidgetInfo::labeled(Role::Button, true, format!("Open one of: {kind}"))
+            });
             let painter = ui.painter();
+            if response.hovered() {
+                painter.rect_filled(row, 4.0, colors.accent_soft);
+            }
+            keys::frame(ui, &response);
+            if response
+                .on_hover_cursor(CursorIcon::PointingHand)
+                .on_hover_text("Means. Click to see a typical fault, before and after.")
+                .clicked()
+            {
+                commands.push(Command::OpenFault(recovery.typical(kind)));
+            }
             let write = |at, anchor, text: &str| {
                 painter.text(at, anchor, text, regular(Size::Small), colors.weak);
             };
-            let name = fitted(painter, kind, regular(Size::Body), colors.text, 0.3 * row.width());
+            let name = fitted(painter, kind, regular(Size::Body), colors.accent, 0.3 * row.width());
             painter.galley(row.left_center() - vec2(0.0, name.size().y / 2.0), name, colors.text);
             for (side, times, offset) in [("before", before, -9.0), ("after", after, 9.0)] {
                 let mut at = row.left_center() + vec2(0.3 * row.width() + 46.0, offset);

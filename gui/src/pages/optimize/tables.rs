@@ -13,24 +13,29 @@ use crate::theme::{Colors, Size, bold};
 use crate::view::View;
 use crate::view::optimization::{Advice, Optimization, Outcome, Table};
 use crate::view::page::Page;
+use crate::view::wording::in_app;
 use crate::widgets::card::{note, small, tab, tick};
+use crate::widgets::keys;
 
 const ROW: f32 = 29.0;
 /// The height of a line below a change: in the terms of the user's system, or its evidence.
 const DETAIL: f32 = 19.0;
 
-/// The height of a card that shows all changes.
-pub(super) fn height(search: &Optimization) -> f32 {
-    let findings = search.result.iter().map(|result| &result.findings);
-    let changes = findings.flat_map(|all| all.changes.iter().chain(&all.left_out));
-    let details = |one: &StoredChange| one.native.iter().count() + one.evidence.len().div_ceil(2);
-    changes.map(|one| ROW + DETAIL * details(one) as f32).sum::<f32>() + 56.0
+/// The height of a card that shows all changes, and the details of the selected one.
+pub(super) fn height(search: &Optimization, selected: usize) -> f32 {
+    let Some(StoredResult { findings, .. }) = &search.result else { return 0.0 };
+    let details = findings
+        .changes
+        .get(selected)
+        .map_or(0, |change| change.native.iter().count() + change.evidence.len().div_ceil(2));
+    ROW * (findings.changes.len() + findings.left_out.len()) as f32 + DETAIL * details as f32 + 56.0
 }
 
 /// The changes and some tables, as tabs.
 pub(super) fn ui(
     ui: &mut Ui,
     front: &mut &'static str,
+    selected: &mut usize,
     tables: &[Table],
     view: &View,
     commands: &mut Vec<Command>,
@@ -60,7 +65,7 @@ pub(super) fn ui(
             }
             let has_choice = search.confirmed().is_some_and(|all| all.findings.changes.len() > 1);
             if has_choice && *front == first {
-                note(ui, "untick a change to measure the rest; bars: share of the gain");
+                note(ui, "select a change for its curve, or untick it to measure the rest");
             }
         });
     });
@@ -71,7 +76,7 @@ pub(super) fn ui(
             advice_ui(ui, advice, commands);
         } else if let Some(result) = &search.result {
             ui.add_enabled_ui(view.optimizing.is_none(), |ui| {
-                changes_ui(ui, result, view, commands)
+                changes_ui(ui, result, selected, view, commands)
             });
         }
     });
@@ -90,14 +95,19 @@ fn row<const N: usize>(ui: &mut Ui, widths: [f32; N]) -> [Ui; N] {
     })
 }
 
-fn changes_ui(ui: &mut Ui, result: &StoredResult, view: &View, commands: &mut Vec<Command>) {
+fn changes_ui(
+    ui: &mut Ui,
+    result: &StoredResult,
+    selected: &mut usize,
+    view: &View,
+    commands: &mut Vec<Command>,
+) {
     let findings = &result.findings;
     let is_confirmed = result.verdict.finding.is_confirmed();
     if !is_confirmed && findings.left_out.is_empty() {
-        findings.next_steps.iter().for_each(|step| _ = ui.label(step));
+        findings.next_steps.iter().for_each(|step| _ = ui.label(in_app(step)));
         ui.horizontal(|ui| {
             super::next_steps_ui(ui, view, commands);
-            ui.weak("The form sets --genes, --trials and --objective; Model sets --from.");
         });
     }
     if !is_confirmed && !findings.changes.is_empty() {
@@ -106,7 +116,19 @@ fn changes_ui(ui: &mut Ui, result: &StoredResult, view: &View, commands: &mut Ve
     for (place, change) in findings.changes.iter().chain(&findings.left_out).enumerate() {
         let is_on = place < findings.changes.len();
         let is_last = is_on && findings.changes.len() == 1;
-        if change_ui(ui, change, is_on, is_on && is_confirmed) && !is_last {
+        let rect = Rect::from_min_size(ui.cursor().min, vec2(ui.available_width(), ROW));
+        let whole = ui.interact(rect, ui.make_persistent_id(place), Sense::click());
+        whole.widget_info(|| {
+            WidgetInfo::labeled(Role::Button, true, format!("Select change {}", place + 1))
+        });
+        if whole.clicked() && is_on {
+            *selected = place;
+        }
+        if place == *selected {
+            ui.painter().rect_filled(rect, 4.0, Colors::of(ui).accent_soft);
+        }
+        keys::frame(ui, &whole);
+        if change_ui(ui, change, is_on, is_on && is_confirmed, place == *selected) && !is_last {
             let others = findings.left_out.iter().filter(|one| one.text != change.text);
             let without = others.chain(is_on.then_some(change)).map(|one| one.text.clone());
             let point = findings.front.iter().find(|one| one.chosen).map(|one| one.point);
@@ -115,13 +137,21 @@ fn changes_ui(ui: &mut Ui, result: &StoredResult, view: &View, commands: &mut Ve
     }
     for note in &findings.notes {
         ui.add_space(6.0);
-        ui.label(small(note));
+        ui.label(small(in_app(note)));
     }
 }
 
 /// Returns whether its box was clicked.
-fn change_ui(ui: &mut Ui, change: &StoredChange, is_on: bool, has_share: bool) -> bool {
+fn change_ui(
+    ui: &mut Ui,
+    change: &StoredChange,
+    is_on: bool,
+    has_share: bool,
+    is_selected: bool,
+) -> bool {
+    ui.style_mut().interaction.selectable_labels = false;
     let [mut place, mut setting, mut values, mut share] = row(ui, [0.24, 0.29, 0.24, 0.23]);
+    place.add_space(4.0);
     let response = tick(&mut place, is_on, "");
     response.widget_info(|| WidgetInfo::selected(Role::CheckBox, true, is_on, &change.text));
     place.add(Label::new(RichText::new(&change.place).font(bold(Size::Body))).truncate());
@@ -131,13 +161,13 @@ fn change_ui(ui: &mut Ui, change: &StoredChange, is_on: bool, has_share: bool) -
         let width = (share.available_width() - 42.0) * change.share as f32;
         let (bar, _) = share.allocate_exact_size(vec2(width.max(0.0), 13.0), Sense::hover());
         share.painter().rect_filled(bar, 3.0, Colors::PRIMARY);
-        share.label(small(change.share_text()));
+        share.label(small(change.share_text())).on_hover_text("Its share of the gain");
     }
-    if let Some(native) = &change.native {
+    if is_selected && let Some(native) = &change.native {
         ui.add(Label::new(small(native)).truncate());
         ui.add_space(5.0);
     }
-    if !change.evidence.is_empty() {
+    if is_selected && !change.evidence.is_empty() {
         ui.label(small(change.evidence.join(" ")).color(Colors::of(ui).text));
         ui.add_space(5.0);
     }

@@ -9,7 +9,7 @@ use hms_lab::comparison::{Difference, LEVEL};
 use hms_results::export::Sheet;
 
 use super::absence;
-use super::campaign::CampaignPart;
+
 use super::words::describe;
 use crate::command::Command;
 use crate::figures::clock;
@@ -31,16 +31,13 @@ pub(super) struct ComparePanel {
     column: Option<&'static str>,
     /// Whether every objective is compared, instead of the few by which stacks are judged.
     every: bool,
-    campaign: CampaignPart,
+
     /// The last request: each one is sent once.
     asked: Option<Question>,
 }
 
 impl ComparePanel {
     pub(super) fn ui(&mut self, ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
-        if let Some(campaign) = &view.campaign {
-            self.campaign.ui(ui, campaign, commands);
-        }
         let Some(one) = view.run() else {
             return absence(
                 ui,

@@ -266,7 +266,7 @@ fn actions(
     match stack {
         Ok(stack) => {
             let help = "Makes it the drafted stack, as a whole: run, change or save it there.";
-            if ui.button("Use in Launch").on_hover_text(help).clicked() {
+            if ui.button("Use in the model").on_hover_text(help).clicked() {
                 commands.push(Command::Adopt(Box::new(stack.clone())));
             }
             if ui.button("Run it").on_hover_text("Shows it beside the baseline.").clicked() {

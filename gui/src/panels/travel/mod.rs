@@ -123,7 +123,7 @@ impl TravelPanel {
                 }
             }
         }
-        ui.checkbox(&mut self.drafted_stack, "With the stack of Launch").on_hover_text(
+        ui.checkbox(&mut self.drafted_stack, "With the stack of the model").on_hover_text(
             "Every node takes the drafted configuration at this instant, as by a reload. What was \
              built from the old one (swim, retry budget, concurrency, hedge, shedding, throttle, \
              outlier, checks) keeps it until its node boots again.",

@@ -106,6 +106,8 @@ impl Group {
 pub enum Edit {
     /// A text was typed into a field.
     Set(Key, String),
+    /// Sets overrides of the stack.
+    Override(Vec<(Scope, &'static str, hms_stack::Value)>),
     /// Adds a service, which this one calls.
     AddService(Option<String>),
     /// Adds clients that call a service.
@@ -149,6 +151,12 @@ impl Edit {
             Edit::Set(Key::Scenario(places, path), typed) => {
                 for place in places {
                     values::set(&mut scenario, *place, path, typed).ok_or(NOT_TOML)?;
+                }
+            }
+            Edit::Override(changes) => {
+                for (scope, name, value) in changes {
+                    let table = overrides::table_of(&mut stack, scope).ok_or(NOT_TOML)?;
+                    overrides::put(table, name, *value).ok_or(NOT_TOML)?;
                 }
             }
             Edit::RemoveFault(index) => {

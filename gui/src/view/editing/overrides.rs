@@ -71,7 +71,7 @@ fn parse(tunable: &Tunable, typed: &str) -> Result<Value, String> {
 
 /// The last table of exactly this scope, which wins over the earlier ones; a new one if there is
 /// none.
-fn table_of<'a>(stack: &'a mut DocumentMut, scope: &Scope) -> Option<&'a mut Table> {
+pub(super) fn table_of<'a>(stack: &'a mut DocumentMut, scope: &Scope) -> Option<&'a mut Table> {
     if stack.is_empty() {
         stack.insert("version", toml_edit::value(1));
     }
@@ -94,7 +94,7 @@ fn table_of<'a>(stack: &'a mut DocumentMut, scope: &Scope) -> Option<&'a mut Tab
 }
 
 /// Sets a key such as `retry.attempts`.
-fn put(table: &mut Table, name: &str, value: Value) -> Option<()> {
+pub(super) fn put(table: &mut Table, name: &str, value: Value) -> Option<()> {
     let (table, key): (&mut dyn TableLike, &str) = match name.split_once('.') {
         Some((component, key)) => {
             let mut dotted = Table::new();

@@ -25,6 +25,10 @@ pub enum Fault {
     Slow,
     /// No call reaches the service.
     Outage,
+    /// The host at this position crashes.
+    HostCrash(u32),
+    /// It is cut off from all others.
+    Partition(u32),
     /// The clients send three times as many requests.
     Surge,
 }
@@ -42,6 +46,8 @@ impl Fault {
             Fault::Errors => "One replica fails half of its requests",
             Fault::Slow => "All replicas are 3 times slower",
             Fault::Outage => "The service is unreachable",
+            Fault::HostCrash(_) => "One of its hosts crashes",
+            Fault::Partition(_) => "A partition cuts one of its hosts off",
             Fault::Surge => "The load triples",
         }
     }
@@ -53,6 +59,8 @@ impl Fault {
             Fault::Errors => format!("a {target} replica returns errors"),
             Fault::Slow => format!("{target} is slow"),
             Fault::Outage => format!("{target} is unreachable"),
+            Fault::HostCrash(_) => format!("a host of {target} crashes"),
+            Fault::Partition(_) => format!("a host of {target} is cut off"),
             Fault::Surge => format!("{target} surges"),
         }
     }
@@ -90,6 +98,10 @@ pub(super) fn inject(
         Fault::Errors => ("gray", Some(("errors", Value::from(0.5))), vec![service, replica]),
         Fault::Slow => ("regression", Some(("factor", Value::from(3))), vec![service]),
         Fault::Outage => ("outage", None, vec![service]),
+        Fault::HostCrash(host) => ("crash", None, vec![("node", i64::from(host).into())]),
+        Fault::Partition(host) => {
+            ("partition", Some(("shape", "isolate".into())), vec![("node", i64::from(host).into())])
+        }
         Fault::Surge => ("surge", Some(("factor", Value::from(3))), vec![("load", target.into())]),
     };
     let mut pairs = vec![
@@ -99,7 +111,12 @@ pub(super) fn inject(
         ("for", time_literal(LASTS).into()),
     ];
     pairs.extend(strength);
-    pairs.push(("target", Value::InlineTable(target.into_iter().collect::<InlineTable>())));
+    match fault {
+        Fault::Partition(_) => pairs.extend(target),
+        _ => {
+            pairs.push(("target", Value::InlineTable(target.into_iter().collect::<InlineTable>())))
+        }
+    }
     push(list(scenario, "fault"), pairs);
     name
 }

@@ -4,6 +4,7 @@ mod outcome;
 mod plan;
 mod plane;
 
+use hms_search::{Launch, Recovery};
 use std::error::Error;
 use std::path::Path;
 use std::sync::Arc;
@@ -15,7 +16,7 @@ use hms_search::charts::Charts;
 use hms_search::folder::{self, StoredResult};
 
 pub use outcome::{Advice, Line, Outcome, Table};
-pub use plan::{Plan, Progress};
+pub use plan::{Plan, Progress, rough_time};
 pub use plane::{Click, Dot, Plane};
 
 use super::search::{Course, Search, Winner, title};
@@ -30,6 +31,10 @@ pub struct Optimization {
     pub is_campaign: bool,
     /// The scenario with the baseline, if it is known.
     pub inputs: Option<Inputs>,
+    /// What it was asked for, unless a campaign states that.
+    pub launch: Option<Launch>,
+    /// The distributions of the times to detect and to restore service.
+    pub distributions: [Option<Chart>; 2],
     /// The charts of each objective.
     pub objectives: Vec<ObjectiveCharts>,
     /// Each objective against the next; empty with one objective, and until the search has ended.
@@ -51,6 +56,8 @@ pub struct ObjectiveCharts {
     pub convergence: Chart,
     /// The curve of each recommended change, in their order.
     pub curves: Vec<Chart>,
+    /// The texts of these changes.
+    pub changes: Vec<String>,
 }
 
 /// A column's name for people, within a sentence: `time to restore service`.
@@ -102,8 +109,19 @@ impl Optimization {
         };
         let columns = Vec::from_iter(objectives.iter().map(|charts| charts.column.as_str()));
         let plane = |up| Plane::of(&search, &columns, up, result.as_ref());
+        let of_earlier_release = result.as_ref().map(|result| Launch {
+            inputs: result.inputs.clone(),
+            baseline: result.findings.baseline.clone(),
+            request: result.findings.request.clone(),
+            start: Vec::new(),
+        });
+        let launch = Launch::read(path)?.or(of_earlier_release);
         Ok(Optimization {
-            inputs: inputs.or(result.as_ref().map(|result| &result.inputs)).cloned(),
+            inputs: inputs.or(launch.as_ref().map(|launch| &launch.inputs)).cloned(),
+            launch: launch.filter(|_| !is_campaign),
+            distributions: charts
+                .map(|charts| [charts.detection, charts.restoration])
+                .unwrap_or_default(),
             planes: (0..columns.len()).filter_map(plane).collect(),
             search: Arc::new(search),
             is_campaign,
@@ -139,7 +157,7 @@ impl Optimization {
         };
         Chart {
             title: "Pareto front".to_owned(),
-            subtitle: self.search.folder.display().to_string(),
+            subtitle: "Each point on the same validation seeds".to_owned(),
             across: title(&self.search.history, &plane.across),
             up: title(&self.search.history, &plane.up),
             curves: vec![
@@ -155,23 +173,39 @@ impl Optimization {
         }
     }
 
-    /// Lines over two columns, for saving.
-    pub fn chart<'a>(
-        &self,
-        name: &str,
-        axes: [&str; 2],
-        curves: impl IntoIterator<Item = (&'a str, Vec<[f64; 2]>)>,
-    ) -> Chart {
-        let [across, up] = axes.map(|column| title(&self.search.history, column));
-        let curves = curves.into_iter().filter(|(_, points)| !points.is_empty());
-        let curve = |(name, points): (&str, _)| ChartCurve {
-            name: name.into(),
-            points,
-            ..ChartCurve::default()
+    /// The convergence of an objective, with that of another search if it has the same one.
+    pub fn convergence(&self, charts: &ObjectiveCharts, other: Option<&Optimization>) -> Chart {
+        let mut chart = charts.convergence.clone();
+        let Some(other) = other else { return chart };
+        let Some(same) = other.objectives.iter().find(|known| known.column == charts.column) else {
+            return chart;
         };
-        let subtitle = self.search.folder.display().to_string();
-        let curves = curves.map(curve).collect();
-        Chart { title: name.to_owned(), subtitle, across, up, curves, ..Chart::default() }
+        let is_line = |curve: &ChartCurve| curve.role == CurveRole::Data && !curve.dots;
+        let Some(mut curve) = same.convergence.curves.iter().find(|curve| is_line(curve)).cloned()
+        else {
+            return chart;
+        };
+        let is_paired = self
+            .inputs
+            .as_ref()
+            .zip(other.inputs.as_ref())
+            .is_some_and(|(first, second)| first.run_id() == second.run_id());
+        let folder = other.search.folder.file_name().unwrap_or_default().to_string_lossy();
+        curve.name = if is_paired {
+            folder.into_owned()
+        } else {
+            format!("{folder} (other seeds or model)")
+        };
+        curve.points.iter_mut().for_each(|[_, value]| *value *= charts.factor / same.factor);
+        curve.interval.clear();
+        // After a curve of each role, so that it has none of their colors.
+        chart.curves.insert(chart.curves.len().min(3), curve);
+        chart
+    }
+
+    /// The faults of the held-out seeds before and after, if changes are recommended.
+    pub fn recovery(&self) -> Option<&Recovery> {
+        self.confirmed()?.recovery.as_ref()
     }
 }
 
@@ -180,6 +214,7 @@ fn by_objective(charts: &Charts) -> Vec<ObjectiveCharts> {
         column: objective.column().to_owned(),
         factor: objective.axis().0,
         convergence: charts.convergence[at].clone(),
+        changes: charts.curves.iter().map(|(text, _)| text.clone()).collect(),
         curves: charts.curves.iter().map(|(_, curves)| curves[at].clone()).collect(),
     };
     charts.objectives.iter().enumerate().map(of).collect()
@@ -212,5 +247,6 @@ fn of_earlier_campaign(search: &Search, course: &Course) -> ObjectiveCharts {
         factor: 1.0,
         convergence,
         curves: Vec::new(),
+        changes: Vec::new(),
     }
 }

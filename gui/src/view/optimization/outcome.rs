@@ -1,11 +1,9 @@
 //! The verdict of a search in words and tables. All its figures come from held-out seeds.
 
 use hms_machine::format::counted;
-use hms_results::export::Sheet;
-use hms_search::RECOMMENDED;
 use hms_search::folder::{Family, StoredResult};
 use hms_search::summary::{Gain, Rated, Summary};
-use hms_search::{Figures, Finding, percent};
+use hms_search::{Figures, Finding, RECOMMENDED, percent};
 
 use super::{axis, label, value_text};
 use crate::figures::NOTHING;
@@ -122,16 +120,6 @@ impl Outcome {
         outcome.is_good = winner.missed.is_empty() && gains.any(|one| one.shown && one.share > 0.0);
         outcome.tables = vec![contenders(summary, search), ablation(summary, search)];
         Some(outcome)
-    }
-
-    /// All tables, for saving.
-    pub fn sheet(&self) -> Sheet {
-        let all = || self.tables.iter().flat_map(|table| &table.lines);
-        Sheet::new("verdict")
-            .texts("figure", all().map(|line| Some(line.name.clone())))
-            .texts("before", all().map(|line| Some(line.values[0].clone())))
-            .texts("after", all().map(|line| Some(line.values[1].clone())))
-            .texts("gain", all().map(|line| Some(line.gain.clone())))
     }
 }
 

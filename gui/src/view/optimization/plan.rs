@@ -36,7 +36,7 @@ impl Plan {
 }
 
 /// A time to wait, rounded up.
-fn rough_time(seconds: f64) -> String {
+pub fn rough_time(seconds: f64) -> String {
     match seconds {
         ..90.0 => format!("{:.0} s", (seconds / 5.0).ceil().max(1.0) * 5.0),
         ..5_400.0 => format!("{:.0} min", (seconds / 60.0).ceil()),

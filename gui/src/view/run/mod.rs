@@ -5,7 +5,6 @@ mod figures;
 mod losses;
 mod name;
 mod pushes;
-mod sheets;
 mod story;
 mod timeline;
 mod windows;

@@ -368,7 +368,12 @@ mod tests {
         assert_eq!(run.figures[3].note, "1 of 2 not restored");
         // Nothing detects the errors, so the saved table has no time to detect for them.
         let mut saved = Vec::new();
-        run.incidents_sheet().write(hms_results::export::Format::Csv, &mut saved).unwrap();
+        hms_results::export::write_table(
+            run.chronicle.table(hms_results::Table::Incidents).unwrap(),
+            hms_results::export::Format::Csv,
+            &mut saved,
+        )
+        .unwrap();
         let saved = String::from_utf8(saved).unwrap();
         let detection: Vec<_> = saved.lines().filter_map(|line| line.split(',').nth(5)).collect();
         assert_eq!([detection[0], detection[2]], ["detection_s", ""]);

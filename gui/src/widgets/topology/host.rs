@@ -7,9 +7,13 @@ use hms_machine::AgentId;
 
 use super::{Picture, Seat, grid, worst};
 use crate::theme;
+use crate::theme::{Colors, Size, bold, regular};
+use crate::widgets::card::fitted;
 
 /// Height of the line that says what is wrong.
 const LINE: f32 = 13.0;
+/// The least room for a replica with its name.
+const NAMED: Vec2 = vec2(62.0, 14.0);
 
 /// The part of a host in which neither its name stands nor what is wrong with it.
 pub(super) fn free(rect: Rect) -> Rect {
@@ -19,36 +23,44 @@ pub(super) fn free(rect: Rect) -> Rect {
 
 /// Height of the strip for the name.
 fn top(rect: Rect) -> f32 {
-    if is_named(rect) { 15.0 } else { 4.0 }
+    if is_named(rect) { 20.0 } else { 4.0 }
 }
 
 /// Whether there is room for the name above the agents.
 fn is_named(rect: Rect) -> bool {
-    rect.height() > 26.0 && rect.width() > 24.0
+    rect.height() > 32.0 && rect.width() > 24.0
 }
 
 /// Whether there is room for a line that says what is wrong.
 fn has_room_for_status(rect: Rect) -> bool {
-    rect.height() > 48.0 && rect.width() > 40.0
+    rect.height() > 56.0 && rect.width() > 40.0
 }
 
-/// Writes the name of a host, over the lines that pass it.
-pub(super) fn name(ui: &Ui, painter: &Painter, picture: &Picture<'_>, seat: &Seat) {
-    let rect = seat.rect;
-    if !is_named(rect) {
+/// Writes the name and the state of a host, over the lines that pass it.
+pub(super) fn name(
+    ui: &Ui,
+    painter: &Painter,
+    picture: &Picture<'_>,
+    seat: &Seat,
+    is_suspected: bool,
+) {
+    if !is_named(seat.rect) {
         return;
     }
-    let name = picture.topology.name(seat.node);
-    let leads = picture.truth.leaders.contains(&seat.node);
-    let title = if leads { format!("{name} (leads)") } else { name.to_owned() };
-    let (at, font) = (rect.min + vec2(4.0, 2.0), FontId::proportional(11.0));
-    painter.with_clip_rect(rect.shrink(1.0)).text(
-        at,
-        Align2::LEFT_TOP,
-        title,
-        font,
-        ui.visuals().text_color(),
-    );
+    let state = picture.truth.nodes[seat.node.index()];
+    let mut words = Vec::new();
+    words.extend((state != NodeState::Up).then(|| theme::node_name(state)));
+    words.extend(is_suspected.then_some("suspected"));
+    words.extend(picture.truth.leaders.contains(&seat.node).then_some("leader"));
+    let title = format!("{}  {}", picture.topology.name(seat.node), words.join(", "));
+    let color = if state == NodeState::Up {
+        Colors::of(ui).weak
+    } else {
+        theme::text(ui.visuals(), theme::node(state))
+    };
+    let title =
+        fitted(painter, title.trim_end(), bold(Size::Small), color, seat.rect.width() - 9.0);
+    painter.galley(seat.rect.min + vec2(7.0, 4.0), title, color);
 }
 
 /// Draws a host with the processes on it, and what is wrong there.
@@ -64,15 +76,19 @@ pub(super) fn draw(
     let degraded =
         own.filter(|_| state == NodeState::Up).and_then(|one| theme::condition(one.condition));
     let color = degraded.unwrap_or(theme::node(state));
-    let (rect, rounding) = (seat.rect, 3.0);
-    let well = state == NodeState::Up && degraded.is_none();
-    painter.rect_filled(rect, rounding, color.gamma_multiply(if well { 0.12 } else { 0.35 }));
-    let width = if picture.chosen == Some(seat.node) { 3.0 } else { 1.2 };
-    painter.rect_stroke(rect, rounding, Stroke::new(width, color), StrokeKind::Inside);
+    let rect = seat.rect;
+    let colors = Colors::of(ui);
+    let is_well = state == NodeState::Up && degraded.is_none();
+    let fill = if is_well { colors.ground } else { colors.tint(color) };
+    let border = match picture.chosen == Some(seat.node) {
+        true => Stroke::new(2.0, colors.accent),
+        false => Stroke::new(1.0, if is_well { colors.line } else { color }),
+    };
+    painter.rect(rect, 6.0, fill, border, StrokeKind::Inside);
     match state {
         NodeState::Up => {}
-        // Shapes in addition to the colours: a cross for a host that is down, two bars for a paused
-        // one.
+        _ if is_named(rect) && rect.width() > NAMED.x => {}
+        // Without room for the word: a cross for a host that is down, two bars for a paused one.
         NodeState::Down => {
             let stroke = Stroke::new(1.5, color);
             painter.line_segment([rect.left_top(), rect.right_bottom()], stroke);
@@ -94,7 +110,7 @@ pub(super) fn draw(
     let mut bottom = 4.0;
     if let Some(one) = own.or(on_it).filter(|_| has_room_for_status(rect)) {
         bottom += LINE;
-        let at = rect.left_bottom() + vec2(4.0, -2.0);
+        let at = rect.left_bottom() + vec2(7.0, -4.0);
         // The ground has a colour already: that of the text would hardly stand out from it.
         clipped.text(
             at,
@@ -105,9 +121,31 @@ pub(super) fn draw(
         );
     }
     let room = Rect::from_min_max(rect.min + vec2(4.0, top(rect)), rect.max - vec2(4.0, bottom));
-    for ((agent, state), cell) in agents.iter().zip(grid(room, agents.len(), 1.0)) {
-        let condition = worst(wrong, Some(*agent)).map(|one| one.condition);
-        draw_agent(ui, &clipped, picture, (*agent, *state, condition), cell);
+    let rows = ((room.height() / NAMED.y) as usize).clamp(1, agents.len().max(1));
+    let size = vec2(
+        room.width() / agents.len().div_ceil(rows).max(1) as f32,
+        (room.height() / rows as f32).min(22.0),
+    );
+    let has_names = size.x >= NAMED.x && size.y >= NAMED.y;
+    let cells = grid(room, if has_names { 0 } else { agents.len() }, 1.0);
+    for (position, (agent, state)) in agents.iter().enumerate() {
+        let condition = worst(wrong, Some(*agent)).map(|affected| affected.condition);
+        let left = room.min + size * vec2((position / rows) as f32, (position % rows) as f32 + 0.5);
+        let mark = cells
+            .get(position)
+            .copied()
+            .unwrap_or(Rect::from_center_size(left + vec2(9.0, 0.0), Vec2::splat(10.0)));
+        draw_agent(ui, &clipped, picture, (*agent, *state, condition), mark);
+        if has_names {
+            let mut name = picture.agent(*agent);
+            if *state == ProcessState::Starting {
+                name += " starts";
+            }
+            let font =
+                regular(if size.y >= 18.0 && size.x >= 120.0 { Size::Body } else { Size::Small });
+            let name = fitted(painter, &name, font, colors.text, size.x - 20.0);
+            clipped.galley(left + vec2(20.0, -name.size().y / 2.0), name, colors.text);
+        }
     }
 }
 
@@ -141,7 +179,8 @@ fn draw_agent(
             );
         }
     }
-    if picture.truth.recoveries.iter().any(|(treated, ..)| *treated == agent) {
+    if picture.is_detailed && picture.truth.recoveries.iter().any(|(treated, ..)| *treated == agent)
+    {
         painter.rect_stroke(
             Rect::from_center_size(center, Vec2::splat(2.0 * radius + 5.0)),
             0.0,
@@ -152,14 +191,6 @@ fn draw_agent(
     let ink = ui.visuals().extreme_bg_color;
     if let Some(condition) = degraded {
         sign(painter, center, radius, condition, Stroke::new((radius / 4.0).max(1.0), ink));
-    } else if radius >= 8.0 && state == ProcessState::Ready {
-        painter.text(
-            center,
-            Align2::CENTER_CENTER,
-            picture.tag(agent),
-            FontId::proportional(9.0),
-            ink,
-        );
     }
 }
 
@@ -183,7 +214,7 @@ fn sign(painter: &Painter, center: egui::Pos2, radius: f32, condition: Condition
 }
 
 /// What the host under the pointer is like.
-pub(super) fn hover(ui: &Ui, response: &Response, picture: &Picture<'_>, seats: &[Seat]) {
+pub(super) fn hover(response: &Response, picture: &Picture<'_>, seats: &[Seat]) {
     let Some(place) = response.hover_pos() else { return };
     let Some(seat) = seats.iter().find(|seat| seat.rect.contains(place)) else { return };
     let truth = picture.truth;
@@ -219,10 +250,9 @@ pub(super) fn hover(ui: &Ui, response: &Response, picture: &Picture<'_>, seats: 
         };
         lines.push(format!("{}: {state}", picture.agent(*agent)));
     }
-    lines.push("Click it to break it, slow it down or cut it off.".to_owned());
+
     let text = lines.join("\n");
     response.clone().on_hover_ui_at_pointer(|ui| {
         ui.label(text);
     });
-    ui.ctx().set_cursor_icon(egui::CursorIcon::PointingHand);
 }

@@ -1,7 +1,7 @@
 //! Lines between hosts. They are bent, so that a line to a host does not seem to end at those that
 //! it passes, but not so far that they would cross the names of hosts in the same row.
 
-use egui::{Color32, Painter, Pos2, Rect, Shape, Stroke, vec2};
+use egui::{Painter, Pos2, Rect, Shape, Stroke, vec2};
 use hms_machine::NodeId;
 
 /// How far a line bends to its side, as a share of its length.
@@ -33,8 +33,7 @@ pub(super) fn bend(from: Pos2, to: Pos2, most: f32) -> Vec<Pos2> {
 }
 
 /// An arrow along such a line.
-pub(super) fn arrow(painter: &Painter, line: Vec<Pos2>, color: Color32) {
-    let stroke = Stroke::new(1.2, color);
+pub(super) fn arrow(painter: &Painter, line: Vec<Pos2>, stroke: Stroke) {
     let (before, end) = (line[PIECES - 1], line[PIECES]);
     let way = (end - before).normalized();
     for side in [vec2(-way.y, way.x), vec2(way.y, -way.x)] {

@@ -9,6 +9,8 @@ mod host;
 mod links;
 mod partition;
 
+use std::collections::BTreeSet;
+
 use egui::{Align2, FontId, Pos2, Rect, Sense, Shape, Stroke, StrokeKind, Ui, Vec2, vec2};
 use hms_inspect::session::{Affected, Condition, Flight, NodeState, ProcessState, Truth};
 use hms_machine::{AgentId, NodeId};
@@ -16,14 +18,15 @@ use hms_sim::cluster::topology::Topology;
 use hms_sim::faults::Schedule;
 use hms_sim::services::placement::Placement;
 use hms_sim::world::Carries;
+use links::{arrow, bend, bend_max, cuts};
+use partition::Sides;
 
 use super::keys;
 use super::legend::entry;
 use crate::theme;
+use crate::theme::Colors;
 use crate::view::View;
 use crate::view::run::RunView;
-use links::{arrow, bend, bend_max, cuts};
-use partition::Sides;
 
 /// What is drawn.
 pub struct Picture<'a> {
@@ -45,6 +48,8 @@ pub struct Picture<'a> {
     pub flights: &'a [Flight],
     /// The selected node.
     pub chosen: Option<NodeId>,
+    /// Whether it also shows who suspects whom, which recoveries are open, and where clients connect.
+    pub is_detailed: bool,
 }
 
 impl<'a> Picture<'a> {
@@ -70,6 +75,7 @@ impl<'a> Picture<'a> {
             cuts: here.map_or(&[], |moment| &moment.cuts),
             flights: here.map_or(&[], |moment| &moment.flights),
             chosen: view.node,
+            is_detailed: true,
         }
     }
 
@@ -83,28 +89,14 @@ impl<'a> Picture<'a> {
         }
     }
 
-    /// Name of an agent: its service and its replica.
+    /// The name of a replica: its service, and its number if there are several.
     fn agent(&self, agent: AgentId) -> String {
-        let place = self.places.agents.get(agent.index());
-        let named = place.and_then(|place| {
-            Some(format!("{} {}", self.services.get(place.service.index())?, place.replica))
-        });
-        named.unwrap_or_else(|| agent.to_string())
-    }
-
-    /// What stands on an agent: its replica, after the first letter of its service if there are
-    /// several.
-    fn tag(&self, agent: AgentId) -> String {
-        let Some(place) = self.places.agents.get(agent.index()) else { return String::new() };
-        let letter = self
-            .services
-            .get(place.service.index())
-            .filter(|_| self.services.len() > 1)
-            .and_then(|name| name.chars().next());
-        letter.map_or_else(
-            || place.replica.to_string(),
-            |letter| format!("{letter}{}", place.replica),
-        )
+        let Some(place) = self.places.agents.get(agent.index()) else { return agent.to_string() };
+        let service = &self.services[place.service.index()];
+        let is_single = place.replica == 0
+            && self.places.agents.iter().filter(|other| other.service == place.service).count()
+                == 1;
+        if is_single { service.clone() } else { format!("{service} {}", place.replica) }
     }
 }
 
@@ -147,7 +139,7 @@ pub fn seats(topology: &Topology, area: Rect) -> (Vec<Seat>, Vec<Domain>) {
     let zones: Vec<usize> =
         (0..topology.zones()).filter(|zone| !topology.hosts_of_zone(*zone).is_empty()).collect();
     let (mut seats, mut domains) = (Vec::new(), Vec::new());
-    for (zone, rect) in zones.iter().zip(grid(area, zones.len(), 1.2)) {
+    for (zone, rect) in zones.iter().zip(grid(area, zones.len(), 0.7)) {
         let name = if topology.regions() > 1 {
             let region = topology.region_of(topology.hosts_of_zone(*zone)[0]);
             format!("{} / {}", topology.region_name(region), topology.zone_name(*zone))
@@ -180,7 +172,7 @@ pub fn seats(topology: &Topology, area: Rect) -> (Vec<Seat>, Vec<Domain>) {
                 hosts
                     .iter()
                     .zip(grid(inside, hosts.len(), 1.5))
-                    .map(|(node, rect)| Seat { node: *node, rect: rect.shrink(2.0) }),
+                    .map(|(node, rect)| Seat { node: *node, rect }),
             );
         }
     }
@@ -188,7 +180,7 @@ pub fn seats(topology: &Topology, area: Rect) -> (Vec<Seat>, Vec<Domain>) {
 }
 
 fn inner(rect: Rect) -> Rect {
-    Rect::from_min_max(rect.min + vec2(GAP, HEADING + 2.0), rect.max - vec2(GAP, GAP))
+    Rect::from_min_max(rect.min + vec2(0.0, HEADING - 2.0), rect.max)
 }
 
 /// `count` cells in `area`, each about `aspect` times as wide as high.
@@ -223,18 +215,23 @@ pub fn topology_ui(ui: &mut Ui, size: Vec2, picture: &Picture<'_>) -> Option<Nod
     if !ui.is_rect_visible(area) {
         return stepped;
     }
-    let strip =
-        if picture.topology.nodes() > picture.topology.hosts() { INGRESS_HEIGHT } else { 0.0 };
+    let strip = if picture.is_detailed && picture.topology.nodes() > picture.topology.hosts() {
+        INGRESS_HEIGHT
+    } else {
+        0.0
+    };
     let (inside, below) = area.split_top_bottom_at_y(area.bottom() - strip);
     let (seats, domains) = seats(picture.topology, inside);
-    let ingress_nodes = ingress_seats(picture.topology, below);
+    let ingress_nodes =
+        if picture.is_detailed { ingress_seats(picture.topology, below) } else { Vec::new() };
     let painter = ui.painter_at(area);
     let line = theme::faint(ui.visuals());
     let font = FontId::proportional(11.0);
     for domain in &domains {
-        painter.rect_stroke(domain.rect, 4.0, Stroke::new(1.0, line), StrokeKind::Inside);
-        let color =
-            if domain.zone { ui.visuals().text_color() } else { ui.visuals().weak_text_color() };
+        if !domain.zone {
+            painter.rect_stroke(domain.rect, 4.0, Stroke::new(1.0, line), StrokeKind::Inside);
+        }
+        let color = ui.visuals().weak_text_color();
         painter.with_clip_rect(domain.rect).text(
             domain.rect.min + vec2(GAP, 2.0),
             Align2::LEFT_TOP,
@@ -252,11 +249,11 @@ pub fn topology_ui(ui: &mut Ui, size: Vec2, picture: &Picture<'_>) -> Option<Nod
     let mut lives = vec![false; picture.places.agents.len()];
     for (agent, _, state) in &picture.truth.processes {
         if let Some(lives) = lives.get_mut(agent.index()) {
-            *lives |= *state != ProcessState::Down;
+            *lives |= *state == ProcessState::Ready;
         }
     }
     for (agent, node, state) in &picture.truth.processes {
-        // The old process of an agent that was moved is not drawn.
+        // The old process of a replica that moves is drawn until the new one is ready.
         if *state != ProcessState::Down || lives.get(agent.index()) != Some(&true) {
             processes[node.index()].push((*agent, *state));
         }
@@ -296,22 +293,49 @@ pub fn topology_ui(ui: &mut Ui, size: Vec2, picture: &Picture<'_>) -> Option<Nod
     sides.draw(ui, &painter, &seats);
     // Across a partition everybody suspects everybody, which the cut says already.
     let suspicions = picture.truth.suspicions.iter();
-    let suspicions: Vec<_> = suspicions.filter(|(by, of, _)| !sides.separate(*by, *of)).collect();
+    let suspicions: Vec<_> =
+        suspicions.filter(|(by, of, _)| picture.is_detailed && !sides.separate(*by, *of)).collect();
     for (by, of, justified) in
         suspicions.iter().step_by(suspicions.len().div_ceil(ARROWS_MAX).max(1))
     {
         if let (Some(from), Some(to)) = (center(*by), center(*of)) {
             let color = if *justified { theme::BELIEF } else { theme::STILL };
-            arrow(&painter, bend(from, to, most), color);
+            arrow(&painter, bend(from, to, most), Stroke::new(1.2, color));
         }
     }
-    for seat in &seats {
-        host::name(ui, &painter, picture, seat);
+    for (from, to) in moves(picture.truth) {
+        if let (Some(from), Some(to)) = (center(from), center(to)) {
+            let below_names = vec2(0.0, 0.5 * most);
+            arrow(
+                &painter,
+                bend(from + below_names, to + below_names, 0.5 * most),
+                Stroke::new(2.2, Colors::of(ui).accent),
+            );
+        }
     }
-    host::hover(ui, &response, picture, &seats);
+    let suspected = BTreeSet::from_iter(picture.truth.suspicions.iter().map(|(_, node, _)| *node));
+    for seat in &seats {
+        host::name(ui, &painter, picture, seat, suspected.contains(&seat.node));
+    }
+    host::hover(&response, picture, &seats);
     let place = response.interact_pointer_pos().filter(|_| response.clicked());
     let clicked = place.and_then(|place| seats.iter().find(|seat| seat.rect.contains(place)));
     stepped.or(clicked.map(|seat| seat.node))
+}
+
+/// For each replica that starts on another host than before, both hosts.
+fn moves(truth: &Truth) -> impl Iterator<Item = (NodeId, NodeId)> {
+    let starting = truth.processes.iter().filter(|(.., state)| *state == ProcessState::Starting);
+    starting.take(ARROWS_MAX).filter_map(|(agent, to, _)| {
+        let (_, from, _) =
+            truth.processes.iter().rfind(|(other, host, _)| other == agent && host != to)?;
+        let is_moved = truth.nodes[from.index()] != NodeState::Up
+            || truth
+                .recoveries
+                .iter()
+                .any(|(other, rung, _)| other == agent && *rung == hms_machine::Rung::Relocate);
+        is_moved.then_some((*from, *to))
+    })
 }
 
 /// Where the ingress nodes are drawn, beside each other.

@@ -5,8 +5,6 @@ use std::path::Path;
 
 use hms_inputs::Inputs;
 use hms_interop::source::Place;
-use hms_settings::Key;
-use hms_stack::Value;
 use hms_study::outcomes::{Fault, Figure, Grid, Severity, Side, Suspicion, ranked};
 use hms_study::remedies::{Remedy, usual};
 use hms_trial::settings::Scope;

@@ -17,6 +17,7 @@ mod latency;
 mod model_check;
 mod run;
 pub mod search;
+mod sheets;
 mod style;
 mod timeline;
 

@@ -15,7 +15,7 @@ pub struct Compared {
     pub(crate) algorithms: Vec<AlgorithmName>,
     pub(crate) repetitions: u32,
     /// The budget of each search.
-    pub(crate) trials: u64,
+    pub trials: u64,
 }
 
 impl Compared {

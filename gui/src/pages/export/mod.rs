@@ -1,11 +1,10 @@
 //! The last step: the recommended changes as a patch or a stack file, and data and pictures for saving.
 
+mod data;
+
 use egui::{Align, ComboBox, Label, Layout, Rect, RichText, ScrollArea, TextStyle, Ui};
 use hms_lab::export::{Outcome, System};
 use hms_machine::format::counted;
-use hms_results::export::{Format, Sheet};
-use hms_results::plots::{self, Kind as Picture};
-use hms_search::folder::StoredChange;
 
 use super::{headline, notice, side_width, warn_if_stale};
 use crate::command::{Command, Kind};
@@ -14,7 +13,7 @@ use crate::view::View;
 use crate::view::exchange::{Exported, title as system_title};
 use crate::view::optimization::Optimization;
 use crate::view::page::Page;
-use crate::view::search;
+use crate::view::wording::in_app;
 use crate::widgets::card::{button, card, note, small, split_left, title};
 
 pub(super) fn ui(ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Command>) {
@@ -37,7 +36,7 @@ pub(super) fn ui(ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Comman
             verdict_ui(ui, patch);
             ui.add_space(GAP);
         }
-        data_ui(ui, view, commands);
+        data::ui(ui, view, commands);
     });
 }
 
@@ -45,7 +44,10 @@ fn sentence(view: &View) -> String {
     let Some(exported) = &view.exported else {
         let outcome = with_stack(view).and_then(|search| search.outcome.as_ref());
         return outcome
-            .map_or("There is no confirmed change to export yet.", |own| &own.sentence)
+            .map_or(
+                "Save charts and tables here. There is no confirmed change to export yet.",
+                |own| &own.sentence,
+            )
             .to_owned();
     };
     let system = system_title(exported.request.system);
@@ -97,24 +99,13 @@ fn stack_ui(ui: &mut Ui, search: &Optimization, commands: &mut Vec<Command>) {
                 commands.push(Command::SaveWinner(place));
             }
         }
-        note(ui, &format!("a stack file: hms run SCENARIO --stack {}.toml", stacks[0].name));
+        note(ui, "a stack file, which File opens as settings");
     });
     for warning in search.outcome.iter().flat_map(|outcome| &outcome.warnings) {
         ui.colored_label(Colors::of(ui).warn, warning);
     }
     ui.separator();
     ScrollArea::both().auto_shrink(false).show(ui, |ui| ui.monospace(&stacks[0].text));
-}
-
-fn changes_sheet(changes: &[StoredChange]) -> Sheet {
-    let all = || changes.iter();
-    Sheet::new("changes")
-        .texts("place", all().map(|one| Some(one.place.clone())))
-        .texts("setting", all().map(|one| Some(one.label.clone())))
-        .texts("before", all().map(|one| Some(one.before.clone())))
-        .texts("after", all().map(|one| Some(one.after.clone())))
-        .numbers("share", all().map(|one| Some(one.share)))
-        .texts("native", all().map(|one| one.native.clone()))
 }
 
 fn patch_ui(ui: &mut Ui, exported: &Exported, commands: &mut Vec<Command>) {
@@ -146,13 +137,13 @@ fn patch_ui(ui: &mut Ui, exported: &Exported, commands: &mut Vec<Command>) {
                 "Settings that the system has to round are simulated again, which takes a while.",
             )
         }
-        Some(Err(why)) => _ = ui.colored_label(Colors::of(ui).bad, why),
+        Some(Err(why)) => _ = ui.colored_label(Colors::of(ui).bad, in_app(why)),
         Some(Ok(patch)) => text_ui(ui, patch),
     }
 }
 
 /// The text, of which only the visible lines are laid out.
-fn text_ui(ui: &mut Ui, patch: &Outcome) {
+pub(super) fn text_ui(ui: &mut Ui, patch: &Outcome) {
     let colors = Colors::of(ui);
     ui.spacing_mut().item_spacing.y = 2.0;
     let height = ui.text_style_height(&TextStyle::Monospace);
@@ -177,7 +168,7 @@ fn text_ui(ui: &mut Ui, patch: &Outcome) {
     );
 }
 
-fn verdict_ui(ui: &mut Ui, patch: &Outcome) {
+pub(super) fn verdict_ui(ui: &mut Ui, patch: &Outcome) {
     let colors = Colors::of(ui);
     title(ui, "Before you apply it", "");
     for warning in &patch.verdict.warnings {
@@ -186,7 +177,7 @@ fn verdict_ui(ui: &mut Ui, patch: &Outcome) {
     for omission in &patch.omitted {
         ui.colored_label(
             colors.warn,
-            format!("Not written: {}: {}", omission.setting, omission.reason),
+            format!("Not written: {}: {}", omission.setting, in_app(&omission.reason)),
         );
     }
     if patch.is_remeasured {
@@ -197,86 +188,11 @@ fn verdict_ui(ui: &mut Ui, patch: &Outcome) {
         ui.label(small(format!("Rounded, or a side effect: {adjusted}")));
     }
     for remark in &patch.remarks {
-        ui.label(small(remark));
+        ui.label(small(in_app(remark)));
     }
     if !patch.files.is_empty() {
         let folder =
             patch.root.as_ref().map_or_else(String::new, |root| format!(" in {}", root.display()));
         ui.label(small(format!("Apply it with git apply{folder}.")));
     }
-}
-
-fn data_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
-    title(ui, "Data and pictures", "");
-    let mut sheet = |ui: &mut Ui, name: &str, make: &dyn Fn() -> Sheet| {
-        let format = formats_ui(ui, name, [("CSV", Format::Csv), ("Parquet", Format::Parquet)]);
-        commands.extend(format.map(|format| Command::ExportSheet(Box::new(make()), format)));
-    };
-    if let Some(optimization) = &view.optimization {
-        if let Some(result) = &optimization.result {
-            sheet(ui, "Changes", &|| changes_sheet(&result.findings.changes));
-        }
-        if let Some(outcome) = &optimization.outcome {
-            sheet(ui, "Verdict", &|| outcome.sheet());
-        }
-        let history = &optimization.search.history;
-        sheet(ui, "Candidates", &|| search::sheet(history, 0..history.rows));
-    }
-    if let Some(run) = view.run() {
-        sheet(ui, "Series of the run", &|| run.series_sheet());
-        sheet(ui, "Incidents of the run", &|| run.incidents_sheet());
-    }
-    let pictures = [("PNG", plots::Format::Png), ("SVG", plots::Format::Svg)];
-    if let Some(optimization) = &view.optimization {
-        if let Some(charts) = optimization.objectives.first()
-            && let Some(format) = formats_ui(ui, "Convergence", pictures)
-        {
-            commands.push(Command::ExportChart(Box::new(charts.convergence.clone()), format));
-        }
-        if let Some(plane) = optimization.planes.first()
-            && let Some(format) = formats_ui(ui, "Pareto front", pictures)
-        {
-            commands.push(Command::ExportChart(Box::new(optimization.front_chart(plane)), format));
-        }
-    }
-    if view.run().is_some() {
-        for (name, kind) in
-            [("Timeline of the run", Picture::Timeline), ("Requests of the run", Picture::Goodput)]
-        {
-            commands.extend(
-                formats_ui(ui, name, pictures).map(|format| Command::ExportPicture(kind, format)),
-            );
-        }
-    }
-    match &view.optimization {
-        Some(optimization) => {
-            _ = ui.label(small(format!(
-                "The report and the stack file are in {}.",
-                optimization.search.folder.display()
-            )))
-        }
-        None if view.run().is_none() => _ = ui.weak("Simulate or optimize first."),
-        None => {}
-    }
-}
-
-/// A row with a button for each format; returns the one that was clicked.
-fn formats_ui<F: Copy>(ui: &mut Ui, name: &str, formats: [(&str, F); 2]) -> Option<F> {
-    let mut clicked = None;
-    ui.horizontal(|ui| {
-        ui.weak(name);
-        ui.with_layout(Layout::right_to_left(Align::Center), |ui| {
-            for (title, format) in formats.into_iter().rev() {
-                let button = ui.add_sized([68.0, 20.0], egui::Button::new(title));
-                let label = format!("Save {} as {title}", name.to_lowercase());
-                button.widget_info(|| {
-                    egui::WidgetInfo::labeled(egui::accesskit::Role::Button, true, &label)
-                });
-                if button.clicked() {
-                    clicked = Some(format);
-                }
-            }
-        });
-    });
-    clicked
 }

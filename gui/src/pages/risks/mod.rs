@@ -1,29 +1,34 @@
 //! The view Risks of the second step: the matrix of services and faults, one of its cases, and the
 //! findings.
 
+mod remedies;
+
 use std::path::Path;
 
 use egui::{
     Align, Align2, Button, Label, Layout, Rect, RichText, ScrollArea, Sense, Shape, Stroke, Ui,
-    pos2, vec2,
+    vec2,
 };
 use hms_lab::review::{Cell, Fault, Finding, Kind, Place, Review};
-use hms_search::{percent, time_text};
+use hms_results::plots::{Chart, ChartCurve};
+use hms_search::percent;
 
 use super::{headline, notice, progress_bar, side_width};
-use crate::command::{self, Command};
+use crate::command::{self, Command, RemedyAction};
+use crate::theme;
 use crate::theme::{Colors, GAP, MARGIN, Size, bold, regular};
 use crate::view::View;
+use crate::view::wording::in_app;
 use crate::widgets::card::{
-    BUTTON_HEIGHT, button, card, note, region, small, split_left, split_top, title,
+    BUTTON_HEIGHT, button, card, note, region, small, split_left, split_top, tick, title,
 };
+use crate::widgets::estimates;
+use crate::widgets::save::save_by_menu;
 
 /// Between two cells.
 const SPACE: f32 = 4.0;
 /// Of the row of headings.
 const HEADING_HEIGHT: f32 = 32.0;
-/// From this error rate on, a cell has its full color.
-const FULL_RATE: f64 = 0.3;
 
 /// State of the view.
 #[derive(Default)]
@@ -44,6 +49,12 @@ impl RisksView {
     ) {
         let risks = &view.risks;
         let (sentence, review) = match &risks.outcome {
+            _ if let Some(fixed) = &risks.fixed => {
+                (fixed.fix.headline.as_str(), Some(&fixed.fix.review))
+            }
+            Some(Ok(_)) if risks.job.is_some() => {
+                ("Trying the remedies together on fresh cases…", None)
+            }
             Some(Ok(review)) => (review.headline.as_str(), Some(review)),
             Some(Err(_)) => ("Nothing could be reviewed.", None),
             None if risks.job.is_some() => ("Trying each fault at each service…", None),
@@ -51,14 +62,17 @@ impl RisksView {
         };
         let area = headline(ui, area, sentence);
         let (left, side) = split_left(area, area.width() - side_width(area) - GAP);
-        self.side_ui(&mut card(ui, side, "findings"), review, view, commands);
+        match &risks.fixed {
+            Some(fixed) => remedies::fixed_ui(&mut card(ui, side, "fixed"), fixed, commands),
+            None => self.side_ui(&mut card(ui, side, "findings"), review, view, commands),
+        }
         let Some(review) = review.filter(|review| !review.cells.is_empty()) else {
             self.selected = None;
             without_matrix_ui(&mut notice(ui, left), view, commands);
             region(ui, left.shrink2(vec2(MARGIN, GAP)), "tabs").horizontal(|ui| tabs(ui, commands));
             return;
         };
-        let (upper, lower) = split_top(left, 0.72 * left.height());
+        let (upper, lower) = split_top(left, 0.66 * left.height());
         let first = review.findings.first().map_or(0, |finding| finding.cell);
         let selected = self.selected.filter(|cell| *cell < review.cells.len()).unwrap_or(first);
         let mut map = card(ui, upper, "matrix");
@@ -66,10 +80,13 @@ impl RisksView {
             tabs(ui, commands);
             let change =
                 if review.changes.is_empty() { "" } else { ", before → after; * longer run" };
-            note(ui, &format!("users' errors over a run with each fault{change}"));
+            note(ui, &format!("users' errors{change}"));
         });
         self.selected = matrix_ui(&mut map, review, selected).or(self.selected);
-        case_ui(&mut card(ui, lower, "case"), &review.cells[selected]);
+        match risks.fixed.as_ref().and_then(|fixed| fixed.exported.as_ref()?.patch()) {
+            Some(patch) => super::export::text_ui(&mut card(ui, lower, "patch"), patch),
+            None => case_ui(&mut card(ui, lower, "case"), &review.cells[selected], commands),
+        }
     }
 
     fn side_ui(
@@ -82,6 +99,9 @@ impl RisksView {
         let inside = ui.max_rect();
         let (upper, lower) = split_top(inside, inside.height() - BUTTON_HEIGHT - GAP);
         region(ui, lower, "buttons").horizontal(|ui| {
+            if review.is_some() && !view.risks.ticked.is_empty() {
+                return remedies::buttons_ui(ui, commands);
+            }
             let help = "Choose the folder with all your settings, or drop the files here.";
             if ui.add(button("Review a change…")).on_hover_text(help).clicked() {
                 commands.push(Command::Pick(command::Kind::Review));
@@ -91,16 +111,28 @@ impl RisksView {
             }
         });
         let mut upper = region(ui, upper, "list");
-        title(&mut upper, "Findings", "");
+        let has_remedy = review
+            .is_some_and(|review| review.findings.iter().any(|finding| finding.remedy.is_some()));
+        title(&mut upper, "Findings", if has_remedy { "tick remedies to fix them" } else { "" });
         let Some(review) = review else { return };
         ScrollArea::vertical().auto_shrink(false).show(&mut upper, |ui| {
             if review.findings.is_empty() {
                 ui.weak("None.");
             }
-            for finding in &review.findings {
+            for (position, finding) in review.findings.iter().enumerate() {
                 ui.add_space(GAP / 2.0);
                 if finding_ui(ui, finding, !view.drafts.is_edited()) {
                     self.selected = Some(finding.cell);
+                }
+                if let Some(remedy) = finding.setting.as_ref().filter(|_| finding.remedy.is_some())
+                    && tick(
+                        ui,
+                        view.risks.ticked.contains(&position),
+                        &format!("Remedy for {remedy}"),
+                    )
+                    .clicked()
+                {
+                    commands.push(Command::Remedies(RemedyAction::Toggle(position)));
                 }
             }
             for (heading, remarks) in review.lists() {
@@ -108,7 +140,7 @@ impl RisksView {
                 ui.separator();
                 title(ui, heading, "");
                 for remark in remarks {
-                    ui.label(remark.text);
+                    ui.label(in_app(&remark.text));
                     place_ui(ui, remark.place.as_ref());
                 }
             }
@@ -119,15 +151,15 @@ impl RisksView {
 fn without_matrix_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     let risks = &view.risks;
     match &risks.outcome {
-        Some(Ok(_)) => _ = ui.weak("There was nothing to simulate."),
-        Some(Err(why)) => _ = ui.label(why),
-        None if risks.job.is_some() => {
+        _ if risks.job.is_some() => {
             progress_bar(ui, risks.share);
             if ui.add(button("Cancel")).clicked() {
                 commands.push(Command::CancelReview);
             }
             return;
         }
+        Some(Ok(_)) => _ = ui.weak("There was nothing to simulate."),
+        Some(Err(why)) => _ = ui.label(in_app(why)),
         None => _ = ui.label(view.drafts.first_mistake().unwrap_or_default()),
     }
     if ui.add(button("Review again")).clicked() {
@@ -147,7 +179,11 @@ fn finding_ui(ui: &mut Ui, finding: &Finding, is_saved: bool) -> bool {
         ui.spacing_mut().item_spacing.y = 3.0;
         let title = RichText::new(finding.title()).font(bold(Size::Body));
         let title = ui.add(Label::new(title).sense(Sense::click()));
-        for text in [&finding.cost].into_iter().chain(&finding.why).chain(&finding.setting) {
+        for text in [&finding.cost]
+            .into_iter()
+            .chain(&finding.why)
+            .chain(finding.setting.as_ref().filter(|_| finding.remedy.is_none()))
+        {
             ui.label(small(text));
         }
         ui.horizontal_wrapped(|ui| {
@@ -239,14 +275,18 @@ fn matrix_ui(ui: &mut Ui, review: &Review, selected: usize) -> Option<usize> {
 /// Returns whether it was clicked.
 fn cell_ui(ui: &mut Ui, rect: Rect, cell: &Cell, is_selected: bool) -> bool {
     let colors = Colors::of(ui);
-    let strength = |rate: f64| (rate.abs() / FULL_RATE).min(1.0).sqrt() as f32;
+    let strength = |rate: f64| rate.abs().min(1.0).sqrt() as f32;
     let (color, share) = match cell.after.map(|after| after - cell.before) {
         Some(rise) if cell.is_harmed => (colors.bad, 0.3 + 0.2 * strength(rise)),
         Some(rise) if cell.differs => {
             (if rise > 0.0 { colors.bad } else { colors.good }, 0.08 + 0.2 * strength(rise))
         }
         Some(_) => (colors.weak, 0.2 * strength(cell.before)),
-        None => (colors.warn, 0.45 * strength(cell.before)),
+        // From a pale orange to a strong red, so that high rates differ too.
+        None => (
+            theme::BELIEF.lerp_to_gamma(theme::FAULT, cell.before as f32),
+            0.62 * strength(cell.before),
+        ),
     };
     let size = if rect.width() < 105.0 { Size::Small } else { Size::Body };
     let font = if cell.differs || cell.is_harmed { bold(size) } else { regular(size) };
@@ -270,53 +310,24 @@ fn cell_ui(ui: &mut Ui, rect: Rect, cell: &Cell, is_selected: bool) -> bool {
 }
 
 /// The error rate over the time of a cell's most telling case.
-fn case_ui(ui: &mut Ui, cell: &Cell) {
-    let colors = Colors::of(ui);
+fn case_ui(ui: &mut Ui, cell: &Cell, commands: &mut Vec<Command>) {
     let example = &cell.example;
-    let is_better = !cell.is_harmed && cell.after.is_some_and(|after| after <= cell.before);
-    let today = if cell.after.is_some() { colors.weak } else { colors.accent };
-    let looks =
-        [("your settings", today), ("proposed", if is_better { colors.good } else { colors.bad })];
-    title(ui, &example.text, &format!("error rate, seed {}", example.seed.0));
-    let area = ui.available_rect_before_wrap();
-    let plot = Rect::from_min_max(area.min + vec2(44.0, 8.0), area.max - vec2(96.0, 20.0));
-    let most =
-        |axis: usize| example.curves.iter().flatten().map(|point| point[axis]).fold(1e-9, f64::max);
-    let end = most(0);
-    let top = [0.02, 0.1, 0.2, 0.5].into_iter().find(|top| most(1) <= *top).unwrap_or(1.0);
-    let at = |[time, rate]: [f64; 2]| {
-        plot.lerp_inside(vec2((time / end).min(1.0) as f32, 1.0 - (rate / top) as f32))
+    let curves =
+        example.curves.iter().zip(["your settings", "proposed"]).map(|(points, name)| ChartCurve {
+            name: name.to_owned(),
+            points: points.iter().map(|[time, rate]| [*time, 100.0 * rate]).collect(),
+            ..ChartCurve::default()
+        });
+    let chart = Chart {
+        title: "Error rate of a case".to_owned(),
+        subtitle: format!("{}, seed {}", example.text, example.seed.0),
+        across: "simulated time (s)".to_owned(),
+        up: "error rate (%)".to_owned(),
+        curves: curves.rev().collect(),
+        bands: Vec::from_iter(example.fault.map(Into::into)),
+        ..Chart::default()
     };
-    let painter = ui.painter();
-    if let Some([from, until]) = example.fault {
-        painter.rect_filled(
-            Rect::from_two_pos(at([from, 0.0]), at([until, top])),
-            0.0,
-            colors.band,
-        );
-    }
-    for share in [0.0, 0.5, 1.0] {
-        let left = at([0.0, share * top]);
-        painter.hline(plot.x_range(), left.y, Stroke::new(1.0, colors.line));
-        painter.text(
-            left - vec2(6.0, 0.0),
-            Align2::RIGHT_CENTER,
-            percent(share * top),
-            regular(Size::Small),
-            colors.weak,
-        );
-        let below = at([share * end, 0.0]) + vec2(0.0, 6.0);
-        painter.text(
-            below,
-            Align2::CENTER_TOP,
-            time_text(share * end),
-            regular(Size::Small),
-            colors.weak,
-        );
-    }
-    for (index, (curve, (name, color))) in example.curves.iter().zip(looks).enumerate() {
-        painter.add(Shape::line(curve.iter().copied().map(at).collect(), Stroke::new(1.8, color)));
-        let beside = pos2(plot.right() + GAP, plot.bottom() - 18.0 * index as f32);
-        painter.text(beside, Align2::LEFT_BOTTOM, name, bold(Size::Small), color);
-    }
+    title(ui, &example.text, &format!("error rate by seconds, seed {}", example.seed.0));
+    let scatter = estimates::draw(ui, &chart, &|rate| percent(rate / 100.0));
+    save_by_menu(ui, &scatter.response, &chart.title, commands, || chart.clone());
 }

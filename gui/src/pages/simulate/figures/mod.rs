@@ -13,9 +13,9 @@ use hms_study::scorecard::{Promised, promised};
 
 use self::losses::losses;
 use self::objectives::{objectives, objectives_sheet};
-use super::absence;
 use crate::command::Command;
 use crate::figures::{NOTHING, meaning, meaning_of_time, seconds};
+use crate::panels::absence;
 use crate::view::View;
 use crate::view::distribution::Distribution;
 use crate::view::run::{KindTimes, RunView};
@@ -69,14 +69,14 @@ impl Times {
     }
 }
 
-/// State of the panel.
+/// State of the view.
 #[derive(Default)]
-pub(super) struct RecoveryPanel {
+pub(super) struct FiguresView {
     /// The times that were chosen; until then the first of which the run has some.
     chosen: Option<Times>,
     histogram: bool,
     everything: bool,
-    /// Height of the panel, points.
+    /// Height of the view, points.
     room: f32,
 }
 
@@ -97,16 +97,16 @@ const TILES: [&str; 13] = [
     "overhead_cpu_health",
 ];
 
-impl RecoveryPanel {
-    pub(super) fn ui(&mut self, ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
-        let Some(run) = view.run() else {
-            return absence(
-                ui,
-                "No run to show. Run a scenario, or open a results folder (Ctrl+O).",
-            );
-        };
+impl FiguresView {
+    pub(super) fn ui(
+        &mut self,
+        ui: &mut Ui,
+        run: &RunView,
+        view: &View,
+        commands: &mut Vec<Command>,
+    ) {
         let chronicle = &run.chronicle;
-        // Charts grow with the panel.
+        // Charts grow with the view.
         self.room = ui.available_height();
         egui::ScrollArea::vertical().auto_shrink(false).show(ui, |ui| {
             let known = |name: &&str| {
@@ -123,6 +123,13 @@ impl RecoveryPanel {
             by_kind(ui, run);
             ui.separator();
             losses(ui, run, commands);
+            let shown = Shown {
+                id: "requests",
+                height: 170.0,
+                cursor: Some(view.instant.as_secs_f64()),
+                from_zero: true,
+            };
+            chart_ui(ui, &super::hosts::requests_of(ui, run), &shown, commands);
             ui.separator();
             overhead(ui, (self.room * 0.25).max(170.0), run, view, commands);
             ui.separator();

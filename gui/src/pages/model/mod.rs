@@ -1,7 +1,10 @@
-//! The first step: the service graph as an editor, with the TOML one click away.
+//! The first step: the service graph as an editor, with forms and the TOML one click away.
+
+mod scenario_form;
+mod stack_form;
 
 use egui::{Align, Button, ComboBox, DragValue, Layout, Rect, RichText, ScrollArea, Ui};
-use hms_lab::import::heading;
+use hms_lab::import::{Note, heading};
 use hms_machine::Instant;
 use hms_machine::format::counted;
 
@@ -14,19 +17,30 @@ use crate::view::draft::{Model, stack_names};
 use crate::view::editing::Edit;
 use crate::view::exchange::{ImportRequest, Imported};
 use crate::view::graph::Selection;
+use crate::view::wording::in_app;
 use crate::widgets::card::{button, card, small, split_left, tab, title};
 use crate::widgets::editor::Editor;
 use crate::widgets::field::mark_assumed;
 use crate::widgets::graph::{Camera, Picture};
 
-/// Notes of an import that are listed under one heading.
-const NOTES_SHOWN: usize = 60;
+/// A longer note of an import shows only its beginning until it is opened.
+const NOTE_LETTERS: usize = 44;
+
+/// What the large card shows.
+#[derive(Clone, Copy, Default, PartialEq)]
+enum Shown {
+    #[default]
+    Graph,
+    Form(Draft),
+    Text(Draft),
+}
 
 /// State of the page.
 #[derive(Default)]
 pub(super) struct ModelPage {
-    /// The text that is shown in place of the graph.
-    text: Option<Draft>,
+    shown: Shown,
+    scenario_form: scenario_form::ScenarioForm,
+    stack_form: stack_form::StackForm,
     scenario: Editor,
     stack: Editor,
     camera: Camera,
@@ -60,18 +74,23 @@ impl ModelPage {
     fn main_ui(&mut self, ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         let drafts = &view.drafts;
         // Without any correct state there is no graph, and the text shows what is wrong.
-        let text = self
-            .text
-            .or((drafts.model.is_none() && drafts.checked.is_some()).then_some(Draft::Scenario));
+        let has_no_graph = drafts.model.is_none() && drafts.checked.is_some();
+        let shown = if self.shown == Shown::Graph && has_no_graph {
+            Shown::Text(Draft::Scenario)
+        } else {
+            self.shown
+        };
         ui.horizontal(|ui| {
             let tabs = [
-                ("Services", None),
-                ("Scenario TOML", Some(Draft::Scenario)),
-                ("Settings TOML", Some(Draft::Stack)),
+                ("Services", Shown::Graph),
+                ("Self-healing stack", Shown::Form(Draft::Stack)),
+                ("Scenario keys", Shown::Form(Draft::Scenario)),
+                ("Scenario TOML", Shown::Text(Draft::Scenario)),
+                ("Settings TOML", Shown::Text(Draft::Stack)),
             ];
             for (name, shows) in tabs {
-                if tab(ui, name, text == shows).clicked() {
-                    self.text = shows;
+                if tab(ui, name, shown == shows).clicked() {
+                    self.shown = shows;
                 }
             }
             ui.with_layout(Layout::right_to_left(Align::Center), |ui| {
@@ -80,7 +99,8 @@ impl ModelPage {
                     ("Undo", drafts.undo.can_undo(), Command::Undo),
                     ("Add a service", true, Command::Change(Edit::AddService(None))),
                 ];
-                for (name, is_enabled, command) in entries {
+                let count = if shown == Shown::Graph { entries.len() } else { 2 };
+                for (name, is_enabled, command) in entries.into_iter().take(count) {
                     if ui.add_enabled(is_enabled, Button::new(name)).clicked() {
                         commands.push(command);
                     }
@@ -91,15 +111,21 @@ impl ModelPage {
             [(Draft::Scenario, &mut self.scenario), (Draft::Stack, &mut self.stack)]
         {
             if editor.problems_ui(ui, drafts.text(draft)) {
-                self.text = Some(draft);
+                self.shown = Shown::Text(draft);
             }
         }
-        match (text, &drafts.model) {
-            (Some(Draft::Scenario), _) => {
+        match (shown, &drafts.model) {
+            (Shown::Form(Draft::Stack), _) => self.stack_form.ui(ui, drafts, commands),
+            (Shown::Form(Draft::Scenario), _) => {
+                self.scenario_form.ui(ui, &drafts.scenario.text, commands)
+            }
+            (Shown::Text(Draft::Scenario), _) => {
                 self.scenario.draft_ui(ui, drafts, Draft::Scenario, commands)
             }
-            (Some(Draft::Stack), _) => self.stack.draft_ui(ui, drafts, Draft::Stack, commands),
-            (None, Some(model)) => {
+            (Shown::Text(Draft::Stack), _) => {
+                self.stack.draft_ui(ui, drafts, Draft::Stack, commands)
+            }
+            (Shown::Graph, Some(model)) => {
                 let picture = Picture {
                     graph: &model.graph,
                     status: &model.status,
@@ -108,7 +134,7 @@ impl ModelPage {
                 let clicked = self.camera.graph_ui(ui, ui.available_rect_before_wrap(), &picture);
                 commands.extend(clicked.map(Command::Select));
             }
-            (None, None) => {}
+            (Shown::Graph, None) => {}
         }
     }
 
@@ -126,7 +152,7 @@ impl ModelPage {
         ui.spacing_mut().item_spacing.y = 6.0;
         ui.horizontal_wrapped(|ui| {
             let third = Instant::from_nanos(model.inputs.scenario().run.duration.as_nanos() / 3);
-            inject_menu(ui, selection, start_of_fault(model, third), commands);
+            inject_menu(ui, model, selection, start_of_fault(model, third), commands);
             if let Selection::Service(name) = selection {
                 call_menu(ui, model, name, commands);
                 if ui.add(button("Add clients")).clicked() {
@@ -188,14 +214,8 @@ impl ModelPage {
         )));
         for notes in imported.notes.chunk_by(|one, other| one.kind == other.kind) {
             ui.collapsing(format!("{} ({})", heading(notes[0].kind), notes.len()), |ui| {
-                for note in notes.iter().take(NOTES_SHOWN) {
-                    let label = ui.label(RichText::new(&note.text).small());
-                    if let Some(place) = &note.place {
-                        label.on_hover_text(place.to_string());
-                    }
-                }
-                if notes.len() > NOTES_SHOWN {
-                    ui.label(small("`hms import --details` lists the others."));
+                for (position, note) in notes.iter().enumerate() {
+                    ui.push_id(position, |ui| note_ui(ui, note));
                 }
             });
         }
@@ -259,4 +279,21 @@ fn sentence(view: &View) -> String {
             counted(scenario.cluster.hosts.len(), "host"),
         )
     })
+}
+
+/// One line, which opens to the whole note and its place.
+fn note_ui(ui: &mut Ui, note: &Note) {
+    let text = in_app(&note.text);
+    let topic = text.split([':', ';']).next().unwrap_or_default();
+    let mut line = String::from_iter(topic.chars().take(NOTE_LETTERS));
+    if line.len() < topic.len() {
+        line.truncate(line.rfind(' ').unwrap_or(line.len()));
+        line.push('…');
+    }
+    egui::CollapsingHeader::new(RichText::new(line).small()).show_unindented(ui, |ui| {
+        ui.label(small(&text));
+        if let Some(place) = &note.place {
+            ui.label(small(place.to_string()));
+        }
+    });
 }

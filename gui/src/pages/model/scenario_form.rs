@@ -25,7 +25,7 @@ impl ScenarioForm {
             let color = theme::text(ui.visuals(), theme::BAD);
             ui.colored_label(
                 color,
-                "The text is not valid TOML: fix it under Scenario: text, then the form shows it.",
+                "The text is not valid TOML: fix it under Scenario TOML, then the form shows it.",
             );
             return;
         };

@@ -1,22 +1,28 @@
 //! The second step: a run on the service graph, its figures, and its charts above the time bar.
 
-use egui::{Align, ComboBox, DragValue, Layout, Rect, RichText, ScrollArea, Ui, UiBuilder, vec2};
+mod fault;
+mod figures;
+mod hosts;
+
+use egui::{
+    Align, ComboBox, DragValue, Label, Layout, Rect, RichText, ScrollArea, Ui, UiBuilder, vec2,
+};
 
 use super::risks::RisksView;
 use super::settings::{ANOTHER_EPISODE, Settings, episode_sentence, inject_menu, start_of_fault};
-use super::{headline, notice, progress_bar, side_width};
+use super::{headline, notice, side_width};
 use crate::command::Command;
-use crate::figures::clock;
 use crate::panels::{StateCache, injection_ui, without_healing_ui};
 use crate::theme::{Colors, GAP, Size, bold};
 use crate::view::View;
 use crate::view::graph::status::Status;
-use crate::view::page::Page;
+use crate::view::live::Live;
+use crate::view::page::{Page, Tab};
 use crate::view::player::SLOW_FOR;
 use crate::view::run::RunView;
 use crate::widgets::card::{
-    BUTTON_HEIGHT, TILE_HEIGHT, button, card, columns, pill, region, small, split_left, split_top,
-    tab, tile, title,
+    BUTTON_HEIGHT, TILE_HEIGHT, button, card, columns, labeled, pill, region, small, split_left,
+    split_top, tab, tick, tile, title,
 };
 use crate::widgets::graph::{Camera, Picture};
 use crate::widgets::time_bar::{self, time_bar};
@@ -26,7 +32,8 @@ use crate::widgets::topology::{self, topology_ui};
 /// State of the page.
 #[derive(Default)]
 pub(super) struct SimulatePage {
-    shows_hosts: bool,
+    fault: fault::FaultView,
+    figures: figures::FiguresView,
     camera: Camera,
     state: StateCache,
     settings: Settings,
@@ -35,16 +42,32 @@ pub(super) struct SimulatePage {
 
 impl SimulatePage {
     pub(super) fn ui(&mut self, ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Command>) {
-        if view.risks.is_shown {
-            return self.risks.ui(ui, area, view, commands, |ui, commands| {
-                tabs_ui(ui, &mut self.shows_hosts, view, commands)
-            });
+        if view.tab == Tab::Risks {
+            return self
+                .risks
+                .ui(ui, area, view, commands, |ui, commands| tabs_ui(ui, view, commands));
+        }
+        if let Some(live) =
+            view.live.as_ref().filter(|_| view.tab == Tab::Hosts || view.run().is_none())
+        {
+            return in_progress_ui(ui, area, live, view, commands);
         }
         let Some(run) = view.run() else { return without_run_ui(ui, area, view, commands) };
-        let area = headline(ui, area, view.sentence().unwrap_or_default());
-        let charts_height = (0.335 * area.height()).clamp(200.0, 460.0);
-        let (upper, charts) = split_top(area, area.height() - charts_height - GAP);
-        let (map, side) = split_left(upper, upper.width() - side_width(area) - GAP);
+        if view.tab == Tab::OneFault {
+            return self.fault.ui(ui, area, run, view, commands);
+        }
+        let mut area = headline(ui, area, view.sentence().unwrap_or_default());
+        if let Some(why) = &run.chronicle.why {
+            let line = region(ui, area.translate(vec2(0.0, -GAP / 2.0)), "why")
+                .label(format!("Why: {why}"));
+            area = split_top(area, line.rect.height() - GAP / 2.0).1;
+        }
+        if view.tab == Tab::Figures {
+            let mut card = card(ui, area, "figures");
+            card.horizontal(|ui| tabs_ui(ui, view, commands));
+            return self.figures.ui(&mut card, run, view, commands);
+        }
+        let [map, side, charts] = places(area);
         self.map_ui(&mut card(ui, map, "map"), run, view, commands);
         let (first, side) = split_top(side, TILE_HEIGHT);
         let (second, side) = split_top(side, TILE_HEIGHT);
@@ -67,9 +90,9 @@ impl SimulatePage {
 
     fn map_ui(&mut self, ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) {
         ui.horizontal(|ui| {
-            tabs_ui(ui, &mut self.shows_hosts, view, commands);
+            tabs_ui(ui, view, commands);
             ui.with_layout(Layout::right_to_left(Align::Center), |ui| match view.restoring {
-                _ if self.shows_hosts => _ = ui.label(small("Click a host to break it.")),
+                _ if view.tab == Tab::Hosts => _ = ui.label(small("Click a host to break it.")),
                 _ if run.flow.get().is_some() => {
                     _ = ui.label(small("width: traffic    color: errors"))
                 }
@@ -82,9 +105,12 @@ impl SimulatePage {
             });
         });
         let state = self.state.at(run, view);
+        if view.tab == Tab::Hosts {
+            hosts::counts_ui(ui, &state.truth, &state.affected, run.chronicle.places.agents.len());
+        }
         let area = ui.available_rect_before_wrap();
         let (picture, caption) = area.split_top_bottom_at_y(area.bottom() - 22.0);
-        if self.shows_hosts {
+        if view.tab == Tab::Hosts {
             let hosts = topology::Picture::of_run(run, view, &state.truth, &state.affected);
             if let Some(node) = topology_ui(ui, picture.size(), &hosts) {
                 commands.push(Command::SelectNode(Some(node)));
@@ -109,19 +135,15 @@ impl SimulatePage {
 
     fn side_ui(&mut self, ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) {
         if let Some(live) = &view.live {
-            title(ui, "Running", &format!("{} of {}", clock(live.now), clock(live.end)));
-            progress_bar(ui, live.share());
-            if ui.button("Cancel").clicked() {
-                commands.push(Command::Cancel);
-            }
-            return;
+            return hosts::progress_ui(ui, live, view, commands);
         }
-        if self.shows_hosts {
+        if view.tab == Tab::Hosts {
             title(ui, "Break a host", "");
             ui.label(small(
                 "The run continues from this instant as a fork. The model stays as it is.",
             ));
-            return injection_ui(ui, &run.chronicle.topology, view.node, commands);
+            injection_ui(ui, &run.chronicle.topology, view.node, commands);
+            return topology::messages_legend(ui);
         }
         let Some(model) = view.drafts.model.as_ref().filter(|_| view.shows_run_of_draft()) else {
             title(ui, "Another scenario", "");
@@ -144,7 +166,7 @@ impl SimulatePage {
         });
         region(ui, lower, "buttons").horizontal(|ui| {
             if let Some(selection) = &view.selection {
-                inject_menu(ui, selection, start_of_fault(model, view.instant), commands);
+                inject_menu(ui, model, selection, start_of_fault(model, view.instant), commands);
             } else if model.inputs.scenario().episodes.is_some()
                 && ui.add(button(ANOTHER_EPISODE)).clicked()
             {
@@ -162,15 +184,50 @@ impl SimulatePage {
     }
 }
 
-fn tabs_ui(ui: &mut Ui, shows_hosts: &mut bool, view: &View, commands: &mut Vec<Command>) {
-    for (name, is_hosts) in [("Services", false), ("Hosts", true)] {
-        if tab(ui, name, !view.risks.is_shown && *shows_hosts == is_hosts).clicked() {
-            *shows_hosts = is_hosts;
-            commands.push(Command::ShowRisks(false));
+/// Where the map, the side and the charts stand.
+fn places(area: Rect) -> [Rect; 3] {
+    let charts_height = (0.335 * area.height()).clamp(200.0, 460.0);
+    let (upper, charts) = split_top(area, area.height() - charts_height - GAP);
+    let (map, side) = split_left(upper, upper.width() - side_width(area) - GAP);
+    [map, side, charts]
+}
+
+fn tabs_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+    for (shown, name) in Tab::ALL {
+        if tab(ui, name, view.tab == shown).clicked() {
+            commands.push(Command::ShowTab(shown));
         }
     }
-    if tab(ui, "Risks", view.risks.is_shown).clicked() {
-        commands.push(Command::ShowRisks(true));
+}
+
+fn in_progress_ui(ui: &mut Ui, area: Rect, live: &Live, view: &View, commands: &mut Vec<Command>) {
+    let [map, side, charts] = places(headline(ui, area, &format!("Simulating {}…", live.scenario)));
+    let mut map = card(ui, map, "map");
+    map.horizontal(|ui| tabs_ui(ui, view, commands));
+    hosts::live_ui(&mut map, &mut card(ui, charts, "charts"), live, view, commands);
+    let side = &mut card(ui, side, "side");
+    hosts::progress_ui(side, live, view, commands);
+    injection_ui(side, &live.topology, view.node, commands);
+    topology::messages_legend(side);
+}
+
+fn more_runs_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+    let mut runs = view.drafts.replicates;
+    if labeled(ui, "Runs", |ui| ui.add(DragValue::new(&mut runs).range(1..=10_000)))
+        .on_hover_text("With consecutive seeds.")
+        .changed()
+    {
+        commands.push(Command::Replicates(runs));
+    }
+    hosts::speed_ui(ui, view, commands);
+    if tick(ui, view.drafts.full, "Full trace")
+        .on_hover_text("Keeps every message and attempt, which needs more memory.")
+        .clicked()
+    {
+        commands.push(Command::Full(!view.drafts.full));
+    }
+    if ui.button("Run").on_hover_text("Ctrl+Enter").clicked() {
+        commands.push(Command::Run);
     }
 }
 
@@ -207,11 +264,19 @@ fn run_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) 
     without_healing_ui(ui, run, view, commands);
     if !run.assumptions.is_empty() {
         ui.collapsing("Assumed in this run", |ui| {
-            for one in &run.assumptions {
-                ui.label(small(format!("{}: {}", one.label, one.value.trim_matches('"'))));
+            for assumed in &run.assumptions {
+                ui.horizontal(|ui| {
+                    ui.with_layout(Layout::right_to_left(Align::Center), |ui| {
+                        ui.small(assumed.value.trim_matches('"'));
+                        let name =
+                            Label::new(small(assumed.label.trim_start_matches("the "))).truncate();
+                        ui.with_layout(Layout::left_to_right(Align::Center), |ui| ui.add(name));
+                    });
+                });
             }
         });
     }
+    ui.collapsing("More runs", |ui| more_runs_ui(ui, view, commands));
 }
 
 /// The names of the two curves, from the right; the second can be chosen.
@@ -241,34 +306,15 @@ fn legend_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command
 }
 
 fn without_run_ui(ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Command>) {
-    let Some(live) = &view.live else {
-        let mistake = view.drafts.first_mistake();
-        let area = headline(
-            ui,
-            area,
-            if mistake.is_some() {
-                "The model has a mistake."
-            } else {
-                "The model has not run yet."
-            },
-        );
-        let mut middle = notice(ui, area);
-        let (name, page) = if mistake.is_some() {
-            ("Correct it", Page::Model)
-        } else {
-            ("Run it", Page::Simulate)
-        };
-        middle.label(mistake.unwrap_or_default());
-        if middle.add(button(name)).clicked() {
-            commands.push(Command::Go(page));
-        }
-        return;
+    let mistake = view.drafts.first_mistake();
+    let (sentence, name, page) = match mistake {
+        Some(_) => ("The model has a mistake.", "Correct it", Page::Model),
+        None => ("The model has not run yet.", "Run it", Page::Simulate),
     };
-    let area = headline(ui, area, &format!("Simulating {}…", live.scenario));
+    let area = headline(ui, area, sentence);
     let mut middle = notice(ui, area);
-    middle.weak(format!("{} of {}", clock(live.now), clock(live.end)));
-    progress_bar(&mut middle, live.share());
-    if middle.add(button("Cancel")).clicked() {
-        commands.push(Command::Cancel);
+    middle.label(mistake.unwrap_or_default());
+    if middle.add(button(name)).clicked() {
+        commands.push(Command::Go(page));
     }
 }

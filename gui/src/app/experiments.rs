@@ -1,0 +1,149 @@
+//! Starts, opens and saves experiments.
+
+use std::path::Path;
+
+use super::App;
+use super::files::Writing;
+use super::trials::MISTAKES;
+use crate::command::ExperimentAction;
+use crate::view::experiment::{CampaignFiles, Compared, Results, Work, median_run, name_of};
+use crate::view::page::{Page, Tab};
+use crate::view::recent::{Recent, remember};
+use crate::worker::{News, experiment};
+
+const RUNNING: &str = "An experiment is running: wait for it, or stop it.";
+/// The folder, among the results, of the campaigns that the form has run.
+const CAMPAIGNS: &str = "campaigns";
+
+impl App {
+    pub(super) fn act_on_experiment(&mut self, action: ExperimentAction) {
+        let state = &mut self.view.experiments;
+        match action {
+            ExperimentAction::Design(design) => {
+                state.design = Some(design);
+                state.campaign = None;
+                state.waiting = None;
+            }
+            ExperimentAction::Compare(files) => {
+                let Some(mut design) = state.design.clone() else { return };
+                let mut sources =
+                    if let Compared::Stacks(known) = design.compared { known } else { Vec::new() };
+                sources.extend(files.iter().map(|file| file.display().to_string()));
+                design.compared = Compared::Stacks(sources);
+                self.act_on_experiment(ExperimentAction::Design(design));
+            }
+            ExperimentAction::Measure(objectives) => {
+                state.measured = objectives;
+                state.plot();
+            }
+            ExperimentAction::Run => {
+                let file = match state.opened.clone() {
+                    Some(file) => Ok(file),
+                    None => self.campaign_of_form().and_then(|files| {
+                        files.write(&self.results_folder().join(CAMPAIGNS).join(&files.name))
+                    }),
+                };
+                match file {
+                    Ok(file) => self.start_experiment(Work::Campaign(file), false),
+                    Err(why) => self.view.say(true, why),
+                }
+            }
+            ExperimentAction::Continue => {
+                if let Some(sweep) = state.sweep().cloned() {
+                    self.start_experiment(Work::Rest(sweep), false);
+                }
+            }
+            ExperimentAction::Agree(agrees) => {
+                if let Some((work, _)) = state.waiting.take().filter(|_| agrees) {
+                    self.start_experiment(work, true);
+                }
+            }
+            ExperimentAction::Stop => state.job.into_iter().for_each(|job| self.workers.stop(job)),
+            ExperimentAction::New => state.forget_model(),
+            ExperimentAction::Save => match self.campaign_of_form() {
+                Ok(files) => self.ask_place(&files.name.clone(), Writing::Campaign(files)),
+                Err(why) => self.view.say(true, why),
+            },
+            ExperimentAction::OpenRun(configuration, objective) => {
+                let Some(sweep) = state.sweep().cloned() else { return };
+                let request = self.request(
+                    median_run(&sweep, configuration, &objective),
+                    1,
+                    Some(name_of(&sweep, configuration)),
+                );
+                if self.start_runs(vec![request], None).is_some() {
+                    self.view.shown = None;
+                    self.show_tab(Tab::Services);
+                }
+            }
+        }
+    }
+
+    fn campaign_of_form(&self) -> Result<CampaignFiles, String> {
+        let state = &self.view.experiments;
+        let (design, model) =
+            state.design.as_ref().zip(self.view.drafts.ready()).ok_or(MISTAKES)?;
+        CampaignFiles::of(design, &state.measured, model)
+    }
+
+    fn start_experiment(&mut self, work: Work, has_agreed: bool) {
+        let parent = self.results_folder();
+        let state = &mut self.view.experiments;
+        if state.job.is_some() {
+            return self.view.say(true, RUNNING);
+        }
+        if let Work::Campaign(file) = &work {
+            state.campaign = Some(file.clone());
+            state.shown = None;
+            state.plot();
+        }
+        state.progress = [0, 0];
+        state.waiting = None;
+        state.job =
+            Some(self.workers.start(move |desk| experiment(desk, &work, &parent, has_agreed)));
+        self.view.messages.clear();
+    }
+
+    /// Shows a campaign or a folder in place of the form. The model stays as it is.
+    pub(super) fn open_experiment(&mut self, path: &Path) {
+        let state = &mut self.view.experiments;
+        if state.job.is_some() {
+            return self.view.say(true, RUNNING);
+        }
+        state.forget_model();
+        state.opened = Some(path.to_owned());
+        state.campaign = path.is_file().then(|| path.to_owned());
+        self.go(Page::Experiments);
+    }
+
+    pub(super) fn hear_of_experiment(&mut self, job: u64, news: News) {
+        let state = &mut self.view.experiments;
+        match news {
+            News::Long(work, seconds) => state.waiting = Some((work, seconds)),
+            News::Progress(progress) => state.progress = progress,
+            News::Read(_) if state.job.is_some_and(|running| running != job) => {
+                self.view.say(true, RUNNING)
+            }
+            News::Read(results) => self.show_results(results),
+        }
+    }
+
+    fn show_results(&mut self, results: Results) {
+        if self.view.experiments.job.is_none() {
+            self.open_experiment(results.folder());
+        }
+        let title = results.folder().file_name().unwrap_or_default().to_string_lossy().into_owned();
+        if let Some(recent) = Recent::of_path(results.folder(), title, "experiment".to_owned()) {
+            remember(&mut self.view.recent, recent);
+        }
+        let state = &mut self.view.experiments;
+        if let Results::Sweep(sweep) = &results
+            && state.opened.is_some()
+            && state.shown.is_none()
+        {
+            state.measured = hms_lab::campaign_charts::sweep_objectives(&sweep.layout);
+        }
+        state.shown = Some(results);
+        state.plot();
+    }
+}

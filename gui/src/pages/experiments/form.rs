@@ -1,0 +1,325 @@
+//! The side of the page: what varies, what is compared and measured, and the buttons that run it.
+
+use std::path::Path;
+
+use egui::accesskit::Role;
+use egui::{ComboBox, DragValue, Link, ScrollArea, TextEdit, Ui, WidgetInfo, vec2};
+use hms_lab::campaign_charts::titles;
+use hms_search::Objective;
+use hms_study::presets::OFF;
+use hms_trial::DEFINITIONS;
+
+use crate::command::{Command, ExperimentAction as Action, Kind};
+use crate::pages::progress_bar;
+use crate::theme::{Colors, GAP};
+use crate::view::View;
+use crate::view::draft::{quoted, stack_names};
+use crate::view::experiment::{Compared, DETECTORS, Design, Results, Varied};
+use crate::view::optimization::Plan;
+use crate::widgets::card::{button, labeled, primary, region, small, split_top, tick};
+
+/// The height of the cost and the buttons below it.
+const FOOT_HEIGHT: f32 = 84.0;
+
+pub(super) fn ui(ui: &mut Ui, filter: &mut String, view: &View, commands: &mut Vec<Command>) {
+    let state = &view.experiments;
+    let (fields, foot) = split_top(ui.max_rect(), ui.max_rect().height() - FOOT_HEIGHT - GAP);
+    ScrollArea::vertical().auto_shrink(false).show(&mut region(ui, fields, "fields"), |ui| {
+        ui.spacing_mut().item_spacing.y = 5.0;
+        ui.add_enabled_ui(state.job.is_none(), |ui| match (&state.opened, &state.design) {
+            (Some(path), _) => {
+                ui.heading("Campaign");
+                ui.label(path.file_name().unwrap_or_default().to_string_lossy());
+                if ui.link("Experiment with the model instead").clicked() {
+                    commands.push(Command::Experiment(Action::New));
+                }
+            }
+            (None, Some(old)) => {
+                let mut design = old.clone();
+                design_ui(ui, &mut design, filter, view, commands);
+                commands.extend(
+                    (design != *old).then_some(Command::Experiment(Action::Design(design))),
+                );
+            }
+            (None, None) => _ = ui.label(view.drafts.first_mistake().unwrap_or_default()),
+        });
+        if state.opened.is_none() || matches!(state.shown, Some(Results::Sweep(_))) {
+            measure_ui(ui, filter, view, commands);
+        }
+    });
+    region(ui, foot, "foot").vertical_centered_justified(|ui| foot_ui(ui, view, commands));
+}
+
+/// A menu as wide as the form, which typing narrows. `entries` gets what was typed, and gives the
+/// title, the key and the value of each.
+fn menu_ui<T>(
+    ui: &mut Ui,
+    name: &str,
+    chosen: &str,
+    filter: &mut String,
+    entries: impl FnOnce(&str) -> Vec<(String, String, T)>,
+) -> Option<T> {
+    let mut picked = None;
+    let menu = ComboBox::from_id_salt(name)
+        .selected_text(chosen)
+        .width(ui.available_width())
+        .height(380.0)
+        .truncate();
+    let menu =
+        menu.close_behavior(egui::PopupCloseBehavior::CloseOnClickOutside).show_ui(ui, |ui| {
+            let field = ui.add(TextEdit::singleline(filter).hint_text("Find"));
+            field.widget_info(|| WidgetInfo::labeled(Role::TextInput, true, "Find"));
+            if ui.memory(|memory| memory.focused().is_none()) {
+                field.request_focus();
+            }
+            let wanted = filter.to_lowercase();
+            for (title, key, value) in entries(filter) {
+                if format!("{title} {key}").to_lowercase().contains(&wanted)
+                    && ui.selectable_label(title == chosen, &title).clicked()
+                {
+                    picked = Some(value);
+                    ui.close();
+                }
+            }
+        });
+    menu.response.widget_info(|| WidgetInfo::labeled(Role::ComboBox, true, name));
+    if menu.response.clicked() {
+        filter.clear();
+    }
+    picked
+}
+
+/// Settings of different components can have the same name.
+fn title_of(varied: &Varied) -> String {
+    let title = titles::of_path(&varied.path);
+    match varied.path.strip_prefix("stack.").and_then(|key| key.split_once('.')) {
+        Some((component, _)) if !title.to_lowercase().starts_with(component) => {
+            format!("{title} ({component})")
+        }
+        _ => title,
+    }
+}
+
+/// The entries for all that can vary. Any other path of the scenario can be typed.
+fn varied_entries<T>(view: &View, typed: &str, wrap: fn(Varied) -> T) -> Vec<(String, String, T)> {
+    let other = typed
+        .starts_with("scenario.")
+        .then(|| Varied { path: typed.to_owned(), values: String::new() });
+    let all = view.experiments.choices.iter().cloned().chain(other);
+    all.map(|varied| (title_of(&varied), varied.path.clone(), wrap(varied))).collect()
+}
+
+fn design_ui(
+    ui: &mut Ui,
+    design: &mut Design,
+    filter: &mut String,
+    view: &View,
+    commands: &mut Vec<Command>,
+) {
+    if !design.has_algorithms() {
+        ui.heading("Vary");
+        let chosen = design.varied.as_ref().map_or("Nothing".to_owned(), title_of);
+        let entries = |typed: &str| {
+            [vec![("Nothing".to_owned(), String::new(), None)], varied_entries(view, typed, Some)]
+                .concat()
+        };
+        if let Some(varied) = menu_ui(ui, "What to vary", &chosen, filter, entries) {
+            design.varied = varied;
+        }
+        design.varied.iter_mut().for_each(|varied| values_ui(ui, "Values", varied));
+        ui.add_space(GAP);
+    }
+    compare_ui(ui, &mut design.compared, filter, view, commands);
+    ui.add_space(GAP / 2.0);
+    let numbers = if design.has_algorithms() {
+        vec![
+            ("Searches of each", &mut design.repetitions),
+            ("Trials of a search", &mut design.trials),
+        ]
+    } else {
+        vec![("Seeds", &mut design.seeds)]
+    };
+    for (name, number) in numbers {
+        labeled(ui, name, |ui| {
+            ui.add_sized([90.0, 22.0], DragValue::new(number).range(2..=100_000))
+        });
+    }
+    if let Err(why) = design.runs() {
+        ui.colored_label(Colors::of(ui).bad, why);
+    }
+}
+
+fn compare_ui(
+    ui: &mut Ui,
+    compared: &mut Compared,
+    filter: &mut String,
+    view: &View,
+    commands: &mut Vec<Command>,
+) {
+    let title = |compared: &Compared| match compared {
+        Compared::Nothing => "Nothing".to_owned(),
+        Compared::Detectors(_) => "Failure detectors".to_owned(),
+        Compared::Stacks(_) => "Stacks and scripts".to_owned(),
+        Compared::Algorithms(_) => "Search algorithms".to_owned(),
+        Compared::Values(varied) => title_of(varied),
+    };
+    let entries = |typed: &str| {
+        let has_detector =
+            view.drafts.inputs.as_ref().is_some_and(|model| model.stack().health.enabled);
+        let mut kinds = vec![Compared::Nothing];
+        kinds.extend(has_detector.then(Compared::detectors));
+        kinds.push(Compared::Stacks(vec![OFF.to_owned()]));
+        kinds.push(Compared::Algorithms(["guided", "ga", "random"].map(str::to_owned).to_vec()));
+        kinds
+            .into_iter()
+            .map(|kind| (title(&kind), String::new(), kind))
+            .chain(varied_entries(view, typed, Compared::Values))
+            .collect()
+    };
+    ui.heading("Compare");
+    if let Some(chosen) = menu_ui(ui, "What to compare", &title(compared), filter, entries) {
+        *compared = chosen;
+    }
+    match compared {
+        Compared::Nothing => {}
+        Compared::Values(varied) => values_ui(ui, "Compared values", varied),
+        Compared::Detectors(names) => ticks_ui(ui, names, &DETECTORS.map(|(name, ..)| name)),
+        Compared::Algorithms(names) => ticks_ui(ui, names, &hms_search::algorithms(1)),
+        Compared::Stacks(sources) => {
+            ui.weak("Your settings, and:");
+            sources.retain(|source| {
+                !tick(
+                    ui,
+                    true,
+                    &Path::new(source).file_name().unwrap_or_default().to_string_lossy(),
+                )
+                .clicked()
+            });
+            let entries = |_: &str| {
+                stack_names()
+                    .into_iter()
+                    .map(|name| (name.to_owned(), String::new(), name.to_owned()))
+                    .collect()
+            };
+            sources.extend(menu_ui(ui, "Add a stack", "Add a built-in stack", filter, entries));
+            if ui.link("Add stack files or scripts…").on_hover_text("Or drop them here.").clicked()
+            {
+                commands.push(Command::Pick(Kind::Compared));
+            }
+        }
+    }
+}
+
+fn values_ui(ui: &mut Ui, name: &str, varied: &mut Varied) {
+    let field = ui.add(
+        TextEdit::singleline(&mut varied.values)
+            .id_salt(name)
+            .desired_width(f32::INFINITY)
+            .margin(vec2(9.0, 4.0)),
+    );
+    field.widget_info(|| WidgetInfo::labeled(Role::TextInput, true, name));
+}
+
+fn ticks_ui(ui: &mut Ui, ticked: &mut Vec<String>, all: &[&str]) {
+    ui.horizontal_wrapped(|ui| {
+        for name in all {
+            let position = ticked.iter().position(|known| known == name);
+            if tick(ui, position.is_some(), name).clicked() {
+                match position {
+                    Some(position) => _ = ticked.remove(position),
+                    None => ticked.push((*name).to_owned()),
+                }
+            }
+        }
+    });
+}
+
+/// A sweep measures everything, so this only chooses the charts.
+fn measure_ui(ui: &mut Ui, filter: &mut String, view: &View, commands: &mut Vec<Command>) {
+    let state = &view.experiments;
+    let is_searched =
+        state.opened.is_none() && state.design.as_ref().is_some_and(Design::has_algorithms);
+    ui.add_space(GAP);
+    ui.heading(if is_searched { "Improve" } else { "Measure" });
+    let entries = |_: &str| {
+        let main = Objective::main();
+        let others = DEFINITIONS
+            .iter()
+            .filter_map(|definition| Objective::named(definition.name))
+            .filter(|objective| !main.contains(objective));
+        main.iter()
+            .cloned()
+            .chain(others)
+            .map(|objective| {
+                (titles::of_objective(&objective), objective.column().to_owned(), objective)
+            })
+            .collect()
+    };
+    for (position, old) in
+        state.measured.iter().enumerate().take(if is_searched { 1 } else { usize::MAX })
+    {
+        if let Some(new) = menu_ui(
+            ui,
+            &format!("Figure {}", position + 1),
+            &titles::of_objective(old),
+            filter,
+            entries,
+        ) {
+            let mut measured = state.measured.clone();
+            match measured.iter().position(|known| *known == new) {
+                Some(other) => measured.swap(position, other),
+                None => measured[position] = new,
+            }
+            commands.push(Command::Experiment(Action::Measure(measured)));
+        }
+    }
+}
+
+fn foot_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+    let state = &view.experiments;
+    if state.job.is_some() {
+        ui.add_space(GAP);
+        progress_bar(ui, state.progress[0] as f32 / state.progress[1].max(1) as f32);
+        if ui.add(button("Stop")).on_hover_text("Finished runs are kept.").clicked() {
+            commands.push(Command::Experiment(Action::Stop));
+        }
+        return;
+    }
+    let runs = state
+        .design
+        .as_ref()
+        .filter(|_| state.opened.is_none())
+        .and_then(|design| design.runs().ok());
+    let cost = runs.map(|runs| match view.plan.trial_time {
+        trial_time @ Some(_) => format!(
+            "{runs} runs. {}",
+            Plan { trials: runs as u64, trial_time, ..Plan::default() }.cost()
+        ),
+        None => format!("{runs} runs"),
+    });
+    ui.label(small(cost.unwrap_or_default()));
+    let is_unchanged = state.opened.is_some() || state.campaign.is_some();
+    let is_stopped = is_unchanged && state.sweep().is_some_and(|sweep| !sweep.is_complete);
+    let (name, action) =
+        if is_stopped { ("Continue", Action::Continue) } else { ("Run", Action::Run) };
+    if ui
+        .add_enabled(is_stopped || runs.is_some() || state.campaign.is_some(), primary(name))
+        .clicked()
+    {
+        commands.push(Command::Experiment(action));
+    }
+    ui.horizontal(|ui| {
+        if ui.add_enabled(runs.is_some(), Link::new("Save the campaign")).clicked() {
+            commands.push(Command::Experiment(Action::Save));
+        }
+        if let Some((file, shown)) = state.campaign.as_ref().zip(state.shown.as_ref())
+            && ui.link("Copy the command").clicked()
+        {
+            let command = if matches!(shown, Results::Sweep(_)) { "sweep" } else { "evolve" };
+            commands.push(Command::Copy(format!(
+                "hms {command} {}",
+                quoted(&std::path::absolute(file).unwrap_or_default())
+            )));
+        }
+    });
+}

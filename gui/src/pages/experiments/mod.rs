@@ -1,0 +1,268 @@
+//! The page Experiments: a form, and the results as charts or as a table.
+
+mod form;
+
+use egui::{Align2, CursorIcon, Rect, RichText, ScrollArea, Stroke, Ui, vec2};
+use egui_extras::Column;
+use hms_lab::campaign_charts::titles;
+use hms_machine::format::{compact, counted};
+use hms_search::Objective;
+use hms_study::campaign::Snapshot;
+
+use super::{headline, notice, warn};
+use crate::command::{Command, ExperimentAction};
+use crate::figures::NOTHING;
+use crate::theme::{Colors, GAP, Size, bold, regular};
+use crate::view::View;
+use crate::view::experiment::{Experiments, Plotted, cells, name_of};
+use crate::view::optimization::rough_time;
+use crate::widgets::card::{button, card, columns, note, primary, region, split_left};
+use crate::widgets::estimates;
+use crate::widgets::save::save_by_menu;
+use crate::widgets::table::{heading, table};
+
+const FORM_WIDTH: f32 = 290.0;
+/// The pointer finds a point this far away.
+const REACH: f32 = 24.0;
+
+/// State of the page.
+#[derive(Default)]
+pub(super) struct ExperimentsPage {
+    /// What is typed into the open menu.
+    filter: String,
+    /// The objective whose table takes the place of the charts.
+    table: Option<Objective>,
+}
+
+impl ExperimentsPage {
+    pub(super) fn ui(&mut self, ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Command>) {
+        let state = &view.experiments;
+        let mut area = headline(ui, area, &sentence(state));
+        let ends = state.sweep().into_iter().flat_map(|sweep| sweep.ends.iter().flatten());
+        let failed = ends.filter(|end| end.reason().is_some()).count();
+        if failed > 0 {
+            area = warn(
+                ui,
+                area,
+                &[&format!("The means leave out {} that failed.", counted(failed, "run"))],
+            );
+        }
+        let (side, main) = split_left(area, FORM_WIDTH);
+        form::ui(&mut card(ui, side, "form"), &mut self.filter, view, commands);
+        self.table.take_if(|_| state.sweep().is_none());
+        if state.waiting.is_some() {
+            let mut middle = notice(ui, main);
+            middle.label(
+                "You can stop it at any time. Finished runs are kept, and it continues from them.",
+            );
+            for (control, agrees) in [(primary("Run it anyway"), true), (button("Not now"), false)]
+            {
+                if middle.add(control).clicked() {
+                    commands.push(Command::Experiment(ExperimentAction::Agree(agrees)));
+                }
+            }
+        } else if let Some((sweep, objective)) = state.sweep().zip(self.table.clone()) {
+            self.table_ui(&mut card(ui, main, "table"), sweep, &objective, commands);
+        } else if state.charts.is_empty() {
+            notice(ui, main).weak("The charts appear here. Everything that is compared meets the same seeds, and so the same faults and requests.");
+        } else {
+            self.charts_ui(&mut region(ui, main, "charts"), state, commands);
+        }
+    }
+
+    /// The first chart has a row of its own, and the others stand in pairs.
+    fn charts_ui(&mut self, ui: &mut Ui, state: &Experiments, commands: &mut Vec<Command>) {
+        let rows =
+            Vec::from_iter(std::iter::once(&state.charts[..1]).chain(state.charts[1..].chunks(2)));
+        // A third row peeps in, to show that the page scrolls.
+        let height = ((ui.available_height() + GAP) / (rows.len() as f32).min(2.15) - GAP).floor();
+        ui.spacing_mut().item_spacing.y = GAP;
+        ScrollArea::vertical().auto_shrink(false).show_rows(
+            ui,
+            height,
+            rows.len(),
+            |ui, visible| {
+                for row in visible {
+                    let (_, rect) = ui.allocate_space(vec2(ui.available_width(), height));
+                    let places = if rows[row].len() == 2 { columns(rect) } else { [rect; 2] };
+                    for (column, plotted) in rows[row].iter().enumerate() {
+                        self.chart_ui(
+                            &mut card(ui, places[column], &format!("{row} {column}")),
+                            plotted,
+                            state,
+                            commands,
+                        );
+                    }
+                }
+            },
+        );
+    }
+
+    fn chart_ui(
+        &mut self,
+        ui: &mut Ui,
+        plotted: &Plotted,
+        state: &Experiments,
+        commands: &mut Vec<Command>,
+    ) {
+        let Plotted { chart, objective, points } = plotted;
+        let unit = objective.as_ref().map_or("", |objective| objective.axis().1);
+        let long_unit = if unit.len() > 2 { unit } else { "" };
+        ui.horizontal(|ui| {
+            ui.heading(&chart.title).on_hover_text(&chart.subtitle);
+            if objective.is_some() && ui.link("Table").clicked() {
+                self.table.clone_from(objective);
+            }
+            match &chart.map {
+                Some(_) => note(ui, &format!("rows: {}; darker is more {long_unit}", chart.up)),
+                None if objective.is_none() => note(ui, &chart.up),
+                None if long_unit.is_empty() => note(ui, "95 % intervals; click a point for a run"),
+                None => note(ui, long_unit),
+            }
+        });
+        let area = ui.available_rect_before_wrap();
+        ui.painter().text(
+            area.center_bottom() + vec2(0.0, 3.0),
+            Align2::CENTER_BOTTOM,
+            &chart.across,
+            regular(Size::Small),
+            Colors::of(ui).weak,
+        );
+        let ui = &region(ui, area.with_max_y(area.bottom() - 14.0), "plot");
+        let text = |value: f64| match objective {
+            Some(objective) if long_unit.is_empty() => objective.text(value / objective.axis().0),
+            _ => compact(value),
+        };
+        let scatter = estimates::draw(ui, chart, &text);
+        save_by_menu(ui, &scatter.response, &format!("{} chart", chart.title), commands, || {
+            chart.clone()
+        });
+
+        let Some(((sweep, objective), pointer)) =
+            state.sweep().zip(objective.as_ref()).zip(scatter.response.hover_pos())
+        else {
+            return;
+        };
+        let Some((point, configuration)) = scatter.nearest(pointer, points.iter().copied()) else {
+            return;
+        };
+        if chart.map.is_none() {
+            if scatter.position(point).distance(pointer) > REACH {
+                return;
+            }
+            ui.painter().circle_stroke(
+                scatter.position(point),
+                7.5,
+                Stroke::new(1.5, Colors::of(ui).text),
+            );
+        }
+        let mean =
+            interval(objective, cells(sweep, objective, configuration, ["mean", "low", "high"]));
+        let help =
+            format!("{}\n{mean}\nClick to open its median run.", name_of(sweep, configuration));
+        if scatter
+            .response
+            .on_hover_cursor(CursorIcon::PointingHand)
+            .on_hover_text_at_pointer(help)
+            .clicked_by(egui::PointerButton::Primary)
+        {
+            commands.push(Command::Experiment(ExperimentAction::OpenRun(
+                configuration,
+                objective.clone(),
+            )));
+        }
+    }
+
+    fn table_ui(
+        &mut self,
+        ui: &mut Ui,
+        sweep: &Snapshot,
+        objective: &Objective,
+        commands: &mut Vec<Command>,
+    ) {
+        ui.horizontal(|ui| {
+            ui.heading(titles::of_objective(objective));
+            self.table.take_if(|_| ui.link("Charts").clicked());
+        });
+        let headings = [
+            ("configuration", "Click one to open its median run."),
+            ("runs", "Runs that give a value."),
+            ("mean", "With its 95 % interval."),
+            (
+                "difference from the first",
+                "On the same seeds, with its 95 % interval; bold if that excludes 0.",
+            ),
+        ];
+        let table = table(ui, "means")
+            .column(Column::remainder().clip(true))
+            .column(Column::exact(50.0))
+            .columns(Column::auto().at_least(210.0), 2);
+        let table = table.header(22.0, |mut row| {
+            for (title, help) in headings {
+                row.col(|ui| heading(ui, title, help));
+            }
+        });
+        table.body(|body| {
+            body.rows(24.0, sweep.campaign.configurations.len(), |mut row| {
+                let configuration = row.index();
+                let [runs, mean @ ..] =
+                    cells(sweep, objective, configuration, ["count", "mean", "low", "high"]);
+                let difference = cells(
+                    sweep,
+                    objective,
+                    configuration,
+                    ["difference", "difference_low", "difference_high"],
+                );
+                let font = if difference[1] > 0.0 || difference[2] < 0.0 { bold } else { regular };
+                row.col(|ui| {
+                    if ui.link(name_of(sweep, configuration)).clicked() {
+                        commands.push(Command::Experiment(ExperimentAction::OpenRun(
+                            configuration,
+                            objective.clone(),
+                        )));
+                    }
+                });
+                row.col(|ui| _ = ui.label(runs.to_string()));
+                row.col(|ui| _ = ui.label(interval(objective, mean)));
+                row.col(|ui| {
+                    _ = ui.label(
+                        RichText::new(interval(objective, difference)).font(font(Size::Body)),
+                    )
+                });
+            });
+        });
+    }
+}
+
+fn interval(objective: &Objective, [mean, low, high]: [f64; 3]) -> String {
+    let text = |value: f64| {
+        format!("{}{}", if value < 0.0 { "−" } else { "" }, objective.text(value.abs()))
+    };
+    match [mean, low].map(f64::is_finite) {
+        [false, _] => NOTHING.to_owned(),
+        [true, false] => text(mean),
+        [true, true] => format!("{} ({} to {})", text(mean), text(low), text(high)),
+    }
+}
+
+fn sentence(state: &Experiments) -> String {
+    if let Some((_, seconds)) = &state.waiting {
+        return format!("This experiment would take about {}.", rough_time(*seconds));
+    }
+    let [done, all] = state.progress;
+    match state.sweep() {
+        _ if state.job.is_some() && all == 0 => {
+            "Checking the campaign, and timing its runs…".to_owned()
+        }
+        Some(_) if state.job.is_some() => format!("{done} of {all} runs have ended…"),
+        None if state.job.is_some() => format!("{done} of {all} searches have ended…"),
+        Some(sweep) if !sweep.is_complete => format!(
+            "Stopped after {} of {} runs. They are kept, so it can continue.",
+            sweep.ends.iter().flatten().count(),
+            sweep.ends.len()
+        ),
+        _ if state.shown.is_some() => state.sentence.clone(),
+        _ if state.opened.is_some() => "Press Run to start this campaign.".to_owned(),
+        _ => "Vary a value, and compare detectors, stacks, scripts or algorithms.".to_owned(),
+    }
+}

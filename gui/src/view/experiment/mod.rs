@@ -1,0 +1,228 @@
+//! An experiment: its form, its progress and its results.
+
+mod design;
+mod files;
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use hms_inputs::Inputs;
+use hms_lab::campaign_charts::{SweepChart, titles};
+use hms_results::plots::Chart;
+use hms_search::Objective;
+use hms_study::campaign::Snapshot;
+
+pub use self::design::{Compared, DETECTORS, Design, Varied};
+pub use self::files::CampaignFiles;
+
+/// The state of the page.
+#[derive(Default)]
+pub struct Experiments {
+    /// The form, once the page has seen the model.
+    pub design: Option<Design>,
+    /// What it can vary.
+    pub choices: Vec<Varied>,
+    /// The run id of the model that offers these.
+    model: String,
+    /// The campaign or folder that takes the place of the form.
+    pub opened: Option<PathBuf>,
+    /// The file of the campaign that was opened or run last.
+    pub campaign: Option<PathBuf>,
+    /// What is plotted.
+    pub measured: Vec<Objective>,
+    /// The job of an experiment in progress.
+    pub job: Option<u64>,
+    /// Its runs or searches so far, and in all.
+    pub progress: [usize; 2],
+    /// What waits for the user's consent, with the seconds that it would take.
+    pub waiting: Option<(Work, f64)>,
+    /// The results so far.
+    pub shown: Option<Results>,
+    /// Their charts.
+    pub charts: Vec<Plotted>,
+    /// What the first of these shows.
+    pub sentence: String,
+}
+
+/// What to run.
+#[derive(Clone, Debug)]
+pub enum Work {
+    /// The campaign in this file.
+    Campaign(PathBuf),
+    /// What a sweep lacks.
+    Rest(Arc<Snapshot>),
+}
+
+/// What the folder of an experiment holds.
+#[derive(Clone, Debug)]
+pub enum Results {
+    /// A sweep, complete or not.
+    Sweep(Arc<Snapshot>),
+    /// A comparison of algorithms.
+    Algorithms {
+        /// The folder.
+        folder: PathBuf,
+        /// The headline of its report.
+        headline: String,
+        /// Convergence and winners.
+        charts: Vec<Chart>,
+    },
+}
+
+/// A chart of the results.
+pub struct Plotted {
+    /// The chart.
+    pub chart: Chart,
+    /// In a sweep, what it measures.
+    pub objective: Option<Objective>,
+    /// In a sweep, each point with its configuration.
+    pub points: Vec<([f64; 2], usize)>,
+}
+
+impl Results {
+    /// Where they are.
+    pub fn folder(&self) -> &Path {
+        match self {
+            Results::Sweep(sweep) => &sweep.folder,
+            Results::Algorithms { folder, .. } => folder,
+        }
+    }
+}
+
+impl Experiments {
+    /// The shown sweep.
+    pub fn sweep(&self) -> Option<&Arc<Snapshot>> {
+        if let Some(Results::Sweep(sweep)) = &self.shown { Some(sweep) } else { None }
+    }
+
+    /// Lets the form offer what a model has.
+    pub fn suit(&mut self, model: &Inputs) {
+        if self.model != model.run_id() {
+            model.run_id().clone_into(&mut self.model);
+            self.choices = Varied::choices(model);
+        }
+        self.design.get_or_insert_with(|| Design::first(model, &self.choices));
+        if self.measured.is_empty() {
+            let others = if model.stack().health.enabled {
+                ["suspicion_mean", "needless_recoveries"]
+            } else {
+                ["restore_mean", "latency_all_p99"]
+            };
+            self.measured =
+                ["client_loss"].into_iter().chain(others).filter_map(Objective::named).collect();
+        }
+    }
+
+    /// The model is replaced. An experiment in progress goes on as one that was opened.
+    pub fn forget_model(&mut self) {
+        self.design = None;
+        match self.job {
+            Some(_) => self.opened = self.opened.take().or(self.campaign.clone()),
+            None => *self = Experiments::default(),
+        }
+    }
+
+    /// Makes charts and sentence of the results.
+    pub fn plot(&mut self) {
+        self.charts.clear();
+        match &self.shown {
+            Some(Results::Sweep(sweep)) => {
+                for objective in &self.measured {
+                    for SweepChart { chart, points } in
+                        SweepChart::all(objective, &sweep.layout, &sweep.means)
+                    {
+                        self.charts.push(Plotted {
+                            chart,
+                            objective: Some(objective.clone()),
+                            points,
+                        });
+                    }
+                }
+                let found = self.measured.iter().find_map(|objective| sentence(sweep, objective));
+                self.sentence = found.unwrap_or_else(|| {
+                    "No run has measured this. Choose another figure under Measure.".to_owned()
+                });
+            }
+            Some(Results::Algorithms { headline, charts, .. }) => {
+                self.charts.extend(charts.iter().map(|chart| Plotted {
+                    chart: chart.clone(),
+                    objective: None,
+                    points: Vec::new(),
+                }));
+                self.sentence.clone_from(headline);
+            }
+            None => {}
+        }
+    }
+}
+
+/// What tells a configuration from the others.
+pub fn name_of(sweep: &Snapshot, configuration: usize) -> String {
+    let parts = sweep.layout.factors.iter().map(|factor| match &factor.labels[configuration] {
+        label if factor.path.contains('.') => {
+            format!("{} {label}", titles::of_path(&factor.path).to_lowercase())
+        }
+        label => label.clone(),
+    });
+    if sweep.layout.factors.is_empty() {
+        "the only configuration".to_owned()
+    } else {
+        Vec::from_iter(parts).join(", ")
+    }
+}
+
+/// Some columns of the table of configurations, in the row of one objective and configuration.
+pub fn cells<const N: usize>(
+    sweep: &Snapshot,
+    objective: &Objective,
+    configuration: usize,
+    columns: [&str; N],
+) -> [f64; N] {
+    let table = &sweep.means;
+    let each = table.rows / sweep.campaign.configurations.len();
+    let first = table
+        .text("objective")
+        .and_then(|names| names[..each].iter().position(|name| name == objective.column()));
+    columns.map(|column| {
+        first
+            .and_then(|first| table.number(column)?.get(configuration * each + first).copied())
+            .unwrap_or(f64::NAN)
+    })
+}
+
+/// The run of a configuration with the median value of an objective, or else its first.
+pub fn median_run(sweep: &Snapshot, configuration: usize, objective: &Objective) -> Inputs {
+    let count = sweep.campaign.replicates as usize;
+    let first = configuration * count;
+    let place = hms_study::objectives::place(objective.column());
+    let mut runs = Vec::from_iter(
+        (first..first + count)
+            .filter_map(|run| Some((run, sweep.ends[run].as_ref()?.objectives()?[place?]?))),
+    );
+    runs.sort_by(|(_, first), (_, second)| first.total_cmp(second));
+    sweep.campaign.run(runs.get(runs.len() / 2).map_or(first, |(run, _)| *run)).inputs
+}
+
+/// The configurations with the lowest and the highest mean.
+fn sentence(sweep: &Snapshot, objective: &Objective) -> Option<String> {
+    let all = (0..sweep.campaign.configurations.len())
+        .map(|place| (place, cells(sweep, objective, place, ["mean", "low", "high"])));
+    let mut all = Vec::from_iter(all.filter(|(_, [mean, ..])| mean.is_finite()));
+    all.sort_by(|(_, first), (_, second)| first[0].total_cmp(&second[0]));
+    let (lowest, [least, _, above_least]) = *all.first()?;
+    let (highest, [most, below_most, _]) = *all.last()?;
+    let title = titles::of_objective(objective);
+    if least == most {
+        return Some(format!(
+            "{title}: {} in every configuration that has measured it.",
+            objective.text(least)
+        ));
+    }
+    let doubt = if above_least < below_most { "" } else { " Their intervals overlap." };
+    let [lowest, highest] = [lowest, highest].map(|place| name_of(sweep, place));
+    Some(format!(
+        "{title}: from {} ({lowest}) to {} ({highest}).{doubt}",
+        objective.text(least),
+        objective.text(most)
+    ))
+}

@@ -1,0 +1,193 @@
+//! Runs and reads sweeps and comparisons of algorithms, as `hms sweep` and `hms evolve` do.
+
+use std::error::Error;
+use std::path::Path;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use hms_inputs::Inputs;
+use hms_inputs::input_files::FileKind;
+use hms_inputs::text_files::read_text;
+use hms_lab::evolve::{self, scenario};
+use hms_lab::{default_folders, sweep};
+use hms_search::SearchPlan;
+use hms_study::campaign::{self, Campaign, Snapshot, SweepError};
+use hms_study::outcomes::Size;
+
+use super::{Desk, Report};
+use crate::view::experiment::{Results, Work};
+
+/// The user is asked first from this estimate on. It is half of an hour, as it comes from a few moments
+/// of a few runs.
+const LONG_SECONDS: f64 = 1_800.0;
+/// A sweep commits its runs this often.
+const REFRESH: Duration = Duration::from_millis(500);
+
+/// What a job says of an experiment.
+pub enum News {
+    /// It has not begun, since it would take so many seconds.
+    Long(Work, f64),
+    /// So many of its runs or searches have ended, of so many.
+    Progress([usize; 2]),
+    /// Its folder was read.
+    Read(Results),
+}
+
+/// Reports what a folder holds.
+pub(super) fn read(desk: &Desk, folder: &Path) {
+    match results(folder) {
+        Ok(results) => tell(desk, News::Read(results)),
+        Err(error) => desk.say(true, error.to_string()),
+    }
+}
+
+fn tell(desk: &Desk, news: News) {
+    desk.report(Report::Experiment(desk.job, news));
+}
+
+fn results(folder: &Path) -> Result<Results, Box<dyn Error>> {
+    if !hms_search::algorithm_study::is_in(folder) {
+        return Ok(Results::Sweep(Arc::new(Snapshot::read(folder)?)));
+    }
+    let charts =
+        hms_search::algorithm_study::charts(folder)?.into_iter().map(|(_, chart)| chart).collect();
+    let report = read_text(&folder.join(hms_search::REPORT))?;
+    let headline = report.split("\n\n").nth(1).unwrap_or_default().to_owned();
+    Ok(Results::Algorithms { folder: folder.to_owned(), headline, charts })
+}
+
+/// Runs an experiment in a folder within `parent`. Unless the user `has_agreed`, a long one only
+/// reports its time.
+pub fn experiment(desk: &Desk, work: &Work, parent: &Path, has_agreed: bool) {
+    let job = Job { desk, work, parent, has_agreed };
+    if let Err(error) = job.run()
+        && !desk.control.stops()
+    {
+        desk.say(true, error.to_string());
+    }
+}
+
+struct Job<'a> {
+    desk: &'a Desk,
+    work: &'a Work,
+    parent: &'a Path,
+    has_agreed: bool,
+}
+
+impl Job<'_> {
+    fn run(&self) -> Result<(), Box<dyn Error>> {
+        match self.work {
+            Work::Rest(stopped) => self.sweep(&stopped.campaign, Some(stopped)),
+            Work::Campaign(file) if FileKind::of(&read_text(file)?) == FileKind::Evolution => {
+                self.compare_algorithms(file)
+            }
+            Work::Campaign(file) => self.sweep(&campaign::load(file)?, None),
+        }
+    }
+
+    /// Whether so many runs like these need the user's consent, which is then asked for.
+    fn must_ask(&self, runs: usize, samples: &[&Inputs]) -> bool {
+        if self.has_agreed {
+            return false;
+        }
+        let each = samples.iter().map(|inputs| Size::Whole.seconds_of_run(inputs)).sum::<f64>()
+            / samples.len() as f64;
+        let seconds = each
+            * runs.div_ceil(std::thread::available_parallelism().map_or(1, usize::from)) as f64;
+        if seconds >= LONG_SECONDS {
+            tell(self.desk, News::Long(self.work.clone(), seconds));
+        }
+        seconds >= LONG_SECONDS
+    }
+
+    fn sweep(
+        &self,
+        campaign: &Campaign,
+        stopped: Option<&Arc<Snapshot>>,
+    ) -> Result<(), Box<dyn Error>> {
+        let mut all =
+            Vec::from_iter(campaign.configurations.iter().map(campaign::Configuration::inputs));
+        hms_lab::cost::check(all.iter().copied(), campaign.run_count(), 0)?;
+        all.sort_by_cached_key(|inputs| hms_inputs::cost::estimate(inputs).events as u64);
+        let missing =
+            campaign.run_count() - stopped.map_or(0, |sweep| sweep.ends.iter().flatten().count());
+        if self.must_ask(missing, &[all[0], all[all.len() / 2], all[all.len() - 1]]) {
+            return Ok(());
+        }
+        let known = stopped.map(|sweep| sweep.folder.clone());
+        for folder in
+            known.into_iter().chain(default_folders::numbered_in(self.parent, &campaign.name))
+        {
+            match self.sweep_in(campaign, &folder) {
+                Err(sweep::Error::Folder(
+                    SweepError::Changed { .. } | SweepError::Occupied { .. },
+                )) if folder.exists() => {}
+                Err(error) => return Err(error.into()),
+                Ok(outcome) => {
+                    read(self.desk, &folder);
+                    if let Some((_, reason)) = outcome.overview.failures.first() {
+                        self.desk.say(true, format!("A run has failed: {reason}"));
+                    }
+                    break;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn sweep_in(&self, campaign: &Campaign, folder: &Path) -> Result<sweep::Outcome, sweep::Error> {
+        let done = AtomicUsize::new(0);
+        let next_look = Mutex::new(Instant::now());
+        let watch = |event: sweep::Event<'_>| {
+            match event {
+                sweep::Event::Started { finished, .. } => done.store(finished, Ordering::Relaxed),
+                sweep::Event::RunEnded => _ = done.fetch_add(1, Ordering::Relaxed),
+                sweep::Event::Advanced(_) => {}
+                _ => return,
+            }
+            let began = Instant::now();
+            if let Ok(mut next_look) = next_look.try_lock()
+                && *next_look <= began
+            {
+                tell(
+                    self.desk,
+                    News::Progress([done.load(Ordering::Relaxed), campaign.run_count()]),
+                );
+                // The sweep itself reports a damaged folder.
+                results(folder)
+                    .into_iter()
+                    .for_each(|results| tell(self.desk, News::Read(results)));
+                // Looking takes at most a twentieth of one core.
+                *next_look = began + REFRESH.max(20 * began.elapsed());
+            }
+        };
+        let options = sweep::Options { out: Some(folder.to_owned()), ..Default::default() };
+        sweep::run(campaign, &options, &watch, &|| self.desk.control.stops())
+    }
+
+    fn compare_algorithms(&self, file: &Path) -> Result<(), Box<dyn Error>> {
+        let campaign = hms_search::load(file)?;
+        let compared = campaign
+            .compared
+            .as_ref()
+            .ok_or("This campaign lists no algorithms. Open it again.")?;
+        let plan = SearchPlan::of_campaign(&campaign, true)?;
+        hms_lab::cost::check(plan.scenarios(), usize::MAX, 0)?;
+        let searches = compared.searches() as usize;
+        // Judging the leaders takes about as many trials as finding them.
+        if self.must_ask(2 * searches * compared.trials as usize, &[plan.inputs()]) {
+            return Ok(());
+        }
+        let folder = scenario::default_folder(&plan, self.parent);
+        let start = if plan.is_in(&folder) { evolve::Start::Resume } else { evolve::Start::Auto };
+        let options = evolve::Options { out: Some(folder.clone()), start, ..Default::default() };
+        let done = AtomicUsize::new(0);
+        let count =
+            || tell(self.desk, News::Progress([done.fetch_add(1, Ordering::Relaxed), searches]));
+        count();
+        scenario::compare_algorithms(&plan, &options, &count, &|| self.desk.control.stops())?;
+        read(self.desk, &folder);
+        Ok(())
+    }
+}

@@ -1,0 +1,188 @@
+//! The page Experiments: its form, sweeps of the command, stopping, and comparisons of algorithms.
+
+use std::fs;
+use std::path::Path;
+use tempfile::TempDir;
+
+use egui::accesskit::Role;
+use egui_kittest::kittest::Queryable;
+use hms_gui::app::Options;
+use hms_gui::command::Command;
+use hms_gui::view::experiment::{CampaignFiles, Compared, Design, Varied};
+use hms_inputs::{Inputs, Paths};
+use hms_lab::campaign_charts::sweep_charts;
+use hms_machine::Seed;
+use hms_study::campaign;
+
+use crate::bench::{Bench, SCENARIO, bench_with, click, folder, new_user, press, settle, until};
+use crate::dropped::drop_on;
+use crate::pictures::picture;
+
+/// The page with the small scenario, and a changed form.
+fn form(change: impl FnOnce(&mut Design)) -> (TempDir, Bench) {
+    let (guard, path) = folder();
+    let options =
+        Options { results: Some(path.join("results")), exports: Some(path), ..Options::default() };
+    let mut bench =
+        bench_with(options, &SCENARIO.replace("replicas = 3", "replicas = 2\nerrors = 0.2"));
+    settle(&mut bench);
+    click(&mut bench, "Experiments");
+    change(bench.state_mut().view.experiments.design.as_mut().expect("it has a form"));
+    settle(&mut bench);
+    (guard, bench)
+}
+
+fn names_of_curves(bench: &Bench) -> Vec<String> {
+    let view = &bench.state().view;
+    assert!(!view.experiments.charts.is_empty(), "{:?}", view.messages);
+    view.experiments.charts[0].chart.curves.iter().map(|curve| curve.name.clone()).collect()
+}
+
+/// As text, since NaN equals nothing.
+fn assert_plots_as_the_command(bench: &Bench, folder: &Path) {
+    let shown =
+        Vec::from_iter(bench.state().view.experiments.charts.iter().map(|plotted| &plotted.chart));
+    let of_command = Vec::from_iter(
+        sweep_charts(folder).expect("it is a sweep").into_iter().map(|(_, chart)| chart),
+    );
+    assert!(!shown.is_empty(), "{:?}", bench.state().view.messages);
+    assert_eq!(format!("{shown:?}"), format!("{of_command:?}"));
+}
+
+#[test]
+#[ignore = "needs Mesa's Vulkan renderer"]
+fn three_clicks_plot_a_comparison_of_detectors() {
+    let (_folder, mut bench) = new_user();
+    settle(&mut bench);
+    for label in ["Self-healing", "Experiments", "Run"] {
+        click(&mut bench, label);
+    }
+    assert_eq!(names_of_curves(&bench), ["phi accrual", "timeout", "SWIM"]);
+    bench.state_mut().view.plan.trial_time = None;
+    picture(&mut bench, "experiments");
+}
+
+#[test]
+fn the_saved_campaign_gives_the_same_charts_and_a_configuration_opens_one_of_its_runs() {
+    let (folder, mut bench) = form(|design| design.seeds = 3);
+    let stack = folder.path().join("hasty \"one\".toml");
+    let script = folder.path().join("mine.rhai");
+    fs::write(&stack, "retry.attempts = 1").unwrap();
+    fs::copy("../experiments/scripts/detector.rhai", &script).unwrap();
+    drop_on(&mut bench, &[stack, script]);
+    settle(&mut bench);
+    click(&mut bench, "Run");
+    assert_eq!(names_of_curves(&bench), ["your settings", "hasty \"one\"", "mine"]);
+    click(&mut bench, "Save the campaign");
+    let saved = campaign::load(&folder.path().join("small-experiment/campaign.toml")).unwrap();
+    let (_elsewhere, out) = crate::bench::folder();
+    let options = hms_lab::sweep::Options { out: Some(out.join("sweep")), ..Default::default() };
+    hms_lab::sweep::run(&saved, &options, &|_| {}, &|| false).unwrap();
+    assert_plots_as_the_command(&bench, &out.join("sweep"));
+
+    bench.get_all_by_label("Table").next().unwrap().click();
+    settle(&mut bench);
+    click(&mut bench, "your settings, request rate of users 50/s");
+    let runs = hms_results::Columns::read(&out.join("sweep").join(campaign::RUNS)).unwrap();
+    assert!(
+        runs.text("trace_hash").unwrap()[3..6]
+            .contains(&bench.state().view.run().unwrap().chronicle.hash)
+    );
+}
+
+#[test]
+fn a_long_sweep_asks_first_plots_while_it_runs_and_keeps_its_runs_when_it_is_stopped() {
+    let (folder, mut bench) = form(|design| {
+        design.varied = Some(Varied {
+            path: "scenario.run.duration".to_owned(),
+            values: "10s, 20h".to_owned(),
+        });
+        design.compared = Compared::Nothing;
+        design.seeds = 5_000;
+    });
+    click(&mut bench, "Run");
+    bench.get_by_label_contains("This experiment would take about");
+    let sweep = folder.path().join("results/small-experiment");
+    assert!(!sweep.exists());
+    bench.get_by_label("Run it anyway").click();
+    until(&mut bench, "a first point", |app| !app.view.experiments.charts.is_empty());
+    click(&mut bench, "Stop");
+    let kept = campaign::Snapshot::read(&sweep).unwrap().ends.iter().flatten().count();
+    assert!(kept > 0);
+    bench.get_by_label_contains(&format!("Stopped after {kept} of 10000 runs"));
+}
+
+#[test]
+fn a_stopped_sweep_continues_from_its_folder_alone() {
+    let whole = crate::fresh::sweep();
+    let (folder, mut bench) = new_user();
+    let stopped = folder.path().join("stopped");
+    let options = hms_lab::sweep::Options {
+        out: Some(stopped.clone()),
+        limit: Some(3),
+        ..Default::default()
+    };
+    let campaign = campaign::load(&whole.path().join("sweep.toml")).unwrap();
+    hms_lab::sweep::run(&campaign, &options, &|_| {}, &|| false).unwrap();
+    fs::remove_file(whole.path().join("small.toml")).unwrap();
+    bench.state_mut().want(Command::Open(stopped.clone()));
+    settle(&mut bench);
+    click(&mut bench, "Continue");
+    assert_plots_as_the_command(&bench, &whole.path().join("sweep"));
+    assert_plots_as_the_command(&bench, &stopped);
+}
+
+#[test]
+fn sweeps_of_earlier_releases_open() {
+    let (folder, mut bench) = new_user();
+    let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/stored");
+    let tar = std::process::Command::new("tar")
+        .arg("-xzf")
+        .arg(stored.join("results-02af012d.tar.gz"))
+        .current_dir(&folder)
+        .status();
+    assert!(tar.unwrap().success());
+    for sweep in [stored.join("sweep"), folder.path().join("sweep")] {
+        bench.state_mut().want(Command::Open(sweep.clone()));
+        settle(&mut bench);
+        assert_plots_as_the_command(&bench, &sweep);
+    }
+}
+
+#[test]
+fn algorithms_are_compared_by_their_convergence() {
+    let (_folder, mut bench) = form(|design| {
+        design.repetitions = 2;
+        design.trials = 80;
+    });
+    press(&mut bench, Role::ComboBox, "What to compare");
+    press(&mut bench, Role::Button, "Search algorithms");
+    press(&mut bench, Role::CheckBox, "ga");
+    click(&mut bench, "Run");
+    assert_eq!(names_of_curves(&bench), ["guided", "random"]);
+}
+
+#[test]
+fn the_first_form_of_every_built_in_scenario_is_a_valid_campaign() {
+    let (_guard, path) = folder();
+    let mut count = 0;
+    for file in fs::read_dir("../experiments/scenarios").unwrap().map(|entry| entry.unwrap().path())
+    {
+        // Some need data that are not shipped.
+        let Ok(model) = Inputs::load(
+            &Paths { scenario: &file, stack: None, overrides: &[] },
+            Seed(1),
+            Default::default(),
+        ) else {
+            continue;
+        };
+        let design = Design::first(&model, &Varied::choices(&model));
+        let files =
+            CampaignFiles::of(&design, &[hms_search::Objective::error_rate()], &model).unwrap();
+        let campaign = campaign::load(&files.write(&path.join("campaign")).unwrap())
+            .unwrap_or_else(|error| panic!("{file:?}: {error}"));
+        assert_eq!(Ok(campaign.run_count()), design.runs());
+        count += 1;
+    }
+    assert!(count >= 10);
+}
