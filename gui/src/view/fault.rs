@@ -38,7 +38,16 @@ pub fn twin<'a>(run: &RunView, position: usize, other: &'a RunView) -> Option<&'
 
 /// What happens, as a clause.
 pub fn name(episode: &Episode) -> String {
-    if episode.name.is_empty() { episode.kind.replace('_', " ") } else { episode.name.clone() }
+    if episode.name.contains(' ') {
+        return episode.name.clone();
+    }
+    let name = if episode.name.is_empty() { &episode.kind } else { &episode.name };
+    // A replica is written as `web/0@n1`.
+    format!(
+        "{} at {}",
+        name.replace('_', " "),
+        episode.victims.split('/').next().unwrap_or_default()
+    )
 }
 
 /// Its time to restore service in words.
@@ -66,6 +75,20 @@ impl OneFault {
     /// The seconds of the longest outage.
     pub fn longest(&self) -> f64 {
         self.lanes.iter().map(Lane::seconds).fold(0.0, f64::max)
+    }
+
+    /// Another fault that began during its outage, or whose outage had not ended before it.
+    pub fn overlapping(&self) -> Option<&Episode> {
+        let end = |episode: &Episode| {
+            episode.start.as_secs_f64() + episode.restore_seconds.unwrap_or(0.0)
+        };
+        self.lanes.iter().find_map(|Lane { run, episode, .. }| {
+            let mut others =
+                run.chronicle.episodes.iter().filter(|other| other.fault != episode.fault);
+            others.find(|other| {
+                other.start.as_secs_f64() < end(episode) && episode.start.as_secs_f64() < end(other)
+            })
+        })
     }
 
     /// What it meant for users.

@@ -13,9 +13,14 @@ const NAME_OFFSETS: [f32; 8] = [-13.0, 13.0, -28.0, 28.0, -43.0, 43.0, -58.0, 58
 
 /// Draws into the rest of `ui`. `up_text` is the text of a value.
 pub fn draw(ui: &Ui, chart: &Chart, up_text: &dyn Fn(f64) -> String) -> Scatter {
+    let is_of_setting = chart.curves.iter().any(|curve| curve.role == CurveRole::Result);
     // Single precision drops the noise of a tick such as 3 times 0.1.
-    let across_text =
-        |x: f64| chart.ticks.get(x as usize).cloned().unwrap_or_else(|| (x as f32).to_string());
+    let across_text = |x: f64| {
+        chart.ticks.get(x as usize).map_or_else(
+            || (x as f32).to_string(),
+            |tick| if is_of_setting { short_tick(tick).to_owned() } else { tick.clone() },
+        )
+    };
     if let Some(map) = &chart.map {
         let rows = (Axis::cells(map.rows.len()), &(|row: f64| map.rows[row as usize].clone()) as _);
         let scatter = Scatter::draw(ui, (Axis::cells(chart.ticks.len()), &across_text), rows);
@@ -44,7 +49,13 @@ pub fn draw(ui: &Ui, chart: &Chart, up_text: &dyn Fn(f64) -> String) -> Scatter 
     for (position, curve) in chart.curves.iter().enumerate() {
         draw_curve(ui, &scatter, curve, color_of(position));
     }
-    let mut taken = Vec::new();
+    let stretches =
+        chart.curves.iter().filter(|curve| !curve.dots).flat_map(|curve| curve.points.windows(2));
+    let mut taken = Vec::from_iter(
+        stretches
+            .map(|ends| Rect::from_points(&scatter.line(ends)))
+            .filter(|stretch| stretch.height() < 8.0),
+    );
     for (position, curve) in chart.curves.iter().enumerate().rev() {
         if curve.role != CurveRole::Data || (has_several && !chart.ticks.contains(&curve.name)) {
             taken.extend(draw_name(
@@ -57,6 +68,14 @@ pub fn draw(ui: &Ui, chart: &Chart, up_text: &dyn Fn(f64) -> String) -> Scatter 
         }
     }
     scatter
+}
+
+/// A count without what it counts, which the title of the axis says.
+fn short_tick(tick: &str) -> &str {
+    match tick.split_once(' ') {
+        Some((count, thing)) if count.parse::<u32>().is_ok() && thing.len() > 4 => count,
+        _ => tick,
+    }
 }
 
 fn axes(chart: &Chart) -> [Axis; 2] {
@@ -140,7 +159,7 @@ fn draw_curve(ui: &Ui, scatter: &Scatter, curve: &ChartCurve, color: Color32) {
 }
 
 /// Writes the name at the last dot or on the last stretch of a line, inside the plot and
-/// where no other name is. Returns its place.
+/// where no other name or flat line is. Returns its place.
 fn draw_name(
     ui: &Ui,
     scatter: &Scatter,

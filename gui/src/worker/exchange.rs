@@ -109,7 +109,10 @@ fn counter(desk: &Desk) -> impl Fn(review::Event) + Sync {
         review::Event::TrialEnded => {
             let done = trials.fetch_add(1, Ordering::Relaxed);
             let share = done as f32 / expected.load(Ordering::Relaxed) as f32;
-            desk.report(Report::Reviewing(desk.job, share.min(0.98)));
+            // Each report costs a frame.
+            if done.is_multiple_of(8) {
+                desk.report(Report::Reviewing(desk.job, share.min(0.98)));
+            }
         }
     }
 }

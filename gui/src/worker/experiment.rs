@@ -154,12 +154,13 @@ impl Job<'_> {
                     self.desk,
                     News::Progress([done.load(Ordering::Relaxed), campaign.run_count()]),
                 );
+                let cost = cpu_time::ThreadTime::now();
                 // The sweep itself reports a damaged folder.
                 results(folder)
                     .into_iter()
                     .for_each(|results| tell(self.desk, News::Read(results)));
-                // Looking takes at most a twentieth of one core.
-                *next_look = began + REFRESH.max(20 * began.elapsed());
+                // Looking takes at most a tenth of one core.
+                *next_look = began + REFRESH.max(10 * cost.elapsed());
             }
         };
         let options = sweep::Options { out: Some(folder.to_owned()), ..Default::default() };

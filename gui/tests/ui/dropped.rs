@@ -1,5 +1,6 @@
 //! Files and folders that are dropped on the window.
 
+use crate::bench::click;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -68,9 +69,10 @@ fn the_parameters_of_a_script_are_in_the_form() {
     let mut bench = saved();
     drop_on(&mut bench, &[scenario, stack]);
     until(&mut bench, "the check", |app| app.view.drafts.is_ready());
-    bench.get_by_label("Stack: form").click();
-    bench.run_steps(2);
-    assert!(bench.query_all_by_label_contains("script.pause").next().is_some());
+    click(&mut bench, "1 Model");
+    click(&mut bench, "Self-healing stack");
+    bench.get_by_label("Script (script)");
+    assert!(bench.query_all_by_label("pause").next().is_some());
 }
 
 #[test]

@@ -134,18 +134,25 @@ fn a_stopped_sweep_continues_from_its_folder_alone() {
 
 #[test]
 fn sweeps_of_earlier_releases_open() {
-    let (folder, mut bench) = new_user();
     let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/stored");
-    let tar = std::process::Command::new("tar")
-        .arg("-xzf")
-        .arg(stored.join("results-02af012d.tar.gz"))
-        .current_dir(&folder)
-        .status();
-    assert!(tar.unwrap().success());
-    for sweep in [stored.join("sweep"), folder.path().join("sweep")] {
-        bench.state_mut().want(Command::Open(sweep.clone()));
+    for unpack in [
+        "cp -r \"$0/sweep\" . && gunzip -r sweep",
+        "tar -xzf \"$0/results-02af012d.tar.gz\"",
+        "tar -xzf \"$0/results-76e678f1.tar.gz\"",
+    ] {
+        let (folder, mut bench) = new_user();
+        assert!(
+            std::process::Command::new("sh")
+                .args(["-c", unpack])
+                .arg(&stored)
+                .current_dir(&folder)
+                .status()
+                .unwrap()
+                .success()
+        );
+        bench.state_mut().want(Command::Open(folder.path().join("sweep")));
         settle(&mut bench);
-        assert_plots_as_the_command(&bench, &sweep);
+        assert_plots_as_the_command(&bench, &folder.path().join("sweep"));
     }
 }
 
@@ -157,7 +164,7 @@ fn algorithms_are_compared_by_their_convergence() {
     });
     press(&mut bench, Role::ComboBox, "What to compare");
     press(&mut bench, Role::Button, "Search algorithms");
-    press(&mut bench, Role::CheckBox, "ga");
+    press(&mut bench, Role::CheckBox, "nsga2");
     click(&mut bench, "Run");
     assert_eq!(names_of_curves(&bench), ["guided", "random"]);
 }

@@ -167,3 +167,15 @@ fn a_search_continues_after_a_restart_and_its_bars_open_one_of_its_faults() {
     let chart = shown.convergence(&shown.objectives[0], view.other_search.as_deref());
     assert!(chart.curves.iter().any(|curve| curve.name == "self-healing-evolved"));
 }
+
+#[test]
+fn a_search_without_a_change_names_controls_and_draws_no_before_and_after() {
+    let (_folder, mut bench) = self_healing();
+    bench.state_mut().view.request.genes = vec!["ladder.isolation_first".to_owned()];
+    limit_trials(&mut bench, 60);
+    click(&mut bench, "Start optimization");
+    assert!(result(&bench).findings.next_steps.iter().any(|step| step.contains("--genes")));
+    bench.get_by_label_contains("Tick more under “May change”");
+    assert!(bench.query_by_label_contains("--").is_none());
+    assert!(bench.query_by_label("Where the time goes").is_none());
+}

@@ -7,13 +7,14 @@ use hms_gui::panels::Panel;
 use hms_gui::view::run::Led;
 use hms_gui::worker::TRAVELS_MAX;
 
-use crate::bench::{bench, click, model_tab, press, ran, until};
+use crate::bench::{bench, click, model_tab, press, ran, settle, until};
 
 #[test]
 fn simulate_runs_several_seeds_and_shows_their_figures() {
     let mut bench = model_tab("2 Simulate");
     bench.state_mut().want(Command::Replicates(2));
-    press(&mut bench, Role::Button, "More runs");
+    bench.get_by_label("More runs").click_accesskit();
+    settle(&mut bench);
     press(&mut bench, Role::Button, "Run");
     assert_eq!(bench.state().view.run().unwrap().label, "small seed 2");
     click(&mut bench, "Figures");

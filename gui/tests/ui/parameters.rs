@@ -25,7 +25,7 @@ fn common_parameters_come_first_and_any_other_is_found() {
     bench.get_by_label_contains("type a time with its unit");
     assert!(bench.query_by_label_contains("pause guard").is_none());
     type_into(&mut bench, "Find", "health.pause_guard");
-    press(&mut bench, Role::CheckBox, "pause guard");
+    press(&mut bench, Role::CheckBox, "health pause guard");
     let health = &bench.state().view.drafts.ready().unwrap().stack().health;
     assert!(!health.pause_guard && health.pause == hms_machine::Duration::from_millis(300));
 }

@@ -1,6 +1,7 @@
 //! What a run was like for clients: why they lost requests, and the objectives that the scenario
 //! sets.
 
+use crate::bench::{click, new_user, settle};
 use egui_kittest::kittest::Queryable;
 use hms_gui::app::Options;
 use hms_gui::command::Command;
@@ -95,4 +96,22 @@ fn where_no_request_failed_it_says_so() {
     let failed = bench.state().view.run().expect("a run is shown").failed_requests();
     assert_eq!(failed, 0, "the replicas that are left answer");
     bench.get_by_label("No request failed");
+}
+
+#[test]
+fn a_run_has_the_reason_and_the_times_to_detect_of_the_command() {
+    let (_folder, mut bench) = new_user();
+    settle(&mut bench);
+    click(&mut bench, "Self-healing");
+    let chronicle = bench.state().view.run().unwrap().chronicle.clone();
+    let diagnosis = chronicle.inputs.trial().run().unwrap().diagnosis(chronicle.inputs.scenario());
+    bench.get_by_label(&format!("Why: {}", diagnosis.unwrap().sentence));
+    click(&mut bench, "Inspect");
+    assert_eq!(
+        chronicle.episodes[0].detection_seconds, None,
+        "no objective counts so short a stall"
+    );
+    bench.get_by_label(&hms_gui::figures::seconds(
+        chronicle.incidents.number("detection_s").unwrap()[0],
+    ));
 }

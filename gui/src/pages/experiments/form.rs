@@ -169,7 +169,7 @@ fn compare_ui(
         let mut kinds = vec![Compared::Nothing];
         kinds.extend(has_detector.then(Compared::detectors));
         kinds.push(Compared::Stacks(vec![OFF.to_owned()]));
-        kinds.push(Compared::Algorithms(["guided", "ga", "random"].map(str::to_owned).to_vec()));
+        kinds.push(Compared::Algorithms(["guided", "nsga2", "random"].map(str::to_owned).to_vec()));
         kinds
             .into_iter()
             .map(|kind| (title(&kind), String::new(), kind))

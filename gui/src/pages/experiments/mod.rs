@@ -116,7 +116,9 @@ impl ExperimentsPage {
             match &chart.map {
                 Some(_) => note(ui, &format!("rows: {}; darker is more {long_unit}", chart.up)),
                 None if objective.is_none() => note(ui, &chart.up),
-                None if long_unit.is_empty() => note(ui, "95 % intervals; click a point for a run"),
+                None if long_unit.is_empty() && ui.available_width() > 260.0 => {
+                    note(ui, "95 % intervals; click a point for a run")
+                }
                 None => note(ui, long_unit),
             }
         });

@@ -49,7 +49,7 @@ pub(super) fn convergence_ui(
             commands.push(Command::Focus(Panel::Evolution));
         }
         ui.menu_button(small("Overlay"), |ui| overlay_ui(ui, view, commands));
-        note(ui, "by trials; band: 95 % interval");
+        note(ui, "by trials, same seeds; 95 % band");
     });
     let scatter = estimates::draw(ui, chart, &|value| up_text(value / charts.factor));
     let colors = Colors::of(ui);

@@ -24,7 +24,7 @@ pub(super) fn ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         if view.shows_campaign() {
             return campaign_ui(ui, view, commands);
         }
-        ui.spacing_mut().item_spacing.y = 3.0;
+        ui.spacing_mut().item_spacing.y = (ui.available_height() / 110.0).clamp(2.0, 6.0).floor();
         ui.spacing_mut().interact_size.y = 18.0;
         let mut request = view.request.clone();
         let objectives = objectives_ui(ui, &mut request, view);

@@ -125,12 +125,7 @@ impl RisksView {
                     self.selected = Some(finding.cell);
                 }
                 if let Some(remedy) = finding.setting.as_ref().filter(|_| finding.remedy.is_some())
-                    && tick(
-                        ui,
-                        view.risks.ticked.contains(&position),
-                        &format!("Remedy for {remedy}"),
-                    )
-                    .clicked()
+                    && tick(ui, view.risks.ticked.contains(&position), remedy).clicked()
                 {
                     commands.push(Command::Remedies(RemedyAction::Toggle(position)));
                 }

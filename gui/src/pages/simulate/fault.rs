@@ -1,5 +1,6 @@
 //! The tab One fault: its phases under two stacks, and both clusters at the instant of one cursor.
 
+use crate::view::optimization::Optimization;
 use std::sync::Arc;
 
 use egui::accesskit::Role;
@@ -32,6 +33,8 @@ pub(super) struct FaultView {
     made_for: Option<(RunId, Option<RunId>, Option<usize>)>,
     position: usize,
     fault: Option<OneFault>,
+    /// The name of a fault at the same time.
+    overlap: Option<String>,
     /// Seconds since the fault began.
     cursor: f64,
     plays: bool,
@@ -65,7 +68,13 @@ impl FaultView {
                     self.plays = !self.plays;
                     self.cursor = if self.plays { from } else { self.cursor };
                 }
-                ui.label(small("drag the cursor; below each phase: what decided its length"))
+                let hint = match &self.overlap {
+                    Some(other) => {
+                        format!("overlaps with “{other}”, whose outage can count here too")
+                    }
+                    None => "drag the cursor; below each phase: what decided its length".to_owned(),
+                };
+                ui.add(Label::new(small(hint)).truncate())
                     .on_hover_text(format!("A lane ends when users are served. {SERVED}"));
             });
         });
@@ -117,6 +126,7 @@ impl FaultView {
         self.position = view.incident.or(longest).unwrap_or(0);
         self.fault = OneFault::of(run, other, self.position);
         self.cursor = self.fault.as_ref().map_or(0.0, |fault| 0.4 * fault.longest());
+        self.overlap = self.fault.as_ref().and_then(OneFault::overlapping).map(fault::name);
         self.plays = false;
     }
 }
@@ -137,6 +147,20 @@ fn cluster_ui(ui: &mut Ui, lane: &Lane, cursor: f64, state: &mut StateCache, vie
 
 fn list_ui(ui: &mut Ui, run: &RunView, selected: usize, view: &View, commands: &mut Vec<Command>) {
     let colors = Colors::of(ui);
+    let is_of_run = |search: &&Optimization| {
+        search
+            .stacks()
+            .iter()
+            .any(|winner| winner.stack.as_ref() == Some(run.chronicle.inputs.stack()))
+    };
+    // Timeouts, retries and limits decide no phase, but they can prevent a whole outage.
+    if let Some(result) =
+        view.optimization.as_deref().filter(is_of_run).and_then(Optimization::confirmed)
+    {
+        title(ui, "What was changed", "");
+        result.findings.changes.iter().for_each(|change| _ = ui.label(small(&change.text)));
+        ui.separator();
+    }
     title(ui, "Faults of this run", "");
     ui.label(small(format!("seed {}", run.chronicle.inputs.seed().0)));
     let episodes = &run.chronicle.episodes;

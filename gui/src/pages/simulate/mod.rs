@@ -187,8 +187,8 @@ impl SimulatePage {
 /// Where the map, the side and the charts stand.
 fn places(area: Rect) -> [Rect; 3] {
     let charts_height = (0.335 * area.height()).clamp(200.0, 460.0);
-    let (upper, charts) = split_top(area, area.height() - charts_height - GAP);
-    let (map, side) = split_left(upper, upper.width() - side_width(area) - GAP);
+    let (main, side) = split_left(area, area.width() - side_width(area) - GAP);
+    let (map, charts) = split_top(main, main.height() - charts_height - GAP);
     [map, side, charts]
 }
 

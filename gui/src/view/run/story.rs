@@ -215,7 +215,7 @@ fn end_of(chronicle: &Chronicle, episode: &Episode) -> Option<Instant> {
 }
 
 fn with_detection(chronicle: &Chronicle, episode: &Episode) -> String {
-    let detection = match episode.detection_seconds.filter(|_| episode.detected.is_some()) {
+    let detection = match episode.time_to_detect {
         Some(..0.001) => "detected at once".to_owned(),
         Some(seconds) => format!("detected in {}", time_text(seconds)),
         None => "never detected".to_owned(),
@@ -366,17 +366,8 @@ mod tests {
             "{sentence}"
         );
         assert_eq!(run.figures[3].note, "1 of 2 not restored");
-        // Nothing detects the errors, so the saved table has no time to detect for them.
-        let mut saved = Vec::new();
-        hms_results::export::write_table(
-            run.chronicle.table(hms_results::Table::Incidents).unwrap(),
-            hms_results::export::Format::Csv,
-            &mut saved,
-        )
-        .unwrap();
-        let saved = String::from_utf8(saved).unwrap();
-        let detection: Vec<_> = saved.lines().filter_map(|line| line.split(',').nth(5)).collect();
-        assert_eq!([detection[0], detection[2]], ["detection_s", ""]);
+        // Nothing detects the errors.
+        assert_eq!(run.chronicle.episodes[1].time_to_detect, None);
     }
 
     #[test]

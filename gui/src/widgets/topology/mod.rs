@@ -138,7 +138,11 @@ const GAP: f32 = 6.0;
 pub fn seats(topology: &Topology, area: Rect) -> (Vec<Seat>, Vec<Domain>) {
     let zones: Vec<usize> =
         (0..topology.zones()).filter(|zone| !topology.hosts_of_zone(*zone).is_empty()).collect();
-    let (mut seats, mut domains) = (Vec::new(), Vec::new());
+    // Hosts have one size, unless that leaves most of a rack empty.
+    let largest_rack =
+        (0..topology.racks()).map(|rack| topology.hosts_of_rack(rack).len()).max().unwrap_or(0);
+    let mut seats = Vec::new();
+    let mut domains = Vec::new();
     for (zone, rect) in zones.iter().zip(grid(area, zones.len(), 0.7)) {
         let name = if topology.regions() > 1 {
             let region = topology.region_of(topology.hosts_of_zone(*zone)[0]);
@@ -171,7 +175,7 @@ pub fn seats(topology: &Topology, area: Rect) -> (Vec<Seat>, Vec<Domain>) {
             seats.extend(
                 hosts
                     .iter()
-                    .zip(grid(inside, hosts.len(), 1.5))
+                    .zip(grid(inside, largest_rack.min(2 * hosts.len()), 1.5))
                     .map(|(node, rect)| Seat { node: *node, rect }),
             );
         }
@@ -305,10 +309,10 @@ pub fn topology_ui(ui: &mut Ui, size: Vec2, picture: &Picture<'_>) -> Option<Nod
     }
     for (from, to) in moves(picture.truth) {
         if let (Some(from), Some(to)) = (center(from), center(to)) {
-            let below_names = vec2(0.0, 0.5 * most);
+            let below_names = vec2(0.0, 0.7 * most);
             arrow(
                 &painter,
-                bend(from + below_names, to + below_names, 0.5 * most),
+                bend(from + below_names, to + below_names, 0.2 * most),
                 Stroke::new(2.2, Colors::of(ui).accent),
             );
         }

@@ -261,7 +261,14 @@ impl<'a> Outage<'a> {
                     return Reason::StartUp(row.at.saturating_since(began));
                 }
                 TraceKind::AgentDown { agent, .. } if Some(agent) == self.replica => {
-                    return Reason::Other("the first start fails");
+                    let has_passed =
+                        self.episode.recovered.is_some_and(|recovered| recovered <= row.at)
+                            || self.episode.end.is_some_and(|end| began < end && end <= row.at);
+                    return Reason::Other(if has_passed {
+                        "the fault passes, and the start is called off"
+                    } else {
+                        "the first start fails"
+                    });
                 }
                 _ => {}
             }
@@ -365,7 +372,12 @@ mod tests {
                     Value::Integer(count) => (format!("stack.{key}"), (3 * count).to_string()),
                     other => panic!("{other:?}"),
                 });
-                let after = phases_of(&inputs.with_values(&Vec::from_iter(tripled)).unwrap());
+                let slower = hms_inputs::stack_with_values(
+                    "stack",
+                    inputs.stack().clone(),
+                    &Vec::from_iter(tripled),
+                );
+                let after = phases_of(&inputs.with_stack(slower.unwrap()));
                 if after[position].seconds < 1.5 * phase.seconds {
                     wrong.push(format!(
                         "{stack}, {replicas}: {phase:?} became {:?}",
