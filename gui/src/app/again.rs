@@ -11,7 +11,7 @@ use crate::view::run::RunView;
 impl App {
     /// Puts a run into the list of recent ones.
     pub(super) fn remember(&mut self, run: &Arc<RunView>) {
-        if let Some(recent) = Recent::of(run) {
+        if let Some(recent) = Recent::of(run).filter(|_| !self.derived.contains(&run.id.0)) {
             remember(&mut self.view.recent, recent);
         }
     }

@@ -179,18 +179,14 @@ impl App {
             Command::Keep => self.keep(),
             Command::ExportPicture(kind, format) => self.export_picture(kind, format),
             Command::ExportChart(chart, format) => {
-                let bytes = plots::draw_chart(&chart, format, plots::Tone::Light);
-                self.ask_place(
-                    &format!("{}.{}", file_name(&chart.title), format.name()),
-                    Writing::Bytes(bytes),
-                );
+                let name = format!("{}.{}", file_name(&chart.title), format.name());
+                let draw = move || plots::draw_chart(&chart, format, plots::Tone::Light);
+                self.ask_place(&name, Writing::Picture(Box::new(draw)));
             }
             Command::ExportBars(bars, format) => {
-                let bytes = plots::draw_bars(&bars, format, plots::Tone::Light);
-                self.ask_place(
-                    &format!("{}.{}", file_name(&bars.title), format.name()),
-                    Writing::Bytes(bytes),
-                );
+                let name = format!("{}.{}", file_name(&bars.title), format.name());
+                let draw = move || plots::draw_bars(&bars, format, plots::Tone::Light);
+                self.ask_place(&name, Writing::Picture(Box::new(draw)));
             }
             Command::ExportFile(name, file, format) => self.ask_place(
                 &format!("{}.{}", file_name(name), format.name()),

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use hms_inputs::InputError;
+
 use super::App;
 use super::files::Writing;
 use super::trials::MISTAKES;
@@ -71,6 +73,7 @@ impl App {
                     1,
                     Some(name_of(&sweep, configuration)),
                 );
+                self.derived.insert(request.first.0);
                 if self.start_runs(vec![request], None).is_some() {
                     self.view.shown = None;
                     self.show_tab(Tab::Services);
@@ -92,11 +95,7 @@ impl App {
         if state.job.is_some() {
             return self.view.say(true, RUNNING);
         }
-        if let Work::Campaign(file) = &work {
-            state.campaign = Some(file.clone());
-            state.shown = None;
-            state.plot();
-        }
+
         state.progress = [0, 0];
         state.waiting = None;
         state.job =
@@ -120,6 +119,23 @@ impl App {
         let state = &mut self.view.experiments;
         match news {
             News::Long(work, seconds) => state.waiting = Some((work, seconds)),
+            News::Began(file) => {
+                state.campaign = Some(file);
+                state.shown = None;
+                state.plot();
+            }
+            News::Invalid(InputError::Wrong { problems, .. })
+                if state.opened.is_none() && !problems.is_empty() =>
+            {
+                self.view.say(
+                    true,
+                    format!(
+                        "Check Vary and Compare: {}.",
+                        crate::view::draft::describe(&problems[0])
+                    ),
+                );
+            }
+            News::Invalid(error) => self.view.say(true, error.to_string()),
             News::Progress(progress) => state.progress = progress,
             News::Read(_) if state.job.is_some_and(|running| running != job) => {
                 self.view.say(true, RUNNING)

@@ -22,7 +22,9 @@ impl App {
         }
         let lost = self.view.runs.iter().filter(|run| {
             let again = crate::view::recent::Recent::of(run);
-            run.folder.is_none() && again.is_none_or(|again| !self.view.recent.contains(&again))
+            run.folder.is_none()
+                && !self.derived.contains(&run.id.0)
+                && again.is_none_or(|again| !self.view.recent.contains(&again))
         });
         losses.extend(lost.map(|run| {
             format!(

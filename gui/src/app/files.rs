@@ -23,6 +23,8 @@ use crate::worker::{
 pub(super) enum Writing {
     Draft(Draft),
     Bytes(Vec<u8>),
+    /// A picture, which a worker draws.
+    Picture(Box<dyn FnOnce() -> Vec<u8> + Send + Sync>),
     Table {
         folder: PathBuf,
         table: Table,
@@ -41,7 +43,9 @@ impl App {
     /// Opens a results folder, a scenario, or a stack; the content shows which it is.
     pub(super) fn open(&mut self, path: &Path) {
         if path.is_dir() || path.file_name().is_some_and(|name| name == MANIFEST) {
-            let (id, path) = (self.new_run(1), path.to_owned());
+            self.view.say(false, format!("Opening {}…", path.display()));
+            let id = self.new_run(1);
+            let path = path.to_owned();
             self.workers.start(move |desk| open(desk, id, &path));
             return;
         }
@@ -245,11 +249,11 @@ impl App {
     }
 
     pub(super) fn export_picture(&mut self, kind: plots::Kind, format: plots::Format) {
-        let Some(run) = self.view.run() else { return };
-        let bytes = plots::draw(kind, format, plots::Tone::Light, &run.chronicle.picture);
+        let Some(run) = self.view.run().cloned() else { return };
         let name =
             format!("{}-{}.{}", run.chronicle.inputs.scenario().name, kind.name(), format.name());
-        self.ask_place(&name, Writing::Bytes(bytes));
+        let draw = move || plots::draw(kind, format, plots::Tone::Light, &run.chronicle.picture);
+        self.ask_place(&name, Writing::Picture(Box::new(draw)));
     }
 
     pub(super) fn ask_place(&mut self, name: &str, writing: Writing) {
@@ -299,6 +303,9 @@ impl App {
                     );
                 }
             }
+            Writing::Picture(draw) => {
+                _ = self.workers.start(move |desk| write_file(desk, &path, &draw()))
+            }
             Writing::Bytes(bytes) => {
                 self.workers.start(move |desk| write_file(desk, &path, &bytes));
             }
@@ -333,32 +340,22 @@ impl App {
 }
 
 /// Whether a text is meant as this draft, with or without mistakes. Files of other programs have
-/// tables such as `[service]` or `[health]` too, but hardly the other marks.
+/// tables such as `[run]` or `[health]` too, so one mark is not enough.
 fn is_model_file(text: &str, draft: Draft) -> bool {
-    let has_line = |beginning: &&str| {
-        text.lines()
-            .any(|line| line.trim_start_matches([' ', '\t', '\u{feff}']).starts_with(beginning))
+    let lines = Vec::from_iter(text.lines().map(|line| line.replace([' ', '\t', '\u{feff}'], "")));
+    let has = |beginnings: &[&str]| {
+        lines.iter().any(|line| beginnings.iter().any(|beginning| line.starts_with(beginning)))
     };
-    match draft {
-        Draft::Scenario => {
-            let marks = [
-                "version",
-                "[run]",
-                "run =",
-                "[cluster",
-                "cluster =",
-                "[[service]]",
-                "service = [",
-                "[[load]]",
-                "[[fault]]",
-            ];
-            marks.into_iter().filter(has_line).count() >= 2
-        }
-        Draft::Stack => {
-            ["version = 1", "extends", "[[override]]", "script.", "[script"].iter().any(has_line)
-                || hms_trial::parse_stack(text).is_ok()
-        }
+    if draft == Draft::Scenario {
+        return has(&["[[service]]", "service=[", "[cluster", "[[cluster", "cluster=", "cluster."])
+            && has(&["[run]", "run=", "run.", "[[load]]"]);
     }
+    let Ok(document) = text.parse::<toml_edit::DocumentMut>() else { return has(&["version=1"]) };
+    let mut known = crate::view::form::Form::default().components();
+    known.extend(["version", "extends", "system", "override", "script"]);
+    let is_marked = has(&["version=1", "extends=", "[[override]]", "script.", "[script"]);
+    let foreign = document.iter().filter(|(key, _)| !known.contains(key)).count();
+    hms_trial::parse_stack(text).is_ok() || (is_marked && 2 * foreign < document.len())
 }
 
 /// A title as a valid file name.

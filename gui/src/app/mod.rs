@@ -17,7 +17,7 @@ mod steps;
 mod travel;
 mod trials;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::PathBuf;
 
@@ -142,6 +142,8 @@ pub struct App {
     next_run: u64,
     /// Names of runs that are added to a comparison: none but the last comes to the front.
     replicates: Range<u64>,
+    /// Runs that a click in a search or sweep gives again. They are neither recent work nor a loss.
+    derived: BTreeSet<u64>,
     /// The text of a stack that was taken from a search. As long as it is not edited, another may
     /// take its place.
     adopted: Option<String>,
@@ -227,6 +229,7 @@ impl App {
             travels: BTreeMap::new(),
             next_run: 1,
             replicates: 0..0,
+            derived: BTreeSet::new(),
             adopted: None,
             running: None,
             restoring: None,

@@ -37,6 +37,12 @@ impl App {
                 if view.exported.is_none() {
                     self.export(None);
                 }
+                // Without the result of a search, the patch of confirmed remedies takes its place.
+                let view = &mut self.view;
+                if view.optimization.is_none() {
+                    view.exported =
+                        view.risks.fixed.as_ref().and_then(|fixed| fixed.exported.clone());
+                }
             }
         }
     }
@@ -237,7 +243,9 @@ impl App {
         let after = (before.with_stack(winner), "optimized".to_owned());
         let position = origin.map(|origin| origin.position);
         let purpose = |shown, behind| Purpose::Fault { shown, behind, position };
+        let first = self.next_run;
         if self.run_pair(after, (before, search.baseline().to_owned()), purpose) {
+            self.derived.extend(first..self.next_run);
             self.view.shown.take_if(|_| self.running.is_some());
             self.show_tab(Tab::OneFault);
         }

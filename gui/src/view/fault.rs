@@ -41,7 +41,8 @@ pub fn name(episode: &Episode) -> String {
     if episode.name.contains(' ') {
         return episode.name.clone();
     }
-    let name = if episode.name.is_empty() { &episode.kind } else { &episode.name };
+    let is_default = episode.name.is_empty() || episode.name.starts_with(&episode.kind);
+    let name = if is_default { &episode.kind } else { &episode.name };
     // A replica is written as `web/0@n1`.
     format!(
         "{} at {}",
@@ -177,6 +178,7 @@ impl Lane {
                     PhaseKind::Detect => "Requests fail or wait. The fault is not confirmed yet.",
                     PhaseKind::Decide => "The fault is known. No remedy has taken effect yet.",
                     PhaseKind::Start => "The replica starts. Requests still fail or wait.",
+                    PhaseKind::Aftermath => "The fault is over, but requests still fail or wait.",
                     PhaseKind::Wait => "Requests fail or wait. Nothing is restarted.",
                 };
             }
@@ -184,7 +186,7 @@ impl Lane {
         if self.episode.is_censored {
             "The run has ended."
         } else {
-            "This fault no longer fails requests."
+            "This fault fails no requests now."
         }
     }
 }
@@ -207,6 +209,10 @@ fn lines_of(reason: &Reason) -> Vec<String> {
             }
             lines
         }
+        Reason::Held(settings) => vec![
+            Vec::from_iter(settings.iter().map(line)).join(", "),
+            "and a wait for the recovery guard".to_owned(),
+        ],
         Reason::StartUp(time) => vec![format!("start-up time: {}", time_text(time.as_secs_f64()))],
         Reason::Other(clause) => vec![(*clause).to_owned()],
     }

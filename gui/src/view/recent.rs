@@ -137,7 +137,12 @@ impl Source {
 pub fn remember(list: &mut Vec<Recent>, recent: Recent) {
     list.retain(|known| known.source != recent.source);
     list.insert(0, recent);
-    list.truncate(RECENT_MAX);
+    if list.len() > RECENT_MAX {
+        // A single run is sooner made again than a search is found.
+        let oldest_run =
+            list.iter().rposition(|known| matches!(known.source, Source::Inputs { .. }));
+        list.remove(oldest_run.filter(|position| *position > 0).unwrap_or(RECENT_MAX));
+    }
 }
 
 #[cfg(test)]

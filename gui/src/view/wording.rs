@@ -2,7 +2,7 @@
 //! controls instead.
 
 /// What the libraries write, and what the app shows.
-const CONTROLS: [(&str, &str); 20] = [
+const CONTROLS: [(&str, &str); 28] = [
     ("Use --genes all to include that", "Tick more under “May change” to include that"),
     ("use --from istio", "choose the settings “istio” in Model"),
     ("use --from full", "choose the settings “full” in Model"),
@@ -26,6 +26,17 @@ const CONTROLS: [(&str, &str); 20] = [
     ("choose one, as with --namespace ", "import only the files of one, such as "),
     (", or choose another folder with --out", ""),
     (", which --json lists", ""),
+    ("choose another folder with --out", "move that folder away"),
+    ("choose another --out", "move that folder away"),
+    ("--resume continues", "“Continue optimization” continues"),
+    ("--fresh starts again", "“Search again” starts again"),
+    ("--no-stress or", "the stress test or"),
+    ("--seed, --trials, other flags", "seed, trials, other choices"),
+    (
+        "repeat the search's `hms evolve` command with --fresh",
+        "open its model, and optimize it again",
+    ),
+    ("again with --fresh and another --out", "again after moving that folder away"),
 ];
 
 /// A text of the libraries, with the app's controls in place of flags.

@@ -7,6 +7,7 @@ use hms_results::plots::{Chart, ChartCurve, CurveRole, HeatMap};
 use super::scatter::{Axis, Scatter};
 use crate::theme;
 use crate::theme::{Colors, Size, bold, regular};
+use crate::widgets::legend;
 
 /// A name stands this far above or below its point.
 const NAME_OFFSETS: [f32; 8] = [-13.0, 13.0, -28.0, 28.0, -43.0, 43.0, -58.0, 58.0];
@@ -57,7 +58,7 @@ pub fn draw(ui: &Ui, chart: &Chart, up_text: &dyn Fn(f64) -> String) -> Scatter 
             .filter(|stretch| stretch.height() < 8.0),
     );
     for (position, curve) in chart.curves.iter().enumerate().rev() {
-        if curve.role != CurveRole::Data || (has_several && !chart.ticks.contains(&curve.name)) {
+        if curve.role != CurveRole::Data || (has_several && !chart.curves[0].marked) {
             taken.extend(draw_name(
                 ui,
                 &scatter,
@@ -75,6 +76,19 @@ fn short_tick(tick: &str) -> &str {
     match tick.split_once(' ') {
         Some((count, thing)) if count.parse::<u32>().is_ok() && thing.len() > 4 => count,
         _ => tick,
+    }
+}
+
+/// The names of measured curves, which can lie too close for names beside them.
+pub fn legend_ui(ui: &mut Ui, chart: &Chart) {
+    if chart.curves.len() > 1 && chart.curves[0].marked {
+        ui.horizontal_wrapped(|ui| {
+            for (position, curve) in chart.curves.iter().enumerate() {
+                let color =
+                    if position == 0 { Colors::of(ui).accent } else { theme::curve(position) };
+                legend::entry(ui, &curve.name, legend::patch(color));
+            }
+        });
     }
 }
 

@@ -24,6 +24,7 @@ pub fn look(kind: PhaseKind, colors: &Colors) -> (&'static str, Color32, Color32
         PhaseKind::Detect => ("detect", theme::BELIEF, Color32::BLACK),
         PhaseKind::Decide => ("decide", Colors::PRIMARY, Color32::WHITE),
         PhaseKind::Start => ("start", colors.quiet, colors.text),
+        PhaseKind::Aftermath => ("aftermath", theme::FAULT, Color32::WHITE),
         PhaseKind::Wait => ("wait", theme::STILL, Color32::BLACK),
     }
 }
@@ -126,12 +127,17 @@ fn draw_reasons(ui: &Ui, fault: &OneFault, lane: &Lane, row: Rect, x_of: &dyn Fn
     let colors = Colors::of(ui);
     let painter = ui.painter();
     let has = |lane: &Lane, line: &String| {
-        lane.phases.iter().flat_map(|(_, lines)| lines).any(|known| known.contains(line))
+        lane.phases
+            .iter()
+            .flat_map(|(_, lines)| lines)
+            .any(|known| known == line || known.split(", ").any(|part| part == line))
     };
-    let lay_out = |line: &String| match fault.lanes.iter().all(|lane| has(lane, line)) {
-        true => painter.layout_no_wrap(line.clone(), regular(Size::Small), colors.weak),
-        false => painter.layout_no_wrap(line.clone(), bold(Size::Small), colors.text),
-    };
+    let is_equally_long = fault.lanes.iter().all(|other| other.seconds() == lane.seconds());
+    let lay_out =
+        |line: &String| match is_equally_long || fault.lanes.iter().all(|lane| has(lane, line)) {
+            true => painter.layout_no_wrap(line.clone(), regular(Size::Small), colors.weak),
+            false => painter.layout_no_wrap(line.clone(), bold(Size::Small), colors.text),
+        };
     let texts = Vec::from_iter(
         lane.phases.iter().map(|(_, lines)| Vec::from_iter(lines.iter().map(lay_out))),
     );

@@ -1,14 +1,14 @@
 //! Runs and reads sweeps and comparisons of algorithms, as `hms sweep` and `hms evolve` do.
 
 use std::error::Error;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use hms_inputs::Inputs;
 use hms_inputs::input_files::FileKind;
 use hms_inputs::text_files::read_text;
+use hms_inputs::{InputError, Inputs};
 use hms_lab::evolve::{self, scenario};
 use hms_lab::{default_folders, sweep};
 use hms_search::SearchPlan;
@@ -28,6 +28,10 @@ const REFRESH: Duration = Duration::from_millis(500);
 pub enum News {
     /// It has not begun, since it would take so many seconds.
     Long(Work, f64),
+    /// Its campaign has a mistake.
+    Invalid(InputError),
+    /// The campaign in this file begins.
+    Began(PathBuf),
     /// So many of its runs or searches have ended, of so many.
     Progress([usize; 2]),
     /// Its folder was read.
@@ -64,7 +68,10 @@ pub fn experiment(desk: &Desk, work: &Work, parent: &Path, has_agreed: bool) {
     if let Err(error) = job.run()
         && !desk.control.stops()
     {
-        desk.say(true, error.to_string());
+        match error.downcast::<InputError>() {
+            Ok(mistake) => tell(desk, News::Invalid(*mistake)),
+            Err(error) => desk.say(true, error.to_string()),
+        }
     }
 }
 
@@ -86,19 +93,22 @@ impl Job<'_> {
         }
     }
 
-    /// Whether so many runs like these need the user's consent, which is then asked for.
-    fn must_ask(&self, runs: usize, samples: &[&Inputs]) -> bool {
-        if self.has_agreed {
-            return false;
+    /// Whether so many runs like these can begin, or need the user's consent first. Reports either.
+    fn may_begin(&self, runs: usize, samples: &[&Inputs]) -> bool {
+        if !self.has_agreed {
+            let each = samples.iter().map(|inputs| Size::Whole.seconds_of_run(inputs)).sum::<f64>()
+                / samples.len() as f64;
+            let seconds = each
+                * runs.div_ceil(std::thread::available_parallelism().map_or(1, usize::from)) as f64;
+            if seconds >= LONG_SECONDS {
+                tell(self.desk, News::Long(self.work.clone(), seconds));
+                return false;
+            }
         }
-        let each = samples.iter().map(|inputs| Size::Whole.seconds_of_run(inputs)).sum::<f64>()
-            / samples.len() as f64;
-        let seconds = each
-            * runs.div_ceil(std::thread::available_parallelism().map_or(1, usize::from)) as f64;
-        if seconds >= LONG_SECONDS {
-            tell(self.desk, News::Long(self.work.clone(), seconds));
+        if let Work::Campaign(file) = self.work {
+            tell(self.desk, News::Began(file.clone()));
         }
-        seconds >= LONG_SECONDS
+        true
     }
 
     fn sweep(
@@ -112,7 +122,7 @@ impl Job<'_> {
         all.sort_by_cached_key(|inputs| hms_inputs::cost::estimate(inputs).events as u64);
         let missing =
             campaign.run_count() - stopped.map_or(0, |sweep| sweep.ends.iter().flatten().count());
-        if self.must_ask(missing, &[all[0], all[all.len() / 2], all[all.len() - 1]]) {
+        if !self.may_begin(missing, &[all[0], all[all.len() / 2], all[all.len() - 1]]) {
             return Ok(());
         }
         let known = stopped.map(|sweep| sweep.folder.clone());
@@ -177,7 +187,7 @@ impl Job<'_> {
         hms_lab::cost::check(plan.scenarios(), usize::MAX, 0)?;
         let searches = compared.searches() as usize;
         // Judging the leaders takes about as many trials as finding them.
-        if self.must_ask(2 * searches * compared.trials as usize, &[plan.inputs()]) {
+        if !self.may_begin(2 * searches * compared.trials as usize, &[plan.inputs()]) {
             return Ok(());
         }
         let folder = scenario::default_folder(&plan, self.parent);

@@ -210,7 +210,8 @@ fn a_file_of_another_kind_leaves_the_model_alone() {
         "",
         "[package]\nversion = '1.0'\n",
         "[health]\npath = '/up'\n",
-        "[run]\ntimeout = 5\n",
+        "version = '2'\n[run]\ntimeout = 5\n",
+        "extends = 'base.toml'\n[lint]\n",
         "no TOML",
     ] {
         let file = folder.path().join("foreign.toml");

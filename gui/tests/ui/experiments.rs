@@ -2,17 +2,17 @@
 
 use std::fs;
 use std::path::Path;
-use tempfile::TempDir;
 
 use egui::accesskit::Role;
 use egui_kittest::kittest::Queryable;
 use hms_gui::app::Options;
-use hms_gui::command::Command;
+use hms_gui::command::{Command, Draft};
 use hms_gui::view::experiment::{CampaignFiles, Compared, Design, Varied};
 use hms_inputs::{Inputs, Paths};
 use hms_lab::campaign_charts::sweep_charts;
 use hms_machine::Seed;
 use hms_study::campaign;
+use tempfile::TempDir;
 
 use crate::bench::{Bench, SCENARIO, bench_with, click, folder, new_user, press, settle, until};
 use crate::dropped::drop_on;
@@ -110,6 +110,15 @@ fn a_long_sweep_asks_first_plots_while_it_runs_and_keeps_its_runs_when_it_is_sto
     let kept = campaign::Snapshot::read(&sweep).unwrap().ends.iter().flatten().count();
     assert!(kept > 0);
     bench.get_by_label_contains(&format!("Stopped after {kept} of 10000 runs"));
+
+    bench.get_by_label("Continue");
+    bench.state_mut().want(Command::Edit(Draft::Stack, "retry.attempts = 1".to_owned()));
+    let varied = Varied { path: "scenario.run.duration".to_owned(), values: "1, 2".to_owned() };
+    bench.state_mut().view.experiments.design.as_mut().unwrap().varied = Some(varied);
+    settle(&mut bench);
+    click(&mut bench, "Run");
+    bench.get_by_label_contains("Check Vary and Compare: ");
+    bench.get_by_label_contains("These results are from before your last change");
 }
 
 #[test]
@@ -160,7 +169,7 @@ fn sweeps_of_earlier_releases_open() {
 fn algorithms_are_compared_by_their_convergence() {
     let (_folder, mut bench) = form(|design| {
         design.repetitions = 2;
-        design.trials = 80;
+        design.trials = 120;
     });
     press(&mut bench, Role::ComboBox, "What to compare");
     press(&mut bench, Role::Button, "Search algorithms");

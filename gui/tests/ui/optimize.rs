@@ -143,6 +143,7 @@ fn a_search_continues_after_a_restart_and_its_bars_open_one_of_its_faults() {
     let episodes = [view.overlaid(), view.run()]
         .map(|run| &run.unwrap().chronicle.episodes[view.incident.unwrap()]);
     assert_eq!(episodes[0].kind, "hang");
+    assert_eq!(view.recent[0].title, "self-healing optimization");
     let shown = episodes.map(|episode| episode.restore_seconds.unwrap());
     let (before, after) = faults.number("time_to_restore").unwrap().split_at(faults.rows / 2);
     assert!(

@@ -69,13 +69,17 @@ fn menu_ui<T>(
         menu.close_behavior(egui::PopupCloseBehavior::CloseOnClickOutside).show_ui(ui, |ui| {
             let field = ui.add(TextEdit::singleline(filter).hint_text("Find"));
             field.widget_info(|| WidgetInfo::labeled(Role::TextInput, true, "Find"));
-            if ui.memory(|memory| memory.focused().is_none()) {
+            if !field.lost_focus() && ui.memory(|memory| memory.focused().is_none()) {
                 field.request_focus();
             }
             let wanted = filter.to_lowercase();
+            let takes_first = !wanted.is_empty()
+                && field.lost_focus()
+                && ui.input(|input| input.key_pressed(egui::Key::Enter));
             for (title, key, value) in entries(filter) {
                 if format!("{title} {key}").to_lowercase().contains(&wanted)
-                    && ui.selectable_label(title == chosen, &title).clicked()
+                    && (ui.selectable_label(title == chosen, &title).clicked()
+                        || (takes_first && picked.is_none()))
                 {
                     picked = Some(value);
                     ui.close();
@@ -290,7 +294,7 @@ fn foot_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         .as_ref()
         .filter(|_| state.opened.is_none())
         .and_then(|design| design.runs().ok());
-    let cost = runs.map(|runs| match view.plan.trial_time {
+    let cost = runs.map(|runs| match view.plan.trial_time.filter(|_| state.waiting.is_none()) {
         trial_time @ Some(_) => format!(
             "{runs} runs. {}",
             Plan { trials: runs as u64, trial_time, ..Plan::default() }.cost()

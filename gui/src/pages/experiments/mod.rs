@@ -47,7 +47,18 @@ impl ExperimentsPage {
                 &[&format!("The means leave out {} that failed.", counted(failed, "run"))],
             );
         }
-        let (side, main) = split_left(area, FORM_WIDTH);
+        let (side, mut main) = split_left(area, FORM_WIDTH);
+        if state.shown.is_some()
+            && state.opened.is_none()
+            && state.campaign.is_none()
+            && state.waiting.is_none()
+        {
+            main = warn(
+                ui,
+                main,
+                &["These results are from before your last change of the form or the model."],
+            );
+        }
         form::ui(&mut card(ui, side, "form"), &mut self.filter, view, commands);
         self.table.take_if(|_| state.sweep().is_none());
         if state.waiting.is_some() {
@@ -122,6 +133,7 @@ impl ExperimentsPage {
                 None => note(ui, long_unit),
             }
         });
+        estimates::legend_ui(ui, chart);
         let area = ui.available_rect_before_wrap();
         ui.painter().text(
             area.center_bottom() + vec2(0.0, 3.0),
@@ -192,7 +204,7 @@ impl ExperimentsPage {
             ("mean", "With its 95 % interval."),
             (
                 "difference from the first",
-                "On the same seeds, with its 95 % interval; bold if that excludes 0.",
+                "The first of its scenario, on the same seeds, with its 95 % interval; bold if that excludes 0.",
             ),
         ];
         let table = table(ui, "means")

@@ -22,7 +22,9 @@ pub(super) fn ui(ui: &mut Ui, area: Rect, view: &View, commands: &mut Vec<Comman
     let (main, side) = split_left(area, area.width() - side_width(area) - GAP);
     match (&view.exported, with_stack(view)) {
         (None, Some(search)) => stack_ui(&mut card(ui, main, "stack"), search, commands),
-        (Some(exported), _) => patch_ui(&mut card(ui, main, "patch"), exported, commands),
+        (Some(exported), _) => {
+            patch_ui(&mut card(ui, main, "patch"), exported, view.optimization.is_some(), commands)
+        }
         (None, None) => {
             let mut middle = notice(ui, main);
             middle.label("A patch holds the changes that an optimization has confirmed.");
@@ -108,18 +110,20 @@ fn stack_ui(ui: &mut Ui, search: &Optimization, commands: &mut Vec<Command>) {
     ScrollArea::both().auto_shrink(false).show(ui, |ui| ui.monospace(&stacks[0].text));
 }
 
-fn patch_ui(ui: &mut Ui, exported: &Exported, commands: &mut Vec<Command>) {
+/// Only the changes of a search can be written again for other systems or files.
+fn patch_ui(ui: &mut Ui, exported: &Exported, is_of_search: bool, commands: &mut Vec<Command>) {
     let request = &exported.request;
     ui.horizontal(|ui| {
-        target_ui(ui, Some(request.system), commands);
-        if ui
-            .button("Choose files to patch…")
-            .on_hover_text("Or drop them here. They are never changed.")
-            .clicked()
+        ui.add_enabled_ui(is_of_search, |ui| target_ui(ui, Some(request.system), commands));
+        if is_of_search
+            && ui
+                .button("Choose files to patch…")
+                .on_hover_text("Or drop them here. They are never changed.")
+                .clicked()
         {
             commands.push(Command::Pick(Kind::Patch));
         }
-        if !request.files.is_empty() && ui.button("Fragment only").clicked() {
+        if is_of_search && !request.files.is_empty() && ui.button("Fragment only").clicked() {
             commands.push(Command::PatchFiles(Vec::new()));
         }
         ui.with_layout(Layout::right_to_left(Align::Center), |ui| {

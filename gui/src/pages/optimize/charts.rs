@@ -59,6 +59,22 @@ pub(super) fn convergence_ui(
         ui.painter().vline(top.x, scatter.plot.y_range(), Stroke::new(1.0, colors.line));
         ui.painter().text(top, Align2::LEFT_TOP, &turn.what, regular(Size::Small), colors.weak);
     }
+    if optimization.result.is_some()
+        && let Some([.., [trials, leader], [_, winner], _]) =
+            chart.curves.first().map(|best| &best.points[..])
+        && leader != winner
+    {
+        let foot = pos2(scatter.position([*trials, 0.0]).x, scatter.plot.bottom());
+        ui.painter().vline(foot.x, scatter.plot.y_range(), Stroke::new(1.0, colors.line));
+        let text = "last step: the winner after its checks";
+        ui.painter().text(
+            foot - vec2(4.0, 2.0),
+            Align2::RIGHT_BOTTOM,
+            text,
+            regular(Size::Small),
+            colors.weak,
+        );
+    }
     let response = scatter.response.on_hover_text(&chart.subtitle);
     save_by_menu(ui, &response, "Convergence chart", commands, || chart.clone());
 }

@@ -1,10 +1,10 @@
 //! The tab One fault: its phases under two stacks, and both clusters at the instant of one cursor.
 
-use crate::view::optimization::Optimization;
 use std::sync::Arc;
 
 use egui::accesskit::Role;
 use egui::{Align, Align2, Label, Layout, Rect, RichText, ScrollArea, Sense, Ui, WidgetInfo, vec2};
+use hms_inspect::session::PhaseKind;
 use hms_machine::Instant;
 use hms_search::time_text;
 
@@ -14,6 +14,7 @@ use crate::pages::headline;
 use crate::panels::StateCache;
 use crate::theme::{Colors, GAP, Size, bold, regular};
 use crate::view::fault::{self, Lane, OneFault};
+use crate::view::optimization::Optimization;
 use crate::view::run::RunView;
 use crate::view::{RunId, View};
 use crate::widgets::card::{card, columns, fitted, note, small, split_left, split_top, title};
@@ -108,7 +109,7 @@ impl FaultView {
             });
             cluster_ui(ui, lane, self.cursor, &mut self.states[position], view);
         }
-        list_ui(&mut card(ui, list, "faults"), run, self.position, view, commands);
+        list_ui(&mut card(ui, list, "faults"), run, fault, self.position, view, commands);
     }
 
     /// Without a selected incident, the longest outage is shown.
@@ -145,7 +146,14 @@ fn cluster_ui(ui: &mut Ui, lane: &Lane, cursor: f64, state: &mut StateCache, vie
     );
 }
 
-fn list_ui(ui: &mut Ui, run: &RunView, selected: usize, view: &View, commands: &mut Vec<Command>) {
+fn list_ui(
+    ui: &mut Ui,
+    run: &RunView,
+    shown: &OneFault,
+    selected: usize,
+    view: &View,
+    commands: &mut Vec<Command>,
+) {
     let colors = Colors::of(ui);
     let is_of_run = |search: &&Optimization| {
         search
@@ -159,6 +167,15 @@ fn list_ui(ui: &mut Ui, run: &RunView, selected: usize, view: &View, commands: &
     {
         title(ui, "What was changed", "");
         result.findings.changes.iter().for_each(|change| _ = ui.label(small(&change.text)));
+        ui.separator();
+    }
+    let has_aftermath =
+        |lane: &&Lane| lane.phases.iter().any(|(phase, _)| phase.kind == PhaseKind::Aftermath);
+    if let Some(why) =
+        shown.lanes.iter().filter(has_aftermath).find_map(|lane| lane.run.chronicle.why.as_ref())
+    {
+        title(ui, "Why it goes on", "");
+        ui.label(small(why));
         ui.separator();
     }
     title(ui, "Faults of this run", "");

@@ -56,12 +56,7 @@ impl SimulatePage {
         if view.tab == Tab::OneFault {
             return self.fault.ui(ui, area, run, view, commands);
         }
-        let mut area = headline(ui, area, view.sentence().unwrap_or_default());
-        if let Some(why) = &run.chronicle.why {
-            let line = region(ui, area.translate(vec2(0.0, -GAP / 2.0)), "why")
-                .label(format!("Why: {why}"));
-            area = split_top(area, line.rect.height() - GAP / 2.0).1;
-        }
+        let area = headline(ui, area, view.sentence().unwrap_or_default());
         if view.tab == Tab::Figures {
             let mut card = card(ui, area, "figures");
             card.horizontal(|ui| tabs_ui(ui, view, commands));
@@ -147,6 +142,7 @@ impl SimulatePage {
         }
         let Some(model) = view.drafts.model.as_ref().filter(|_| view.shows_run_of_draft()) else {
             title(ui, "Another scenario", "");
+            run.chronicle.why.iter().for_each(|why| _ = ui.label(format!("Why: {why}")));
             ui.weak("This run is not of the model. Use it as the model to edit or optimize it.");
             return;
         };
@@ -232,6 +228,7 @@ fn more_runs_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
 }
 
 fn run_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) {
+    run.chronicle.why.iter().for_each(|why| _ = ui.label(format!("Why: {why}")));
     match episode_sentence(&run.chronicle.inputs) {
         Some(episode) => ui.label(episode),
         None => ui.label(small(
@@ -244,7 +241,11 @@ fn run_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) 
             .on_hover_text("Another seed draws other requests, faults and assumed values.");
         ui.with_layout(Layout::right_to_left(Align::Center), |ui| {
             let mut seed = view.drafts.seed;
-            if ui.add(DragValue::new(&mut seed)).labelled_by(label.id).changed() {
+            // The field rounds a seed as large as those of searches and sweeps.
+            let of_run = run.chronicle.inputs.seed().0;
+            if u32::try_from(of_run).is_err() {
+                ui.label(of_run.to_string());
+            } else if ui.add(DragValue::new(&mut seed)).labelled_by(label.id).changed() {
                 commands.push(Command::Seed(seed));
             }
         });

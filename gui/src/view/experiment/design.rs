@@ -9,6 +9,9 @@ use crate::view::form::Form;
 /// More values make no readable chart.
 const VALUES_MAX: usize = 200;
 
+/// Two generations of 16 candidates, which a comparison of algorithms asks for.
+const TRIALS_MIN: u32 = 120;
+
 /// The detectors that can be compared: name, `health.mode` and `health.detector`.
 pub const DETECTORS: [(&str, &str, &str); 4] = [
     ("phi accrual", "heartbeat", "phi_normal"),
@@ -100,6 +103,9 @@ impl Design {
                 return Err("Vary and Compare name the same value. Choose another.".to_owned());
             }
             Compared::Values(second) => second.list()?.len(),
+            Compared::Algorithms(_) if self.trials < TRIALS_MIN => {
+                return Err(format!("A search needs at least {TRIALS_MIN} trials."));
+            }
             Compared::Algorithms(names) if names.len() < 2 => {
                 return Err("Tick at least two algorithms.".to_owned());
             }

@@ -22,11 +22,11 @@ pub struct Experiments {
     pub design: Option<Design>,
     /// What it can vary.
     pub choices: Vec<Varied>,
-    /// The run id of the model that offers these.
-    model: String,
+    /// The texts of the model that offers these.
+    model: [String; 2],
     /// The campaign or folder that takes the place of the form.
     pub opened: Option<PathBuf>,
-    /// The file of the campaign that was opened or run last.
+    /// The file of the campaign that was opened or started last; none after a change of form or model.
     pub campaign: Option<PathBuf>,
     /// What is plotted.
     pub measured: Vec<Objective>,
@@ -97,8 +97,12 @@ impl Experiments {
 
     /// Lets the form offer what a model has.
     pub fn suit(&mut self, model: &Inputs) {
-        if self.model != model.run_id() {
-            model.run_id().clone_into(&mut self.model);
+        if self.model != [model.scenario_text(), model.stack_text()] {
+            self.model = [model.scenario_text(), model.stack_text()].map(str::to_owned);
+            if self.opened.is_none() {
+                self.campaign = None;
+                self.waiting = None;
+            }
             self.choices = Varied::choices(model);
         }
         self.design.get_or_insert_with(|| Design::first(model, &self.choices));
@@ -218,7 +222,15 @@ fn sentence(sweep: &Snapshot, objective: &Objective) -> Option<String> {
             objective.text(least)
         ));
     }
-    let doubt = if above_least < below_most { "" } else { " Their intervals overlap." };
+    let mut doubt = if above_least < below_most { "" } else { " Their intervals overlap." };
+    let censored =
+        Objective::named("restore_censored").filter(|_| objective.column().starts_with("restore_"));
+    if censored.is_some_and(|censored| {
+        censored != *objective
+            && all.iter().any(|(place, _)| cells(sweep, &censored, *place, ["mean"])[0] > 0.0)
+    }) {
+        doubt = " Some runs ended before that, so their times are too short.";
+    }
     let [lowest, highest] = [lowest, highest].map(|place| name_of(sweep, place));
     Some(format!(
         "{title}: from {} ({lowest}) to {} ({highest}).{doubt}",

@@ -31,8 +31,10 @@ pub enum PhaseKind {
     Decide,
     /// A replica starts, and its callers return.
     Start,
-    /// Nothing is restarted or avoided, for the whole outage.
+    /// Nothing is restarted or avoided while the fault lasts.
     Wait,
+    /// The fault has passed, and the outage goes on.
+    Aftermath,
 }
 
 /// What decided the length of a phase.
@@ -42,6 +44,8 @@ pub enum Reason {
     Settings(Vec<(&'static str, Value)>),
     /// The fault passed by itself, before these settings led to a restart or a move.
     Passed(Vec<(&'static str, Value)>),
+    /// The recovery guard held the action back for a while, and these settings added the rest.
+    Held(Vec<(&'static str, Value)>),
     /// The replica took this long to become ready.
     StartUp(Duration),
     /// Something that no single setting decides, as a clause.
@@ -59,8 +63,20 @@ pub fn phases(chronicle: &Chronicle, episode: &Episode) -> Vec<Phase> {
             phase(PhaseKind::Decide, deciding, outage.decision()),
             phase(PhaseKind::Start, starting, outage.start()),
         ]
-    } else if let Some(reason) = outage.without_remedy() {
-        vec![phase(PhaseKind::Wait, detecting + deciding, reason)]
+    } else if let Some(lasted) = outage.passed_after() {
+        let whole = detecting + deciding;
+        let waited = if whole > lasted + RETRIED_FOR { lasted } else { whole };
+        let aftermath = Reason::Other("its effects go on, such as full queues and retries");
+        vec![
+            phase(PhaseKind::Wait, waited, outage.patience()),
+            phase(PhaseKind::Aftermath, whole - waited, aftermath),
+        ]
+    } else if episode.is_censored {
+        vec![phase(
+            PhaseKind::Wait,
+            detecting + deciding,
+            Reason::Other("nothing has helped when the run ends"),
+        )]
     } else {
         let is_noticed = deciding > 0.0;
         let detection =
@@ -78,8 +94,11 @@ pub fn phases(chronicle: &Chronicle, episode: &Episode) -> Vec<Phase> {
 const ROUNDING: Duration = Duration::from_micros(1);
 
 /// An outage ends when the last request that suffers was sent. With its retries, the next one is served
-/// although the fault still lasts about this long.
-const RETRIED_FOR: Duration = Duration::from_secs(1);
+/// although the fault still lasts about so many seconds.
+const RETRIED_FOR: f64 = 1.0;
+
+/// The order to move a replica takes less than so many seconds to arrive.
+const ORDER_SECONDS: f64 = 0.1;
 
 struct Outage<'a> {
     chronicle: &'a Chronicle,
@@ -228,16 +247,19 @@ impl<'a> Outage<'a> {
     /// What lay between the alarm and the start.
     fn decision(&self) -> Reason {
         let has_new_leader = records(self.before).any(|record| record == Record::LeadershipTaken);
+        let deciding = self.episode.restore_parts[1];
+        let is_on_time = matches!(self.value("placement.patience"), Some(Value::Duration(wait)) if deciding < wait.as_secs_f64() + ORDER_SECONDS);
         let is_held = records(self.before).any(
             |record| matches!(record, Record::RecoveryHeld(agent) if Some(agent) == self.replica),
         );
         let has_booted = self.before.iter().any(
             |row| matches!(row.kind, TraceKind::NodeUp(node) if self.episode.nodes.contains(&node)),
         );
-        match self.recovery {
-            _ if has_booted => Reason::Other("nothing is moved before the host is back"),
-            _ if is_held => Reason::Other("the guard holds the recovery back"),
-            Some((_, Cause::NodeDown | Cause::ZoneDown)) if has_new_leader => {
+        let reason = match self.recovery {
+            None | Some((Rung::Restart, _)) if has_booted => {
+                Reason::Other("nothing is moved before the host is back")
+            }
+            Some((_, Cause::NodeDown | Cause::ZoneDown)) if has_new_leader && !is_on_time => {
                 self.settings(&["supervisor.leader_stable", "placement.patience"])
             }
             Some((_, Cause::NodeDown | Cause::ZoneDown)) => self.settings(&["placement.patience"]),
@@ -250,6 +272,10 @@ impl<'a> Outage<'a> {
                 self.settings(&["deployment.eviction_seconds"])
             }
             None => Reason::Other("until the replica can start"),
+        };
+        match reason {
+            Reason::Settings(settings) if is_held => Reason::Held(settings),
+            reason => reason,
         }
     }
 
@@ -276,22 +302,26 @@ impl<'a> Outage<'a> {
         Reason::Other("the run ends during the start")
     }
 
-    /// Why the outage lasted, if neither a start nor the avoidance of a replica ended it.
-    fn without_remedy(&self) -> Option<Reason> {
+    /// The seconds after which the fault passed by itself, if users suffered until about then.
+    fn passed_after(&self) -> Option<f64> {
         let episode = self.episode;
-        if episode.is_censored {
-            return Some(Reason::Other("nothing has helped when the run ends"));
-        }
-        let restored = episode.start + Duration::from_secs_f64(episode.restore_parts.iter().sum());
-        let has_passed = episode.recovered? <= restored + RETRIED_FOR
-            && episode.rungs.as_deref().is_none_or(|rungs| rungs == Rung::Retry.name());
-        let is_stall = self.stops_host() || episode.kind == "hang";
+        // A hang ends in the schedule when it begins.
+        let end = episode.end.filter(|end| *end > episode.start).or(episode.recovered)?;
+        let lasted = end.saturating_since(episode.start).as_secs_f64();
+        let is_untreated = episode.rungs.as_deref().is_none_or(|rungs| rungs == Rung::Retry.name());
+        (is_untreated && lasted <= episode.restore_parts.iter().sum::<f64>() + RETRIED_FOR)
+            .then_some(lasted)
+    }
+
+    /// What would have led to a move or a restart if the fault had lasted.
+    fn patience(&self) -> Reason {
+        let is_suspected = self.episode.restore_parts[1] > 0.0;
         let keys = match self.stops_host() {
-            true if self.is_on("placement.enabled") => &["placement.patience"],
-            false if is_stall => self.liveness_probe(),
+            true if is_suspected && self.is_on("placement.enabled") => &["placement.patience"],
+            false if self.episode.kind == "hang" => self.liveness_probe(),
             _ => &[],
         };
-        has_passed.then(|| Reason::Passed(self.values(keys)))
+        Reason::Passed(self.values(keys))
     }
 
     fn avoidance(&self) -> Reason {
@@ -362,7 +392,7 @@ mod tests {
             let inputs = inputs(stack, replicas, fault);
             let before = phases_of(&inputs);
             for (position, phase) in before[..2].iter().enumerate() {
-                let Reason::Settings(settings) = &phase.reason else {
+                let (Reason::Settings(settings) | Reason::Held(settings)) = &phase.reason else {
                     panic!("{stack} {fault}: {before:?}")
                 };
                 let tripled = settings.iter().map(|(key, value)| match value {
@@ -387,6 +417,21 @@ mod tests {
             }
         }
         assert!(wrong.is_empty(), "{wrong:#?}");
+    }
+
+    #[test]
+    fn a_retry_storm_outlasts_its_fault() {
+        let scenario = include_str!("../../../../experiments/scenarios/retry-storm.toml");
+        let inputs = Inputs::from_edited(
+            scenario,
+            "extends = 'istio-retries'",
+            Path::new(""),
+            Seed(1),
+            Default::default(),
+        );
+        let [fault, storm] = &phases_of(&inputs.unwrap())[..] else { panic!("it has two phases") };
+        assert_eq!([fault.kind, storm.kind], [PhaseKind::Wait, PhaseKind::Aftermath]);
+        assert!(storm.seconds > fault.seconds);
     }
 
     #[test]
