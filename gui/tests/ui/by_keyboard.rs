@@ -104,3 +104,34 @@ fn the_panel_in_front_is_reached_by_tab_from_its_digit() {
     }
     panic!("no number of tabs leads to the button of the scorecard");
 }
+
+#[test]
+fn tab_and_enter_lead_through_every_page() {
+    let mut bench = ran(Panel::Timeline);
+    let path = [
+        "1 Model",
+        "Self-healing stack",
+        "All parameters",
+        "2 Simulate",
+        "One fault",
+        "Play",
+        "3 Optimize",
+        "False alarms",
+        "Experiments",
+        "SWIM",
+        "What to compare",
+        "Stacks and scripts",
+        "4 Export",
+        "Go to Optimize",
+    ];
+    for label in path {
+        let is_reached = (0..150).any(|_| {
+            press(&mut bench, Key::Tab);
+            bench.query_all_by_label(label).any(|control| control.is_focused())
+        });
+        assert!(is_reached, "{label}");
+        press(&mut bench, Key::Enter);
+        crate::bench::settle(&mut bench);
+    }
+    assert_eq!(bench.state().view.page, hms_gui::view::page::Page::Optimize);
+}

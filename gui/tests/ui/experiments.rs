@@ -50,7 +50,7 @@ fn assert_plots_as_the_command(bench: &Bench, folder: &Path) {
 }
 
 #[test]
-#[ignore = "needs Mesa's Vulkan renderer"]
+#[ignore = "long, and needs Mesa's Vulkan renderer"]
 fn three_clicks_plot_a_comparison_of_detectors() {
     let (_folder, mut bench) = new_user();
     settle(&mut bench);

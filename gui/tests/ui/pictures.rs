@@ -142,6 +142,7 @@ fn travel() {
         })
     });
     hide_times(&mut bench);
+    bench.set_size(egui::vec2(1_280.0, 960.0));
     picture(&mut bench, "travel");
 }
 
