@@ -17,6 +17,7 @@ const CONTROLS: [(&str, &str); 20] = [
     ("; --full-size does without them", ""),
     ("state --sampling", "set “Requests that were traced”"),
     ("--sampling states", "“Requests that were traced” states"),
+    ("state --backend", "import in a terminal with --backend"),
     ("state --clients", "set “Users of a closed load”"),
     ("state --patience", "click the clients and set their deadline"),
     ("export without --patch", "press “Fragment only”"),

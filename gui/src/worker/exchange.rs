@@ -30,6 +30,7 @@ pub fn import(desk: &Desk, request: ImportRequest, folder: &Path) {
         clients: request.clients,
         patience: None,
         has_faults: true,
+        backends: Vec::new(),
         namespaces: Vec::new(),
     };
     match import::import(&request.paths, &options, &|| desk.control.stops()) {

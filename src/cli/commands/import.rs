@@ -50,6 +50,9 @@ pub(crate) struct Arguments {
     /// Reads only the manifests and traces of this namespace. It can be repeated.
     #[arg(long, value_name = "NAME")]
     namespace: Vec<String>,
+    /// The traced service that a backend of a proxy is, where neither name nor ports show it
+    #[arg(long, value_name = "BACKEND=SERVICE")]
+    backend: Vec<String>,
     #[arg(long, value_name = "SHARE", default_value_t = 1.0, help = model_check::SAMPLING_HELP)]
     sampling: f64,
     /// States a closed load: this many users, each of whom waits for a response before the next
@@ -82,6 +85,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         clients: arguments.clients,
         patience: arguments.patience,
         has_faults: !arguments.no_faults,
+        backends: arguments.backend.clone(),
         namespaces: arguments.namespace.clone(),
     };
     interrupt::listen()?;

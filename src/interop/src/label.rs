@@ -6,6 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::route;
+
 /// Longer names are cut to this many characters.
 const LENGTH_MAX: usize = 60;
 
@@ -44,6 +46,13 @@ const HTTP_METHODS: [&str; 7] = ["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD"
 /// The operation that a span's name stands for: `shop.Cart/Get` is `Get`, `GET /users/42?key=1` is
 /// `GET /users/{id}`, and a statement of SQL is its first word.
 pub(crate) fn operation_name(span: &str) -> String {
+    if let Some((method, route)) = span.split_once(' ')
+        && is_http_method(method)
+        && is_pattern(route)
+        && let Some(path) = route_without_ids(route)
+    {
+        return shortened(&format!("{method} {path}"));
+    }
     let span = span.split(['?', '#', ';', '=', '\'', '"', '(']).next().unwrap_or(span);
     let mut words = span.split_whitespace();
     let first = words.next().unwrap_or("");
@@ -54,11 +63,36 @@ pub(crate) fn operation_name(span: &str) -> String {
         }
         (None, _) => without_ids(first),
     };
-    let name: String = name.trim_end_matches('.').chars().take(LENGTH_MAX).collect();
-    if name.is_empty() { "request".to_owned() } else { name }
+    match name.trim_end_matches('.') {
+        "" => "request".to_owned(),
+        name => shortened(name),
+    }
 }
 
-/// The path of a URL or a route, without its query and its ids.
+/// A path that is cut ends with `*`, so that it still takes its requests.
+fn shortened(name: &str) -> String {
+    let mut start: String = name.chars().take(LENGTH_MAX).collect();
+    if start.len() < name.len() && start.contains('/') {
+        start.push('*');
+    }
+    start
+}
+
+/// Whether this is a route with parameters or a regular expression, and neither a URL nor a key.
+fn is_pattern(text: &str) -> bool {
+    let path = text.split('?').next().unwrap_or(text);
+    let has_parameter = ["/{", "/<", "/[", "/:", "/(", "/*"].iter().any(|sign| path.contains(sign));
+    !text.contains(['=', ';']) && !path.contains("://") && (has_parameter || path.starts_with('^'))
+}
+
+/// The template of a route. Some libraries state a URL as the route, so it loses its ids too.
+pub(crate) fn route_without_ids(route: &str) -> Option<String> {
+    let is_plain = !is_pattern(route) && (route.starts_with('/') || route.contains("://"));
+    let path = if is_plain { path_without_ids(route)? } else { route.to_owned() };
+    path_without_ids(&route::template(&path))
+}
+
+/// The path of a URL, without its query and its ids.
 pub(crate) fn path_without_ids(url: &str) -> Option<String> {
     let url = url.split(['?', '#', ';']).next().unwrap_or(url);
     let path = without_host(url);

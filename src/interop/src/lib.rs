@@ -13,6 +13,7 @@ pub mod patch;
 #[cfg(test)]
 mod published;
 pub mod repository;
+mod route;
 pub mod scenario;
 pub mod settings;
 pub mod source;

@@ -46,12 +46,15 @@ pub struct Wire {
     pub protocol: Option<Protocol>,
     /// The HTTP method, in capitals.
     pub method: Option<String>,
-    /// The path, in which `{name}` stands for any segment; in gRPC `/package.Service/Method`.
+    /// The path, in which `{name}` stands for any segment and `*` for any text; in gRPC
+    /// `/package.Service/Method`.
     pub path: Option<String>,
     /// The status of the callee's errors; unknown: that of an uncaught exception.
     pub error_status: Option<ErrorStatus>,
     /// Whether the call comes from users who pass no proxy.
     pub is_direct: bool,
+    /// The proxy's name for the callee, if that is not like the callee's own.
+    pub backend: Option<String>,
 }
 
 /// Why a setting cannot act on a call.
@@ -165,17 +168,23 @@ impl Wire {
 
     /// Whether no request fits both, so that a route can match one and leave the other out.
     pub fn is_distinct_from(&self, other: &Wire) -> bool {
-        let is_free = |segment: &str| segment.contains(['{', '<', ':']);
-        let paths_differ = |(one, other): (&str, &str)| {
-            let differ = |(a, b)| a != b && !is_free(a) && !is_free(b);
-            let has_wildcard = one.contains('*') || other.contains('*');
-            !has_wildcard
-                && (one.split('/').count() != other.split('/').count()
-                    || one.split('/').zip(other.split('/')).any(differ))
-        };
         self.method.as_ref().zip(other.method.as_ref()).is_some_and(|(one, other)| one != other)
             || self.path.as_deref().zip(other.path.as_deref()).is_some_and(paths_differ)
     }
+}
+
+/// Whether no path fits both templates.
+fn paths_differ((first, second): (&str, &str)) -> bool {
+    let is_free = |segment: &str| segment.contains(['{', '<', '[', ':']);
+    for (ours, theirs) in first.split('/').zip(second.split('/')) {
+        if ours.contains('*') || theirs.contains('*') {
+            return false;
+        }
+        if ours != theirs && !is_free(ours) && !is_free(theirs) {
+            return true;
+        }
+    }
+    first.split('/').count() != second.split('/').count()
 }
 
 /// The methods of HTTP that a scenario can state.
@@ -216,6 +225,7 @@ mod tests {
             ("/cart/{id}", "POST /cart/checkout", false),
             ("/cart/{id}", "/cart/{id}/pay", true),
             ("/cart/*", "/cart/{id}/pay", false),
+            ("/cart/*", "/logout", true),
             ("status", "POST /charge", false),
         ] {
             assert_eq!(named(one).is_distinct_from(&named(other)), is_distinct, "{one}, {other}");

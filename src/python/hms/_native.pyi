@@ -33,6 +33,7 @@ def import_system(
     patience: float | None,
     has_faults: bool,
     namespaces: list[str],
+    backends: list[str],
 ) -> tuple[str, ModelCheck | None, str | None]: ...
 
 @final

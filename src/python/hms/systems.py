@@ -3,7 +3,7 @@
 import json
 import os
 import warnings
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import timedelta
 from pathlib import Path
@@ -71,6 +71,7 @@ def import_system(
     faults: bool = True,
     force: bool = False,
     namespace: str | Iterable[str] = (),
+    backends: Mapping[str, str] | None = None,
 ) -> Import:
     """Build a scenario from traces, manifests and proxy settings, as `hms import` does.
 
@@ -83,6 +84,7 @@ def import_system(
         faults: Whether the scenario gets episodes of faults.
         force: Replace the scenario and its baseline if they exist.
         namespace: Read only the manifests and traces of this namespace, or of these.
+        backends: The traced service of each backend of a proxy, where neither name nor ports show it.
 
     Raises:
         InputError: A file or value is wrong, there are several environments, or `out` exists. Nothing was written.
@@ -90,7 +92,8 @@ def import_system(
     clients = None if clients is None else whole("clients", clients, 1, 1_000_000)
     seconds = None if patience is None else max(patience.total_seconds(), 0.0)
     namespaces = [namespace] if isinstance(namespace, str) else list(namespace)
-    text, checked, problem = _native.import_system(list(files), out, force, sampling, clients, seconds, faults, namespaces)
+    pairs = [f"{backend}={service}" for backend, service in (backends or {}).items()]
+    text, checked, problem = _native.import_system(list(files), out, force, sampling, clients, seconds, faults, namespaces, pairs)
     if problem is not None:
         warnings.warn(f"the model could not be checked: {problem}", stacklevel=2)
     found = json.loads(text)

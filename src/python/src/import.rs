@@ -26,9 +26,11 @@ pub(crate) fn import_system(
     patience: Option<f64>,
     has_faults: bool,
     namespaces: Vec<String>,
+    backends: Vec<String>,
 ) -> PyResult<(String, Option<ModelCheck>, Option<String>)> {
     let patience = patience.map(|seconds| Duration::from_nanos_f64(seconds * 1e9));
-    let options = Options { out, force, sampling, clients, patience, has_faults, namespaces };
+    let options =
+        Options { out, force, sampling, clients, patience, has_faults, namespaces, backends };
     let outcome =
         interruptible(py, |go_on| import(&files, &options, &|| !go_on()))?.map_err(raise)?;
     let json = outcome.to_json().to_string();

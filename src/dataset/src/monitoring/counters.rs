@@ -60,7 +60,7 @@ pub(super) fn reject_counter(series: &Series, samples: &[Sample]) -> Result<(), 
     const EXPECTED: &str = "requests per second";
     let name = &series.name;
     if let Some(counter) = named_counter(series) {
-        let fix = format!("export its rate: `sum(rate({counter}[1m]))`");
+        let fix = format!("export its rate: `sum(rate({counter}[5m]))`");
         return Err(export_error(EXPECTED, format!("the counter {counter}"), fix));
     }
     let named_unit = names::rate_unit(name);
@@ -99,7 +99,7 @@ pub(super) fn reject_counter(series: &Series, samples: &[Sample]) -> Result<(), 
     if !has_unit && !is_derived && grows_like_counter(samples, is_query) {
         let (first, last) = (samples[0].value, samples[samples.len() - 1].value);
         let found = format!("{} grows like a counter, from {first} to {last}", series.describe());
-        let fix = "export its rate, as in `sum(rate(requests_total[1m]))`; if it is a rate, add \
+        let fix = "export its rate, as in `sum(rate(requests_total[5m]))`; if it is a rate, add \
             `(req/s)` or `_per_second` to its name (in JSON, to `__name__`)";
         return Err(export_error(EXPECTED, found, fix));
     }

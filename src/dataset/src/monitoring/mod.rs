@@ -169,7 +169,8 @@ fn no_values() -> DatasetError {
     export_error(
         "values",
         "no series with a value",
-        "look at the query and its range of time, and export again",
+        "look at the query and its range of time, and export again; `rate` needs a range of \
+         several scrapes, such as `[5m]`",
     )
 }
 

@@ -296,6 +296,6 @@ mod tests {
         );
         let counter =
             r#"[{"metric":{"__name__":"http_requests_total"},"values":[[1,"2"],[2,"4"]]}]"#;
-        assert!(rates(counter, None).unwrap_err().contains("`sum(rate(http_requests_total[1m]))`"));
+        assert!(rates(counter, None).unwrap_err().contains("`sum(rate(http_requests_total[5m]))`"));
     }
 }

@@ -52,16 +52,20 @@ impl Reading {
         self.samples().is_ok_and(|samples| counters::grows_like_counter(&samples, true))
     }
 
-    /// Requests per second at each time in ms since 1970, in order.
+    /// Requests per second at each time in ms since 1970, in order. The `title` of its panel gives
+    /// the unit if the series has none.
     ///
     /// # Errors
     /// [`DatasetError`] for a value that cannot be read, and if the name or the unit is that of a
     /// counter or of another quantity.
-    pub fn request_rates(&self) -> Result<Vec<(i64, f64)>, DatasetError> {
+    pub fn request_rates(&self, title: &str) -> Result<Vec<(i64, f64)>, DatasetError> {
         let samples = self.samples()?;
         // One sample shows the unit, and leaves it to the caller to judge a rise.
         counters::reject_counter(&self.series, &samples[..1])?;
-        let factor = rates::factor_of_plain_numbers(&self.series)?;
+        let mut factor = rates::factor_of_plain_numbers(&self.series)?;
+        if !self.has_rate_unit() && !query::is_query(self.name()) {
+            factor *= factor_of_title(title)?;
+        }
         let point = |sample: &Sample| {
             let is_plain = sample.measure == Measure::Unstated;
             (sample.at, if is_plain { factor * sample.value } else { sample.value })
@@ -97,5 +101,18 @@ impl Reading {
     fn samples(&self) -> Result<Vec<Sample>, DatasetError> {
         self.series.check()?;
         timeline::sort_samples(&self.series, self.clock)
+    }
+}
+
+/// What turns a value in the unit of a title into one per second.
+fn factor_of_title(title: &str) -> Result<f64, DatasetError> {
+    let unit = names::rate_unit(title).filter(|unit| matches!(unit.measure, Measure::Rate { .. }));
+    match (unit, names::unclear_period(title)) {
+        (Some(unit), _) => Ok(unit.factor),
+        (None, None) => Ok(1.0),
+        (None, Some(part)) => {
+            let fix = format!("`{part}` may be a period: write `per second` or `per minute`");
+            Err(export_error("a file name with a clear unit", title, fix))
+        }
     }
 }

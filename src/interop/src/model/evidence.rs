@@ -6,7 +6,8 @@ use hms_machine::protocol::{ErrorStatus, Protocol, method_and_path};
 
 use super::Role;
 use super::requests::{Origin, Request, Requests};
-use crate::label::{SPANS_OF_A_ROUTE_MIN, grpc_path, has_package};
+use crate::label::{SPANS_OF_A_ROUTE_MIN, grpc_path, has_package, without_data};
+use crate::route::{self, ANY_PATH};
 use crate::traces::{
     Effect, Exchange, Kind, Outcome, Spans, Status, Symbol, System, http_method, is_reading_name,
 };
@@ -17,6 +18,7 @@ use crate::traces::{
 pub(crate) enum Access {
     ReadingName,
     ReadingStatement,
+    SettingStatement,
     SafeMethod(&'static str),
     #[default]
     NoEvidence,
@@ -36,6 +38,7 @@ impl Access {
         match self {
             Access::ReadingName => "the verb in its name",
             Access::ReadingStatement => "its statement only reads",
+            Access::SettingStatement => "it sets a value, which is safe to repeat",
             Access::SafeMethod(method) | Access::UnsafeMethod(method) => method,
             Access::NoEvidence => "nothing shows that it only reads",
             Access::WritesInside => "a span inside it writes",
@@ -50,9 +53,12 @@ impl Access {
 pub(super) struct Evidence {
     protocol: Option<Protocol>,
     method: Option<&'static str>,
-    path: Option<String>,
-    /// Whether the path is that of a URL, which may hold the data of its request.
-    is_url: bool,
+    /// The template of its route, or its method of gRPC.
+    route: Option<String>,
+    /// The path of its URL, which may hold the data of its request.
+    url: Option<String>,
+    /// The share of such requests that are traced, if its spans state that.
+    pub(super) sampling: Option<f64>,
     status: Option<Status>,
     /// Whether only the caller has a span.
     is_leaf: bool,
@@ -103,23 +109,29 @@ fn merged(sides: [&Exchange; 3]) -> Exchange {
     };
     Exchange {
         peer: name(|side| side.peer),
-        address: sides[0].address,
         system: sides.iter().find_map(|side| side.system),
         version: sides.iter().find_map(|side| side.version),
         method: sides.iter().find_map(|side| side.method),
-        route: name(|side| side.route),
+        // The innermost router knows most of the route.
+        route: if sides[1].route == Symbol::default() {
+            name(|side| side.route)
+        } else {
+            sides[1].route
+        },
         path: name(|side| side.path),
         rpc_service: name(|side| side.rpc_service),
         rpc_method: name(|side| side.rpc_method),
         statement: sides.iter().filter_map(|side| side.statement).max(),
         status: sides.iter().find_map(|side| side.status),
+        sampling: sides.iter().find_map(|side| side.sampling),
+        ..*sides[0]
     }
 }
 
 impl Evidence {
     /// Whether it has a route of HTTP or a method of gRPC.
     pub(super) fn has_route(&self) -> bool {
-        !self.is_url
+        self.route.is_some()
     }
 
     fn new(exchange: &Exchange, name: &str, operation: &str, spans: &Spans) -> Evidence {
@@ -147,14 +159,12 @@ impl Evidence {
             rpc_path.as_deref().or(stated(exchange.rpc_method)).or(is_rpc.then_some(name));
         let by_name =
             |name| if is_reading_name(name) { Access::ReadingName } else { Access::NoEvidence };
-        // Drivers name their spans `find users` or `users.find`.
-        let command = || {
-            Effect::of_statement(name).max(name.rsplit('.').next().and_then(Effect::of_statement))
-        };
-        let statement = exchange.statement.or_else(|| if is_store { command() } else { None });
+        let statement =
+            exchange.statement.or_else(|| Effect::of_driver_name(name).filter(|_| is_store));
         let access = match (statement, procedure, method) {
             (Some(Effect::Writes), _, _) => Access::WritingStatement,
             (Some(Effect::Reads), _, _) => Access::ReadingStatement,
+            (Some(Effect::Sets), _, _) => Access::SettingStatement,
             (None, _, Some(safe @ ("GET" | "HEAD" | "OPTIONS" | "TRACE"))) => {
                 Access::SafeMethod(safe)
             }
@@ -165,13 +175,13 @@ impl Evidence {
             (None, None, None) if is_store || named_path.is_some() => Access::NoEvidence,
             (None, None, None) => by_name(name),
         };
-        let route = named_path.or(stated(exchange.route)).map(str::to_owned);
-        let route = rpc_path.or(route);
+        let route = stated(exchange.route).map(str::to_owned).or(named_path.map(route::template));
         Evidence {
             protocol,
             method: method.or((protocol == Some(Protocol::Grpc)).then_some("POST")),
-            is_url: route.is_none(),
-            path: route.or(stated(exchange.path).map(str::to_owned)),
+            url: stated(exchange.path).filter(|_| rpc_path.is_none()).map(str::to_owned),
+            route: rpc_path.or(route),
+            sampling: exchange.sampling.map(|sampling| sampling.share()),
             status: exchange.status,
             is_leaf: false,
             access,
@@ -230,12 +240,35 @@ pub(super) fn common_path<'a>(mut paths: impl Iterator<Item = &'a str>) -> Optio
 }
 
 /// The method and the path that these requests share.
+///
+/// The path takes the URL of every request. An export relies on that: its routes then match the
+/// reads that were measured, and none of the writes whose paths are distinct from theirs.
 pub(super) fn route(requests: &[&Evidence]) -> (Option<&'static str>, Option<String>) {
-    let with_path = || requests.iter().filter(|request| request.path.is_some());
-    let is_route =
-        with_path().any(|request| !request.is_url) || with_path().count() >= SPANS_OF_A_ROUTE_MIN;
-    let path = common_path(requests.iter().filter_map(|request| request.path.as_deref()));
-    (common(requests.iter().filter_map(|request| request.method)), path.filter(|_| is_route))
+    let method = common(requests.iter().filter_map(|request| request.method));
+    let urls = Vec::from_iter(requests.iter().filter_map(|request| request.url.as_deref()));
+    let routes = Vec::from_iter(requests.iter().filter_map(|request| request.route.as_deref()));
+    if routes.is_empty() {
+        let are_many = urls.len() >= SPANS_OF_A_ROUTE_MIN;
+        return (method, common_path(urls.into_iter()).filter(|_| are_many));
+    }
+    let path = common_path(routes.into_iter()).and_then(|template| fitted(template, &urls));
+    (method, Some(path.unwrap_or_else(|| ANY_PATH.to_owned())))
+}
+
+/// A template that takes all URLs. A router may not know the prefix under which it is mounted, and
+/// may ignore a last slash.
+fn fitted(template: String, urls: &[&str]) -> Option<String> {
+    let takes_all = |template: &String| urls.iter().all(|url| route::takes(template, url));
+    if takes_all(&template) {
+        return Some(template);
+    }
+    let prefixes: Option<Vec<&str>> =
+        urls.iter().map(|url| route::mount_point(&template, url)).collect();
+    let prefix = prefixes.and_then(|prefixes| common_path(prefixes.into_iter()));
+    let mounted = prefix.map(|prefix| without_data(&[(&prefix, 0)]).concat() + &template);
+    let stem = template.trim_end_matches('/');
+    let endings = ["", "/", "*"].map(|ending| format!("{stem}{ending}"));
+    mounted.into_iter().chain(endings).filter(|path| path.starts_with('/')).find(takes_all)
 }
 
 /// The protocol of most requests. A server that also consumes messages has that of its port.

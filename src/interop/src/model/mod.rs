@@ -12,9 +12,12 @@
 //!   caller. Clock skew changes no duration.
 //! - The load is constant, and measured times do not depend on it, except under a CPU limit.
 
+mod backends;
 mod bursts;
 mod concurrency;
+mod consumers;
 mod evidence;
+mod gateways;
 mod identity;
 mod kinds;
 mod operations;
@@ -31,7 +34,7 @@ mod throttling;
 mod times;
 mod visits;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::Duration;
 use hms_machine::protocol::{ErrorStatus, Protocol, Wire, operation_of};
@@ -46,7 +49,7 @@ pub use self::times::Figures;
 pub(crate) use self::times::{BIN_WEIGHTS, Bins, quantile};
 use self::visits::{Visit, Visits};
 use crate::error::BadInput;
-use crate::note::Note;
+use crate::note::{Note, NoteKind};
 use crate::settings::KnownOperation;
 use crate::source::Place;
 use crate::traces::{Spans, Symbol};
@@ -68,6 +71,8 @@ pub struct Model {
     pub figures: Figures,
     /// The time that the traces cover, without gaps; `None` if they are too few to tell a rate.
     pub window: Option<Duration>,
+    /// The share of all requests that were traced, if the spans state one below 1.
+    pub(crate) sampling: Option<f64>,
     pub(crate) periods: periods::Periods,
     /// What was measured, assumed and ignored.
     pub notes: Vec<Note>,
@@ -95,6 +100,10 @@ pub struct Service {
     pub replicas: Option<u32>,
     /// Its requests, as their callers saw them.
     pub figures: Figures,
+    /// The ports at which its spans say that it serves.
+    pub(crate) ports: BTreeSet<u16>,
+    /// Its name in the files of a proxy, if that is not like its own.
+    pub(crate) backend: Option<String>,
     pub(crate) protocol: Option<Protocol>,
     /// The status of most of its errors.
     pub(crate) error_status: Option<ErrorStatus>,
@@ -201,6 +210,7 @@ impl Model {
                     path: paths.and_then(|paths| evidence::common_path(paths.into_iter())),
                     error_status: service.error_status,
                     is_direct: false,
+                    backend: service.backend.clone(),
                 };
                 let name = operation_of(&kinds[0].name).to_owned();
                 known.push(KnownOperation { service: service.name.clone(), name, wire });
@@ -248,12 +258,14 @@ impl Model {
 pub fn measure(mut spans: Spans) -> Result<Model, BadInput> {
     let place = Place { file: spans.files.first().cloned().unwrap_or_default(), line: None };
     let bad = |cause: String, fix: &str| BadInput { place: place.clone(), cause, fix: fix.into() };
+    consumers::join_producers(&mut spans);
     let places = identity::name_services(&mut spans).map_err(|several| {
         bad(
             several.to_string(),
             "export the traces of one, or choose it with `hms import --namespace NAME`",
         )
     })?;
+    let gateways = gateways::remove(&mut spans);
     let requests = Requests::new(std::mem::take(&mut spans.list));
     let mut visits = Visits::new(&requests, &mut spans);
     let mut notes = report::inputs(&spans, &requests, &visits);
@@ -289,14 +301,29 @@ pub fn measure(mut spans: Spans) -> Result<Model, BadInput> {
         loads: loads(entries, &targets),
         figures: Figures::new(entries.iter().map(|visit| (visit.duration, visit.has_failed))),
         window: window(entries),
+        sampling: stated_sampling(&visits, &mut notes),
         periods,
         notes: Vec::new(),
     };
     notes.extend(report::findings(&model));
     notes.extend(report::replaced_pods(&model, &visits));
     notes.extend(places);
+    notes.extend(gateways);
     model.notes = notes;
     Ok(model)
+}
+
+/// A request that was traced with the chance p stands for 1/p requests.
+fn stated_sampling(visits: &Visits, notes: &mut Vec<Note>) -> Option<f64> {
+    let entries = visits.list[..visits.entries].iter();
+    let shares =
+        entries.map(|visit| visits.evidence[visit.evidence as usize].sampling.unwrap_or(1.0));
+    let share = evidence::common(shares.clone()).unwrap_or_else(|| {
+        let text = "the traced mix of requests is the true one, although their sampling differs";
+        notes.push(Note { kind: NoteKind::Assumed, text: text.to_owned(), place: None });
+        visits.entries as f64 / shares.map(f64::recip).sum::<f64>()
+    });
+    (share < 1.0).then_some(share)
 }
 
 fn loads(entries: &[Visit], targets: &[Target]) -> Vec<Load> {

@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::format;
-use hms_machine::protocol::operation_of;
+use hms_machine::protocol::{method_and_path, operation_of};
 
 use super::requests::Requests;
 use super::visits::Visits;
 use super::{Model, Role, Service};
 use crate::note::{Note, NoteKind};
+use crate::route;
 use crate::source::Place;
 use crate::traces::{Spans, Symbol};
 
@@ -32,11 +33,16 @@ pub(super) fn inputs(spans: &Spans, requests: &Requests, visits: &Visits) -> Vec
         format!("spans: {}; traces: {}", requests.spans.len(), requests.traces),
     )];
     notes.extend(columns(spans));
-    let stream = |((service, operation), count): (&(Symbol, Symbol), &usize)| {
+    let operation = |((service, operation), count): (&(Symbol, Symbol), &usize)| {
         format!("{} {} ({count})", spans.name(*service), spans.name(*operation))
     };
-    let heading = "long requests, taken as streams, with their calls";
-    notes.extend(Note::listing(Ignored, heading, counts.streams.iter().map(stream)));
+    for (heading, left_out) in [
+        ("long requests, taken as streams, with their calls", &counts.streams),
+        ("health checks and scrapes of metrics", &counts.health_checks),
+        ("polls and messages that no traced request causes, with their calls", &counts.background),
+    ] {
+        notes.extend(Note::listing(Ignored, heading, left_out.iter().map(operation)));
+    }
     let call = |(caller, callee): &(Symbol, Symbol)| {
         format!("{} → {}", spans.name(*caller), spans.name(*callee))
     };
@@ -52,7 +58,6 @@ pub(super) fn inputs(spans: &Spans, requests: &Requests, visits: &Visits) -> Vec
         ),
         (Assumed, counts.orphans_as_load, "requests whose caller's span is missing, taken as load"),
         (Assumed, counts.skewed, "calls outside their caller's span, taken as clock skew"),
-        (Ignored, counts.health_checks, "health checks and scrapes of metrics"),
         (Ignored, counts.orphans_left_out, "stray requests whose caller's span is missing"),
         (
             Ignored,
@@ -155,6 +160,7 @@ pub(super) fn findings(model: &Model) -> Vec<Note> {
     list("services whose rarest operations are joined as `other`", |service| {
         service.operations.iter().any(|operation| operation_of(&operation.name) == "other")
     });
+    notes.extend(corrected_routes(model));
     if figures.requests < REQUESTS_FOR_QUANTILES {
         let text = format!(
             "these few requests are typical; reliable times and shares need at least \
@@ -163,4 +169,20 @@ pub(super) fn findings(model: &Model) -> Vec<Note> {
         notes.push(note(NoteKind::Assumed, text));
     }
     notes
+}
+
+/// The operations whose `path` is not the route in their name.
+fn corrected_routes(model: &Model) -> Option<Note> {
+    let mut corrected = BTreeSet::new();
+    for service in &model.services {
+        for kind in &service.operations {
+            if let Some((named, path)) = method_and_path(&kind.name).1.zip(kind.path.as_ref())
+                && route::template(named) != *path
+            {
+                corrected.insert(format!("{} {} ({path})", service.name, operation_of(&kind.name)));
+            }
+        }
+    }
+    let heading = "routes that do not match their traced URLs, each with a `path` that does";
+    Note::listing(NoteKind::Measured, heading, corrected)
 }

@@ -107,6 +107,8 @@ pub(super) fn fit(
     Service {
         name: names.name(name).to_owned(),
         role,
+        ports: visits().map(|visit| visit.port).filter(|port| *port > 0).collect(),
+        backend: None,
         protocol: evidence::protocol(shown()),
         error_status: evidence::error_status(shown(), role),
         replicas: identity::replicas(&sorted.visits[..sorted.requests], &concurrency),

@@ -1,7 +1,7 @@
 //! Turns requests into what a scenario can express: visits to services that form no cycle.
 //!
-//! Health checks, streams and stray orphans are left out, calls without a server span get a callee,
-//! and a call that closes a cycle becomes a part of its caller.
+//! Health checks, streams, background work and stray orphans are left out, calls without a server
+//! span get a callee, and a call that closes a cycle becomes a part of its caller.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,7 +12,7 @@ use super::order::callers_first;
 use super::requests::{Origin, Request, Requests};
 use super::{Role, identity, operations, streams};
 use crate::settings::names::Names;
-use crate::traces::{Instance, Outcome, Spans, Symbol};
+use crate::traces::{Instance, Kind, Outcome, Span, Spans, Symbol, System};
 
 /// Orphans are load if they are at least this share of their service's requests. Fewer are taken
 /// for the remains of traces that the export has cut.
@@ -66,7 +66,9 @@ pub(super) struct Visits {
 /// What was left out or repaired.
 #[derive(Debug, Default)]
 pub(super) struct Counts {
-    pub(super) health_checks: usize,
+    pub(super) health_checks: BTreeMap<Target, usize>,
+    /// Polls, and messages whose producer is not traced.
+    pub(super) background: BTreeMap<Target, usize>,
     pub(super) orphans_as_load: usize,
     pub(super) orphans_left_out: usize,
     pub(super) unnamed_callees: usize,
@@ -85,12 +87,11 @@ impl Visits {
         let mut visits = Visits::default();
         let targets = find_targets(requests, names, &mut visits.counts);
         let streams = streams::find(requests, &targets, names);
-        let mut entries = find_entries(requests, &mut visits.counts);
+        let mut entries = find_entries(requests, &targets, &mut visits.counts);
+        remove_background(&mut entries, requests, &targets, names, &mut visits.counts);
         entries.retain(|entry| !streams[*entry as usize]);
         for (target, is_stream) in targets.iter().zip(&streams) {
-            if let (Some(target), true) = (target, is_stream) {
-                *visits.counts.streams.entry(*target).or_default() += 1;
-            }
+            count(&mut visits.counts.streams, target.filter(|_| *is_stream));
         }
         let order = order_services(requests, &targets, &entries);
         let rank = order.iter().enumerate().map(|(rank, service)| (*service, rank)).collect();
@@ -195,7 +196,7 @@ fn find_targets(
 }
 
 /// The requests that are load, by position.
-fn find_entries(requests: &Requests, counts: &mut Counts) -> Vec<u32> {
+fn find_entries(requests: &Requests, targets: &[Option<Target>], counts: &mut Counts) -> Vec<u32> {
     // All requests of each service, and the orphans among them.
     let mut totals: BTreeMap<Symbol, (f64, f64)> = BTreeMap::new();
     for request in requests.list.iter().filter(|request| request.origin != Origin::Leaf) {
@@ -208,7 +209,9 @@ fn find_entries(requests: &Requests, counts: &mut Counts) -> Vec<u32> {
         let span = requests.span(request);
         match request.origin {
             Origin::Call | Origin::Leaf => {}
-            _ if span.is_health_check() => counts.health_checks += 1,
+            _ if span.is_health_check() => {
+                count(&mut counts.health_checks, targets[position as usize])
+            }
             Origin::Root => entries.push(position),
             Origin::Orphan => {
                 let (all, orphans) = totals[&span.service];
@@ -222,6 +225,46 @@ fn find_entries(requests: &Requests, counts: &mut Counts) -> Vec<u32> {
         }
     }
     entries
+}
+
+/// Leaves out the work for which no user waits. In a system without users, messages are the load.
+fn remove_background(
+    entries: &mut Vec<u32>,
+    requests: &Requests,
+    targets: &[Option<Target>],
+    names: &Spans,
+    counts: &mut Counts,
+) {
+    let is_poll = |request: &Request| {
+        let span = requests.span(request);
+        let is_store =
+            matches!(names.exchange(span).system, Some(System::Store | System::TcpStore));
+        span.kind == Kind::Client && is_store && request.calls.is_empty()
+    };
+    let is_message = |request: &Request| {
+        let mut below = requests.calls(request).iter().map(|call| requests.span(call));
+        let span = requests.span(request);
+        let is_its_consumer =
+            |inner: &Span| inner.kind == Kind::Consumer && inner.service == span.service;
+        span.kind == Kind::Consumer || (span.kind == Kind::Client && below.any(is_its_consumer))
+    };
+    for is_background in [&is_poll as &dyn Fn(&Request) -> bool, &is_message] {
+        let (background, others): (Vec<u32>, Vec<u32>) =
+            entries.iter().partition(|entry| is_background(&requests.list[**entry as usize]));
+        if others.is_empty() {
+            return;
+        }
+        *entries = others;
+        for entry in background {
+            count(&mut counts.background, targets[entry as usize]);
+        }
+    }
+}
+
+fn count(counts: &mut BTreeMap<Target, usize>, target: Option<Target>) {
+    if let Some(target) = target {
+        *counts.entry(target).or_default() += 1;
+    }
 }
 
 fn order_services(requests: &Requests, targets: &[Option<Target>], entries: &[u32]) -> Vec<Symbol> {

@@ -188,6 +188,8 @@ fn service(name: &str, methods: Option<&BTreeSet<&str>>) -> Service {
     Service {
         name: name.to_owned(),
         role: Role::Server,
+        ports: BTreeSet::new(),
+        backend: None,
         protocol: None,
         error_status: None,
         replicas: None,

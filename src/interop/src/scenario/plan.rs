@@ -248,8 +248,10 @@ fn load_rates(model: &Model, assumed: f64, options: &Options, notes: &mut Notes)
     if model.window.is_none() {
         notes.assumed(format!("a load of {} requests/s", number(assumed)));
     } else if options.usage.sampling.is_some() {
+        let is_stated = options.usage.sampling == model.sampling;
+        let source = if is_stated { "the spans state" } else { "request rates show" };
         let text = format!(
-            "request rates show that {} % of the requests were traced",
+            "{source} that {} % of the requests were traced",
             number(100.0 * options.sampling)
         );
         notes.push(Note { kind: NoteKind::Measured, text, place: None });

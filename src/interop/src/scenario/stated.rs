@@ -16,6 +16,7 @@ use crate::error::BadInput;
 use crate::model::{
     Access, Bins, Call, Concurrency, Figures, Load, Mode, Model, Operation, Role, Service, Target,
 };
+use crate::route;
 use crate::settings::names::Names;
 use crate::settings::{self, Object, Scope};
 use crate::source::{Place, Source};
@@ -122,6 +123,8 @@ fn outline(scenario: &Scenario) -> Model {
             (true, true) => Role::Untraced,
             (true, false) => Role::Client,
         },
+        ports: BTreeSet::new(),
+        backend: own.backend.clone(),
         protocol: own.server.protocol,
         error_status: own.server.error_status,
         replicas: None,
@@ -158,7 +161,7 @@ fn operation(own: &stated::Operation) -> Operation {
         requests: 0,
         slowest: Vec::new(),
         method: METHODS.into_iter().find(|method| own.method.as_deref() == Some(method)),
-        path: own.path.clone(),
+        path: own.path.as_deref().map(route::template),
         access: Access::NoEvidence,
         own_time: Bins(Default::default()),
         errors: 0.0,

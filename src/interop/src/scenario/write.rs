@@ -83,6 +83,9 @@ fn write_memory(out: &mut Toml, limit: Bytes, request: Option<Bytes>) {
 
 /// Writes what a proxy sees of a service.
 fn write_server(out: &mut Toml, service: &Service, plan: &ServicePlan<'_>) {
+    if let Some(backend) = &service.backend {
+        out.set("backend", quoted(backend));
+    }
     if let Some(protocol) = plan.wire.protocol {
         let source = if service.protocol == Some(protocol) { "from its spans" } else { "read" };
         out.set_with("protocol", quoted(protocol.name()), source);

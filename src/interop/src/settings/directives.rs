@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use hms_machine::Duration;
 
-use super::names;
+use super::{DeclaredService, KnownOperation, names};
 use crate::document::MAX_BYTES;
 use crate::error::BadInput;
 use crate::patch::{self, Edit};
@@ -68,8 +68,27 @@ pub(super) fn host_name(address: &str) -> Option<&str> {
     (is_plain && !is_local).then(|| names::short(host))
 }
 
+/// What the addresses of its servers and the known operations say of a backend.
+pub(super) fn declare_backend(
+    name: &str,
+    addresses: &[&str],
+    known: &[KnownOperation],
+) -> DeclaredService {
+    let alias = KnownOperation::service_behind(known, name)
+        .or_else(|| common_host(addresses.iter().copied()));
+    let ports = addresses
+        .iter()
+        .filter_map(|address| address.rsplit_once(':')?.1.split('/').next()?.parse().ok());
+    DeclaredService {
+        name: name.to_owned(),
+        aliases: Vec::from_iter(alias),
+        backend_ports: Some(ports.collect()),
+        ..DeclaredService::default()
+    }
+}
+
 /// The host name that all addresses share, as another name of their service.
-pub(super) fn common_host<'a>(mut addresses: impl Iterator<Item = &'a str>) -> Option<String> {
+fn common_host<'a>(mut addresses: impl Iterator<Item = &'a str>) -> Option<String> {
     let first = host_name(addresses.next()?)?;
     addresses.all(|address| host_name(address) == Some(first)).then(|| first.to_owned())
 }

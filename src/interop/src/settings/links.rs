@@ -149,6 +149,7 @@ pub(super) fn merge_namesakes(services: &mut Vec<DeclaredService>, workloads: us
                 service.is_entry |= other.is_entry;
                 service.replicas = service.replicas.or(other.replicas);
                 service.protocol = service.protocol.or(other.protocol);
+                service.backend_ports = service.backend_ports.take().or(other.backend_ports);
                 services.remove(index);
             }
             _ => index += 1,

@@ -27,6 +27,7 @@ mod targets;
 mod tests;
 mod unread;
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use hms_machine::protocol::{Protocol, Wire};
@@ -44,6 +45,7 @@ use self::unread::Unread;
 pub use self::unread::has_relevant_keys;
 use crate::error::BadInput;
 use crate::note::Note;
+use crate::route;
 use crate::source::{Place, Source};
 
 /// The most replicas that files may declare, which is the most that a service can have.
@@ -154,11 +156,30 @@ fn read_all(
     Ok((found, manifests))
 }
 
+/// The Services in manifests, each with its namespace if it states one.
+///
+/// # Errors
+/// As [`read`].
+pub fn cluster_services(sources: &[Source]) -> Result<Vec<(String, Option<String>)>, BadInput> {
+    let manifests = Vec::from_iter(sources.iter().filter(|source| kubernetes::recognize(source)));
+    let manifests = Manifests::parse(&manifests)?;
+    let services = manifests.objects()?.into_iter().filter(|object| object.is("", "Service"));
+    Ok(services
+        .map(|service| (service.name.to_owned(), service.namespace.map(str::to_owned)))
+        .collect())
+}
+
 /// Writes changes in the terms of a system.
 ///
 /// # Errors
 /// If one of the user's files cannot be read or edited.
 pub fn export(system: System, request: &Request<'_>) -> Result<Export, BadInput> {
+    // A scenario may have a path in the syntax of its framework.
+    let mut calls = request.calls.to_vec();
+    for call in &mut calls {
+        call.wire.path = call.wire.path.as_deref().map(route::template);
+    }
+    let request = &Request { calls: &calls, ..*request };
     match system {
         System::Kubernetes => kubernetes::export(request),
         System::Istio => istio::export(request),
@@ -311,6 +332,10 @@ pub struct DeclaredService {
     pub name: String,
     /// Other names under which traces or routes may know it.
     pub aliases: Vec<String>,
+    /// If it is the backend of a proxy, the ports of its servers.
+    pub backend_ports: Option<BTreeSet<u16>>,
+    /// The container that serves its requests.
+    pub container: Option<String>,
     /// Its replicas, or the servers of a backend.
     pub replicas: Option<u32>,
     /// Cores for each replica.
@@ -349,6 +374,14 @@ pub struct KnownOperation {
     pub name: String,
     /// What a route can match.
     pub wire: Wire,
+}
+
+impl KnownOperation {
+    /// The service of which these operations say that it has this backend.
+    fn service_behind(operations: &[KnownOperation], backend: &str) -> Option<String> {
+        let found = operations.iter().find(|known| known.wire.backend.as_deref() == Some(backend));
+        found.map(|known| known.service.clone())
+    }
 }
 
 /// A HorizontalPodAutoscaler that follows CPU utilization.

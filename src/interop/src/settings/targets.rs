@@ -202,10 +202,14 @@ pub(super) fn assign_to_backends(
     export: &mut Export,
 ) -> Vec<Target<String>> {
     let services = Names::new(request.calls.iter().map(|call| call.to.as_str()));
+    let stated: BTreeMap<&String, &str> = (request.calls.iter())
+        .filter_map(|call| Some((call.wire.backend.as_ref()?, call.to.as_str())))
+        .collect();
     let mut backends: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for backend in &found.services {
         let mut names = [&backend.name].into_iter().chain(&backend.aliases);
-        if let Some(service) = names.find_map(|name| services.find(name)) {
+        let namesake = names.find_map(|name| services.find(name));
+        if let Some(service) = stated.get(&backend.name).copied().or(namesake) {
             backends.entry(service).or_default().push(backend.name.clone());
         }
     }
@@ -226,7 +230,7 @@ pub(super) fn assign_to_backends(
             [name] => name,
             _ => names
                 .iter()
-                .find(|name| **name == call.to)
+                .find(|name| *name == call.wire.backend.as_ref().unwrap_or(&call.to))
                 .ok_or_else(|| format!("more than one {backend_word} is named like the service"))?,
         };
         let protocol = call.wire.protocol.or(protocols.get(name).copied().flatten());

@@ -8,17 +8,21 @@ use hms_machine::protocol::Protocol;
 
 use super::Flaw;
 use super::effect::Effect;
-use super::exchange::{Address, Exchange, Status, System, http_method};
+use super::exchange::{Address, Exchange, Recorder, Status, System, http_method};
+use super::probes::{is_health_agent, is_health_path, may_be_probe};
+use super::sampling::Sampling;
 use super::span::{
-    Flags, Instance, Kind, Location, NAME_LENGTH_MAX, Outcome, Span, Spans, Symbol, enum_value,
-    hash,
+    Flags, Instance, Kind, Location, NAME_LENGTH_MAX, Outcome, Span, SpanKey, Spans, Symbol,
+    enum_value, hash,
 };
-use crate::label::{is_among, path_without_ids};
+use crate::label::{is_among, path_without_ids, route_without_ids};
 
 /// The rank of `peer.service`, by which the application itself names its callee.
 pub(super) const STATED_PEER: u8 = 5;
 /// The rank of a host in the cluster.
 const HOST_PEER: u8 = 4;
+/// That of such a host in a URL, which a server's span has too.
+const URL_PEER: u8 = 1;
 /// The ranks of a pod, of `service.instance.id` and of a host among the names of an instance.
 pub(super) const POD_NAME: u8 = 4;
 pub(super) const PROCESS: u8 = 3;
@@ -69,6 +73,12 @@ pub(super) enum Attribute {
     Route,
     Path,
     UserAgent,
+    /// Envoy's name for itself.
+    ProxyNode,
+    TraceState,
+    /// The two tags in which Jaeger's clients state their sampling.
+    SamplerType,
+    SamplerParameter,
 }
 
 impl Attribute {
@@ -84,7 +94,7 @@ impl Attribute {
             "service.instance.id" => Attribute::Instance { rank: PROCESS },
             "host.name" | "hostname" => Attribute::Instance { rank: HOST },
             "ip" => Attribute::Instance { rank: 1 },
-            "peer.service" => Attribute::Peer { rank: STATED_PEER },
+            "peer.service" | "service.peer.name" => Attribute::Peer { rank: STATED_PEER },
             "db.system" | "db.system.name" | "messaging.system" => Attribute::Store,
             "db.statement" | "db.query.text" | "db.operation" | "db.operation.name"
             | "sql.query" | "cassandra.query" => Attribute::Statement,
@@ -113,6 +123,10 @@ impl Attribute {
             "http.status_code" | "http.response.status_code" => Attribute::HttpStatus,
             "http.target" | "http.path" | "http.url" | "url.full" | "url.path" => Attribute::Path,
             "user_agent" | "http.user_agent" | "user_agent.original" => Attribute::UserAgent,
+            "node_id" => Attribute::ProxyNode,
+            "w3c.tracestate" => Attribute::TraceState,
+            "sampler.type" => Attribute::SamplerType,
+            "sampler.param" => Attribute::SamplerParameter,
             _ => return None,
         })
     }
@@ -135,7 +149,8 @@ impl Attribute {
             Attribute::GrpcStatus | Attribute::RpcStatus => Status::grpc(value).is_some(),
             Attribute::HttpVersion => http_version(value).is_some(),
             Attribute::Method => http_method(value).is_some(),
-            Attribute::Route | Attribute::Path => {
+            Attribute::Route => route_without_ids(value).is_some(),
+            Attribute::Path => {
                 value.starts_with('/') || is_health_path(value) || value.contains("://")
             }
             Attribute::PeerPort | Attribute::ServerPort | Attribute::OwnPort => {
@@ -158,6 +173,10 @@ impl Attribute {
             | Attribute::Database
             | Attribute::Error
             | Attribute::ErrorType
+            | Attribute::ProxyNode
+            | Attribute::TraceState
+            | Attribute::SamplerType
+            | Attribute::SamplerParameter
             | Attribute::UserAgent => true,
         }
     }
@@ -171,20 +190,27 @@ pub(super) struct Draft {
     pub(super) start: Option<u64>,
     /// In ns since 1970. It replaces the span's duration.
     pub(super) end: Option<u64>,
+    /// The first span that it links to.
+    pub(super) link: Option<SpanKey>,
     exchange: Exchange,
     location: Location,
     instance: Instance,
     instance_rank: u8,
     peer_rank: u8,
     own_port: u16,
+    has_health_path: bool,
+    is_sampled_by_chance: bool,
+    sampler_parameter: Option<Sampling>,
 }
 
 impl Draft {
     pub(super) fn set_name(&mut self, name: &str, spans: &mut Spans) {
         self.span.name = spans.intern(name);
         self.exchange.statement = self.exchange.statement.max(Effect::of_sql_name(name));
-        if is_health_path(name) {
-            self.span.flags.set(Flags::HEALTH_CHECK);
+        self.has_health_path |= is_health_path(name);
+        if let Some(host) = host_of_istio_route(name) {
+            self.set_recorder(Recorder::Proxy);
+            self.set_peer(URL_PEER, service_of_host(host), spans);
         }
     }
 
@@ -251,14 +277,27 @@ impl Draft {
             Attribute::HttpVersion => self.exchange.version = http_version(value),
             Attribute::Method => self.exchange.method = http_method(value).or(self.exchange.method),
             Attribute::Route => {
-                self.exchange.route = self.read_path(value, spans).unwrap_or(self.exchange.route)
+                self.has_health_path |= is_health_path(value);
+                let route = intern_path(route_without_ids(value), spans);
+                self.exchange.route = route.unwrap_or(self.exchange.route);
             }
-            Attribute::Path => {
-                self.exchange.path = self.read_path(value, spans).unwrap_or(self.exchange.path)
+            Attribute::Path => self.set_url(value, spans),
+            Attribute::Component if value == "proxy" => self.set_recorder(Recorder::Proxy),
+            // Istio begins the name with the type of the proxy.
+            Attribute::ProxyNode if value.starts_with("router~") => {
+                self.set_recorder(Recorder::Gateway)
+            }
+            Attribute::TraceState => self.exchange.sampling = Sampling::of_trace_state(value),
+            Attribute::SamplerType => self.is_sampled_by_chance = value == "probabilistic",
+            Attribute::SamplerParameter => {
+                self.sampler_parameter = value.parse().ok().and_then(Sampling::of_share);
             }
             Attribute::UserAgent if is_health_agent(value) => flags.set(Flags::HEALTH_CHECK),
             // The value says nothing new.
-            Attribute::Component | Attribute::Error | Attribute::UserAgent => {}
+            Attribute::Component
+            | Attribute::Error
+            | Attribute::ProxyNode
+            | Attribute::UserAgent => {}
         }
     }
 
@@ -275,13 +314,24 @@ impl Draft {
         }
     }
 
-    fn read_path(&mut self, url: &str, spans: &mut Spans) -> Option<Symbol> {
-        if is_health_path(url) {
-            self.span.flags.set(Flags::HEALTH_CHECK);
+    fn set_url(&mut self, url: &str, spans: &mut Spans) {
+        self.has_health_path |= is_health_path(url);
+        let path = intern_path(path_without_ids(url), spans);
+        self.exchange.path = path.unwrap_or(self.exchange.path);
+        if let Some(host) = host_of_url(url) {
+            self.name_by_host(URL_PEER, host, spans);
         }
-        // A path that is cut would match no request.
-        let path = path_without_ids(url).filter(|path| path.len() <= NAME_LENGTH_MAX)?;
-        Some(spans.intern(&path))
+    }
+
+    fn name_by_host(&mut self, rank: u8, host: &str, spans: &mut Spans) {
+        self.set_peer(rank, service_of_host(host), spans);
+        if host.matches('.').count() == 1 {
+            self.exchange.short_host = spans.intern(host);
+        }
+    }
+
+    fn set_recorder(&mut self, recorder: Recorder) {
+        self.exchange.recorder = self.exchange.recorder.max(recorder);
     }
 
     fn set_system(&mut self, system: System) {
@@ -305,7 +355,7 @@ impl Draft {
         let with_port = address.rsplit_once(':').and_then(|(host, end)| Some((host, port(end)?)));
         let (host, port) = with_port.unwrap_or((address, self.exchange.address.port));
         let service = service_of_host(host);
-        self.set_peer(HOST_PEER, service, spans);
+        self.name_by_host(HOST_PEER, host, spans);
         self.exchange.address.port = port;
         // A bare name may be in any namespace, and the cluster's domain is optional.
         if service != host {
@@ -316,7 +366,7 @@ impl Draft {
 
     /// Takes a span for a call if it names a callee. That is for tables without kinds.
     pub(super) fn infer_kind(&mut self) {
-        if self.exchange.peer != Symbol::default() && self.span.parent != 0 {
+        if self.peer_rank > URL_PEER && self.span.parent != 0 {
             self.span.kind = Kind::Client;
         }
     }
@@ -370,10 +420,38 @@ impl Draft {
         if self.exchange.statement == Some(Effect::Writes) {
             self.span.flags.set(Flags::WRITING_STATEMENT);
         }
+        if self.has_health_path && may_be_probe(spans.name(self.span.name), &self.exchange, spans) {
+            self.span.flags.set(Flags::HEALTH_CHECK);
+        }
+        if self.is_sampled_by_chance {
+            self.exchange.sampling = self.exchange.sampling.or(self.sampler_parameter);
+        }
+        if self.peer_rank >= HOST_PEER || !self.span.kind.is_outgoing() {
+            self.exchange.short_host = Symbol::default();
+        }
+        if let (Some(link), Kind::Consumer) = (self.link, self.span.kind) {
+            spans.links.insert(self.span.key(), link);
+        }
         self.exchange.address = self.telling_address(spans);
         self.span.exchange = spans.intern_exchange(self.exchange);
         spans.push(self.span)
     }
+}
+
+/// A path that is cut would match no request, so a long one is left out.
+fn intern_path(path: Option<String>, spans: &mut Spans) -> Option<Symbol> {
+    path.filter(|path| path.len() <= NAME_LENGTH_MAX).map(|path| spans.intern(&path))
+}
+
+fn host_of_url(url: &str) -> Option<&str> {
+    let rest = url.strip_prefix("http://").or_else(|| url.strip_prefix("https://"))?;
+    rest.split(['/', '?', '#']).next()?.rsplit('@').next()?.split(':').next()
+}
+
+/// The host in `cart.shop.svc.cluster.local:80/*`, as Istio names the spans of its proxies.
+fn host_of_istio_route(name: &str) -> Option<&str> {
+    let (host, end) = name.split_once('/')?.0.rsplit_once(':')?;
+    (host.contains(".svc.") && !host.contains(' ') && port(end).is_some()).then_some(host)
 }
 
 fn is_grpc(name: &str) -> bool {
@@ -404,37 +482,4 @@ fn service_of_host(host: &str) -> &str {
     let is_internal = domain.is_empty() || domain.split('.').any(|label| label == "svc");
     let is_name = first.starts_with(char::is_alphabetic) && first != "localhost";
     if is_internal && is_name { first } else { "" }
-}
-
-fn is_health_path(path: &str) -> bool {
-    const ENDINGS: [&str; 16] = [
-        "health",
-        "healthz",
-        "_healthz",
-        "_health",
-        "healthcheck",
-        "health-check",
-        "health_check",
-        "ready",
-        "readyz",
-        "readiness",
-        "livez",
-        "liveness",
-        "ping",
-        "metrics",
-        "prometheus",
-        "Health/Check",
-    ];
-    let path = path.split('?').next().unwrap_or(path).trim_end_matches('/').as_bytes();
-    ENDINGS.iter().any(|ending| {
-        let Some(split) = path.len().checked_sub(ending.len()) else { return false };
-        let begins_a_word = split == 0 || matches!(path[split - 1], b'/' | b' ' | b'.');
-        begins_a_word && path[split..].eq_ignore_ascii_case(ending.as_bytes())
-    })
-}
-
-fn is_health_agent(agent: &str) -> bool {
-    ["kube-probe/", "Prometheus/", "ELB-HealthChecker/", "GoogleHC/", "Envoy/HC"]
-        .iter()
-        .any(|prefix| agent.starts_with(prefix))
 }

@@ -9,6 +9,9 @@ use crate::label::is_among;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Effect {
     Reads,
+    /// It sets a value that it states, as when a cache is filled, or a variable of its connection.
+    /// To repeat that changes nothing.
+    Sets,
     Writes,
 }
 
@@ -20,9 +23,17 @@ const COMMAND_READS: &str = "get gets mget get_multi getrange getbit strlen exis
     zrevrangebyscore zscore zrank zrevrank zcard zcount zscan xrange xlen pfcount geosearch \
     find findone getmore aggregate count countdocuments distinct search msearch";
 /// They change no data themselves: the statements of a transaction have spans of their own.
-const SESSION_COMMANDS: &str = "begin commit rollback connect ping auth hello";
+const SESSION_COMMANDS: &str = "begin start commit rollback savepoint release use discard reset \
+    deallocate connect ping auth hello info quit";
+/// The last words of spans in which a driver runs no statement, as in `sql.conn.reset_session`.
+const DRIVER_STEPS: &str = "rows next close reset_session begin_tx prepare acquire getconnection";
+/// Functions of SQL that concern only the connection.
+const SESSION_FUNCTIONS: &str = "set_config current_setting current_schema database version now";
+const SETTING_COMMANDS: &str = "set setex psetex mset set_multi hset hmset expire pexpire touch";
+/// With one of these, a `SET` takes a lock, returns the old value, or changes the server.
+const SETTING_OPTIONS: &str = "nx get global persist password";
 const COMMAND_WRITES: &str = "insert update delete merge upsert replace create alter drop truncate \
-    call exec execute set setex setnx mset getset getdel del incr incrby decr decrby hset hmset \
+    call exec execute setnx getset getdel del incr incrby decr decrby \
     hdel hincrby lpush rpush lpop rpop sadd srem zadd zrem xadd publish eval evalsha insertone \
     insertmany updateone updatemany deleteone deletemany findandmodify bulkwrite";
 /// With one of these, a query locks or changes data.
@@ -60,7 +71,9 @@ impl Effect {
         let statement = without_leading_comments(statement);
         let verb = tokens(statement).next()?;
         let is_harmless = |verb: &str| {
-            [SQL_READS, COMMAND_READS, SESSION_COMMANDS].iter().any(|list| is_among(verb, list))
+            [SQL_READS, COMMAND_READS, SESSION_COMMANDS, SETTING_COMMANDS]
+                .iter()
+                .any(|list| is_among(verb, list))
         };
         if !is_harmless(verb) {
             return is_among(verb, COMMAND_WRITES).then_some(Effect::Writes);
@@ -69,13 +82,34 @@ impl Effect {
         let is_query = is_sql || statement.starts_with('{') || is_among(verb, "aggregate begin");
         // A pipeline of Redis has a command on each line.
         let commands = statement.split(|letter| letter == ';' || (letter == '\n' && !is_query));
-        let calls_a_function = is_sql
-            && statement.contains('(')
-            && !tokens(statement).any(|word| word.eq_ignore_ascii_case("from"));
+        let verbs = Vec::from_iter(commands.clone().filter_map(|command| tokens(command).next()));
+        let mut functions = statement.rsplit('(').skip(1).map(|before| tokens(before).last());
+        let has_sql = verbs.iter().any(|verb| is_among(verb, SQL_READS));
+        let calls_a_function = has_sql
+            && !tokens(statement).any(|word| word.eq_ignore_ascii_case("from"))
+            && functions.any(|name| !name.is_some_and(|name| is_among(name, SESSION_FUNCTIONS)));
+        let sets = verbs.iter().any(|verb| is_among(verb, SETTING_COMMANDS));
+        let mut options = commands.flat_map(|command| command.split_whitespace().skip(1));
         let writes = calls_a_function
-            || (is_query && tokens(statement).any(|word| is_among(word, WRITING_CLAUSES)))
-            || !commands.filter_map(|command| tokens(command).next()).all(is_harmless);
-        Some(if writes { Effect::Writes } else { Effect::Reads })
+            || ((is_query || has_sql)
+                && tokens(statement).any(|word| is_among(word, WRITING_CLAUSES)))
+            || (sets
+                && options.any(|word| {
+                    is_among(word, SETTING_OPTIONS) || is_among(word, WRITING_CLAUSES)
+                }))
+            || !verbs.into_iter().all(is_harmless);
+        Some(match (writes, sets) {
+            (true, _) => Effect::Writes,
+            (false, true) => Effect::Sets,
+            (false, false) => Effect::Reads,
+        })
+    }
+
+    /// That of a driver's span without a statement: `find users`, `users.find` or `sql.rows`.
+    pub(crate) fn of_driver_name(name: &str) -> Option<Effect> {
+        let last = name.rsplit('.').next().unwrap_or(name);
+        let of_step = is_among(last, DRIVER_STEPS).then_some(Effect::Reads);
+        Effect::of_statement(name).max(Effect::of_statement(last)).max(of_step)
     }
 
     /// That of a span whose name is SQL, as in `INSERT shop.orders`.
@@ -123,6 +157,8 @@ mod tests {
             "/* app */ select last_update\nfrom t where state = 'delete';",
             "WITH a AS (SELECT 1) SELECT * FROM a",
             "HGETALL update:7",
+            "SELECT set_config('TimeZone', 'UTC', false)",
+            "SAVEPOINT s1",
             r#"{"find": "users"}"#,
         ] {
             assert_eq!(Effect::of_statement(reading), Some(Effect::Reads), "{reading}");
@@ -130,6 +166,9 @@ mod tests {
         for writing in [
             "SELECT * FROM t FOR UPDATE",
             "SELECT charge(7)",
+            "SET a = 1; SELECT charge(7)",
+            "SET lock 1 NX EX 5",
+            "SET GLOBAL read_only = 1",
             "WITH a AS (DELETE FROM t RETURNING *) SELECT * FROM a",
             "SELECT 1; DROP TABLE t",
             "GET a\nLTRIM b 0 1",

@@ -3,6 +3,7 @@
 use hms_machine::protocol::{ErrorStatus, METHODS, Protocol};
 
 use super::effect::Effect;
+use super::sampling::Sampling;
 use super::span::{Outcome, Symbol};
 
 /// The codes of gRPC, by their numbers.
@@ -31,6 +32,8 @@ const GRPC_CODES: [&str; 17] = [
 pub(crate) struct Exchange {
     /// The service that a client span says it calls.
     pub(crate) peer: Symbol,
+    /// A host such as `stock.shop`, which names the callee only if it is known as a Service.
+    pub(crate) short_host: Symbol,
     pub(crate) address: Address,
     pub(crate) system: Option<System>,
     /// The version of HTTP.
@@ -44,6 +47,19 @@ pub(crate) struct Exchange {
     pub(crate) rpc_method: Symbol,
     pub(crate) statement: Option<Effect>,
     pub(crate) status: Option<Status>,
+    pub(crate) recorder: Recorder,
+    pub(crate) sampling: Option<Sampling>,
+}
+
+/// The program that has written a span. Of several signs, the greatest counts.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Recorder {
+    #[default]
+    Application,
+    /// Envoy, which names a span after its own route, whatever the request is.
+    Proxy,
+    /// Such a proxy at the border of a mesh.
+    Gateway,
 }
 
 /// What tells callees of one name apart. Names are hashed, and what is not stated is 0.

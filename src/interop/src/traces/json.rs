@@ -45,6 +45,7 @@ pub(super) enum Level {
     ScopeSpans,
     OtlpSpan,
     Status,
+    Link,
     /// A key and a value, in OTLP and Jaeger.
     Pair(Owner),
     /// A response with traces, or one trace.
@@ -127,6 +128,10 @@ fn step(level: Level, key: &str) -> Step {
         (L::OtlpSpan | L::ZipkinSpan, "kind") => of_span(Attribute::Kind),
         (L::OtlpSpan, "attributes") | (L::JaegerSpan, "tags") => Enter(L::Pair(Owner::Span)),
         (L::OtlpSpan, "status") => Enter(L::Status),
+        (L::OtlpSpan, "traceState" | "trace_state") => of_span(Attribute::TraceState),
+        (L::OtlpSpan, "links") => Enter(L::Link),
+        (L::Link, "traceId" | "trace_id") => Read(Field::ReferenceTrace),
+        (L::Link, "spanId" | "span_id") => Read(Field::ReferenceId),
         (L::Status, "code") => of_span(Attribute::Status),
 
         (L::Jaeger, "data") => Enter(L::Jaeger),
@@ -226,6 +231,12 @@ struct Open {
     text: String,
 }
 
+impl Open {
+    fn keep_link(&mut self) {
+        self.span.link.get_or_insert((self.reference.trace, self.reference.id));
+    }
+}
+
 #[derive(Clone, Copy, Default)]
 struct Reference {
     trace: u128,
@@ -248,7 +259,7 @@ impl Reader<'_> {
                 self.pending.set(0);
             }
             Level::ResourceSpans | Level::Process => open.resource = Draft::default(),
-            Level::Reference => open.reference = Reference::default(),
+            Level::Reference | Level::Link => open.reference = Reference::default(),
             Level::Pair(_) => {
                 open.pair_key = None;
                 open.pair_value.clear();
@@ -279,7 +290,12 @@ impl Reader<'_> {
                 }
                 open.span.finish(self.spans)?;
             }
+            Level::Link => open.keep_link(),
             Level::Reference => {
+                // That is how Jaeger stores OpenTelemetry's links.
+                if open.reference.follows_from {
+                    open.keep_link();
+                }
                 let is_better =
                     |known: Reference| known.follows_from && !open.reference.follows_from;
                 if open.parent.is_none_or(is_better) {

@@ -7,7 +7,9 @@ mod attribute;
 mod effect;
 mod exchange;
 mod json;
+mod probes;
 mod protobuf;
+mod sampling;
 mod span;
 mod table;
 #[cfg(test)]
@@ -17,8 +19,8 @@ use std::cell::Cell;
 use std::io::{self, BufRead, BufReader, Read};
 
 pub(crate) use self::effect::{Effect, is_reading_name};
-pub(crate) use self::exchange::{Address, Exchange, Status, System, http_method};
-pub(crate) use self::span::{Instance, Kind, Location, Outcome, Span, Symbol};
+pub(crate) use self::exchange::{Address, Exchange, Recorder, Status, System, http_method};
+pub(crate) use self::span::{Instance, Kind, Location, Outcome, Span, SpanKey, Symbol};
 pub use self::span::{SPANS_MAX, Spans};
 pub use self::table::SpanTable;
 pub(crate) use self::table::service_of_pod;

@@ -29,6 +29,8 @@ struct Span {
     trace_id: Vec<u8>,
     #[prost(bytes = "vec", tag = "2")]
     span_id: Vec<u8>,
+    #[prost(string, tag = "3")]
+    trace_state: String,
     #[prost(bytes = "vec", tag = "4")]
     parent_span_id: Vec<u8>,
     #[prost(string, tag = "5")]
@@ -41,8 +43,18 @@ struct Span {
     end_time_unix_nano: u64,
     #[prost(message, repeated, tag = "9")]
     attributes: Vec<KeyValue>,
+    #[prost(message, repeated, tag = "13")]
+    links: Vec<Link>,
     #[prost(message, optional, tag = "15")]
     status: Option<Status>,
+}
+
+#[derive(Clone, PartialEq, Message)]
+struct Link {
+    #[prost(bytes = "vec", tag = "1")]
+    trace_id: Vec<u8>,
+    #[prost(bytes = "vec", tag = "2")]
+    span_id: Vec<u8>,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -68,6 +80,8 @@ struct AnyValue {
     bool_value: Option<bool>,
     #[prost(int64, optional, tag = "3")]
     int_value: Option<i64>,
+    #[prost(double, optional, tag = "4")]
+    double_value: Option<f64>,
 }
 
 /// The framing with which the head begins like a `TracesData`.
@@ -191,6 +205,11 @@ impl Reader<'_, '_> {
             draft.end = Some(span.end_time_unix_nano);
             draft.set_name(&span.name, self.spans);
             draft.apply(Attribute::Kind, &span.kind.to_string(), self.spans);
+            draft.apply(Attribute::TraceState, &span.trace_state, self.spans);
+            draft.link = span
+                .links
+                .first()
+                .map(|link| (number(&link.trace_id), number(&link.span_id) as u64));
             if let Some(status) = span.status {
                 draft.apply(Attribute::Status, &status.code.to_string(), self.spans);
             }
@@ -261,10 +280,11 @@ fn number(bytes: &[u8]) -> u128 {
 fn apply(attributes: &[KeyValue], draft: &mut Draft, spans: &mut Spans) {
     for KeyValue { key, value } in attributes {
         let (Some(attribute), Some(value)) = (Attribute::named(key), value) else { continue };
-        let text = match (value.bool_value, value.int_value) {
-            (Some(switch), _) => switch.to_string().into(),
-            (None, Some(number)) => number.to_string().into(),
-            (None, None) => String::from_utf8_lossy(&value.string_value),
+        let text = match (value.bool_value, value.int_value, value.double_value) {
+            (Some(switch), _, _) => switch.to_string().into(),
+            (None, Some(number), _) => number.to_string().into(),
+            (None, None, Some(number)) => number.to_string().into(),
+            (None, None, None) => String::from_utf8_lossy(&value.string_value),
         };
         draft.apply(attribute, &text, spans);
     }

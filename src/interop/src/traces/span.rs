@@ -25,6 +25,9 @@ pub(crate) struct Symbol(pub(crate) u32);
 /// Where a service runs: its Kubernetes namespace, its environment and its `service.namespace`.
 pub(crate) type Location = [Symbol; 3];
 
+/// The ids of a span's trace and of the span.
+pub(crate) type SpanKey = (u128, u64);
+
 /// The role of a span, as in OpenTelemetry.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Kind {
@@ -126,6 +129,14 @@ impl Flags {
 }
 
 impl Span {
+    pub(crate) fn key(&self) -> SpanKey {
+        (self.trace, self.id)
+    }
+
+    pub(crate) fn parent_key(&self) -> SpanKey {
+        (self.trace, self.parent)
+    }
+
     pub(crate) fn end(&self) -> u64 {
         self.start + self.duration
     }
@@ -165,6 +176,8 @@ impl Span {
 #[derive(Debug, Default)]
 pub struct Spans {
     pub(crate) list: Vec<Span>,
+    /// For the span of a consumer, the first span that it links to.
+    pub(crate) links: BTreeMap<SpanKey, SpanKey>,
     /// Spans without a usable start or duration, which are not in the list.
     pub(crate) untimed: usize,
     /// The files that were read.
@@ -204,6 +217,30 @@ impl Spans {
     /// one. A name that no span has changes nothing.
     pub fn choose_namespace(&mut self, name: &str) {
         self.chosen_namespaces.extend(self.symbols.get(name));
+    }
+
+    /// Takes the calls to the host `service.namespace` for calls to that service. If its namespace
+    /// is not known, any counts that is not a usual top-level domain.
+    pub fn know_service(&mut self, service: &str, namespace: Option<&str>) {
+        const DOMAINS: &str = "com org net io co ai me gov edu info cloud app dev de uk fr eu cn";
+        let is_its_namespace = |ending: &str| match namespace {
+            Some(namespace) => ending == namespace,
+            None => !is_among(ending, DOMAINS),
+        };
+        let prefix = format!("{service}.");
+        let later = self.symbols.range(Box::<str>::from(prefix.as_str())..);
+        let endings = later.map_while(|(name, host)| Some((name.strip_prefix(&prefix)?, *host)));
+        let hosts: BTreeSet<Symbol> =
+            endings.filter(|(ending, _)| is_its_namespace(ending)).map(|(_, host)| host).collect();
+        if hosts.is_empty() {
+            return;
+        }
+        let peer = self.intern(service);
+        for exchange in &mut self.exchanges {
+            if hosts.contains(&exchange.short_host) {
+                exchange.peer = peer;
+            }
+        }
     }
 
     /// The symbol of a service at a location. It has the name of the service.

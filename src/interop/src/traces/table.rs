@@ -31,7 +31,8 @@ const END: &[&str] = &["endtimeunix", "endtime", "end"];
 const DURATION: &[&str] = &["duration"];
 
 /// The columns that hold an attribute. Of each line, the first that a table has is read.
-const ATTRIBUTES: [(Attribute, &[&str]); 26] = [
+const ATTRIBUTES: [(Attribute, &[&str]); 27] = [
+    (Attribute::TraceState, &["tracestate"]),
     (Attribute::Kind, &["spankind", "kind", "spantype"]),
     (Attribute::Namespace, &["k8snamespacename", "k8snamespace", "namespace"]),
     (
@@ -39,7 +40,10 @@ const ATTRIBUTES: [(Attribute, &[&str]); 26] = [
         &["deploymentenvironmentname", "deploymentenvironment", "environment", "env"],
     ),
     (Attribute::ServiceNamespace, &["servicenamespace"]),
-    (Attribute::Peer { rank: STATED_PEER }, &["peerservice", "remoteservicename", "remoteservice"]),
+    (
+        Attribute::Peer { rank: STATED_PEER },
+        &["peerservice", "servicepeername", "remoteservicename", "remoteservice"],
+    ),
     (Attribute::PeerHost, &["serveraddress", "netpeername", "peerhostname", "peer"]),
     (Attribute::PeerPort, &["netpeerport", "peerport"]),
     (Attribute::ServerPort, &["serverport"]),

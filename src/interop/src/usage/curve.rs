@@ -5,8 +5,13 @@ use std::ops::RangeInclusive;
 
 use crate::model::quantile;
 
-/// The ms before its time over which a value is taken to be a mean, as of `rate(…[1m])`.
-const RANGE: i64 = 60_000;
+/// The ms before its time over which a value is taken to be a mean, as of `rate(…[5m])`.
+const RANGE: i64 = 300_000;
+/// A value stands for a period that ended up to so many ms away, or up to one step.
+const NEAR: i64 = 60_000;
+
+/// Two measurements agree within this factor: metrics count probes too, and over another window.
+pub(super) const AGREEMENT: f64 = 1.25;
 
 /// Values by their time in ms since 1970.
 pub(super) type Points = BTreeMap<i64, f64>;
@@ -45,6 +50,16 @@ impl Curve {
         Curve { pods, ..Curve::new(points, &parts[0].file) }
     }
 
+    pub(super) fn mean(&self) -> f64 {
+        self.points.values().sum::<f64>() / self.points.len() as f64
+    }
+
+    /// By how much the means of two curves differ at the times that both have; 0 without any.
+    pub(super) fn distance(&self, other: &Curve) -> f64 {
+        let differences = self.points.iter().filter_map(|(at, value)| Some(value - other.at(*at)?));
+        differences.clone().sum::<f64>().abs() / differences.count().max(1) as f64
+    }
+
     /// The first and the last time.
     pub(super) fn span(&self) -> RangeInclusive<i64> {
         let mut times = self.points.keys().copied();
@@ -73,7 +88,7 @@ impl Curve {
             let before = values.len();
             values.extend(inside.map(|(_, value)| *value));
             if values.len() == before {
-                values.extend(self.nearest(end, self.step.max(RANGE)));
+                values.extend(self.nearest(end, self.step.max(NEAR)));
             }
         }
         (!values.is_empty()).then(|| values.iter().sum::<f64>() / values.len() as f64)

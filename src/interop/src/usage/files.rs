@@ -6,19 +6,18 @@ use hms_dataset::DatasetError;
 use hms_dataset::monitoring::{Reading, readings};
 
 use super::curve::{Curve, Points};
-use super::series::{Meaning, Quantity, Services, label, meaning};
+use super::series::{Identity, Meaning, Quantity, Services, label, meaning};
+use super::totals::{Decisions, Series, Total};
 use crate::error::BadInput;
 use crate::model::Model;
 use crate::note::{Note, NoteKind};
 use crate::source::{Place, Source};
 
 const CPU_FIX: &str = "export cores over time, as by `sum by (pod, container) \
-    (rate(container_cpu_usage_seconds_total[1m]))`";
+    (rate(container_cpu_usage_seconds_total[5m]))`";
 const REQUESTS_FIX: &str = "export requests per second over time, as by `sum by \
-    (destination_workload) (rate(istio_requests_total{reporter=\"destination\"}[1m]))`";
+    (destination_workload) (rate(istio_requests_total{reporter=\"destination\"}[5m]))`";
 
-/// Containers whose CPU time is not the application's.
-const SIDECARS: [&str; 3] = ["POD", "istio-proxy", "linkerd-proxy"];
 /// Fewer values cannot show that they are those of a counter.
 const VALUES_MIN: usize = 3;
 /// The least CPU use of a running container, in cores. Its counter rises by as much each second.
@@ -50,8 +49,8 @@ pub(super) type Key = (Quantity, usize);
 /// The series of one quantity in one file.
 #[derive(Default)]
 struct Group {
-    /// The sums by service and pod.
-    sums: BTreeMap<(usize, Option<String>), Points>,
+    services: BTreeSet<usize>,
+    times: BTreeSet<i64>,
     series: usize,
     /// For each series that keeps rising, by how much a second.
     slopes: Vec<f64>,
@@ -61,9 +60,11 @@ struct Reader<'a> {
     model: &'a Model,
     services: &'a Services<'a>,
     notes: &'a mut Vec<Note>,
-    /// By pod; `None` is the whole service.
-    parts: BTreeMap<Key, BTreeMap<Option<String>, Curve>>,
-    namespaces: BTreeMap<usize, String>,
+    parts: BTreeMap<Key, Vec<Series>>,
+    /// The namespace and the cluster of each service.
+    places: BTreeMap<(usize, &'static str), String>,
+    /// The names of series that measure something else.
+    others: BTreeSet<String>,
     /// The names that mean no service.
     strangers: BTreeSet<String>,
     /// For a quantity, the first file that has it only for such names.
@@ -81,7 +82,8 @@ pub(super) fn read(
         services,
         notes,
         parts: BTreeMap::new(),
-        namespaces: BTreeMap::new(),
+        places: BTreeMap::new(),
+        others: BTreeSet::new(),
         strangers: BTreeSet::new(),
         foreign: BTreeMap::new(),
     };
@@ -89,11 +91,29 @@ pub(super) fn read(
         reader.file(source)?;
     }
     reader.report_strangers()?;
-    let total = |(key, mut pods): (Key, BTreeMap<Option<String>, Curve>)| {
-        let whole = pods.remove(&None);
-        (key, whole.unwrap_or_else(|| Curve::sum(&Vec::from_iter(pods.into_values()))))
-    };
-    Ok(reader.parts.into_iter().map(total).collect())
+    let mut decisions = Decisions::new();
+    decisions.insert(
+        (NoteKind::Ignored, "series that are neither CPU use nor request rates"),
+        reader.others,
+    );
+    let mut curves = BTreeMap::new();
+    for ((quantity, service), series) in reader.parts {
+        let total = Total {
+            quantity,
+            service: &model.services[service].name,
+            container: services.declared[service]
+                .and_then(|declared| declared.container.as_deref()),
+            decisions: &mut decisions,
+        };
+        let fix = "select one of them in the query, or export their sum if they are parts of one";
+        let curve =
+            total.of(series).map_err(|conflict| bad(&conflict.file, &conflict.cause, fix))?;
+        curves.extend(curve.map(|curve| ((quantity, service), curve)));
+    }
+    for ((kind, heading), items) in decisions {
+        notes.extend(Note::listing(kind, heading, items));
+    }
+    Ok(curves)
 }
 
 impl Reader<'_> {
@@ -103,9 +123,12 @@ impl Reader<'_> {
         let mut groups: BTreeMap<Quantity, Group> = BTreeMap::new();
         let mut foreign = None;
         let mut is_unclear = false;
-        for reading in without_repeats(&all) {
+        for reading in &all {
             let owner = self.services.owner(reading);
-            match (meaning(reading, &owner, file), owner.service) {
+            match (meaning(reading, &owner, &title(file)), owner.service) {
+                (Meaning::Other, Some(_)) if !reading.name().is_empty() => {
+                    self.others.insert(reading.name().to_owned());
+                }
                 (Meaning::Other, _) | (Meaning::Unclear, None) => {}
                 (Meaning::Unclear, Some(_)) => is_unclear = true,
                 (Meaning::Known(quantity, _), None) => {
@@ -113,14 +136,13 @@ impl Reader<'_> {
                     self.strangers.insert(owner.name.to_owned());
                 }
                 (Meaning::Known(quantity, factor), Some(service)) => {
-                    let container = label(reading, "container").unwrap_or_default();
-                    if quantity != Quantity::Requests && SIDECARS.contains(&container) {
-                        continue;
-                    }
-                    self.check_namespace(reading, service, file)?;
+                    self.check_places(reading, service, file)?;
                     let points = values(reading, quantity, factor, file)?;
-                    let part = (service, owner.pod.map(str::to_owned));
-                    groups.entry(quantity).or_default().add(part, &points, reading);
+                    groups.entry(quantity).or_default().add(service, &points, reading);
+                    self.parts.entry((quantity, service)).or_default().push(Series {
+                        identity: Identity::new(reading, &owner, quantity),
+                        curve: Curve::new(Points::from_iter(points), file),
+                    });
                 }
             }
         }
@@ -140,14 +162,6 @@ impl Reader<'_> {
         }
         for (quantity, group) in groups {
             group.reject_counters(quantity, self.model, file)?;
-            for ((service, pod), mut points) in group.sums {
-                // Another file with the same pod continues or repeats it.
-                let pods = self.parts.entry((quantity, service)).or_default();
-                let earlier = pods.remove(&pod);
-                points.extend(earlier.iter().flat_map(|curve| &curve.points));
-                let first = earlier.as_ref().map_or(file, |curve| &curve.file);
-                pods.insert(pod, Curve::new(points, first));
-            }
         }
         Ok(())
     }
@@ -157,21 +171,25 @@ impl Reader<'_> {
         self.notes.push(Note { kind, text: text.to_owned(), place });
     }
 
-    fn check_namespace(
+    fn check_places(
         &mut self,
         reading: &Reading,
         service: usize,
         file: &str,
     ) -> Result<(), BadInput> {
-        let stated = label(reading, "destinationworkloadnamespace k8snamespacename namespace");
-        let Some(namespace) = stated else { return Ok(()) };
-        let first = self.namespaces.entry(service).or_insert_with(|| namespace.to_owned());
-        if first == namespace {
-            return Ok(());
+        for (level, keys) in [
+            ("namespace", "destinationworkloadnamespace k8snamespacename namespace"),
+            ("cluster", "cluster clustername k8sclustername"),
+        ] {
+            let Some(place) = label(reading, keys) else { continue };
+            let first = self.places.entry((service, level)).or_insert_with(|| place.to_owned());
+            if first != place {
+                let name = &self.model.services[service].name;
+                let cause = format!("the metrics have {name} in the {level}s {first} and {place}");
+                return Err(bad(file, &cause, &format!("select the traced {level} in the query")));
+            }
         }
-        let name = &self.model.services[service].name;
-        let cause = format!("the metrics have {name} in the namespaces {first} and {namespace}");
-        Err(bad(file, &cause, "select the traced namespace in the query"))
+        Ok(())
     }
 
     fn report_strangers(&mut self) -> Result<(), BadInput> {
@@ -197,11 +215,9 @@ impl Reader<'_> {
 }
 
 impl Group {
-    fn add(&mut self, part: (usize, Option<String>), points: &[(i64, f64)], reading: &Reading) {
-        let sum = self.sums.entry(part).or_default();
-        for (at, value) in points {
-            *sum.entry(*at).or_default() += value;
-        }
+    fn add(&mut self, service: usize, points: &[(i64, f64)], reading: &Reading) {
+        self.services.insert(service);
+        self.times.extend(points.iter().map(|(at, _)| at));
         // Series of rare statuses stand still, as counters and as rates.
         self.series += usize::from(points.iter().any(|point| point.1 != points[0].1));
         if reading.keeps_rising() {
@@ -217,13 +233,13 @@ impl Group {
         model: &Model,
         file: &str,
     ) -> Result<(), BadInput> {
-        if self.sums.values().all(|points| points.len() < VALUES_MIN) {
+        if self.times.len() < VALUES_MIN {
             let cause = format!("the metrics have fewer than {VALUES_MIN} times");
             return Err(bad(file, &cause, "export a range of time, as /api/v1/query_range does"));
         }
         let least = match quantity {
             Quantity::Requests => {
-                let services = self.sums.keys().map(|(service, _)| &model.services[*service]);
+                let services = self.services.iter().map(|service| &model.services[*service]);
                 services.filter_map(|it| model.rate(&it.figures)).fold(0.0, f64::max) / 10.0
             }
             Quantity::Cores => IDLE_CORES * self.series as f64,
@@ -237,23 +253,11 @@ impl Group {
     }
 }
 
-/// cAdvisor reports a pod beside its containers, and both sides of a call report it.
-fn without_repeats(all: &[Reading]) -> impl Iterator<Item = &Reading> {
-    let is_of_caller = |reading: &Reading| {
-        label(reading, "reporter spankind").is_some_and(|side| {
-            ["source", "SPAN_KIND_CLIENT", "SPAN_KIND_INTERNAL", "SPAN_KIND_PRODUCER"]
-                .contains(&side)
-        })
-    };
-    let has_receivers = !all.iter().all(is_of_caller);
-    let containers = all.iter().filter(|reading| label(reading, "container").is_some());
-    let split = BTreeSet::from_iter(containers.map(|it| (it.name(), label(it, "pod"))));
-    all.iter().filter(move |reading| {
-        let is_total = label(reading, "container").is_none()
-            && label(reading, "pod")
-                .is_some_and(|pod| split.contains(&(reading.name(), Some(pod))));
-        !(is_total || (has_receivers && is_of_caller(reading)))
-    })
+/// The title of the panel that a file is named after. The name of a file cannot have a slash.
+fn title(file: &str) -> String {
+    let name = file.rsplit(['/', '\\']).next().unwrap_or(file);
+    let stem = name.trim_end_matches(".gz").trim_end_matches(".csv").trim_end_matches(".json");
+    stem.replace("req_min", "req/min")
 }
 
 fn values(
@@ -263,7 +267,7 @@ fn values(
     file: &str,
 ) -> Result<Vec<(i64, f64)>, BadInput> {
     let points = match quantity {
-        Quantity::Requests => reading.request_rates(),
+        Quantity::Requests => reading.request_rates(&title(file)),
         Quantity::Cores | Quantity::Utilization => reading.numbers("CPU use", CPU_FIX),
     };
     let mut error = match points {

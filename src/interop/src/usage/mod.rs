@@ -7,7 +7,7 @@
 //!   one. A `--sampling` below 1 overrules it.
 //! - `peak`, which all loads share: The 99th percentile of that rate. Less than 6 h of metrics can
 //!   only raise the assumed peak.
-//! - `work`: CPU use per request, without mesh sidecars. Values are cores; under a heading with
+//! - `work`: CPU use per request, without sidecars. Values are cores; under a heading with
 //!   `(m)` millicores, and with `%` a share of the limit.
 //!
 //! Traces alone miss the CPU time that a service spends within the spans of its calls.
@@ -17,6 +17,7 @@ mod files;
 mod series;
 #[cfg(test)]
 mod tests;
+mod totals;
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -24,7 +25,7 @@ use std::ops::RangeInclusive;
 use hms_dataset::monitoring::format_time;
 use hms_machine::format::three_digits;
 
-use self::curve::Curve;
+use self::curve::{AGREEMENT, Curve};
 pub use self::files::recognize;
 use self::files::{Key, bad};
 use self::series::{Quantity, Services};
@@ -34,9 +35,7 @@ use crate::note::{Note, NoteKind};
 use crate::settings::SystemSettings;
 use crate::source::Source;
 
-/// Two measurements agree within this factor: metrics count probes too, and over another window.
-const AGREEMENT: f64 = 1.25;
-/// Beyond this factor they contradict each other.
+/// Beyond this factor, two measurements contradict each other.
 const CONTRADICTION: f64 = 2.0;
 /// Fewer traced requests tell a rate too vaguely to contradict anything.
 const REQUESTS_MIN: usize = 30;
@@ -57,7 +56,8 @@ const BACKGROUND_CORES_MAX: f64 = 2.0;
 /// What metrics show of a traced system. Services go by their position in its model.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Usage {
-    /// The share of all requests that were traced, if request rates show it and none is stated.
+    /// The share of all requests that were traced, if request rates or else the spans show it, and
+    /// the user states none.
     pub sampling: Option<f64>,
     /// The cores that all replicas of a service use for the traced load.
     pub(crate) cores: BTreeMap<usize, f64>,
@@ -101,7 +101,8 @@ pub fn measure(
     {
         return Err(bad(&first.name, "metrics alone show no calls", "add traces of their period"));
     }
-    let mut usage = Usage::default();
+    let of_spans = model.and_then(|model| model.sampling).filter(|_| sampling >= 1.0);
+    let mut usage = Usage { sampling: of_spans, ..Usage::default() };
     let notes = &mut usage.notes;
     let Some(model) = model.filter(|model| model.window.is_some() && !sources.is_empty()) else {
         let heading = "metrics, which need enough traces of their period to tell a rate";

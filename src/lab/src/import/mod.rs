@@ -42,7 +42,7 @@ pub struct Options {
     /// Replaces files that exist.
     pub force: bool,
     /// The share of all requests that were traced: above 0, at most 1. At 1, request rates among
-    /// the files decide.
+    /// the files decide, or else what the spans state.
     pub sampling: f64,
     /// The number of clients of a closed load; `None`: the load is open.
     pub clients: Option<u32>,
@@ -52,6 +52,8 @@ pub struct Options {
     pub has_faults: bool,
     /// The namespaces whose manifests and traces are read; empty: all, if they are one system.
     pub namespaces: Vec<String>,
+    /// Backends of proxies with the traced services that they are, each as `BACKEND=SERVICE`.
+    pub backends: Vec<String>,
 }
 
 impl Options {
@@ -65,7 +67,9 @@ impl Options {
             (!self.has_faults).then(|| "--no-faults".to_owned()),
             self.force.then(|| "--force".to_owned()),
         ];
-        Vec::from_iter(words.into_iter().flatten()).join(" ")
+        let backends =
+            self.backends.iter().map(|pair| format!("--backend {}", quoted(Path::new(pair))));
+        Vec::from_iter(words.into_iter().flatten().chain(backends)).join(" ")
     }
 }
 
@@ -194,9 +198,7 @@ pub fn import(paths: &[PathBuf], options: &Options, stop: Stop<'_>) -> Result<Ou
     }
     let mut notes = [selection.notes.clone(), notes_on_files(&found)].concat();
     let unread = selection.unread(&found, &options.out);
-    let measured = if found.traces.is_empty() { None } else { Some(model::measure(found.spans)?) };
-    let operations = measured.as_ref().map(model::Model::operations).unwrap_or_default();
-    let settings = settings::read_for(&found.settings, operations)?;
+    let (measured, settings) = read_system(&mut found, &options.backends)?;
     wanted.usage = usage::measure(&found.metrics, measured.as_ref(), &settings, options.sampling)?;
     wanted.sampling = wanted.usage.sampling.unwrap_or(options.sampling);
     if measured.is_none() {
@@ -236,6 +238,32 @@ pub fn import(paths: &[PathBuf], options: &Options, stop: Stop<'_>) -> Result<Ou
     Ok(Outcome { scenario: options.out.clone(), stack, inputs, settings_files, notes, check })
 }
 
+/// Measures the traces, if there are any, and reads the settings. Each needs names from the other.
+fn read_system(
+    found: &mut Found,
+    backends: &[String],
+) -> Result<(Option<model::Model>, settings::SystemSettings), BadInput> {
+    if found.traces.is_empty() {
+        if !backends.is_empty() {
+            return Err(files::bad(
+                "--backend",
+                "there are no traces",
+                "add some, or leave it out",
+            ));
+        }
+        return Ok((None, settings::read(&found.settings)?));
+    }
+    for (service, namespace) in settings::cluster_services(&found.settings)? {
+        found.spans.know_service(&service, namespace.as_deref());
+    }
+    let mut model = model::measure(std::mem::take(&mut found.spans))?;
+    let mut settings = settings::read_for(&found.settings, model.operations())?;
+    if model.join_backends(&settings.services, backends)? {
+        settings = settings::read_for(&found.settings, model.operations())?;
+    }
+    Ok((Some(model), settings))
+}
+
 /// Compares a scenario with the traces in files and folders, which are the share `sampling` of all
 /// requests.
 ///
@@ -248,12 +276,15 @@ pub fn check_model(
     stop: Stop<'_>,
 ) -> Result<ModelCheck, model_check::Error> {
     scenario::check_sampling(sampling)?;
-    let found = Found::read(traces)?;
+    let mut found = Found::read(traces)?;
     if found.traces.is_empty() {
         let first = traces.first().map(|path| path.display().to_string()).unwrap_or_default();
         return Err(
             files::bad(&first, "there are no traces", "name the traces of a calm period").into()
         );
+    }
+    for service in &inputs.scenario().services {
+        found.spans.know_service(&service.name, None);
     }
     let model = model::measure(found.spans)?;
     let usage = usage::measure(

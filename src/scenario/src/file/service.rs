@@ -121,6 +121,9 @@ pub struct Service {
     /// Default: `http1`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub protocol: Option<Protocol>,
+    /// Its backend, upstream or cluster in the files of a proxy. Default: the one named like it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub backend: Option<String>,
     /// gRPC behind kube-proxy alone: a calling replica chooses a replica anew after this time
     /// ± 10 %. 0: for each request. Default: never.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -220,8 +223,8 @@ pub struct Operation {
     /// HTTP method, by which a route can match it. Default: that in a name such as `GET /cart`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub method: Option<String>,
-    /// Path, by which a route can match it: `/cart/{id}`, or in gRPC `/shop.Cart/Get`. Default:
-    /// that in its name.
+    /// Path, by which a route can match it: `/cart/{id}`, `/files/*`, or in gRPC `/shop.Cart/Get`.
+    /// Default: that in its name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
     /// What calm traces showed of it. An import writes this.

@@ -13,6 +13,8 @@ use super::server::Server;
 pub struct Service {
     /// Unique name.
     pub name: String,
+    /// Its name in the files of a proxy, if that is not like its own.
+    pub backend: Option<String>,
     /// Number of agents, at least 1.
     pub replicas: u32,
     /// The number that the scenario states, if an override has changed it. Placement starts from
@@ -110,6 +112,7 @@ impl Service {
             path: path.clone(),
             error_status: self.server.error_status,
             is_direct: false,
+            backend: self.backend.clone(),
         }
     }
 

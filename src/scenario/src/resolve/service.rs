@@ -149,6 +149,7 @@ impl Resolver<'_> {
             slowest_start: _,
             slowest_check: _,
             fixed,
+            backend,
             traced,
         } = service;
         if name.is_empty() {
@@ -233,6 +234,7 @@ impl Resolver<'_> {
             fencing,
             server,
             fixed,
+            backend,
             traced: traced.map(traced_of),
         }
     }

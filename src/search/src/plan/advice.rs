@@ -66,6 +66,24 @@ impl SearchPlan {
         notes.into_iter().map(str::to_owned).chain(lacking).chain(self.sizes.note()).collect()
     }
 
+    /// The writes of users that nginx takes for reads, since it goes by the method.
+    fn writes_that_nginx_repeats(&self) -> Vec<String> {
+        let is_nginx = System::of_stack(self.inputs().stack()).contains(&System::Nginx);
+        if !is_nginx || self.criteria.allows_duplicates {
+            return Vec::new();
+        }
+        let scenario = self.inputs().scenario();
+        let mut names = Vec::new();
+        for (id, operation) in scenario.writes() {
+            let service = &scenario.services[id.index()];
+            let has_users = scenario.loads.iter().any(|load| load.service == id);
+            if has_users && !service.wire(operation).has_unsafe_method() {
+                names.push(format!("{} {}", service.name, service.operations[operation].name));
+            }
+        }
+        names
+    }
+
     /// What a search without a recommendation could not reach, and how to include it.
     pub(crate) fn next_steps(&self) -> Vec<String> {
         if let Some(campaign) = &self.campaign {
@@ -81,7 +99,16 @@ impl SearchPlan {
             self.left_out.contains(&component)
                 || self.genes().iter().any(|gene| gene.setting.component() == component)
         };
-        if !has("timeout") && System::of_stack(self.inputs().stack()).contains(&System::Istio) {
+        let writes = self.writes_that_nginx_repeats();
+        if !has("timeout") && !writes.is_empty() {
+            steps.push(format!(
+                "Timeouts were out of reach, since nginx would then repeat these writes: {}. Give \
+                 an operation `idempotent = true` if it is safe to repeat.",
+                writes.join(", ")
+            ));
+        } else if !has("timeout")
+            && System::of_stack(self.inputs().stack()).contains(&System::Istio)
+        {
             steps.push(
                 "Timeouts act on none of these calls: see `protocol` and `gateways`.".to_owned(),
             );

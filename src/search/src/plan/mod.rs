@@ -118,7 +118,8 @@ impl SearchPlan {
             let cause = if scenario.loads.is_empty() {
                 "the scenario has no [[load]], so no call is made"
             } else if !inputs.stack().systems.is_empty() {
-                "none of its settings can act on these calls: see `protocol` and `gateways`"
+                "none of its settings can act on these calls: see `protocol` and `gateways`, and \
+                 `fixed`, for which the import gives its reason"
             } else {
                 "it names no `system`, and its components are off"
             };

@@ -223,7 +223,10 @@ pub(super) fn read_service(
         }
     }
     let mut host_names = BTreeSet::new();
+    let mut ports = BTreeSet::new();
     for address in &addresses {
+        let port = lookup(*address, &["socket_address", "port_value"])?.and_then(Node::as_str);
+        ports.extend(port.and_then(|port| port.parse::<u16>().ok()));
         let host = lookup(*address, &["socket_address", "address"])?.and_then(Node::as_str);
         host_names.extend(host.filter(|host| host.parse::<IpAddr>().is_err()));
     }
@@ -251,6 +254,7 @@ pub(super) fn read_service(
         checks_only_connect: !checks.is_empty() && connecting.len() == checks.len(),
         name: name.to_owned(),
         aliases: alias.map(str::to_owned).into_iter().collect(),
+        backend_ports: Some(ports),
         replicas: u32::try_from(addresses.len()).ok().filter(|_| is_countable),
         is_entry: true,
         ..DeclaredService::default()

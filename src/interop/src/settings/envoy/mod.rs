@@ -87,6 +87,7 @@ impl Proxy {
         if !istio.is_empty() {
             first = survey(istio.clone())?;
         }
+        first.name_services(operations);
         let names = first.names();
         let mut known = Known::new(operations, |name| names.iter().find_map(|all| all.find(name)));
         for name in first.services() {
@@ -100,7 +101,18 @@ impl Proxy {
             };
             known.protocols.extend(protocol.map(|protocol| (name.to_owned(), protocol)));
         }
-        Proxy::read_with(documents, known, istio, notes)
+        let mut proxy = Proxy::read_with(documents, known, istio, notes)?;
+        proxy.name_services(operations);
+        Ok(proxy)
+    }
+
+    /// Gives each cluster the name of the service that has it as its backend.
+    fn name_services(&mut self, operations: &[KnownOperation]) {
+        for (name, cluster) in &mut self.clusters {
+            if let Some(service) = KnownOperation::service_behind(operations, name) {
+                cluster.service.aliases = vec![service];
+            }
+        }
     }
 
     fn read_with(

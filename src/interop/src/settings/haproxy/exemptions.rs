@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use hms_machine::protocol::{Protocol, Wire};
 
 use super::syntax::{Line, Section};
+use crate::route::is_parameter;
 
 /// The regular expression for any segment of a path.
 const ANY_SEGMENT: &str = "[^/]+";
@@ -155,11 +156,6 @@ impl<'a> Matcher<'a> {
         };
         any(patterns.iter().map(|pattern| compare(&sample, comparison, &fold(pattern))))
     }
-}
-
-/// Whether a segment of an operation's path stands for many.
-fn is_parameter(segment: &str) -> bool {
-    segment.starts_with(':') || segment.contains(['{', '<', '*'])
 }
 
 /// Whether a sign stands for itself in a word, and in a regular expression.

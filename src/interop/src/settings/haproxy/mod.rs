@@ -28,7 +28,7 @@ use hms_machine::protocol::{Protocol, Wire, is_envoy};
 use self::backends::{Backend, CONDITIONS, Options, Server, ServerOptions, Stated};
 pub(super) use self::export::export;
 use self::syntax::Section;
-use super::directives::{code_lines, common_host};
+use super::directives::{code_lines, declare_backend};
 use super::proxy::{RESENDS, add_system, is_resend, note_statuses};
 use super::recorder::{FOR_EVER, HOUR, Operations, Recorder, drop_inert, note, protocol_of};
 use super::{DeclaredService, KnownOperation, Scope, System, SystemSettings};
@@ -114,13 +114,12 @@ fn read_backend(backend: &Backend<'_>, operations: &Operations, found: &mut Syst
         None => return note(found, NoteKind::Ignored, header, format!("`{name}` has no server")),
     };
     let replicas = active.iter().fold(0_u32, |sum, server| sum.saturating_add(server.count));
+    let addresses = Vec::from_iter(active.iter().map(|server| server.address));
     let service = DeclaredService {
-        name: name.to_owned(),
-        aliases: Vec::from_iter(common_host(active.iter().map(|server| server.address))),
         replicas: (replicas > 0).then_some(replicas),
         is_entry: backend.is_entry,
         checks_only_connect: backend.checks_only_connect(),
-        ..DeclaredService::default()
+        ..declare_backend(name, &addresses, &found.operations)
     };
     let known = operations.of(&service);
     let protocol = protocol(backend, &servers, known, found);

@@ -4,10 +4,10 @@
 //! rule is not merged with a wildcard one, so a change of all calls is repeated in each. Routes can
 //! differ between the services that call; DestinationRules cannot.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Destination, GROUP, Mesh, differences, routes, traffic};
-use crate::document::Data;
+use crate::document::{Data, Id};
 use crate::error::BadInput;
 use crate::settings::kubernetes::{Editor, Labels, Manifests};
 use crate::settings::names::Names;
@@ -16,6 +16,10 @@ use crate::settings::routing::{
     Policy, Rule, Rules, USERS_IN_MESH, branches, is_of_routes, operations_of,
 };
 use crate::settings::{Export, Request, System, Value};
+
+/// Why a VirtualService of a canary gets no further route.
+const KEEPS_CANARY: &str = "it needs a further route, which would break the canary of an Argo \
+    Rollout; add that route by hand, and name both under `routes` of the Rollout";
 
 pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadInput> {
     let editor = Editor::open(request, System::Istio)?;
@@ -32,6 +36,7 @@ pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadIn
     let old_traffic = read_traffic(&before, &plan, &editor.manifests)?;
     let is_fragment = request.files.is_empty();
     let mut writer = Writer {
+        canaries: routes::canary_lists(&editor.manifests.objects()?),
         editor,
         plan,
         before: &before,
@@ -117,6 +122,8 @@ struct Writer<'a> {
     before: &'a Mesh,
     traffic: &'a Traffic,
     is_fragment: bool,
+    /// The lists of routes that must get no further one.
+    canaries: BTreeSet<(usize, Id)>,
     export: Export,
 }
 
@@ -250,7 +257,9 @@ impl Writer<'_> {
             } else if !own_conditions.contains(&conditions)
                 && !routes::selects_pods(document.node(rule.id))
             {
-                if rule.policy.same_values(modelled) {
+                if self.canaries.contains(&(rule.file, rule.list)) {
+                    self.plan.refuse(edges, is_of_routes, KEEPS_CANARY);
+                } else if rule.policy.same_values(modelled) {
                     let copy = routes::copy_for(document, rule, caller, &labels);
                     routes::write(document, copy, rule, &own)?;
                 } else if !own.is_empty() {
@@ -286,6 +295,10 @@ impl Writer<'_> {
         let values = self.for_route(&branch.calls, &branch.values);
         if branch.is_whole() {
             return self.write_route(rule, &values);
+        }
+        if self.canaries.contains(&(rule.file, rule.list)) {
+            self.plan.refuse(&branch.calls, is_of_routes, KEEPS_CANARY);
+            return Ok(());
         }
         let mut paths = branch.conditions.iter().filter_map(|narrowed| narrowed.path.as_ref());
         if rule.inherited.is_some() && paths.any(|path| path.literal().is_none()) {

@@ -136,6 +136,28 @@ pub(super) fn joined_lists(objects: &[Object<'_>]) -> Result<BTreeSet<(usize, Id
     Ok(by_host.into_values().filter(|lists| lists.len() > 1).flatten().collect())
 }
 
+/// The lists of routes whose weights a Rollout of Argo sets. The Rollout fails its
+/// validation at a further route, or else leaves that route out of the canary.
+pub(super) fn canary_lists(objects: &[Object<'_>]) -> BTreeSet<(usize, Id)> {
+    let mut names = BTreeSet::new();
+    for rollout in objects.iter().filter(|object| object.is("argoproj.io", "Rollout")) {
+        let path = ["spec", "strategy", "canary", "trafficRouting", "istio"];
+        let Some(istio) = rollout.node.at(&path) else { continue };
+        let several = istio.get("virtualServices").into_iter().flat_map(Node::items);
+        for reference in several.chain(istio.get("virtualService")) {
+            names.extend(reference.get("name").and_then(Node::as_str));
+        }
+    }
+    // A reference may end with a namespace.
+    let is_named = |object: &&Object<'_>| {
+        names.iter().any(|name| *name == object.name || name.split('.').next() == Some(object.name))
+    };
+    let named = objects.iter().filter(|object| object.is(GROUP, "VirtualService")).filter(is_named);
+    named
+        .filter_map(|object| Some((object.file, object.node.at(&["spec", "http"])?.id())))
+        .collect()
+}
+
 /// Whether a list of gateways has a real one, and whether it has the mesh.
 fn bindings(gateways: &[Node<'_>]) -> (bool, bool) {
     let is_mesh = |gateway: &Node<'_>| gateway.as_str() == Some("mesh");

@@ -268,6 +268,8 @@ fn read_service(
         is_headless: app.hosts.first().is_some_and(|host| host.is_headless),
         name: name.to_owned(),
         aliases: app.aliases.iter().cloned().collect(),
+        backend_ports: None,
+        container: container.get("name").and_then(|name| name.as_str()).map(str::to_owned),
         replicas: Some(replicas),
         cpu_limit: resources.cpu_limit,
         cpu_request: resources.cpu_request,

@@ -23,7 +23,7 @@ use self::routes::{File, MODULES};
 pub(super) use self::services::CONDITIONS;
 use self::services::{Service, has_word};
 use self::syntax::Directive;
-use super::directives::{code_lines, common_host};
+use super::directives::{code_lines, declare_backend};
 use super::proxy::{add_system, note_statuses};
 use super::recorder::{Operations, Recorder, drop_inert, note, protocol_of};
 use super::{DeclaredService, Scope, System, SystemSettings};
@@ -95,13 +95,17 @@ fn read_service(
         let text = format!("a server of `{name}` that is a backup or down");
         note(found, NoteKind::Ignored, server.place(), text);
     }
+    let mut addresses = Vec::from_iter(active.iter().map(|server| server.word(1)));
+    if service.upstream.is_none() {
+        // Its name has the host already.
+        let urls = service.routes.iter().map(|(route, _)| route.pass.word(1));
+        addresses.extend(urls.filter_map(|url| Some(&url[url.rfind(':')?..])));
+    }
     let declared = DeclaredService {
-        name: name.to_owned(),
-        aliases: Vec::from_iter(common_host(active.iter().map(|server| server.word(1)))),
         replicas: u32::try_from(active.len()).ok().filter(|count| *count > 0),
         is_entry: !service.routes.is_empty(),
         protocol: service.is_grpc().then_some(Protocol::Grpc),
-        ..DeclaredService::default()
+        ..declare_backend(name, &addresses, &found.operations)
     };
     let protocol = declared.protocol.or(protocol_of(operations.of(&declared)));
     found.services.push(declared);

@@ -2,6 +2,8 @@
 
 use hms_machine::protocol::{METHODS, Protocol, Wire};
 
+use crate::route::ANY_PATH;
+
 /// Any segment of a path, as a regular expression.
 const ANY_SEGMENT: &str = "[^/]+";
 const SPECIAL: &str = r"\.+*?()|[]{}^$";
@@ -15,14 +17,20 @@ pub(in crate::settings) enum Fit {
     Never,
 }
 
-/// The segments of a path; `None` stands for any.
+/// The paths of an operation or of a condition.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::settings) struct Template(Vec<Option<String>>);
+pub(in crate::settings) struct Template {
+    /// `None` stands for any.
+    segments: Vec<Option<String>>,
+    /// Whether any text may follow.
+    is_open: bool,
+}
 
 impl Template {
-    /// That of an operation, unless a variable may be more or less than one segment.
+    /// That of an operation, unless it has any path, or a variable is less than one segment.
     pub(super) fn of(wire: &Wire) -> Option<Template> {
-        let path = wire.path.as_deref().filter(|it| !it.contains(['*', '?']))?;
+        let path = wire.path.as_deref().filter(|path| !path.starts_with(ANY_PATH))?;
+        let start = path.split('*').next()?;
         let segment = |text: &str| {
             let is_bracketed = text.starts_with(['{', '<']) && text.ends_with(['}', '>']);
             if is_bracketed || text.starts_with(':') {
@@ -30,12 +38,14 @@ impl Template {
             }
             (!text.contains(['{', '<'])).then(|| Some(text.to_owned()))
         };
-        path.split('/').map(segment).collect::<Option<_>>().map(Template)
+        let segments = start.split('/').map(segment).collect::<Option<_>>()?;
+        Some(Template { segments, is_open: start != path })
     }
 
     /// The path, if it has no variable.
     pub(in crate::settings) fn literal(&self) -> Option<String> {
-        Some(self.0.iter().cloned().collect::<Option<Vec<_>>>()?.join("/"))
+        let segments: Vec<String> = self.segments.iter().cloned().collect::<Option<_>>()?;
+        (!self.is_open).then(|| segments.join("/"))
     }
 
     /// A regular expression of RE2 for the whole path.
@@ -45,7 +55,8 @@ impl Template {
             Some(text) => text.chars().flat_map(escape).collect(),
             None => ANY_SEGMENT.to_owned(),
         };
-        Vec::from_iter(self.0.iter().map(segment)).join("/")
+        let rest = if self.is_open { ".*" } else { "" };
+        Vec::from_iter(self.segments.iter().map(segment)).join("/") + rest
     }
 }
 
@@ -63,7 +74,8 @@ pub(in crate::settings) enum Paths {
 }
 
 fn segments(path: &str) -> Template {
-    Template(path.split('/').map(|segment| Some(segment.to_owned())).collect())
+    let segments = path.split('/').map(|segment| Some(segment.to_owned())).collect();
+    Template { segments, is_open: false }
 }
 
 impl Paths {
@@ -87,7 +99,8 @@ impl Paths {
         let body = start.unwrap_or(regex);
         let plain = body.replace(ANY_SEGMENT, "\0").replace('\\', "");
         let segment = |text: &str| (text != "\0").then(|| text.to_owned());
-        let template = Template(plain.split('/').map(segment).collect());
+        let template =
+            Template { segments: plain.split('/').map(segment).collect(), is_open: false };
         match start {
             _ if template.regex() != body => Paths::Unknown,
             Some("" | "/") => Paths::All,
@@ -97,18 +110,24 @@ impl Paths {
     }
 
     pub(in crate::settings) fn fit(&self, path: Option<&Template>) -> Fit {
+        let has_rest = path.is_some_and(|path| path.is_open);
         let (own, path) = match (self, path) {
             (Paths::All, _) => return Fit::All,
             (Paths::Unknown, _) | (_, None) => return Fit::Maybe,
             (Paths::Prefix(own) | Paths::Below(own) | Paths::Whole(own), Some(path)) => {
-                (&own.0, &path.0)
+                (&own.segments, &path.segments)
             }
         };
-        if path.len() < own.len() || (path.len() > own.len() && matches!(self, Paths::Whole(_))) {
+        if (path.len() < own.len() && !has_rest)
+            || (path.len() > own.len() && matches!(self, Paths::Whole(_)))
+        {
             return Fit::Never;
         }
         let fit = |index: usize| {
             let is_open = index + 1 == own.len() && matches!(self, Paths::Prefix(_));
+            if has_rest && index + 1 == path.len() {
+                return fit_of_rest(own[index].as_deref(), path[index].as_deref(), is_open);
+            }
             match (own[index].as_deref(), path[index].as_deref()) {
                 (None, Some("")) => Fit::Never,
                 (None, _) => Fit::All,
@@ -118,7 +137,18 @@ impl Paths {
                 (Some(_), None) => Fit::Maybe,
             }
         };
-        (0..own.len()).map(fit).max().unwrap_or(Fit::All)
+        (0..own.len().min(path.len())).map(fit).max().unwrap_or(Fit::All)
+    }
+}
+
+/// How the rest of a path, which begins with `start`, fits a segment of a condition. `is_open`: the
+/// condition takes any text after that segment.
+fn fit_of_rest(wanted: Option<&str>, start: Option<&str>, is_open: bool) -> Fit {
+    match (wanted, start) {
+        (Some(wanted), Some(start)) if is_open && start.starts_with(wanted) => Fit::All,
+        (Some(wanted), Some(start)) if !wanted.starts_with(start) => Fit::Never,
+        (None | Some(""), None) if is_open => Fit::All,
+        _ => Fit::Maybe,
     }
 }
 
@@ -191,6 +221,11 @@ mod tests {
             (Paths::regex("/cart/[^/]+"), "/cart/", Fit::Never),
             (Paths::regex(r"/cart/\d"), "/cart/d", Fit::Maybe),
             (Paths::regex("/cart.*"), "/cart/{id}/pay", Fit::All),
+            (Paths::regex("/cart/.*"), "/cart/*", Fit::All),
+            (Paths::prefix("/cart/"), "/cart*", Fit::Maybe),
+            (Paths::regex("/cart/[^/]+"), "/cart/*", Fit::Maybe),
+            (Paths::exact("/cart/a/b"), "/cart/*", Fit::Maybe),
+            (Paths::exact("/pay/a/b"), "/cart/*", Fit::Never),
         ] {
             let wire = Wire { path: Some(path.to_owned()), ..Wire::default() };
             assert_eq!(paths.fit(Template::of(&wire).as_ref()), fit, "{paths:?} {path}");
