@@ -43,19 +43,46 @@ pub fn remove(file: &Path) -> Result<(), FileError> {
 /// # Errors
 /// [`FileError`].
 pub fn replace(path: &Path, bytes: &[u8]) -> Result<(), FileError> {
+    replace_all(&[(path, bytes)])
+}
+
+/// As [`replace`], for files that belong together. None is renamed before all are written, so a
+/// full disk leaves them all as they were.
+///
+/// # Errors
+/// [`FileError`].
+pub fn replace_all(files: &[(&Path, &[u8])]) -> Result<(), FileError> {
+    let partials: Vec<PathBuf> =
+        files.iter().map(|(path, _)| partial_path(path)).collect::<Result<_, _>>()?;
+    let result = write_and_rename(files, &partials);
+    if result.is_err() {
+        for partial in &partials {
+            // The first error is the one to report.
+            let _ = fs::remove_file(partial);
+        }
+    }
+    result
+}
+
+fn write_and_rename(files: &[(&Path, &[u8])], partials: &[PathBuf]) -> Result<(), FileError> {
+    for ((path, bytes), partial) in files.iter().zip(partials) {
+        fs::write(partial, bytes).map_err(FileError::new("write", path))?;
+    }
+    for ((path, _), partial) in files.iter().zip(partials) {
+        fs::rename(partial, path).map_err(FileError::new("write", path))?;
+    }
+    Ok(())
+}
+
+/// A temporary name beside `path`, whose folders are made.
+fn partial_path(path: &Path) -> Result<PathBuf, FileError> {
     static COUNT: AtomicU64 = AtomicU64::new(0);
     let folder =
         path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
     fs::create_dir_all(folder).map_err(FileError::new("make", folder))?;
     let name = path.file_name().map_or_else(|| "file".into(), |name| name.to_string_lossy());
     let count = COUNT.fetch_add(1, Ordering::Relaxed);
-    let partial = folder.join(format!(".{name}.partial-{}-{count}", std::process::id()));
-    let written = fs::write(&partial, bytes).and_then(|()| fs::rename(&partial, path));
-    if written.is_err() {
-        // The first error is the one to report.
-        let _ = fs::remove_file(&partial);
-    }
-    written.map_err(FileError::new("write", path))
+    Ok(folder.join(format!(".{name}.partial-{}-{count}", std::process::id())))
 }
 
 #[cfg(test)]

@@ -1,8 +1,11 @@
 //! What people usually change when a service fails its users. The risk map tries these remedies for
 //! its findings, and a search starts from them.
 
+use std::collections::BTreeSet;
+
 use hms_inputs::Inputs;
 use hms_machine::Duration;
+use hms_scenario::model::Fixed;
 use hms_settings::{Key, System};
 use hms_stack::Value::{self, Integer, Real, Switch};
 use hms_trial::settings::{Scope, effective};
@@ -23,10 +26,15 @@ pub fn usual(model: &Inputs, service: &str) -> Vec<Remedy> {
     let calls = Scope::Calls { from: None, to: Some(service.to_owned()), operation: None };
     let value = |scope, key: Key| effective(model.stated_scenario(), stack, scope, key.name());
     let mut steps = vec![(&calls, vec![(Key::RetryAttempts, Integer(1))])];
-    if let Some(Integer(replicas)) = value(&own, Key::Replicas) {
+    if let Some(Integer(replicas)) = value(&own, Key::Replicas)
+        && !has_fixed_replicas(model, service)
+    {
         steps.push((&own, vec![(Key::Replicas, Integer(replicas + replicas.div_ceil(2)))]));
     }
     if stack.probes.enabled {
+        if lacks_readiness_probe(model, service) {
+            steps.push((&own, vec![(Key::Readiness, Switch(true))]));
+        }
         steps.push((&own, vec![(Key::ReadinessPeriod, Integer(2))]));
         steps.push((&own, vec![(Key::ReadinessInitialDelay, Integer(0))]));
         steps.push((&own, vec![(Key::DeploymentPreStop, Integer(5))]));
@@ -46,4 +54,39 @@ pub fn usual(model: &Inputs, service: &str) -> Vec<Remedy> {
         }
     }
     steps.into_iter().map(|(scope, values)| Remedy { scope: scope.clone(), values }).collect()
+}
+
+/// Whether a further replica of a service would not have its data.
+pub fn has_fixed_replicas(model: &Inputs, service: &str) -> bool {
+    let mut services = model.scenario().services.iter();
+    services.any(|known| known.name == service && known.fixed.contains(&Fixed::Replicas))
+}
+
+fn lacks_readiness_probe(model: &Inputs, service: &str) -> bool {
+    let scope = Scope::Service(service.to_owned());
+    let probe = effective(model.stated_scenario(), model.stack(), &scope, Key::Readiness.name());
+    model.stack().probes.enabled && probe == Some(Switch(false))
+}
+
+/// Names the services that get requests and have no readiness probe. That needs no simulation.
+pub fn advice_on_probes(model: &Inputs) -> Option<String> {
+    const NAMES_SHOWN: usize = 4;
+    let scenario = model.scenario();
+    let callees =
+        scenario.services.iter().flat_map(|service| service.calls()).map(|call| call.service);
+    let served = BTreeSet::from_iter(scenario.loads.iter().map(|load| load.service).chain(callees));
+    let services = served.iter().map(|id| &scenario.services[id.index()]);
+    let lacking =
+        services.filter(|service| !service.external && lacks_readiness_probe(model, &service.name));
+    let mut names = Vec::from_iter(lacking.map(|service| service.name.as_str()));
+    if names.len() > NAMES_SHOWN {
+        names.splice(NAMES_SHOWN.., ["…"]);
+    }
+    (!names.is_empty()).then(|| {
+        format!(
+            "No readiness probe: {}. Pods get requests while they do not listen. Add one; \
+             `tcpSocket` on the container's port will do.",
+            names.join(", ")
+        )
+    })
 }

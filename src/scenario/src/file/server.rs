@@ -44,15 +44,17 @@ pub enum Health {
     Connect,
 }
 
-/// Settings of the calls to a service that a search leaves alone.
+/// Settings of a service that a search leaves alone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[schemars(rename = "fixed", inline)]
 pub enum Fixed {
-    /// All of them.
+    /// All settings of the calls to it.
     All,
     /// How a replica is chosen.
     Balancing,
     /// What is retried, and all changes for reads only.
     Retries,
+    /// The number of replicas, since a further one would not have the data.
+    Replicas,
 }

@@ -145,8 +145,8 @@ pub struct Service {
     /// The latest response of a healthy replica to a health check, likewise. Default: 1 s.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub slowest_check: Option<Time>,
-    /// Settings of the calls to it that `hms evolve` leaves alone: `all`, `balancing`, or `retries`
-    /// for what is retried. An import lists those that it could not write into your files.
+    /// What `hms evolve` leaves alone: its `replicas`, or of the calls to it `all`, `balancing`, or
+    /// `retries` for what is retried. An import lists those that it could not write into your files.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub fixed: Vec<Fixed>,
     /// What calm traces showed of it. An import writes this.

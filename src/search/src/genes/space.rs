@@ -120,8 +120,9 @@ impl Space {
 
     fn add_service_genes(&mut self, setting: &'static Setting) {
         for (position, service) in self.scenario.services.iter().enumerate() {
+            let is_fixed = setting.is(Key::Replicas) && service.fixed.contains(&Fixed::Replicas);
             // Somebody else runs an external service.
-            if service.external {
+            if service.external || is_fixed {
                 continue;
             }
             let scope = Scope::Service(service.name.clone());
@@ -163,6 +164,7 @@ impl Space {
                 Fixed::All => true,
                 Fixed::Balancing => setting.is(Key::BalancingChoice),
                 Fixed::Retries => setting.is_retry_condition(),
+                Fixed::Replicas => false,
             };
             if self.scenario.services[call.to].fixed.iter().any(is_fixed) {
                 return false;

@@ -29,6 +29,10 @@ impl Run<'_> {
         let mut confirmation = self.confirmation.take().expect("the verdict comes first");
         let held_out = confirmation.seeds.clone();
         let is_confirmed = confirmation.finding.is_confirmed();
+        let mut next_steps = Vec::from_iter(hms_study::remedies::advice_on_probes(plan.inputs()));
+        if !is_confirmed && self.with_replicas.is_none() {
+            next_steps.extend(plan.next_steps());
+        }
         let described = self.describe_winner(&held_out)?;
         let recommended = if is_confirmed { &described[..] } else { &[] };
         let on_search_seeds = self.trials.at(plan.sizes.search, |trials| {
@@ -52,11 +56,7 @@ impl Run<'_> {
             has_passed_over_slos: is_automatic && self.search.scoring.unit.slo_excess == 0.0,
             baseline_note: plan.baseline_note(),
             assumptions: plan.assumptions(),
-            next_steps: if is_confirmed || self.with_replicas.is_some() {
-                Vec::new()
-            } else {
-                plan.next_steps()
-            },
+            next_steps,
             has_closed_load: scenario
                 .loads
                 .iter()

@@ -4,6 +4,7 @@
 //! So they are listed apart, and are no part of the gain of the settings.
 
 use hms_machine::Seed;
+use hms_scenario::model::Fixed;
 use hms_settings::Key;
 use hms_stack::Value;
 use hms_study::outcomes::Stopped;
@@ -29,7 +30,7 @@ pub(crate) fn find(
     for (at, service) in scenario.services.iter().enumerate().filter(|(_, one)| !one.external) {
         let scope = Scope::Service(service.name.clone());
         let mut cures = Vec::new();
-        if service.replicas == 1 {
+        if service.replicas == 1 && !service.fixed.contains(&Fixed::Replicas) {
             cures.push((Key::Replicas.name(), 2, "one replica".to_owned(), "with two"));
         }
         if let Some(Value::Integer(delay @ LONG_DELAY..)) =
