@@ -218,6 +218,7 @@ impl Drop for Prometheus {
 }
 
 /// Counters as of cAdvisor and Istio: 50 requests/s of 2 ms each, and twice as many after 3 h.
+/// They are scraped once a minute, which is the default of Prometheus.
 fn counters() -> String {
     let cpu = |pod: &str, more: &str| {
         format!(
@@ -239,9 +240,9 @@ fn counters() -> String {
         (requests("destination"), 50.0),
         (requests("source"), 50.0),
     ] {
-        for second in (0..26_000_u64).step_by(30) {
+        for second in (0..26_000_u64).step_by(60) {
             let total = rate * (second + second.saturating_sub(3 * 3_600)) as f64;
-            text += &format!("{series} {total} {}\n", START - 600 + second);
+            text += &format!("{series} {total} {}\n", START - 590 + second);
         }
     }
     text + "# EOF\n"
@@ -262,12 +263,13 @@ fn the_documented_queries_give_rate_peak_and_work_from_a_real_prometheus() {
     for line in ["arrivals = \"50/s\"", "peak = [1.0, 2.0]", "work = \"2ms\""] {
         assert!(scenario.contains(&format!("{line}  # measured")), "{line}: {scenario}");
     }
-    let without_rate = |query: &str| query.replace("rate(", "(").replace("[1m]", "");
+    let without_rate = |query: &str| query.replace("rate(", "(").replace("[5m]", "");
     for (query, cause) in [
         (without_rate(cpu), "a counter and not its rate"),
         (without_rate(requests), "a counter and not its rate"),
         ("istio_requests_total".to_owned(), "the counter istio_requests_total"),
         (cpu.replace("shop", "other"), "no series with a value"),
+        (cpu.replace("[5m]", "[1m]"), "several scrapes"),
         ("sum(".to_owned(), "parse error"),
     ] {
         bench.write("bad", &prometheus.query(&query));

@@ -42,6 +42,7 @@ mod stress;
 mod studies;
 mod surface;
 mod swarm;
+mod telemetry;
 mod tuning;
 mod workloads;
 mod writes;

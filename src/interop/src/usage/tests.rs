@@ -19,6 +19,13 @@ fn response(name: &str, series: &[Series<'_>]) -> Source {
     Source { name: name.into(), text: json!({ "status": "success", "data": data }).to_string() }
 }
 
+/// A response whose series are constant.
+fn steady(name: &str, levels: &[(&str, f64)]) -> Source {
+    let values = Vec::from_iter(levels.iter().map(|(_, level)| move |_| *level));
+    let series = levels.iter().zip(&values).map(|((labels, _), value)| (*labels, value as _));
+    response(name, &Vec::from_iter(series))
+}
+
 fn table(name: &str, headings: &str, cells: &str) -> Source {
     let rows = (0..4).map(|minute| format!("1970-01-01 00:0{minute}:00,{cells}\n"));
     Source { name: name.into(), text: format!("Time,{headings}\n{}", String::from_iter(rows)) }
@@ -31,6 +38,7 @@ fn stated(sampling: f64, sources: &[Source]) -> Result<Usage, BadInput> {
         name: "web".into(),
         aliases: vec!["shop-ui".into()],
         cpu_limit: Some(0.5),
+        container: Some("server".into()),
         ..DeclaredService::default()
     };
     let settings = SystemSettings { services: vec![web], ..SystemSettings::default() };
@@ -56,6 +64,66 @@ fn pods_add_up_without_sidecars_totals_and_repeated_files() {
     let found = usage(&[cpu.clone(), cpu]);
     assert_eq!(found.cores, BTreeMap::from([(0, 0.375)]));
     assert!(found.notes[0].text.ends_with("not in the traces: grafana"));
+}
+
+#[test]
+fn requests_count_once_however_many_series_have_them() {
+    for source in [
+        steady(
+            "rps",
+            &[("app=web,prometheus_replica=0", 40.0), ("app=web,prometheus_replica=1", 41.0)],
+        ),
+        steady(
+            "rps",
+            &[("app=web,reporter=waypoint", 41.0), ("app=web,reporter=destination", 40.0)],
+        ),
+        steady("rps", &[("app=web", 40.0), ("app=web,code=200", 30.0), ("app=web,code=404", 10.0)]),
+        table("rps.csv", "web total,web 200", "40,39"),
+        table("rps.csv", "web,web -> db", "40,40"),
+        table("Requests per hour-data-2024-01-05 10_20_30.csv", "web", "144000"),
+        table("Requests per hour.csv", "web (req/s)", "40"),
+    ] {
+        assert_eq!(
+            usage(std::slice::from_ref(&source)).sampling,
+            Some(0.25),
+            "{:.200}",
+            source.text
+        );
+    }
+}
+
+#[test]
+fn different_series_add_up_across_files_and_an_unknown_label_is_named() {
+    for (key, is_named) in [("method", false), ("shard", true)] {
+        let file = |value, rate| steady("rps", &[(&format!("app=web,{key}={value}"), rate)]);
+        let found = usage(&[file("a", 30.0), file("b", 10.0)]);
+        assert_eq!(found.sampling, Some(0.25));
+        assert_eq!(found.notes.iter().any(|note| note.text.contains(key)), is_named);
+    }
+}
+
+#[test]
+fn only_the_cpu_that_the_serving_container_uses_is_work() {
+    for source in [
+        steady("cpu", &[("pod=web-0,container=server", 0.25), ("pod=web-0,container=logs", 0.5)]),
+        steady(
+            "cpu",
+            &[("pod=web-0,job=a,instance=x", 0.25), ("pod=web-0,job=b,instance=y", 0.25)],
+        ),
+        steady("cpu", &[("pod_name=web-0,container_name=a", 0.25), ("pod_name=web-0", 0.3)]),
+        steady(
+            "cpu",
+            &[("pod=web-0,container=a", 0.25), ("pod=web-0,container=a,resource=cpu", 0.5)],
+        ),
+        table("cpu.csv", "web-0 / web,web-0 / linkerd-proxy", "0.25,0.1"),
+        table("cpu.csv", "web,web requests,web limits", "0.25,0.4,0.5"),
+        table("cpu.csv", "web-0 (m)", "250"),
+        table("CPU in millicores.csv", "web-0 cpu", "250"),
+    ] {
+        let found = usage(std::slice::from_ref(&source));
+        assert_eq!(found.cores, BTreeMap::from([(0, 0.25)]), "{:.200}", source.text);
+        assert_eq!(found.sampling, None);
+    }
 }
 
 #[test]
@@ -126,6 +194,14 @@ fn metrics_that_cannot_be_used_are_rejected_with_the_cause() {
         (response("rps", &[("app=web", &|minute| 9e3 + 600.0 * minute)]), "a counter and not"),
         (response("rps", &[("", &|_| 10.0)]), "name no pod or service"),
         (response("cpu", &in_two), "namespaces a and b"),
+        (
+            steady("rps", &[("app=web,cluster=a", 5.0), ("app=web,cluster=b", 5.0)]),
+            "clusters a and b",
+        ),
+        (
+            steady("rps", &[("app=web,job=a", 3.0), ("app=web,job=b", 7.0)]),
+            "only job tells them apart",
+        ),
         (response("cpu", &[]), "no series with a value"),
         (table("a.csv", "web", "1"), "whether these metrics are CPU use or request rates"),
         (table("rps.csv", "web", "0"), "contradict the traces: web has 0"),

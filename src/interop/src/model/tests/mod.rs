@@ -1,3 +1,4 @@
+mod conventions;
 mod identity;
 mod periods;
 mod routes;

@@ -51,7 +51,7 @@ fn attributes_and_names_of_every_convention_give_the_keys_of_a_server() {
         ("GET /a|http.status_code=503", "http1 503 - - true"),
         ("GET|url.path=/Ann.Lee/profile", "http1 - - /{id}/profile true"),
         ("put /a", "http1 - PUT /a false"),
-        ("list|http.method=POST|http.flavor=2.0|http.route=/a/:b", "http2 - POST /a/:b false"),
+        ("list|http.method=POST|http.flavor=2.0|url.path=/a/b", "http2 - POST /a/b false"),
         ("x|http.request.method=GET|url.full=http://u:p@h/a/7?k=s", "http1 - GET /a/{id} true"),
         ("grpc.a.Cart/GetCart", "grpc - - /a.Cart/GetCart true"),
         ("Recv.a.Cart.Checkout|grpc.status_code=13", "grpc internal - /a.Cart/Checkout false"),
@@ -81,7 +81,8 @@ fn columns_of_a_table_count_as_attributes() {
     let head = "trace_id,span_id,parent_id,service,start_ms,duration_ms,\
                 http.method,HttpRoute,status,rpc_system";
     let model = model_of(&format!("{head}\n1,1,,web,0,5,GET,/a,503.0,NULL\n"));
-    assert_eq!(keys(&model), "http1 503 GET /a true");
+    assert_eq!(keys(&model), "http1 503 - - true");
+    assert_eq!(model.operations()[0].name, "GET /a");
 }
 
 #[test]
@@ -167,11 +168,13 @@ fn a_setting_that_can_act_on_none_of_its_calls_is_ignored() {
 
 #[test]
 fn a_known_operation_stands_for_all_its_kinds() {
-    let [get, put] =
-        ["GET", "PUT"].map(|method| format!("web|server|/v1.0/a/b|http.method={method}"));
-    let model = chains(10, &[&[&get], &[&put]]);
+    let get = "web|server|/v1.0/a/b|http.method=GET";
+    let model = chains(10, &[&[get], &[get, "web||INSERT shop.visits"]]);
     let [known] = &model.operations()[..] else { panic!("one name is one operation") };
-    assert_eq!((&known.wire.method, known.wire.path.as_deref()), (&None, Some("/v1.0/a/b")));
+    assert_eq!(
+        (known.wire.method.as_deref(), known.wire.path.as_deref()),
+        (Some("GET"), Some("/v1.0/a/b"))
+    );
     let settings = settings(System::Istio, vec![], vec![timeout(None, "web", Some(&known.name))]);
     let stack = imported(Some(&model), &settings, &Options::new("my")).1;
     assert_eq!(column(&stack["override"], "operation"), ["/v1.0/a/b#1", "/v1.0/a/b#2"]);
