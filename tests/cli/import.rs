@@ -69,7 +69,7 @@ fn traces_and_settings_join_into_a_scenario_that_runs() {
     bench.write("config/any-name", HAPROXY);
     bench.write("config/README", "Nothing to import.\n");
     bench.write("config/.git/hidden", &HAPROXY.replace("750ms", "1ms"));
-    let imported = hms(&bench, "import spans.csv config --out my.toml");
+    let imported = hms(&bench, "import spans.csv config --out my.toml --details");
     let text = imported.ok();
     for part in
         ["\nmeasured\n", "\nread\n", "\nassumed\n", "\nignored\n", "README", "model matches"]

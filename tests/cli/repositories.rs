@@ -8,7 +8,7 @@ use super::export::{ERRORS, HAPROXY, evolve, git, hms, read};
 use super::{Bench, Ended};
 
 /// A Deployment in the mesh, and its Service.
-fn app(name: &str, namespace: &str, replicas: u32, callee: &str) -> String {
+pub(super) fn app(name: &str, namespace: &str, replicas: u32, callee: &str) -> String {
     format!(
         "---
 apiVersion: apps/v1
@@ -36,11 +36,11 @@ spec:
     )
 }
 
-fn shop(namespace: &str, stores: u32) -> String {
+pub(super) fn shop(namespace: &str, stores: u32) -> String {
     app("web", namespace, 2, "store") + &app("store", namespace, stores, "localhost")
 }
 
-fn with_files(files: &[(&str, &str)]) -> Bench {
+pub(super) fn with_files(files: &[(&str, &str)]) -> Bench {
     let bench = Bench::new();
     for (name, text) in files {
         fs::create_dir_all(bench.path(name).parent().unwrap()).unwrap();
@@ -51,7 +51,7 @@ fn with_files(files: &[(&str, &str)]) -> Bench {
 
 /// The services of an import with their replicas, as `store 3, web 2`.
 #[track_caller]
-fn model(bench: &Bench, line: &str) -> String {
+pub(super) fn model(bench: &Bench, line: &str) -> String {
     hms(bench, line).ok();
     let scenario = read(bench, "imported.toml");
     for file in ["imported.toml", "imported.stack.toml"] {
@@ -67,8 +67,8 @@ fn model(bench: &Bench, line: &str) -> String {
 
 /// The model of each command that the refusal of `hms import .` offers.
 #[track_caller]
-fn offers(bench: &Bench, cause: &str) -> Vec<String> {
-    let refused = hms(bench, "import .");
+pub(super) fn offers(bench: &Bench, cause: &str) -> Vec<String> {
+    let refused = hms(bench, "import . --details");
     refused.fails(2, &[cause]);
     assert!(!bench.path("imported.toml").exists());
     let commands = refused.stderr.lines().filter_map(|line| line.trim().strip_prefix("hms "));
@@ -76,7 +76,7 @@ fn offers(bench: &Bench, cause: &str) -> Vec<String> {
 }
 
 /// Searches, and recommends retries and 9 replicas of `store`, whatever the search has found.
-fn recommend(bench: &Bench, files: &str, store: &str) {
+pub(super) fn recommend(bench: &Bench, files: &str, store: &str) {
     evolve(bench, files, &ERRORS.replace("store", store));
     let mut stored: Value =
         serde_json::from_str(&read(bench, "evolved/recommendation.json")).unwrap();
@@ -279,7 +279,7 @@ fn links_and_kustomizations_that_loop_are_named() {
     std::os::unix::fs::symlink("self", bench.path("k8s/self")).unwrap();
     hms(&bench, "import k8s/self").fails(2, &["loop"]);
     hms(&bench, "import a").fails(2, &["loop"]);
-    assert!(hms(&bench, "import k8s").ok().contains("lead nowhere: k8s/self, k8s/up"));
+    assert!(hms(&bench, "import k8s --details").ok().contains("lead nowhere: k8s/self, k8s/up"));
 }
 
 #[test]
@@ -316,7 +316,7 @@ fn an_overlay_is_rendered_and_gets_a_patch_that_acts_on_it_alone() {
 
 #[test]
 #[ignore = "needs helm"]
-fn a_chart_is_rendered_with_its_values_and_an_export_names_the_template() {
+fn a_chart_is_rendered_with_its_values_and_an_export_patches_the_value_behind_a_field() {
     let store = app("store", "shop", 77, "localhost").replace("77", "{{ .Values.stores }}");
     let bench = with_files(&[
         ("chart/Chart.yaml", "apiVersion: v2\nname: shop\nversion: 1.0.0\n"),
@@ -328,9 +328,19 @@ fn a_chart_is_rendered_with_its_values_and_an_export_names_the_template() {
     assert_eq!(offers(&bench, "several"), ["store 5, web 2", "store 3, web 2"]);
     recommend(&bench, "chart/Chart.yaml", "store");
     let exported = hms(&bench, "export evolved --to istio --patch chart/Chart.yaml");
-    for part in ["chart/templates/store.yaml", "`stores`", "spec.replicas: 9", "VirtualService"] {
+    for part in
+        ["chart/templates/store.yaml", "b/chart/values.yaml", "+stores: 9", "VirtualService"]
+    {
         assert!(exported.ok().contains(part), "no `{part}` in:\n{}", exported.stdout);
     }
+    assert!(!exported.stdout.contains("spec.replicas"), "{}", exported.stdout);
+    // A value that also sets another field is left to the user.
+    bench.write(
+        "chart/templates/web.yaml",
+        &app("web", "shop", 77, "store").replace("77", "{{ .Values.stores }}"),
+    );
+    let exported = hms(&bench, "export evolved --to istio --patch chart/Chart.yaml");
+    assert!(exported.ok().contains("`stores`") && exported.stdout.contains("spec.replicas: 9"));
     assert!(!exported.stderr.contains("git apply"), "{}", exported.stderr);
 }
 
@@ -409,7 +419,7 @@ fn a_sidecar_in_the_folder_of_its_service_gives_the_calls_of_that_service() {
         json!({"static_resources": {"listeners": names.map(listener), "clusters": clusters}});
     for (name, loads) in [("web/envoy.json", 1), ("envoy.json", 2)] {
         let bench = with_files(&[(name, &file.to_string())]);
-        assert_eq!(hms(&bench, "import .").ok().contains("every listener"), loads == 2);
+        assert_eq!(hms(&bench, "import . --details").ok().contains("every listener"), loads == 2);
         assert_eq!(read(&bench, "imported.toml").matches("[[load]]").count(), loads);
     }
 }

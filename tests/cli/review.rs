@@ -16,7 +16,7 @@ spec:
       containers:
       - name: app
         image: web:1
-        env: [{name: PASSWORD, value: hunter2}]
+        env: [{name: PASSWORD, value: hunter2}, {name: MODE, value: slow}]
         readinessProbe: {httpGet: {path: /, port: 80}}
         resources:
           limits:
@@ -126,9 +126,10 @@ fn what_is_not_modelled_or_never_acts_is_not_called_safe() {
     let changed = MANIFESTS
         .replace("web:1", "web:2")
         .replace("hunter2", "hunter3")
+        .replace("slow", "fast")
         .replace("replicas: 3", "replicas: 4\n  turbo: true");
     let left = review(&bench, &changed, &[], "not_judged")["not_judged"].to_string();
-    assert!(["image", "env[PASSWORD]", "turbo"].iter().all(|it| left.contains(it)), "{left}");
+    assert!(["image", "env[MODE]", "turbo"].iter().all(|it| left.contains(it)), "{left}");
     assert!(!left.contains("replicas") && !left.contains("hunter"), "{left}");
     let only_errors = ["--set", "episodes={errors=1}"];
     let idle = review(&bench, &MANIFESTS.replace("5s", "4s"), &only_errors, "not_judged");
@@ -307,7 +308,7 @@ fn moved_lines_and_entries_of_nginx_are_listed_without_secrets_or_absolute_paths
     let lock = std::fs::read_to_string(bench.path("model/my.import.lock")).unwrap();
     assert!(lock.contains("\"../nginx.conf") && !lock.contains(&file) && !lock.contains("sk_live"));
     for (old, new, line) in [
-        ("123", "456", 3),
+        ("123 1;", "123 1;\nsk_live_456 1;", 4),
         ("/8 1", "/8 0", 6),
         ("deny all;\n}\nlocation / {", "}\nlocation / {\ndeny all;", 13),
     ] {
@@ -320,7 +321,7 @@ fn moved_lines_and_entries_of_nginx_are_listed_without_secrets_or_absolute_paths
 }
 
 #[test]
-fn a_folder_with_two_namespaces_is_unchanged_until_a_secret_or_an_unread_file_changes() {
+fn a_folder_with_two_namespaces_is_unchanged_until_the_keys_of_a_secret_or_an_unread_file_change() {
     let within =
         |name: &str| MANIFESTS.replace("{name: web}", &format!("{{name: web, namespace: {name}}}"));
     let secret =
@@ -337,7 +338,7 @@ fn a_folder_with_two_namespaces_is_unchanged_until_a_secret_or_an_unread_file_ch
     for (file, text) in [
         ("app.yaml", "timeout: 1ms\n"),
         ("deny.yaml", "apiVersion: v1\nkind: NetworkPolicy\nmetadata: {name: deny\nspec: {}\n"),
-        ("secret.yaml", &secret.replace("4711", "4712")),
+        ("secret.yaml", &secret.replace("pin:", "puk:")),
     ] {
         bench.write(file, text);
         assert!(review()["not_judged"].to_string().contains(file), "{file}");

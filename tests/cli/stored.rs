@@ -391,6 +391,7 @@ fn a_stored_import_is_reviewed_with_its_lock_and_its_ids_are_accepted() {
     let review = json_of(&bench, &format!("review shop.toml --with k8s retry.yaml --accept {id}"));
     assert_eq!(review["verdict"], "unchanged");
     assert_eq!(review["changes"][0]["id"], id);
+    assert!(review["notes"].to_string().contains("Import again"));
     for key in released.as_object().unwrap().keys() {
         assert!(review.get(key).is_some(), "{key}");
     }

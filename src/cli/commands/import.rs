@@ -3,9 +3,10 @@
 use std::path::PathBuf;
 
 use hms_inputs::shell::quoted;
-use hms_lab::import::{self, Error, Note, Outcome};
+use hms_lab::import::{self, Error, Note, NoteKind, Outcome};
 use hms_machine::Duration;
 use hms_machine::format::counted;
+use hms_study::remedies::advice_on_probes;
 
 use crate::failure::Failure;
 use crate::style::{Style, paint};
@@ -30,12 +31,15 @@ Traces or settings alone give a scenario that runs. Traces should show a calm pe
 Your settings become the baseline NAME.stack.toml, which the scenario names. NAME.import.lock is for `hms review`. Values that no file states are marked `assumed`.
 
 --json prints one object:
-  scenario, stack, services, measured, read, assumed, ignored: [{ text, file, line }],
+  scenario, stack, services, measured, read, inferred, assumed, unknown, ignored: [{ text, file, line }],
   check: as of `hms check --against` (null without traces)";
 
-/// Without `--details`, a heading has at most this many notes, of this many characters each.
-const NOTES_SHOWN: usize = 16;
-const NOTE_LENGTH: usize = 220;
+/// Without `--details`, the output has at most this many lines, and a note this many characters.
+const LINES_MAX: usize = 10;
+const NOTE_LENGTH: usize = 160;
+
+const WITHOUT_TRACES: &str = "Without traces, the model can judge health checks, rollouts and lost \
+    replicas, but not latency, timeouts or capacity.";
 
 /// Builds a scenario from your traces, manifests and proxy settings.
 #[derive(Debug, clap::Args)]
@@ -62,7 +66,7 @@ pub(crate) struct Arguments {
     /// Leaves out the episodes of faults.
     #[arg(long)]
     no_faults: bool,
-    /// Prints every note in full, and the model check of every service.
+    /// Prints every note and every choice, and the model check of every service.
     #[arg(long, conflicts_with = "json")]
     details: bool,
     /// Prints one JSON object instead of the summary.
@@ -85,51 +89,96 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         namespaces: arguments.namespace.clone(),
     };
     interrupt::listen()?;
-    let outcome = import::import(&arguments.files, &options, &interrupt::is_requested)?;
+    let outcome =
+        import::import(&arguments.files, &options, &interrupt::is_requested).map_err(|error| {
+            match Failure::from(error) {
+                Failure::Invalid(message) if !arguments.details && !arguments.json => {
+                    Failure::Invalid(first_lines(&message))
+                }
+                failure => failure,
+            }
+        })?;
     if let Some(Err(error)) = &outcome.check {
         output::message(&format!("warning: the model could not be checked: {error}"));
     }
     if arguments.json {
         return output::print_json(&outcome.to_json());
     }
-    output::print(&summary(&outcome, arguments.details))?;
-    let scenario = quoted(&outcome.scenario);
-    output::next(
-        &format!("Look through the values marked `assumed` in {scenario}."),
-        &[format!("hms run {scenario}"), format!("hms evolve {scenario}")],
-    );
+    output::print(&if arguments.details { details(&outcome) } else { summary(&outcome) })?;
+    output::hint(&paint(Style::Dim, &format!("Next: hms review {}", quoted(&outcome.scenario))));
     Ok(())
 }
 
-fn summary(outcome: &Outcome, has_details: bool) -> String {
+fn first_lines(message: &str) -> String {
+    let mut lines = Vec::from_iter(message.lines());
+    if lines.len() > LINES_MAX {
+        lines.splice(LINES_MAX - 1.., ["  … --details shows the rest"]);
+    }
+    lines.join("\n")
+}
+
+/// What was found and how far it can be trusted.
+fn head(outcome: &Outcome) -> Vec<String> {
     let scenario = outcome.inputs.scenario();
-    let mut text = format!(
-        "Wrote {} ({}, {}) and its baseline {}.\n",
+    let mut lines = vec![format!(
+        "Wrote {} ({}, {}) and its baseline {}.",
         paint(Style::Strong, &outcome.scenario.display().to_string()),
         counted(scenario.services.len(), "service"),
         if scenario.episodes.is_some() { "episodes of faults" } else { "no faults" },
         outcome.stack.display()
-    );
-    for notes in outcome.notes.chunk_by(|one, other| one.kind == other.kind) {
-        text += &format!("\n{}\n", paint(Style::Strong, import::heading(notes[0].kind)));
-        let shown = if has_details { notes.len() } else { notes.len().min(NOTES_SHOWN) };
-        for note in &notes[..shown] {
-            text += &format!("  {}\n", line(note, has_details));
-        }
-        if shown < notes.len() {
-            text += &format!("  and {} more, which --details shows\n", notes.len() - shown);
-        }
-    }
+    )];
+    lines.extend(outcome.lock.iter().map(|lock| {
+        format!(
+            "{} confirms guesses of your values, except of what looks like a secret.",
+            lock.display()
+        )
+    }));
     match &outcome.check {
-        Some(Ok(check)) => {
-            let services = check.services.iter();
-            let services = services.filter(|row| has_details || !row.differences().is_empty());
-            let rows = std::iter::once(&check.end_to_end).chain(services);
-            format!("{text}\n{}", model_check::render(check, rows))
-        }
-        Some(Err(_)) => text,
-        None => text + "\nNo model check: without traces, all times and rates are assumed.\n",
+        Some(Ok(check)) => lines.push(check.sentence()),
+        Some(Err(_)) => {}
+        None => lines.push(WITHOUT_TRACES.to_owned()),
     }
+    lines.extend(
+        advice_on_probes(&outcome.inputs).map(|advice| output::visible(&advice).into_owned()),
+    );
+    lines
+}
+
+/// The head and the weakest evidence. One line is left for the next command.
+fn summary(outcome: &Outcome) -> String {
+    let mut lines = head(outcome);
+    let of_kind = |kind| outcome.notes.iter().filter(move |note| note.kind == kind);
+    // Without traces, the head sums up what is assumed.
+    let assumed = of_kind(NoteKind::Assumed).filter(|_| outcome.check.is_some());
+    let has_warning = matches!(outcome.check, Some(Err(_)));
+    let room = LINES_MAX - 2 - lines.len() - usize::from(has_warning);
+    for note in of_kind(NoteKind::Unknown).chain(assumed).take(room) {
+        lines.push(format!("  {}: {}", import::heading(note.kind), line(note, false)));
+    }
+    let counts =
+        by_kind(outcome).map(|notes| format!("{} {}", notes.len(), import::heading(notes[0].kind)));
+    lines.push(format!(
+        "Add --details --force for all notes: {}.\n",
+        Vec::from_iter(counts).join(", ")
+    ));
+    lines.join("\n")
+}
+
+fn by_kind(outcome: &Outcome) -> impl Iterator<Item = &[Note]> {
+    outcome.notes.chunk_by(|note, next| note.kind == next.kind)
+}
+
+fn details(outcome: &Outcome) -> String {
+    let mut text = head(outcome).join("\n") + "\n";
+    for notes in by_kind(outcome) {
+        text += &format!("\n{}\n", paint(Style::Strong, import::heading(notes[0].kind)));
+        text.extend(notes.iter().map(|note| format!("  {}\n", line(note, true))));
+    }
+    if let Some(Ok(check)) = &outcome.check {
+        let rows = std::iter::once(&check.end_to_end).chain(&check.services);
+        text += &format!("\n{}", model_check::render(check, rows));
+    }
+    text
 }
 
 fn line(note: &Note, is_whole: bool) -> String {

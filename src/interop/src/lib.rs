@@ -14,6 +14,7 @@ pub mod patch;
 mod published;
 pub mod repository;
 pub mod scenario;
+pub mod secrets;
 pub mod settings;
 pub mod source;
 pub mod traces;

@@ -9,8 +9,12 @@ pub enum NoteKind {
     Measured,
     /// A file states it, or it is the documented default of that file's system.
     Read,
+    /// It follows from evidence that the note names, such as an address in a variable.
+    Inferred,
     /// No input says it.
     Assumed,
+    /// It exists and may change a result, but HMS cannot read it.
+    Unknown,
     /// An input has it, and the model does not.
     Ignored,
 }
@@ -27,6 +31,15 @@ pub struct Note {
 }
 
 impl Note {
+    /// Something at a place that HMS cannot read.
+    pub fn unknown(text: &str, place: Place) -> Note {
+        Note {
+            kind: NoteKind::Unknown,
+            text: text.replace(char::is_control, " "),
+            place: Some(place),
+        }
+    }
+
     /// One note for many things of a sort, as `heading: one, other`; `None` if there are none.
     pub fn listing(
         kind: NoteKind,

@@ -5,8 +5,19 @@ use std::fmt;
 /// Ends the name of a text that a program has printed. Its lines are not those of a file.
 pub const RENDERED: &str = " (rendered)";
 
+/// Stands between a template and its release in such a name, since a chart may have several.
+pub(crate) const OF_RELEASE: &str = " of the release ";
+
+/// The name of a text that was piped in.
+pub const STANDARD_INPUT: &str = "standard input";
+
 /// Ends the kind, or else the name, of an object in a namespace that the user has not chosen.
 pub(crate) const UNCHOSEN: &str = "__in_another_namespace";
+
+/// The template or kustomization in the name of a text that a program has printed.
+pub fn rendered_from(name: &str) -> Option<&str> {
+    name.strip_suffix(RENDERED)?.split(OF_RELEASE).next()
+}
 
 /// The text of a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,7 +31,7 @@ pub struct Source {
 impl Source {
     /// The template or kustomization from which it was rendered, if it is no file.
     pub fn rendered_from(&self) -> Option<&str> {
-        self.name.strip_suffix(RENDERED)
+        rendered_from(&self.name)
     }
 
     /// The place of the byte at `offset`.

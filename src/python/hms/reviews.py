@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from hms import _native
@@ -24,6 +24,7 @@ class Review:
         trials: The runs that were simulated.
         markdown: A comment for a pull request.
         services_left_out: The services at which no fault was tried, since they are far from the change.
+        notes: What the files and the lock show without a simulation.
     """
 
     scenario: str
@@ -36,6 +37,7 @@ class Review:
     trials: int
     markdown: str
     services_left_out: int = 0
+    notes: list[dict[str, Any]] = field(default_factory=list)
 
     def __repr__(self) -> str:
         return f"<hms.Review: {self.headline}>"

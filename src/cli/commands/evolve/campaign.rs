@@ -67,12 +67,7 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
     let lines = plan.text.lines().skip_while(|line| !line.starts_with("scenarios"));
     let first = lines.filter_map(|line| line.split('"').nth(1)).next();
     let first = first.map(|name| file.with_file_name(name)).filter(|path| path.is_file());
-    finish(
-        arguments,
-        &outcome,
-        &text,
-        &first.map_or("SCENARIO".to_owned(), |path| built_in::argument(&path)),
-    )
+    finish(arguments, &outcome, &text, first.map(|path| built_in::argument(&path)).as_deref())
 }
 
 /// What a user should know before the search begins.

@@ -86,7 +86,7 @@ pub(super) fn run(arguments: &Arguments, file: &Path) -> Result<(), Failure> {
     let outcome = search(arguments, &prepare(arguments)?, &size(&plan), |options, show| {
         scenario::run(&plan, options, show, &interrupt::is_requested)
     })?;
-    finish(arguments, &outcome, &summary(&outcome.answer), &built_in::argument(file))
+    finish(arguments, &outcome, &summary(&outcome.answer), Some(&built_in::argument(file)))
 }
 
 pub(super) fn warn_of_budget(plan: &SearchPlan) {
@@ -102,7 +102,7 @@ pub(super) fn pick(arguments: &Arguments) -> Result<(), Failure> {
     let outcome = search(arguments, &prepare(arguments)?, "", |options, show| {
         scenario::pick(folder, &pick, options, show, &interrupt::is_requested)
     })?;
-    finish(arguments, &outcome, &summary(&outcome.answer), "SCENARIO")
+    finish(arguments, &outcome, &summary(&outcome.answer), None)
 }
 
 /// Starts the clock, connects the workers and listens for Ctrl-C, once for a command.
@@ -142,7 +142,7 @@ pub(super) fn finish(
     arguments: &Arguments,
     outcome: &Outcome,
     text: &str,
-    scenario: &str,
+    scenario: Option<&str>,
 ) -> Result<(), Failure> {
     if arguments.json {
         return output::print_json(&outcome.to_json());
@@ -266,7 +266,7 @@ fn further_advice(answer: &SearchResult) -> String {
 
 fn useful_next(
     answer: &SearchResult,
-    scenario: &str,
+    scenario: Option<&str>,
     overrides: &[(String, String)],
 ) -> Vec<String> {
     let other = answer.second_answers().chain(&answer.front).find(|point| !point.chosen);
@@ -277,7 +277,8 @@ fn useful_next(
         (false, false) => answer.folder.join(BEST).join(format!("{CANDIDATE}.toml")),
         (false, true) => return Vec::from_iter(other_point),
     };
-    let mut command = format!("hms run {scenario} --stack {}", quoted(result));
+    let mut command =
+        format!("hms run {} --stack {}", scenario.unwrap_or_default(), quoted(result));
     // The result holds the stack's values already, and setting them again could undo a change.
     for (path, value) in
         overrides.iter().filter(|(path, _)| !path.starts_with(hms_inputs::OF_STACK))
@@ -286,7 +287,9 @@ fn useful_next(
     }
     let worst = answer.confirmation.family.as_ref().and_then(|family| family.harmed.first());
     let replay = worst.map(|case| format!("{command} --seed {}  # the worst case", case.seed));
-    let mut commands = Vec::from_iter([command].into_iter().chain(replay));
+    // The folder of a search does not know the file of its scenario.
+    let mut commands =
+        Vec::from_iter([command].into_iter().chain(replay).filter(|_| scenario.is_some()));
     if answer.stress.as_ref().is_some_and(|stress| stress.worst().is_some()) {
         let (worst, result) = (quoted(answer.folder.join(WORST_FAULTS)), quoted(&answer.folder));
         commands.push(format!("hms run {worst} --stack {result}"));

@@ -11,6 +11,7 @@
 mod data;
 mod node;
 mod parse;
+mod placeholders;
 mod rewrite;
 #[cfg(test)]
 mod tests;
@@ -94,6 +95,7 @@ pub struct Document {
     /// What edited values held in the file.
     originals: BTreeMap<Id, Content>,
     usage: RefCell<Usage>,
+    placeholders: Vec<Place>,
 }
 
 impl Document {
@@ -115,12 +117,18 @@ impl Document {
             merges: BTreeMap::new(),
             originals: BTreeMap::new(),
             usage: RefCell::default(),
+            placeholders: Vec::new(),
         }
     }
 
     /// The path of the file.
     pub fn name(&self) -> &str {
         &self.source.name
+    }
+
+    /// The values that a deployment tool fills in. Those with a default have it.
+    pub fn placeholders(&self) -> &[Place] {
+        &self.placeholders
     }
 
     /// The top value of each document that is not empty.

@@ -8,7 +8,7 @@ use saphyr_parser::{Event, Marker, Parser, ScalarStyle, Span};
 
 use super::{
     Content, Data, Document, Entry, Form, Id, MAX_ALIAS_VALUES, MAX_BYTES, MAX_DEPTH, MAX_VALUES,
-    Slot,
+    Slot, mentions_key, placeholders,
 };
 use crate::error::BadInput;
 use crate::source::{Place, Source};
@@ -40,10 +40,23 @@ pub(super) fn parse(source: &Source) -> Result<Document, BadInput> {
     }
     let body = source.text.trim_start_matches('\u{feff}');
     let mut body = join_surrogates(body);
-    build(source, &body, BTreeSet::new()).or_else(|error| {
-        let padded = error.cause.contains(SHALLOW).then(|| pad_lines(body.to_mut()));
-        padded.flatten().map_or(Err(error), |lines| build(source, &body, lines))
-    })
+    build(source, &body, BTreeSet::new())
+        .or_else(|error| {
+            let padded = error.cause.contains(SHALLOW).then(|| pad_lines(body.to_mut()));
+            padded.flatten().map_or(Err(error), |lines| build(source, &body, lines))
+        })
+        .or_else(|error| {
+            if !may_have_placeholders(source) || !body.contains("{{") {
+                return Err(error);
+            }
+            build(source, &placeholders::mask(&body), BTreeSet::new()).map_err(|_| error)
+        })
+}
+
+/// Whether it is a manifest or a file of Helmfile. Spring's variables have another syntax.
+fn may_have_placeholders(source: &Source) -> bool {
+    source.name.ends_with(".gotmpl")
+        || ["apiVersion", "releases"].iter().any(|key| mentions_key(&source.text, key))
 }
 
 /// Between brackets or quotes, kubectl takes any indentation, and the parser does not. Indents the
@@ -83,6 +96,7 @@ fn build(source: &Source, body: &str, padded: BTreeSet<usize>) -> Result<Documen
         anchors: BTreeMap::new(),
         alias_values: 0,
         quoted_until: 0,
+        has_placeholders: may_have_placeholders(source),
     };
     for event in Parser::new_from_str(body) {
         let (event, span) =
@@ -198,6 +212,7 @@ struct Builder<'a> {
     alias_values: usize,
     /// The end of the last quoted or block scalar with braces, which are no sign of a template.
     quoted_until: usize,
+    has_placeholders: bool,
 }
 
 impl Builder<'_> {
@@ -213,6 +228,7 @@ impl Builder<'_> {
                 if !is_plain && (text.contains("{{") || text.contains("{%")) {
                     self.quoted_until = span.end;
                 }
+                let text = self.resolve_placeholders(text, line);
                 let data = if is_plain && !is_string {
                     Data::from_plain(&text)
                 } else {
@@ -243,6 +259,17 @@ impl Builder<'_> {
             Event::Nothing | Event::StreamStart | Event::StreamEnd | Event::DocumentEnd => {}
         }
         Ok(())
+    }
+
+    fn resolve_placeholders<'t>(&mut self, text: Cow<'t, str>, line: usize) -> Cow<'t, str> {
+        if !self.has_placeholders || (text.is_ascii() && !text.contains("${")) {
+            return text;
+        }
+        let resolved = placeholders::with_defaults(&placeholders::unmask(&text));
+        if resolved != text {
+            self.document.placeholders.push(self.place(line));
+        }
+        Cow::Owned(resolved)
     }
 
     /// The parser's spans run on over blanks and comments, and those of missing values lie anywhere

@@ -1,6 +1,6 @@
 //! How manifests differ, object by object, as operations of JSON Patch (RFC 6902).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::objects::{kind, name, namespace, objects};
 use crate::document::{Data, Document, Node};
@@ -106,6 +106,25 @@ fn compare(old: Node<'_>, new: Node<'_>, path: &[String], operations: &mut Vec<O
     } else {
         operations.push(Operation { path: path.to_vec(), action: Action::Replace(new.data()) });
     }
+}
+
+/// What has to be set or added to make `after` of `before`, each as a text that is only compared.
+/// Secrets and their checksums are left out, since charts fill them at random.
+///
+/// # Errors
+/// If a text is no YAML.
+pub fn steps(before: &Source, after: &str) -> Result<BTreeSet<String>, BadInput> {
+    let mut steps = BTreeSet::new();
+    for Change { kind, name, new, operations, .. } in between(before, after)? {
+        steps.extend(new.map(|_| format!("{kind} {name}")));
+        for Operation { path, action } in operations {
+            let is_volatile = kind == "Secret" || path.iter().any(|key| key.contains("checksum"));
+            if !is_volatile && !matches!(action, Action::Test(_)) {
+                steps.insert(format!("{kind} {name} {path:?} {action:?}"));
+            }
+        }
+    }
+    Ok(steps)
 }
 
 pub(super) fn yaml(data: Data) -> Result<String, BadInput> {

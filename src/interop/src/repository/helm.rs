@@ -2,8 +2,29 @@
 
 use std::collections::BTreeMap;
 
-use crate::document::Document;
-use crate::source::{RENDERED, Source};
+use crate::document::{Data, Document, Node};
+use crate::error::BadInput;
+use crate::source::{OF_RELEASE, RENDERED, Source};
+
+/// What every current cluster has. Without a cluster, Helm knows no API by its kind.
+pub const BUILT_IN_APIS: [&str; 5] = [
+    "apps/v1/Deployment",
+    "apps/v1/StatefulSet",
+    "autoscaling/v2/HorizontalPodAutoscaler",
+    "networking.k8s.io/v1/Ingress",
+    "policy/v1/PodDisruptionBudget",
+];
+
+/// The groups that a cluster is taken to have if a chart asks: those whose objects HMS reads, and
+/// that of Prometheus, on which some charts insist.
+const ASSUMED_GROUPS: [&str; 6] = [
+    "argoproj.io/",
+    "gateway.networking.k8s.io/",
+    "monitoring.coreos.com/",
+    "networking.istio.io/",
+    "traefik.containo.us/",
+    "traefik.io/",
+];
 
 /// The name of a release of the chart with this `Chart.yaml` and these values. It is the chart's
 /// own, which the usual templates do not repeat in the names of objects.
@@ -34,7 +55,7 @@ pub fn overrides(values: &Source, defaults: &Source) -> bool {
 }
 
 /// What each template of the chart in `folder` has rendered.
-pub fn by_template(folder: &str, output: &str) -> Vec<Source> {
+pub fn by_template(folder: &str, release: &str, output: &str) -> Vec<Source> {
     let mut texts: BTreeMap<&str, String> = BTreeMap::new();
     let output = format!("\n{output}");
     for piece in output.split("\n---\n# Source: ").skip(1) {
@@ -44,6 +65,44 @@ pub fn by_template(folder: &str, output: &str) -> Vec<Source> {
         let all = texts.entry(template).or_default();
         all.extend([if all.is_empty() { "" } else { "---\n" }, text, "\n"]);
     }
-    let source = |(path, text)| Source { name: format!("{folder}/{path}{RENDERED}"), text };
+    let source = |(path, text)| Source {
+        name: format!("{folder}/{path}{OF_RELEASE}{release}{RENDERED}"),
+        text,
+    };
     texts.into_iter().map(source).collect()
+}
+
+/// The custom APIs for which a template asks, each with whether the cluster is taken to have it.
+pub fn custom_apis(template: &str) -> impl Iterator<Item = (String, bool)> {
+    let questions = template.lines().filter(|line| line.contains("APIVersions"));
+    let quoted = questions.flat_map(|line| line.split('"').skip(1).step_by(2));
+    quoted.filter_map(|api| {
+        let (group, _) = api.split_once('/')?;
+        let is_assumed = ASSUMED_GROUPS.iter().any(|known| api.starts_with(known));
+        let is_custom = group.contains('.') && !group.ends_with(".k8s.io");
+        (is_assumed || is_custom).then(|| (api.to_owned(), is_assumed))
+    })
+}
+
+/// The text of a `Chart.yaml` or `requirements.yaml` with only the dependencies that `keep` accepts
+/// by their name and repository.
+///
+/// # Errors
+/// If it is no YAML.
+pub fn retain_dependencies(
+    chart: &Source,
+    mut keep: impl FnMut(&str, &str) -> bool,
+) -> Result<String, BadInput> {
+    let mut document = Document::parse(chart)?;
+    let Some(list) = document.roots().find_map(|root| root.get("dependencies")) else {
+        return Ok(chart.text.clone());
+    };
+    let kept = list.items().filter(|entry| {
+        let text = |key| entry.get(key).and_then(Node::as_str).unwrap_or("");
+        keep(text("name"), text("repository"))
+    });
+    let kept = Data::list(kept.map(Node::data));
+    let list = list.id();
+    document.set(list, &[], kept);
+    document.text()
 }

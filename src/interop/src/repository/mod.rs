@@ -6,4 +6,7 @@ pub mod helm;
 pub mod kustomization;
 pub mod namespaces;
 mod objects;
+pub mod origins;
 pub mod outline;
+pub mod releases;
+pub mod values;

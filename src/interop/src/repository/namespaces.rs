@@ -113,3 +113,18 @@ pub fn choose(source: &mut Source, chosen: &[String]) -> BTreeSet<String> {
 pub fn restore(text: &str) -> String {
     text.replace(UNCHOSEN, "")
 }
+
+/// Puts the objects that state no namespace into this one, as the installation of a release does.
+pub fn assign(source: &mut Source, target: &str) {
+    // A reader says what is wrong with the text.
+    let Ok(mut document) = Document::parse(source) else { return };
+    let open = objects(&document)
+        .into_iter()
+        .filter(|object| namespace(*object).is_none() && !name(*object).is_empty());
+    for object in Vec::from_iter(open.map(|object| object.id())) {
+        document.set(object, &["metadata", "namespace"], target);
+    }
+    if let Ok(text) = document.text() {
+        source.text = text;
+    }
+}

@@ -2,6 +2,7 @@
 
 use crate::document::{Document, Node};
 use crate::settings::WORKLOADS;
+use crate::source::Place;
 
 /// The objects of a file, also those in lists.
 pub(super) fn objects(document: &Document) -> Vec<Node<'_>> {
@@ -21,7 +22,10 @@ pub(super) fn name(object: Node<'_>) -> &str {
 }
 
 pub(super) fn namespace(object: Node<'_>) -> Option<&str> {
-    object.at(&["metadata", "namespace"]).and_then(Node::as_str).filter(|name| !name.is_empty())
+    object
+        .at(&["metadata", "namespace"])
+        .and_then(Node::as_str)
+        .filter(|name| !name.is_empty() && !name.contains("{{"))
 }
 
 pub(super) fn has_pods(kind: &str) -> bool {
@@ -43,6 +47,39 @@ pub(super) fn scalars_below<'a>(node: Node<'a>, keys: &[&str]) -> Vec<&'a str> {
         pending.extend(node.items().map(|item| (item, is_below)));
         pending.extend(node.entries().map(|(key, value)| {
             (value, is_below || keys.iter().any(|wanted| wanted.eq_ignore_ascii_case(key)))
+        }));
+    }
+    found
+}
+
+/// A scalar, with the keys and positions that lead to it.
+#[derive(Clone, Debug)]
+pub(super) struct Leaf {
+    pub(super) path: Vec<String>,
+    pub(super) text: String,
+    pub(super) place: Place,
+}
+
+impl Leaf {
+    pub(super) fn key(&self) -> &str {
+        self.path.last().map_or("", String::as_str)
+    }
+}
+
+/// The scalars at any depth.
+pub(super) fn leaves(node: Node<'_>) -> Vec<Leaf> {
+    let mut found = Vec::new();
+    let mut pending = vec![(Vec::new(), node)];
+    while let Some((path, node)) = pending.pop() {
+        let items = node.items().enumerate().map(|(index, item)| (index.to_string(), item));
+        for (step, child) in node.entries().map(|(key, value)| (key.to_owned(), value)).chain(items)
+        {
+            pending.push(([&path[..], &[step]].concat(), child));
+        }
+        found.extend(node.as_str().map(|text| Leaf {
+            path,
+            text: text.to_owned(),
+            place: node.place(),
         }));
     }
     found

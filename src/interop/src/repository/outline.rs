@@ -10,13 +10,24 @@ use crate::settings::{self, Scope, System, names};
 use crate::source::{Source, UNCHOSEN};
 
 /// The kinds that lead traffic to a service.
-const ROUTES: [&str; 4] = ["VirtualService", "DestinationRule", "HTTPRoute", "Ingress"];
+const ROUTES: [&str; 7] = [
+    "IngressRoute",
+    "HTTPProxy",
+    "Route",
+    "VirtualService",
+    "DestinationRule",
+    "HTTPRoute",
+    "Ingress",
+];
 
 /// The other kinds of which a second version would change the model.
 const ATTACHMENTS: [&str; 3] = ["Service", "HorizontalPodAutoscaler", "ConfigMap"];
 
 /// The keys below which an object names others.
-const REFERENCES: [&str; 14] = [
+const REFERENCES: [&str; 17] = [
+    "services",
+    "to",
+    "defaultBackend",
     "value",
     "args",
     "command",

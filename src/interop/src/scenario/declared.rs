@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hms_machine::protocol::Protocol;
+
 use super::text::lognormal;
 use super::{Notes, method};
 use crate::model::{
@@ -21,14 +23,17 @@ const CALLS_MAX: f64 = 50.0;
 /// The service of settings that name none, and the callee of callers whose settings name none.
 const ONLY_SERVICE: &str = "backend";
 
+/// The callees of each service, by their positions.
+type Calls = BTreeMap<usize, Vec<usize>>;
+
 pub(super) fn model(settings: &SystemSettings, notes: &mut Notes) -> Model {
-    let mut declared = all_services(settings);
+    let mut declared = all_services(settings, notes);
     add_unnamed_callee(&mut declared, settings, notes);
     let names = super::join::declared_names(&declared);
     let index_of: BTreeMap<&str, usize> =
         declared.iter().map(|service| service.name.as_str()).zip(0..).collect();
     let find = |name: &str| index_of.get(names.find(name)?).copied();
-    let mut calls: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
+    let mut calls = Calls::new();
     for (caller, service) in declared.iter().enumerate() {
         let callees: BTreeSet<usize> = service.calls.iter().filter_map(|name| find(name)).collect();
         calls.insert(caller, callees.into_iter().collect());
@@ -44,11 +49,32 @@ pub(super) fn model(settings: &SystemSettings, notes: &mut Notes) -> Model {
             list.push(callee);
         }
     }
+    notes.list(
+        NoteKind::Inferred,
+        "calls, from addresses and routes",
+        &call_names(&declared, &calls),
+    );
     let entries = entries(&declared, &calls);
     let uncalled = entries.iter().map(|entry| &declared[*entry]).filter(|entry| !entry.is_entry);
     let uncalled: Vec<&str> = uncalled.map(|service| service.name.as_str()).collect();
-    notes.list(NoteKind::Assumed, "users call the services whose callers no file names", &uncalled);
-    let order = callers_first(&entries, &calls);
+    notes.list(
+        NoteKind::Unknown,
+        "the way of users, so they call the services whose callers no file names",
+        &uncalled,
+    );
+    assume_calls_to_stores(&declared, &entries, &mut calls, notes);
+    let reached = BTreeSet::from_iter(callers_first(&entries, &calls));
+    let idle = Vec::from_iter(
+        (0..declared.len())
+            .filter(|at| !reached.contains(at) && !is_load_generator(&declared, *at, &calls)),
+    );
+    let idle_names = Vec::from_iter(idle.iter().map(|at| &declared[*at].name));
+    notes.list(
+        NoteKind::Unknown,
+        "what sends work to these services, which get no requests in the model",
+        &idle_names,
+    );
+    let order = callers_first(&[&entries[..], &idle].concat(), &calls);
     let position: BTreeMap<usize, usize> = order.iter().copied().zip(0..).collect();
     let mut services: Vec<Service> =
         order.iter().map(|index| service(&declared[*index].name, methods.get(index))).collect();
@@ -88,8 +114,9 @@ pub(super) fn model(settings: &SystemSettings, notes: &mut Notes) -> Model {
     Model { services, loads, ..Model::default() }
 }
 
-/// The declared services, and those that only a setting or a route names.
-fn all_services(settings: &SystemSettings) -> Vec<DeclaredService> {
+/// The declared services, and those that only a setting or a route names. Beside workloads, a
+/// route to anything else is one to another system.
+fn all_services(settings: &SystemSettings, notes: &mut Notes) -> Vec<DeclaredService> {
     let mut seen = BTreeSet::new();
     let mut services = settings.services.clone();
     services.retain(|service| !service.name.is_empty() && seen.insert(service.name.clone()));
@@ -100,15 +127,27 @@ fn all_services(settings: &SystemSettings) -> Vec<DeclaredService> {
         Scope::Calls { to: Some(name), .. } | Scope::Service(name) => Some(name),
         _ => None,
     });
+    let has_workloads = services.iter().any(|service| service.pods.is_some());
+    let called =
+        BTreeSet::from_iter(settings.settings.iter().filter_map(|setting| match &setting.scope {
+            Scope::Calls { from: Some(from), to, .. } if from != Scope::CLIENTS => to.as_ref(),
+            _ => None,
+        }));
+    let mut foreign = Vec::new();
     for name in in_settings.chain(&settings.routed) {
         if names.find(name).is_none()
             && !names::short(name).is_empty()
             && seen.insert(names::short(name).to_owned())
         {
+            if has_workloads && !called.contains(name) {
+                foreign.push(names::short(name));
+                continue;
+            }
             names.add(name, names::short(name));
             services.push(named(names::short(name)));
         }
     }
+    notes.list(NoteKind::Unknown, "the workloads behind the routes to", &foreign);
     if services.is_empty() {
         services.push(named(ONLY_SERVICE));
     }
@@ -148,23 +187,82 @@ fn add_unnamed_callee(
     );
 }
 
-/// The stated entries, and a first service of every part of the system that they do not reach.
-fn entries(services: &[DeclaredService], calls: &BTreeMap<usize, Vec<usize>>) -> Vec<usize> {
-    let mut entries: Vec<usize> = (0..services.len()).filter(|at| services[*at].is_entry).collect();
-    let mut reached: BTreeSet<usize> = callers_first(&entries, calls).into_iter().collect();
-    let all: Vec<usize> = (0..services.len()).rev().collect();
+fn is_store(service: &DeclaredService) -> bool {
+    service.pods.is_some() && service.protocol == Some(Protocol::Tcp)
+}
+
+fn has_host(service: &DeclaredService) -> bool {
+    service.pods.as_ref().is_some_and(|pods| !pods.hosts.is_empty())
+}
+
+fn is_load_generator(services: &[DeclaredService], at: usize, calls: &Calls) -> bool {
+    let is_public = |callee: &usize| services[*callee].is_entry && !is_store(&services[*callee]);
+    !has_host(&services[at]) && !calls[&at].is_empty() && calls[&at].iter().all(is_public)
+}
+
+fn call_names(services: &[DeclaredService], calls: &Calls) -> Vec<String> {
+    let pairs = calls
+        .iter()
+        .flat_map(|(caller, callees)| callees.iter().map(move |callee| (caller, callee)));
+    pairs
+        .map(|(caller, callee)| format!("{} → {}", services[*caller].name, services[*callee].name))
+        .collect()
+}
+
+/// How well a workload suits users. Only those of the highest rank get any.
+fn rank(service: &DeclaredService) -> (bool, bool, bool) {
+    let is_reachable = service.is_entry || has_host(service);
+    (!is_store(service), service.is_entry, is_reachable)
+}
+
+/// The exposed services. If the files expose none, or are no manifests, a first service of every
+/// part of the system stands in.
+fn entries(services: &[DeclaredService], calls: &Calls) -> Vec<usize> {
+    let best = services.iter().filter(|service| service.pods.is_some()).map(rank).max();
+    let suits = |at: usize| services[at].pods.is_none() || Some(rank(&services[at])) == best;
+    let mut entries =
+        Vec::from_iter((0..services.len()).filter(|at| services[*at].is_entry && suits(*at)));
+    let mut reached = BTreeSet::from_iter(callers_first(&entries, calls));
+    let all = Vec::from_iter((0..services.len()).rev());
     for service in callers_first(&all, calls) {
-        let callees = &calls[&service];
-        let is_load_generator =
-            !callees.is_empty() && callees.iter().all(|callee| services[*callee].is_entry);
         if reached.contains(&service) {
-            reached.extend(callees);
-        } else if !is_load_generator {
+            reached.extend(&calls[&service]);
+        } else if suits(service) && !is_load_generator(services, service, calls) {
             entries.push(service);
-            reached.extend(callees);
+            reached.extend(&calls[&service]);
         }
     }
     entries
+}
+
+/// Lets the one service with hidden addresses call the stores that no request reaches. Among
+/// several such services, the caller stays unknown.
+fn assume_calls_to_stores(
+    services: &[DeclaredService],
+    entries: &[usize],
+    calls: &mut Calls,
+    notes: &mut Notes,
+) {
+    let reached = callers_first(entries, calls);
+    let may_call = |at: &usize| {
+        !is_store(&services[*at])
+            && services[*at].pods.as_ref().is_some_and(|pods| pods.has_hidden_addresses)
+    };
+    let [caller] = Vec::from_iter(reached.iter().copied().filter(may_call))[..] else { return };
+    let called = BTreeSet::from_iter(calls.values().flatten().chain(entries).copied());
+    let stores = Vec::from_iter(
+        (0..services.len()).filter(|at| is_store(&services[*at]) && !called.contains(at)),
+    );
+    let heading = format!(
+        "the addresses in the Secrets or ConfigMaps of {}, so it is assumed to call",
+        services[caller].name
+    );
+    notes.list(
+        NoteKind::Unknown,
+        &heading,
+        &Vec::from_iter(stores.iter().map(|at| &services[*at].name)),
+    );
+    calls.entry(caller).or_default().extend(stores);
 }
 
 fn service(name: &str, methods: Option<&BTreeSet<&str>>) -> Service {

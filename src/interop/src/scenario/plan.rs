@@ -201,6 +201,12 @@ fn gateways(
                 unrouted.push(&entry.name);
                 Some(Range::new([0; 2], "assumed: the files have no route of a gateway"))
             }
+            Some(0)
+                if joined.declared[load.service]
+                    .is_some_and(DeclaredService::has_unknown_proxy) =>
+            {
+                Some(Range::new([0; 2], "unknown: HMS does not read the settings of this ingress"))
+            }
             Some(0) => Some(Range::new([0; 2], "read: these users pass no proxy")),
             Some(stated) => Some(Range::new([stated; 2], "read")),
             // A traced gateway is a service, whose replicas are its pods.

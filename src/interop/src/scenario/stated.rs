@@ -17,7 +17,7 @@ use crate::model::{
     Access, Bins, Call, Concurrency, Figures, Load, Mode, Model, Operation, Role, Service, Target,
 };
 use crate::settings::names::Names;
-use crate::settings::{self, Object, Scope};
+use crate::settings::{self, Object, Pods, Scope};
 use crate::source::{Place, Source};
 
 /// Keys with their values as TOML, by the name of a service or load.
@@ -36,6 +36,10 @@ pub struct Stated {
     pub places: Vec<(Scope, String, Place)>,
     /// All that the files contain. The subjects have the scenario's names where it has them.
     pub objects: Vec<Object>,
+    /// What manifests show of the pods of each service.
+    pub pods: BTreeMap<String, Pods>,
+    /// The Services whose selector matches no workload.
+    pub empty_hosts: Vec<String>,
     /// The services that the files declare and the scenario lacks.
     pub foreign: Vec<String>,
     /// Whether they declare or configure any of the scenario's services.
@@ -84,7 +88,14 @@ pub fn read(scenario: &Scenario, sources: &[Source]) -> Result<Stated, BadInput>
     }
     let named = settings.services.iter().map(|service| &service.name).chain(&settings.routed);
     let (related, foreign): (BTreeSet<_>, BTreeSet<_>) = named.partition(|it| find(it).is_some());
+    let pods = joined
+        .declared
+        .iter()
+        .zip(&services)
+        .filter_map(|(declared, name)| Some((name.clone(), (*declared)?.pods.clone()?)));
     Ok(Stated {
+        pods: pods.collect(),
+        empty_hosts: settings.empty_hosts.clone(),
         services: read_values(&written, "[[service]]", &services),
         loads: read_values(&written, "[[load]]", &loads),
         stack: stack::write(&settings, &joined, notes),
@@ -102,7 +113,8 @@ fn read_values(written: &str, header: &str, names: &[String]) -> Values {
         let (key, rest) = line.split_once(" = ")?;
         let (value, source) = rest.split_once("  # ")?;
         // A protocol on which the files and the scenario agree is marked as traced.
-        let is_read = key != "name" && (source.starts_with("read") || key == "protocol");
+        let is_read = key != "name"
+            && (source.starts_with("read") || matches!(key, "protocol" | "readiness_needs"));
         is_read.then(|| (key.to_owned(), value.to_owned()))
     };
     let of_table = |table: &str| {

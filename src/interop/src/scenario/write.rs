@@ -356,6 +356,13 @@ impl Writer<'_> {
             out.set_with("cpu_limit", number(cores), "assumed: change it only with `work`");
         }
         if let Some(declared) = plan.declared {
+            if declared.pods.as_ref().is_some_and(|pods| pods.has_own_data) {
+                out.set_with(
+                    "fixed",
+                    r#"["replicas"]"#,
+                    "inferred: a further pod would not have the data of its volume",
+                );
+            }
             // Nothing would restart an external service.
             if let Some(limit) = declared.memory_limit.filter(|_| !plan.is_external) {
                 write_memory(out, limit, declared.memory_request);
@@ -370,7 +377,7 @@ impl Writer<'_> {
                 out.set_with(
                     "readiness_needs",
                     format!("[{}]", needs.join(", ")),
-                    "read: its probe seems to ask these",
+                    "inferred: its probe seems to ask these",
                 );
             }
             if let Some(autoscaler) = &declared.autoscaler

@@ -8,6 +8,7 @@ use super::kubernetes::{self, Manifests};
 use super::{System, SystemSettings, names, system_of};
 use crate::document::Node;
 use crate::error::BadInput;
+use crate::secrets::{is_secret_name, redact};
 use crate::source::{Place, Source};
 
 /// Readers look into these for names and protocols, and do not model what else they do.
@@ -15,6 +16,9 @@ const OPAQUE: [&str; 9] =
     ["annotations", "args", "command", "data", "env", "envFrom", "image", "labels", "requests"];
 /// Lists whose order means nothing, and whose items have names.
 const NAMED: [&str; 5] = ["containers", "env", "ports", "volumeMounts", "volumes"];
+/// Ends of the paths whose values name something, and are no credentials.
+const PUBLIC: [&str; 8] =
+    [".image", ".name", "Name", "Ref.key", "].key", "topologyKey", "AccountToken", "apiVersion"];
 /// These say which object it is, or are written by the cluster.
 const SKIPPED: [&str; 4] = ["kind", "metadata.name", "metadata.namespace", "status"];
 /// The directives of nginx that are named. Another first word may be a secret, as in a `map`.
@@ -48,6 +52,8 @@ pub struct Field {
     pub path: String,
     /// It may be a secret, so it must reach no output.
     pub value: String,
+    /// The value without what looks like a credential.
+    pub public: String,
     /// From 1.
     pub line: Option<usize>,
     /// Whether the model takes it into account.
@@ -69,7 +75,7 @@ pub(super) fn objects(
             subjects: BTreeSet::from([stated.name.to_owned()]),
             fields: Vec::new(),
         };
-        object.add(stated.node, "", true);
+        object.add(stated.node, "", true, false);
         if stated.kind == "Secret" {
             object.join_fields();
         }
@@ -82,18 +88,19 @@ pub(super) fn objects(
 }
 
 impl Object {
-    /// The digest of a short value by itself would nearly identify it.
+    /// Makes one field of a Secret, of which only the keys are public.
     fn join_fields(&mut self) {
         let all = BTreeSet::from_iter(self.fields.drain(..).map(|it| (it.path, it.value)));
         let value = all
             .iter()
             .flat_map(|(path, value)| [path.as_str(), "\0", value.as_str(), "\0"])
             .collect();
+        let public = all.iter().flat_map(|(path, _)| [path.as_str(), "\0"]).collect();
         let path = "its content".to_owned();
-        self.fields.push(Field { path, value, line: self.place.line, is_modelled: false });
+        self.fields.push(Field { path, value, public, line: self.place.line, is_modelled: false });
     }
 
-    fn add(&mut self, node: Node<'_>, path: &str, is_modelled: bool) {
+    fn add(&mut self, node: Node<'_>, path: &str, is_modelled: bool, is_secret: bool) {
         if SKIPPED.contains(&path) {
             return;
         }
@@ -105,23 +112,46 @@ impl Object {
             }
             let value = node.as_str().map_or_else(|| format!("{:?}", node.data()), str::to_owned);
             let line = node.place().line;
-            return self.fields.push(Field { path: path.to_owned(), value, line, is_modelled });
+            let is_name = is_modelled
+                || PUBLIC.iter().any(|end| path.ends_with(end))
+                || path.contains("elector")
+                || path.contains(".labels.");
+            let public = match (is_name, is_secret) {
+                (true, _) => value.clone(),
+                (false, true) => String::new(),
+                (false, false) => redact(&value),
+            };
+            return self.fields.push(Field {
+                path: path.to_owned(),
+                value,
+                public,
+                line,
+                is_modelled,
+            });
         }
         let dot = if path.is_empty() { "" } else { "." };
         for (key, value) in node.entries() {
             // The conditions of a route are read as a whole.
             let is_read = value.is_read() || key.starts_with("match") || path.contains(".match");
             let is_modelled = is_modelled && is_read && !OPAQUE.contains(&key);
-            self.add(value, &format!("{path}{dot}{key:.PATH_LENGTH_MAX$}"), is_modelled);
+            // Variables and headers have their name beside their value.
+            let name = node.entries().find(|(other, _)| key == "value" && *other == "name");
+            let name = name.and_then(|(_, name)| name.as_str()).unwrap_or(key);
+            let is_secret = is_secret || is_secret_name(name) || key == "binaryData";
+            self.add(value, &format!("{path}{dot}{key:.PATH_LENGTH_MAX$}"), is_modelled, is_secret);
         }
         let has_names = NAMED.iter().any(|list| path.ends_with(list));
+        let mut follows_flag = false;
         for (index, item) in node.items().enumerate() {
             let name = item.entries().find(|(key, _)| has_names && *key == "name");
             let path = match name.and_then(|(_, name)| name.as_str()) {
                 Some(name) => format!("{path}[{name:.PATH_LENGTH_MAX$}]"),
                 None => format!("{path}[{index}]"),
             };
-            self.add(item, &path, is_modelled);
+            self.add(item, &path, is_modelled, is_secret || follows_flag);
+            follows_flag = item.as_str().is_some_and(|flag| {
+                flag.starts_with('-') && !flag.contains('=') && is_secret_name(flag)
+            });
         }
     }
 }
@@ -130,6 +160,7 @@ fn of_file(source: &Source, read: &BTreeSet<&Place>) -> Object {
     let place = |line| Place { file: source.name.clone(), line };
     let system = system_of(source);
     let mut fields = Vec::new();
+    let mut is_in_secret_map = false;
     for (text, line) in source.text.lines().zip(1..) {
         let words = Vec::from_iter(text.split_whitespace().take_while(|it| !it.starts_with('#')));
         let value = words.join(" ");
@@ -153,7 +184,14 @@ fn of_file(source: &Source, read: &BTreeSet<&Place>) -> Object {
             "a value".to_owned()
         };
         let is_modelled = key == "server" || read.contains(&place(Some(line)));
-        fields.push(Field { path, value, line: Some(line), is_modelled });
+        is_in_secret_map &= value != "}";
+        let public = match (is_modelled && !value.contains('@'), is_in_secret_map) {
+            (true, _) => value.clone(),
+            (false, true) => String::new(),
+            (false, false) => redact(&value),
+        };
+        is_in_secret_map |= key == "map" && value.ends_with('{') && public != value;
+        fields.push(Field { path, value, public, line: Some(line), is_modelled });
     }
     let name = system.map_or("properties", System::name).to_owned();
     Object { name, place: place(None), subjects: BTreeSet::new(), fields }

@@ -338,6 +338,28 @@ pub struct DeclaredService {
     pub checks_only_connect: bool,
     /// Whether its name resolves to its pods, so that calls pass no kube-proxy.
     pub is_headless: bool,
+    /// What only manifests show; `None` if no manifest has its workload.
+    pub pods: Option<Pods>,
+}
+
+/// How the pods of a service are reached, and what they keep.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Pods {
+    /// The Services that select them.
+    pub hosts: Vec<String>,
+    /// Whether users reach them through a proxy whose settings HMS does not read.
+    pub has_unknown_proxy: bool,
+    /// Whether they get addresses that the files do not show, as from a Secret.
+    pub has_hidden_addresses: bool,
+    /// Whether they keep data that a further pod would not have.
+    pub has_own_data: bool,
+}
+
+impl DeclaredService {
+    /// Whether users reach it through a proxy whose settings HMS does not read.
+    pub fn has_unknown_proxy(&self) -> bool {
+        self.pods.as_ref().is_some_and(|pods| pods.has_unknown_proxy)
+    }
 }
 
 /// An operation that traces or a scenario show, by their names.
@@ -381,6 +403,8 @@ pub struct SystemSettings {
     pub pools: Vec<Pool>,
     /// The services that routes lead to, whether or not a file declares them.
     pub routed: Vec<String>,
+    /// The Services whose selector matches no workload.
+    pub empty_hosts: Vec<String>,
     /// The settings, with the names that these files use. Of two for one scope and key, the later
     /// one counts.
     pub settings: Vec<Setting>,

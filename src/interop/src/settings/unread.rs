@@ -160,8 +160,8 @@ impl Unread {
         merge_repeated(notes);
         let (rest, first): (Vec<_>, Vec<_>) =
             self.0.into_iter().partition(|((weight, _), _)| *weight == Weight::Other);
-        let first = first.into_iter().map(|((_, text), (place, count))| Note {
-            kind: NoteKind::Ignored,
+        let first = first.into_iter().map(|((weight, text), (place, count))| Note {
+            kind: if weight == Weight::Misspelled { NoteKind::Unknown } else { NoteKind::Ignored },
             text: with_count(&text, count),
             place: Some(place),
         });

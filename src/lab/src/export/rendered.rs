@@ -1,12 +1,13 @@
 //! Carries changes of rendered manifests back to where they come from.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
 use hms_interop::error::BadInput;
 use hms_interop::patch::FileChange;
-use hms_interop::repository::{changes, kustomization, namespaces};
+use hms_interop::repository::{changes, kustomization, namespaces, values};
 use hms_interop::settings::Export;
 use hms_interop::source::Source;
 
@@ -14,15 +15,22 @@ use crate::Stop;
 use crate::import::files::{bad, read_source};
 use crate::import::layout::{canonical, folder_of};
 use crate::import::parts::{Origin, Part};
+use crate::import::release::Release;
 use crate::import::render::{Overlay, Renderer};
 
-/// Replaces the changes of an overlay's output by patches in that overlay. No diff can make those
-/// of a chart or of standard input, so they are returned as comments.
+/// Replaces the changes of an overlay's output by patches in that overlay. Those of a chart go
+/// into its values where one value sets the field. The rest is returned as comments.
 pub(super) fn carry_back(
     export: &mut Export,
     parts: &[Part],
     stop: Stop<'_>,
 ) -> Result<String, BadInput> {
+    let releases = Vec::from_iter(parts.iter().flat_map(|part| &part.releases));
+    let mut patched = Vec::from_iter(releases.iter().copied().cloned());
+    let mut values_files = Vec::new();
+    for release in &mut patched {
+        values_files.extend(patch_values(release, &releases, &export.files, stop)?);
+    }
     let mut comments = String::new();
     for file in std::mem::take(&mut export.files) {
         let Some(before) = file.before.as_deref().map(namespaces::restore) else {
@@ -36,7 +44,13 @@ pub(super) fn carry_back(
             continue;
         };
         let part = parts.iter().find(|part| part.sources.iter().any(|it| it.name == before.name));
-        if let Some(Origin::Overlay(overlay)) = part.map(|part| &part.origin) {
+        let of_chart = patched
+            .iter()
+            .flat_map(|release| &release.output)
+            .find(|source| source.name == before.name);
+        if of_chart.is_none()
+            && let Some(Origin::Overlay(overlay)) = part.map(|part| &part.origin)
+        {
             export.files.extend(patch_overlay(overlay, &before, after, stop)?);
             export.remark(format!(
                 "A patched copy of {} was rendered again: it has these changes and no others.",
@@ -44,16 +58,75 @@ pub(super) fn carry_back(
             ));
             continue;
         }
+        let before = of_chart.unwrap_or(&before);
+        if changes::steps(before, &after)?.is_empty() {
+            continue;
+        }
         // The template of a packed chart has no file.
         let template = fs::read_to_string(origin).unwrap_or_default();
         let origin = origin.replace(char::is_control, "?");
         comments += &format!("# {origin}\n");
-        for line in changes::describe(&before, &after, &template)? {
+        for line in changes::describe(before, &after, &template)? {
             comments += &format!("#   {line}\n");
         }
         export.remark(format!("Make the changes of {origin} by hand, as the comments say."));
     }
+    for file in values_files {
+        export.remark(format!(
+            "The chart was rendered again with the patched {}: only recommended fields change.",
+            file.name
+        ));
+        export.files.push(file);
+    }
     Ok(comments)
+}
+
+/// Sets those values in the last file of a release with which Helm renders wanted changes and no
+/// others. A file that other releases may use stays as it is.
+fn patch_values(
+    release: &mut Release,
+    all: &[&Release],
+    wanted: &[FileChange],
+    stop: Stop<'_>,
+) -> Result<Option<FileChange>, BadInput> {
+    let layer = release.layers.iter().rposition(|layer| layer.is_file).unwrap_or(0);
+    let original = release.layers[layer].source.clone();
+    let users = all
+        .iter()
+        .filter(|other| other.layers.iter().any(|values| values.source.name == original.name));
+    if users.count() > 1 || (layer == 0 && release.is_declared) {
+        return Ok(None);
+    }
+    let mut edits = Vec::new();
+    let mut allowed = BTreeSet::new();
+    for rendered in &release.output {
+        let Some(file) = wanted.iter().find(|file| file.name == rendered.name) else { continue };
+        let after = namespaces::restore(&file.after);
+        let template =
+            fs::read_to_string(rendered.rendered_from().unwrap_or_default()).unwrap_or_default();
+        edits.extend(values::likely_edits(rendered, &after, &template, &release.layers)?);
+        allowed.extend(changes::steps(rendered, &after)?);
+    }
+    for edit in edits {
+        let Ok(values) = release.layers[layer].with(&edit) else { continue };
+        let mut trial = release.clone();
+        trial.layers[layer] = values;
+        let Ok(trial) = Renderer::new(stop).release(trial) else { continue };
+        let [before, after] = [&*release, &trial].map(|side| Source {
+            name: original.name.clone(),
+            text: side.output.iter().flat_map(|source| ["---\n", &source.text]).collect(),
+        });
+        let steps = changes::steps(&before, &after.text)?;
+        // The way back is longer if an object has gone.
+        if !steps.is_empty()
+            && steps.is_subset(&allowed)
+            && changes::steps(&after, &before.text)?.len() == steps.len()
+        {
+            *release = trial;
+        }
+    }
+    let text = &release.layers[layer].source.text;
+    Ok((*text != original.text).then(|| FileChange::edited(&original, text.clone())))
 }
 
 /// The files with which an overlay renders `wanted`, which a patched copy of it has to prove.

@@ -14,6 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use hms_interop::repository::outline::Outline;
+use hms_interop::settings::System;
+use hms_interop::settings::names::same;
 
 use super::layout::{self, folder_of};
 use super::parts::Part;
@@ -86,7 +88,8 @@ fn rivals(parts: &[Part]) -> Vec<Set> {
     }
     let manifests = parts.iter().filter(|part| !part.outline.images.is_empty());
     let workloads = manifests.flat_map(|part| &part.outline.services).map(String::as_str).collect();
-    let signs = Vec::from_iter(parts.iter().map(|part| Signs::of(part, &workloads)));
+    let names = parts.iter().flat_map(|part| &part.outline.names).collect();
+    let signs = Vec::from_iter(parts.iter().map(|part| Signs::of(part, &workloads, &names)));
     for (index, one) in signs.iter().enumerate() {
         if one.environment.is_some() || one.part.outline.is_proxy() || !one.part.is_file() {
             let others = (0..parts.len()).filter(|it| *it != index && one.excludes(&signs[*it]));
@@ -103,16 +106,32 @@ struct Signs<'a> {
     project: Option<&'a Path>,
     /// The workload in whose folder it lies.
     owner: Option<&'a str>,
+    /// Whether it is a proxy outside the cluster: Docker Compose runs it, or it leads to nothing
+    /// that a manifest has.
+    is_outside: bool,
 }
 
 impl<'a> Signs<'a> {
-    fn of(part: &'a Part, workloads: &BTreeSet<&str>) -> Signs<'a> {
+    fn of(part: &'a Part, workloads: &BTreeSet<&str>, names: &BTreeSet<&String>) -> Signs<'a> {
         let mut folders = part.at.path.ancestors().skip(1).map(layout::file_name);
         let is_proxy = part.outline.is_proxy();
         let matters = is_proxy || !part.outline.claims.is_empty();
+        let owner = folders.find(|name| workloads.contains(name));
+        let is_linked = || {
+            part.outline
+                .references
+                .iter()
+                .any(|backend| names.iter().any(|name| same(name, backend)))
+        };
+        let is_outside = is_proxy
+            && owner.is_none()
+            && !part.outline.services.is_empty()
+            && (layout::is_mounted_by_compose(&part.at.path)
+                || (folder_of(&part.at.path) != part.at.root && !is_linked()));
         Signs {
             part,
-            owner: folders.find(|name| workloads.contains(name)),
+            owner,
+            is_outside,
             environment: if matters { part.environment() } else { None },
             project: if is_proxy { layout::compose_project(&part.at.path) } else { None },
         }
@@ -134,6 +153,13 @@ impl<'a> Signs<'a> {
         let ours = &self.part.outline;
         let theirs = &other.part.outline;
         if ours.is_proxy() && theirs.is_proxy() {
+            // A baseline has the defaults of only one of these.
+            if [ours.system, theirs.system] == [Some(System::Haproxy), Some(System::Nginx)]
+                && !ours.services.is_empty()
+                && !theirs.services.is_empty()
+            {
+                return true;
+            }
             let are_two_proxies = (ours.is_main && theirs.is_main)
                 || ours.system != theirs.system
                 || self.part.at.path.file_name() == other.part.at.path.file_name();
@@ -141,7 +167,9 @@ impl<'a> Signs<'a> {
         }
         if ours.is_proxy() {
             // The file is for Docker Compose, say, and the cluster has its own.
-            return ours.has_routes && ours.system.is_some_and(|it| theirs.embedded.contains(&it));
+            let has_copy = ours.has_routes
+                && ours.system.is_some_and(|system| theirs.embedded.contains(&system));
+            return has_copy || (self.is_outside && !theirs.images.is_empty());
         }
         let are_defaults = self.part.at.path == other.part.at.path && self.part.values().is_empty();
         let runs_the_same = !theirs.images.is_empty() && theirs.images.is_subset(&ours.images);

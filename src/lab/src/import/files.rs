@@ -10,8 +10,9 @@ use std::path::{Path, PathBuf};
 
 use hms_inputs::text_files::read_text;
 use hms_interop::error::BadInput;
+use hms_interop::repository::helm;
 use hms_interop::settings::{self, System};
-use hms_interop::source::{Place, RENDERED, Source};
+use hms_interop::source::{Place, RENDERED, STANDARD_INPUT, Source};
 use hms_interop::traces::{self, HEAD_BYTES, Spans};
 use hms_interop::usage;
 
@@ -84,7 +85,9 @@ impl Found {
         while let Some(path) = rest.next() {
             let chart = if path.is_dir() { path.join(CHART) } else { path.clone() };
             if chart.ends_with(CHART) && chart.is_file() {
-                let values = std::iter::from_fn(|| rest.next_if(|next| has_values(next)));
+                let values = std::iter::from_fn(|| {
+                    rest.next_if(|next| has_values(next) || overrides(next, &chart))
+                });
                 let values = Vec::from_iter(values.cloned());
                 if !values.is_empty() {
                     found.mark_used(std::slice::from_ref(&chart));
@@ -198,6 +201,9 @@ impl Found {
             self.kustomizations.push(at);
         } else if at.path.ends_with(CHART) {
             self.charts.push((at, Vec::new()));
+        } else if layout::is_helmfile(&at.path) {
+            // Its settings are those that its releases render.
+            self.files.push((at, 0..0));
         } else if layout::suggests_values(&at.path, &at.root) && has_values(&at.path) {
             if settings::has_relevant_keys(&read_source(&at.path)?.text) {
                 self.unknown.insert(name.clone());
@@ -209,7 +215,7 @@ impl Found {
             let recognized = self.recognized();
             let first = self.settings.len();
             if name == STDIN {
-                self.unpack("standard input", &at.path, &mut io::stdin())?;
+                self.unpack(STANDARD_INPUT, &at.path, &mut io::stdin())?;
                 for source in &mut self.settings[first..] {
                     if settings::system_of(source) == Some(System::Kubernetes) {
                         source.name += RENDERED;
@@ -324,20 +330,39 @@ impl Found {
     }
 }
 
-/// Whether a file is YAML that only a chart could use. Values may quote whole manifests.
+/// Whether a file is named as values are, or is YAML that only a chart could use.
 fn has_values(file: &Path) -> bool {
-    let is_foreign = |source: Source| match settings::system_of(&source) {
-        Some(System::Kubernetes) => {
-            layout::file_name(file).contains("values")
-                && !source.text.lines().any(|line| line.starts_with("apiVersion"))
-        }
-        Some(_) => false,
-        None => !settings::recognize(&source),
-    };
-    layout::is_yaml(file)
-        && !file.ends_with(CHART)
-        && file.is_file()
-        && read_source(file).is_ok_and(is_foreign)
+    read_values(file).is_some_and(|source| {
+        layout::file_name(file).contains("values")
+            || (layout::is_yaml(file) && !settings::recognize(&source))
+    })
+}
+
+/// Whether a file sets a default of a chart, whatever else it holds.
+fn overrides(file: &Path, chart: &Path) -> bool {
+    let defaults = read_source(&chart.with_file_name("values.yaml"))
+        .ok()
+        .filter(|defaults| defaults.text.contains(':'));
+    read_values(file).zip(defaults).is_some_and(|(values, defaults)| {
+        let head = &values.text.as_bytes()[..values.text.len().min(HEAD_BYTES)];
+        traces::recognize(head).is_none()
+            && !usage::recognize(&values)
+            && helm::overrides(&values, &defaults)
+    })
+}
+
+/// The text of a file that Helm could take. Values may quote whole manifests, but are none.
+fn read_values(file: &Path) -> Option<Source> {
+    let has_format = layout::is_yaml(file) || layout::file_name(file).ends_with(".json");
+    if !has_format || !file.is_file() || file.ends_with(CHART) || layout::is_helmfile(file) {
+        return None;
+    }
+    read_source(file).ok().filter(|source| {
+        let has_key = |key: &&str| {
+            source.text.trim_start_matches('\u{feff}').lines().any(|line| line.starts_with(key))
+        };
+        !["apiVersion", "metadata"].iter().all(has_key)
+    })
 }
 
 /// The text of a plain file. Of one that is too large, it has enough for a parser to say so.
@@ -350,7 +375,13 @@ pub(crate) fn read_source(path: &Path) -> Result<Source, BadInput> {
     File::open(path)
         .and_then(|file| file.take(SETTINGS_BYTES_MAX + 1).read_to_end(&mut bytes))
         .map_err(|error| unreadable(&name, &error))?;
-    Ok(Source { name, text: String::from_utf8_lossy(&bytes).into() })
+    let text = match bytes[..] {
+        [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => {
+            read_text(path).map_err(|error| unreadable(&name, &error.source))?
+        }
+        _ => String::from_utf8_lossy(&bytes).into(),
+    };
+    Ok(Source { name, text })
 }
 
 fn visible_entries(folder: &Path) -> io::Result<Vec<PathBuf>> {

@@ -11,6 +11,7 @@ use hms_interop::scenario::Import;
 use hms_interop::settings::{self, Call, Request, Scope, Setting, System, Value};
 use hms_interop::source::Source;
 use hms_machine::Duration;
+use hms_scenario::model::Fixed;
 use hms_settings::Key;
 
 use crate::translation::Translation;
@@ -53,7 +54,8 @@ pub(super) fn mark(texts: &mut Import, inputs: &Inputs, system: System, files: &
     }
     let services = inputs.scenario().services.iter().enumerate();
     let keys = Vec::from_iter(services.filter_map(|(index, service)| {
-        let kinds = fixed.get(service.name.as_str())?;
+        let mut kinds = fixed.get(service.name.as_str())?.clone();
+        kinds.extend(service.fixed.contains(&Fixed::Replicas).then_some("replicas"));
         Some((format!("service[{index}].fixed"), format!("{kinds:?}")))
     }));
     if keys.is_empty() {

@@ -128,9 +128,23 @@ pub(super) fn environment(path: &Path) -> Option<&'static str> {
 
 /// The innermost folder around a file that has a file of Docker Compose.
 pub(super) fn compose_project(file: &Path) -> Option<&Path> {
-    let names = ["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];
-    file.ancestors().skip(1).find(|folder| names.iter().any(|name| folder.join(name).exists()))
+    file.ancestors()
+        .skip(1)
+        .find(|folder| COMPOSE_FILES.iter().any(|name| folder.join(name).exists()))
 }
+
+/// Whether that project mounts the file or its folder.
+pub(super) fn is_mounted_by_compose(file: &Path) -> bool {
+    let Some(project) = compose_project(file) else { return false };
+    let inside = file.strip_prefix(project).unwrap_or(file);
+    let text = String::from_iter(
+        COMPOSE_FILES.iter().filter_map(|name| std::fs::read_to_string(project.join(name)).ok()),
+    );
+    [inside, folder_of(inside)].iter().any(|path| text.contains(&format!("./{}:", path.display())))
+}
+
+const COMPOSE_FILES: [&str; 4] =
+    ["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];
 
 const KUSTOMIZATIONS: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 
@@ -140,6 +154,12 @@ pub(super) fn is_kustomization(file: &Path) -> bool {
 
 pub(super) fn kustomization_in(folder: &Path) -> Option<PathBuf> {
     KUSTOMIZATIONS.iter().map(|name| folder.join(name)).find(|file| file.is_file())
+}
+
+/// Whether a file has one of the names by which Helmfile finds it.
+pub(super) fn is_helmfile(file: &Path) -> bool {
+    (file_name(file).starts_with("helmfile") || file_name(folder_of(file)) == "helmfile.d")
+        && (is_yaml(file) || file_name(file).ends_with(".gotmpl"))
 }
 
 /// The file that makes a folder a Helm chart.

@@ -1,23 +1,66 @@
 //! What the files of settings said at an import: `NAME.import.lock`.
 //!
 //! With it, a review tells a change of the files from the user's edits of the model, and notices
-//! changes that the model does not have. Of the files' values it keeps only short digests.
+//! changes that the model does not have. Of the files' values it keeps digests, and of what looks
+//! like a secret nothing at all.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use hms_inputs::Inputs;
 use hms_interop::error::BadInput;
+use hms_interop::repository::origins::Origins;
 use hms_interop::scenario::stated::{Stated, Values};
+use hms_interop::secrets::{is_secret_name, redact};
 use hms_interop::settings;
-use hms_interop::source::Place;
+use hms_interop::source::{Place, Source};
 use hms_trial::settings::Scope;
 use serde::{Deserialize, Serialize};
 
 use super::files::bad;
-use super::layout::{folder_of, relative};
+use super::layout::{file_name, folder_of, relative, suggests_settings};
 
 const ENDING: &str = "import.lock";
+
+/// How a lock stores values.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Format {
+    /// 16 bits of every value. It is only read, and files are compared with it in its own way.
+    #[default]
+    Short,
+    /// 64 bits of every value, from which secrets have been taken out.
+    WithoutSecrets,
+}
+
+impl Format {
+    pub(crate) fn digest(self, value: &str) -> u64 {
+        let hash = blake3::hash(value.as_bytes());
+        let length = match self {
+            Format::Short => 2,
+            Format::WithoutSecrets => 8,
+        };
+        hash.as_bytes()[..length]
+            .iter()
+            .rev()
+            .fold(0, |digest, byte| (digest << 8) | u64::from(*byte))
+    }
+
+    fn digest_of_file(self, file: &Source) -> u64 {
+        let path = Path::new(&file.name);
+        let text = file.text.replace('\r', "");
+        // Any other file may be nothing but a password.
+        let has_settings = (suggests_settings(path) || file.name.ends_with(".json"))
+            && !file.name.ends_with(".env")
+            && !is_secret_name(file_name(path))
+            && !text.contains("kind: Secret");
+        match self {
+            Format::Short => self.digest(&text),
+            Format::WithoutSecrets if has_settings => self.digest(&redact(&text)),
+            Format::WithoutSecrets => 0,
+        }
+    }
+}
 
 /// The settings of some files, in the names of a scenario.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -31,7 +74,24 @@ pub(crate) struct Lock {
     pub(crate) objects: Vec<Object>,
     /// The files that were not read, each with its digest.
     #[serde(default)]
-    pub(crate) unread: Vec<(String, u16)>,
+    pub(crate) unread: Vec<(String, u64)>,
+    #[serde(default)]
+    pub(crate) format: Format,
+    /// The Services that select the pods of each service.
+    #[serde(default)]
+    pub(crate) hosts: BTreeMap<String, Vec<String>>,
+    /// The Services that select no workload.
+    #[serde(default)]
+    pub(crate) empty_hosts: Vec<String>,
+    /// The services whose users pass a proxy that HMS does not read.
+    #[serde(default)]
+    pub(crate) behind_unknown_proxy: BTreeSet<String>,
+    /// Rendered places of what the model has, each with its place in a real file.
+    #[serde(default)]
+    pub(crate) origins: Vec<(Place, Place)>,
+    /// The objects with values that have no digest.
+    #[serde(skip)]
+    pub(crate) with_secrets: BTreeSet<String>,
 }
 
 /// As [`settings::Object`].
@@ -47,15 +107,19 @@ pub(crate) struct Object {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Field {
     pub(crate) path: String,
-    pub(crate) digest: u16,
+    pub(crate) digest: u64,
     pub(crate) line: Option<usize>,
     pub(crate) is_modelled: bool,
 }
 
-/// So short that very many values share it, since the value may be a password.
-pub(crate) fn digest(value: &str) -> u16 {
-    let [first, second, ..] = *blake3::hash(value.as_bytes()).as_bytes();
-    u16::from_le_bytes([first, second])
+/// The end of a name that Kustomize has computed from the content of a Secret or a ConfigMap.
+fn content_hash(object: &str) -> Option<&str> {
+    let suffix = &object[object.rfind('-')?..];
+    let is_generated = object.starts_with("Secret ") || object.starts_with("ConfigMap ");
+    (is_generated
+        && suffix.len() == 11
+        && suffix.chars().all(|sign| "-2456789bcdfghkmt".contains(sign)))
+    .then_some(suffix)
 }
 
 impl Object {
@@ -74,19 +138,38 @@ impl Object {
 }
 
 impl Lock {
-    pub(crate) fn new(stated: Stated, namespaces: &[String], unread: Vec<(PathBuf, u16)>) -> Lock {
-        let field = |settings::Field { path, value, line, is_modelled }| Field {
-            path,
-            digest: digest(&value),
-            line,
-            is_modelled,
+    pub(crate) fn new(
+        stated: Stated,
+        namespaces: &[String],
+        unread: &[Source],
+        format: Format,
+    ) -> Lock {
+        let hides = format == Format::WithoutSecrets;
+        let hashes = Vec::from_iter(
+            stated.objects.iter().filter(|_| hides).filter_map(|object| content_hash(&object.name)),
+        );
+        let without_hashes =
+            |text: &String| hashes.iter().fold(text.clone(), |text, hash| text.replace(hash, ""));
+        let field = |field: &settings::Field| Field {
+            path: field.path.clone(),
+            digest: format.digest(&without_hashes(if hides {
+                &field.public
+            } else {
+                &field.value
+            })),
+            line: field.line,
+            is_modelled: field.is_modelled,
         };
-        let object = |settings::Object { name, place, subjects, fields }| Object {
-            name,
-            place,
-            subjects,
-            fields: fields.into_iter().map(field).collect(),
+        let object = |object: &settings::Object| Object {
+            name: without_hashes(&object.name),
+            place: object.place.clone(),
+            subjects: object.subjects.iter().map(without_hashes).collect(),
+            fields: object.fields.iter().map(field).collect(),
         };
+        let with_secrets = stated.objects.iter().filter(|object| {
+            hides && object.fields.iter().any(|field| field.public != field.value)
+        });
+        let behind = stated.pods.iter().filter(|(_, pods)| pods.has_unknown_proxy);
         let place = |(scope, key, place)| {
             let scope = match scope {
                 settings::Scope::Stack => Scope::ALL_CALLS,
@@ -103,16 +186,38 @@ impl Lock {
             loads: stated.loads,
             stack: stated.stack,
             places: stated.places.into_iter().map(place).collect(),
-            objects: stated.objects.into_iter().map(object).collect(),
+            objects: stated.objects.iter().map(object).collect(),
             unread: unread
                 .iter()
-                .map(|(path, digest)| (path.display().to_string(), *digest))
+                .map(|file| (file.name.clone(), format.digest_of_file(file)))
                 .collect(),
+            format,
+            hosts: stated
+                .pods
+                .iter()
+                .map(|(name, pods)| (name.clone(), pods.hosts.clone()))
+                .collect(),
+            empty_hosts: stated.empty_hosts,
+            behind_unknown_proxy: behind.map(|(name, _)| name.clone()).collect(),
+            origins: Vec::new(),
+            with_secrets: with_secrets.map(|object| without_hashes(&object.name)).collect(),
         }
     }
 
     /// The text of its file beside a scenario. The paths in it start from that folder.
-    pub(super) fn into_text(mut self, scenario: &Path) -> String {
+    pub(super) fn into_text(mut self, scenario: &Path, origins: &Origins) -> String {
+        let mut places = BTreeSet::from_iter(self.places.iter().map(|(_, _, place)| place.clone()));
+        for object in &self.objects {
+            places.extend(
+                object
+                    .fields
+                    .iter()
+                    .filter(|field| field.is_modelled)
+                    .map(|field| object.place_of(field)),
+            );
+        }
+        self.origins = places.iter().map(|place| (place.clone(), origins.of(place))).collect();
+        self.origins.retain(|(place, origin)| origin != place && origin.line.is_some());
         self.change_paths(|file| relative(file, folder_of(scenario)));
         serde_json::json!(self).to_string() + "\n"
     }
@@ -120,6 +225,8 @@ impl Lock {
     fn change_paths(&mut self, change: impl Fn(&Path) -> PathBuf) {
         let places = self.places.iter_mut().map(|(_, _, place)| place);
         let places = places.chain(self.objects.iter_mut().map(|object| &mut object.place));
+        let places =
+            places.chain(self.origins.iter_mut().flat_map(|(place, origin)| [place, origin]));
         let files = places.map(|it| &mut it.file).chain(self.unread.iter_mut().map(|it| &mut it.0));
         for file in files {
             let changed = change(Path::new(file)).display().to_string();

@@ -7,13 +7,14 @@ pub(crate) mod files;
 mod fixed;
 pub(crate) mod layout;
 pub(crate) mod lock;
+mod menu;
 mod parquet;
 pub(crate) mod parts;
+pub(crate) mod release;
 pub(crate) mod render;
 pub(crate) mod selection;
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use hms_inputs::files::{self as single_files, FileError};
@@ -21,14 +22,15 @@ use hms_inputs::shell::quoted;
 use hms_inputs::{InputError, Inputs};
 use hms_interop::error::BadInput;
 use hms_interop::scenario::{self, BadOption, Import};
+use hms_interop::source::Source;
 use hms_interop::{model, settings, usage};
 use hms_machine::{Duration, Seed};
 use hms_trial::Detail;
 use serde_json::{Value, json};
 
 use self::files::Found;
-use self::lock::Lock;
-use self::selection::Selection;
+use self::lock::{Format, Lock};
+use self::selection::{Selection, check_has_services};
 use crate::model_check::{self, ModelCheck};
 use crate::{Stop, cost};
 
@@ -80,7 +82,9 @@ pub struct Outcome {
     pub inputs: Inputs,
     /// The files that have settings, which an export can patch.
     pub settings_files: Vec<PathBuf>,
-    /// What was measured, read, assumed and ignored, in this order.
+    /// The lock's file; `None` without settings.
+    pub lock: Option<PathBuf>,
+    /// How well each part of the model is known, in the order of their kinds.
     pub notes: Vec<Note>,
     /// The scenario beside the traces, or why it could not be simulated; `None` without traces.
     pub check: Option<Result<ModelCheck, model_check::Error>>,
@@ -120,6 +124,8 @@ pub fn heading(kind: NoteKind) -> &'static str {
     match kind {
         NoteKind::Measured => "measured",
         NoteKind::Read => "read",
+        NoteKind::Inferred => "inferred",
+        NoteKind::Unknown => "unknown",
         NoteKind::Assumed => "assumed",
         NoteKind::Ignored => "ignored",
     }
@@ -145,7 +151,9 @@ impl Outcome {
             "services": scenario.services.iter().map(|service| &service.name).collect::<Vec<_>>(),
             "measured": notes(NoteKind::Measured),
             "read": notes(NoteKind::Read),
+            "inferred": notes(NoteKind::Inferred),
             "assumed": notes(NoteKind::Assumed),
+            "unknown": notes(NoteKind::Unknown),
             "ignored": notes(NoteKind::Ignored),
             "check": check.map(ModelCheck::to_json),
         })
@@ -196,7 +204,12 @@ pub fn import(paths: &[PathBuf], options: &Options, stop: Stop<'_>) -> Result<Ou
     let unread = selection.unread(&found, &options.out);
     let measured = if found.traces.is_empty() { None } else { Some(model::measure(found.spans)?) };
     let operations = measured.as_ref().map(model::Model::operations).unwrap_or_default();
-    let settings = settings::read_for(&found.settings, operations)?;
+    let origins = selection.origins();
+    let mut settings =
+        settings::read_for(&found.settings, operations).map_err(|error| origins.blame(error))?;
+    for place in settings.settings.iter_mut().filter_map(|setting| setting.place.as_mut()) {
+        *place = origins.of(place);
+    }
     wanted.usage = usage::measure(&found.metrics, measured.as_ref(), &settings, options.sampling)?;
     wanted.sampling = wanted.usage.sampling.unwrap_or(options.sampling);
     if measured.is_none() {
@@ -205,7 +218,7 @@ pub fn import(paths: &[PathBuf], options: &Options, stop: Stop<'_>) -> Result<Ou
     let mut texts = scenario::import(measured.as_ref(), &settings, &wanted)?;
     let parse = |texts: &Import| {
         Inputs::from_edited(&texts.scenario, &texts.stack, Path::new(""), Seed(1), Detail::Changes)
-            .map_err(|error| Error::Model(Box::new(error)))
+            .map_err(|error| model_error(error, &found.settings))
     };
     let mut inputs = parse(&texts)?;
     // The search changes calls in the files of the last system.
@@ -222,18 +235,25 @@ pub fn import(paths: &[PathBuf], options: &Options, stop: Stop<'_>) -> Result<Ou
         return Err(Error::Interrupted);
     }
     let stated = scenario::stated::read(inputs.stated_scenario(), &found.settings)?;
-    let lock = Lock::new(stated, &options.namespaces, unread);
-    write(&texts, &options.out, &stack)?;
-    if found.settings.is_empty() {
+    let lock_text = Lock::new(stated, &options.namespaces, &unread, Format::WithoutSecrets)
+        .into_text(&options.out, &origins);
+    let lock = (!found.settings.is_empty()).then(|| Lock::path(&options.out));
+    let mut outputs = vec![
+        (stack.as_path(), texts.stack.as_bytes()),
+        (options.out.as_path(), texts.scenario.as_bytes()),
+    ];
+    outputs.extend(lock.as_deref().map(|path| (path, lock_text.as_bytes())));
+    single_files::replace_all(&outputs)?;
+    if lock.is_none() {
         single_files::remove(&Lock::path(&options.out))?;
-    } else {
-        let lock = lock.into_text(&options.out);
-        single_files::replace(&Lock::path(&options.out), lock.as_bytes())?;
     }
     notes.extend(texts.notes);
+    for place in notes.iter_mut().filter_map(|note| note.place.as_mut()) {
+        *place = origins.of(place);
+    }
     notes.sort_by_key(|note| note.kind);
     let settings_files = selection.paths();
-    Ok(Outcome { scenario: options.out.clone(), stack, inputs, settings_files, notes, check })
+    Ok(Outcome { scenario: options.out.clone(), stack, lock, inputs, settings_files, notes, check })
 }
 
 /// Compares a scenario with the traces in files and folders, which are the share `sampling` of all
@@ -263,30 +283,6 @@ pub fn check_model(
         sampling,
     )?;
     model_check::compare(inputs, &model, usage.sampling.unwrap_or(sampling), stop)
-}
-
-/// Refuses settings of which nothing was understood, since their model would be made up.
-fn check_has_services(
-    read: &settings::SystemSettings,
-    path: &Path,
-    notes: &[Note],
-) -> Result<(), BadInput> {
-    const NOTES_SHOWN: usize = 6;
-    const NOTE_LENGTH: usize = 200;
-    let is_stated =
-        |it: &settings::Setting| it.place.is_some() && it.scope != settings::Scope::Stack;
-    if !read.services.is_empty() || !read.routed.is_empty() || read.settings.iter().any(is_stated) {
-        return Ok(());
-    }
-    let mut cause = "the files have no service that HMS can read".to_owned();
-    let ignored = read.notes.iter().chain(notes).filter(|note| note.kind == NoteKind::Ignored);
-    let ignored = ignored.filter(|note| !note.text.contains(" is replaced by "));
-    for note in ignored.take(NOTES_SHOWN) {
-        cause +=
-            &format!("\n  ignored: {:.NOTE_LENGTH$}", note.text.replace(char::is_control, " "));
-    }
-    let fix = "add traces, manifests with workloads, or the settings of a proxy with backends";
-    Err(files::bad(&path.display().to_string(), &cause, fix))
 }
 
 /// The file's name without its ending, in letters that suit the name of a folder.
@@ -336,17 +332,15 @@ fn notes_on_files(found: &Found) -> Vec<Note> {
     groups.filter_map(|(kind, heading, files)| Note::listing(kind, heading, files)).collect()
 }
 
-/// Writes both files or neither.
-fn write(texts: &Import, scenario: &Path, stack: &Path) -> Result<(), FileError> {
-    let earlier = fs::read(stack).ok();
-    single_files::replace(stack, texts.stack.as_bytes())?;
-    let written = single_files::replace(scenario, texts.scenario.as_bytes());
-    if written.is_err() {
-        // The first error is the one to report.
-        let _ = match earlier {
-            Some(earlier) => single_files::replace(stack, &earlier),
-            None => single_files::remove(stack),
-        };
-    }
-    written
+/// Two proxies can contradict each other in values that the user has never stated.
+fn model_error(error: InputError, sources: &[Source]) -> Error {
+    let systems = sources
+        .iter()
+        .filter_map(|source| Some((settings::system_of(source)?, source.name.as_str())));
+    let proxies = BTreeMap::from_iter(systems.filter(|(system, _)| system.is_proxy()));
+    let [first, second, ..] = Vec::from_iter(proxies.into_values())[..] else {
+        return Error::Model(Box::new(error));
+    };
+    let cause = format!("its proxy and that of {second} do not fit into one model");
+    files::bad(first, &cause, "import them apart").into()
 }

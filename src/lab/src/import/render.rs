@@ -3,10 +3,8 @@
 //! **Contract.** No shell and no plugin runs, nothing is downloaded, and no cluster is asked.
 //! Kustomize has no switch against downloads, so all that it would load is checked first.
 //!
-//! Argo CD, Flux, Helmfile, Jsonnet and Docker Compose are not evaluated. A chart is released under
-//! its own name, and needs Helm 3.16 if it has a schema or subcharts. An import renders at most 300
-//! overlays and charts. Hooks are left out, and each file such as `values-prod.yaml` is an
-//! environment.
+//! A chart needs Helm 3.16 if it has a schema or subcharts. Hooks are left out, and so are the
+//! subcharts that Helm would have to download.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -19,12 +17,14 @@ use std::time::{Duration, Instant};
 use hms_inputs::shell::quoted;
 use hms_interop::document::MAX_BYTES;
 use hms_interop::error::BadInput;
-use hms_interop::repository::helm;
+use hms_interop::note::{Note, NoteKind};
 use hms_interop::repository::kustomization::{Kustomization, files_of_transformers};
+use hms_interop::repository::{helm, namespaces};
 use hms_interop::source::{Place, RENDERED, Source};
 
 use super::files::{bad, read_source};
-use super::layout::{self, canonical, folder_of};
+use super::layout::{self, CHART, canonical, folder_of};
+use super::release::{Release, copy_without_downloads};
 use crate::Stop;
 
 /// Large charts render in a few seconds.
@@ -185,41 +185,85 @@ impl<'a> Renderer<'a> {
         Ok(Source { name: name + RENDERED, text })
     }
 
-    /// Renders the chart of this `Chart.yaml`, and returns the output of each template.
-    pub(super) fn chart(
+    /// Renders a release into its `output`.
+    pub(crate) fn release(&mut self, mut release: Release) -> Result<Release, BadInput> {
+        let folder = release.folder.clone();
+        let refusal = |failure: &Failure, fix: &str| {
+            bad(&folder.join(CHART).display().to_string(), &format!("Helm {failure}"), fix)
+        };
+        let text = match self.helm(&release, &folder) {
+            Ok(text) => text,
+            Err(failure) if failure.to_string().contains("missing in charts/") => {
+                let update = format!("helm dependency update {}", quoted(&folder));
+                let (text, missing) = self.helm_without_downloads(&release).map_err(|_| {
+                    refusal(&failure, &format!("HMS downloads nothing, so first run: {update}"))
+                })?;
+                let heading = format!("the subcharts that `{update}` would download");
+                release.notes.extend(Note::listing(NoteKind::Unknown, &heading, missing));
+                text
+            }
+            Err(failure @ Failure::Failed(_)) => {
+                return Err(refusal(
+                    &failure,
+                    "correct the cause, or name the chart and then all files with the values that you deploy",
+                ));
+            }
+            Err(failure) => {
+                let mut line =
+                    format!("helm template {} {}", quoted(&release.name), quoted(&folder));
+                line.extend(
+                    release.files().skip(1).map(|file| format!(" --values {}", quoted(file))),
+                );
+                return Err(refusal(&failure, &fix(&failure, "helm", &line)));
+            }
+        };
+        let label = format!(
+            "{}.{}",
+            release.name,
+            release.namespace.as_deref().unwrap_or(namespaces::DEFAULT)
+        );
+        release.output = helm::by_template(&folder.display().to_string(), &label, &text);
+        if let Some(namespace) = &release.namespace {
+            release.output.iter_mut().for_each(|source| namespaces::assign(source, namespace));
+        }
+        Ok(release)
+    }
+
+    /// The output, and the names of the subcharts that it lacks.
+    fn helm_without_downloads(
         &mut self,
-        file: &Path,
-        values: &[PathBuf],
-    ) -> Result<Vec<Source>, BadInput> {
-        let chart = read_source(file)?;
-        let folder = folder_of(file);
-        let defaults = read_source(&folder.join("values.yaml")).ok();
-        let release = helm::release_name(&chart, defaults.as_ref());
-        let mut line = format!("helm template {release} {}", quoted(folder));
-        let mut arguments: Vec<OsString> =
-            vec!["template".into(), release.into(), canonical(folder).into(), "--no-hooks".into()];
-        for file in values {
-            line += &format!(" --values {}", quoted(file));
+        release: &Release,
+    ) -> Result<(String, Vec<String>), Failure> {
+        let copy = tempfile::tempdir()?;
+        let missing = copy_without_downloads(&release.folder, copy.path(), 0)?;
+        Ok((self.helm(release, copy.path())?, missing))
+    }
+
+    fn helm(&mut self, release: &Release, folder: &Path) -> Result<String, Failure> {
+        let scratch = tempfile::tempdir()?;
+        let mut arguments: Vec<OsString> = vec!["template".into(), "--no-hooks".into()];
+        arguments.extend(release.namespace.iter().map(|name| format!("--namespace={name}").into()));
+        arguments.extend(release.flags.iter().map(OsString::from));
+        for (index, layer) in release.layers.iter().enumerate() {
+            let mut file = canonical(Path::new(&layer.source.name));
+            if fs::read(&file).unwrap_or_default() != layer.source.text.as_bytes() {
+                file = scratch.path().join(format!("values-{index}.yaml"));
+                fs::write(&file, &layer.source.text)?;
+            } else if index == 0 {
+                // Helm finds the defaults itself.
+                continue;
+            }
             // Helm reads this argument as a row of CSV.
-            let cell = canonical(file).display().to_string().replace('"', "\"\"");
+            let cell = file.display().to_string().replace('"', "\"\"");
             arguments.push(format!("--values=\"{cell}\"").into());
         }
         // A schema can refer to others by URL. Helm has the flag since 3.16.
         if ["values.schema.json", "charts"].iter().any(|name| folder.join(name).exists()) {
             arguments.push("--skip-schema-validation".into());
         }
-        let output = self.run("helm", &arguments).map_err(|failure| {
-            let fix = if failure.to_string().contains("missing in charts/") {
-                format!(
-                    "HMS downloads nothing, so first run: helm dependency update {}",
-                    quoted(folder)
-                )
-            } else {
-                fix(&failure, "helm", &line)
-            };
-            bad(&chart.name, &format!("Helm {failure}"), &fix)
-        })?;
-        Ok(helm::by_template(&folder.display().to_string(), &output))
+        // The name comes from a file, and must not be taken for a flag.
+        arguments.extend(["--".into(), (&release.name).into(), canonical(folder).into()]);
+        self.run("helm", &arguments)
     }
 
     fn run(&mut self, program: &str, arguments: &[OsString]) -> Result<String, Failure> {

@@ -3,42 +3,24 @@
 //! **Contract.** Several environments or namespaces are never merged. The error lists them, each
 //! with a command that selects it. What is left out has a note.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use hms_inputs::shell::quoted;
 use hms_interop::error::BadInput;
 use hms_interop::note::{Note, NoteKind};
-use hms_interop::repository::namespaces::{self, Group};
+use hms_interop::repository::namespaces;
+use hms_interop::repository::origins::Origins;
 use hms_interop::repository::outline::{Outline, may_matter};
 use hms_interop::settings::{self, System};
 use hms_interop::source::Source;
-use hms_machine::format::counted;
 
-use super::environments::{self, Set};
-use super::files::{Found, Located, bad, read_source};
-use super::layout::{self, STDIN, folder_of};
-use super::lock::digest;
+use super::files::{Found, bad, read_source};
+use super::layout;
+pub(crate) use super::menu::Request;
+use super::menu::{Menu, TryOut, summary};
 use super::parts::{self, Origin, Part};
+use super::release::Release;
 use super::render::Renderer;
-use crate::Stop;
-
-/// Most environments, and most names or errors, that a message lists.
-const ENVIRONMENTS_SHOWN: usize = 20;
-const ITEMS_SHOWN: usize = 4;
-
-/// What the user has asked for.
-pub(crate) struct Request<'a> {
-    pub(crate) paths: &'a [PathBuf],
-    pub(crate) namespaces: &'a [String],
-    /// The system of an export; `None` for an import.
-    pub(crate) target: Option<System>,
-    /// Whether a scenario exists already, as for an export or a review.
-    pub(crate) has_model: bool,
-    /// The user's command, with these arguments in place of its paths.
-    pub(crate) command: &'a dyn Fn(&str) -> String,
-    pub(crate) stop: Stop<'a>,
-}
 
 /// The settings of one system.
 #[derive(Debug, Default)]
@@ -50,6 +32,24 @@ pub(crate) struct Selection {
 impl Selection {
     /// Renders what needs it, and leaves only the selected settings in `found`.
     pub(crate) fn make(found: &mut Found, request: &Request<'_>) -> Result<Selection, BadInput> {
+        let has_model = request.has_model || !found.traces.is_empty();
+        Selection::choose(found, request, &|paths, namespaces| {
+            let mut found = Found::read(paths)?;
+            Selection::choose(
+                &mut found,
+                &Request { paths, namespaces, has_model, ..*request },
+                &|_, _| Ok(()),
+            )?;
+            let read = settings::read(&found.settings)?;
+            if has_model { Ok(()) } else { check_has_services(&read, &paths[0], &[]) }
+        })
+    }
+
+    fn choose(
+        found: &mut Found,
+        request: &Request<'_>,
+        try_out: TryOut<'_>,
+    ) -> Result<Selection, BadInput> {
         let mut selection = Selection::survey(found, request)?;
         let has_substance = |part: &Part| {
             part.error.is_some() || part.outline.has_routes || !part.outline.services.is_empty()
@@ -67,7 +67,7 @@ impl Selection {
         if let Some(error) = fatal.find_map(|part| part.error.clone()) {
             return Err(error);
         }
-        let menu = Menu { found, request, parts: &parts, broken: &broken };
+        let menu = Menu { found, request, parts: &parts, broken: &broken, try_out };
         let choices = menu.choices();
         let is_partial = choices.iter().any(|choice| choice.set.len() < parts.len());
         if choices.len() != 1 || is_partial || !broken.is_empty() {
@@ -76,25 +76,36 @@ impl Selection {
         selection.parts = parts;
         selection.leave_out_idle_proxies(found);
         for part in &selection.parts {
-            match &part.origin {
-                Origin::File => {}
-                Origin::Overlay(overlay) => found.mark_used(&overlay.inputs),
-                Origin::Chart(values) => {
-                    let folder = folder_of(&part.at.path);
-                    let files = [&[folder.join("values.yaml")], &values[..]].concat();
-                    let heading =
-                        format!("{} is installed under its own name, with only", folder.display());
-                    let names = files.iter().map(|file| file.display());
-                    selection.notes.extend(Note::listing(NoteKind::Assumed, &heading, names));
-                    found.mark_used(&files);
-                    let templates = part.sources.iter().filter_map(Source::rendered_from);
-                    found.mark_used(&Vec::from_iter(templates.map(PathBuf::from)));
-                }
+            if let Origin::Overlay(overlay) = &part.origin {
+                found.mark_used(&overlay.inputs);
+            }
+            for release in &part.releases {
+                let templates =
+                    release.output.iter().filter_map(Source::rendered_from).map(Path::new);
+                found.mark_used(&Vec::from_iter(
+                    release.files().chain(templates).map(Path::to_owned),
+                ));
+                let is_chosen = request.namespaces.is_empty()
+                    || release
+                        .namespace
+                        .as_ref()
+                        .is_none_or(|name| request.namespaces.contains(name));
+                selection.notes.extend(release.notes.iter().filter(|_| is_chosen).cloned());
             }
         }
+        let unknown = selection.parts.iter().flat_map(|part| &part.unknown_releases);
+        let heading = "releases that HMS cannot render; pipe their manifests to `hms import -`";
+        selection.notes.extend(Note::listing(NoteKind::Unknown, heading, unknown));
         request.namespaces.iter().for_each(|name| found.spans.choose_namespace(name));
         found.settings = selection.parts.iter().flat_map(|part| part.sources.clone()).collect();
         Ok(selection)
+    }
+
+    /// Where the rendered lines come from.
+    pub(crate) fn origins(&self) -> Origins {
+        let mut origins = Origins::default();
+        self.parts.iter().for_each(|part| part.trace(&mut origins));
+        origins
     }
 
     /// The paths that select these parts again.
@@ -103,11 +114,12 @@ impl Selection {
         paths.cloned().collect()
     }
 
-    /// The files that may have settings and are in no part, each with the digest of its text.
-    pub(crate) fn unread(&self, found: &Found, scenario: &Path) -> Vec<(PathBuf, u16)> {
+    /// The files that may have settings and are in no part.
+    pub(crate) fn unread(&self, found: &Found, scenario: &Path) -> Vec<Source> {
         let mut read = self.paths();
         read.push(scenario.to_owned());
         for part in &self.parts {
+            read.extend(part.releases.iter().flat_map(Release::files).map(Path::to_owned));
             read.extend(part.sources.iter().map(|source| PathBuf::from(&source.name)));
             if let Origin::Overlay(overlay) = &part.origin
                 && !overlay.is_plain
@@ -120,10 +132,7 @@ impl Selection {
         let all = found.skipped.iter().map(Path::new).chain(recognized);
         all.filter(|path| !layout::is_stray(path) && !read.contains(&layout::canonical(path)))
             .filter(|path| !layout::file_name(path).ends_with(".stack.toml"))
-            .filter_map(|path| {
-                let text = read_source(path).ok()?.text.replace('\r', "");
-                Some((path.to_owned(), digest(&text)))
-            })
+            .filter_map(|path| read_source(path).ok())
             .collect()
     }
 
@@ -137,7 +146,12 @@ impl Selection {
             target.is_some() && part.sources.iter().any(|it| settings::system_of(it) == target)
         });
         if parts.is_empty() {
-            parts = parts::assemble(found, &mut Renderer::new(request.stop), &mut notes)?;
+            parts = parts::assemble(
+                found,
+                request.namespaces,
+                &mut Renderer::new(request.stop),
+                &mut notes,
+            )?;
         }
         choose_namespaces(&mut parts, found, request, &mut notes)?;
         let is_alone = parts.len() == 1;
@@ -151,10 +165,17 @@ impl Selection {
             }
         }
         pardon_fragments(&mut parts);
+        for part in parts.iter_mut().filter(|part| part.error.is_some()) {
+            let mut origins = Origins::default();
+            part.trace(&mut origins);
+            part.error = part.error.take().map(|error| origins.blame(error));
+        }
         parts.retain(|part| {
             let Some(error) = &part.error else { return true };
-            let matters =
-                !part.is_file() || part.at.is_named() || part.sources.iter().any(may_matter);
+            let matters = !part.is_file()
+                || !part.unknown_releases.is_empty()
+                || part.at.is_named()
+                || part.sources.iter().any(may_matter);
             if !matters {
                 let text = format!(
                     "a file that cannot be read, and has no workloads or routes: {}",
@@ -239,173 +260,29 @@ fn choose_namespaces(
     Ok(())
 }
 
-/// As `6 services: a, b, c, d, …`.
-fn summary(names: &BTreeSet<String>, noun: &str) -> String {
-    let shown = names.iter().take(ITEMS_SHOWN).map(|name| name.escape_debug().to_string());
-    let shown = Vec::from_iter(shown.chain((names.len() > ITEMS_SHOWN).then(|| "…".to_owned())));
-    let colon = if names.is_empty() { "" } else { ": " };
-    format!("{}{colon}{}", counted(names.len(), noun), shown.join(", "))
-}
-
-/// One system that the user can choose.
-#[derive(PartialEq)]
-struct Choice {
-    set: Set,
-    /// Its services, and the namespaces that its command has to name.
-    group: Group,
-}
-
-/// Writes the message that lets the user choose.
-struct Menu<'a> {
-    found: &'a Found,
-    request: &'a Request<'a>,
-    parts: &'a [Part],
-    broken: &'a [Part],
-}
-
-impl Menu<'_> {
-    /// The largest first, and among equals production, then manifests.
-    fn choices(&self) -> Vec<Choice> {
-        let mut choices = Vec::new();
-        for set in environments::find(self.parts) {
-            let outlines = || set.iter().map(|index| &self.parts[*index].outline);
-            let groups = namespaces::groups(outlines());
-            let names = Vec::from_iter(groups.iter().flat_map(|group| &group.workloads));
-            let is_ambiguous = BTreeSet::from_iter(&names).len() < names.len();
-            // Traces, or a scenario, already say which services are meant.
-            let is_decided = !self.request.namespaces.is_empty()
-                || self.request.has_model
-                || !self.found.traces.is_empty();
-            if groups.len() < 2 || (is_decided && !is_ambiguous) {
-                let workloads = outlines().flat_map(|it| it.services.iter().cloned()).collect();
-                let namespaces = self.request.namespaces.iter().cloned().collect();
-                choices.push(Choice { set, group: Group { namespaces, workloads } });
-                continue;
-            }
-            for group in groups {
-                let set = set.iter().copied().filter(|it| group.needs(&self.parts[*it].outline));
-                let choice = Choice { set: set.collect(), group };
-                if !choices.contains(&choice) {
-                    choices.push(choice);
-                }
-            }
-        }
-        choices.sort_by_cached_key(|choice| {
-            let is_prod = choice.set.iter().any(|it| self.parts[*it].environment() == Some("prod"));
-            let has_pods = choice.set.iter().any(|it| !self.parts[*it].outline.images.is_empty());
-            std::cmp::Reverse((choice.group.workloads.len(), is_prod, has_pods))
-        });
-        // Many versions of one system must not crowd the others out of the list.
-        let mut versions: BTreeMap<_, usize> = BTreeMap::new();
-        let (mut first, rest): (Vec<Choice>, Vec<Choice>) = choices.into_iter().partition(|it| {
-            let count = versions.entry(it.group.workloads.clone()).or_default();
-            *count += 1;
-            *count <= ITEMS_SHOWN
-        });
-        first.extend(rest);
-        first
+/// Refuses settings of which nothing was understood, since their model would be made up.
+pub(super) fn check_has_services(
+    read: &settings::SystemSettings,
+    path: &Path,
+    notes: &[Note],
+) -> Result<(), BadInput> {
+    const NOTES_SHOWN: usize = 6;
+    const NOTE_LENGTH: usize = 200;
+    let is_stated =
+        |it: &settings::Setting| it.place.is_some() && it.scope != settings::Scope::Stack;
+    if !read.services.is_empty() || !read.routed.is_empty() || read.settings.iter().any(is_stated) {
+        return Ok(());
     }
-
-    fn refusal(&self, choices: &[Choice]) -> BadInput {
-        let mut list = String::new();
-        for Choice { set, group } in choices.iter().take(ENVIRONMENTS_SHOWN) {
-            let word = |path: &Path| match path.strip_prefix(".") {
-                _ if path == Path::new(STDIN) => STDIN.to_owned(),
-                Ok(rest) if rest != Path::new("") => quoted(rest),
-                _ => quoted(path),
-            };
-            let mut words = Vec::from_iter(self.paths(set).into_iter().map(word));
-            words.extend(group.namespaces.iter().map(|it| format!("--namespace {}", quoted(it))));
-            let command = (self.request.command)(&words.join(" ")).replace(char::is_control, "?");
-            list += &format!("\n    # {}\n    {command}", summary(&group.workloads, "service"));
-        }
-        if choices.len() > ENVIRONMENTS_SHOWN {
-            let more = choices.len() - ENVIRONMENTS_SHOWN;
-            list += &format!("\n    and {more} more; name a folder to see those in it");
-        }
-        let is_offered = |index| choices.iter().any(|choice| choice.set.contains(&index));
-        let rest = self
-            .parts
-            .iter()
-            .zip(0..)
-            .filter(|(it, at)| !it.outline.is_inert() && !is_offered(*at));
-        let rest = BTreeSet::from_iter(rest.map(|(part, _)| part.at.path.display().to_string()));
-        if !rest.is_empty() {
-            list += &format!("\n  add those that you apply of {}", summary(&rest, "other file"));
-        }
-        // A command names only the unread files below its own paths.
-        let mut unread = self.found.unknown.clone();
-        for part in self.parts.iter().chain(self.broken) {
-            let inputs =
-                if let Origin::Overlay(it) = &part.origin { &it.inputs } else { part.values() };
-            for input in inputs {
-                unread.remove(&input.display().to_string());
-            }
-        }
-        if !unread.is_empty() {
-            let files = summary(&unread, "unread file");
-            list += &format!("\n  calls, timeouts or replicas may also be in {files}");
-        }
-        let mut errors = Vec::from_iter(self.broken.iter().filter_map(|part| part.error.clone()));
-        errors.dedup();
-        let mut refusal = if choices.len() < 2 && !errors.is_empty() {
-            let first = errors.remove(0);
-            BadInput { fix: format!("{}\n  or go on without it:{list}", first.fix), ..first }
-        } else {
-            let paths = self.request.paths.iter().map(|path| path.display().to_string());
-            let cause = "there are several environments or namespaces, and a model is of one";
-            let fix = format!("choose one, or name the paths and namespaces of yours:{list}");
-            bad(&Vec::from_iter(paths).join(" "), cause, &fix)
-        };
-        for error in errors.iter().take(ITEMS_SHOWN) {
-            refusal.fix += &format!("\nleft out: {error}");
-        }
-        if errors.len() > ITEMS_SHOWN {
-            refusal.fix +=
-                &format!("\nand {} more that cannot be read", errors.len() - ITEMS_SHOWN);
-        }
-        refusal
+    let mut cause = "the files have no service that HMS can read".to_owned();
+    let unknown = notes.iter().filter(|note| note.kind == NoteKind::Unknown);
+    let ignored = unknown
+        .chain(read.notes.iter().filter(|note| note.kind >= NoteKind::Unknown))
+        .chain(notes.iter().filter(|note| note.kind == NoteKind::Ignored));
+    let ignored = ignored.filter(|note| !note.text.contains(" is replaced by "));
+    for note in ignored.take(NOTES_SHOWN) {
+        cause +=
+            &format!("\n  not read: {:.NOTE_LENGTH$}", note.text.replace(char::is_control, " "));
     }
-
-    /// Few paths that select just these parts, and the traces.
-    fn paths(&self, set: &Set) -> Vec<&Path> {
-        if set.len() == self.parts.len() && self.broken.is_empty() {
-            return self.request.paths.iter().map(PathBuf::as_path).collect();
-        }
-        let found = self.found;
-        let others = (0..self.parts.len()).filter(|it| !set.contains(it)).map(|it| &self.parts[it]);
-        let others =
-            others.filter(|part| !part.outline.is_inert()).chain(self.broken).map(|part| &part.at);
-        let packages = found.kustomizations.iter().chain(found.charts.iter().map(|it| &it.0));
-        let foreign = Vec::from_iter(others.chain(packages).map(|at| &at.path));
-        let mut paths = Vec::new();
-        for part in set.iter().map(|index| &self.parts[*index]) {
-            if part.is_file() {
-                paths.extend(Some(widest(&part.at, &foreign)).filter(|it| !paths.contains(it)));
-                continue;
-            }
-            let folder = folder_of(&part.at.path);
-            let is_alone = foreign.iter().filter(|path| path.starts_with(folder)).count() == 1;
-            paths.push(if is_alone || !part.values().is_empty() { folder } else { &part.at.path });
-            paths.extend(part.values().iter().map(PathBuf::as_path));
-        }
-        let unread = found.files.iter().map(|file| &file.0.path);
-        let foreign = Vec::from_iter(foreign.into_iter().chain(unread));
-        for at in &found.measurements {
-            paths.extend(Some(widest(at, &foreign)).filter(|it| !paths.contains(it)));
-        }
-        paths
-    }
-}
-
-/// The outermost folder from which a search finds this file and none of `foreign`, or the file.
-fn widest<'a>(file: &'a Located, foreign: &[&PathBuf]) -> &'a Path {
-    let mut widest = file.path.as_path();
-    for folder in file.path.ancestors().skip(1).take_while(|it| it.starts_with(&file.root)) {
-        if layout::is_aside(widest) || foreign.iter().any(|path| path.starts_with(folder)) {
-            break;
-        }
-        widest = folder;
-    }
-    widest
+    let fix = "add traces, manifests with workloads, or the settings of a proxy with backends";
+    Err(bad(&path.display().to_string(), &cause, fix))
 }

@@ -10,7 +10,7 @@ use hms_trial::settings::Scope;
 use super::edits::Edit;
 use super::result::{Remark, listed};
 use super::routes::is_followed;
-use crate::import::lock::{Field, Lock, Object, digest, likeness};
+use crate::import::lock::{Field, Lock, Object, likeness};
 
 /// Parts of a field's path, and how the keys of its topic begin. The first row that fits counts.
 const TOPICS: [(&str, &str); 17] = [
@@ -74,7 +74,7 @@ impl Difference<'_> {
     /// belongs to the copy of one of Envoy's routes.
     fn is_scaffold(&self, old: &Lock, edits: &[Edit]) -> bool {
         let Difference { object, field, .. } = self;
-        let is = |line: &str| digest(line) == field.digest;
+        let is = |line: &str| old.format.digest(line) == field.digest;
         let key = &field.path;
         let openers = [
             format!("{key}:"),
@@ -174,7 +174,7 @@ pub(super) fn not_modelled(
         !is_target(it.field)
             && edits.iter().any(|(edit, sources)| it.is_explained_by(edit, sources))
     });
-    let mut left: BTreeMap<&str, (&Place, BTreeSet<String>)> = BTreeMap::new();
+    let mut left: BTreeMap<&str, BTreeMap<(bool, String), &Place>> = BTreeMap::new();
     for difference @ Difference { lock, object, field, place } in rest {
         // An object that comes or goes with its settings also has to say what they are for.
         let is_address = field.path.ends_with("apiVersion")
@@ -192,11 +192,16 @@ pub(super) fn not_modelled(
         }
         let path = field.path.trim_start_matches("spec.template.").trim_start_matches("spec.");
         let path = path.replace("].name", "]").replace("].value", "]");
-        left.entry(&object.name).or_insert((place, BTreeSet::new())).1.insert(path);
+        // A wrong target can take every pod out of service, so it stands first.
+        left.entry(&object.name).or_default().entry((!is_target(field), path)).or_insert(place);
     }
-    let remark = |(name, (place, paths)): (&str, (&Place, BTreeSet<String>))| Remark {
-        text: format!("{name}: the model does not reflect the change of {}.", listed(paths)),
-        place: Some(place.clone()),
+    let remark = |(name, fields): (&str, BTreeMap<(bool, String), &Place>)| {
+        let paths = Vec::from_iter(fields.keys().map(|(_, path)| path.as_str())).join(", ");
+        Remark {
+            text: format!("{name}: the model does not reflect the change of {paths}.")
+                .replace(char::is_control, " "),
+            place: fields.into_values().next().cloned(),
+        }
     };
     left.into_iter().map(remark).collect()
 }
@@ -230,7 +235,7 @@ pub(super) fn moved(locks: [&Lock; 2], differences: &[Difference<'_>]) -> Option
 
 /// The unread files that are new or changed. Their folder may be another checkout.
 pub(super) fn unread([old, new]: [&Lock; 2]) -> Option<Remark> {
-    let key = |(file, digest): &(String, u16)| {
+    let key = |(file, digest): &(String, u64)| {
         (Path::new(file).file_name().map(ToOwned::to_owned), *digest)
     };
     let known = BTreeSet::from_iter(old.unread.iter().map(key));

@@ -48,7 +48,7 @@ pub fn fix(
     let all_edits = || groups.iter().flat_map(|group| &group.edits);
     let changes = Vec::from_iter(all_edits().filter_map(edits::Edit::as_override));
     let changed = edits::apply(model, all_edits())?;
-    let proposal = Proposal { groups, not_modelled: Vec::new() };
+    let proposal = Proposal { groups, ..Proposal::default() };
     let review = review_proposal(model, Some(proposal), &Options::default(), progress, stop)?;
     let (gains, unproven) = measure_gains([model, &changed], risks, &findings, stop)?;
 

@@ -10,6 +10,7 @@ use hms_study::outcomes::{
 
 use super::edits::{self, Edit};
 use super::error::Error;
+use super::evidence;
 use super::examples::{self, Replay, Watch, label, symptom, telling_case};
 use super::proposal::Group;
 use super::result::{Cell, Finding, Kind, Remark};
@@ -262,7 +263,8 @@ impl<'g, 'a> Judgement<'g, 'a> {
     }
 
     fn finding(&mut self, kind: Kind, suspicion: Suspicion) -> Result<Finding, Error> {
-        let change = &self.subject.groups[self.blame(suspicion)?].change;
+        let Group { change, edits } = &self.subject.groups[self.blame(suspicion)?];
+        let condition = edits.iter().find_map(|edit| evidence::condition(self.subject.model, edit));
         let replay = self.replay(suspicion)?;
         let rise = self.examination.rise(self.examination.sides, suspicion);
         let is_new = kind == Kind::New;
@@ -281,7 +283,7 @@ impl<'g, 'a> Judgement<'g, 'a> {
                 "{what} {}.",
                 self.examination.grid.sites[suspicion.site].condition()
             ),
-            cost: self.cost(suspicion),
+            cost: Vec::from_iter([self.cost(suspicion)].into_iter().chain(condition)).join(" "),
             before: rise.before,
             after: Some(rise.after),
             why: replay.why(suspicion.figure).filter(|_| is_new),

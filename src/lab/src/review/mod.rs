@@ -15,6 +15,7 @@
 mod differences;
 mod edits;
 mod error;
+mod evidence;
 mod examples;
 mod fix;
 mod judgement;
@@ -35,6 +36,7 @@ use hms_machine::format::counted;
 use hms_study::cache::Cache;
 use hms_study::outcomes::{Examination, Grid, Reach, Table, note_on_missing_episodes};
 pub use hms_study::outcomes::{Fault, Figure};
+use hms_study::remedies::advice_on_probes;
 use hms_study::trials::Step;
 
 pub use self::error::Error;
@@ -43,6 +45,7 @@ use self::judgement::{Judgement, Subject};
 use self::proposal::{Group, Proposal};
 pub use self::result::{Cell, Change, Example, Finding, Kind, Remark, Review, Verdict};
 use self::risks::Map;
+use crate::import::lock::Lock;
 use crate::{Stop, cost};
 
 /// What is reviewed.
@@ -143,7 +146,8 @@ fn review_proposal(
     stop: Stop<'_>,
 ) -> Result<Review, Error> {
     let is_map = proposal.is_none();
-    let Proposal { mut groups, not_modelled: mut not_judged } = proposal.unwrap_or_default();
+    let Proposal { mut groups, not_modelled: mut not_judged, mut notes } =
+        proposal.unwrap_or_default();
     for group in &mut groups {
         group.change.is_accepted = options.accept.contains(&group.change.id);
     }
@@ -165,7 +169,10 @@ fn review_proposal(
         let map =
             Map { today: grid.side(model)?, grid, watch: &watch, file: &options.scenario, run };
         progress(Event::planned(map.grid, map.expected_runs()));
-        let found = map.make()?;
+        let lock = Lock::find(&options.scenario, model)?;
+        notes.extend(advice_on_probes(model).map(|text| Remark { text, place: None }));
+        notes.extend(lock.iter().flat_map(evidence::notes_on));
+        let found = map.make(&lock.unwrap_or_default())?;
         trials = grid.trials;
         found
     } else if open.is_empty() {
@@ -203,6 +210,7 @@ fn review_proposal(
         findings,
         changes: groups.into_iter().map(|group| group.change).collect(),
         not_judged,
+        notes,
         cells,
         services_left_out,
         missing_episodes: note_on_missing_episodes(model.stated_scenario()),
@@ -239,7 +247,7 @@ fn headline(verdict: Verdict, findings: &[Finding], cells: &[Cell]) -> String {
         (Verdict::Harm, first) => format!("The change does harm: {}", first.unwrap_or_default()),
         (Verdict::Unchanged, _) => "The files have no new change.".to_owned(),
         (Verdict::NotJudged, _) if cells.is_empty() => {
-            "Not judged: the files change nothing that the model's requests reach.".to_owned()
+            "Not judged: the files change nothing that the model can test.".to_owned()
         }
         (Verdict::NotJudged, _) => format!(
             "Not fully judged: {cases} show no significant harm, but do not settle all of the change."

@@ -11,6 +11,7 @@ use hms_inputs::Inputs;
 use hms_inputs::input_files::{read_stack_text, stack_text_at};
 use hms_inputs::shell::quoted;
 use hms_interop::error::BadInput;
+use hms_interop::repository::origins::Origins;
 use hms_interop::scenario::stated;
 use hms_stack::Configuration;
 use hms_study::outcomes::Touch;
@@ -19,11 +20,12 @@ use hms_trial::settings::{Overrides, Scope, effective};
 use super::differences::{differences, locate, moved, not_modelled, unread};
 use super::edits::{self, Edit};
 use super::error::Error;
+use super::evidence::{self, assumed_work};
 use super::result::{Change, Remark, listed};
 use super::routes;
 use crate::Stop;
 use crate::import::files::{Found, bad};
-use crate::import::lock::{Lock, Object, digest};
+use crate::import::lock::{Lock, Object};
 use crate::import::selection::{Request, Selection};
 
 /// What some files change in a model.
@@ -31,6 +33,7 @@ use crate::import::selection::{Request, Selection};
 pub(super) struct Proposal {
     pub(super) groups: Vec<Group>,
     pub(super) not_modelled: Vec<Remark>,
+    pub(super) notes: Vec<Remark>,
 }
 
 /// The edits of one service and topic; at least one.
@@ -73,7 +76,8 @@ impl Proposal {
         }
         let mut old = lock.unwrap_or_default();
         routes::renumber(&mut old);
-        let new = read_files(model, file, paths, &old, stop)?;
+        let (new, origins) = read_files(model, file, paths, &old, stop)?;
+        let notes = if has_lock { evidence::notes_on(&new) } else { Vec::new() };
         let stack = parse_stack(&new.stack)?;
         let old_stack = if has_lock {
             let old_stack = parse_stack(&old.stack)?;
@@ -87,7 +91,11 @@ impl Proposal {
         let unread = unread([&old, &new]);
         // An edited model, or another version of HMS, may read the same files in another way.
         if has_lock && differences.is_empty() && moved.is_none() {
-            return Ok(Proposal { groups: Vec::new(), not_modelled: Vec::from_iter(unread) });
+            return Ok(Proposal {
+                groups: Vec::new(),
+                not_modelled: Vec::from_iter(unread),
+                notes,
+            });
         }
         let mut edits = edits::of_scenario(model, &old, &new);
         edits.extend(edits::of_stack(model, old_stack, stack));
@@ -106,7 +114,13 @@ impl Proposal {
                 its own, and changes that HMS does not model go unnoticed. `hms import` writes one.";
             not_modelled.push(Remark { text: text.to_owned(), place: None });
         }
-        Ok(Proposal { groups: groups(edits), not_modelled })
+        not_modelled.extend(evidence::set_aside(model, [&old, &new], &mut edits));
+        let places = edits.iter_mut().map(|edit| &mut edit.place);
+        for place in places.chain(not_modelled.iter_mut().map(|remark| &mut remark.place)).flatten()
+        {
+            *place = origins.of(place);
+        }
+        Ok(Proposal { groups: groups(edits), not_modelled, notes })
     }
 }
 
@@ -116,7 +130,7 @@ fn read_files(
     paths: &[PathBuf],
     old: &Lock,
     stop: Stop<'_>,
-) -> Result<Lock, Error> {
+) -> Result<(Lock, Origins), Error> {
     let mut found = Found::read(paths)?;
     let command = &|paths: &str| {
         // Only an import chooses namespaces.
@@ -136,10 +150,13 @@ fn read_files(
     };
     let selection = Selection::make(&mut found, &request)
         .map_err(|error| if stop() { Error::Interrupted } else { error.into() })?;
-    let stated = stated::read(model.stated_scenario(), &found.settings)?;
-    let mut new = Lock::new(stated.clone(), &old.namespaces, selection.unread(&found, file));
+    let origins = selection.origins();
+    let stated = stated::read(model.stated_scenario(), &found.settings)
+        .map_err(|error| origins.blame(error))?;
+    let mut new =
+        Lock::new(stated.clone(), &old.namespaces, &selection.unread(&found, file), old.format);
     routes::renumber(&mut new);
-    check_is_running(old, &new)?;
+    check_is_running(old, &new).map_err(|error| origins.blame(error))?;
     let is_known = |object: &Object| old.objects.iter().any(|it| it.name == object.name);
     let is_unchanged = !new.objects.is_empty() && differences(old, &new).is_empty();
     // Many systems have a `frontend`.
@@ -148,7 +165,8 @@ fn read_files(
         && (2 * shared < new.services.len() || !old.objects.is_empty())
         && 2 * new.objects.iter().filter(|it| is_known(it)).count() < new.objects.len();
     if is_unchanged || (stated.is_related && !is_chance) {
-        return Ok(new);
+        check_is_reachable(old, &new).map_err(|error| origins.blame(error))?;
+        return Ok((new, origins));
     }
     let own = listed(new.services.keys());
     let cause = if stated.foreign.is_empty() {
@@ -181,7 +199,7 @@ fn check_is_running(old: &Lock, new: &Lock) -> Result<(), BadInput> {
             let mut versions =
                 old.objects.iter().filter(|it| it.name == object.name).chain([object]);
             if let Some(field) = object.fields.iter().find(|it| it.path == "spec.replicas")
-                && field.digest == digest("0")
+                && field.digest == new.format.digest("0")
                 && versions.any(|it| it.is_about(service))
             {
                 return Err(BadInput {
@@ -190,6 +208,39 @@ fn check_is_running(old: &Lock, new: &Lock) -> Result<(), BadInput> {
                     fix: "keep a replica; if the service is gone, import again".to_owned(),
                 });
             }
+        }
+    }
+    Ok(())
+}
+
+/// Nor can it have pods to which no Service leads any more.
+fn check_is_reachable(old: &Lock, new: &Lock) -> Result<(), BadInput> {
+    for (service, hosts) in &old.hosts {
+        let Some(present) = new.hosts.get(service) else { continue };
+        for host in hosts {
+            let (lock, what) = match (new.empty_hosts.contains(host), present.is_empty()) {
+                (true, _) => (new, "selects no pod any more"),
+                (false, true) => (old, "is gone, or leads elsewhere"),
+                (false, false) => continue,
+            };
+            let is_host = |object: &&Object| {
+                object.name.starts_with("Service ")
+                    && object.name.rsplit([' ', '/']).next() == Some(host)
+            };
+            let Some(object) = lock.objects.iter().find(is_host) else { continue };
+            let selector =
+                object.fields.iter().find(|field| field.path.starts_with("spec.selector"));
+            return Err(BadInput {
+                place: selector
+                    .map_or_else(|| object.place.clone(), |field| object.place_of(field)),
+                cause: format!(
+                    "the Service {} {what}, so its calls do not reach {}",
+                    listed([host]),
+                    listed([service])
+                ),
+                fix: "let it select the labels of the pods; if that is not meant, import again"
+                    .to_owned(),
+            });
         }
     }
     Ok(())
@@ -226,20 +277,6 @@ fn stack_to_replace(
         return parse_stack(&Vec::from_iter(text.lines().filter(is_head)).join("\n"));
     }
     Ok(Configuration { overrides: Overrides::default(), ..own.clone() })
-}
-
-/// A lower CPU limit does harm only where the CPU is needed, which traces seldom show.
-fn assumed_work(model: &Inputs, changed: &Inputs, edit: &Edit) -> Option<Remark> {
-    let name = edit.service().filter(|_| edit.key == "cpu_limit")?;
-    let index = model.scenario().services.iter().position(|service| service.name == name)?;
-    let [before, after] =
-        [model, changed].map(|it| it.scenario().services[index].cpu_limit.unwrap_or(f64::INFINITY));
-    let text = model.scenario_text();
-    let line = hms_scenario::line_of(text, &format!("service[{index}].work"))?;
-    (after < before && text.lines().nth(line - 1)?.contains("# assumed")).then(|| Remark {
-        text: format!("The CPU time of {name} is only assumed, so its lower limit may do more harm. Import its CPU metrics."),
-        place: edit.place.clone(),
-    })
 }
 
 fn groups(edits: Vec<Edit>) -> Vec<Group> {

@@ -12,6 +12,8 @@ use super::result::{Cell, Finding, Kind, Remark, Review};
 
 /// The most changes or remarks that a report lists. JSON has them all.
 const REMARKS_SHOWN: usize = 20;
+/// Likewise, the most bytes of a remark on what was not judged.
+const REMARK_LENGTH: usize = 300;
 
 impl Cell {
     /// Its error rate in percent, without the unit: `4.2`, or `4.2 → 38`.
@@ -110,9 +112,10 @@ impl Review {
             own.map(|it| Remark { text: it.text.clone(), place: it.place.clone() }).collect()
         };
         let mut lists = vec![
-            ("Not judged", self.not_judged.clone()),
+            ("Not judged", self.not_judged.iter().map(shortened).collect()),
             ("Simulated changes", changes(false)),
             ("Accepted", changes(true)),
+            ("Notes", self.notes.clone()),
         ];
         lists.retain(|(_, remarks)| !remarks.is_empty());
         for (_, remarks) in lists.iter_mut().filter(|(_, remarks)| remarks.len() > REMARKS_SHOWN) {
@@ -126,7 +129,7 @@ impl Review {
     /// A comment for a pull request.
     pub fn to_markdown(&self) -> String {
         let placed = |text: &str, place: &Option<Place>| match place {
-            Some(place) => format!("{} ({})", prose(text), code(&place.to_string())),
+            Some(place) => format!("{} ({})", prose(text), literal(&place.to_string())),
             None => prose(text),
         };
         let mut text = format!(
@@ -144,7 +147,7 @@ impl Review {
             let details = [
                 finding.why.as_deref().map(prose),
                 finding.setting.as_ref().map(|setting| placed(setting, &finding.place)),
-                Some(format!("Replay: {}", code(&finding.replay))),
+                Some(format!("Replay: {}", literal(&finding.replay))),
                 finding.accept.as_ref().map(|id| format!("If it is intended: `--accept {id}`")),
             ];
             for detail in details.into_iter().flatten() {
@@ -180,4 +183,20 @@ fn prose(text: &str) -> String {
     ["@", "#", ":/", "www"]
         .iter()
         .fold(plain(text), |text, mark| text.replace(mark, &format!("{mark}\u{2060}")))
+}
+
+/// A code span, or prose for a text that cannot be one.
+fn literal(text: &str) -> String {
+    Some(code(text)).filter(|span| span.starts_with('`')).unwrap_or_else(|| prose(text))
+}
+
+/// A remark without the end of a long list.
+fn shortened(remark: &Remark) -> Remark {
+    let mut text = remark.text.clone();
+    if text.len() > REMARK_LENGTH
+        && let Some(end) = text[..text.floor_char_boundary(REMARK_LENGTH)].rfind(", ")
+    {
+        text.replace_range(end.., " and more, which --json lists.");
+    }
+    Remark { text, place: remark.place.clone() }
 }

@@ -24,6 +24,8 @@ pub struct Review {
     pub changes: Vec<Change>,
     /// The changes that the model does not have, or that acted in no case.
     pub not_judged: Vec<Remark>,
+    /// What the files and the lock show without a simulation. It has no part in the verdict.
+    pub notes: Vec<Remark>,
     /// The matrix: first the cells of the whole system, then those of each service.
     pub cells: Vec<Cell>,
     /// The services at which no fault was tried, since the change cannot reach them or many are nearer.

@@ -4,9 +4,10 @@
 use std::path::Path;
 
 use hms_inputs::Inputs;
+use hms_interop::repository::origins::Origins;
 use hms_interop::source::Place;
 use hms_study::outcomes::{Fault, Figure, Grid, Severity, Side, Suspicion, ranked};
-use hms_study::remedies::{Remedy, usual};
+use hms_study::remedies::{Remedy, has_fixed_replicas, usual};
 use hms_trial::settings::Scope;
 
 use super::edits::{self, Edit};
@@ -43,8 +44,7 @@ impl Map<'_, '_> {
         (CASES_FIRST * self.grid.sites.len() + 80, FINDINGS.len() * CASES * (2 + CASES_TRIED))
     }
 
-    pub(super) fn make(mut self) -> Result<(Vec<Cell>, Vec<Finding>), Error> {
-        let lock = Lock::find(self.file, &self.grid.model)?.unwrap_or_default();
+    pub(super) fn make(mut self, lock: &Lock) -> Result<(Vec<Cell>, Vec<Finding>), Error> {
         let sites = 0..self.grid.sites.len();
         let first_cases = |site: usize| {
             (site, if self.grid.sites[site].service.is_none() { CASES } else { CASES_FIRST })
@@ -73,7 +73,7 @@ impl Map<'_, '_> {
                 self.grid.use_full_size(site);
                 self.grid.run(&[self.today], [(site, CASES)])?;
                 if self.size(site, figure) >= 1.0 {
-                    findings.push(self.finding(self.risk(site, figure), &lock)?);
+                    findings.push(self.finding(self.risk(site, figure), lock)?);
                 }
             }
         }
@@ -152,7 +152,12 @@ impl Map<'_, '_> {
             finding.place =
                 locate(&self.grid.model, self.file, lock, &edits[0].scope, &edits[0].key);
         } else {
-            finding.setting = Some(format!("{service}: none of the usual settings helps alone"));
+            let advice = if has_fixed_replicas(&self.grid.model, &service) {
+                "a further pod would not have its data, so it needs replication with failover"
+            } else {
+                "none of the usual settings helps alone"
+            };
+            finding.setting = Some(format!("{service}: {advice}"));
             finding.place =
                 locate(&self.grid.model, self.file, lock, &Scope::Service(service), "name");
         }
@@ -201,7 +206,8 @@ fn locate(model: &Inputs, file: &Path, lock: &Lock, scope: &Scope, key: &str) ->
     let (_, service) = scope.keys().pop()?;
     // A probe has a timeout too, which is not that of the calls.
     let near = if matches!(scope, Scope::Service(_)) && key != "name" { key } else { "route" };
-    lock.place(scope, key).or_else(|| lock.place_near(service, near)).or_else(|| {
+    let stated = lock.place(scope, key).or_else(|| lock.place_near(service, near));
+    stated.map(|place| Origins::from_iter(lock.origins.clone()).of(&place)).or_else(|| {
         let index = model.scenario().services.iter().position(|it| it.name == service)?;
         let line_of =
             |key| hms_scenario::line_of(model.scenario_text(), &format!("service[{index}].{key}"));

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::edits::Edit;
-use crate::import::lock::{Field, Lock, Object, digest};
+use crate::import::lock::{Field, Format, Lock, Object};
 
 /// The lists of routes in a VirtualService and in an HTTPRoute.
 const LISTS: [&str; 2] = ["spec.http[", "spec.rules["];
@@ -16,7 +16,7 @@ const CONDITIONS: [&str; 4] = [".method", ".uri", ".path", ".sourceLabels"];
 const COPY: &str = ", copy ";
 
 /// Keys with the digests of their values.
-type Values = BTreeSet<(String, u16)>;
+type Values = BTreeSet<(String, u64)>;
 
 #[derive(Default)]
 struct Route {
@@ -64,7 +64,7 @@ pub(super) fn renumber(lock: &mut Lock) {
         let mut originals = 0;
         for (at, (position, route)) in routes.iter().enumerate() {
             if is_copy(&in_order[at..]) {
-                let name = digest(&format!("{:?}", route.conditions));
+                let name = Format::Short.digest(&format!("{:?}", route.conditions));
                 labels.insert(*position, format!("{originals}{COPY}{name:04x}"));
             } else {
                 labels.insert(*position, originals.to_string());

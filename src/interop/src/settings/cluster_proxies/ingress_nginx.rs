@@ -70,6 +70,9 @@ pub(super) fn read(
     }
     for service in found.services.iter_mut().filter(|it| by_service.contains_key(&*it.name)) {
         service.gateways = pods;
+        if let Some(served) = &mut service.pods {
+            served.has_unknown_proxy = false;
+        }
     }
     if let Some(general) = general {
         found.unread.add_rest("ingress-nginx", general);

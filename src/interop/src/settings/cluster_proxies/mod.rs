@@ -18,6 +18,7 @@ use super::recorder::{AT_ONCE, Recorder};
 use super::routing::Known;
 use super::{Scope, System, SystemSettings};
 use crate::error::BadInput;
+use crate::note::{Note, NoteKind};
 
 /// Call it after the readers of all systems.
 pub(super) fn read(manifests: &Manifests, found: &mut SystemSettings) -> Result<(), BadInput> {
@@ -25,6 +26,13 @@ pub(super) fn read(manifests: &Manifests, found: &mut SystemSettings) -> Result<
     let known = manifests.known(&found.operations);
     config_maps::read(manifests, &known, other, found)?;
     ingress_nginx::read(manifests, &known, other, found)?;
+    let behind = found.services.iter().filter(|service| service.has_unknown_proxy());
+    let heading = "the timeouts and retries of the ingress in front of";
+    found.notes.extend(Note::listing(
+        NoteKind::Unknown,
+        heading,
+        behind.map(|service| &service.name),
+    ));
     if found.systems.is_empty() && !found.settings.is_empty() {
         found.systems.push(System::Kubernetes);
     }

@@ -67,6 +67,8 @@ pub(super) struct Addresses {
     namespaces: BTreeMap<String, BTreeSet<String>>,
     /// The services that get a Secret whose addresses are not read.
     with_secrets: BTreeSet<String>,
+    /// The services with variables that may be addresses, and whose values the files lack.
+    pub(super) with_hidden: BTreeSet<String>,
 }
 
 impl Addresses {
@@ -124,15 +126,16 @@ impl Addresses {
     /// What is left out or assumed. Where traces give the calls, addresses do not matter.
     pub(super) fn notes(&self, has_traces: bool) -> Vec<Note> {
         let ignored = |heading, items| Note::listing(NoteKind::Ignored, heading, items);
+        let unknown = |heading, items| Note::listing(NoteKind::Unknown, heading, items);
         let mut notes = vec![
             ignored("timeouts and retries of the programs themselves", &self.settings),
-            ignored("ConfigMaps that are not among the files", &self.missing_maps),
+            unknown("ConfigMaps that are not among the files", &self.missing_maps),
             ignored("addresses and timeouts in ConfigMaps that no pod gets", &self.other_maps),
         ];
         if !has_traces {
-            notes.push(ignored("addresses of no workload in the files", &self.unresolved));
+            notes.push(unknown("addresses of no workload in the files", &self.unresolved));
             notes.push(ignored("names of services that may be addresses", &self.mentions));
-            notes.push(ignored("any addresses in the Secrets of", &self.with_secrets));
+            notes.push(unknown("any addresses in the Secrets of", &self.with_secrets));
             let doubtful = self.namespaces.iter().filter(|(_, all)| all.len() > 1);
             let heading = "addresses in different namespaces mean the same service";
             notes.push(Note::listing(NoteKind::Assumed, heading, doubtful.map(|(name, _)| name)));
@@ -200,6 +203,7 @@ impl<'a> Pod<'a, '_> {
         let map = namesakes.find(|map| may_share_namespace(map.namespace, namespace));
         if map.is_none() {
             self.all.missing_maps.insert(name.to_owned());
+            self.all.with_hidden.insert(self.service.to_owned());
         }
         self.all.given_maps.extend(map.map(|map| (map.file, map.node.id())));
         map.copied()
@@ -238,6 +242,7 @@ impl<'a> Pod<'a, '_> {
         let may_read = is_address || !has_word(name, &SECRET_WORDS);
         if may_read && !self.add_calls(&hosts(name, value)) && is_address {
             self.all.unresolved.insert(format!("{name} of {} (a Secret)", self.service));
+            self.all.with_hidden.extend(value.is_empty().then(|| self.service.to_owned()));
         }
     }
 
@@ -248,6 +253,7 @@ impl<'a> Pod<'a, '_> {
         for reference in items(container, "envFrom").filter_map(|it| it.get("secretRef")) {
             let Some(values) = self.secret(reference.get("name")) else {
                 self.all.with_secrets.insert(self.service.to_owned());
+                self.all.with_hidden.insert(self.service.to_owned());
                 continue;
             };
             values.iter().for_each(|(key, value)| self.add_secret(key, key, value));

@@ -48,6 +48,20 @@ impl Workload {
         documents[self.template.0].node(self.container)
     }
 
+    /// The container whose probe of this name counts. A pod is ready only if all its containers are,
+    /// so the readiness probe of a web server stands in for that of the program behind it.
+    pub(super) fn probed<'a>(&self, documents: &'a [Document], probe: Option<&str>) -> Node<'a> {
+        const READINESS: &str = "readinessProbe";
+        let main = self.container(documents);
+        if probe != Some(READINESS) || main.get(READINESS).is_some() {
+            return main;
+        }
+        let mut containers = self.pod_list(documents, "containers").into_iter();
+        containers
+            .find(|other| pods::is_web_server(*other) && other.get(READINESS).is_some())
+            .unwrap_or(main)
+    }
+
     /// The items of a list in the `spec` of its pods.
     pub(super) fn pod_list<'a>(&self, documents: &'a [Document], key: &str) -> Vec<Node<'a>> {
         let (file, id) = self.template;
@@ -76,7 +90,9 @@ pub(in crate::settings) struct Host {
     pub(in crate::settings) is_headless: bool,
     /// The numbers or names of the pods' ports that get its calls.
     targets: Vec<String>,
-    selector: Labels,
+    pub(super) selector: Labels,
+    /// The services whose pods it selects.
+    pub(super) apps: BTreeSet<String>,
 }
 
 /// A service of the model.
@@ -151,10 +167,10 @@ impl Directory {
             app.workloads.push(Workload { container, ..workload.clone() });
             app_names.push(name.clone());
         }
-        for (host, workloads) in hosts.into_iter().zip(selected) {
-            let apps: BTreeSet<&String> = workloads.iter().map(|at| &app_names[*at]).collect();
+        for (mut host, workloads) in hosts.into_iter().zip(selected) {
+            host.apps = workloads.iter().map(|at| app_names[*at].clone()).collect();
             let name =
-                apps.first().filter(|_| apps.len() == 1).map_or(&host.name, |name| name).clone();
+                host.apps.first().filter(|_| host.apps.len() == 1).unwrap_or(&host.name).clone();
             let namesakes = directory.hosts.entry(host.name.clone()).or_default();
             namesakes.push((host.namespace.clone(), name.clone()));
             let hosts = &mut directory.apps.entry(name.clone()).or_default().hosts;
@@ -237,6 +253,11 @@ impl Directory {
         }
     }
 
+    /// All Services.
+    pub(super) fn all_hosts(&self) -> impl Iterator<Item = &Host> {
+        self.apps.values().flat_map(|app| &app.hosts)
+    }
+
     /// The Service through which a service is called.
     pub(in crate::settings) fn host(&self, service: &str) -> Option<&Host> {
         self.apps.get(service)?.hosts.first()
@@ -277,7 +298,13 @@ pub(in crate::settings) fn read_labels(node: Node<'_>, path: &[&str]) -> Result<
     let labels = node.find(path)?.map(Node::mapping).transpose()?;
     labels.into_iter().for_each(Node::mark_all);
     let entries = labels.into_iter().flat_map(Node::entries).filter(|(_, value)| !value.is_null());
-    entries.map(|(key, value)| Ok((key.to_owned(), value.text()?.to_owned()))).collect()
+    // Labels are only compared, which works for placeholders too.
+    entries
+        .map(|(key, value)| {
+            let text = value.as_str().ok_or_else(|| value.expected("a string"))?;
+            Ok((key.to_owned(), text.to_owned()))
+        })
+        .collect()
 }
 
 pub(super) fn selects(selector: &Labels, labels: &Labels) -> bool {
@@ -355,6 +382,7 @@ fn read_host(object: &Object<'_>, has_istio: bool) -> Result<Host, BadInput> {
         file: object.file,
         is_headless: object.node.at(&["spec", "clusterIP"]).and_then(Node::as_str) == Some("None"),
         targets: ports.iter().filter_map(target).collect(),
+        apps: BTreeSet::new(),
         is_exposed: matches!(kind, Some("LoadBalancer" | "NodePort")),
         selector: read_labels(object.node, &["spec", "selector"])?,
     })

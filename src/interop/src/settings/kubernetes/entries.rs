@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::addresses::hosts;
 use super::directory::{Directory, Labels, read_labels, selects};
 use super::objects::Object;
 use super::virtual_services::{HttpRoute, ISTIO, http_routes};
@@ -12,6 +13,18 @@ use crate::error::BadInput;
 const GATEWAY_API: &str = "gateway.networking.k8s.io";
 /// The Deployment that `istioctl install` creates.
 const DEFAULT_GATEWAY: &str = "istio-ingressgateway";
+
+/// The routes of other ingresses, each with the keys from its `spec` to the name of a Service:
+/// Traefik, Contour, OpenShift, Emissary, F5, APISIX and AWS. Their settings are not read.
+const OTHER_ROUTES: [(&str, &[&str]); 7] = [
+    ("IngressRoute", &["routes", "services", "name"]),
+    ("HTTPProxy", &["routes", "services", "name"]),
+    ("Route", &["to", "name"]),
+    ("Mapping", &["service"]),
+    ("VirtualServer", &["upstreams", "service"]),
+    ("ApisixRoute", &["http", "backends", "serviceName"]),
+    ("TargetGroupBinding", &["serviceRef", "name"]),
+];
 
 /// The way of users to a service. Of several, the greatest counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -30,6 +43,8 @@ pub(in crate::settings) struct Entries {
     pub(in crate::settings) by_service: BTreeMap<String, Entry>,
     /// The services and wildcards whose calls in the mesh a VirtualService or an HTTPRoute routes.
     pub(super) mesh_hosts: BTreeSet<String>,
+    /// The services to which an Ingress or one of [`OTHER_ROUTES`] leads.
+    pub(super) behind_ingress: BTreeSet<String>,
 }
 
 fn list<'a>(node: Node<'a>, path: &[&str]) -> Vec<Node<'a>> {
@@ -78,10 +93,23 @@ impl Entries {
                 entries.add_mesh_hosts(object, directory);
             } else if object.is(GATEWAY_API, "HTTPRoute") || object.is(GATEWAY_API, "GRPCRoute") {
                 entries.add_route(object, directory, &gateways);
+            } else if let Some((_, path)) =
+                OTHER_ROUTES.iter().find(|(kind, _)| *kind == object.kind)
+            {
+                entries.add_other_route(object, path, directory);
             }
         }
         for route in http_routes(objects)? {
             entries.add_http_route(&route, directory, &gateways);
+        }
+        // A Service may select the pods of several services.
+        for host in directory
+            .all_hosts()
+            .filter(|host| host.apps.len() > 1 && !directory.has_pods(&host.name))
+        {
+            if let Some(entry) = entries.by_service.get(&host.name).copied() {
+                host.apps.iter().for_each(|service| entries.add(service, entry));
+            }
         }
         Ok(entries)
     }
@@ -110,6 +138,23 @@ impl Entries {
         for (_, host) in ingress_backends(ingress) {
             if let Some(service) = directory.resolve(host, ingress.namespace) {
                 self.add(service, entry);
+                self.behind_ingress.insert(service.to_owned());
+            }
+        }
+    }
+
+    fn add_other_route(&mut self, route: &Object<'_>, path: &[&str], directory: &Directory) {
+        let mut nodes = Vec::from_iter(route.node.get("spec"));
+        for key in path {
+            let parents = nodes.into_iter().flat_map(|node| node.items().chain([node]));
+            nodes = parents.filter_map(|parent| parent.get(key)).collect();
+        }
+        for (_, host) in
+            nodes.into_iter().filter_map(Node::as_str).flat_map(|address| hosts("host", address))
+        {
+            if let Some(service) = directory.resolve(host, route.namespace) {
+                self.add(service, Entry::Direct);
+                self.behind_ingress.insert(service.to_owned());
             }
         }
     }

@@ -226,18 +226,22 @@ fn write_workloads(
         if changes.is_on(STARTUP) {
             add_startup_probe(document, workload.container);
         }
-        let current = workloads::read_probes(document.node(workload.container), &mut Vec::new())?;
+        if changes.is_on(hms_settings::Key::Readiness.name()) {
+            add_readiness_probe(document, workload.container);
+        }
+        let current = workloads::read_probes(workload, documents, &mut Vec::new())?;
         let target = current.with(changes);
         for probe in PROBES.iter().filter(|probe| current.is_on(probe.switch)) {
+            let container = workload.probed(documents, probe.block).id();
             Dialect::Kubernetes.write_section(
-                document,
-                workload.container,
+                &mut documents[workload.template.0],
+                container,
                 probe,
                 &current,
                 &target,
             );
         }
-        written = workloads::read_probes(document.node(workload.container), &mut Vec::new())?;
+        written = workloads::read_probes(workload, documents, &mut Vec::new())?;
     }
     for (key, value) in changes.iter() {
         let Some((field, owner)) = edits::find(key) else { continue };
@@ -338,6 +342,18 @@ fn place_of(workload: &Workload, owner: Owner) -> Option<(usize, Id)> {
         Owner::Template => Some(workload.template),
         Owner::Container => Some((workload.template.0, workload.container)),
         Owner::Autoscaler => workload.autoscaler,
+    }
+}
+
+/// Gives a container without a readiness probe one that connects to its port, if it has just one.
+fn add_readiness_probe(document: &mut Document, container: Id) {
+    let node = document.node(container);
+    let ports = Vec::from_iter(node.get("ports").into_iter().flat_map(Node::items));
+    if node.get("readinessProbe").is_none()
+        && let [port] = ports[..]
+        && let Some(number) = port.get("containerPort").map(Node::data)
+    {
+        document.set(container, &["readinessProbe", "tcpSocket", "port"], number);
     }
 }
 

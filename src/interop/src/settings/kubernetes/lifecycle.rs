@@ -181,7 +181,7 @@ pub(super) fn readiness_needs(
     if !needs.is_empty() {
         let text =
             format!("this probe asks {} (`readiness_needs`)", needs.join(", ").escape_debug());
-        notes.push(note(NoteKind::Assumed, text, probe));
+        notes.push(note(NoteKind::Inferred, text, probe));
     }
     needs
 }

@@ -38,7 +38,7 @@ use hms_machine::protocol::Protocol;
 
 use self::addresses::Addresses;
 pub(super) use self::addresses::hosts;
-use self::directory::App;
+use self::directory::{App, Workload};
 pub(super) use self::directory::{Directory, Labels, read_labels};
 use self::entries::{Entries, Entry};
 pub(super) use self::entries::{ingress_backends, ingress_class};
@@ -50,7 +50,7 @@ pub(super) use self::unused::report as report_unused;
 pub(super) use self::virtual_services::{HttpRoute, http_routes};
 pub(super) use self::workloads::default_probes;
 use super::routing::{Known, Rules, counted, ignore, note};
-use super::{DeclaredService, KnownOperation, Scope, System, SystemSettings};
+use super::{DeclaredService, KnownOperation, Pods, Scope, System, SystemSettings};
 use crate::document::{Document, Node, mentions_key};
 use crate::error::BadInput;
 use crate::note::{Note, NoteKind};
@@ -156,7 +156,7 @@ pub(super) fn read(manifests: &Manifests, found: &mut SystemSettings) -> Result<
     let objects = objects::objects(&manifests.documents, &mut found.notes)?;
     workloads::check_replicas(manifests)?;
     for (name, app) in &manifests.directory.apps {
-        if let Some(service) = read_service(name, app, manifests, found)? {
+        if let Some(service) = read_service(name, app, manifests, &objects, found)? {
             found.services.push(service);
         }
     }
@@ -172,6 +172,9 @@ pub(super) fn read(manifests: &Manifests, found: &mut SystemSettings) -> Result<
     }
     found.notes.extend(manifests.addresses.notes(!found.operations.is_empty()));
     found.notes.extend(note_sidecars(manifests));
+    let places = manifests.documents.iter().flat_map(Document::placeholders);
+    let heading = "what is filled into placeholders, of which those with a default have it";
+    found.notes.extend(Note::listing(NoteKind::Unknown, heading, places));
     Ok(())
 }
 
@@ -196,6 +199,7 @@ fn read_service(
     name: &str,
     app: &App,
     manifests: &Manifests,
+    objects: &[Object<'_>],
     found: &mut SystemSettings,
 ) -> Result<Option<DeclaredService>, BadInput> {
     let (documents, notes) = (&manifests.documents, &mut found.notes);
@@ -219,7 +223,15 @@ fn read_service(
     let mut resources = workloads::read_resources(container)?;
     resources.cpu_request = workloads::scaled_request(first, documents, notes)?;
     let checks_only_connect = workloads::probes_only_connect(container, notes);
-    let probes = workloads::read_probes(container, notes)?;
+    let probes = workloads::read_probes(first, documents, notes)?;
+    let probed = first.probed(documents, Some("readinessProbe"));
+    if probed.id() != container.id() {
+        notes.push(note(
+            NoteKind::Assumed,
+            "this web server's readiness probe asks the program behind it",
+            probed,
+        ));
+    }
     // A probe of any kind is modelled. Only what it asks for, such as its path, is left unused.
     for probe in workloads::PROBES.iter().filter_map(|probe| probe.block) {
         for kind in workloads::HANDLERS {
@@ -277,5 +289,29 @@ fn read_service(
         autoscaler: autoscaler.map(|first| super::Autoscaler { min: least, max: most, ..first }),
         calls: calls.into_iter().collect(),
         is_entry: entry.is_some(),
+        pods: Some(describe_pods(name, first, manifests, objects)),
     }))
+}
+
+fn describe_pods(
+    name: &str,
+    workload: &Workload,
+    manifests: &Manifests,
+    objects: &[Object<'_>],
+) -> Pods {
+    let Manifests { documents, directory, entries, addresses, protocols } = manifests;
+    let node = documents[workload.file].node(workload.id);
+    // Several such pods show that the program shares or replicates its data.
+    let is_single =
+        workload.autoscaler.is_none() && workloads::read_replicas(workload, documents) == Ok(1);
+    let has_volume = node.at(&["spec", "volumeClaimTemplates"]).is_some()
+        || pods::has_exclusive_claim(&workload.pod_list(documents, "volumes"), objects);
+    let hosts = directory.all_hosts().filter(|host| host.apps.contains(name));
+    Pods {
+        hosts: hosts.map(|host| host.name.clone()).collect(),
+        has_unknown_proxy: entries.behind_ingress.contains(name)
+            && entries.by_service.get(name) == Some(&Entry::Direct),
+        has_hidden_addresses: addresses.with_hidden.contains(name),
+        has_own_data: has_volume && (is_single || protocols.get(name) == Some(&Protocol::Tcp)),
+    }
 }

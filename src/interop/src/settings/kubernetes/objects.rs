@@ -141,7 +141,10 @@ fn collect<'a>(
     if kind.ends_with(UNCHOSEN) || name.ends_with(UNCHOSEN) {
         return Ok(());
     }
-    let namespace = text(&["metadata", "namespace"])?;
+    // A placeholder stands for wherever the object is applied.
+    let stated = node.at(&["metadata", "namespace"]).and_then(Node::as_str);
+    let is_open = stated.is_some_and(|name| name.contains("{{"));
+    let namespace = if is_open { None } else { text(&["metadata", "namespace"])? };
     objects.push(Object { file, node, api_version, kind, name, namespace });
     Ok(())
 }

@@ -12,6 +12,9 @@ use crate::settings::routing::{ignore, note};
 const SIDECARS: &str = "-proxy cloudsql daprd envoy exporter filebeat fluent jaeger-agent \
     opentelemetry-collector promtail proxyv2 sidecar vault-agent";
 
+/// Likewise for servers that stand in front of a program, if the pod has one.
+const WEB_SERVERS: &str = "caddy haproxy httpd nginx openresty varnish";
+
 /// Each workload, with the object that has its template: itself, or the `workloadRef` of a Rollout.
 pub(super) fn templates<'a>(
     objects: &[Object<'a>],
@@ -51,13 +54,22 @@ pub(super) fn templates<'a>(
 
 /// Whether a container looks like a proxy or an agent.
 pub(super) fn is_sidecar(container: Node<'_>) -> bool {
+    is_named_like(container, SIDECARS)
+}
+
+pub(super) fn is_web_server(container: Node<'_>) -> bool {
+    is_named_like(container, WEB_SERVERS)
+}
+
+fn is_named_like(container: Node<'_>, parts: &str) -> bool {
     let texts = ["name", "image"].into_iter().filter_map(|key| container.get(key)?.as_str());
     let mut names = texts.filter_map(|text| text.rsplit('/').next());
-    names.any(|name| SIDECARS.split(' ').any(|part| name.contains(part)))
+    names.any(|name| parts.split(' ').any(|part| name.contains(part)))
 }
 
 /// The container that kubectl would choose or that has the workload's name. Else it is, among those
-/// that are no known sidecar, the one with the earliest of the `targets` of the Service's ports.
+/// that are no known sidecar or web server of another,
+/// the one with the earliest of the `targets` of the Service's ports.
 pub(super) fn main_container<'a>(
     template: &Object<'a>,
     targets: &[String],
@@ -66,6 +78,10 @@ pub(super) fn main_container<'a>(
     let annotations = template.node.at(&["spec", "template", "metadata", "annotations"]);
     let default = annotations.and_then(|all| all.get("kubectl.kubernetes.io/default-container"));
     let wanted = default.and_then(Node::as_str).unwrap_or(template.name);
+    let has_program = containers.iter().any(|container| {
+        let serves = container.entries().any(|(key, _)| key == "ports" || key.ends_with("Probe"));
+        serves && !is_sidecar(*container) && !is_web_server(*container)
+    });
     let rank = |container: &Node<'_>| {
         let ports = container.get("ports").into_iter().flat_map(Node::items);
         let ports = ports.flat_map(|port| [port.get("containerPort"), port.get("name")]);
@@ -75,7 +91,13 @@ pub(super) fn main_container<'a>(
         let ports = Vec::from_iter(ports.chain(probed).filter_map(|port| port?.as_str()));
         let target = targets.iter().position(|target| ports.contains(&target.as_str()));
         let has_name = container.get("name").and_then(Node::as_str) == Some(wanted);
-        (!has_name, is_sidecar(*container), target.unwrap_or(usize::MAX), ports.is_empty())
+        let is_front = has_program && is_web_server(*container);
+        (
+            !has_name,
+            is_sidecar(*container) || is_front,
+            target.unwrap_or(usize::MAX),
+            ports.is_empty(),
+        )
     };
     match containers.into_iter().min_by_key(rank) {
         Some(container) if !template.name.is_empty() => container.mapping(),
@@ -84,4 +106,22 @@ pub(super) fn main_container<'a>(
             "check that the file is complete; for Kustomize, pass what `kubectl kustomize` prints",
         )),
     }
+}
+
+/// Whether pods with these volumes claim one that the files do not show to be shareable.
+pub(super) fn has_exclusive_claim(volumes: &[Node<'_>], objects: &[Object<'_>]) -> bool {
+    let mut claims = volumes
+        .iter()
+        .filter_map(|volume| volume.at(&["persistentVolumeClaim", "claimName"])?.as_str());
+    claims.any(|name| {
+        let claim = objects
+            .iter()
+            .find(|object| object.kind == "PersistentVolumeClaim" && object.name == name);
+        let modes = claim.and_then(|claim| claim.node.at(&["spec", "accessModes"]));
+        !modes
+            .into_iter()
+            .flat_map(Node::items)
+            .filter_map(Node::as_str)
+            .any(|mode| mode.ends_with("Many"))
+    })
 }

@@ -77,7 +77,17 @@ pub(in crate::settings) fn report(
             found.unread.add_rest(&kind, object.node);
         }
     }
-    let empty = apps.iter().filter(|(_, app)| app.workloads.is_empty()).map(|(name, _)| name);
+    let unmatched = manifests
+        .directory
+        .all_hosts()
+        .filter(|host| host.apps.is_empty() && !host.selector.is_empty());
+    found.empty_hosts = unmatched.map(|host| host.name.clone()).collect();
+    let heading = "the pods of Services that select no workload of the model";
+    found.notes.extend(Note::listing(NoteKind::Unknown, heading, &found.empty_hosts));
+    let empty = apps
+        .iter()
+        .filter(|(name, app)| app.workloads.is_empty() && !found.empty_hosts.contains(name))
+        .map(|(name, _)| name);
     let heading = "Services without a workload of their own in the files";
     found.notes.extend(Note::listing(NoteKind::Ignored, heading, empty));
     found.notes.extend(Note::listing(NoteKind::Ignored, "objects of other kinds", harmless));

@@ -46,9 +46,14 @@ pub(in crate::settings) fn default_probes() -> Policy {
     policy
 }
 
-pub(super) fn read_probes(container: Node<'_>, notes: &mut Vec<Note>) -> Result<Policy, BadInput> {
+pub(super) fn read_probes(
+    workload: &Workload,
+    documents: &[Document],
+    notes: &mut Vec<Note>,
+) -> Result<Policy, BadInput> {
     let mut policy = default_probes();
     for probe in PROBES.iter() {
+        let container = workload.probed(documents, probe.block);
         match probe.block.and_then(|block| container.get(block)) {
             _ if probe.switch == STARTUP => {
                 Dialect::Kubernetes.read_section(container, probe, &mut policy, notes)?

@@ -1,0 +1,109 @@
+//! Keeps a review from stating as a fact what rests on an assumed or an unknown value.
+
+use hms_inputs::Inputs;
+use hms_trial::settings::Scope;
+
+use super::edits::Edit;
+use super::result::{Remark, listed};
+use crate::import::lock::{Format, Lock};
+
+/// The position of an edit's service, if the scenario marks this key of it as assumed.
+fn with_assumed(model: &Inputs, edit: &Edit, key: &str) -> Option<usize> {
+    let index = model
+        .scenario()
+        .services
+        .iter()
+        .position(|service| Some(service.name.as_str()) == edit.service())?;
+    let text = model.scenario_text();
+    let line = hms_scenario::line_of(text, &format!("service[{index}].{key}"))?;
+    text.lines().nth(line - 1)?.contains("# assumed").then_some(index)
+}
+
+/// The assumption on which any harm by an edit rests, as a sentence.
+pub(super) fn condition(model: &Inputs, edit: &Edit) -> Option<String> {
+    let (key, what) = match edit.key.as_str() {
+        "cpu_limit" => ("work", "CPU time"),
+        "memory.limit" => ("memory.base", "memory use"),
+        _ => return None,
+    };
+    with_assumed(model, edit, key)?;
+    Some(format!("That holds only if {} has the assumed {what} (`{key}`).", edit.service()?))
+}
+
+/// A lower CPU limit does harm only where the CPU is needed, which traces seldom show.
+pub(super) fn assumed_work(model: &Inputs, changed: &Inputs, edit: &Edit) -> Option<Remark> {
+    let name = edit.service().filter(|_| edit.key == "cpu_limit")?;
+    let index = with_assumed(model, edit, "work")?;
+    let [before, after] = [model, changed]
+        .map(|side| side.scenario().services[index].cpu_limit.unwrap_or(f64::INFINITY));
+    (after < before).then(|| Remark {
+        text: format!("The CPU time of {name} is only assumed, so its lower limit may do more harm. Import its CPU metrics."),
+        place: edit.place.clone(),
+    })
+}
+
+/// Takes out the edits whose simulation would only give an assumption back, with a remark on each.
+pub(super) fn set_aside(model: &Inputs, locks: [&Lock; 2], edits: &mut Vec<Edit>) -> Vec<Remark> {
+    let mut remarks = Vec::new();
+    for edit in edits.extract_if(.., |edit| {
+        lowers_memory(edit) && with_assumed(model, edit, "memory.base").is_some()
+    }) {
+        let text = format!(
+            "{}: {}. Pods that use more are killed, and their use is only assumed. State it as \
+             `memory.base`, without the mark `assumed`.",
+            edit.service().unwrap_or_default(),
+            edit.text()
+        );
+        remarks.push(Remark { text, place: edit.place });
+    }
+    let is_of_ingress = |edit: &Edit| match &edit.scope {
+        Scope::Calls { from, .. } => {
+            model.scenario().loads.iter().any(|load| Some(&load.name) == from.as_ref())
+        }
+        Scope::Service(_) => edit.key == "gateways",
+    };
+    for service in locks[0].behind_unknown_proxy.union(&locks[1].behind_unknown_proxy) {
+        let unknown = Vec::from_iter(
+            edits.extract_if(.., |edit| edit.service() == Some(service) && is_of_ingress(edit)),
+        );
+        if let Some(edit) = unknown.into_iter().find(Edit::is_policy) {
+            let text = format!(
+                "The ingress of {service} changes from or to one whose settings HMS does not read."
+            );
+            remarks.push(Remark { text, place: edit.place });
+        }
+    }
+    remarks
+}
+
+fn lowers_memory(edit: &Edit) -> bool {
+    // An import writes limits in MiB.
+    let [before, after] = edit
+        .values
+        .each_ref()
+        .map(|value| value.as_ref()?.trim_matches('"').strip_suffix(" MiB")?.parse::<u64>().ok());
+    edit.key == "memory.limit" && after.is_some() && after < before
+}
+
+/// What a user should know of a lock, whatever the verdict.
+pub(super) fn notes_on(lock: &Lock) -> Vec<Remark> {
+    let mut texts = Vec::new();
+    if !lock.empty_hosts.is_empty() {
+        texts.push(format!(
+            "Calls to a Service without pods fail, and these select no workload of the model: {}.",
+            listed(&lock.empty_hosts)
+        ));
+    }
+    if !lock.with_secrets.is_empty() {
+        texts.push(format!(
+            "The lock keeps nothing of secrets, so those of {} are not compared.",
+            listed(&lock.with_secrets)
+        ));
+    }
+    if lock.format == Format::Short {
+        let text = "The lock is from an earlier version: it can confirm a guess of a short secret, \
+            and miss a change. Import again.";
+        texts.push(text.to_owned());
+    }
+    texts.into_iter().map(|text| Remark { text, place: None }).collect()
+}
