@@ -84,6 +84,9 @@ fn values_and_subcharts_that_are_not_in_the_repository_are_unknown() {
             hms(&bench, &format!("import {path} --json --force")).json()["unknown"].to_string();
         assert!(unknown.contains(part), "{unknown}");
     }
+    let template = "chart/templates/app.yaml";
+    bench.write(template, &read(&bench, template).replace(":1\n", ":{{ .Values.build.tag }}\n"));
+    assert!(hms(&bench, "import chart sizes/large.yaml --force").ok().contains("build.tag"));
 }
 
 #[test]

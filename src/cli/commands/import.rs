@@ -152,7 +152,8 @@ fn summary(outcome: &Outcome) -> String {
     let assumed = of_kind(NoteKind::Assumed).filter(|_| outcome.check.is_some());
     let has_warning = matches!(outcome.check, Some(Err(_)));
     let room = LINES_MAX - 2 - lines.len() - usize::from(has_warning);
-    for note in of_kind(NoteKind::Unknown).chain(assumed).take(room) {
+    let inferred = of_kind(NoteKind::Inferred).take(1);
+    for note in inferred.chain(of_kind(NoteKind::Unknown)).chain(assumed).take(room) {
         lines.push(format!("  {}: {}", import::heading(note.kind), line(note, false)));
     }
     let counts =

@@ -430,6 +430,13 @@ impl Builder<'_> {
             if !code.starts_with('#') && (code.contains("{{") || code.contains("{%")) {
                 return template_error(self.document.source.place(offset));
             }
+            if !code.starts_with('#') && code.contains("<%") {
+                let cause = "this is an ERB template, not YAML".to_owned();
+                let fix =
+                    "render it with your deployment tool, and pipe the result to `hms import -`"
+                        .to_owned();
+                return BadInput { place: self.document.source.place(offset), cause, fix };
+            }
             offset += text.len();
         }
         let problem: String = problem.chars().filter(|letter| !letter.is_control()).collect();

@@ -106,3 +106,11 @@ pub fn retain_dependencies(
     document.set(list, &[], kept);
     document.text()
 }
+
+/// The path of the value at whose absence Helm has stopped with this message, unless it is a switch.
+pub fn missing_value(message: &str) -> Option<String> {
+    let (before, _) = message.split_once(">: nil pointer")?;
+    let (_, path) = before.rsplit_once(".Values.")?;
+    let is_plain = path.chars().all(|sign| sign.is_ascii_alphanumeric() || "._".contains(sign));
+    (is_plain && !path.ends_with("nabled")).then(|| path.to_owned())
+}

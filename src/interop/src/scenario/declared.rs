@@ -51,7 +51,7 @@ pub(super) fn model(settings: &SystemSettings, notes: &mut Notes) -> Model {
     }
     notes.list(
         NoteKind::Inferred,
-        "calls, from addresses and routes",
+        "from addresses and routes, every request needs these calls",
         &call_names(&declared, &calls),
     );
     let entries = entries(&declared, &calls);
@@ -59,7 +59,7 @@ pub(super) fn model(settings: &SystemSettings, notes: &mut Notes) -> Model {
     let uncalled: Vec<&str> = uncalled.map(|service| service.name.as_str()).collect();
     notes.list(
         NoteKind::Unknown,
-        "the way of users, so they call the services whose callers no file names",
+        "what is exposed, so users call the services whose callers no file names",
         &uncalled,
     );
     assume_calls_to_stores(&declared, &entries, &mut calls, notes);

@@ -235,6 +235,9 @@ pub fn import(paths: &[PathBuf], options: &Options, stop: Stop<'_>) -> Result<Ou
         return Err(Error::Interrupted);
     }
     let stated = scenario::stated::read(inputs.stated_scenario(), &found.settings)?;
+    // The paths in the lock begin in its folder.
+    let folder = layout::folder_of(&options.out);
+    std::fs::create_dir_all(folder).map_err(FileError::new("make", folder))?;
     let lock_text = Lock::new(stated, &options.namespaces, &unread, Format::WithoutSecrets)
         .into_text(&options.out, &origins);
     let lock = (!found.settings.is_empty()).then(|| Lock::path(&options.out));
@@ -314,7 +317,11 @@ fn notes_on_files(found: &Found) -> Vec<Note> {
     for (file, format) in &found.traces {
         traces.entry(format).or_default().push(file);
     }
-    let settings = found.settings.iter().map(|source| source.name.as_str()).collect();
+    let settings = found
+        .settings
+        .iter()
+        .map(|source| source.rendered_from().unwrap_or(&source.name))
+        .collect();
     let skipped = found.skipped.iter().map(String::as_str);
     let skipped = skipped.filter(|name| !found.has_used(Path::new(name)));
     let (unknown, skipped) = skipped.partition(|name| found.unknown.contains(*name));

@@ -6,7 +6,7 @@
 //! A chart needs Helm 3.16 if it has a schema or subcharts. Hooks are left out, and so are the
 //! subcharts that Helm would have to download.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io;
@@ -155,11 +155,13 @@ pub(crate) struct Renderer<'a> {
     time_limit: Duration,
     /// After one has hung no other starts, so that the message comes soon.
     has_hung: bool,
+    /// By their arguments. Trying out the offered commands asks for them again.
+    outputs: BTreeMap<Vec<OsString>, String>,
 }
 
 impl<'a> Renderer<'a> {
     pub(crate) fn new(stop: Stop<'a>) -> Renderer<'a> {
-        Renderer { stop, time_limit: TIME_LIMIT, has_hung: false }
+        Renderer { stop, time_limit: TIME_LIMIT, has_hung: false, outputs: BTreeMap::new() }
     }
 
     /// Renders an overlay from `folder`, which is its own or a copy.
@@ -191,12 +193,12 @@ impl<'a> Renderer<'a> {
         let refusal = |failure: &Failure, fix: &str| {
             bad(&folder.join(CHART).display().to_string(), &format!("Helm {failure}"), fix)
         };
-        let text = match self.helm(&release, &folder) {
+        let text = match self.helm_with_placeholders(&mut release, &folder) {
             Ok(text) => text,
             Err(failure) if failure.to_string().contains("missing in charts/") => {
                 let update = format!("helm dependency update {}", quoted(&folder));
-                let (text, missing) = self.helm_without_downloads(&release).map_err(|_| {
-                    refusal(&failure, &format!("HMS downloads nothing, so first run: {update}"))
+                let (text, missing) = self.helm_without_downloads(&mut release).map_err(|failure| {
+                    refusal(&failure, &format!("name your values after the chart; HMS downloads no subchart, so it may also need: {update}"))
                 })?;
                 let heading = format!("the subcharts that `{update}` would download");
                 release.notes.extend(Note::listing(NoteKind::Unknown, &heading, missing));
@@ -232,11 +234,39 @@ impl<'a> Renderer<'a> {
     /// The output, and the names of the subcharts that it lacks.
     fn helm_without_downloads(
         &mut self,
-        release: &Release,
+        release: &mut Release,
     ) -> Result<(String, Vec<String>), Failure> {
         let copy = tempfile::tempdir()?;
         let missing = copy_without_downloads(&release.folder, copy.path(), 0)?;
-        Ok((self.helm(release, copy.path())?, missing))
+        Ok((self.helm_with_placeholders(release, copy.path())?, missing))
+    }
+
+    /// A deployment command often sets values that no file has, such as the image. Where a template
+    /// stops at one, it gets a word, which stops only a reader that needs the value.
+    fn helm_with_placeholders(
+        &mut self,
+        release: &mut Release,
+        folder: &Path,
+    ) -> Result<String, Failure> {
+        const PLACEHOLDERS_MAX: usize = 8;
+        let mut filled = Vec::new();
+        loop {
+            let result = self.helm(release, folder);
+            let missing =
+                result.as_ref().err().and_then(|failure| helm::missing_value(&failure.to_string()));
+            // The defaults alone are no deployment.
+            let may_fill = release.layers.len() > 1 && filled.len() < PLACEHOLDERS_MAX;
+            let Some(path) = missing.filter(|path| may_fill && !filled.contains(path)) else {
+                release.notes.extend(Note::listing(
+                    NoteKind::Unknown,
+                    "values that no file sets, and those beside them",
+                    filled,
+                ));
+                return result;
+            };
+            release.flags.push(format!("--set={path}=unknown"));
+            filled.push(path);
+        }
     }
 
     fn helm(&mut self, release: &Release, folder: &Path) -> Result<String, Failure> {
@@ -270,6 +300,9 @@ impl<'a> Renderer<'a> {
         if self.has_hung || (self.stop)() {
             return Err(Failure::Stopped);
         }
+        if let Some(output) = self.outputs.get(arguments) {
+            return Ok(output.clone());
+        }
         // Files need no threads to drain them, and no child of the program can hold them open.
         let scratch = tempfile::tempdir()?;
         let [out, errors, nothing] = ["out", "errors", "none"].map(|it| scratch.path().join(it));
@@ -291,7 +324,13 @@ impl<'a> Renderer<'a> {
             match child.try_wait() {
                 Err(error) => break Failure::Io(error),
                 _ if is_large(&out) || is_large(&errors) => break Failure::Oversized,
-                Ok(Some(status)) if status.success() => return Ok(read(&out)?),
+                Ok(Some(status)) if status.success() => {
+                    return Ok(self
+                        .outputs
+                        .entry(arguments.to_vec())
+                        .or_insert(read(&out)?)
+                        .clone());
+                }
                 Ok(Some(status)) => {
                     break Failure::Failed(cause(&read(&errors)?).unwrap_or(status.to_string()));
                 }

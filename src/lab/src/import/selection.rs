@@ -3,6 +3,7 @@
 //! **Contract.** Several environments or namespaces are never merged. The error lists them, each
 //! with a command that selects it. What is left out has a note.
 
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
@@ -33,11 +34,13 @@ impl Selection {
     /// Renders what needs it, and leaves only the selected settings in `found`.
     pub(crate) fn make(found: &mut Found, request: &Request<'_>) -> Result<Selection, BadInput> {
         let has_model = request.has_model || !found.traces.is_empty();
-        Selection::choose(found, request, &|paths, namespaces| {
+        let renderer = &RefCell::new(Renderer::new(request.stop));
+        Selection::choose(found, request, renderer, &|paths, namespaces| {
             let mut found = Found::read(paths)?;
             Selection::choose(
                 &mut found,
                 &Request { paths, namespaces, has_model, ..*request },
+                renderer,
                 &|_, _| Ok(()),
             )?;
             let read = settings::read(&found.settings)?;
@@ -48,9 +51,10 @@ impl Selection {
     fn choose(
         found: &mut Found,
         request: &Request<'_>,
+        renderer: &RefCell<Renderer<'_>>,
         try_out: TryOut<'_>,
     ) -> Result<Selection, BadInput> {
-        let mut selection = Selection::survey(found, request)?;
+        let mut selection = Selection::survey(found, request, &mut renderer.borrow_mut())?;
         let has_substance = |part: &Part| {
             part.error.is_some() || part.outline.has_routes || !part.outline.services.is_empty()
         };
@@ -58,10 +62,11 @@ impl Selection {
             && !selection.parts.iter().any(has_substance)
             && found.read_aside()?
         {
-            selection = Selection::survey(found, request)?;
+            selection = Selection::survey(found, request, &mut renderer.borrow_mut())?;
         }
-        let (broken, parts): (Vec<Part>, Vec<Part>) =
+        let (mut broken, parts): (Vec<Part>, Vec<Part>) =
             selection.parts.into_iter().partition(|part| part.error.is_some());
+        broken.sort_by_key(|part| part.environment() != Some("prod"));
         let mut fatal =
             broken.iter().filter(|it| it.at.is_named() || !parts.iter().any(has_substance));
         if let Some(error) = fatal.find_map(|part| part.error.clone()) {
@@ -137,7 +142,11 @@ impl Selection {
     }
 
     /// All parts, each with its outline or its error.
-    fn survey(found: &Found, request: &Request<'_>) -> Result<Selection, BadInput> {
+    fn survey(
+        found: &Found,
+        request: &Request<'_>,
+        renderer: &mut Renderer<'_>,
+    ) -> Result<Selection, BadInput> {
         let mut notes = Vec::new();
         // A proxy's own file is patched in place, even if a ConfigMap is generated from it.
         let mut parts = parts::of_files(found);
@@ -146,12 +155,7 @@ impl Selection {
             target.is_some() && part.sources.iter().any(|it| settings::system_of(it) == target)
         });
         if parts.is_empty() {
-            parts = parts::assemble(
-                found,
-                request.namespaces,
-                &mut Renderer::new(request.stop),
-                &mut notes,
-            )?;
+            parts = parts::assemble(found, request.namespaces, renderer, &mut notes)?;
         }
         choose_namespaces(&mut parts, found, request, &mut notes)?;
         let is_alone = parts.len() == 1;

@@ -1,6 +1,7 @@
 //! Keeps a review from stating as a fact what rests on an assumed or an unknown value.
 
 use hms_inputs::Inputs;
+use hms_settings::System;
 use hms_trial::settings::Scope;
 
 use super::edits::Edit;
@@ -57,12 +58,16 @@ pub(super) fn set_aside(model: &Inputs, locks: [&Lock; 2], edits: &mut Vec<Edit>
         remarks.push(Remark { text, place: edit.place });
     }
     let is_of_ingress = |edit: &Edit| match &edit.scope {
-        Scope::Calls { from, .. } => {
-            model.scenario().loads.iter().any(|load| Some(&load.name) == from.as_ref())
+        Scope::Calls { from: Some(from), .. } => {
+            model.scenario().loads.iter().any(|load| load.name == *from)
         }
+        // Where only users call a service, its settings name no caller.
+        Scope::Calls { from: None, .. } => System::of_stack(model.stack()) == [System::Kubernetes],
         Scope::Service(_) => edit.key == "gateways",
     };
-    for service in locks[0].behind_unknown_proxy.union(&locks[1].behind_unknown_proxy) {
+    for service in
+        locks[0].behind_unknown_proxy.symmetric_difference(&locks[1].behind_unknown_proxy)
+    {
         let unknown = Vec::from_iter(
             edits.extract_if(.., |edit| edit.service() == Some(service) && is_of_ingress(edit)),
         );

@@ -238,8 +238,9 @@ fn check_is_reachable(old: &Lock, new: &Lock) -> Result<(), BadInput> {
                     listed([host]),
                     listed([service])
                 ),
-                fix: "let it select the labels of the pods; if that is not meant, import again"
-                    .to_owned(),
+                fix:
+                    "let it select the labels of the pods; if the change is intended, import again"
+                        .to_owned(),
             });
         }
     }

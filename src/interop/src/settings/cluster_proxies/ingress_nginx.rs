@@ -54,7 +54,11 @@ pub(super) fn read(
             continue;
         }
         for (path, host) in ingress_backends(ingress) {
-            let service = manifests.directory.resolve(host, ingress.namespace).unwrap_or(host);
+            let service = manifests
+                .directory
+                .resolve(host, ingress.namespace)
+                .or(manifests.directory.find(host))
+                .unwrap_or(host);
             by_service.entry(service).or_default().push((path.len(), ingress.node));
         }
     }

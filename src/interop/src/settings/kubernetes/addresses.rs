@@ -23,7 +23,10 @@ const ADDRESS_WORDS: [&str; 9] =
 /// Words of variables that hold credentials.
 const SECRET_WORDS: [&str; 6] = ["PASS", "PWD", "SECRET", "TOKEN", "KEY", "USER"];
 /// Words of variables whose address gets no calls that a request waits for.
-const OTHER_WORDS: [&str; 14] = [
+const OTHER_WORDS: [&str; 17] = [
+    "GRAFANA",
+    "PROMETHEUS",
+    "SENTRY",
     "LOKI",
     "WAVEFRONT",
     "OTEL_",

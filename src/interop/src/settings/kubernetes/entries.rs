@@ -136,10 +136,9 @@ impl Entries {
             Entry::Direct
         };
         for (_, host) in ingress_backends(ingress) {
-            if let Some(service) = directory.resolve(host, ingress.namespace) {
-                self.add(service, entry);
-                self.behind_ingress.insert(service.to_owned());
-            }
+            let service = directory.service_at(host, ingress.namespace);
+            self.add(&service, entry);
+            self.behind_ingress.insert(service);
         }
     }
 

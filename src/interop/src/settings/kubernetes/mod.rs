@@ -164,6 +164,10 @@ pub(super) fn read(manifests: &Manifests, found: &mut SystemSettings) -> Result<
     let workloads = pods::templates(&objects, &mut found.notes);
     if !workloads.is_empty() {
         found.systems.push(System::Kubernetes);
+        let backends = manifests.entries.behind_ingress.iter();
+        found
+            .routed
+            .extend(backends.filter(|name| !manifests.directory.apps.contains_key(*name)).cloned());
         let text = format!(
             "Kubernetes: replicas, probes and limits of {}",
             counted(workloads.len(), "workload")
