@@ -125,3 +125,12 @@ fn a_change_in_an_overlay_or_its_base_is_blamed_on_its_line() {
         assert_eq!(blamed(&bench, "live", file), json!({ "file": file, "line": line }));
     }
 }
+
+#[test]
+#[ignore = "needs helm"]
+fn a_file_of_values_goes_only_to_the_chart_whose_name_fits_best() {
+    let bench =
+        with_chart(&[("chart-jobs/Chart.yaml", CHART), ("chart-jobs-values.yaml", "pods: 4\n")]);
+    std::fs::remove_file(bench.path("sizes/large.yaml")).unwrap();
+    assert_eq!(model(&bench, "import ."), "base 1");
+}

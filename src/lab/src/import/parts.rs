@@ -301,8 +301,14 @@ fn releases(found: &Found) -> Vec<(&Located, Vec<PathBuf>)> {
             if found.charts.iter().any(|(other, _)| file.starts_with(folder_of(&other.path))) {
                 return file.starts_with(folder);
             }
+            let names = found.charts.iter().map(|(chart, _)| file_name(folder_of(&chart.path)));
+            // `shop-admin-values.yaml` is not for `shop`, if there is a chart `shop-admin`.
+            let meant = names
+                .filter(|name| file.to_string_lossy().contains(name))
+                .max_by_key(|name| name.len());
+            let is_of_overlay = layout::kustomization_in(folder_of(file)).is_some();
             let may_be =
-                found.charts.len() == 1 || file.to_string_lossy().contains(file_name(folder));
+                (found.charts.len() == 1 && !is_of_overlay) || meant == Some(file_name(folder));
             let fits = |values| defaults.as_ref().is_ok_and(|it| helm::overrides(&values, it));
             may_be && read_source(file).is_ok_and(fits)
         };
