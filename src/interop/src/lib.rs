@@ -15,6 +15,7 @@ mod published;
 pub mod repository;
 mod route;
 pub mod scenario;
+pub mod secrets;
 pub mod settings;
 pub mod source;
 pub mod traces;

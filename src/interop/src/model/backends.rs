@@ -38,7 +38,7 @@ impl Model {
             }
         }
         let heading = "a backend is the service that has its ports; if not, state --backend";
-        self.notes.extend(Note::listing(NoteKind::Assumed, heading, joined));
+        self.notes.extend(Note::listing(NoteKind::Inferred, heading, joined));
         let (backends, services) = self.unjoined(declared);
         if let Some(index) = services.first() {
             let service = &self.services[*index].name;
@@ -47,7 +47,7 @@ impl Model {
                  state --backend NAME={service}"
             );
             let names = backends.iter().map(|backend| &backend.name);
-            self.notes.extend(Note::listing(NoteKind::Ignored, &heading, names));
+            self.notes.extend(Note::listing(NoteKind::Unknown, &heading, names));
         }
         Ok(self.services.iter().any(|service| service.backend.is_some()))
     }

@@ -177,6 +177,7 @@ fn corrected_routes(model: &Model) -> Option<Note> {
     for service in &model.services {
         for kind in &service.operations {
             if let Some((named, path)) = method_and_path(&kind.name).1.zip(kind.path.as_ref())
+                && named != path
                 && route::template(named) != *path
             {
                 corrected.insert(format!("{} {} ({path})", service.name, operation_of(&kind.name)));

@@ -54,7 +54,11 @@ pub(super) fn read(
             continue;
         }
         for (path, host) in ingress_backends(ingress) {
-            let service = manifests.directory.resolve(host, ingress.namespace).unwrap_or(host);
+            let service = manifests
+                .directory
+                .resolve(host, ingress.namespace)
+                .or(manifests.directory.find(host))
+                .unwrap_or(host);
             by_service.entry(service).or_default().push((path.len(), ingress.node));
         }
     }
@@ -70,6 +74,9 @@ pub(super) fn read(
     }
     for service in found.services.iter_mut().filter(|it| by_service.contains_key(&*it.name)) {
         service.gateways = pods;
+        if let Some(served) = &mut service.pods {
+            served.has_unknown_proxy = false;
+        }
     }
     if let Some(general) = general {
         found.unread.add_rest("ingress-nginx", general);

@@ -60,6 +60,7 @@ fn the_workloads_behind_a_service_are_one_service_and_no_value_is_copied() {
     let cart = DeclaredService {
         backend_ports: None,
         container: Some("server".into()),
+        pods: Some(super::Pods { hosts: vec!["cart".into()], ..Default::default() }),
         gateways: Some(0),
         protocol: None,
         checks_only_connect: false,
