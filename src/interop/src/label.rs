@@ -87,6 +87,10 @@ fn is_pattern(text: &str) -> bool {
 
 /// The template of a route. Some libraries state a URL as the route, so it loses its ids too.
 pub(crate) fn route_without_ids(route: &str) -> Option<String> {
+    // A single word may be the name of a handler.
+    if !route.contains(['/', '^', '<', '{']) {
+        return None;
+    }
     let is_plain = !is_pattern(route) && (route.starts_with('/') || route.contains("://"));
     let path = if is_plain { path_without_ids(route)? } else { route.to_owned() };
     path_without_ids(&route::template(&path))

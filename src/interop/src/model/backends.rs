@@ -42,10 +42,8 @@ impl Model {
         let (backends, services) = self.unjoined(declared);
         if let Some(index) = services.first() {
             let service = &self.services[*index].name;
-            let heading = format!(
-                "backends that fit no one traced service by name or port; if one is {service}, \
-                 state --backend NAME={service}"
-            );
+            let heading =
+                format!("if one of these backends is {service}, state --backend NAME={service}");
             let names = backends.iter().map(|backend| &backend.name);
             self.notes.extend(Note::listing(NoteKind::Unknown, &heading, names));
         }

@@ -149,7 +149,7 @@ impl Attribute {
             Attribute::GrpcStatus | Attribute::RpcStatus => Status::grpc(value).is_some(),
             Attribute::HttpVersion => http_version(value).is_some(),
             Attribute::Method => http_method(value).is_some(),
-            Attribute::Route => route_without_ids(value).is_some(),
+            Attribute::Route => route_without_ids(value).is_some() || is_health_path(value),
             Attribute::Path => {
                 value.starts_with('/') || is_health_path(value) || value.contains("://")
             }
