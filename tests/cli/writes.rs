@@ -67,6 +67,20 @@ fn writes_that_no_route_can_leave_out_are_retried_only_if_the_user_allows_it() {
 }
 
 #[test]
+fn a_search_without_a_result_names_the_write_that_nginx_would_repeat() {
+    let scenario = SCENARIO.replace("method = \"POST\"", "method = \"GET\", idempotent = false");
+    let (bench, _) = evolve(&scenario, "extends = 'nginx'", &["--dry-run"]);
+    let ended =
+        bench.hms(&["evolve", "my.toml", "--from", "stack.toml", "--trials", "100", "--json"]);
+    assert!(
+        ended.stdout.contains("repeat these writes: bank pay."),
+        "{}{}",
+        ended.stdout,
+        ended.stderr
+    );
+}
+
+#[test]
 fn the_search_is_not_offered_what_cannot_act_or_cannot_be_written() {
     let plain = SCENARIO.replace(", method = \"GET\"", "").replace(", method = \"POST\"", "");
     let offers = |scenario: &str, system: &str, setting: &str| {
