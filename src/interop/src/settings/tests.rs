@@ -38,7 +38,7 @@ fn names(found: &SystemSettings) -> Vec<&str> {
 }
 
 fn ignored(found: &SystemSettings) -> Vec<&str> {
-    found.notes.iter().filter(|it| it.kind == NoteKind::Ignored).map(|it| &*it.text).collect()
+    found.notes.iter().filter(|it| it.kind >= NoteKind::Unknown).map(|it| &*it.text).collect()
 }
 
 fn of_cart(values: &[(&str, Value)]) -> Vec<Setting> {
