@@ -38,7 +38,17 @@ pub fn twin<'a>(run: &RunView, position: usize, other: &'a RunView) -> Option<&'
 
 /// What happens, as a clause.
 pub fn name(episode: &Episode) -> String {
-    if episode.name.is_empty() { episode.kind.replace('_', " ") } else { episode.name.clone() }
+    if episode.name.contains(' ') {
+        return episode.name.clone();
+    }
+    let is_default = episode.name.is_empty() || episode.name.starts_with(&episode.kind);
+    let name = if is_default { &episode.kind } else { &episode.name };
+    // A replica is written as `web/0@n1`.
+    format!(
+        "{} at {}",
+        name.replace('_', " "),
+        episode.victims.split('/').next().unwrap_or_default()
+    )
 }
 
 /// Its time to restore service in words.
@@ -66,6 +76,20 @@ impl OneFault {
     /// The seconds of the longest outage.
     pub fn longest(&self) -> f64 {
         self.lanes.iter().map(Lane::seconds).fold(0.0, f64::max)
+    }
+
+    /// Another fault that began during its outage, or whose outage had not ended before it.
+    pub fn overlapping(&self) -> Option<&Episode> {
+        let end = |episode: &Episode| {
+            episode.start.as_secs_f64() + episode.restore_seconds.unwrap_or(0.0)
+        };
+        self.lanes.iter().find_map(|Lane { run, episode, .. }| {
+            let mut others =
+                run.chronicle.episodes.iter().filter(|other| other.fault != episode.fault);
+            others.find(|other| {
+                other.start.as_secs_f64() < end(episode) && episode.start.as_secs_f64() < end(other)
+            })
+        })
     }
 
     /// What it meant for users.
@@ -154,6 +178,7 @@ impl Lane {
                     PhaseKind::Detect => "Requests fail or wait. The fault is not confirmed yet.",
                     PhaseKind::Decide => "The fault is known. No remedy has taken effect yet.",
                     PhaseKind::Start => "The replica starts. Requests still fail or wait.",
+                    PhaseKind::Aftermath => "The fault is over, but requests still fail or wait.",
                     PhaseKind::Wait => "Requests fail or wait. Nothing is restarted.",
                 };
             }
@@ -161,7 +186,7 @@ impl Lane {
         if self.episode.is_censored {
             "The run has ended."
         } else {
-            "This fault no longer fails requests."
+            "This fault fails no requests now."
         }
     }
 }
@@ -184,6 +209,10 @@ fn lines_of(reason: &Reason) -> Vec<String> {
             }
             lines
         }
+        Reason::Held(settings) => vec![
+            Vec::from_iter(settings.iter().map(line)).join(", "),
+            "and a wait for the recovery guard".to_owned(),
+        ],
         Reason::StartUp(time) => vec![format!("start-up time: {}", time_text(time.as_secs_f64()))],
         Reason::Other(clause) => vec![(*clause).to_owned()],
     }

@@ -30,6 +30,7 @@ pub fn import(desk: &Desk, request: ImportRequest, folder: &Path) {
         clients: request.clients,
         patience: None,
         has_faults: true,
+        backends: Vec::new(),
         namespaces: Vec::new(),
     };
     match import::import(&request.paths, &options, &|| desk.control.stops()) {
@@ -109,7 +110,10 @@ fn counter(desk: &Desk) -> impl Fn(review::Event) + Sync {
         review::Event::TrialEnded => {
             let done = trials.fetch_add(1, Ordering::Relaxed);
             let share = done as f32 / expected.load(Ordering::Relaxed) as f32;
-            desk.report(Report::Reviewing(desk.job, share.min(0.98)));
+            // Each report costs a frame.
+            if done.is_multiple_of(8) {
+                desk.report(Report::Reviewing(desk.job, share.min(0.98)));
+            }
         }
     }
 }

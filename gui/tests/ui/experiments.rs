@@ -2,17 +2,17 @@
 
 use std::fs;
 use std::path::Path;
-use tempfile::TempDir;
 
 use egui::accesskit::Role;
 use egui_kittest::kittest::Queryable;
 use hms_gui::app::Options;
-use hms_gui::command::Command;
+use hms_gui::command::{Command, Draft};
 use hms_gui::view::experiment::{CampaignFiles, Compared, Design, Varied};
 use hms_inputs::{Inputs, Paths};
 use hms_lab::campaign_charts::sweep_charts;
 use hms_machine::Seed;
 use hms_study::campaign;
+use tempfile::TempDir;
 
 use crate::bench::{Bench, SCENARIO, bench_with, click, folder, new_user, press, settle, until};
 use crate::dropped::drop_on;
@@ -110,6 +110,15 @@ fn a_long_sweep_asks_first_plots_while_it_runs_and_keeps_its_runs_when_it_is_sto
     let kept = campaign::Snapshot::read(&sweep).unwrap().ends.iter().flatten().count();
     assert!(kept > 0);
     bench.get_by_label_contains(&format!("Stopped after {kept} of 10000 runs"));
+
+    bench.get_by_label("Continue");
+    bench.state_mut().want(Command::Edit(Draft::Stack, "retry.attempts = 1".to_owned()));
+    let varied = Varied { path: "scenario.run.duration".to_owned(), values: "1, 2".to_owned() };
+    bench.state_mut().view.experiments.design.as_mut().unwrap().varied = Some(varied);
+    settle(&mut bench);
+    click(&mut bench, "Run");
+    bench.get_by_label_contains("Check Vary and Compare: ");
+    bench.get_by_label_contains("These results are from before your last change");
 }
 
 #[test]
@@ -134,18 +143,25 @@ fn a_stopped_sweep_continues_from_its_folder_alone() {
 
 #[test]
 fn sweeps_of_earlier_releases_open() {
-    let (folder, mut bench) = new_user();
     let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/stored");
-    let tar = std::process::Command::new("tar")
-        .arg("-xzf")
-        .arg(stored.join("results-02af012d.tar.gz"))
-        .current_dir(&folder)
-        .status();
-    assert!(tar.unwrap().success());
-    for sweep in [stored.join("sweep"), folder.path().join("sweep")] {
-        bench.state_mut().want(Command::Open(sweep.clone()));
+    for unpack in [
+        "cp -r \"$0/sweep\" . && gunzip -r sweep",
+        "tar -xzf \"$0/results-02af012d.tar.gz\"",
+        "tar -xzf \"$0/results-76e678f1.tar.gz\"",
+    ] {
+        let (folder, mut bench) = new_user();
+        assert!(
+            std::process::Command::new("sh")
+                .args(["-c", unpack])
+                .arg(&stored)
+                .current_dir(&folder)
+                .status()
+                .unwrap()
+                .success()
+        );
+        bench.state_mut().want(Command::Open(folder.path().join("sweep")));
         settle(&mut bench);
-        assert_plots_as_the_command(&bench, &sweep);
+        assert_plots_as_the_command(&bench, &folder.path().join("sweep"));
     }
 }
 
@@ -153,11 +169,11 @@ fn sweeps_of_earlier_releases_open() {
 fn algorithms_are_compared_by_their_convergence() {
     let (_folder, mut bench) = form(|design| {
         design.repetitions = 2;
-        design.trials = 80;
+        design.trials = 120;
     });
     press(&mut bench, Role::ComboBox, "What to compare");
     press(&mut bench, Role::Button, "Search algorithms");
-    press(&mut bench, Role::CheckBox, "ga");
+    press(&mut bench, Role::CheckBox, "nsga2");
     click(&mut bench, "Run");
     assert_eq!(names_of_curves(&bench), ["guided", "random"]);
 }

@@ -143,6 +143,7 @@ fn a_search_continues_after_a_restart_and_its_bars_open_one_of_its_faults() {
     let episodes = [view.overlaid(), view.run()]
         .map(|run| &run.unwrap().chronicle.episodes[view.incident.unwrap()]);
     assert_eq!(episodes[0].kind, "hang");
+    assert_eq!(view.recent[0].title, "self-healing optimization");
     let shown = episodes.map(|episode| episode.restore_seconds.unwrap());
     let (before, after) = faults.number("time_to_restore").unwrap().split_at(faults.rows / 2);
     assert!(
@@ -166,4 +167,16 @@ fn a_search_continues_after_a_restart_and_its_bars_open_one_of_its_faults() {
     let shown = view.optimization.as_ref().unwrap();
     let chart = shown.convergence(&shown.objectives[0], view.other_search.as_deref());
     assert!(chart.curves.iter().any(|curve| curve.name == "self-healing-evolved"));
+}
+
+#[test]
+fn a_search_without_a_change_names_controls_and_draws_no_before_and_after() {
+    let (_folder, mut bench) = self_healing();
+    bench.state_mut().view.request.genes = vec!["ladder.isolation_first".to_owned()];
+    limit_trials(&mut bench, 60);
+    click(&mut bench, "Start optimization");
+    assert!(result(&bench).findings.next_steps.iter().any(|step| step.contains("--genes")));
+    bench.get_by_label_contains("Tick more under “May change”");
+    assert!(bench.query_by_label_contains("--").is_none());
+    assert!(bench.query_by_label("Where the time goes").is_none());
 }

@@ -47,7 +47,18 @@ impl ExperimentsPage {
                 &[&format!("The means leave out {} that failed.", counted(failed, "run"))],
             );
         }
-        let (side, main) = split_left(area, FORM_WIDTH);
+        let (side, mut main) = split_left(area, FORM_WIDTH);
+        if state.shown.is_some()
+            && state.opened.is_none()
+            && state.campaign.is_none()
+            && state.waiting.is_none()
+        {
+            main = warn(
+                ui,
+                main,
+                &["These results are from before your last change of the form or the model."],
+            );
+        }
         form::ui(&mut card(ui, side, "form"), &mut self.filter, view, commands);
         self.table.take_if(|_| state.sweep().is_none());
         if state.waiting.is_some() {
@@ -116,10 +127,13 @@ impl ExperimentsPage {
             match &chart.map {
                 Some(_) => note(ui, &format!("rows: {}; darker is more {long_unit}", chart.up)),
                 None if objective.is_none() => note(ui, &chart.up),
-                None if long_unit.is_empty() => note(ui, "95 % intervals; click a point for a run"),
+                None if long_unit.is_empty() && ui.available_width() > 260.0 => {
+                    note(ui, "95 % intervals; click a point for a run")
+                }
                 None => note(ui, long_unit),
             }
         });
+        estimates::legend_ui(ui, chart);
         let area = ui.available_rect_before_wrap();
         ui.painter().text(
             area.center_bottom() + vec2(0.0, 3.0),
@@ -190,7 +204,7 @@ impl ExperimentsPage {
             ("mean", "With its 95 % interval."),
             (
                 "difference from the first",
-                "On the same seeds, with its 95 % interval; bold if that excludes 0.",
+                "The first of its scenario, on the same seeds, with its 95 % interval; bold if that excludes 0.",
             ),
         ];
         let table = table(ui, "means")

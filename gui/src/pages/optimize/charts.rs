@@ -49,7 +49,7 @@ pub(super) fn convergence_ui(
             commands.push(Command::Focus(Panel::Evolution));
         }
         ui.menu_button(small("Overlay"), |ui| overlay_ui(ui, view, commands));
-        note(ui, "by trials; band: 95 % interval");
+        note(ui, "by trials, same seeds; 95 % band");
     });
     let scatter = estimates::draw(ui, chart, &|value| up_text(value / charts.factor));
     let colors = Colors::of(ui);
@@ -58,6 +58,22 @@ pub(super) fn convergence_ui(
         let top = pos2(scatter.position([trials, 0.0]).x, scatter.plot.top());
         ui.painter().vline(top.x, scatter.plot.y_range(), Stroke::new(1.0, colors.line));
         ui.painter().text(top, Align2::LEFT_TOP, &turn.what, regular(Size::Small), colors.weak);
+    }
+    if optimization.result.is_some()
+        && let Some([.., [trials, leader], [_, winner], _]) =
+            chart.curves.first().map(|best| &best.points[..])
+        && leader != winner
+    {
+        let foot = pos2(scatter.position([*trials, 0.0]).x, scatter.plot.bottom());
+        ui.painter().vline(foot.x, scatter.plot.y_range(), Stroke::new(1.0, colors.line));
+        let text = "last step: the winner after its checks";
+        ui.painter().text(
+            foot - vec2(4.0, 2.0),
+            Align2::RIGHT_BOTTOM,
+            text,
+            regular(Size::Small),
+            colors.weak,
+        );
     }
     let response = scatter.response.on_hover_text(&chart.subtitle);
     save_by_menu(ui, &response, "Convergence chart", commands, || chart.clone());

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use egui::accesskit::Role;
 use egui::{Align, Align2, Label, Layout, Rect, RichText, ScrollArea, Sense, Ui, WidgetInfo, vec2};
+use hms_inspect::session::PhaseKind;
 use hms_machine::Instant;
 use hms_search::time_text;
 
@@ -13,6 +14,7 @@ use crate::pages::headline;
 use crate::panels::StateCache;
 use crate::theme::{Colors, GAP, Size, bold, regular};
 use crate::view::fault::{self, Lane, OneFault};
+use crate::view::optimization::Optimization;
 use crate::view::run::RunView;
 use crate::view::{RunId, View};
 use crate::widgets::card::{card, columns, fitted, note, small, split_left, split_top, title};
@@ -32,6 +34,8 @@ pub(super) struct FaultView {
     made_for: Option<(RunId, Option<RunId>, Option<usize>)>,
     position: usize,
     fault: Option<OneFault>,
+    /// The name of a fault at the same time.
+    overlap: Option<String>,
     /// Seconds since the fault began.
     cursor: f64,
     plays: bool,
@@ -65,7 +69,13 @@ impl FaultView {
                     self.plays = !self.plays;
                     self.cursor = if self.plays { from } else { self.cursor };
                 }
-                ui.label(small("drag the cursor; below each phase: what decided its length"))
+                let hint = match &self.overlap {
+                    Some(other) => {
+                        format!("overlaps with “{other}”, whose outage can count here too")
+                    }
+                    None => "drag the cursor; below each phase: what decided its length".to_owned(),
+                };
+                ui.add(Label::new(small(hint)).truncate())
                     .on_hover_text(format!("A lane ends when users are served. {SERVED}"));
             });
         });
@@ -99,7 +109,7 @@ impl FaultView {
             });
             cluster_ui(ui, lane, self.cursor, &mut self.states[position], view);
         }
-        list_ui(&mut card(ui, list, "faults"), run, self.position, view, commands);
+        list_ui(&mut card(ui, list, "faults"), run, fault, self.position, view, commands);
     }
 
     /// Without a selected incident, the longest outage is shown.
@@ -117,6 +127,7 @@ impl FaultView {
         self.position = view.incident.or(longest).unwrap_or(0);
         self.fault = OneFault::of(run, other, self.position);
         self.cursor = self.fault.as_ref().map_or(0.0, |fault| 0.4 * fault.longest());
+        self.overlap = self.fault.as_ref().and_then(OneFault::overlapping).map(fault::name);
         self.plays = false;
     }
 }
@@ -135,8 +146,38 @@ fn cluster_ui(ui: &mut Ui, lane: &Lane, cursor: f64, state: &mut StateCache, vie
     );
 }
 
-fn list_ui(ui: &mut Ui, run: &RunView, selected: usize, view: &View, commands: &mut Vec<Command>) {
+fn list_ui(
+    ui: &mut Ui,
+    run: &RunView,
+    shown: &OneFault,
+    selected: usize,
+    view: &View,
+    commands: &mut Vec<Command>,
+) {
     let colors = Colors::of(ui);
+    let is_of_run = |search: &&Optimization| {
+        search
+            .stacks()
+            .iter()
+            .any(|winner| winner.stack.as_ref() == Some(run.chronicle.inputs.stack()))
+    };
+    // Timeouts, retries and limits decide no phase, but they can prevent a whole outage.
+    if let Some(result) =
+        view.optimization.as_deref().filter(is_of_run).and_then(Optimization::confirmed)
+    {
+        title(ui, "What was changed", "");
+        result.findings.changes.iter().for_each(|change| _ = ui.label(small(&change.text)));
+        ui.separator();
+    }
+    let has_aftermath =
+        |lane: &&Lane| lane.phases.iter().any(|(phase, _)| phase.kind == PhaseKind::Aftermath);
+    if let Some(why) =
+        shown.lanes.iter().filter(has_aftermath).find_map(|lane| lane.run.chronicle.why.as_ref())
+    {
+        title(ui, "Why it goes on", "");
+        ui.label(small(why));
+        ui.separator();
+    }
     title(ui, "Faults of this run", "");
     ui.label(small(format!("seed {}", run.chronicle.inputs.seed().0)));
     let episodes = &run.chronicle.episodes;
