@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::export::{HAPROXY, hms, read};
-use super::repositories::{app, model, offers, with_files};
+use super::repositories::{app, model, offers, recommend, shop, with_files};
 use super::{Bench, Ended};
 
 const PROBE: &str = "        readinessProbe: {httpGet: {port: 80}}\n";
@@ -187,6 +187,7 @@ fn proxies_that_do_not_belong_together_or_to_the_cluster_are_a_choice() {
     assert_eq!(offers(&bench, "several"), ["web 2", "preview 1"]);
     let bench = with_files(&[("lb.cfg", HAPROXY), ("site.conf", SITE)]);
     assert_eq!(offers(&bench, "several"), ["store 3", "preview 1"]);
+    hms(&bench, "import lb.cfg site.conf").fails(2, &["lb.cfg", "site.conf", "apart"]);
 }
 
 #[test]
@@ -195,7 +196,7 @@ fn a_placeholder_stops_an_import_only_where_the_model_needs_its_value() {
         .replace("example/web:1", "{{ registry }}/web:{{ tag | default('a: b') }}");
     let bench = with_files(&[("a.yaml", &text.replace("replicas: 2", "replicas: ${PODS:=6}"))]);
     assert_eq!(model(&bench, "import a.yaml"), "web 6");
-    assert_has(&hms(&bench, "import a.yaml --json").json()["unknown"], "a.yaml:6, a.yaml:13");
+    assert_has(&hms(&bench, "import a.yaml --json").json()["unknown"], "2 placeholders");
     bench.write("a.yaml", &text.replace("replicas: 2", "replicas: {{ pods }}"));
     hms(&bench, "import a.yaml --force").fails(2, &["a.yaml:6", "template"]);
 }
@@ -212,4 +213,16 @@ fn an_import_and_its_refusal_have_at_most_ten_lines() {
         let output = ended.stdout + &ended.stderr;
         assert!(output.lines().count() <= 10 && output.contains(part), "{output}");
     }
+}
+
+#[test]
+fn an_export_adds_a_readiness_probe_on_the_only_port() {
+    let text = shop("shop", 3).replace(PROBE, "        ports: [{containerPort: 8123}]\n");
+    let bench = with_files(&[("a.yaml", &text)]);
+    recommend(&bench, "a.yaml", "store");
+    let file = "evolved/recommendation.json";
+    bench.write(file, &read(&bench, file).replace("replicas = 9", "probes.readiness = true"));
+    let patch = &hms(&bench, "export evolved --to istio --patch a.yaml --json").json()["text"];
+    assert_has(patch, "tcpSocket");
+    assert_has(patch, " port: 8123");
 }

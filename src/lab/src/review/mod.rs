@@ -153,6 +153,10 @@ fn review_proposal(
     }
     let changed = edits::apply(model, groups.iter().flat_map(|group| &group.edits))?;
     cost::check([model, &changed], usize::MAX, options.jobs)?;
+    let advice = advice_on_probes(&changed);
+    if is_map || advice != advice_on_probes(model) {
+        notes.extend(advice.map(|text| Remark { text, place: None }));
+    }
     let watch = |step: Step| {
         if let Step::Ended = step {
             progress(Event::TrialEnded);
@@ -170,7 +174,7 @@ fn review_proposal(
             Map { today: grid.side(model)?, grid, watch: &watch, file: &options.scenario, run };
         progress(Event::planned(map.grid, map.expected_runs()));
         let lock = Lock::find(&options.scenario, model)?;
-        notes.extend(advice_on_probes(model).map(|text| Remark { text, place: None }));
+
         notes.extend(lock.iter().flat_map(evidence::notes_on));
         let found = map.make(&lock.unwrap_or_default())?;
         trials = grid.trials;

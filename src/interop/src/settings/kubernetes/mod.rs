@@ -176,9 +176,14 @@ pub(super) fn read(manifests: &Manifests, found: &mut SystemSettings) -> Result<
     }
     found.notes.extend(manifests.addresses.notes(!found.operations.is_empty()));
     found.notes.extend(note_sidecars(manifests));
-    let places = manifests.documents.iter().flat_map(Document::placeholders);
-    let heading = "what is filled into placeholders, of which those with a default have it";
-    found.notes.extend(Note::listing(NoteKind::Unknown, heading, places));
+    let mut places = manifests.documents.iter().flat_map(Document::placeholders);
+    if let Some(first) = places.next() {
+        let text = format!(
+            "the values of {}; a default counts where there is one",
+            counted(1 + places.count(), "placeholder")
+        );
+        found.notes.push(Note::unknown(&text, first.clone()));
+    }
     Ok(())
 }
 
