@@ -226,3 +226,12 @@ fn an_export_adds_a_readiness_probe_on_the_only_port() {
     assert_has(patch, "tcpSocket");
     assert_has(patch, " port: 8123");
 }
+
+#[test]
+fn a_named_target_port_leads_only_to_the_pods_that_have_it() {
+    let web = plain("web", 2, "        ports: [{name: main, containerPort: 80}]\n");
+    let jobs = plain("jobs", 5, "").replace("app: jobs", "app: web");
+    let text = web.replace("http, port: 80", "http, port: 80, targetPort: main")
+        + jobs.rsplit_once("---").unwrap().0;
+    assert_eq!(model(&with_files(&[("a.yaml", &text)]), "import ."), "jobs 5, web 2");
+}

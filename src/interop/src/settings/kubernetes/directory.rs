@@ -33,6 +33,8 @@ pub(super) struct Workload {
     /// The labels of its pods.
     pub(super) labels: Labels,
     selector: Labels,
+    /// The names of the ports of all its containers.
+    port_names: Vec<String>,
     /// The document and the object that have the template of its pods.
     pub(super) template: (usize, Id),
     /// The container that serves requests, in the document of the template.
@@ -325,7 +327,18 @@ fn selected_workloads(hosts: &[Host], workloads: &[Workload]) -> Vec<Vec<usize>>
             selects(&host.selector, &workload.labels)
                 && may_share_namespace(host.namespace.as_deref(), workload.namespace.as_deref())
         };
-        fewest.into_iter().flatten().copied().filter(is_selected).collect()
+        let mut selected =
+            Vec::from_iter(fewest.into_iter().flatten().copied().filter(is_selected));
+        // A `targetPort` with a name leads only to the pods that have such a port.
+        let has_port = |index: &usize| {
+            host.targets.iter().any(|target| {
+                target.parse::<u16>().is_ok() || workloads[*index].port_names.contains(target)
+            })
+        };
+        if selected.iter().any(has_port) {
+            selected.retain(has_port);
+        }
+        selected
     };
     hosts.iter().map(select).collect()
 }
@@ -355,6 +368,7 @@ fn read_workloads(
             namespace: object.namespace.map(str::to_owned),
             labels: read_labels(template.node, &["spec", "template", "metadata", "labels"])?,
             selector: read_labels(template.node, &["spec", "selector", "matchLabels"])?,
+            port_names: pods::port_names(template),
             template: (template.file, template.node.id()),
             container: pods::main_container(template, &[])?.id(),
             is_idle: false,

@@ -125,3 +125,13 @@ pub(super) fn has_exclusive_claim(volumes: &[Node<'_>], objects: &[Object<'_>]) 
             .any(|mode| mode.ends_with("Many"))
     })
 }
+
+pub(super) fn port_names(template: &Object<'_>) -> Vec<String> {
+    let containers = template.node.at(&["spec", "template", "spec", "containers"]);
+    let lists =
+        containers.into_iter().flat_map(Node::items).filter_map(|container| container.get("ports"));
+    lists
+        .flat_map(Node::items)
+        .filter_map(|port| Some(port.get("name")?.as_str()?.to_owned()))
+        .collect()
+}
