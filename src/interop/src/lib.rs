@@ -13,7 +13,9 @@ pub mod patch;
 #[cfg(test)]
 mod published;
 pub mod repository;
+mod route;
 pub mod scenario;
+pub mod secrets;
 pub mod settings;
 pub mod source;
 pub mod traces;

@@ -201,6 +201,12 @@ fn gateways(
                 unrouted.push(&entry.name);
                 Some(Range::new([0; 2], "assumed: the files have no route of a gateway"))
             }
+            Some(0)
+                if joined.declared[load.service]
+                    .is_some_and(DeclaredService::has_unknown_proxy) =>
+            {
+                Some(Range::new([0; 2], "unknown: HMS does not read the settings of this ingress"))
+            }
             Some(0) => Some(Range::new([0; 2], "read: these users pass no proxy")),
             Some(stated) => Some(Range::new([stated; 2], "read")),
             // A traced gateway is a service, whose replicas are its pods.
@@ -248,8 +254,10 @@ fn load_rates(model: &Model, assumed: f64, options: &Options, notes: &mut Notes)
     if model.window.is_none() {
         notes.assumed(format!("a load of {} requests/s", number(assumed)));
     } else if options.usage.sampling.is_some() {
+        let is_stated = options.usage.sampling == model.sampling;
+        let source = if is_stated { "the spans state" } else { "request rates show" };
         let text = format!(
-            "request rates show that {} % of the requests were traced",
+            "{source} that {} % of the requests were traced",
             number(100.0 * options.sampling)
         );
         notes.push(Note { kind: NoteKind::Measured, text, place: None });

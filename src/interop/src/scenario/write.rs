@@ -83,6 +83,9 @@ fn write_memory(out: &mut Toml, limit: Bytes, request: Option<Bytes>) {
 
 /// Writes what a proxy sees of a service.
 fn write_server(out: &mut Toml, service: &Service, plan: &ServicePlan<'_>) {
+    if let Some(backend) = &service.backend {
+        out.set("backend", quoted(backend));
+    }
     if let Some(protocol) = plan.wire.protocol {
         let source = if service.protocol == Some(protocol) { "from its spans" } else { "read" };
         out.set_with("protocol", quoted(protocol.name()), source);
@@ -356,6 +359,13 @@ impl Writer<'_> {
             out.set_with("cpu_limit", number(cores), "assumed: change it only with `work`");
         }
         if let Some(declared) = plan.declared {
+            if declared.pods.as_ref().is_some_and(|pods| pods.has_own_data) {
+                out.set_with(
+                    "fixed",
+                    r#"["replicas"]"#,
+                    "inferred: a further pod would not have the data of its volume",
+                );
+            }
             // Nothing would restart an external service.
             if let Some(limit) = declared.memory_limit.filter(|_| !plan.is_external) {
                 write_memory(out, limit, declared.memory_request);
@@ -370,7 +380,7 @@ impl Writer<'_> {
                 out.set_with(
                     "readiness_needs",
                     format!("[{}]", needs.join(", ")),
-                    "read: its probe seems to ask these",
+                    "inferred: its probe seems to ask these",
                 );
             }
             if let Some(autoscaler) = &declared.autoscaler

@@ -121,6 +121,9 @@ pub struct Service {
     /// Default: `http1`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub protocol: Option<Protocol>,
+    /// Its backend, upstream or cluster in the files of a proxy. Default: the one named like it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub backend: Option<String>,
     /// gRPC behind kube-proxy alone: a calling replica chooses a replica anew after this time
     /// ± 10 %. 0: for each request. Default: never.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -145,8 +148,8 @@ pub struct Service {
     /// The latest response of a healthy replica to a health check, likewise. Default: 1 s.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub slowest_check: Option<Time>,
-    /// Settings of the calls to it that `hms evolve` leaves alone: `all`, `balancing`, or `retries`
-    /// for what is retried. An import lists those that it could not write into your files.
+    /// What `hms evolve` leaves alone: its `replicas`, or of the calls to it `all`, `balancing`, or
+    /// `retries` for what is retried. An import lists those that it could not write into your files.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub fixed: Vec<Fixed>,
     /// What calm traces showed of it. An import writes this.
@@ -220,8 +223,8 @@ pub struct Operation {
     /// HTTP method, by which a route can match it. Default: that in a name such as `GET /cart`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub method: Option<String>,
-    /// Path, by which a route can match it: `/cart/{id}`, or in gRPC `/shop.Cart/Get`. Default:
-    /// that in its name.
+    /// Path, by which a route can match it: `/cart/{id}`, `/files/*`, or in gRPC `/shop.Cart/Get`.
+    /// Default: that in its name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
     /// What calm traces showed of it. An import writes this.
