@@ -84,6 +84,9 @@ fn values_and_subcharts_that_are_not_in_the_repository_are_unknown() {
             hms(&bench, &format!("import {path} --json --force")).json()["unknown"].to_string();
         assert!(unknown.contains(part), "{unknown}");
     }
+    let template = "chart/templates/app.yaml";
+    bench.write(template, &read(&bench, template).replace(":1\n", ":{{ .Values.build.tag }}\n"));
+    assert!(hms(&bench, "import chart sizes/large.yaml --force").ok().contains("build.tag"));
 }
 
 #[test]
@@ -121,4 +124,13 @@ fn a_change_in_an_overlay_or_its_base_is_blamed_on_its_line() {
         ]);
         assert_eq!(blamed(&bench, "live", file), json!({ "file": file, "line": line }));
     }
+}
+
+#[test]
+#[ignore = "needs helm"]
+fn a_file_of_values_goes_only_to_the_chart_whose_name_fits_best() {
+    let bench =
+        with_chart(&[("chart-jobs/Chart.yaml", CHART), ("chart-jobs-values.yaml", "pods: 4\n")]);
+    std::fs::remove_file(bench.path("sizes/large.yaml")).unwrap();
+    assert_eq!(model(&bench, "import ."), "base 1");
 }
