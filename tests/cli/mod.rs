@@ -8,6 +8,7 @@ mod changes;
 mod compare;
 mod conformance;
 mod consensus;
+mod controllers;
 mod day;
 mod deployed;
 mod doctor;

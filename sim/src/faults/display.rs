@@ -75,6 +75,7 @@ fn describe(kind: &FaultKind) -> String {
         FaultKind::ReplicaDown => "replica down".to_owned(),
         FaultKind::CrashLoop { .. } => "crash loop".to_owned(),
         FaultKind::Pause => "pause".to_owned(),
+        FaultKind::Drain => "drain".to_owned(),
         FaultKind::Hang => "hang".to_owned(),
         FaultKind::SlowCpu { speed } => format!("cpu at {} of its speed", percent(speed.get())),
         FaultKind::SlowDisk { factor } => format!("disk {factor:.2} times as slow"),

@@ -18,6 +18,7 @@ pub(super) fn scaled(kind: &FaultKind, severity: Ratio) -> FaultKind {
         | FaultKind::Change(_)
         | FaultKind::CrashLoop { .. }
         | FaultKind::Pause
+        | FaultKind::Drain
         | FaultKind::Stack(_)
         | FaultKind::Hang
         | FaultKind::SlowStart { .. }

@@ -26,6 +26,7 @@ pub(super) fn scope(kind: &FaultKind) -> Scope {
     match kind {
         FaultKind::Crash { .. }
         | FaultKind::Pause
+        | FaultKind::Drain
         | FaultKind::SlowCpu { .. }
         | FaultKind::Change(_)
         | FaultKind::SlowDisk { .. }

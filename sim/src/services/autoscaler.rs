@@ -1,19 +1,22 @@
 //! The decisions of Kubernetes' horizontal autoscaler for a target of CPU utilization.
 //!
-//! Sources: `replica_calculator.go` and `horizontal.go` in `pkg/controller/podautoscaler`, without a
-//! `behavior` or with its default policies.
+//! Sources: `replica_calculator.go` and `horizontal.go` in `pkg/controller/podautoscaler`.
 
 use std::collections::VecDeque;
 
 use hms_machine::{Duration, Instant};
+use hms_scenario::file::{ScalingPolicy, ScalingRate, SelectPolicy};
 use hms_scenario::model::Autoscaler;
+use hms_scenario::quantity::Time;
 
 /// Nothing changes while the use is this close to the target, as a share of it.
 const TOLERANCE: f64 = 0.1;
-/// With a `behavior`, within this time the replicas may double, or grow by [`UP_REPLICAS`] if that is more.
-const UP_PERIOD: Duration = Duration::from_secs(15);
-const UP_REPLICAS: u32 = 4;
-/// Without one, a step may double the replicas, or raise them to this (`calculateScaleUpLimit`).
+const PERIOD: Time = Time(Duration::from_secs(15));
+const ALL: ScalingPolicy = ScalingPolicy { pods: 0, percent: 100, period: PERIOD };
+/// The default policies of a `behavior`.
+const UP: &[ScalingPolicy] = &[ALL, ScalingPolicy { pods: 4, percent: 0, period: PERIOD }];
+const DOWN: &[ScalingPolicy] = &[ALL];
+/// Without a `behavior`, a step may double the pods, or raise them to this (`calculateScaleUpLimit`).
 const UP_TO: u32 = 4;
 
 /// What the controller knows of a replica.
@@ -34,15 +37,15 @@ pub(crate) struct Controller {
     min: u32,
     /// The numbers of replicas that were needed, as far as a window reaches back.
     needed: VecDeque<(Instant, u32)>,
-    /// The number of replicas before each decision of the last [`UP_PERIOD`].
-    earlier: VecDeque<(Instant, u32)>,
+    /// The number of replicas before each change.
+    earlier: Vec<(Instant, u32)>,
 }
 
 impl Controller {
-    /// The controller at the start of a run, with `min` replicas.
-    pub(crate) fn new(settings: Autoscaler, min: u32) -> Self {
-        let needed = VecDeque::from([(Instant::ZERO, min)]);
-        Controller { settings, min, needed, earlier: VecDeque::new() }
+    /// The controller at the start of a run with so many replicas.
+    pub(crate) fn new(settings: Autoscaler, replicas: u32) -> Self {
+        let needed = VecDeque::from([(Instant::ZERO, replicas)]);
+        Controller { min: settings.min.unwrap_or(replicas), settings, needed, earlier: Vec::new() }
     }
 
     /// The number of replicas from now on, given the usage of each present one.
@@ -62,11 +65,36 @@ impl Controller {
             return most.min(UP_TO.max(2 * current)).min(max).max(self.min);
         }
 
-        self.earlier.retain(|(at, _)| now - *at < UP_PERIOD);
-        let base = self.earlier.front().map_or(current, |(_, count)| *count);
-        self.earlier.push_back((now, current));
-        let limit = (base + UP_REPLICAS).max(2 * base).max(current);
-        current.clamp(least, most).min(limit).min(max).max(self.min)
+        let highest = current.saturating_add(self.allowance(true, current, now));
+        let lowest = current.saturating_sub(self.allowance(false, current, now));
+        let next = current.clamp(least, most).clamp(lowest, highest).min(max).max(self.min);
+        if next != current {
+            self.earlier.push((now, current));
+        }
+        next
+    }
+
+    /// How many replicas the policies allow it to add or to remove now.
+    fn allowance(&self, is_up: bool, current: u32, now: Instant) -> u32 {
+        let ScalingRate { policies, select } =
+            if is_up { &self.settings.up_rate } else { &self.settings.down_rate };
+        let defaults = if is_up { UP } else { DOWN };
+        let policies = if policies.is_empty() { defaults } else { policies };
+        let allowances = policies.iter().map(|policy| {
+            let first = self.earlier.partition_point(|(at, _)| now - *at >= policy.period.0);
+            let base = self.earlier.get(first).map_or(current, |(_, count)| *count);
+            let change = policy.pods.max(base.saturating_mul(policy.percent).div_ceil(100));
+            if is_up {
+                base.saturating_add(change).saturating_sub(current)
+            } else {
+                current.saturating_sub(base.saturating_sub(change))
+            }
+        });
+        match select {
+            SelectPolicy::Max => allowances.max().unwrap_or(0),
+            SelectPolicy::Min => allowances.min().unwrap_or(0),
+            SelectPolicy::Disabled => 0,
+        }
     }
 
     /// The number of replicas that would meet the target; `None` without any measurement.
@@ -106,7 +134,11 @@ mod tests {
     use super::Usage::{Cores, Missing, Unready};
     use super::*;
 
+    const RATE: ScalingRate = ScalingRate { policies: Vec::new(), select: SelectPolicy::Max };
     const SETTINGS: Autoscaler = Autoscaler {
+        min: None,
+        up_rate: RATE,
+        down_rate: RATE,
         max: 30,
         cpu_request: 1.0,
         cpu_target: 0.5,

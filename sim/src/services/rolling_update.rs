@@ -1,15 +1,16 @@
 //! The decisions of Kubernetes' controllers during a release: which pods to delete and to create.
 //!
-//! Sources: `rolling.go`, `recreate.go` and `ResolveFenceposts` in `pkg/controller/deployment`.
+//! Sources: `rolling.go`, `recreate.go` and `stateful_set_control.go` in `pkg/controller`.
 //! Terminating pods count neither as available nor towards the surge, and nothing is rolled back.
 
-use hms_scenario::model::{Amount, Strategy};
+use hms_scenario::model::Strategy;
 
 /// The state of a pod.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Status {
     Absent,
     Unready,
+    /// It has also been so for `minReadySeconds`.
     Ready,
 }
 
@@ -18,38 +19,23 @@ pub(crate) enum Status {
 pub(crate) struct Slot {
     pub(crate) old: Status,
     pub(crate) new: Status,
-    /// Whether a deleted pod still has its process.
+    /// Whether a deleted pod that the strategy waits for has not ended, as far as is known.
     pub(crate) is_terminating: bool,
 }
 
 /// Positions of slots.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Step {
     pub(crate) delete_old: Vec<usize>,
     pub(crate) create_new: Vec<usize>,
 }
 
-/// The surge and the unavailable pods that a strategy allows.
-fn limits(strategy: Strategy, replicas: usize) -> (usize, usize) {
-    let hundredths = |amount| match amount {
-        Amount::Pods(pods) => 100 * pods as usize,
-        Amount::Percent(percent) => percent as usize * replicas,
-    };
-    match strategy {
-        Strategy::Recreate => (0, replicas),
-        Strategy::StatefulSet => (0, 1),
-        Strategy::RollingUpdate { max_surge, max_unavailable } => {
-            match (hundredths(max_surge).div_ceil(100), hundredths(max_unavailable) / 100) {
-                (0, 0) => (0, 1),
-                limits => limits,
-            }
-        }
-    }
-}
-
 /// What the controller does next.
 pub(crate) fn step(strategy: Strategy, slots: &[Slot]) -> Step {
-    let (surge, unavailable) = limits(strategy, slots.len());
+    if let Strategy::StatefulSet { is_ordered, .. } = strategy {
+        return stateful_step(is_ordered, slots);
+    }
+    let (surge, unavailable) = strategy.limits(slots.len());
     let those =
         |is: fn(&Slot) -> bool| Vec::from_iter((0..slots.len()).filter(|at| is(&slots[*at])));
 
@@ -64,16 +50,33 @@ pub(crate) fn step(strategy: Strategy, slots: &[Slot]) -> Step {
     create_new.sort_by_key(|at| (!delete_old.contains(at), slots[*at].old));
     create_new.truncate(room);
     let has_ended = |slot: &Slot| slot.old == Status::Absent && !slot.is_terminating;
-    match strategy {
-        Strategy::Recreate if !slots.iter().all(has_ended) => create_new.clear(),
-        Strategy::StatefulSet => create_new.retain(|at| has_ended(&slots[*at])),
-        Strategy::Recreate | Strategy::RollingUpdate { .. } => {}
+    if strategy == Strategy::Recreate && !slots.iter().all(has_ended) {
+        create_new.clear();
     }
     Step { delete_old, create_new }
 }
 
+/// Missing pods are created from the first on, and old ones are replaced from the last on.
+fn stateful_step(is_ordered: bool, slots: &[Slot]) -> Step {
+    let mut step = Step::default();
+    for (at, slot) in slots.iter().enumerate() {
+        let status = slot.old.max(slot.new);
+        if status == Status::Absent && !slot.is_terminating {
+            step.create_new.push(at);
+        }
+        if is_ordered && status != Status::Ready {
+            return step;
+        }
+    }
+    let last = slots.iter().rposition(|slot| slot.new != Status::Ready);
+    step.delete_old.extend(last.filter(|at| slots[*at].old != Status::Absent));
+    step
+}
+
 #[cfg(test)]
 mod tests {
+    use hms_scenario::model::Amount;
+
     use super::*;
 
     const DEFAULT: Strategy = Strategy::RollingUpdate {
@@ -98,6 +101,6 @@ mod tests {
 
     #[test]
     fn up_to_three_replicas_keep_their_capacity() {
-        assert_eq!([1, 3, 4].map(|replicas| limits(DEFAULT, replicas)), [(1, 0), (1, 0), (1, 1)]);
+        assert_eq!([1, 3, 4].map(|replicas| DEFAULT.limits(replicas)), [(1, 0), (1, 0), (1, 1)]);
     }
 }

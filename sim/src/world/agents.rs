@@ -305,16 +305,22 @@ impl<M: Machine> World<M> {
         }
     }
 
+    /// How long the start of this number takes.
+    pub(super) fn startup_time(&self, agent: AgentId, start: u64) -> Duration {
+        let mut draw = self.streams.draw(STARTUP, u64::from(agent.0), start);
+        let startup = &self.scenario.services[self.service_of(agent).index()].startup;
+        self.agents[agent.index()]
+            .faults
+            .startup(Duration::from_nanos_f64(startup.sample(&mut draw)))
+    }
+
     /// Lets the start-up time of a process pass, unless a fault keeps its replica down.
     fn begin_startup(&mut self, id: InstanceId, kernel: &mut Kernel) {
         let instance = &self.instances[id.index()];
-        let InstancePlace { agent, service, .. } = instance.place;
+        let InstancePlace { agent, node, .. } = instance.place;
         if self.agents[agent.index()].faults.downs.is_empty() {
-            let mut draw = self.streams.draw(STARTUP, u64::from(agent.0), instance.start);
-            let took = Duration::from_nanos_f64(
-                self.scenario.services[service.index()].startup.sample(&mut draw),
-            );
-            let took = self.agents[agent.index()].faults.startup(took);
+            let rest = self.control_plane.rest_of_startup(agent, node, kernel.now());
+            let took = rest.unwrap_or_else(|| self.startup_time(agent, instance.start));
             let took = if self.was_running(id, kernel.now()) { Duration::ZERO } else { took };
             kernel.set_timer(
                 instance.timer,

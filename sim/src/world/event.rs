@@ -95,10 +95,12 @@ pub enum Event {
     MeasureUsage(u32),
     /// The autoscaler at this position decides.
     Scale(u32),
-    /// The control plane begins to replace pods of a service, for a push or a fault of hosts.
+    /// The control plane begins to replace pods of a service, for a push.
     Replace(ServiceId, FaultId),
     /// A round of the control plane for a service.
     Reconcile(ServiceId),
+    /// The control plane looks at all hosts.
+    MonitorHosts,
     /// Callers learn of the new pod of a replica.
     Publish(AgentId, NodeId),
     /// A round of the operator's tools.
@@ -137,6 +139,7 @@ impl Event {
             Event::Reconcile(service) => (25, u64::from(service.0)),
             Event::Publish(agent, node) => (26, u64::from(agent.0) | u64::from(node.0) << 32),
             Event::LateCheck(instance) => (27, u64::from(instance.0)),
+            Event::MonitorHosts => (28, 0),
             Event::Operator => (19, 0),
             Event::Sample => (15, 0),
             Event::HostChange(change) => (18, u64::from(change)),

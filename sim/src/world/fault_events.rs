@@ -32,11 +32,12 @@ impl<M: Machine> World<M> {
             kernel.schedule_at(end, Event::FaultEnds(id));
         }
         self.inject_fault(fault, kernel);
+        self.monitor_fault(fault, kernel);
     }
 
     fn inject_fault(&mut self, fault: &ScheduledFault, kernel: &mut Kernel) {
         let id = fault.id;
-        let replaces_pods = self.plan_replacements(id, kernel);
+        let replaces_pods = self.plan_releases(fault, kernel);
         match &fault.kind {
             FaultKind::Crash { disk_lost } => {
                 for node in self.nodes_of(fault) {
@@ -120,6 +121,9 @@ impl<M: Machine> World<M> {
                 self.outages[service.index()].push((id, *severity));
             }
             FaultKind::Change(_) if replaces_pods => {}
+            FaultKind::Drain => {
+                self.monitor.drains.insert(id, self.nodes_of(fault));
+            }
             FaultKind::Change(change) => self.begin_change_fault(id, change, kernel),
             FaultKind::Poison { share } => {
                 let Victims::Load(load) = fault.victims else { unreachable_victims(fault) };
@@ -267,6 +271,9 @@ impl<M: Machine> World<M> {
                 self.clients
                     .iter_mut()
                     .for_each(|client| client.poison.retain(|(known, _)| *known != id));
+            }
+            FaultKind::Drain => {
+                self.monitor.drains.remove(&id);
             }
             FaultKind::Change(_) => self.operator.cuts.retain(|known| *known != id),
             // What has happened at once stays; clients have it built in.

@@ -432,6 +432,7 @@ impl<M: Machine> World<M> {
             | Event::Scale(_)
             | Event::Replace(..)
             | Event::Reconcile(_)
+            | Event::MonitorHosts
             | Event::Publish(..)
             | Event::Operator
             | Event::Sample => None,

@@ -38,6 +38,9 @@ impl<M: Machine> World<M> {
                 self.announce_host(node, kernel);
             }
         }
+        if to != Membership::Member {
+            self.monitor_hosts(kernel);
+        }
     }
 
     /// Writes the membership of a host into the deployment, if that says something else.

@@ -19,6 +19,7 @@ mod connections;
 mod dry_run;
 mod endings;
 mod event;
+mod evictions;
 mod extrapolation;
 mod fault_events;
 mod fencing;
@@ -45,6 +46,7 @@ mod requests;
 mod retransmission;
 mod sampling;
 mod scaling;
+mod scheduling;
 mod sidecars;
 mod slowness;
 mod stack_faults;
@@ -160,6 +162,7 @@ pub struct World<M: Machine> {
     operator: Operator,
     scalers: Vec<Scaler>,
     control_plane: pods::ControlPlane,
+    monitor: evictions::Monitor,
     startup: Startup,
     fences: fencing::Fences,
     writes: writes::Writes,
@@ -224,6 +227,7 @@ impl<M: Machine> World<M> {
             operator: Operator::default(),
             scalers: Scaler::all(&scenario, &placement),
             control_plane: pods::ControlPlane::default(),
+            monitor: evictions::Monitor::default(),
             startup: Startup::new(
                 placement.by_service.iter().map(Vec::len).sum(),
                 scenario.run.warmup,
@@ -248,7 +252,7 @@ impl<M: Machine> World<M> {
         let run = &self.scenario.run;
         let late = LATE_WINDOW.min(run.duration.saturating_sub(run.warmup).mul_f64(0.25));
         self.recorder.late_from = Instant::ZERO + run.duration.saturating_sub(late);
-        self.prepare_control_plane();
+        self.prepare_control_plane(kernel);
         self.nodes.reserve_exact(self.directory.nodes.len());
         for index in 0..self.directory.nodes.len() {
             let node = NodeId::from_index(index);
@@ -440,7 +444,8 @@ impl<M: Machine> Model for World<M> {
             Event::HostChange(change) => self.change_host(change as usize, kernel),
             Event::MeasureUsage(scaler) => self.measure_usage(scaler, kernel),
             Event::Scale(scaler) => self.scale(scaler, kernel),
-            Event::Replace(service, fault) => self.begin_replacing(service, fault, kernel),
+            Event::Replace(service, fault) => self.begin_release(service, fault, kernel),
+            Event::MonitorHosts => self.on_monitor_timer(kernel),
             Event::Reconcile(service) => self.reconcile(service, kernel),
             Event::Publish(agent, node) => self.publish_pod(agent, node, kernel),
             Event::Sample => self.sample(kernel),

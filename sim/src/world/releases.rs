@@ -1,12 +1,12 @@
 //! What bad pushes do: to the processes that have loaded their release, and to the messages of the
 //! configuration store.
 
-use hms_machine::{Instant, Machine, Message, NodeId, Ratio};
+use hms_machine::{Exit, Instant, Machine, Message, NodeId, Ratio};
 use hms_scenario::model::{Flaw, Push};
 
-use super::World;
 use super::agents::{InstancePlace, Process};
 use super::event::InstanceId;
+use super::{Kernel, TraceKind, World};
 use crate::faults::{FaultId, Victims};
 
 /// The release that a process has loaded.
@@ -30,6 +30,24 @@ impl<M: Machine> World<M> {
         let of_pod = self.control_plane.release_on(place.agent, place.node);
         let release = of_pod.unwrap_or_else(|| self.machine(place.node).map_or(0, M::release));
         Loaded { release, since: (release > 0).then_some(now) }
+    }
+
+    /// Whether a process of this release can start.
+    pub(super) fn can_load(&self, release: u32) -> bool {
+        let push = release.checked_sub(1).and_then(|fault| self.push_at(FaultId(fault)));
+        push.is_none_or(|push| push.flaw != Some(Flaw::CrashOnLoad))
+    }
+
+    /// A process stands for the pod that has started beside it from now on.
+    pub(super) fn hand_over_in_place(&mut self, id: InstanceId, kernel: &Kernel) {
+        let place @ InstancePlace { agent, node, .. } = self.place(id);
+        let loaded = self.load_release(place, kernel.now());
+        let instance = &mut self.instances[id.index()];
+        let old = std::mem::replace(&mut instance.loaded, loaded);
+        instance.faults.regressions.retain(|(fault, ..)| fault.0 + 1 != old.release);
+        self.record(kernel, TraceKind::AgentDown { agent, node, exit: Exit::Stopped, fault: None });
+        self.record(kernel, TraceKind::AgentStarting { agent, node });
+        self.record(kernel, TraceKind::AgentReady { agent, node });
     }
 
     fn push_at(&self, fault: FaultId) -> Option<&Push> {

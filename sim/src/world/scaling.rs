@@ -8,9 +8,9 @@
 //! - An autoscaler follows CPU use only, and all callers learn of its decisions at once.
 //! - Work probes count as CPU use, so expensive ones can keep an autoscaler from removing replicas.
 //!   Start-up does not count.
-//! - The replicas that an autoscaler may add have fixed hosts, even if these are down or full, and
-//!   the last one added is removed first. Faults of a random or numbered replica affect only those
-//!   of the minimum. The app's host map draws the others as down while they do not exist.
+//! - Without constraints on placement, the replicas that an autoscaler may add have fixed hosts, even
+//!   if these are down or full. The last one is removed first. Faults of a random or numbered replica
+//!   affect only those of the start. The app's host map draws absent ones as down.
 //! - A new replica gets calls as a restarted one does: callers without discovery or endpoints
 //!   (`off`, `haproxy`, `nginx`) call it while it starts.
 //! - A removed replica gets no more calls, is stopped 2 s later, and has `supervisor.shutdown` to
@@ -33,7 +33,7 @@ use crate::services::placement::Placement;
 pub struct ScalingRow {
     /// True time.
     pub at: Instant,
-    /// The replica, which is a spare.
+    /// The replica.
     pub agent: AgentId,
     /// Whether it exists from now on.
     pub exists: bool,
@@ -58,10 +58,11 @@ impl Scaler {
         let services = scenario.services.iter().enumerate();
         services
             .filter_map(|(index, model)| {
-                let (service, settings) = (ServiceId::from_index(index), model.autoscaler?);
+                let service = ServiceId::from_index(index);
+                let settings = model.autoscaler.clone()?;
                 Some(Scaler {
                     service,
-                    settings,
+                    settings: settings.clone(),
                     controller: Controller::new(settings, model.replicas),
                     slots: placement.with_spares(service),
                     on_the_way: VecDeque::new(),
@@ -86,7 +87,9 @@ impl<M: Machine> World<M> {
 
     #[cold]
     pub(super) fn measure_usage(&mut self, position: u32, kernel: &mut Kernel) {
-        let Scaler { settings, slots, .. } = &self.scalers[position as usize];
+        let Scaler { service, settings, slots, .. } = &self.scalers[position as usize];
+        // Throttled work is counted before it is done, and a cancelled request never does it.
+        let limit = self.scenario.services[service.index()].cpu_limit.unwrap_or(f64::INFINITY);
         let Autoscaler { period, metrics_delay, .. } = *settings;
         let mut cores = Vec::new();
         for id in slots.clone() {
@@ -94,7 +97,7 @@ impl<M: Machine> World<M> {
             let agent = &mut self.agents[id.index()];
             let used = std::mem::replace(&mut agent.cpu_used, Duration::ZERO);
             let is_valid = serves && kernel.now() - agent.ready_at >= period;
-            cores.push(is_valid.then(|| used.as_secs_f64() / period.as_secs_f64()));
+            cores.push(is_valid.then(|| (used.as_secs_f64() / period.as_secs_f64()).min(limit)));
         }
         self.scalers[position as usize].on_the_way.push_back(cores);
         kernel.schedule_in(metrics_delay, Event::Scale(position));
@@ -130,8 +133,10 @@ impl<M: Machine> World<M> {
         let mut instances = self.agents[agent.index()].instances.iter();
         if self.serves(agent) {
             cores.map_or(Usage::Missing, Usage::Cores)
-        } else if instances
-            .any(|id| !matches!(self.instances[id.index()].process, Process::Down | Process::Ready))
+        } else if self.directory.pods().get(&agent).is_some_and(Vec::is_empty)
+            || instances.any(|id| {
+                !matches!(self.instances[id.index()].process, Process::Down | Process::Ready)
+            })
         {
             Usage::Unready
         } else {

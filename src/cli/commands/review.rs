@@ -31,7 +31,7 @@ files are of another system; 1 a trial failed; 130 interrupted.
   scenario, verdict (risks, unchanged, no_harm_found, not_judged, harm), headline, trials, services_left_out,
   findings: [{ kind (new, better, risk), harm (collapse, errors, duplicate_writes, latency, lost_replicas), entry, cell,
     sentence, cost, before, after, why, setting, place, replay, replay_error_rate, accept }],
-  changes: [{ id, text, place, is_accepted }], not_judged, notes: [{ text, place }],
+  changes: [{ id, text, place, is_accepted }], blocked, not_judged, notes: [{ text, place }],
   cells: [{ service, fault, cases, before, after (error rates), differs, is_harmed, is_scaled, is_long }]";
 
 /// Maps which faults hurt users, and judges a change of your settings.

@@ -15,11 +15,13 @@ const NODES_MAX: usize = 100;
 
 /// What cannot work in a scenario, each with its fix. Of a family, the case of seed 1 is checked.
 pub fn warnings(scenario: &Scenario) -> Vec<String> {
+    let blockages = hms_trial::settings::blockages(scenario);
     let drawn = scenario.drawn(Seed(1));
     let deployment = Deployment::new(drawn.as_ref().unwrap_or(scenario));
     let mut found = deployment.timeouts();
     found.extend(deployment.memory());
     found.extend(deployment.pods());
+    found.extend(blockages.iter().map(ToString::to_string));
     found.extend(deployment.capacity());
     found
 }
@@ -274,8 +276,8 @@ impl<'a> Deployment<'a> {
         }
         if cluster.hosts.len() == 1 && faults.iter().any(|fault| fault.kind.push().is_some()) {
             found.push(
-                "with one host, a release stops each replica before it starts the new one. \
-                 Add a host to see a surge"
+                "with one host, a surge pod takes over without probes and without errors. \
+                 Add a host to see those"
                     .to_owned(),
             );
         }

@@ -212,6 +212,7 @@ fn unsupported(scenario: &Scenario) -> Vec<String> {
         EpisodeKind::SlowStart,
         EpisodeKind::SlowCheck,
         EpisodeKind::FailFast,
+        EpisodeKind::Drain,
     ] {
         if episodes.as_ref().is_some_and(|episodes| episodes.rate(kind) > 0.0) {
             reasons.push(format!("episodes.{}: this is only simulated; leave it out", kind.name()));

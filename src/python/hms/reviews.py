@@ -25,6 +25,7 @@ class Review:
         markdown: A comment for a pull request.
         services_left_out: The services at which no fault was tried, since they are far from the change.
         notes: What the files and the lock show without a simulation.
+        blocked: The changes that make a release or a drain wait for ever, which is harm.
     """
 
     scenario: str
@@ -38,6 +39,7 @@ class Review:
     markdown: str
     services_left_out: int = 0
     notes: list[dict[str, Any]] = field(default_factory=list)
+    blocked: list[dict[str, Any]] = field(default_factory=list)
 
     def __repr__(self) -> str:
         return f"<hms.Review: {self.headline}>"

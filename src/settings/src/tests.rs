@@ -214,6 +214,7 @@ fn case_text(case: CounterCase) -> &'static str {
         CounterCase::Stuck => "stuck calls",
         CounterCase::Surge => "a surge",
         CounterCase::Release => "a release",
+        CounterCase::Drain => "a drain",
         CounterCase::Calm => "normal operation",
     }
 }

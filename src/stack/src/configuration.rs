@@ -206,6 +206,7 @@ impl Configuration {
         Supervision {
             supervisor: &self.supervisor,
             probes: &self.probes,
+            deployment: &self.deployment,
             ladder: &self.ladder,
             guard: &self.guard,
             placement: &self.placement,
@@ -216,11 +217,6 @@ impl Configuration {
             latency_ratio: self.checks.latency_ratio,
             exhaustion_share: self.checks.exhaustion_share,
         }
-    }
-
-    /// How the pods of one service are replaced.
-    pub(crate) fn deployment_of(&self, service: ServiceId) -> DeploymentConfiguration {
-        self.overrides.for_service(service, self.deployment, DeploymentConfiguration::walk)
     }
 
     /// Load shedding for the replicas of one service.

@@ -8,7 +8,7 @@ use hms_machine::Duration;
 use hms_scenario::model::Fixed;
 use hms_settings::{Key, System};
 use hms_stack::Value::{self, Integer, Real, Switch};
-use hms_trial::settings::{Scope, effective};
+use hms_trial::settings::{Scope, adds_blockage, effective, with_setting};
 
 /// Values that belong together, for the replicas of a service or for the calls to it.
 #[derive(Clone, Debug)]
@@ -28,8 +28,13 @@ pub fn usual(model: &Inputs, service: &str) -> Vec<Remedy> {
     let mut steps = vec![(&calls, vec![(Key::RetryAttempts, Integer(1))])];
     if let Some(Integer(replicas)) = value(&own, Key::Replicas)
         && !has_fixed_replicas(model, service)
+        && !has_unknown_placement(model, service)
     {
-        steps.push((&own, vec![(Key::Replicas, Integer(replicas + replicas.div_ceil(2)))]));
+        let more = Integer(replicas + replicas.div_ceil(2));
+        let changed = with_setting(stack, &own, Key::Replicas.name(), more);
+        if !adds_blockage(model.stated_scenario(), stack, &changed) {
+            steps.push((&own, vec![(Key::Replicas, more)]));
+        }
     }
     if stack.probes.enabled {
         if lacks_readiness_probe(model, service) {
@@ -39,6 +44,12 @@ pub fn usual(model: &Inputs, service: &str) -> Vec<Remedy> {
         steps.push((&own, vec![(Key::ReadinessInitialDelay, Integer(0))]));
         steps.push((&own, vec![(Key::DeploymentPreStop, Integer(5))]));
         steps.push((&own, vec![(Key::Liveness, Switch(false))]));
+        if value(&own, Key::Budget) == Some(Value::Choice("none"))
+            && value(&own, Key::Replicas) != Some(Integer(1))
+            && !has_unknown_placement(model, service)
+        {
+            steps.push((&own, vec![(Key::Budget, Value::Choice("max_unavailable"))]));
+        }
     }
     if stack.systems.is_empty() || System::of_stack(stack).into_iter().any(System::is_envoy) {
         steps.push((
@@ -60,6 +71,24 @@ pub fn usual(model: &Inputs, service: &str) -> Vec<Remedy> {
 pub fn has_fixed_replicas(model: &Inputs, service: &str) -> bool {
     let mut services = model.scenario().services.iter();
     services.any(|known| known.name == service && known.fixed.contains(&Fixed::Replicas))
+}
+
+fn has_unknown_placement(model: &Inputs, service: &str) -> bool {
+    let stack = model.stack();
+    stack.with_settings(&stack.overrides.of_service(service)).deployment.unknown_placement
+}
+
+/// Names the services whose constraints on placement are not modelled.
+pub fn note_on_placement(model: &Inputs) -> Option<String> {
+    let names = model.scenario().services.iter().map(|service| service.name.as_str());
+    let names = Vec::from_iter(names.filter(|name| has_unknown_placement(model, name)));
+    (!names.is_empty()).then(|| {
+        format!(
+            "A constraint on the placement of {} is not modelled, so no change of replicas, update \
+             strategy, toleration or disruption budget is proposed there.",
+            names.join(", ")
+        )
+    })
 }
 
 fn lacks_readiness_probe(model: &Inputs, service: &str) -> bool {

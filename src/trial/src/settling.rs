@@ -52,7 +52,10 @@ pub fn is_stationary(scenario: &Scenario) -> bool {
             && service.journal.is_none()
             && service.look_aside.is_none()
             && service.calls().all(|call| call.mode != CallMode::Async)
-            && service.autoscaler.is_none_or(|one| one.down_window >= scenario.run.duration)
+            && service
+                .autoscaler
+                .as_ref()
+                .is_none_or(|one| one.down_window >= scenario.run.duration)
     };
     scenario.services.iter().all(is_steady)
         && (scenario.loads.iter()).all(|load| {

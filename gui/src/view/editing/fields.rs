@@ -104,6 +104,7 @@ fn label(key: &str) -> &str {
         "slow_start" => "A start is slow",
         "slow_check" => "Health checks are slow",
         "fail_fast" => "A replica fails at once",
+        "drain" => "Nodes are drained",
         other => other,
     }
 }

@@ -251,6 +251,7 @@ fn what_happened(chronicle: &Chronicle, episode: &Episode) -> Option<String> {
         FaultKind::Crash { .. } | FaultKind::ReplicaDown => "was down".to_owned(),
         FaultKind::AgentCrash => "crashed".to_owned(),
         FaultKind::Pause => "was paused".to_owned(),
+        FaultKind::Drain => "was drained".to_owned(),
         FaultKind::Hang => "hung".to_owned(),
         FaultKind::SlowStart { .. } => "was slow to start".to_owned(),
         FaultKind::SlowCheck { .. } => "responded late to health checks".to_owned(),

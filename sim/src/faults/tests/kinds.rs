@@ -82,6 +82,7 @@ fn every_kind_is_scheduled_for_what_it_takes_hold_of() {
             | FaultKind::Delay { .. }
             | FaultKind::SlowStart { .. }
             | FaultKind::SlowCheck { .. }
+            | FaultKind::Drain
             | FaultKind::Errors { .. }
             | FaultKind::Hang
             | FaultKind::MemoryLeak { .. }

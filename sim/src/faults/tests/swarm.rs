@@ -284,6 +284,7 @@ fn in_range(fault: &ScheduledFault) -> bool {
         | FaultKind::Delay { .. }
         | FaultKind::SlowStart { .. }
         | FaultKind::SlowCheck { .. }
+        | FaultKind::Drain
         | FaultKind::Errors { .. } => false,
         FaultKind::Surge { factor } => within(ranges::SURGE, *factor),
         FaultKind::Gray { errors } => within(ranges::GRAY, errors.get()),

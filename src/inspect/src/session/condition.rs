@@ -125,6 +125,7 @@ pub fn effects(fault: &ScheduledFault, places: &Placement, hosts: usize) -> Effe
         FaultKind::AgentCrash
         | FaultKind::ClockStep { .. }
         | FaultKind::Herd { .. }
+        | FaultKind::Drain
         | FaultKind::Change(_)
         | FaultKind::Poison { .. }
         | FaultKind::Disk(DiskFailure::BitFlips { .. }) => (Vec::new(), Vec::new()),

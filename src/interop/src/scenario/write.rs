@@ -2,7 +2,8 @@
 
 use hms_machine::protocol::{ErrorStatus, Protocol, method_and_path};
 use hms_machine::{Bytes, Duration};
-use hms_scenario::model::EpisodeKind;
+use hms_scenario::file::{ScalingRate, SelectPolicy};
+use hms_scenario::model::{Domain, EpisodeKind};
 
 use super::plan::{CORES_MIN, LATENCY, Plan, ServicePlan, Throttled, WARMUP};
 use super::text::{self, Toml, key, number, quoted};
@@ -54,13 +55,16 @@ fn write_autoscaler(
     cpu_request: Option<f64>,
     plan: &ServicePlan<'_>,
 ) -> Result<(), &'static str> {
-    let Autoscaler { min: _, max, cpu_target, up_window, down_window, has_behavior } = *autoscaler;
+    let Autoscaler { min, max, cpu_target, up_window, down_window, has_behavior, .. } = *autoscaler;
     let cores = cpu_request.filter(|cores| *cores > 0.0).ok_or("its pods request no CPU")?;
     let is_in_range = max <= 100_000
         && (0.01..=10.0).contains(&cpu_target)
         && up_window.max(down_window) <= Duration::from_secs(3600);
     if !is_in_range {
         return Err("its maximum, its target or a window is beyond what a scenario allows");
+    }
+    if min < plan.replicas {
+        out.set_with("autoscaler.min", min, "read: `minReplicas`; it shrinks to this at low load");
     }
     out.set_with("autoscaler.max", max.max(plan.replicas), "read; `work` decides when it scales");
     out.set_with("autoscaler.cpu_request", format!("{:?}", cores.max(0.001)), "read");
@@ -69,7 +73,41 @@ fn write_autoscaler(
         out.set_with("autoscaler.up_window", text::duration(up_window), "read");
         out.set_with("autoscaler.down_window", text::duration(down_window), "read");
     }
+    write_rate(out, "autoscaler.up_rate", &autoscaler.up_rate);
+    write_rate(out, "autoscaler.down_rate", &autoscaler.down_rate);
     Ok(())
+}
+
+fn write_rate(out: &mut Toml, key: &str, rate: &ScalingRate) {
+    if *rate == ScalingRate::default() {
+        return;
+    }
+    let policies = Vec::from_iter(rate.policies.iter().map(|policy| {
+        let unit = if policy.pods > 0 { "pods" } else { "percent" };
+        format!(
+            "{{ {unit} = {}, period = {} }}",
+            policy.pods.max(policy.percent),
+            text::duration(policy.period.0)
+        )
+    }));
+    let select = match rate.select {
+        SelectPolicy::Max => "max",
+        SelectPolicy::Min => "min",
+        SelectPolicy::Disabled => "disabled",
+    };
+    out.set_with(
+        key,
+        format!("{{ policies = [{}], select = {} }}", policies.join(", "), quoted(select)),
+        "read",
+    );
+}
+
+/// The nodes of a service with an anti-affinity: from just enough for its replicas, to enough for a
+/// surge pod after its autoscaler has doubled them.
+fn node_pool(plan: &ServicePlan<'_>) -> Option<[u32; 2]> {
+    let declared = plan.declared.filter(|declared| declared.anti_affinity.is_some())?;
+    let most = declared.autoscaler.as_ref().map_or(0, |autoscaler| autoscaler.max);
+    Some([plan.replicas, most.clamp(plan.replicas, 2 * plan.replicas) + 1])
 }
 
 /// Writes a memory limit, and what a replica is taken to use of it.
@@ -195,7 +233,10 @@ impl Writer<'_> {
             self.out.table("[episodes]", comment);
             for kind in EpisodeKind::ALL {
                 // Without manifests, a slow start is no more than a replica that is down.
-                let needs_pods = matches!(kind, EpisodeKind::Release | EpisodeKind::SlowStart);
+                let needs_pods = matches!(
+                    kind,
+                    EpisodeKind::Release | EpisodeKind::SlowStart | EpisodeKind::Drain
+                );
                 if self.has_workloads || !needs_pods {
                     self.out.set_with(kind.name(), 1, "assumed");
                 }
@@ -240,8 +281,18 @@ impl Writer<'_> {
         out.set("running", true);
         let replicas: u64 = plan.services.iter().map(|service| u64::from(service.replicas)).sum();
         out.table("[cluster]", "");
-        out.set_with("zones", ZONES, "assumed");
-        out.set_with("nodes", replicas.div_ceil(REPLICAS_PER_HOST * ZONES) * ZONES, "assumed");
+        let mut zones = ZONES;
+        let mut nodes = replicas.div_ceil(REPLICAS_PER_HOST);
+        for service in &plan.services {
+            let Some([fewest, most]) = node_pool(service) else { continue };
+            nodes = nodes.max(most.into());
+            if service.declared.is_some_and(|declared| declared.anti_affinity == Some(Domain::Zone))
+            {
+                zones = zones.max(fewest.into());
+            }
+        }
+        out.set_with("zones", zones, "assumed");
+        out.set_with("nodes", nodes.next_multiple_of(zones), "assumed");
         let largest =
             plan.services.iter().filter_map(|service| service.declared?.memory_limit).max();
         // Twice what the replicas need, so that a search can add some.
@@ -337,6 +388,13 @@ impl Writer<'_> {
             out.set_with("external", true, &format!("assumed: {why}"));
         }
         out.set_with("replicas", plan.replicas, plan.replicas_source);
+        if let Some([fewest, most]) = node_pool(plan) {
+            out.set_with(
+                "node_pool",
+                format!("[{fewest}, {most}]"),
+                "assumed: the nodes for its anti-affinity",
+            );
+        }
         plan.ranges.workers.write(out, "workers", |workers| workers.to_string());
         write_server(out, service, plan);
         if let Some(Throttled { measured, cores }) = plan.throttled {

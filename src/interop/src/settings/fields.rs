@@ -76,6 +76,7 @@ pub(super) fn objects(
             fields: Vec::new(),
         };
         object.add(stated.node, "", true, false);
+        object.subjects.extend(kubernetes::budgeted_services(&stated, &manifests.directory));
         if stated.kind == "Secret" {
             object.join_fields();
         }

@@ -32,6 +32,8 @@ use std::fmt;
 
 use hms_machine::protocol::{Protocol, Wire};
 use hms_machine::{Bytes, Duration};
+use hms_scenario::file::ScalingRate;
+use hms_scenario::model::Domain;
 pub use hms_settings::System;
 
 pub use self::export::{Call, Export, Request, Service, Unsupported, value_in};
@@ -348,6 +350,8 @@ pub struct DeclaredService {
     pub memory_request: Option<Bytes>,
     /// Services that its readiness probe seems to ask.
     pub readiness_needs: Vec<String>,
+    /// What holds at most one of its pods.
+    pub anti_affinity: Option<Domain>,
     /// Its horizontal autoscaler.
     pub autoscaler: Option<Autoscaler>,
     /// Services that its configuration names as addresses. They count if there are no traces.
@@ -421,6 +425,10 @@ pub struct Autoscaler {
     pub down_window: Duration,
     /// Whether it states a `behavior`, which changes its steps.
     pub has_behavior: bool,
+    /// The policies of `behavior.scaleUp`.
+    pub up_rate: ScalingRate,
+    /// The policies of `behavior.scaleDown`.
+    pub down_rate: ScalingRate,
 }
 
 /// What files of settings say together.

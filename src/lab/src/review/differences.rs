@@ -33,6 +33,21 @@ const TOPICS: [(&str, &str); 17] = [
     ("server", "replicas active_check. passive_check. connections."),
 ];
 
+/// Like [`TOPICS`], for what the imports of earlier releases did not read. All rows count.
+const LATER_TOPICS: [(&str, &str); 8] = [
+    ("affinity hostport hostnetwork", "deployment.anti_affinity"),
+    ("topologyspread", "deployment.node_skew deployment.zone_skew"),
+    ("spec.maxunavailable spec.minavailable spec.selector", "deployment.budget"),
+    ("minreadyseconds", "deployment.min_ready"),
+    ("updatestrategy podmanagement", "deployment.partition deployment.ordered"),
+    ("publishnotready", "probes.publish_not_ready"),
+    (
+        "probe.exec probe.termination",
+        "probes.liveness_asks probes.readiness_asks probes.liveness_grace",
+    ),
+    ("replicas spec.behavior", "autoscaler.min autoscaler.up_rate autoscaler.down_rate"),
+];
+
 /// These say where requests and probes go, and the model cannot tell whether anything answers there.
 const TARGETS: [&str; 7] = [
     ".match[",
@@ -68,6 +83,12 @@ impl Difference<'_> {
         let path = inner.map_or(path.as_str(), |(_, rest)| rest);
         let row = TOPICS.iter().find(|(parts, _)| parts.split(' ').any(|it| path.contains(it)));
         row.is_some_and(|(_, keys)| keys.split(' ').any(|it| edit.key.starts_with(it)))
+            || later_topic(edit).is_some_and(|parts| self.has_part(parts))
+    }
+
+    fn has_part(&self, parts: &str) -> bool {
+        let path = self.field.path.to_lowercase();
+        parts.split(' ').any(|part| path.contains(part))
     }
 
     /// Whether a new line of a proxy's file only opens a block, is a companion of an edit, or
@@ -146,6 +167,24 @@ pub(super) fn differences<'a>(old: &'a Lock, new: &'a Lock) -> Vec<Difference<'a
     added.chain(removed).collect()
 }
 
+fn later_topic(edit: &Edit) -> Option<&'static str> {
+    let row =
+        LATER_TOPICS.iter().find(|(_, keys)| keys.split(' ').any(|key| edit.key.starts_with(key)));
+    row.map(|(parts, _)| *parts)
+}
+
+/// Whether the files have changed for an edit, and not only what HMS reads of them.
+pub(super) fn has_cause(edit: &Edit, differences: &[Difference<'_>]) -> bool {
+    let is_own = |difference: &&Difference<'_>| {
+        edit.service().is_none_or(|name| difference.object.is_about(name))
+    };
+    // The mark of an unknown constraint changes no run; its fields are listed as not modelled.
+    edit.key != "deployment.unknown_placement"
+        && later_topic(edit).is_none_or(|parts| {
+            differences.iter().filter(is_own).any(|difference| difference.has_part(parts))
+        })
+}
+
 /// The line that states an edit, or else the difference that is most like it.
 pub(super) fn locate(edit: &Edit, new: &Lock, differences: &[Difference<'_>]) -> Option<Place> {
     new.place(&edit.scope, &edit.key).or_else(|| {
@@ -213,6 +252,9 @@ fn block_of(key: &str) -> Option<&'static str> {
         "probes.readiness" => Some(".readinessProbe."),
         "probes.startup" => Some(".startupProbe."),
         "deployment.pre_stop_seconds" => Some(".preStop."),
+        "deployment.budget" => Some("spec.selector"),
+        "deployment.anti_affinity" => Some(".podAntiAffinity.required"),
+        "deployment.node_skew" | "deployment.zone_skew" => Some(".labelSelector."),
         "deployment.strategy" => Some("spec.strategy."),
         _ => key.starts_with("deployment.max_").then_some("spec.strategy."),
     }

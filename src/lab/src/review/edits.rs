@@ -158,6 +158,7 @@ pub(super) fn of_scenario(model: &Inputs, old: &Lock, new: &Lock) -> Vec<Edit> {
             // An override leaves the replicas of other services on their hosts.
             if key == REPLICAS.name
                 && let Some(count) = number(key)
+                && sides.into_iter().flatten().all(|keys| !keys.contains_key("autoscaler.min"))
                 && number("autoscaler.max").is_none_or(|max| max >= service.replicas)
             {
                 let edit =

@@ -12,6 +12,7 @@
 //! Runs last four minutes where a changed probe, autoscaler or release needs the time. Large models
 //! are screened with fewer requests, and their findings come from the full size.
 
+mod blocked;
 mod differences;
 mod edits;
 mod error;
@@ -36,7 +37,7 @@ use hms_machine::format::counted;
 use hms_study::cache::Cache;
 use hms_study::outcomes::{Examination, Grid, Reach, Table, note_on_missing_episodes};
 pub use hms_study::outcomes::{Fault, Figure};
-use hms_study::remedies::advice_on_probes;
+use hms_study::remedies::{advice_on_probes, note_on_placement};
 use hms_study::trials::Step;
 
 pub use self::error::Error;
@@ -171,6 +172,8 @@ fn review_proposal(
         progress(Event::planned(map.grid, map.expected_runs()));
         let lock = Lock::find(&options.scenario, model)?;
         notes.extend(advice_on_probes(model).map(|text| Remark { text, place: None }));
+        notes.extend(note_on_placement(model).map(|text| Remark { text, place: None }));
+        notes.extend(blocked::today(model));
         notes.extend(lock.iter().flat_map(evidence::notes_on));
         let found = map.make(&lock.unwrap_or_default())?;
         trials = grid.trials;
@@ -192,9 +195,10 @@ fn review_proposal(
     let is_partial = !is_map && !cells.is_empty();
     let services_left_out =
         if is_partial { model.scenario().services.len() - tried.len() } else { 0 };
+    let blocked = blocked::by_change(model, &changed, &groups, &mut not_judged);
     let verdict = if is_map {
         Verdict::Risks
-    } else if findings.iter().any(|finding| finding.kind == Kind::New) {
+    } else if !blocked.is_empty() || findings.iter().any(|finding| finding.kind == Kind::New) {
         Verdict::Harm
     } else if !not_judged.is_empty() {
         Verdict::NotJudged
@@ -206,8 +210,13 @@ fn review_proposal(
     Ok(Review {
         scenario: model.scenario().name.clone(),
         verdict,
-        headline: headline(verdict, &findings, &cells),
+        headline: if blocked.is_empty() {
+            headline(verdict, &findings, &cells)
+        } else {
+            "The change does harm: Kubernetes can wait for ever.".to_owned()
+        },
         findings,
+        blocked,
         changes: groups.into_iter().map(|group| group.change).collect(),
         not_judged,
         notes,

@@ -17,7 +17,7 @@ use hms_stack::Configuration;
 use hms_study::outcomes::Touch;
 use hms_trial::settings::{Overrides, Scope, effective};
 
-use super::differences::{differences, locate, moved, not_modelled, unread};
+use super::differences::{differences, has_cause, locate, moved, not_modelled, unread};
 use super::edits::{self, Edit};
 use super::error::Error;
 use super::evidence::{self, assumed_work};
@@ -99,6 +99,7 @@ impl Proposal {
         }
         let mut edits = edits::of_scenario(model, &old, &new);
         edits.extend(edits::of_stack(model, old_stack, stack));
+        edits.retain(|edit| !has_lock || has_cause(edit, &differences));
         let changed = edits::apply(model, &edits)?;
         for edit in &mut edits {
             edit.place = locate(edit, &new, &differences);

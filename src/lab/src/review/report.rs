@@ -112,6 +112,7 @@ impl Review {
             own.map(|it| Remark { text: it.text.clone(), place: it.place.clone() }).collect()
         };
         let mut lists = vec![
+            ("Blocked", self.blocked.clone()),
             ("Not judged", self.not_judged.iter().map(shortened).collect()),
             ("Simulated changes", changes(false)),
             ("Accepted", changes(true)),

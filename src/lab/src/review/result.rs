@@ -20,6 +20,8 @@ pub struct Review {
     pub headline: String,
     /// The most serious first.
     pub findings: Vec<Finding>,
+    /// The changes that make a release or a drain wait for ever, which is harm.
+    pub blocked: Vec<Remark>,
     /// What the files change in the model.
     pub changes: Vec<Change>,
     /// The changes that the model does not have, or that acted in no case.

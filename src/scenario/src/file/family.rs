@@ -130,4 +130,7 @@ pub struct Episodes {
     /// A replica fails all requests at once and passes its probes, as when it has lost its database.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fail_fast: Option<f64>,
+    /// The hosts of one or two replicas are drained, as in an upgrade. Only Kubernetes acts on it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub drain: Option<f64>,
 }

@@ -32,7 +32,8 @@ pub use push::{Flaw, PushValues};
 pub use references::Reference;
 pub use server::{Abandoned, Fixed, Health, Protocol};
 pub use service::{
-    Autoscaler, Backoff, Bursts, Call, FanOut, Journal, LookAside, Memory, Operation, Service,
+    Autoscaler, Backoff, Bursts, Call, FanOut, Journal, LookAside, Memory, Operation,
+    ScalingPolicy, ScalingRate, SelectPolicy, Service,
 };
 pub use slo::Slo;
 pub use swarm::{Swarm, SwarmKind, SwarmKinds};

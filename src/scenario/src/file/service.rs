@@ -105,8 +105,12 @@ pub struct Service {
     /// sheds their load. They start with their hosts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub external: bool,
-    /// Adds and removes replicas by their CPU use. `replicas` is then the minimum, and the number
-    /// at the start. Default: none.
+    /// Number of hosts that may run its pods under `deployment.anti_affinity`. Default: all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "family::count_schema::<1, { limits::NODES_MAX }>")]
+    pub node_pool: Option<Assumable<u32>>,
+    /// Adds and removes replicas by their CPU use. `replicas` is then the number at the start.
+    /// Default: none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub autoscaler: Option<Autoscaler>,
     /// Only one replica serves requests: the primary, which holds a lease of this length, from
@@ -158,12 +162,17 @@ pub struct Service {
 }
 
 /// The horizontal autoscaler of Kubernetes, with a target for CPU use. It acts under every stack.
-/// A step goes up to twice the replicas, or to 4. A stated window stands for a `behavior`, with
-/// which replicas may double or grow by 4 in 15 s.
+/// A step goes up to twice the replicas, or to 4. A stated window or rate stands for a `behavior`,
+/// with which replicas may double or grow by 4 in 15 s.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "autoscaler")]
 pub struct Autoscaler {
+    /// Fewest replicas (`minReplicas`). An episode starts without those above it that its load does
+    /// not need. Default: `replicas`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = limits::REPLICAS_MAX))]
+    pub min: Option<u32>,
     /// Most replicas (`maxReplicas`).
     #[schemars(range(min = 1, max = limits::REPLICAS_MAX))]
     pub max: u32,
@@ -184,6 +193,52 @@ pub struct Autoscaler {
     /// Replicas are removed only down to the highest number that was needed within this time; at
     /// most 1 h (`scaleDown.stabilizationWindowSeconds`). Default: 5 min.
     pub down_window: Option<Time>,
+    /// How fast replicas are added. Default: 100 % or 4 pods in 15 s.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub up_rate: Option<ScalingRate>,
+    /// How fast replicas are removed. Default: all at once.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub down_rate: Option<ScalingRate>,
+}
+
+/// The policies of an autoscaler for one direction.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[schemars(rename = "scaling rate")]
+pub struct ScalingRate {
+    /// The changes that are allowed. Without any, the default of the direction applies.
+    pub policies: Vec<ScalingPolicy>,
+    /// Which of them counts (`selectPolicy`).
+    pub select: SelectPolicy,
+}
+
+/// A change that an autoscaler may make within a period. It states `pods` or `percent`.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "scaling policy")]
+pub struct ScalingPolicy {
+    /// Number of replicas.
+    #[serde(default)]
+    pub pods: u32,
+    /// Percentage of the replicas at the start of the period, rounded up.
+    #[serde(default)]
+    pub percent: u32,
+    /// Length of the period, from 1 s to 1 h.
+    pub period: Time,
+}
+
+/// Which policy of an autoscaler counts.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(rename = "select", inline)]
+pub enum SelectPolicy {
+    /// That which allows the greatest change.
+    #[default]
+    Max,
+    /// That which allows the smallest.
+    Min,
+    /// No change is allowed.
+    Disabled,
 }
 
 impl Autoscaler {

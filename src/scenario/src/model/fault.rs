@@ -120,6 +120,8 @@ pub enum FaultKind {
     },
     /// Stop-the-world of the host: nothing runs, nothing is lost.
     Pause,
+    /// The host gets no new pods, and Kubernetes evicts those that it has.
+    Drain,
     /// The agent's process is stuck: it takes requests and responds to none, and its liveness probe
     /// fails.
     Hang,
@@ -269,6 +271,7 @@ impl FaultKind {
             | FaultKind::Change(_)
             | FaultKind::CrashLoop { .. }
             | FaultKind::Pause
+            | FaultKind::Drain
             | FaultKind::Stack(_)
             | FaultKind::Hang
             | FaultKind::SlowStart { .. }

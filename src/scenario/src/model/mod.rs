@@ -31,7 +31,9 @@ pub use load::{Arrivals, Load, MixPart, Phase, RateStep};
 pub use network::{LatencyMatrix, Loss, Network, Path, Reorder};
 pub use policy::{Backoff, CallPolicy, Proxy};
 pub use push::{ChangeFault, Push};
-pub use server::{Amount, Deployment, Server, Sidecar, Strategy};
+pub use server::{
+    Amount, Constraints, Deployment, DisruptionBudget, Domain, Eviction, Server, Sidecar, Strategy,
+};
 pub use service::{
     Autoscaler, Bursts, Call, CallMode, Journal, Memory, Operation, Placement, Service, Sync,
 };

@@ -22,6 +22,8 @@ pub struct Server {
     pub slowest_start: Option<Duration>,
     /// See [`Scenario::slowest_check`](super::Scenario::slowest_check).
     pub slowest_check: Option<Duration>,
+    /// How many hosts may run its pods; of a range, the low end.
+    pub node_pool: Option<u32>,
     /// What follows from the stack. No file states it.
     pub deployment: Deployment,
 }
@@ -54,8 +56,12 @@ pub struct Deployment {
     pub shares_proxy: bool,
     /// How a release replaces its pods; `None`: HMS's own rollout does that.
     pub strategy: Option<Strategy>,
-    /// From the loss of a host until its pods are replaced; `None`: they are left to the stack.
-    pub eviction: Option<Duration>,
+    /// How long a new pod has to be ready before a release goes on.
+    pub min_ready: Duration,
+    /// Where its pods may run.
+    pub constraints: Constraints,
+    /// How its pods leave lost and drained hosts; `None`: they are left to the stack.
+    pub eviction: Option<Eviction>,
     /// From the readiness of a new pod until callers use it.
     pub endpoint_delay: Duration,
     /// How long a readiness probe waits for `readiness_needs`; `None`: it does not ask them.
@@ -75,7 +81,78 @@ pub enum Strategy {
     /// All old pods end before the first new one starts.
     Recreate,
     /// Each pod ends, and starts again on its host, before the next.
-    StatefulSet,
+    StatefulSet {
+        /// Whether each step waits until all pods are ready.
+        is_ordered: bool,
+        /// So many pods keep their version.
+        partition: u32,
+    },
+}
+
+impl Strategy {
+    /// The surge and the unavailable pods that it allows (`ResolveFenceposts`).
+    pub fn limits(self, replicas: usize) -> (usize, usize) {
+        match self {
+            Strategy::Recreate => (0, replicas),
+            Strategy::StatefulSet { .. } => (0, 1),
+            Strategy::RollingUpdate { max_surge, max_unavailable } => {
+                match (max_surge.rounded_up(replicas), max_unavailable.hundredths(replicas) / 100) {
+                    (0, 0) => (0, 1),
+                    limits => limits,
+                }
+            }
+        }
+    }
+}
+
+/// What the scheduler requires of the pods of one service.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Constraints {
+    /// Each such domain holds at most one.
+    pub anti_affinity: Option<Domain>,
+    /// A host holds at most so many more than the emptiest.
+    pub node_skew: Option<u32>,
+    /// A zone likewise.
+    pub zone_skew: Option<u32>,
+}
+
+/// What a `topologyKey` names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Domain {
+    /// A host.
+    Node,
+    /// A zone.
+    Zone,
+}
+
+/// When pods are evicted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Eviction {
+    /// A host that is silent for so long is not ready.
+    pub node_grace: Duration,
+    /// From the taint of such a host until its pods are replaced; `None`: never.
+    pub toleration: Option<Duration>,
+    /// What a drain has to leave.
+    pub budget: Option<DisruptionBudget>,
+}
+
+/// A PodDisruptionBudget. Percentages are rounded up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DisruptionBudget {
+    /// So many pods stay ready.
+    MinAvailable(Amount),
+    /// All but so many do.
+    MaxUnavailable(Amount),
+}
+
+impl DisruptionBudget {
+    /// The pods that have to stay ready (`getExpectedPodCount`).
+    pub fn desired(self, replicas: usize) -> usize {
+        match self {
+            Self::MinAvailable(amount) => amount.rounded_up(replicas),
+            Self::MaxUnavailable(amount) => replicas.saturating_sub(amount.rounded_up(replicas)),
+        }
+    }
 }
 
 /// A number of pods.
@@ -87,6 +164,19 @@ pub enum Amount {
     Percent(u32),
 }
 
+impl Amount {
+    fn hundredths(self, replicas: usize) -> usize {
+        match self {
+            Amount::Pods(pods) => 100 * pods as usize,
+            Amount::Percent(percent) => percent as usize * replicas,
+        }
+    }
+
+    fn rounded_up(self, replicas: usize) -> usize {
+        self.hundredths(replicas).div_ceil(100)
+    }
+}
+
 impl Default for Deployment {
     fn default() -> Self {
         Deployment {
@@ -96,6 +186,8 @@ impl Default for Deployment {
             sidecar: None,
             shares_proxy: false,
             strategy: None,
+            min_ready: Duration::ZERO,
+            constraints: Constraints::default(),
             eviction: None,
             endpoint_delay: Duration::ZERO,
             readiness_timeout: Some(Duration::from_secs(1)),

@@ -7,6 +7,7 @@ use super::cache::{CacheStep, LookAside};
 use super::family::{TracedCalls, TracedService};
 use super::policy::CallPolicy;
 use super::server::Server;
+use crate::file::ScalingRate;
 
 /// A service and what each replica of it is like.
 #[derive(Clone, Debug, PartialEq)]
@@ -71,8 +72,10 @@ pub struct Service {
 }
 
 /// The horizontal autoscaler of Kubernetes, with a target for CPU use.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Autoscaler {
+    /// Fewest replicas; see [`Service::fewest_replicas`].
+    pub min: Option<u32>,
     /// Most replicas; see [`Service::most_replicas`].
     pub max: u32,
     /// Cores that each replica requests.
@@ -89,13 +92,24 @@ pub struct Autoscaler {
     pub down_window: Duration,
     /// Whether it has a `behavior`, with which Kubernetes limits its steps in another way.
     pub has_behavior: bool,
+    /// How fast it may add replicas.
+    pub up_rate: ScalingRate,
+    /// How fast it may remove them.
+    pub down_rate: ScalingRate,
 }
 
 impl Service {
+    /// The fewest replicas that it can have.
+    pub fn fewest_replicas(&self) -> u32 {
+        self.autoscaler.as_ref().and_then(|autoscaler| autoscaler.min).unwrap_or(self.replicas)
+    }
+
     /// The most replicas that it can have at a time. An override can raise `replicas` above the
     /// maximum of the autoscaler.
     pub fn most_replicas(&self) -> u32 {
-        self.autoscaler.map_or(self.replicas, |autoscaler| autoscaler.max.max(self.replicas))
+        self.autoscaler
+            .as_ref()
+            .map_or(self.replicas, |autoscaler| autoscaler.max.max(self.replicas))
     }
 
     /// The calls of all its operations.

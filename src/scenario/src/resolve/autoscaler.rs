@@ -25,6 +25,9 @@ impl Resolver<'_> {
         place: &Place,
     ) -> Option<model::Autoscaler> {
         let file::Autoscaler {
+            min,
+            up_rate,
+            down_rate,
             max,
             cpu_request,
             cpu_target,
@@ -48,6 +51,12 @@ impl Resolver<'_> {
                 .help("raise `max`, or lower `replicas`");
             self.blame(&place.key("max"), problem);
         }
+        if let Some(min) = min.filter(|min| *min > service.replicas) {
+            let problem = Problem::new("", format!("`{min}` is above the replicas at the start"))
+                .expected(format!("at most {}, the service's `replicas`", service.replicas))
+                .help("lower `min`, or raise `replicas`");
+            self.blame(&place.key("min"), problem);
+        }
         self.require(
             cpu_request.is_finite() && cpu_request >= limits::CPU_LIMIT_MIN,
             cpu_request,
@@ -63,31 +72,50 @@ impl Resolver<'_> {
             ),
             &place.key("cpu_target"),
         );
-        let mut time = |time: Time, least: Duration, key: &'static str| {
-            if !(least..=TIME_MAX).contains(&time.0) {
-                let problem = Problem::new("", format!("`{time}` is out of range"))
-                    .expected(format!("a duration from {} to {}", Time(least), Time(TIME_MAX)));
-                self.blame(&place.key(key), problem);
-            }
-            time.0
-        };
+        let has_behavior =
+            up_window.or(down_window).is_some() || up_rate.is_some() || down_rate.is_some();
+        let up_window = up_window.unwrap_or_else(defaults::up_window);
+        let down_window = down_window.unwrap_or_else(defaults::down_window);
         Some(model::Autoscaler {
+            min,
             max,
             cpu_request,
             cpu_target,
-            period: time(period, PERIOD_MIN, "period"),
-            metrics_delay: time(metrics_delay, Duration::ZERO, "metrics_delay"),
-            has_behavior: up_window.or(down_window).is_some(),
-            up_window: time(
-                up_window.unwrap_or_else(defaults::up_window),
+            period: self.scaling_time(period, PERIOD_MIN, &place.key("period")),
+            metrics_delay: self.scaling_time(
+                metrics_delay,
                 Duration::ZERO,
-                "up_window",
+                &place.key("metrics_delay"),
             ),
-            down_window: time(
-                down_window.unwrap_or_else(defaults::down_window),
-                Duration::ZERO,
-                "down_window",
-            ),
+            has_behavior,
+            up_window: self.scaling_time(up_window, Duration::ZERO, &place.key("up_window")),
+            down_window: self.scaling_time(down_window, Duration::ZERO, &place.key("down_window")),
+            up_rate: self.scaling_rate(up_rate.unwrap_or_default(), &place.key("up_rate")),
+            down_rate: self.scaling_rate(down_rate.unwrap_or_default(), &place.key("down_rate")),
         })
+    }
+
+    fn scaling_time(&mut self, time: Time, least: Duration, place: &Place) -> Duration {
+        if !(least..=TIME_MAX).contains(&time.0) {
+            let problem = Problem::new("", format!("`{time}` is out of range")).expected(format!(
+                "a duration from {} to {}",
+                Time(least),
+                Time(TIME_MAX)
+            ));
+            self.blame(place, problem);
+        }
+        time.0
+    }
+
+    fn scaling_rate(&mut self, rate: file::ScalingRate, place: &Place) -> file::ScalingRate {
+        for (index, policy) in rate.policies.iter().enumerate() {
+            let place = place.key("policies").index(index);
+            self.scaling_time(policy.period, PERIOD_MIN, &place.key("period"));
+            if (policy.pods == 0) == (policy.percent == 0) {
+                let problem = Problem::new("", "a policy needs either `pods` or `percent`");
+                self.blame(&place, problem.help("state one of them, above 0"));
+            }
+        }
+        rate
     }
 }

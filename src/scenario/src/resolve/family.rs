@@ -81,6 +81,10 @@ impl Resolver<'_> {
             queue: self.range(&service.queue, &place.key("queue")),
             work: self.range(&service.work, &place.key("work")).map(durations),
             startup: self.range(&service.startup, &place.key("startup")).map(durations),
+            node_pool: service
+                .node_pool
+                .as_ref()
+                .and_then(|pool| self.range(pool, &place.key("node_pool"))),
             abandoned: self.choices(service.abandoned.as_ref(), &place.key("abandoned")),
             share_work: (0..service.operation.len().max(1)).filter(shares_work).collect(),
             calm: None,
@@ -245,6 +249,7 @@ impl Resolver<'_> {
             stated.slow_start,
             stated.slow_check,
             stated.fail_fast,
+            stated.drain,
         ];
         let is_empty = rates.iter().all(Option::is_none);
         let rates = EpisodeKind::ALL

@@ -34,6 +34,7 @@ impl Resolver<'_> {
             health: service.health,
             slowest_start: service.slowest_start.map(|time| time.0),
             slowest_check: service.slowest_check.map(|time| time.0),
+            node_pool: service.node_pool.as_ref().and_then(super::family::first),
             deployment: model::Deployment::default(),
         }
     }

@@ -148,6 +148,7 @@ impl Resolver<'_> {
             health: _,
             slowest_start: _,
             slowest_check: _,
+            node_pool: _,
             fixed,
             backend,
             traced,

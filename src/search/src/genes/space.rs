@@ -131,6 +131,10 @@ impl Space {
             let workload =
                 Workload::new(&self.scenario, &self.baseline, ServiceId::from_index(position));
             values.retain(|value| workload.can_matter(setting.name, baseline, *value));
+            values.retain(|value| {
+                let changed = settings::with_setting(&self.baseline, &scope, setting.name, *value);
+                !settings::adds_blockage(&self.scenario, &self.baseline, &changed)
+            });
             if !values.is_empty() {
                 let (services, calls) = (BTreeSet::from([position]), BTreeSet::new());
                 self.genes.push(Gene {
@@ -578,6 +582,9 @@ impl Space {
             && self.is_safe(&stack, &Scope::ALL_CALLS)
             && self.spares_traces(&self.listed(changes))
             && !self.multiplies_attempts(changes)
+            && self
+                .scenarios()
+                .all(|scenario| !settings::adds_blockage(scenario, &self.baseline, &stack))
     }
 
     /// See [`KnownAttempts::multiply_too_much`].

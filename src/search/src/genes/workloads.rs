@@ -6,7 +6,7 @@ use hms_machine::protocol::Protocol;
 use hms_machine::{Duration, ServiceId};
 use hms_scenario::model::{EpisodeKind, FaultKind, Scenario, Service};
 use hms_settings::Key;
-use hms_stack::supervisor::deployment::UpdateStrategy;
+use hms_stack::supervisor::deployment::{BudgetKind, UpdateStrategy};
 use hms_stack::{Configuration, Value};
 use hms_trial::settings::replaces_pods;
 
@@ -14,6 +14,20 @@ use hms_trial::settings::replaces_pods;
 const MEMORY_FACTOR_MAX: f64 = 4.0;
 /// The default `failureThreshold` of Kubernetes.
 const FAILURE_THRESHOLD: f64 = 3.0;
+
+/// The settings whose effect depends on where a further pod finds a place.
+const NEED_A_PLACE: [Key; 10] = [
+    Key::Replicas,
+    Key::AutoscalerMax,
+    Key::DeploymentStrategy,
+    Key::MaxSurgePercent,
+    Key::MaxSurgePods,
+    Key::MaxUnavailablePercent,
+    Key::MaxUnavailablePods,
+    Key::DeploymentEviction,
+    Key::Budget,
+    Key::BudgetPods,
+];
 
 /// A service under the baseline.
 pub(super) struct Workload<'a> {
@@ -45,9 +59,28 @@ impl<'a> Workload<'a> {
                 || deployment.max_unavailable_percent * self.service.most_replicas() >= 100
                 || deployment.max_surge_percent + deployment.max_surge_pods == 0);
         match Key::named(name) {
+            Some(key) if deployment.unknown_placement && NEED_A_PLACE.contains(&key) => false,
+            Some(Key::Budget) => {
+                self.is_drained()
+                    && deployment.budget == BudgetKind::None
+                    && self.service.most_replicas() > 1
+            }
+            Some(Key::BudgetPods) => {
+                self.is_drained()
+                    && deployment.budget == BudgetKind::MaxUnavailable
+                    && deployment.budget_percent == 0
+                    && new < old
+            }
+            Some(Key::ReadinessFailureThreshold)
+                if !probes.readiness_asks_server || probes.publish_not_ready =>
+            {
+                false
+            }
             // Kubernetes rejects a sleep beyond the grace period.
             Some(Key::DeploymentPreStop) => {
-                self.is_released() && new > old && new <= supervisor.shutdown.as_secs_f64()
+                (self.is_released() || self.is_drained())
+                    && new > old
+                    && new <= supervisor.shutdown.as_secs_f64()
             }
             Some(Key::SupervisorShutdown) => {
                 self.is_released() && new > old && self.may_cut_requests()
@@ -85,7 +118,9 @@ impl<'a> Workload<'a> {
             }
             _ if name.starts_with("autoscaler.") => self.service.autoscaler.is_some(),
             // No export adds these probes, since it does not know what to ask.
-            _ if name.starts_with(Key::Liveness.name()) => probes.liveness,
+            _ if name.starts_with(Key::Liveness.name()) => {
+                probes.liveness && probes.liveness_asks_server
+            }
             _ if name.starts_with(Key::Readiness.name()) => probes.readiness,
             _ => true,
         }
@@ -109,6 +144,12 @@ impl<'a> Workload<'a> {
         replaces_pods(self.scenario, &self.stack)
             && (pushes.any(|push| push.service.is_none_or(|only| only == self.id))
                 || episodes.as_ref().is_some_and(|all| all.rate(EpisodeKind::Release) > 0.0))
+    }
+
+    fn is_drained(&self) -> bool {
+        let Scenario { cluster, episodes, .. } = self.scenario;
+        !cluster.changes.is_empty()
+            || episodes.as_ref().is_some_and(|all| all.rate(EpisodeKind::Drain) > 0.0)
     }
 
     /// Whether a pod may be killed while users still wait for it.

@@ -4,6 +4,7 @@ use hms_machine::protocol::Obstacle;
 use hms_scenario::model::Service;
 use hms_settings::{Key, System};
 use hms_study::outcomes::note_on_missing_episodes;
+use hms_study::remedies::note_on_placement;
 
 use super::SearchPlan;
 use crate::goals::figures::Figures;
@@ -62,7 +63,8 @@ impl SearchPlan {
                 `error_status`.",
             );
         }
-        let lacking = note_on_missing_episodes(scenario);
+        let lacking =
+            note_on_missing_episodes(scenario).into_iter().chain(note_on_placement(self.inputs()));
         notes.into_iter().map(str::to_owned).chain(lacking).chain(self.sizes.note()).collect()
     }
 

@@ -33,7 +33,7 @@ pub(crate) fn counter_cases(faults: &FaultSpace, space: &Space, changes: &Change
 }
 
 /// The site of a case at a service or load. Every candidate runs without faults anyway, and a search
-/// changes the settings of releases only if its scenario has one.
+/// changes the settings of releases and drains only if its scenario has one.
 fn site_of(case: CounterCase, at: usize) -> Option<Site> {
     Some(match case {
         CounterCase::Stall => Site::ReplicaStalls(at),
@@ -49,7 +49,7 @@ fn site_of(case: CounterCase, at: usize) -> Option<Site> {
         CounterCase::SlowService => Site::Slow(at),
         CounterCase::Errors => Site::Errors(at),
         CounterCase::Surge => Site::Surge(at),
-        CounterCase::Release | CounterCase::Calm => return None,
+        CounterCase::Release | CounterCase::Drain | CounterCase::Calm => return None,
     })
 }
 

@@ -39,6 +39,8 @@ pub enum CounterCase {
     Surge,
     /// A service gets a new version.
     Release,
+    /// Hosts are drained.
+    Drain,
     /// No fault: the cost is in replicas, attempts, latency, false alarms or CPU time.
     Calm,
 }

@@ -9,6 +9,8 @@ pub enum Part {
     Deployment,
     /// The `spec` of a HorizontalPodAutoscaler.
     Autoscaler,
+    /// The `spec` of a PodDisruptionBudget.
+    DisruptionBudget,
     /// An HTTP route of Istio.
     VirtualService,
     /// A traffic policy of Istio.
@@ -105,6 +107,7 @@ impl Part {
         match self {
             Part::Deployment => ("kubernetes", "Deployment: "),
             Part::Autoscaler => ("kubernetes", "HorizontalPodAutoscaler: "),
+            Part::DisruptionBudget => ("kubernetes", "PodDisruptionBudget: "),
             Part::VirtualService => ("istio", "VirtualService: "),
             Part::DestinationRule => ("istio", "DestinationRule: "),
             Part::HttpRoute => ("gateway-api", "HTTPRoute: "),
@@ -129,7 +132,7 @@ impl Part {
     pub(crate) fn level(self) -> Level {
         use Part::*;
         match self {
-            Deployment | Autoscaler => Level::Service,
+            Deployment | Autoscaler | DisruptionBudget => Level::Service,
             VirtualService | EnvoyRoute | EnvoyRetries | Resilience4j => Level::Call,
             GrpcMethod => Level::Operation,
             DestinationRule | HttpRoute | EnvoyCluster | EnvoyThresholds | EnvoyCheck

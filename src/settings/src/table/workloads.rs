@@ -76,6 +76,16 @@ pub(super) static ROWS: &[Setting] = &[
     .cures(SHORTAGE)
     .heals(&[(Deciding, 2.0)])
     .fields(&[Deployment.at(&["tolerations", "tolerationSeconds"], Count)]),
+    row("deployment.budget", "disruption budget", Service, Choices(&["none", "max_unavailable"]))
+        .costs(In(&[Drain]), Nothing("Drains take longer, which no figure counts."))
+        .weight(0.5)
+        .cures(SHORTAGE)
+        .fields(&[DisruptionBudget.at(&["maxUnavailable"], Choice(&[("1", "max_unavailable")]))]),
+    row("deployment.budget_pods", "pods of the disruption budget", Service, Counts(&[1, 2]))
+        .costs(Nothing("Drains take longer, which no figure counts."), In(&[Drain]))
+        .weight(0.5)
+        .cures(SHORTAGE)
+        .fields(&[DisruptionBudget.at(&["maxUnavailable"], Count)]),
     row(
         "probes.startup_failure_threshold",
         "startup probe failure threshold",

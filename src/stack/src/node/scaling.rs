@@ -98,7 +98,7 @@ impl Node {
     fn termination(&self, agent: AgentId) -> (Duration, Duration) {
         let service = self.directory.agents[agent.index()].service;
         let grace_period = self.configuration.supervision().supervisor_of(service).shutdown;
-        self.configuration.deployment_of(service).termination(grace_period)
+        self.configuration.supervision().deployment_of(service).termination(grace_period)
     }
 
     /// Stops the removed replicas that are due, and starts the added ones.

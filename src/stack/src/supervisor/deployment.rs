@@ -22,12 +22,36 @@ choices! {
     }
 }
 
+choices! {
+    /// What holds at most one pod of a service.
+    pub enum AntiAffinity {
+        /// Nothing.
+        None = "none",
+        /// A host.
+        Node = "node",
+        /// A zone.
+        Zone = "zone",
+    }
+}
+
+choices! {
+    /// What a PodDisruptionBudget states.
+    pub enum BudgetKind {
+        /// There is none.
+        None = "none",
+        /// `maxUnavailable`.
+        MaxUnavailable = "max_unavailable",
+        /// `minAvailable`.
+        MinAvailable = "min_available",
+    }
+}
+
 parameters! {
     /// Parameters of workloads under the stacks of real systems. The defaults are those of Kubernetes.
     pub struct DeploymentConfiguration("deployment") {
         strategy: UpdateStrategy = choice(UpdateStrategy::NAMES, UpdateStrategy::RollingUpdate.name()),
             "How a release replaces pods under the stack of a real system (`strategy.type`). Those \
-             of a `stateful_set` restart one by one, and are never evicted.";
+             of a `stateful_set` restart one by one, and stay on a dead node.";
         max_surge_percent: u32 = integer(0, 100, 25),
             "Additional pods during a rolling update, rounded up (`maxSurge`).";
         max_surge_pods: u32 = integer(0, 10_000, 0),
@@ -43,6 +67,31 @@ parameters! {
         eviction_seconds: u32 = integer(0, 31_536_000, 300),
             "Seconds after `endpoints.node_grace` until the pods of a dead node start elsewhere \
              (`tolerationSeconds`).";
+        min_ready_seconds: u32 = integer(0, 86_400, 0),
+            "Seconds for which a new pod has to be ready before a release goes on \
+             (`minReadySeconds`).";
+        ordered: bool = switch(true),
+            "A `stateful_set` replaces no pod while any is not ready; off: \
+             `podManagementPolicy: Parallel`.";
+        partition: u32 = integer(0, 10_000, 0),
+            "Pods of a `stateful_set` that a release leaves alone (`partition`).";
+        anti_affinity: AntiAffinity = choice(AntiAffinity::NAMES, AntiAffinity::None.name()),
+            "What holds at most one pod of a service (required `podAntiAffinity`). A pod without \
+             a place waits.";
+        node_skew: u32 = integer(0, 10_000, 0),
+            "A node gets at most so many more pods of a service than the emptiest, even if that \
+             is dead or drained (`maxSkew` with `DoNotSchedule`); 0: no limit.";
+        zone_skew: u32 = integer(0, 10_000, 0),
+            "The same for zones.";
+        unknown_placement: bool = switch(false),
+            "The pods have a constraint that is not modelled, so a search leaves the settings \
+             alone that need a place for a pod.";
+        budget: BudgetKind = choice(BudgetKind::NAMES, BudgetKind::None.name()),
+            "What the PodDisruptionBudget states, for which a drain waits.";
+        budget_pods: u32 = integer(0, 10_000, 1),
+            "The number of pods that `deployment.budget` states.";
+        budget_percent: u32 = integer(0, 100, 0),
+            "The same as a percentage, rounded up; 0: the number applies.";
     }
 }
 

@@ -168,6 +168,7 @@ impl SupervisorConfiguration {
 pub(crate) struct Supervision<'a> {
     pub(crate) supervisor: &'a SupervisorConfiguration,
     pub(crate) probes: &'a ProbeConfiguration,
+    pub(crate) deployment: &'a deployment::DeploymentConfiguration,
     pub(crate) ladder: &'a LadderConfiguration,
     pub(crate) guard: &'a GuardConfiguration,
     pub(crate) placement: &'a PlacementConfiguration,
@@ -192,6 +193,15 @@ impl Supervision<'_> {
     /// Probes for the replicas of one service.
     pub(crate) fn probes_of(&self, service: ServiceId) -> ProbeConfiguration {
         self.overrides.for_service(service, *self.probes, ProbeConfiguration::walk)
+    }
+
+    /// How the pods of one service end.
+    pub(crate) fn deployment_of(&self, service: ServiceId) -> deployment::DeploymentConfiguration {
+        self.overrides.for_service(
+            service,
+            *self.deployment,
+            deployment::DeploymentConfiguration::walk,
+        )
     }
 
     /// Whether a leader moves replicas.

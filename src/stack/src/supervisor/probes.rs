@@ -34,6 +34,12 @@ parameters! {
         liveness_failure_threshold: u32 = integer(1, 100, 3),
             "Failed liveness probes in a row after which the replica is restarted \
              (`failureThreshold`).";
+        liveness_asks_server: bool = switch(true),
+            "The liveness probe needs a response; off: it passes while the process hangs, as \
+             `cat` or `pgrep` does.";
+        liveness_grace_seconds: u32 = integer(0, 86_400, 0),
+            "Grace period after a failed liveness probe (its `terminationGracePeriodSeconds`); \
+             0: `supervisor.shutdown`.";
         readiness: bool = switch(true),
             "Sends calls only to replicas that pass their readiness probe (`readinessProbe`); \
              off: a replica gets calls from the start of its process, before it listens.";
@@ -54,6 +60,10 @@ parameters! {
         readiness_dependencies: bool = switch(true),
             "The readiness probe asks the `readiness_needs` of its service; off: it checks only \
              the replica.";
+        readiness_asks_server: bool = switch(true),
+            "The readiness probe needs a response; off: it passes once the process listens.";
+        publish_not_ready: bool = switch(false),
+            "A replica keeps its calls while it is not ready (`publishNotReadyAddresses`).";
         startup: bool = switch(false),
             "Holds the other probes back until a new process has responded (`startupProbe`).";
         startup_period_seconds: u32 = integer(1, 600, 10),
@@ -82,7 +92,8 @@ impl ProbeConfiguration {
     pub fn time_to_start(&self) -> Option<Duration> {
         let rule = self.rule(Probe::Liveness, self.startup);
         let periods = rule.period.saturating_mul((self.kill_threshold(self.startup) - 1).into());
-        rule.enabled.then(|| rule.initial_delay.saturating_add(periods))
+        let can_kill = rule.enabled && (self.startup || self.liveness_asks_server);
+        can_kill.then(|| rule.initial_delay.saturating_add(periods))
     }
 
     fn kill_threshold(&self, is_starting: bool) -> u32 {
@@ -207,6 +218,17 @@ impl Probes {
     }
 
     /// Whether the replica may get calls.
+    pub fn takes_calls(&self) -> bool {
+        self.ready || (self.configuration.publish_not_ready && self.process != Process::SettingUp)
+    }
+
+    /// The grace period of a kill, if the probe that causes it has its own.
+    pub fn grace_period(&self) -> Option<Duration> {
+        let seconds = self.configuration.liveness_grace_seconds;
+        (seconds > 0 && self.starting_since.is_none()).then(|| secs(seconds.into()))
+    }
+
+    /// Whether the replica counts as ready.
     pub fn is_ready(&self) -> bool {
         self.ready
     }
@@ -299,11 +321,20 @@ impl Probes {
         }
         let rule = self.rule(probe);
         let listens = self.process == Process::Listening;
+        let asks_server = if probe == Probe::Liveness {
+            self.configuration.liveness_asks_server || self.starting_since.is_some()
+        } else {
+            self.configuration.readiness_asks_server
+        };
         let prober = self.prober(probe);
         if prober.pending.take().is_some() {
             return self.count(probe, false);
         }
         prober.tick = prober.tick_from(now.saturating_add(Duration::from_nanos(1)), rule.period);
+        if !asks_server {
+            // A sign of life is there from the start, and one of readiness is assumed to be true.
+            return self.count(probe, listens || probe == Probe::Liveness);
+        }
         if !listens {
             // The connection is refused.
             return self.count(probe, false);

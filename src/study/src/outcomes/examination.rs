@@ -358,6 +358,7 @@ fn needs_time(touch: &Touch, fault: Fault) -> bool {
                 .any(|limit| touch.key.starts_with(limit.name()))
         }
         Fault::Episode(EpisodeKind::Surge) => touch.key.starts_with("autoscaler"),
+        Fault::Episode(EpisodeKind::Drain) => touch.key.starts_with(Key::Budget.name()),
         // In a short run, a quicker release would replace more pods, and seem worse.
         Fault::Episode(EpisodeKind::Release) => true,
         Fault::None | Fault::Stated | Fault::Episode(_) => false,

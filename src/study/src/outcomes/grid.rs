@@ -84,6 +84,7 @@ impl Fault {
                 EpisodeKind::Stuck => ("calls stuck", "when some calls to _ get stuck"),
                 EpisodeKind::Surge => ("load surge", "when the load surges"),
                 EpisodeKind::Release => ("new version", "when _ gets a new version"),
+                EpisodeKind::Drain => ("node drain", "when nodes of _ are drained"),
                 EpisodeKind::Pair => ("two faults", "when two faults overlap"),
                 EpisodeKind::FailFast => ("fails fast", "when a replica of _ fails at once"),
                 EpisodeKind::Stall => ("replica stalls", "when a replica of _ stalls briefly"),
@@ -172,7 +173,9 @@ fn sets(model: &Inputs, fault: Fault, least: Duration) -> Sets {
     let mut set = |path: &str, value: &str| sets.push((path.to_owned(), value.to_owned()));
     if let Fault::Episode(_) = fault {
         let has_pods = model.stack().probes.enabled;
-        let usual = |kind| f64::from(kind != EpisodeKind::Release || has_pods);
+        let usual = |kind| {
+            f64::from(has_pods || !matches!(kind, EpisodeKind::Release | EpisodeKind::Drain))
+        };
         let rate = |kind| episodes.as_ref().map_or(usual(kind), |own| own.rate(kind));
         let kinds = Vec::from_iter(EpisodeKind::ALL.into_iter().filter(|kind| rate(*kind) > 0.0));
         // A rare kind needs as many cases as any other.

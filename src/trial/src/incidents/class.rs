@@ -78,7 +78,8 @@ impl FaultClass {
             | FaultKind::Stack(_)
             | FaultKind::Change(_)
             | FaultKind::SlowStart { .. }
-            | FaultKind::SlowCheck { .. } => Self::Other,
+            | FaultKind::SlowCheck { .. }
+            | FaultKind::Drain => Self::Other,
         }
     }
 

@@ -142,6 +142,7 @@ pub(super) fn leaves_traces(kind: &FaultKind, seen: Option<Seen>, elapsed: Durat
         | FaultKind::Delay { .. }
         | FaultKind::SlowStart { .. }
         | FaultKind::SlowCheck { .. }
+        | FaultKind::Drain
         | FaultKind::Errors { .. }
         | FaultKind::Gray { .. }
         | FaultKind::Outage { .. } => false,

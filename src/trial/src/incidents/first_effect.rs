@@ -76,7 +76,10 @@ pub(super) fn first_effect(
         FaultKind::ClockStep { .. } => at_once(clock_off(fault, evidence) >= CLOCK),
         FaultKind::ClockStrobe { by, .. } => at_once(*by >= CLOCK),
         // Hosts and agents work as before.
-        FaultKind::Stack(_) | FaultKind::SlowStart { .. } | FaultKind::SlowCheck { .. } => None,
+        FaultKind::Stack(_)
+        | FaultKind::SlowStart { .. }
+        | FaultKind::SlowCheck { .. }
+        | FaultKind::Drain => None,
         FaultKind::Pause => at_once(long && !incident.known),
         FaultKind::Link(LinkFault::Clog) => at_once(long),
         FaultKind::Disk(DiskFailure::Stall) => {

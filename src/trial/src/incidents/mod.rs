@@ -266,9 +266,11 @@ pub(crate) fn join(evidence: &Evidence<'_>) -> (Vec<Incident>, Vec<Outage>) {
         }
         if let TraceKind::FaultBegan(id) = row.kind {
             // Pushes and faults of their store are judged by the checker of changes. A slow start
-            // only lengthens the incident that causes a start.
-            if !matches!(schedule.get(id).kind, FaultKind::Change(_) | FaultKind::SlowStart { .. })
-            {
+            // only lengthens the incident that causes a start, and a drain is planned.
+            if !matches!(
+                schedule.get(id).kind,
+                FaultKind::Change(_) | FaultKind::SlowStart { .. } | FaultKind::Drain
+            ) {
                 open.push(Open::new(schedule.get(id), scenario, places, &truth.down, row.seq));
             }
             continue;

@@ -97,6 +97,7 @@ pub fn kind_name(kind: &FaultKind) -> &'static str {
         FaultKind::ReplicaDown => "replica_down",
         FaultKind::CrashLoop { .. } => "crash_loop",
         FaultKind::Pause => "pause",
+        FaultKind::Drain => "drain",
         FaultKind::Hang => "hang",
         FaultKind::SlowCpu { .. } => "slow_cpu",
         FaultKind::SlowDisk { .. } => "slow_disk",
@@ -188,6 +189,7 @@ pub(super) fn promise(kind: &FaultKind) -> Promise {
         | FaultKind::Delay { .. }
         | FaultKind::SlowStart { .. }
         | FaultKind::SlowCheck { .. }
+        | FaultKind::Drain
         | FaultKind::Errors { .. }
         | FaultKind::Gray { .. }
         | FaultKind::Outage { .. } => (false, false),

@@ -12,6 +12,7 @@
 //!   the same settings. With `balancing.per_caller = true`, each calling service has its own, as
 //!   with sidecars.
 
+mod blockages;
 mod calls;
 mod check;
 mod systems;
@@ -28,6 +29,7 @@ use hms_stack::{Configuration, Tunable, Value, document};
 
 use crate::literal::literal;
 
+pub use blockages::{Blockage, BlockageKind, blockages};
 pub use check::check;
 pub(crate) use check::{Mistake, mistakes, out_of_scope};
 pub use hms_stack::overrides::{Override, Overrides, Scope};
@@ -146,10 +148,24 @@ pub fn effective_scenario(scenario: &Arc<Scenario>, stack: &Configuration) -> Ar
             && REPLICAS.admits(Value::Integer(*replicas))
             && check::replicas_named(scenario, index).is_none_or(|(least, _)| *replicas >= least)
         {
-            service.resize(*replicas);
+            workloads::set_replicas(service, *replicas);
         }
     }
     Arc::new(changed)
+}
+
+/// Whether a change of the stack makes Kubernetes wait for ever where it did not.
+pub fn adds_blockage(
+    scenario: &Arc<Scenario>,
+    before: &Configuration,
+    after: &Configuration,
+) -> bool {
+    let under = |stack| blockages(&effective_scenario(scenario, stack));
+    if !blockages::may_block(after) {
+        return false;
+    }
+    let known = under(before);
+    under(after).iter().any(|blockage| !known.contains(blockage))
 }
 
 /// The stack with its overrides resolved for a scenario. Nodes know no names, and act only on

@@ -2,11 +2,14 @@
 //! memory limit.
 
 use hms_machine::{Bytes, Duration};
-use hms_scenario::model::{Amount, Deployment, Push, Scenario, Service, Strategy};
+use hms_scenario::model::{
+    Amount, Constraints, Deployment, DisruptionBudget, Domain, Eviction, Push, Scenario, Service,
+    Strategy,
+};
 use hms_stack::overrides::{
     AUTOSCALER_MAX, CPU_TARGET, DOWN_WINDOW, MEMORY_LIMIT, REPLICAS, Settings, UP_WINDOW,
 };
-use hms_stack::supervisor::deployment::UpdateStrategy;
+use hms_stack::supervisor::deployment::{AntiAffinity, BudgetKind, UpdateStrategy};
 use hms_stack::{Configuration, Tunable, Value};
 
 /// Whether the stack is that of a real system, in which HMS moves no replica.
@@ -37,10 +40,13 @@ pub(super) fn deployment(
     let seconds = |seconds: u32| Duration::from_secs(seconds.into());
     let amount =
         |pods, percent| if pods > 0 { Amount::Pods(pods) } else { Amount::Percent(percent) };
+    // Its state, or its lease, belongs to one process on one host.
+    let is_bound = service.journal.is_some() || service.lease.is_some();
+    let stateful =
+        Strategy::StatefulSet { is_ordered: deployment.ordered, partition: deployment.partition };
     let strategy = match deployment.strategy {
-        // Its state, or its lease, belongs to one process on one host.
-        _ if service.journal.is_some() || service.lease.is_some() => Strategy::StatefulSet,
-        UpdateStrategy::StatefulSet => Strategy::StatefulSet,
+        _ if is_bound => stateful,
+        UpdateStrategy::StatefulSet => stateful,
         UpdateStrategy::Recreate => Strategy::Recreate,
         UpdateStrategy::RollingUpdate => Strategy::RollingUpdate {
             max_surge: amount(deployment.max_surge_pods, deployment.max_surge_percent),
@@ -50,10 +56,35 @@ pub(super) fn deployment(
             ),
         },
     };
-    let is_evicted = is_real(stack) && endpoints.enabled && strategy != Strategy::StatefulSet;
+    let budgeted = match deployment.budget_percent {
+        0 => Amount::Pods(deployment.budget_pods),
+        percent => Amount::Percent(percent),
+    };
+    let eviction = Eviction {
+        node_grace: endpoints.node_grace,
+        // A StatefulSet waits for the end of its pod, which a silent host does not confirm.
+        toleration: (strategy != stateful).then(|| seconds(deployment.eviction_seconds)),
+        budget: match deployment.budget {
+            BudgetKind::None => None,
+            BudgetKind::MaxUnavailable => Some(DisruptionBudget::MaxUnavailable(budgeted)),
+            BudgetKind::MinAvailable => Some(DisruptionBudget::MinAvailable(budgeted)),
+        },
+    };
+    let constraints = Constraints {
+        anti_affinity: match deployment.anti_affinity {
+            AntiAffinity::None => None,
+            AntiAffinity::Node => Some(Domain::Node),
+            AntiAffinity::Zone => Some(Domain::Zone),
+        },
+        node_skew: Some(deployment.node_skew).filter(|skew| *skew > 0),
+        zone_skew: Some(deployment.zone_skew).filter(|skew| *skew > 0),
+    };
+    let is_scheduled = is_real(stack) && endpoints.enabled && !is_bound;
     Deployment {
         strategy: replaces_pods(scenario, stack).then_some(strategy),
-        eviction: is_evicted.then(|| endpoints.node_grace + seconds(deployment.eviction_seconds)),
+        min_ready: seconds(deployment.min_ready_seconds),
+        constraints: if is_scheduled { constraints } else { Constraints::default() },
+        eviction: is_scheduled.then_some(eviction),
         endpoint_delay: if endpoints.enabled { endpoints.delay } else { Duration::ZERO },
         readiness_timeout: probes
             .readiness_dependencies
@@ -65,9 +96,9 @@ pub(super) fn deployment(
 /// The value that a scenario states for a setting of a service.
 pub(super) fn stated(service: &Service, name: &str) -> Option<Value> {
     let mebibytes = |limit: Bytes| u32::try_from(limit.0.div_ceil(1 << 20)).unwrap_or(u32::MAX);
-    let autoscaler = service.autoscaler;
+    let autoscaler = service.autoscaler.as_ref();
     let values = [
-        (REPLICAS, Some(Value::Integer(service.replicas))),
+        (REPLICAS, Some(Value::Integer(service.fewest_replicas()))),
         (MEMORY_LIMIT, service.memory.limit.map(mebibytes).map(Value::Integer)),
         (AUTOSCALER_MAX, autoscaler.map(|own| Value::Integer(own.max))),
         (CPU_TARGET, autoscaler.map(|own| Value::Real(own.cpu_target))),
@@ -98,4 +129,16 @@ pub(super) fn apply(service: &mut Service, own: &Settings) {
             autoscaler.has_behavior = true;
         }
     }
+}
+
+/// Under an autoscaler, the setting `replicas` is the minimum.
+pub(super) fn set_replicas(service: &mut Service, replicas: u32) {
+    let mut at_start = replicas;
+    if let Some(min) = service.autoscaler.as_mut().and_then(|autoscaler| autoscaler.min.as_mut()) {
+        if service.replicas > *min {
+            at_start = replicas.max(service.replicas);
+        }
+        *min = replicas;
+    }
+    service.resize(at_start);
 }

@@ -210,3 +210,38 @@ fn releases_evictions_and_scaling_under_random_faults_end_with_all_pods_serving(
         assert_eq!(error_rate(&outcome, 270.0..300.0), 0.0, "{seed}");
     }
 }
+
+#[test]
+fn a_liveness_kill_waits_for_the_sleep() {
+    let fault = "{ kind = 'slow_check', delay = '5s', at = '10s', target.service = 'api' }";
+    let killed = |changes| {
+        let trace = kubernetes(&scenario(60, "replicas = 1", fault), changes).recorder.trace;
+        trace.iter().find(|row| matches!(row.kind, TraceKind::AgentDown { .. })).unwrap().at
+    };
+    assert_eq!((killed(SLEEP) - killed("")).as_secs_f64().round(), 5.0);
+}
+
+#[test]
+fn an_autoscaler_sees_no_more_cpu_use_than_the_limit_allows() {
+    for (target, scales) in [(0.7, true), (1.2, false)] {
+        let keys = format!(
+            "replicas = 1, workers = 400, work = '40ms', cpu_limit = 0.2, abandoned = 'cancel', \
+             health = 'thread', autoscaler = {{ max = 4, cpu_request = 0.2, cpu_target = {target} }}"
+        );
+        assert_eq!(!kubernetes(&scenario(90, &keys, ""), "").recorder.scalings.is_empty(), scales);
+    }
+}
+
+#[test]
+fn replicas_beyond_the_node_pool_stay_pending_and_get_no_calls() {
+    let outcome = kubernetes(
+        &scenario(30, "replicas = 3, node_pool = 2", ""),
+        "deployment.anti_affinity = 'node'",
+    );
+    let ready = outcome
+        .recorder
+        .trace
+        .iter()
+        .filter(|row| matches!(row.kind, TraceKind::AgentReady { agent, .. } if agent.0 < 3));
+    assert_eq!((ready.count(), failed(&outcome)), (2, 0));
+}

@@ -241,6 +241,8 @@ fn an_autoscaler_is_written_if_its_pods_request_cpu() {
             up_window,
             down_window,
             has_behavior: true,
+            up_rate: Default::default(),
+            down_rate: Default::default(),
         };
         let web = DeclaredService {
             autoscaler: Some(autoscaler),

@@ -10,7 +10,7 @@ use super::directory::Workload;
 use super::edits::{self, Owner, Refusal};
 use super::lifecycle::{self, DEFAULT_GRACE, EVICTION, GRACE, PRE_STOP, STRATEGY};
 use super::workloads::{self, HANDLERS, PROBES, STARTUP};
-use super::{Manifests, Object, kustomize, recognize};
+use super::{Manifests, Object, budgets, kustomize, placement, recognize};
 use crate::document::{Data, Document, Id, Node};
 use crate::error::BadInput;
 use crate::settings::names::Names;
@@ -19,6 +19,8 @@ use crate::settings::{Export, Request, Scope, Setting, System, Value};
 use crate::source::Source;
 
 const PATCH_FILE: &str = "hms-kubernetes-patch.yaml";
+const UNTRIED_PLACEMENT: Refusal = "the pods have a constraint on placement that the model lacks, \
+    so a new pod may find no node";
 const STARTUP_TIMEOUT: &str = "probes.startup_timeout_seconds";
 
 pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadInput> {
@@ -120,6 +122,77 @@ impl Editor {
         (file, document.set(root, &["spec"], spec))
     }
 
+    /// Gives a service a disruption budget, or changes the `maxUnavailable` of its own.
+    fn write_budget(&mut self, service: &str, changes: &Policy) -> Result<(), Refusal> {
+        const ONLY: Refusal = "only `maxUnavailable` is written, as a number, for a single service";
+        let directory = &self.manifests.directory;
+        let name =
+            directory.find(service).ok_or("it needs your manifests; add --patch")?.to_owned();
+        let workload = directory.apps[&name].workloads.first().ok_or(edits::NO_FIELD)?;
+        let existing = self
+            .manifests
+            .objects()
+            .and_then(|objects| budgets::of(workload, &objects))
+            .map_err(|_| "the selector of a budget cannot be read")?;
+        let kind = changes.get(budgets::BUDGET);
+        if changes.get(budgets::PERCENT).is_some()
+            || kind.is_some_and(|kind| *kind != Value::Choice("max_unavailable".to_owned()))
+        {
+            return Err(ONLY);
+        }
+        let pods = match changes.get(budgets::PODS) {
+            Some(Value::Integer(pods)) => *pods,
+            _ => 1,
+        };
+        match existing[..] {
+            [] if kind.is_some() => {
+                let labels = directory.labels(&name).ok_or("no labels select just its pods")?;
+                let labels = Data::map(
+                    labels.iter().map(|(key, value)| (key.as_str(), value.as_str().into())),
+                );
+                let selector = Data::map([("matchLabels", labels)]);
+                self.add(
+                    ["policy/v1", budgets::KIND],
+                    &name,
+                    Data::map([("maxUnavailable", pods.into()), ("selector", selector)]),
+                );
+            }
+            [budget]
+                if budgets::services(&budget, directory).len() == 1
+                    && budget
+                        .node
+                        .at(&["spec", "maxUnavailable"])
+                        .is_some_and(|stated| stated.count().is_ok()) =>
+            {
+                let file = budget.file;
+                let id = budget.node.id();
+                self.manifests.documents[file].set(id, &["spec", "maxUnavailable"], pods);
+            }
+            _ => return Err(ONLY),
+        }
+        Ok(())
+    }
+
+    /// Whether the pods have a constraint on placement that the model of a service lacked.
+    fn has_untried_placement(
+        &self,
+        request: &Request<'_>,
+        service: &str,
+        workloads: &[Workload],
+    ) -> Result<bool, BadInput> {
+        let Manifests { directory, documents, .. } = &self.manifests;
+        let tried = request.before(&Scope::Service(service.to_owned()), placement::ANTI_AFFINITY);
+        for workload in workloads {
+            let stated = placement::read(workload, directory, documents, &mut Vec::new())?;
+            if stated.is_on(placement::UNKNOWN)
+                || stated.get(placement::ANTI_AFFINITY).is_some_and(|domain| Some(domain) != tried)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// Writes the changes of services, and returns the export with all changed files.
     pub(in crate::settings) fn finish(
         mut self,
@@ -134,13 +207,21 @@ impl Editor {
         }
         let mut patches = Document::new(PATCH_FILE);
         for (service, changes) in by_service {
-            let wanted =
+            let mut wanted =
                 Policy::of(changes.iter().map(|(key, change)| (*key, change.value.clone())));
             let directory = &self.manifests.directory;
             let app = directory.find(service).and_then(|name| directory.apps.get(name));
             let workloads = app.map(|app| app.workloads.clone()).unwrap_or_default();
             let mut refused = BTreeMap::new();
-            let written = if request.files.is_empty() {
+            if self.has_untried_placement(request, service, &workloads)? {
+                for key in changes.keys() {
+                    if matches!(edits::find(key), Some((_, Owner::Workload))) {
+                        wanted.unset(key);
+                        refused.insert(*key, UNTRIED_PLACEMENT);
+                    }
+                }
+            }
+            let mut written = if request.files.is_empty() {
                 let has_startup = request.before(&Scope::Service(service.to_owned()), STARTUP)
                     == Some(&Value::Switch(true));
                 refused = refused_in_patch(request, service, &wanted);
@@ -159,6 +240,13 @@ impl Editor {
                     &mut export,
                 )?
             };
+            let budget = wanted.only(|key| key.starts_with(budgets::BUDGET));
+            if !budget.is_empty() {
+                match self.write_budget(service, &budget) {
+                    Ok(()) => written = written.with(&budget),
+                    Err(reason) => refused.extend(budget.iter().map(|(key, _)| (key, reason))),
+                }
+            }
             // A new startup probe brings its timeout along.
             if let (Some(probe), Some(timeout)) =
                 (changes.get(STARTUP), written.get(STARTUP_TIMEOUT))
@@ -216,7 +304,10 @@ fn write_workloads(
     for workload in workloads {
         let replicas = workloads::read_replicas(workload, documents)?;
         if replicas > 0 {
-            running.push((workload, replicas));
+            let range = workload
+                .autoscaler
+                .map(|(file, id)| workloads::replica_range(documents[file].node(id)));
+            running.push((workload, range.transpose()?.map_or(replicas, |(min, _)| min)));
         }
     }
     let mut written = Policy::default();
@@ -398,10 +489,14 @@ fn write_replicas(
     export: &mut Export,
 ) -> Result<(), BadInput> {
     if let Some((file, autoscaler)) = workload.autoscaler {
-        let (_, max) = workloads::replica_range(documents[file].node(autoscaler))?;
+        let (min, max) = workloads::replica_range(documents[file].node(autoscaler))?;
+        let at_start = workloads::read_replicas(workload, documents)?;
         documents[file].set(autoscaler, &["spec", "minReplicas"], replicas);
         documents[file].set(autoscaler, &["spec", "maxReplicas"], max.max(replicas));
         export.remark("Where an autoscaler decides the replicas, they become its minReplicas.");
+        if at_start > min.max(replicas) {
+            return Ok(());
+        }
     }
     let document = &mut documents[workload.file];
     let is_stated = document.node(workload.id).at(&["spec", "replicas"]).is_some();

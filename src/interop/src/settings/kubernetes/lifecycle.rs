@@ -17,6 +17,7 @@ use crate::settings::routing::{Dialect, Policy, ignore, note};
 pub(super) const STRATEGY: &str = "deployment.strategy";
 pub(super) const PRE_STOP: &str = "deployment.pre_stop_seconds";
 pub(super) const EVICTION: &str = "deployment.eviction_seconds";
+const PARTITION: &str = "deployment.partition";
 pub(super) const GRACE: &str = "supervisor.shutdown";
 /// `terminationGracePeriodSeconds`.
 pub(super) const DEFAULT_GRACE: Duration = Duration::from_secs(30);
@@ -67,16 +68,26 @@ fn read_strategy(
     policy: &mut Policy,
     notes: &mut Vec<Note>,
 ) -> Result<(), BadInput> {
+    if let Some(stated) = workload.find(&["spec", "minReadySeconds"])? {
+        policy.state(
+            "deployment.min_ready_seconds",
+            Value::Integer(stated.count()?),
+            stated,
+            notes,
+        );
+    }
     let kind = workload.get("kind").and_then(Node::as_str);
     if kind == Some("StatefulSet") {
         policy.state(STRATEGY, Value::Choice("stateful_set".to_owned()), workload, notes);
         let stated = |path: &[&str]| workload.at(&["spec", "updateStrategy"])?.at(path);
         let on_delete = stated(&["type"]).filter(|it| it.as_str() == Some("OnDelete"));
-        let partition =
-            stated(&["rollingUpdate", "partition"]).filter(|it| it.as_str() != Some("0"));
-        if let Some(at) = on_delete.or(partition) {
-            notes
-                .push(ignore("this `updateStrategy`; a release replaces all pods, one by one", at));
+        if let Some(at) = on_delete {
+            policy.state(PARTITION, Value::Integer(u32::MAX), at, &mut Vec::new());
+        } else if let Some(at) = stated(&["rollingUpdate", "partition"]) {
+            policy.state(PARTITION, Value::Integer(at.count()?), at, notes);
+        }
+        if let Some(at) = workload.at(&["spec", "podManagementPolicy"]) {
+            policy.state("deployment.ordered", Value::Switch(at.text()? != "Parallel"), at, notes);
         }
         return Ok(());
     }
@@ -101,11 +112,7 @@ fn read_strategy(
         ["deployment.max_unavailable_percent", "deployment.max_unavailable_pods"],
     ] {
         let Some(stated) = strategy.find(&Deployment.field(pods).path[1..])? else { continue };
-        let text = stated.as_str().unwrap_or("");
-        let (key, digits) = text.strip_suffix('%').map_or((pods, text), |digits| (percent, digits));
-        let amount = digits
-            .parse()
-            .map_err(|_| stated.expected("a number of pods, or a percentage such as 25%"))?;
+        let (key, amount) = read_amount(stated, [percent, pods])?;
         policy.state(percent, Value::Integer(0), stated, notes);
         policy.state(key, Value::Integer(amount), stated, notes);
         zeros += u32::from(amount == 0);
@@ -116,6 +123,19 @@ fn read_strategy(
         );
     }
     Ok(())
+}
+
+/// A percentage or a number of pods, with the key for that form.
+pub(super) fn read_amount(
+    stated: Node<'_>,
+    [percent, pods]: [&'static str; 2],
+) -> Result<(&'static str, u32), BadInput> {
+    let text = stated.as_str().unwrap_or("");
+    let (key, digits) = text.strip_suffix('%').map_or((pods, text), |digits| (percent, digits));
+    let amount = digits
+        .parse()
+        .map_err(|_| stated.expected("a number of pods, or a percentage such as 25%"))?;
+    Ok((key, amount))
 }
 
 /// The toleration that keeps a pod on an unreachable node.

@@ -3,18 +3,20 @@
 //! The settings apply on top of the stack `kubernetes`.
 //!
 //! A service is the Deployments, StatefulSets and Argo Rollouts behind a Service. What is read:
-//! replicas, autoscalers, `strategy`, grace period and tolerations; probes, a leading `preStop`
+//! replicas, autoscalers, `strategy`, placement, disruption budgets, grace period and tolerations;
+//! probes, a leading `preStop`
 //! sleep and limits of the container that the Service targets. Addresses in variables (also from
 //! Secrets among the files), arguments and mounted ConfigMaps give the calls. Ports, images and
 //! addresses give the protocol; Services, Ingresses and Gateways the entry.
 //!
 //! All workloads of a service have the probes and limits of the first. Memory use is assumed. Only
 //! `/actuator/health` or an address in a readiness probe shows that it asks a dependency. Ignored:
-//! sidecar containers, `minReadySeconds`, strategies of other kinds than Deployments, DaemonSets,
+//! sidecar containers, strategies of other kinds than Deployments, DaemonSets,
 //! KEDA and Linkerd. For `max_connection_age`, an import assumes `"0s"` for a headless Service, and
 //! for several traced replicas unless one pod got all calls.
 
 mod addresses;
+mod budgets;
 mod directory;
 mod edits;
 mod entries;
@@ -24,8 +26,11 @@ mod kustomize;
 mod lifecycle;
 mod namespaces;
 mod objects;
+mod placement;
 mod pods;
+mod probe_effects;
 mod protocols;
+mod selectors;
 #[cfg(test)]
 mod tests;
 mod unused;
@@ -38,6 +43,7 @@ use hms_machine::protocol::Protocol;
 
 use self::addresses::Addresses;
 pub(super) use self::addresses::hosts;
+pub(super) use self::budgets::services as budgeted_services;
 use self::directory::{App, Workload};
 pub(super) use self::directory::{Directory, Labels, read_labels};
 use self::entries::{Entries, Entry};
@@ -242,7 +248,11 @@ fn read_service(
             container.at(&[probe, kind]);
         }
     }
-    let policy = probes.with(&lifecycle::read(first, documents, notes)?);
+    let policy = probes
+        .with(&lifecycle::read(first, documents, notes)?)
+        .with(&probe_effects::read(app, first, documents, objects, notes)?)
+        .with(&placement::read(first, &manifests.directory, documents, notes)?)
+        .with(&budgets::read(&budgets::of(first, objects)?, &manifests.directory, notes)?);
     found.settings.extend(policy.settings(&Scope::Service(name.to_owned()), &default_probes()));
     if running.len() > 1 {
         running[1..].iter().for_each(|(_, container, _)| container.mark_all());
@@ -295,6 +305,7 @@ fn read_service(
         autoscaler: autoscaler.map(|first| super::Autoscaler { min: least, max: most, ..first }),
         calls: calls.into_iter().collect(),
         is_entry: entry.is_some(),
+        anti_affinity: placement::anti_affinity(&policy),
         pods: Some(describe_pods(name, first, manifests, objects)),
     }))
 }

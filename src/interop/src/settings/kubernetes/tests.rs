@@ -76,6 +76,8 @@ fn the_workloads_behind_a_service_are_one_service_and_no_value_is_copied() {
             up_window,
             down_window,
             has_behavior: true,
+            up_rate: Default::default(),
+            down_rate: Default::default(),
         }),
         memory_request: None,
         readiness_needs: Vec::new(),

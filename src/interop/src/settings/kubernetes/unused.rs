@@ -11,7 +11,7 @@ use crate::settings::SystemSettings;
 use crate::settings::routing::note;
 
 /// The groups and kinds that some reader uses, besides workloads.
-const READ: [(&str, &str); 11] = [
+const READ: [(&str, &str); 12] = [
     ("", "ConfigMap"),
     ("", "Namespace"),
     ("", "Service"),
@@ -23,6 +23,7 @@ const READ: [(&str, &str); 11] = [
     ("networking.istio.io", "Gateway"),
     ("networking.istio.io", "VirtualService"),
     ("networking.k8s.io", "Ingress"),
+    ("policy", "PodDisruptionBudget"),
 ];
 
 /// Ends of the kinds that have no say in replicas or calls. Any other kind may have.

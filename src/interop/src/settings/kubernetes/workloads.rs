@@ -3,6 +3,8 @@
 use std::sync::LazyLock;
 
 use hms_machine::{Bytes, Duration};
+use hms_scenario::file::{ScalingPolicy, ScalingRate, SelectPolicy};
+use hms_scenario::quantity::Time;
 use hms_settings::Part::Deployment;
 
 use super::Manifests;
@@ -212,10 +214,7 @@ pub(super) fn read_autoscaler(
     if cpu_target <= 0.0 {
         return Err(node.error("the CPU target of this autoscaler is 0", "state one above 0"));
     }
-    let mut window = |direction, default| {
-        if let Some(policies) = node.at(&["spec", "behavior", direction, "policies"]) {
-            notes.push(ignore("the rate policies of an autoscaler", policies));
-        }
+    let window = |direction, default| {
         let seconds =
             count_at(node, &["spec", "behavior", direction, "stabilizationWindowSeconds"])?;
         Ok::<_, BadInput>(Duration::from_secs(seconds.unwrap_or(default).into()))
@@ -223,7 +222,48 @@ pub(super) fn read_autoscaler(
     let up_window = window("scaleUp", 0)?;
     let down_window = window("scaleDown", DEFAULT_DOWN_WINDOW_SECONDS)?;
     let has_behavior = node.at(&["spec", "behavior"]).is_some();
-    Ok(Some(Autoscaler { min, max, cpu_target, up_window, down_window, has_behavior }))
+    let up_rate = read_rate(node, "scaleUp")?;
+    let down_rate = read_rate(node, "scaleDown")?;
+    Ok(Some(Autoscaler {
+        min,
+        max,
+        cpu_target,
+        up_window,
+        down_window,
+        has_behavior,
+        up_rate,
+        down_rate,
+    }))
+}
+
+fn read_rate(autoscaler: Node<'_>, direction: &str) -> Result<ScalingRate, BadInput> {
+    let mut rate = ScalingRate::default();
+    let Some(rules) = autoscaler.find(&["spec", "behavior", direction])? else { return Ok(rate) };
+    if let Some(select) = rules.get("selectPolicy") {
+        rate.select = match select.text()? {
+            "Max" => SelectPolicy::Max,
+            "Min" => SelectPolicy::Min,
+            "Disabled" => SelectPolicy::Disabled,
+            _ => return Err(select.expected("Max, Min or Disabled")),
+        };
+    }
+    for policy in rules.list_at(&["policies"])? {
+        let kind = policy.get("type").and_then(Node::as_str);
+        let value = count_at(policy, &["value"])?.unwrap_or(0);
+        let seconds = count_at(policy, &["periodSeconds"])?.unwrap_or(0);
+        let period = Time(Duration::from_secs(seconds.into()));
+        rate.policies.push(match (kind, value, seconds) {
+            (Some("Pods"), 1.., 1..=1800) => ScalingPolicy { pods: value, percent: 0, period },
+            (Some("Percent"), 1.., 1..=1800) => ScalingPolicy { pods: 0, percent: value, period },
+            _ => {
+                return Err(policy.error(
+                    "Kubernetes rejects this policy",
+                    "state a `type` of Pods or Percent, a `value`, and `periodSeconds` up to 1800",
+                ));
+            }
+        });
+    }
+    Ok(rate)
 }
 
 /// What a container may use.

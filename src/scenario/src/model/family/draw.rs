@@ -14,7 +14,7 @@ use hms_machine::{Distribution, Duration, Purpose, Seed, Streams};
 
 use super::queue::{Queue, least};
 use super::{Assumption, Family, LoadRanges, ServiceRanges, between, times};
-use crate::model::{Abandoned, Load, Scenario, Service};
+use crate::model::{Abandoned, Load, Scenario, Service, Target};
 use crate::quantity::Time;
 
 const VALUE: Purpose = Purpose::named("family/value");
@@ -50,6 +50,7 @@ pub(super) fn values(stated: &Scenario, seed: Seed) -> (Scenario, Vec<Assumption
         let at_peak = draws.work(ranges, service, peak).map(|calm| AtPeak { calm, peak, in_calls });
         draws.workers(ranges, service, at_peak);
         draws.behaviour(ranges, service);
+        draws.node_pool(ranges, service);
         if let Some(at_peak @ AtPeak { calm, .. }) = at_peak {
             slowdowns[ranges.service] = at_peak.slowdown(service.traced_workers());
             let queueing = calm.latency - calm.held(service.traced_workers());
@@ -60,7 +61,33 @@ pub(super) fn values(stated: &Scenario, seed: Seed) -> (Scenario, Vec<Assumption
         by_service[ranges.service] = draws.made;
     }
     assumptions.extend(by_service.into_iter().flatten());
+    if stated.episodes.is_some() {
+        shrink_to_load(&mut case);
+    }
     (case, assumptions)
+}
+
+/// An episode meets a system that has run for long, so autoscalers have removed idle replicas.
+fn shrink_to_load(case: &mut Scenario) {
+    if case.services.iter().all(|service| service.fewest_replicas() == service.replicas) {
+        return;
+    }
+    let rates = case.request_rates();
+    for (index, service) in case.services.iter_mut().enumerate() {
+        let Some(autoscaler) = &service.autoscaler else { continue };
+        let operations = service.operations.iter().zip(&rates[index]);
+        let cores: f64 =
+            operations.map(|(operation, rate)| rate * operation.work.mean() / 1e9).sum();
+        let mut needed = (cores / (autoscaler.cpu_request * autoscaler.cpu_target)).ceil() as u32;
+        for fault in &case.faults {
+            if let Target::Replica(target, replica) = fault.target
+                && target.index() == index
+            {
+                needed = needed.max(replica + 1);
+            }
+        }
+        service.resize(needed.max(service.fewest_replicas()).min(service.replicas));
+    }
 }
 
 /// A traced replica at the peak load.
@@ -132,6 +159,18 @@ impl Draws {
             value,
             position,
         });
+    }
+
+    fn node_pool(&mut self, ranges: &ServiceRanges, service: &mut Service) {
+        let Some(ends @ [low, high]) = ranges.node_pool else { return };
+        let nodes = low + (self.uniform("node_pool") * f64::from(high - low + 1)) as u32;
+        service.server.node_pool = Some(nodes);
+        self.note(
+            "node_pool",
+            "the nodes of",
+            nodes.to_string(),
+            position_of(nodes, ends, f64::from),
+        );
     }
 
     /// Returns the factor on its arrivals.

@@ -59,11 +59,13 @@ pub enum EpisodeKind {
     SlowCheck,
     /// A replica fails all requests at once, and so looks idle to a balancer.
     FailFast,
+    /// The hosts of one or two replicas are drained.
+    Drain,
 }
 
 impl EpisodeKind {
     /// All kinds, in their order.
-    pub const ALL: [EpisodeKind; 15] = [
+    pub const ALL: [EpisodeKind; 16] = [
         Self::Down,
         Self::Hang,
         Self::Gray,
@@ -79,6 +81,7 @@ impl EpisodeKind {
         Self::SlowStart,
         Self::SlowCheck,
         Self::FailFast,
+        Self::Drain,
     ];
 
     /// The faults that pass by themselves, so that the right action is to wait.
@@ -109,6 +112,7 @@ impl EpisodeKind {
             Self::SlowStart => "slow_start",
             Self::SlowCheck => "slow_check",
             Self::FailFast => "fail_fast",
+            Self::Drain => "drain",
         }
     }
 }
@@ -165,7 +169,8 @@ impl Episodes {
             | Kind::Stall
             | Kind::SlowStart
             | Kind::SlowCheck
-            | Kind::FailFast => &self.own,
+            | Kind::FailFast
+            | Kind::Drain => &self.own,
             Kind::SlowService | Kind::Errors | Kind::Stuck | Kind::Pair | Kind::ServiceStall => {
                 &self.called
             }
@@ -254,7 +259,11 @@ impl Episodes {
             };
             rule(&name, effect.clone(), target, start, Some(length))
         };
-        let faults = targets.into_iter().map(of_target).collect();
+        let mut faults = Vec::from_iter(targets.into_iter().map(of_target));
+        if kind == Kind::Drain {
+            // It draws its own replica, which may be the same.
+            faults.push(Fault { name: "second drain".to_owned(), ..faults[0].clone() });
+        }
         let text = format!("{clause} for {seconds} s");
         Episode { kind, service, text, start, end: start.saturating_add(length), faults }
     }
@@ -306,6 +315,9 @@ impl Episodes {
             EpisodeKind::FailFast => {
                 let fault = FaultKind::Errors { share: Ratio::ONE, operation: None };
                 (fault, format!("{replica} fails all requests at once"))
+            }
+            EpisodeKind::Drain => {
+                (FaultKind::Drain, format!("one or two nodes of {service} are drained"))
             }
             EpisodeKind::Stall => (FaultKind::Hang, format!("{replica} stalls")),
             EpisodeKind::ServiceStall => (FaultKind::Hang, format!("{service} stalls")),

@@ -87,6 +87,7 @@ pub(crate) struct ServiceRanges {
     pub(crate) service: usize,
     pub(crate) workers: Option<[u32; 2]>,
     pub(crate) queue: Option<[u32; 2]>,
+    pub(crate) node_pool: Option<[u32; 2]>,
     pub(crate) work: Option<[Duration; 2]>,
     pub(crate) startup: Option<[Duration; 2]>,
     pub(crate) abandoned: Vec<Abandoned>,
@@ -100,7 +101,7 @@ pub(crate) struct ServiceRanges {
 
 impl ServiceRanges {
     pub(crate) fn has_range(&self) -> bool {
-        self.workers.or(self.queue).is_some()
+        self.workers.or(self.queue).or(self.node_pool).is_some()
             || self.work.or(self.startup).is_some()
             || !self.abandoned.is_empty()
     }

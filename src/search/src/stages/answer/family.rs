@@ -183,6 +183,7 @@ pub(crate) fn clause(kind: EpisodeKind) -> &'static str {
         EpisodeKind::SlowStart => "a start is slow",
         EpisodeKind::SlowCheck => "health checks are slow",
         EpisodeKind::FailFast => "a replica fails at once",
+        EpisodeKind::Drain => "nodes are drained",
     }
 }
 

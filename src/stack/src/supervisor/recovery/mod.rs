@@ -93,7 +93,7 @@ impl Replica {
     fn is_ready(&self) -> bool {
         self.holds == Holds::default()
             && self.probes.as_ref().map_or(self.lifecycle.takes_calls(), |probes| {
-                probes.is_ready() && !matches!(self.lifecycle.state(), State::Hung { .. })
+                probes.takes_calls() && !matches!(self.lifecycle.state(), State::Hung { .. })
             })
     }
 

@@ -166,7 +166,12 @@ impl<M> Turn<'_, '_, M> {
             ProbeAction::Kill if !self.supervisor.enabled => {}
             // A process that hangs ignores the signal and uses up its grace period.
             ProbeAction::Kill => {
-                self.replica.lifecycle.give_up(Stop::within(self.supervisor.shutdown), self.cx)
+                let of_probe =
+                    self.replica.probes.as_ref().and_then(|probes| probes.grace_period());
+                let deployment = self.situation.configuration.deployment_of(self.service);
+                let (drain, grace) =
+                    deployment.termination(of_probe.unwrap_or(self.supervisor.shutdown));
+                self.replica.lifecycle.give_up(Stop { drain, grace }, self.cx)
             }
         }
     }

@@ -1,0 +1,83 @@
+//! Reads PodDisruptionBudgets.
+
+use hms_settings::Key;
+
+use super::directory::{Directory, Workload};
+use super::lifecycle::read_amount;
+use super::objects::{Object, may_share_namespace};
+use super::selectors;
+use crate::error::BadInput;
+use crate::note::{Note, NoteKind};
+use crate::settings::Value;
+use crate::settings::routing::{Policy, ignore, note};
+
+pub(super) const KIND: &str = "PodDisruptionBudget";
+pub(super) const BUDGET: &str = Key::Budget.name();
+pub(super) const PODS: &str = Key::BudgetPods.name();
+pub(super) const PERCENT: &str = "deployment.budget_percent";
+
+/// Whether an object is a budget for the pods of a workload.
+fn covers(object: &Object<'_>, workload: &Workload) -> Result<bool, BadInput> {
+    Ok(object.is("policy", KIND)
+        && may_share_namespace(object.namespace, workload.namespace.as_deref())
+        && selectors::matches(object.node.find(&["spec", "selector"])?, &workload.labels)?)
+}
+
+/// The budgets for the pods of a workload.
+pub(super) fn of<'a>(
+    workload: &Workload,
+    objects: &[Object<'a>],
+) -> Result<Vec<Object<'a>>, BadInput> {
+    let mut budgets = Vec::new();
+    for object in objects {
+        if covers(object, workload)? {
+            budgets.push(*object);
+        }
+    }
+    Ok(budgets)
+}
+
+/// The services for which an object is a budget.
+pub(in crate::settings) fn services(object: &Object<'_>, directory: &Directory) -> Vec<String> {
+    let is_covered = |workload: &Workload| covers(object, workload) == Ok(true);
+    let covered = directory.apps.iter().filter(|(_, app)| app.workloads.iter().any(is_covered));
+    covered.map(|(name, _)| name.clone()).collect()
+}
+
+/// The settings for the budgets of a service.
+pub(super) fn read(
+    budgets: &[Object<'_>],
+
+    directory: &Directory,
+    notes: &mut Vec<Note>,
+) -> Result<Policy, BadInput> {
+    let mut policy = Policy::default();
+    let Some(budget) = budgets.first() else { return Ok(policy) };
+    if let Some(second) = budgets.get(1) {
+        let text = "no pod can be evicted, since this is a second budget for the same pods";
+        notes.push(note(NoteKind::Inferred, text, second.node));
+        policy.state(BUDGET, Value::Choice("max_unavailable".to_owned()), second.node, notes);
+        policy.state(PODS, Value::Integer(0), second.node, notes);
+        return Ok(policy);
+    }
+    if services(budget, directory).len() > 1 {
+        notes.push(ignore("a disruption budget that several services share", budget.node));
+        return Ok(policy);
+    }
+    let (kind, stated) =
+        match ["maxUnavailable", "minAvailable"].map(|key| budget.node.at(&["spec", key])) {
+            [Some(stated), None] => ("max_unavailable", stated),
+            [None, Some(stated)] => ("min_available", stated),
+            [None, None] => return Ok(policy),
+            [Some(_), Some(second)] => {
+                return Err(second.error(
+                    "this budget has both `maxUnavailable` and `minAvailable`",
+                    "remove one of them",
+                ));
+            }
+        };
+    let (key, amount) = read_amount(stated, [PERCENT, PODS])?;
+    policy.state(BUDGET, Value::Choice(kind.to_owned()), stated, notes);
+    policy.state(if amount == 0 { PODS } else { key }, Value::Integer(amount), stated, notes);
+    Ok(policy)
+}
