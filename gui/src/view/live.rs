@@ -91,7 +91,7 @@ impl Live {
             requests: Vec::new(),
             every: (rows as usize).div_ceil(ROWS_MAX).max(1),
             topology: Topology::new(scenario),
-            places: Placement::new(scenario),
+            places: Placement::new(&recording.world().model.scenario),
             services: scenario.services.iter().map(|service| service.name.clone()).collect(),
         };
         live.read(recording);

@@ -195,7 +195,7 @@ impl Chronicle {
 
     fn new(inputs: &Inputs, schedule: Arc<Schedule>, tables: &Tables, rest: Rest) -> Chronicle {
         let Rest { picture, hash, events, objectives, slos, reasons, trace } = rest;
-        let places = Placement::new(inputs.scenario());
+        let places = Placement::new(&inputs.trial().scenario);
         let topology = Topology::new(inputs.scenario());
         let mut chronicle = Chronicle {
             inputs: inputs.clone(),

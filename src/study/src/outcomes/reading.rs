@@ -158,7 +158,7 @@ fn lost_replicas(scenario: &Scenario, outcome: &Outcome) -> f64 {
     }
     let rows = measured_rows(scenario, outcome);
     let last_fifth = &rows[rows.len() * 4 / 5..];
-    let replicas: u32 = scenario.services.iter().map(|service| service.replicas).sum();
+    let replicas: u32 = scenario.services.iter().map(|service| service.fewest_replicas()).sum();
     let ready = last_fifth.iter().map(|row| row.agents_ready).max().unwrap_or(replicas);
     replicas.saturating_sub(ready).into()
 }
