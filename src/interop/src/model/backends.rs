@@ -38,16 +38,14 @@ impl Model {
             }
         }
         let heading = "a backend is the service that has its ports; if not, state --backend";
-        self.notes.extend(Note::listing(NoteKind::Assumed, heading, joined));
+        self.notes.extend(Note::listing(NoteKind::Inferred, heading, joined));
         let (backends, services) = self.unjoined(declared);
         if let Some(index) = services.first() {
             let service = &self.services[*index].name;
-            let heading = format!(
-                "backends that fit no one traced service by name or port; if one is {service}, \
-                 state --backend NAME={service}"
-            );
+            let heading =
+                format!("if one of these backends is {service}, state --backend NAME={service}");
             let names = backends.iter().map(|backend| &backend.name);
-            self.notes.extend(Note::listing(NoteKind::Ignored, &heading, names));
+            self.notes.extend(Note::listing(NoteKind::Unknown, &heading, names));
         }
         Ok(self.services.iter().any(|service| service.backend.is_some()))
     }

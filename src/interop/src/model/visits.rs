@@ -239,7 +239,8 @@ fn remove_background(
         let span = requests.span(request);
         let is_store =
             matches!(names.exchange(span).system, Some(System::Store | System::TcpStore));
-        span.kind == Kind::Client && is_store && request.calls.is_empty()
+        let ends_there = requests.calls(request).iter().all(|call| call.origin == Origin::Leaf);
+        span.kind == Kind::Client && is_store && ends_there
     };
     let is_message = |request: &Request| {
         let mut below = requests.calls(request).iter().map(|call| requests.span(call));

@@ -154,6 +154,10 @@ fn review_proposal(
     }
     let changed = edits::apply(model, groups.iter().flat_map(|group| &group.edits))?;
     cost::check([model, &changed], usize::MAX, options.jobs)?;
+    let advice = advice_on_probes(&changed);
+    if is_map || advice != advice_on_probes(model) {
+        notes.extend(advice.map(|text| Remark { text, place: None }));
+    }
     let watch = |step: Step| {
         if let Step::Ended = step {
             progress(Event::TrialEnded);
@@ -171,7 +175,6 @@ fn review_proposal(
             Map { today: grid.side(model)?, grid, watch: &watch, file: &options.scenario, run };
         progress(Event::planned(map.grid, map.expected_runs()));
         let lock = Lock::find(&options.scenario, model)?;
-        notes.extend(advice_on_probes(model).map(|text| Remark { text, place: None }));
         notes.extend(note_on_placement(model).map(|text| Remark { text, place: None }));
         notes.extend(blocked::today(model));
         notes.extend(lock.iter().flat_map(evidence::notes_on));
