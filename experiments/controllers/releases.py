@@ -9,6 +9,8 @@ import tempfile
 from dataclasses import asdict, replace
 from pathlib import Path
 
+import yaml  # type: ignore[import-untyped]
+
 import cases
 import control_plane
 import real
@@ -34,8 +36,7 @@ def patched(hms: Hms, case: Case) -> list[Object] | None:
     if not recommendation.exists() or not json.loads(recommendation.read_text())["changes"]:
         return None
     hms.patch("kubernetes")
-    documents = (hms.folder / "k8s/app.yaml").read_text().split("---\n")[1:]
-    return [json.loads(document) for document in documents]
+    return list(yaml.safe_load_all((hms.folder / "k8s/app.yaml").read_text()))
 
 
 def draw_patches(program: Path, seed: int) -> list[tuple[Case, list[Object]]]:

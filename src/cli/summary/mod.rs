@@ -84,7 +84,8 @@ fn summary(scenario: &Scenario, outcome: &Outcome, about: &str, view: View) -> S
         let _ = writeln!(text, "{}", paint(Style::Dim, &scenario.description));
     }
     case::write(&mut text, scenario, outcome.seed, view);
-    if let Some(diagnosis) = outcome.diagnosis(scenario) {
+    let drawn = scenario.drawn(outcome.seed);
+    if let Some(diagnosis) = outcome.diagnosis(drawn.as_ref().unwrap_or(scenario)) {
         // No line may break between a number and its percent sign.
         let sentence = diagnosis.sentence.replace(" %", "\u{a0}%");
         text += &crate::output::wrapped("Why:", &sentence).replace("\u{a0}%", " %");

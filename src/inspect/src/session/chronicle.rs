@@ -150,7 +150,7 @@ impl Chronicle {
         let table = |table| frame(table, inputs, &outcome);
         let tables = Tables { incidents: table(Table::Incidents), series: table(Table::Series) };
         let picture = plots::Run::of(inputs, &outcome);
-        let why = outcome.diagnosis(inputs.scenario()).map(|diagnosis| diagnosis.sentence);
+        let why = outcome.diagnosis(&inputs.trial().scenario).map(|diagnosis| diagnosis.sentence);
         let schedule = Arc::clone(&outcome.schedule);
         let rest = Rest {
             picture,

@@ -42,7 +42,7 @@ pub fn to_json(inputs: &Inputs, outcome: &Outcome, wall: Duration, out: Option<&
         "objectives": objectives,
         "operation": hms_results::operation::Operation::of(scenario, outcome),
         "outages": outcome.outages.iter().map(outage).collect::<Value>(),
-        "diagnosis": outcome.diagnosis(scenario).as_ref().map(diagnosis),
+        "diagnosis": outcome.diagnosis(&inputs.trial().scenario).as_ref().map(diagnosis),
         "lost": failed_requests(scenario, outcome),
         "changes": changes(scenario, outcome),
         "slos": slos.collect::<Vec<Value>>(),
