@@ -79,7 +79,12 @@ fn the_model_agrees_with_the_records_of_the_real_controllers() {
         script("compare.py", &["records/chosen.jsonl".into(), "records/drawn.jsonl".into()]);
     let differing =
         Vec::from_iter(ended.ok().lines().filter_map(|line| line.strip_prefix("differs ")));
-    assert_eq!(differing, ["one-node-one-pod", "stateful-min-ready", "scale-limit", "drawn-0"], "{}", ended.stdout);
+    assert_eq!(
+        differing,
+        ["one-node-one-pod", "stateful-min-ready", "scale-limit", "drawn-0"],
+        "{}",
+        ended.stdout
+    );
 }
 
 #[test]

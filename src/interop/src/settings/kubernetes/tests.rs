@@ -58,6 +58,7 @@ fn the_workloads_behind_a_service_are_one_service_and_no_value_is_copied() {
     let found = settings::read(&[file("a.yaml", VERSIONS)]).unwrap();
     let (up_window, down_window) = (Duration::from_secs(30), Duration::from_secs(300));
     let cart = DeclaredService {
+        anti_affinity: None,
         backend_ports: None,
         container: Some("server".into()),
         pods: Some(super::Pods { hosts: vec!["cart".into()], ..Default::default() }),
