@@ -150,7 +150,7 @@ impl Chronicle {
         let table = |table| frame(table, inputs, &outcome);
         let tables = Tables { incidents: table(Table::Incidents), series: table(Table::Series) };
         let picture = plots::Run::of(inputs, &outcome);
-        let why = outcome.diagnosis(inputs.scenario()).map(|diagnosis| diagnosis.sentence);
+        let why = outcome.diagnosis(&inputs.trial().scenario).map(|diagnosis| diagnosis.sentence);
         let schedule = Arc::clone(&outcome.schedule);
         let rest = Rest {
             picture,
@@ -195,7 +195,7 @@ impl Chronicle {
 
     fn new(inputs: &Inputs, schedule: Arc<Schedule>, tables: &Tables, rest: Rest) -> Chronicle {
         let Rest { picture, hash, events, objectives, slos, reasons, trace } = rest;
-        let places = Placement::new(inputs.scenario());
+        let places = Placement::new(&inputs.trial().scenario);
         let topology = Topology::new(inputs.scenario());
         let mut chronicle = Chronicle {
             inputs: inputs.clone(),
