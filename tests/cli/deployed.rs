@@ -134,3 +134,16 @@ fn a_file_of_values_goes_only_to_the_chart_whose_name_fits_best() {
     std::fs::remove_file(bench.path("sizes/large.yaml")).unwrap();
     assert_eq!(model(&bench, "import ."), "base 1");
 }
+
+#[test]
+#[ignore = "needs helm"]
+fn values_outside_the_repository_are_not_read() {
+    let outside = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&outside, "pods: 17").unwrap();
+    let helmfile = format!(
+        "releases: [{{name: web, chart: chart, values: [sizes/large.yaml, {:?}]}}]",
+        outside.path()
+    );
+    let bench = with_chart(&[("helmfile.yaml", &helmfile), (".git/HEAD", "")]);
+    assert_eq!(model(&bench, "import ."), "web 6");
+}

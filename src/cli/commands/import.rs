@@ -142,9 +142,10 @@ fn head(outcome: &Outcome) -> Vec<String> {
         Some(Err(_)) => {}
         None => lines.push(WITHOUT_TRACES.to_owned()),
     }
-    lines.extend(
-        advice_on_probes(&outcome.inputs).map(|advice| output::visible(&advice).into_owned()),
-    );
+    let blockages = hms_trial::settings::blockages(outcome.inputs.scenario());
+    let blocked = blockages.into_iter().next().map(|blockage| format!("Today, {blockage}."));
+    let advice = blocked.into_iter().chain(advice_on_probes(&outcome.inputs));
+    lines.extend(advice.map(|advice| output::visible(&advice).into_owned()));
     lines
 }
 

@@ -73,7 +73,8 @@ pub fn has_fixed_replicas(model: &Inputs, service: &str) -> bool {
     services.any(|known| known.name == service && known.fixed.contains(&Fixed::Replicas))
 }
 
-fn has_unknown_placement(model: &Inputs, service: &str) -> bool {
+/// Whether the pods of a service have a constraint on placement that the model lacks.
+pub fn has_unknown_placement(model: &Inputs, service: &str) -> bool {
     let stack = model.stack();
     stack.with_settings(&stack.overrides.of_service(service)).deployment.unknown_placement
 }

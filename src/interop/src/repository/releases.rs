@@ -113,6 +113,12 @@ fn of_argo(application: Node<'_>, source: Node<'_>) -> Option<Declaration> {
     let chart = text(source, &["path"]);
     let is_optional = text(source, &["helm", "ignoreMissingValueFiles"]) == Some("true");
     let mut layers = Vec::new();
+    if ["replicas", "patches", "components"]
+        .iter()
+        .any(|key| source.at(&["kustomize", key]).is_some())
+    {
+        layers.push(Layer::Unknown("`kustomize`".to_owned()));
+    }
     for file in list(source, &["helm", "valueFiles"]).filter_map(Node::as_str) {
         let path = match file.split_once('/') {
             Some((first, rest)) if first.is_empty() || first.starts_with('$') => rest.to_owned(),
@@ -193,6 +199,9 @@ fn of_helmfile(release: Node<'_>) -> Option<Declaration> {
         });
     }
     layers.extend(list(release, &["set"]).map(parameter));
+    if release.get("installed").is_some() && text(release, &["installed"]) != Some("true") {
+        layers.push(Layer::Unknown("`installed`, which may leave it out".to_owned()));
+    }
     for key in [
         "condition",
         "inherit",

@@ -116,7 +116,7 @@ impl Object {
             let is_name = is_modelled
                 || PUBLIC.iter().any(|end| path.ends_with(end))
                 || path.contains("elector")
-                || path.contains(".labels.");
+                || (path.contains(".labels.") && !is_secret);
             let public = match (is_name, is_secret) {
                 (true, _) => value.clone(),
                 (false, true) => String::new(),
@@ -162,6 +162,7 @@ fn of_file(source: &Source, read: &BTreeSet<&Place>) -> Object {
     let system = system_of(source);
     let mut fields = Vec::new();
     let mut is_in_secret_map = false;
+    let mut blocks = crate::secrets::SecretBlocks::default();
     for (text, line) in source.text.lines().zip(1..) {
         let words = Vec::from_iter(text.split_whitespace().take_while(|it| !it.starts_with('#')));
         let value = words.join(" ");
@@ -186,7 +187,10 @@ fn of_file(source: &Source, read: &BTreeSet<&Place>) -> Object {
         };
         let is_modelled = key == "server" || read.contains(&place(Some(line)));
         is_in_secret_map &= value != "}";
-        let public = match (is_modelled && !value.contains('@'), is_in_secret_map) {
+        // A section of a proxy may be called `auth`, and holds settings all the same.
+        let is_in_secret =
+            blocks.holds(text) && !matches!(system, Some(System::Nginx | System::Haproxy));
+        let public = match (is_modelled && !value.contains('@'), is_in_secret_map || is_in_secret) {
             (true, _) => value.clone(),
             (false, true) => String::new(),
             (false, false) => redact(&value),

@@ -104,6 +104,13 @@ impl Part {
                 self.unknown_releases.push(name);
                 continue;
             };
+            if !folder.join(CHART).is_file()
+                && declaration.layers.iter().any(|layer| {
+                    matches!(layer, hms_interop::repository::releases::Layer::Unknown(_))
+                })
+            {
+                self.unknown_releases.push(format!("{name} (Argo CD overrides its files)"));
+            }
             // Other folders are found by themselves, and a chart of applications may list itself.
             if !folder.join(CHART).is_file() || canonical(&folder.join(CHART)) == canonical(&file) {
                 continue;

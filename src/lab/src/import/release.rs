@@ -81,12 +81,18 @@ impl Release {
     ) -> Result<Release, BadInput> {
         let Declaration { place, name, namespace, layers, .. } = declaration;
         let mut release = Release { name, namespace, is_declared: true, ..Release::new(folder)? };
-        let mut unknown = Vec::new();
+        let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+        let names = entries.map(|entry| entry.file_name().to_string_lossy().into_owned());
+        let mut unknown = Vec::from_iter(names.filter(|name| name.starts_with(".argocd-source")));
+        unknown.sort();
         for layer in layers {
             match layer {
                 Layer::Inline(values) => release.layers.push(values),
                 Layer::Flag(flag) => release.flags.push(flag),
                 Layer::Unknown(what) => unknown.push(what),
+                Layer::File { path, .. } if leaves_repository(base, &base.join(&path)) => {
+                    unknown.push(format!("{path}, outside the repository"))
+                }
                 Layer::File { path, is_optional } => {
                     match read_source(&shortest(&base.join(&path))) {
                         Ok(source) if path.ends_with(".gotmpl") && source.text.contains("{{") => {
@@ -152,7 +158,7 @@ impl Release {
 pub(super) fn find_folder(file: &Path, path: &str) -> Option<[PathBuf; 2]> {
     for base in canonical(folder_of(file)).ancestors() {
         let folder = base.join(path.trim_start_matches('/'));
-        if folder.is_dir() {
+        if folder.is_dir() && !leaves_repository(base, &folder) {
             return Some([base.to_owned(), shortest(&folder)]);
         }
         if base.join(".git").exists() {
@@ -160,6 +166,13 @@ pub(super) fn find_folder(file: &Path, path: &str) -> Option<[PathBuf; 2]> {
         }
     }
     None
+}
+
+/// Whether a path exists outside the Git repository of a folder, if that has one.
+fn leaves_repository(folder: &Path, path: &Path) -> bool {
+    let folder = canonical(folder);
+    let root = folder.ancestors().find(|folder| folder.join(".git").is_dir());
+    root.is_some_and(|root| path.exists() && !canonical(path).starts_with(root))
 }
 
 /// A path as the user would type it.
@@ -208,6 +221,7 @@ pub(super) fn copy_without_downloads(
                 return true;
             }
             let path = repository.strip_prefix("file://").map(|path| folder.join(path));
+            let path = path.filter(|path| !leaves_repository(folder, path));
             let Some(path) = path.filter(|path| depth < DEPTH_MAX && path.join(CHART).is_file())
             else {
                 missing.push(name.to_owned());

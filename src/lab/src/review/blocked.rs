@@ -20,6 +20,23 @@ pub(super) fn by_change(
     groups: &[Group],
     not_judged: &mut Vec<Remark>,
 ) -> Vec<Remark> {
+    for group in groups.iter().filter(|group| !group.change.is_accepted) {
+        let needs_unknown_place = |edit: &edits::Edit| {
+            ["deployment.max_", "deployment.strategy", "replicas"]
+                .iter()
+                .any(|key| edit.key.starts_with(key))
+                && edit.service().is_some_and(|service| {
+                    hms_study::remedies::has_unknown_placement(changed, service)
+                })
+        };
+        if group.edits.iter().any(needs_unknown_place) {
+            let text = format!(
+                "{}. Its pods have a constraint on placement that HMS does not model, so new ones may find no node.",
+                group.change.text
+            );
+            not_judged.push(Remark { text, place: group.change.place.clone() });
+        }
+    }
     let known = blockages(model.scenario());
     let mut blocked = Vec::new();
     for blockage in

@@ -61,7 +61,8 @@ pub(super) fn read(
         return Ok(policy);
     }
     if services(budget, directory).len() > 1 {
-        notes.push(ignore("a disruption budget that several services share", budget.node));
+        let text = "a disruption budget that several services share";
+        notes.push(Note { kind: NoteKind::Unknown, ..ignore(text, budget.node) });
         return Ok(policy);
     }
     let (kind, stated) =

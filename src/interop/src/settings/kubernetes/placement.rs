@@ -76,10 +76,8 @@ pub(super) fn read(
     }
     for at in unknown {
         policy.state(UNKNOWN, Value::Switch(true), at, notes);
-        notes.push(ignore(
-            "this constraint on placement; a search leaves what depends on it alone",
-            at,
-        ));
+        let text = "this constraint on placement; a search leaves what depends on it alone";
+        notes.push(Note { kind: crate::note::NoteKind::Unknown, ..ignore(text, at) });
     }
     Ok(policy)
 }
