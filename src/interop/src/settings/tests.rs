@@ -266,7 +266,7 @@ fn unused_keys_are_named_once_with_the_weightiest_first() {
             "`replcias` is not read; did you mean `replicas`?",
             "Service: `retry.linkerd.io/limit` is not modelled (2 places)",
             "the kind ScaledObject of keda.sh/v1 is not modelled",
-            "other keys: `containers.tty`, `exec.command`",
+            "other keys: `containers.tty`",
         ]
     );
 }

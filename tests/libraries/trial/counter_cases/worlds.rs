@@ -49,7 +49,10 @@ impl Worlds {
     /// The text of a world's scenario with these fault rules.
     pub(super) fn scenario(&self, world: &str, faults: &str) -> String {
         let World { seconds, scenario } = &self.world[world];
-        let faults = faults
+        let is_drain = faults.contains("drain =");
+        let scenario = scenario.replace("DRAINS", if is_drain { faults } else { "" });
+        let rules = if is_drain { "" } else { faults };
+        let faults = rules
             .replace("LASTING", &format!("at = '10s', for = '{}s'", (seconds - 10) / 2))
             .replace("REPLICA", "target = { service = 'api', replica = 0 }")
             .replace("SERVICE", "target.service = 'api'")

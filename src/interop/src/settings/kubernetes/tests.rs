@@ -410,14 +410,15 @@ fn only_a_leading_sleep_counts() {
 }
 
 #[test]
-fn a_stateful_set_that_holds_pods_back_gets_a_note() {
-    for (strategy, is_noted) in [
-        ("type: OnDelete", true),
-        ("rollingUpdate: {partition: 1}", true),
-        ("type: RollingUpdate, rollingUpdate: {partition: 0}", false),
+fn a_stateful_set_that_holds_pods_back_has_a_partition() {
+    for (strategy, pods) in [
+        ("type: OnDelete", 10_000),
+        ("rollingUpdate: {partition: 1}", 1),
+        ("type: RollingUpdate, rollingUpdate: {partition: 0}", 0),
     ] {
         let spec = format!("{{updateStrategy: {{{strategy}}}, template:");
         let found = settings::read(&lifecycle_with("{template:", &spec)).unwrap();
-        assert_eq!(has_note(&found, "replaces all pods"), is_noted, "{strategy}");
+        let read = stated(&found, &Scope::Service("db".to_owned()), "deployment.partition");
+        assert_eq!(read, Some(Value::Integer(pods)), "{strategy}");
     }
 }
