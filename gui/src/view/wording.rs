@@ -2,7 +2,7 @@
 //! controls instead.
 
 /// What the libraries write, and what the app shows.
-const CONTROLS: [(&str, &str); 28] = [
+const CONTROLS: [(&str, &str); 29] = [
     ("Use --genes all to include that", "Tick more under “May change” to include that"),
     ("use --from istio", "choose the settings “istio” in Model"),
     ("use --from full", "choose the settings “full” in Model"),
