@@ -13,6 +13,7 @@ from case import Case, named
 from control_plane import Api, Object
 from model import Hms
 
+PATCHES = Path(__file__).resolve().parents[2] / "tests/cli/patches.toml"
 SCENARIO = """version = 1
 stack = "istio"
 run = { duration = "6s", warmup = "1s" }
@@ -84,7 +85,7 @@ def main() -> None:
     parser.add_argument("crds", nargs="+", help="the CRDs of Istio, and the experimental HTTPRoute")
     arguments = parser.parse_args()
     control_plane.isolate()
-    patches = tomllib.loads(Path(__file__).with_name("patches.toml").read_text())
+    patches = tomllib.loads(PATCHES.read_text())
     with control_plane.running([]) as api, tempfile.TemporaryDirectory() as folder:
         cause = refusal(api, "--server-side", *(f"--filename={file}" for file in arguments.crds))
         assert not cause, cause
