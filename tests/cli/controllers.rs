@@ -204,3 +204,11 @@ fn a_wrong_budget_or_constraint_is_rejected_at_its_line() {
         hms(&bench, "import shop.yaml --out my.toml").fails(2, &parts);
     }
 }
+
+#[test]
+fn a_surge_under_a_constraint_that_is_not_modelled_is_not_judged() {
+    let manifests = shop(APART, READY).replace("kubernetes.io/hostname", "example.com/rack");
+    let changed = manifests.replace("0, maxUnavailable: 1", "1, maxUnavailable: 0");
+    let ended = review(&imported(&manifests), &changed, "release");
+    assert!(ended.ok().contains("Not fully judged"), "{}", ended.stdout);
+}

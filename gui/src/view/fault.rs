@@ -213,7 +213,10 @@ fn lines_of(reason: &Reason) -> Vec<String> {
             Vec::from_iter(settings.iter().map(line)).join(", "),
             "and a wait for the recovery guard".to_owned(),
         ],
-        Reason::StartUp(time) => vec![format!("start-up time: {}", time_text(time.as_secs_f64()))],
+        Reason::StartUp(time, settings) => {
+            let start_up = format!("start-up time: {}", time_text(time.as_secs_f64()));
+            std::iter::once(start_up).chain(settings.iter().map(line)).collect()
+        }
         Reason::Other(clause) => vec![(*clause).to_owned()],
     }
 }

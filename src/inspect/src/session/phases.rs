@@ -46,8 +46,8 @@ pub enum Reason {
     Passed(Vec<(&'static str, Value)>),
     /// The recovery guard held the action back for a while, and these settings added the rest.
     Held(Vec<(&'static str, Value)>),
-    /// The replica took this long to become ready.
-    StartUp(Duration),
+    /// The replica took this long to become ready, and these settings kept its callers away for longer.
+    StartUp(Duration, Vec<(&'static str, Value)>),
     /// Something that no single setting decides, as a clause.
     Other(&'static str),
 }
@@ -78,7 +78,9 @@ pub fn phases(chronicle: &Chronicle, episode: &Episode) -> Vec<Phase> {
             Reason::Other("nothing has helped when the run ends"),
         )]
     } else {
-        let is_noticed = deciding > 0.0;
+        // An alarm that acts at once comes just after the last request that suffers.
+        let alarm = episode.detected.map(|at| at.saturating_since(episode.start).as_secs_f64());
+        let is_noticed = alarm.is_some_and(|seconds| seconds <= detecting + RETRIED_FOR);
         let detection =
             if is_noticed { outage.first_alarm() } else { Reason::Other("no more requests fail") };
         vec![
@@ -148,7 +150,7 @@ impl<'a> Outage<'a> {
             let scopes = [Scope::Service(name.clone()), calls];
             scopes.iter().find_map(|scope| effective(inputs.scenario(), inputs.stack(), scope, key))
         });
-        let parameters = hms_settings::parameters::parameters(inputs.stack());
+        let parameters = hms_stack::document::parameters(inputs.stack());
         overridden.or(parameters
             .into_iter()
             .find(|(tunable, _)| tunable.name == key)
@@ -284,7 +286,10 @@ impl<'a> Outage<'a> {
         for row in self.after {
             match row.kind {
                 TraceKind::AgentReady { agent, .. } if Some(agent) == self.replica => {
-                    return Reason::StartUp(row.at.saturating_since(began));
+                    let is_probed = self.is_on("probes.enabled") && self.is_on("probes.readiness");
+                    let keys: &[&str] =
+                        if is_probed { &["probes.readiness_period_seconds"] } else { &[] };
+                    return Reason::StartUp(row.at.saturating_since(began), self.values(keys));
                 }
                 TraceKind::AgentDown { agent, .. } if Some(agent) == self.replica => {
                     let has_passed =
@@ -367,9 +372,10 @@ mod tests {
 
     fn phases_of(inputs: &Inputs) -> Vec<Phase> {
         let chronicle = Chronicle::of(inputs, inputs.trial().run().unwrap());
-        let phases = phases(&chronicle, &chronicle.episodes[0]);
+        let last = chronicle.episodes.last().unwrap();
+        let phases = phases(&chronicle, last);
         let sum: f64 = phases.iter().map(|phase| phase.seconds).sum();
-        assert!((sum - chronicle.episodes[0].restore_seconds.unwrap()).abs() < 1e-6);
+        assert!((sum - last.restore_seconds.unwrap()).abs() < 1e-6);
         phases
     }
 
@@ -391,7 +397,8 @@ mod tests {
         for (stack, replicas, fault) in cases {
             let inputs = inputs(stack, replicas, fault);
             let before = phases_of(&inputs);
-            for (position, phase) in before[..2].iter().enumerate() {
+            assert!(!before.is_empty());
+            for (position, phase) in before.iter().enumerate().take(2) {
                 let (Reason::Settings(settings) | Reason::Held(settings)) = &phase.reason else {
                     panic!("{stack} {fault}: {before:?}")
                 };
@@ -438,7 +445,9 @@ mod tests {
     fn a_stall_passes_by_itself_or_is_restarted_as_the_probe_decides() {
         let stall = HANG.replace("1h", "1500ms");
         let hasty = phases_of(&inputs("", 1, &stall));
-        assert!(matches!(hasty[2].reason, Reason::StartUp(time) if time >= Duration::from_secs(2)));
+        assert!(
+            matches!(hasty[2].reason, Reason::StartUp(time, _) if time >= Duration::from_secs(2))
+        );
         let patient = phases_of(&inputs("supervisor.probe_failures = 10", 1, &stall));
         let [Phase { reason: Reason::Passed(settings), .. }] = &patient[..] else {
             panic!("{patient:?}")
