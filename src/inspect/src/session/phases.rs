@@ -391,7 +391,8 @@ mod tests {
             ("extends = 'kubernetes'", 1, CRASH),
             ("extends = 'kubernetes'", 1, HANG),
             ("extends = 'kubernetes'", 2, CRASH),
-            ("extends = 'kubernetes'", 2, HANG),
+            // A liveness probe would take over from the slower readiness probe.
+            ("extends = 'kubernetes'\nprobes.liveness = false", 2, HANG),
         ];
         let mut wrong = Vec::new();
         for (stack, replicas, fault) in cases {
