@@ -176,7 +176,9 @@ fn every_test_program_that_a_page_names_exists() {
 }
 
 #[test]
-fn the_changelog_has_a_section_for_this_version() {
+fn the_changelog_and_the_citation_have_this_version() {
+    let citation = fs::read_to_string(root().join("CITATION.cff")).unwrap();
+    assert!(citation.contains(concat!("\nversion: ", env!("CARGO_PKG_VERSION"), "\n")));
     let changelog = fs::read_to_string(root().join("CHANGELOG.md")).unwrap();
     assert!(changelog.contains(concat!("\n## ", env!("CARGO_PKG_VERSION"))));
 }

@@ -25,7 +25,8 @@ jobs:
         with:
           python-version: "3.11"
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile default --target x86_64-unknown-linux-musl
-      - run: .ci/run $LONG
+      - uses: mamba-org/setup-micromamba@v2
+      - run: .ci/run ${LONG:+"$LONG"}
         env:
           LONG: ${{ (github.ref_type == 'tag' || github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--long' || '' }}
 
@@ -43,3 +44,21 @@ jobs:
           name: hms
           path: target/dist
           if-no-files-found: error
+
+  # Only this job may write, and it builds nothing.
+  publish:
+    if: github.ref_type == 'tag'
+    needs: release
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/download-artifact@v6
+        with:
+          name: hms
+          path: target/dist
+      - run: .ci/publish "$GITHUB_REF_NAME"
+        env:
+          GH_TOKEN: ${{ github.token }}

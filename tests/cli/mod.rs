@@ -1,6 +1,7 @@
 //! The command as a process: arguments in; exit code, stdout, stderr and files out.
 
 mod accuracy;
+mod action;
 mod advise;
 mod bench;
 mod bookshop;

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::Bench;
 
-const MANIFESTS: &str = "\
+pub(super) const MANIFESTS: &str = "\
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: web}
@@ -39,7 +39,7 @@ spec:
 ";
 
 /// A model of 10 requests a second that take 20 ms.
-fn imported(manifests: &str) -> Bench {
+pub(super) fn imported(manifests: &str) -> Bench {
     let bench = Bench::new();
     let span = |number: u64| {
         format!("{number},1,,web,POST /pay,{},20\n", 1_700_000_000_000 + 100 * number)

@@ -29,6 +29,7 @@ Exit codes: 0 no significant harm, also if a change could not be judged; 7 new s
 files are of another system; 1 a trial failed; 130 interrupted.
 --json prints one object, in which a place is { file, line }:
   scenario, verdict (risks, unchanged, no_harm_found, not_judged, harm), headline, trials, services_left_out,
+  markdown (what --markdown prints),
   findings: [{ kind (new, better, risk), harm (collapse, errors, duplicate_writes, latency, lost_replicas), entry, cell,
     sentence, cost, before, after, why, setting, place, replay, replay_error_rate, accept }],
   changes: [{ id, text, place, is_accepted }], blocked, not_judged, notes: [{ text, place }],

@@ -23,7 +23,7 @@ def review(
     files: list[Location],
     accept: list[str],
     jobs: int,
-) -> tuple[str, str]: ...
+) -> str: ...
 def import_system(
     files: list[Location],
     out: Location,

@@ -72,5 +72,5 @@ def review(
         InputError: A file or value is wrong, or the files are of another system. Harm raises nothing: see `verdict`.
     """
     ids = [accept] if isinstance(accept, str) else list(accept)
-    text, markdown = _native.review(scenario, stack, overrides(set), as_seed(seed), list(files), ids, threads(jobs))
-    return Review(**json.loads(text), markdown=markdown)
+    text = _native.review(scenario, stack, overrides(set), as_seed(seed), list(files), ids, threads(jobs))
+    return Review(**json.loads(text))

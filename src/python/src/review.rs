@@ -10,7 +10,7 @@ use crate::errors::raise;
 use crate::run::Inputs;
 use crate::signals::interruptible;
 
-/// Returns the JSON and the Markdown of `hms review`.
+/// Returns the JSON of `hms review`.
 #[pyfunction]
 #[expect(clippy::too_many_arguments, reason = "the flags of the command")]
 pub(crate) fn review(
@@ -22,7 +22,7 @@ pub(crate) fn review(
     files: Vec<PathBuf>,
     accept: Vec<String>,
     jobs: usize,
-) -> PyResult<(String, String)> {
+) -> PyResult<String> {
     let model = Inputs::new(scenario.clone(), stack.clone(), overrides.clone(), "changes")?;
     let model = model.0.with_seed(Seed(seed));
     let options = Options { scenario, stack, overrides, with: files, accept, jobs };
@@ -30,5 +30,5 @@ pub(crate) fn review(
         hms_lab::review::review(&model, &options, &|_| {}, &|| !go_on())
     })?
     .map_err(raise)?;
-    Ok((review.to_json().to_string(), review.to_markdown()))
+    Ok(review.to_json().to_string())
 }

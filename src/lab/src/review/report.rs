@@ -47,7 +47,9 @@ impl Finding {
 impl Review {
     /// The object of `hms review --json`.
     pub fn to_json(&self) -> serde_json::Value {
-        serde_json::json!(self)
+        let mut object = serde_json::json!(self);
+        object["markdown"] = self.to_markdown().into();
+        object
     }
 
     /// The kinds of fault that affect a single service.
