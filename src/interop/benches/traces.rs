@@ -121,10 +121,12 @@ fn trace(number: u64) -> Vec<Span> {
         start,
         duration,
     };
-    let (mut spans, mut now) = (Vec::new(), begin);
+    let mut spans = Vec::new();
+    let mut now = begin;
     for call in 1..=CALLS {
         let scattered = (number * CALLS + call).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 42;
-        let (duration, callee) = (1_000_000 + scattered, 1 + (number % 7 * 3 + call) % SERVICES);
+        let duration = 1_000_000 + scattered;
+        let callee = 1 + (number % 7 * 3 + call) % SERVICES;
         spans.push(span(2 * call, 1, 0, 3, now, duration));
         spans.push(span(2 * call + 1, 2 * call, callee, 2, now + 200_000, duration / 2));
         now += duration;

@@ -177,7 +177,8 @@ fn is_form_of(word: &str, list: &str) -> bool {
 
 /// The words of `reset-password` or `resetPassword`.
 pub(crate) fn words(name: &str) -> impl Iterator<Item = &str> {
-    let is_joined = |one: &u8, next: &u8| !(one.is_ascii_lowercase() && next.is_ascii_uppercase());
+    let is_joined =
+        |previous: &u8, next: &u8| !(previous.is_ascii_lowercase() && next.is_ascii_uppercase());
     name.split(|letter: char| !letter.is_alphanumeric())
         .flat_map(move |part| part.as_bytes().chunk_by(is_joined))
         .filter_map(|word| str::from_utf8(word).ok())

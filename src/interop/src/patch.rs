@@ -64,7 +64,8 @@ pub fn apply(text: &str, mut edits: Vec<Edit>) -> String {
 pub fn unified_diff(files: &[FileChange]) -> String {
     let mut diff = String::new();
     for file in files.iter().filter(|file| file.before.as_ref() != Some(&file.after)) {
-        let (old, new) = (header_path("a", &file.name), header_path("b", &file.name));
+        let old = header_path("a", &file.name);
+        let new = header_path("b", &file.name);
         // A tab ends a path that has spaces.
         let end = if file.name.contains(' ') { "\t" } else { "" };
         let _ = match file.before {
@@ -106,10 +107,11 @@ fn secret_lines(document: &str) -> Vec<&str> {
                 is_secret_object && (line.starts_with("data") || line.starts_with("stringData"));
         }
         let code = line.trim().trim_start_matches("- ");
-        let is_reference = ["name:", "secretName:", "#"].iter().any(|it| code.starts_with(it));
+        let is_reference =
+            ["name:", "secretName:", "#"].iter().any(|start| code.starts_with(start));
         let authority = code.split_once("://").and_then(|(_, rest)| rest.split('/').next());
         if is_in_data
-            || authority.is_some_and(|it| it.contains('@'))
+            || authority.is_some_and(|authority| authority.contains('@'))
             || (names_secret(code) && !is_reference && !code.ends_with(':'))
             || (code.starts_with("value:") && names_secret(previous))
         {

@@ -75,7 +75,9 @@ fn pad_lines(text: &mut String) -> Option<BTreeSet<usize>> {
         if lines.is_empty() || !error.info().starts_with(SHALLOW) {
             return None;
         }
-        for (line, start) in Vec::from_iter(lines.rev().map(|it| (it, offsets.line_start(it)))) {
+        for (line, start) in
+            Vec::from_iter(lines.rev().map(|line| (line, offsets.line_start(line))))
+        {
             if padded.len() * text.len() > PADDING_WORK || !padded.insert(line) {
                 return None;
             }
@@ -118,7 +120,9 @@ fn join_surrogates(text: &str) -> Cow<'_, str> {
         let halves = [half(rest.get(..6)?)?, half(rest.get(6..12)?)?];
         char::decode_utf16(halves).next()?.ok().filter(|letter| letter.len_utf16() == 2)
     };
-    let (mut joined, mut rest, mut blanks) = (String::new(), text, 0);
+    let mut joined = String::new();
+    let mut rest = text;
+    let mut blanks = 0;
     while let Some(next) = rest.chars().next() {
         if let Some(letter) = pair(rest) {
             joined += &format!("\\U{:08X}", u32::from(letter));
@@ -335,7 +339,8 @@ impl Builder<'_> {
             if !keys.insert(name.clone()) {
                 // Charts often repeat a label, and that leaves no doubt about its value.
                 let text = |id| self.document.node(id).as_str();
-                let is_same = |it: &Entry| it.key == name && text(it.value) == text(*value);
+                let is_same =
+                    |earlier: &Entry| earlier.key == name && text(earlier.value) == text(*value);
                 if text(*value).is_some() && entries.iter().any(is_same) {
                     continue;
                 }

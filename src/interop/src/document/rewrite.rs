@@ -305,7 +305,8 @@ impl<'a> Writer<'a> {
     /// Writes a value anew.
     fn replace(&mut self, id: Id, position: Position<'_>) {
         let slot = self.document.slot(id);
-        let (span, data) = (slot.span.clone(), self.data(id));
+        let span = slot.span.clone();
+        let data = self.data(id);
         let old = &self.text[span.clone()];
         let bare = skip_properties(old);
         let is_one_line = !bare.is_empty() && !old.contains(['\n', '!']);

@@ -40,6 +40,6 @@ pub fn is_misspelling(word: &str, known: &str) -> bool {
         && known.len() > 3
         && known.starts_with(char::is_alphabetic)
         && word.len().abs_diff(known.len()) <= 1
-        && starts.chain(ends).any(|(one, other)| one.eq_ignore_ascii_case(&other))
+        && starts.chain(ends).any(|(letter, other)| letter.eq_ignore_ascii_case(&other))
         && strsim::osa_distance(&word.to_ascii_lowercase(), &known.to_ascii_lowercase()) <= 1
 }

@@ -75,8 +75,9 @@ impl Switching {
     fn log_likelihood(&self, observations: &[Observation]) -> f64 {
         let forgetting = 1.0 / (self.length * (1.0 - self.share));
         let mut total = 0.0;
-        for replica in observations.chunk_by(|one, next| one.replica == next.replica) {
-            let (mut in_burst, mut last) = (self.share, replica[0].start);
+        for replica in observations.chunk_by(|request, next| request.replica == next.replica) {
+            let mut in_burst = self.share;
+            let mut last = replica[0].start;
             for request in replica {
                 let memory = libm::exp(-forgetting * (request.start - last) as f64 / 1e9);
                 in_burst = self.share + (in_burst - self.share) * memory;

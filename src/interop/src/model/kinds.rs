@@ -97,7 +97,8 @@ impl Sorted {
         self.targets.resize(requests.len(), Target::default());
         (self.has_failed_calls, self.has_parallel_calls) = (false, false);
         for request in 0..requests.len() {
-            let (calls, start) = (self.visits[request].calls(), self.visits.len() as u32);
+            let calls = self.visits[request].calls();
+            let start = self.visits.len() as u32;
             self.visits[request].calls = start..start + calls.len() as u32;
             let made = &visits[calls.clone()];
             self.has_failed_calls |= made.iter().any(|call| call.has_failed);
@@ -165,7 +166,7 @@ impl Sorted {
         let mut order: Vec<Target> = tallies.keys().copied().collect();
         let position =
             |target: &Target| tallies[target].positions / tallies[target].counts.len() as f64;
-        order.sort_by(|one, other| position(one).total_cmp(&position(other)));
+        order.sort_by(|call, other| position(call).total_cmp(&position(other)));
         let mode = |tally: &Tally| {
             if 2 * tally.asynchronous > tally.counts.iter().sum() {
                 Mode::Async
@@ -178,7 +179,8 @@ impl Sorted {
         let (detached, awaited): (Vec<Target>, Vec<Target>) =
             order.into_iter().partition(|target| mode(&tallies[target]) == Mode::Async);
         let joins = self.joins_previous(kind, &awaited);
-        let (mut calls, mut stages) = (Vec::new(), 0);
+        let mut calls = Vec::new();
+        let mut stages = 0;
         for (index, target) in awaited.iter().chain(&detached).enumerate() {
             let tally = &tallies[target];
             let joins_at = |index: usize| joins.get(index).copied().unwrap_or(false);
@@ -276,7 +278,8 @@ impl Sorted {
             let mut in_sequence = 0.0;
             let mut stages: BTreeMap<u32, u64> = BTreeMap::new();
             for index in request.calls() {
-                let (call, duration) = (plan[&self.targets[index]], self.visits[index].duration);
+                let call = plan[&self.targets[index]];
+                let duration = self.visits[index].duration;
                 match (call.mode, call.stage) {
                     (Mode::Async, _) => {}
                     (_, None) => in_sequence += duration as f64,
@@ -298,7 +301,8 @@ impl Sorted {
         let required: BTreeSet<Target> = required.map(|call| call.target).collect();
         let is_fatal =
             |call: usize| self.visits[call].has_failed && required.contains(&self.targets[call]);
-        let (mut unharmed, mut failed) = (0_u32, 0_u32);
+        let mut unharmed = 0_u32;
+        let mut failed = 0_u32;
         for request in kind.all().map(|request| &self.visits[request]) {
             if !(self.has_failed_calls && request.calls().any(is_fatal)) {
                 unharmed += 1;

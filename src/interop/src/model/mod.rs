@@ -196,8 +196,9 @@ pub struct Load {
 impl Model {
     /// The operations of its servers, each with what all its kinds show to a proxy.
     pub fn operations(&self) -> Vec<KnownOperation> {
-        let is_same =
-            |one: &Operation, next: &Operation| operation_of(&one.name) == operation_of(&next.name);
+        let is_same = |kind: &Operation, next: &Operation| {
+            operation_of(&kind.name) == operation_of(&next.name)
+        };
         let mut known = Vec::new();
         for service in self.services.iter().filter(|service| service.role != Role::Client) {
             for kinds in service.operations.chunk_by(is_same) {

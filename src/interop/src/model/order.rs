@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The services that can be reached from `starts`, in reverse postorder of a depth-first search.
 /// Only a call that closes a cycle leads backwards in it.
 pub(crate) fn callers_first<T: Copy + Ord>(starts: &[T], calls: &BTreeMap<T, Vec<T>>) -> Vec<T> {
-    let (mut order, mut seen) = (Vec::new(), BTreeSet::new());
+    let mut order = Vec::new();
+    let mut seen = BTreeSet::new();
     for &start in starts {
         if !seen.insert(start) {
             continue;

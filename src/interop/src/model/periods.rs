@@ -85,7 +85,8 @@ pub(super) fn choose(visits: &mut Visits, names: &Spans, notes: &mut Vec<Note>) 
                 &heading,
                 levels.iter().map(Level::text),
             ));
-            let lost = retain(visits, &chosen.members).into_iter().map(|it| names.name(it));
+            let lost =
+                retain(visits, &chosen.members).into_iter().map(|service| names.name(service));
             notes.extend(Note::listing(NoteKind::Ignored, "services only of other loads", lost));
         }
     }
@@ -98,10 +99,10 @@ fn periods(visits: &Visits) -> Vec<Vec<usize>> {
     let start = |entry: &usize| visits.list[*entry].start;
     let mut entries = Vec::from_iter(0..visits.entries);
     entries.sort_by_key(start);
-    let pause = |one: &usize, next: &usize| (start(next) - start(one)) as f64;
+    let pause = |entry: &usize, next: &usize| (start(next) - start(entry)) as f64;
     let mut pauses = Vec::from_iter(entries.windows(2).map(|pair| pause(&pair[0], &pair[1])));
     let longest = longest_pause(&mut pauses);
-    entries.chunk_by(|one, next| pause(one, next) <= longest).map(<[usize]>::to_vec).collect()
+    entries.chunk_by(|entry, next| pause(entry, next) <= longest).map(<[usize]>::to_vec).collect()
 }
 
 fn time_of(period: &[usize], visits: &Visits) -> RangeInclusive<u64> {
@@ -117,10 +118,11 @@ fn levels(visits: &Visits) -> Vec<Level> {
     let rate = |period: &[usize]| 1e9 * (period.len() - 1) as f64 / length(period) as f64;
     let mut periods = periods(visits);
     periods.retain(|period| period.len() >= REQUESTS_MIN && length(period) >= LENGTH_MIN);
-    periods.sort_by(|one, other| rate(one).total_cmp(&rate(other)));
+    periods.sort_by(|period, other| rate(period).total_cmp(&rate(other)));
     let mut levels = Vec::new();
     while let Some(highest) = periods.last().map(|period| rate(period)) {
-        let alike = periods.split_off(periods.partition_point(|it| rate(it) * SAME_LOAD < highest));
+        let alike =
+            periods.split_off(periods.partition_point(|period| rate(period) * SAME_LOAD < highest));
         let entries = alike.concat();
         let mut members = vec![false; visits.list.len()];
         for entry in &entries {
@@ -153,7 +155,11 @@ impl Level {
     }
 
     fn among<'a>(&self, visits: &'a [Visit]) -> impl Iterator<Item = &'a Visit> {
-        visits.iter().zip(&self.members).filter(|(_, is_member)| **is_member).map(|(it, _)| it)
+        visits
+            .iter()
+            .zip(&self.members)
+            .filter(|(_, is_member)| **is_member)
+            .map(|(visit, _)| visit)
     }
 
     /// The service that gets most requests from outside.

@@ -147,7 +147,11 @@ pub(super) fn findings(model: &Model) -> Vec<Note> {
     let mut notes: Vec<Note> = texts.map(|text| note(NoteKind::Measured, text)).into();
     let mut list = |heading: &str, is_listed: fn(&Service) -> bool| {
         let listed = model.services.iter().filter(|service| is_listed(service));
-        notes.extend(Note::listing(NoteKind::Measured, heading, listed.map(|one| &one.name)));
+        notes.extend(Note::listing(
+            NoteKind::Measured,
+            heading,
+            listed.map(|service| &service.name),
+        ));
     };
     list("this is no calm period, since most requests fail at", |service| {
         2 * service.figures.failed > service.figures.requests

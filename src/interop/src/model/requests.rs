@@ -68,14 +68,14 @@ impl Requests {
         // In Zipkin, the client's and the server's span of a call share one id.
         let key = |span: &Span| (span.trace, span.id, span.kind == Kind::Server);
         let mut spans = by_trace(spans);
-        for trace in spans.chunk_by_mut(|one, next| one.trace == next.trace) {
+        for trace in spans.chunk_by_mut(|span, next| span.trace == next.trace) {
             trace.sort_by_key(key);
         }
         let read = spans.len();
         spans.dedup_by_key(|span| key(span));
         let mut found = Requests { duplicates: read - spans.len(), ..Requests::default() };
         let mut first = 0;
-        for trace in spans.chunk_by(|one, next| one.trace == next.trace) {
+        for trace in spans.chunk_by(|span, next| span.trace == next.trace) {
             found.add_trace(&Trace::new(trace, first));
             first += trace.len() as u32;
         }
@@ -101,7 +101,8 @@ impl Requests {
     }
 
     pub(super) fn place(&self, caller: &Request, call: &Request) -> Placed {
-        let (around, outer) = (self.span(caller), self.outer(call));
+        let around = self.span(caller);
+        let outer = self.outer(call);
         let outlives = outer.end() > around.end() + OUTLIVES_AFTER;
         let offset = outer.start.saturating_sub(around.start);
         if outer.is_detached() || self.span(call).is_detached() {
@@ -135,7 +136,8 @@ impl Requests {
             self.list.push(Request::new(origin, top, top));
             twins.push(Vec::new());
         }
-        let (first, mut reached) = (next, 0);
+        let first = next;
+        let mut reached = 0;
         while next < self.list.len() {
             if self.list[next].origin != Origin::Leaf {
                 let span = self.list[next].span;
@@ -201,7 +203,8 @@ impl<'a> Trace<'a> {
     fn best_name(&self, request: u32) -> u32 {
         match self.children(request) {
             [(_, only)] => {
-                let (outer, inner) = (self.span(request), self.span(*only));
+                let outer = self.span(request);
+                let inner = self.span(*only);
                 let is_nested = outer.kind == Kind::Server && inner.kind == Kind::Server;
                 if is_nested && inner.service == outer.service { *only } else { request }
             }
@@ -219,13 +222,15 @@ impl<'a> Trace<'a> {
         let mut calls: Vec<(Request, Vec<u32>)> = Vec::new();
         while let Some(position) = inside.pop() {
             *reached += 1;
-            let (span, children) = (self.span(position), self.children(position));
+            let span = self.span(position);
+            let children = self.children(position);
             if children.is_empty() && span.kind.is_outgoing() && position != request.span {
                 calls.push((Request::new(Origin::Leaf, position, position), Vec::new()));
             } else if children.is_empty() {
                 request.writes_inside |= span.has_writing_statement();
             }
-            let (calls_before, inside_before) = (calls.len(), inside.len());
+            let calls_before = calls.len();
+            let inside_before = inside.len();
             for &(_, child) in children {
                 let inner = self.span(child);
                 let enters = inner.service != span.service
@@ -252,8 +257,9 @@ impl<'a> Trace<'a> {
 /// The spans in the order of their traces' ids. Files have those of a trace together, at least in
 /// parts, so only these parts are sorted, and each span moves once.
 fn by_trace(spans: Vec<Span>) -> Vec<Span> {
-    let (mut parts, mut start) = (Vec::new(), 0);
-    for part in spans.chunk_by(|one, next| one.trace == next.trace) {
+    let mut parts = Vec::new();
+    let mut start = 0;
+    for part in spans.chunk_by(|span, next| span.trace == next.trace) {
         let end = start + part.len() as u32;
         parts.push((part[0].trace, start, end));
         start = end;

@@ -56,7 +56,8 @@ pub(super) fn fit(
     evidence: &[Evidence],
     names: &Spans,
 ) -> Service {
-    let (mut operations, mut timed) = (Vec::new(), Vec::new());
+    let mut operations = Vec::new();
+    let mut timed = Vec::new();
     for (traced_name, members) in by_operation(sorted, evidence, names) {
         // One name may stand for reads and writes. In one kind, all its callers would be writes.
         let (writes, reads): (Vec<usize>, Vec<usize>) = members
@@ -171,8 +172,10 @@ fn by_repetition(requests: &[usize], sorted: &Sorted) -> Vec<Vec<usize>> {
     let mut in_order = requests.to_vec();
     in_order.sort();
     let caller = |request: &usize| sorted.visits[*request].caller;
-    let (mut repeated, mut single) = (Vec::new(), Vec::new());
-    for calls in in_order.chunk_by(|one, next| caller(one).is_some() && caller(one) == caller(next))
+    let mut repeated = Vec::new();
+    let mut single = Vec::new();
+    for calls in
+        in_order.chunk_by(|call, next| caller(call).is_some() && caller(call) == caller(next))
     {
         let group = if calls.len() > 1 { &mut repeated } else { &mut single };
         group.extend_from_slice(calls);
@@ -230,10 +233,12 @@ fn fit_bursts(kinds: &[Timed], sorted: &Sorted) -> Option<(Bursts, Vec<f64>)> {
     if kinds.iter().all(|timed| timed.times.iter().all(|time| !timed.is_slow(*time))) {
         return None;
     }
-    let (mut observations, mut delays) = (Vec::new(), Vec::new());
+    let mut observations = Vec::new();
+    let mut delays = Vec::new();
     for timed in kinds {
         for (request, time) in timed.kind.complete.iter().zip(&timed.times) {
-            let (visit, is_slow) = (&sorted.visits[*request], timed.is_slow(*time));
+            let visit = &sorted.visits[*request];
+            let is_slow = timed.is_slow(*time);
             observations.push(Observation {
                 replica: visit.instance.replica,
                 start: visit.start,
@@ -264,7 +269,8 @@ fn fit_bursts(kinds: &[Timed], sorted: &Sorted) -> Option<(Bursts, Vec<f64>)> {
 /// that call; `None` unless it began after that call. `delays` has requests with their delays.
 fn pauses(delays: &[(usize, f64)], sorted: &Sorted) -> Vec<Option<f64>> {
     let pause = |pair: &[(usize, f64)]| {
-        let (last, next) = (&sorted.visits[pair[0].0], &sorted.visits[pair[1].0]);
+        let last = &sorted.visits[pair[0].0];
+        let next = &sorted.visits[pair[1].0];
         let is_sibling = next.caller.is_some() && next.caller == last.caller;
         let since = next.offset.checked_sub(last.offset)?;
         let follows =

@@ -90,14 +90,16 @@ impl Work {
 /// The work of a throttled service, and for each request whether the limit held it.
 pub(super) fn fit(observations: &[Observation]) -> Option<(Work, Vec<bool>)> {
     let recordings = || {
-        observations
-            .chunk_by(|one, next| one.replica == next.replica && next.start - one.start < PAUSE_MAX)
+        observations.chunk_by(|last, next| {
+            last.replica == next.replica && next.start - last.start < PAUSE_MAX
+        })
     };
     let long = observations.iter().filter(|request| request.unhindered > UNHINDERED_MAX).count();
     if 2 * long > observations.len() || !has_grid(recordings()) {
         return None;
     }
-    let (mut held, mut periods) = (Vec::new(), 0.0);
+    let mut held = Vec::new();
+    let mut periods = 0.0;
     let mut busy_periods: BTreeMap<Vec<usize>, f64> = BTreeMap::new();
     for recording in recordings() {
         let room = FITTED_MAX.saturating_sub(held.len());
@@ -123,7 +125,9 @@ fn end(recording: &[Observation], request: &Observation) -> f64 {
 /// Whether slow requests end whole periods apart, other than by beginning so, as under a load
 /// generator with a fixed interval.
 fn has_grid<'a>(recordings: impl Iterator<Item = &'a [Observation]>) -> bool {
-    let (mut distances, mut of_ends, mut of_starts) = (0, 0.0, 0.0);
+    let mut distances = 0;
+    let mut of_ends = 0.0;
+    let mut of_starts = 0.0;
     for recording in recordings {
         let slow = || recording.iter().filter(|request| request.is_slow);
         for (one, next) in slow().zip(slow().skip(1)) {
@@ -153,7 +157,8 @@ fn passages(recording: &[Observation]) -> Vec<(i64, i64)> {
     let mut awaited = i64::MIN;
     let passage = |request: &Observation| {
         let earliest = since(recording, request) + request.unhindered / QUOTA_PERIOD - phase;
-        let (arrived, ended) = (earliest.floor() as i64, end(recording, request) - phase);
+        let arrived = earliest.floor() as i64;
+        let ended = end(recording, request) - phase;
         let nearest = ended.round() as i64;
         // A short wait is told from noise only by another request that waits too.
         let is_held = (request.is_slow || nearest == awaited)

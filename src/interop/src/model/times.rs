@@ -20,7 +20,8 @@ impl Bins {
         Bins(BIN_WEIGHTS.map(|weight| {
             // A sample on the border of two bins counts in both, each time in part.
             let width = weight / 100.0 * samples.len() as f64;
-            let (low, high) = (from, from + width);
+            let low = from;
+            let high = from + width;
             from = high;
             let inside = samples.iter().enumerate().take(high as usize + 1).skip(low as usize);
             let part =
@@ -94,7 +95,8 @@ pub struct Figures {
 impl Figures {
     /// From each request's latency in ns, and whether it failed.
     pub fn new(requests: impl Iterator<Item = (u64, bool)>) -> Figures {
-        let (mut times, mut failed) = (Vec::new(), 0);
+        let mut times = Vec::new();
+        let mut failed = 0;
         for (time, has_failed) in requests {
             times.push(time as f64);
             failed += usize::from(has_failed);

@@ -156,7 +156,8 @@ fn find_targets(
         if request.origin == Origin::Leaf {
             continue;
         }
-        let (span, outer) = (requests.span(request), requests.outer(request));
+        let span = requests.span(request);
+        let outer = requests.outer(request);
         *target = Some((span.service, *operation));
         traced.insert(span.service);
         if request.outer != request.span {
@@ -323,7 +324,8 @@ impl Builder<'_> {
 
     fn visit(&self, position: u32, offset: u64, is_async: bool) -> Option<Visit> {
         let request = self.request(position);
-        let (span, outer) = (self.requests.span(request), self.requests.outer(request));
+        let span = self.requests.span(request);
+        let outer = self.requests.outer(request);
         let (service, operation) = self.targets[position as usize]?;
         // A producer's span ends when the message is sent, and says nothing of the work.
         let duration = if is_async { span.duration } else { outer.duration };

@@ -89,7 +89,9 @@ fn compare(old: Node<'_>, new: Node<'_>, path: &[String], operations: &mut Vec<O
         if is_item && let Some(name) = old.get("name") {
             operations.push(Operation { path: below("name"), action: Action::Test(name.data()) });
         }
-        for (key, _) in old.entries().filter(|(key, it)| !it.is_null() && new.get(key).is_none()) {
+        for (key, _) in
+            old.entries().filter(|(key, value)| !value.is_null() && new.get(key).is_none())
+        {
             operations.push(Operation { path: below(key), action: Action::Remove });
         }
         for (key, value) in new.entries().filter(|(_, value)| !value.is_null()) {
@@ -167,7 +169,8 @@ pub fn describe(before: &Source, after: &str, template: &str) -> Result<Vec<Stri
 /// The value of a chart that fills a key, if the template has that key only once.
 fn value_behind<'a>(key: &str, template: &'a str) -> Option<&'a str> {
     let start = format!("{key}:");
-    let lines = Vec::from_iter(template.lines().filter(|it| it.trim_start().starts_with(&start)));
+    let lines =
+        Vec::from_iter(template.lines().filter(|line| line.trim_start().starts_with(&start)));
     let [line] = lines[..] else { return None };
     line.split_once(".Values.")?.1.split([' ', '}', '|', ')']).next()
 }

@@ -35,7 +35,7 @@ pub fn release_name(chart: &Source, values: Option<&Source>) -> String {
         let name = document.roots().next()?.get(key)?.as_str()?;
         (!name.is_empty()).then(|| name.to_owned())
     };
-    let name = values.and_then(|it| stated(it, "nameOverride")).or(stated(chart, "name"));
+    let name = values.and_then(|values| stated(values, "nameOverride")).or(stated(chart, "name"));
     let mut name =
         name.unwrap_or_default().replace(|sign: char| !sign.is_ascii_alphanumeric(), "-");
     name.truncate(LENGTH_MAX);

@@ -167,10 +167,15 @@ pub fn patch(
 fn set_replicas(document: &mut Document, root: Id, name: &str, change: &mut Change) {
     let entries = document.node(root).get("replicas").into_iter().flat_map(Node::items);
     let is_own = |entry: &Node<'_>| {
-        entry.get("name").and_then(Node::as_str).is_some_and(|it| it == name || it == change.name)
+        entry
+            .get("name")
+            .and_then(Node::as_str)
+            .is_some_and(|listed| listed == name || listed == change.name)
     };
     let Some(entry) = entries.filter(is_own).last().map(Node::id) else { return };
-    for operation in change.operations.extract_if(.., |it| it.path == ["spec", "replicas"]) {
+    for operation in
+        change.operations.extract_if(.., |operation| operation.path == ["spec", "replicas"])
+    {
         if let Action::Replace(count) = operation.action {
             document.set(entry, &["count"], count);
         }
@@ -201,10 +206,11 @@ pub fn first_difference(wanted: &Source, again: &Source) -> Result<Option<String
     // Long names first, so that `cart` does not take the place of `cart-v2`.
     expected.sort_by_key(|object| std::cmp::Reverse(name(*object).len()));
     let missing = expected.into_iter().find(|object| {
-        let is_same =
-            |it: &Node<'_>| name(*it).contains(name(*object)) && content(*it) == content(*object);
+        let is_same = |candidate: &Node<'_>| {
+            name(*candidate).contains(name(*object)) && content(*candidate) == content(*object)
+        };
         left.iter().position(is_same).map(|index| left.remove(index)).is_none()
     });
     let first = missing.or(left.first().copied());
-    Ok(first.map(|it| format!("{} {}", kind(it), name(it)).escape_debug().to_string()))
+    Ok(first.map(|object| format!("{} {}", kind(object), name(object)).escape_debug().to_string()))
 }

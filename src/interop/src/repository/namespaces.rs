@@ -69,7 +69,9 @@ pub fn groups<'a>(outlines: impl IntoIterator<Item = &'a Outline>) -> Vec<Group>
             if group.workloads.is_disjoint(&all[next].workloads) {
                 group.namespaces.insert(next.to_owned());
                 group.workloads.extend(all[next].workloads.iter().cloned());
-                pending.extend(all.keys().filter(|it| calls(next, it) || calls(it, next)));
+                pending.extend(
+                    all.keys().filter(|namespace| calls(next, namespace) || calls(namespace, next)),
+                );
             }
         }
         groups.push(group);

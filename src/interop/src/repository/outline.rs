@@ -143,7 +143,8 @@ impl Outline {
             self.claims
                 .insert(format!("{} {name}", if is_whole { "workload" } else { kind }), None);
             let images = scalars_below(object, &["image"]).into_iter();
-            let images = images.filter_map(|it| it.rsplit('/').next()?.split([':', '@']).next());
+            let images =
+                images.filter_map(|image| image.rsplit('/').next()?.split([':', '@']).next());
             self.images.extend(images.map(str::to_owned));
             self.names.extend(labels(object.at(&["spec", "template", "metadata", "labels"])));
         } else if ROUTES.contains(&kind) || ATTACHMENTS.contains(&kind) {
@@ -225,7 +226,9 @@ pub fn may_matter(source: &Source) -> bool {
             let kind = words.find(|word| !word.is_empty()).unwrap_or("");
             has_pods(kind) || ROUTES.contains(&kind) || ATTACHMENTS.contains(&kind)
         }),
-        Some(System::Nginx) => ["proxy_", "_pass", "upstream"].iter().any(|it| text.contains(it)),
+        Some(System::Nginx) => {
+            ["proxy_", "_pass", "upstream"].iter().any(|word| text.contains(word))
+        }
         system => system.is_some(),
     }
 }

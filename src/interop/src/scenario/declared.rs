@@ -84,7 +84,8 @@ pub(super) fn model(settings: &SystemSettings, notes: &mut Notes) -> Model {
         let (callees, back): (Vec<usize>, Vec<usize>) =
             calls[index].iter().map(|callee| position[callee]).partition(|callee| *callee > caller);
         for callee in back {
-            let (from, to) = (&services[caller].name, &services[callee].name);
+            let from = &services[caller].name;
+            let to = &services[callee].name;
             notes
                 .ignored(format!("calls from {from} back to {to}, since a scenario has no cycles"));
         }
@@ -161,7 +162,8 @@ fn add_unnamed_callee(
     notes: &mut Notes,
 ) {
     let names = super::join::declared_names(services);
-    let (mut callers, mut with_callee) = (BTreeSet::new(), BTreeSet::new());
+    let mut callers = BTreeSet::new();
+    let mut with_callee = BTreeSet::new();
     for setting in &settings.settings {
         if let Scope::Calls { from: Some(from), to, .. } = &setting.scope {
             let group = if to.is_some() { &mut with_callee } else { &mut callers };

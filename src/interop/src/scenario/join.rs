@@ -40,7 +40,8 @@ impl<'a> Joined<'a> {
     ) -> Joined<'a> {
         let index = Index::new(model, loads, settings);
         let mut joined = Joined { declared: vec![None; model.services.len()], scopes: Vec::new() };
-        let (mut renamed, mut untraced) = (Vec::new(), Vec::new());
+        let mut renamed = Vec::new();
+        let mut untraced = Vec::new();
         for service in &settings.services {
             match index.find(&service.name) {
                 Some(found) if joined.declared[found].is_none() => {
@@ -144,7 +145,7 @@ impl<'m> Index<'m> {
         let declared_names = declared_names(&settings.services);
         let mut of_declared = BTreeMap::new();
         let mut namesakes: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-        for service in settings.services.iter().filter(|it| it.name.contains(".svc")) {
+        for service in settings.services.iter().filter(|service| service.name.contains(".svc")) {
             namesakes.entry(short(&service.name)).or_default().insert(&service.name);
         }
         for service in &settings.services {

@@ -176,10 +176,15 @@ fn set_pools(plan: &mut Plan<'_>, model: &Model, pools: &[Pool], notes: &mut Not
     let mut sized = BTreeSet::new();
     for pool in pools {
         let find = |name: &String| {
-            let is_declared = |it: &ServicePlan<'_>| it.declared.is_some_and(|it| it.name == *name);
+            let is_declared = |service: &ServicePlan<'_>| {
+                service.declared.is_some_and(|declared| declared.name == *name)
+            };
             plan.services.iter().position(is_declared).or_else(|| {
                 let traced = names.find(name)?;
-                model.services.iter().position(|it| it.name == traced && it.role != Role::Client)
+                model
+                    .services
+                    .iter()
+                    .position(|service| service.name == traced && service.role != Role::Client)
             })
         };
         let mut text = format!("{} of {}", counted(pool.workers as usize, "worker"), pool.server);

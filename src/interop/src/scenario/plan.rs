@@ -195,7 +195,7 @@ fn gateways(
     let mut clients = Vec::new();
     for load in &model.loads {
         let entry = &model.services[load.service];
-        let is_stated = joined.declared[load.service].is_some_and(|it| it.is_entry);
+        let is_stated = joined.declared[load.service].is_some_and(|declared| declared.is_entry);
         pods.push(match wire::gateways(model, joined, load) {
             Some(0) if !is_stated => {
                 unrouted.push(&entry.name);
@@ -232,7 +232,10 @@ fn gateways(
 
 /// Says what the defaults of a scenario assume of the applications.
 fn report_servers(services: &[ServicePlan<'_>], notes: &mut Notes) {
-    if services.iter().any(|plan| !plan.declared.is_some_and(|own| own.checks_only_connect)) {
+    if services
+        .iter()
+        .any(|plan| !plan.declared.is_some_and(|declared| declared.checks_only_connect))
+    {
         notes.assumed("a health check waits for a worker, like any request (`health`)");
     }
 }
@@ -354,7 +357,9 @@ fn plan_service<'a>(
 
 fn batch(model: &Model, index: usize) -> f64 {
     let operations = model.services[..index].iter().flat_map(|caller| &caller.operations);
-    let calls = operations.flat_map(|own| &own.calls).filter(|call| call.target.service == index);
+    let calls = operations
+        .flat_map(|operation| &operation.calls)
+        .filter(|call| call.target.service == index);
     let mean = model.services[index].figures.requests as f64 / model.figures.requests.max(1) as f64;
     calls.map(|call| f64::from(call.count)).fold(mean.max(1.0), f64::max)
 }

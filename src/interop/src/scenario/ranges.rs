@@ -173,7 +173,8 @@ fn widen_unlimited_work(service: &Service, plan: &mut ServicePlan<'_>, calm: &Qu
     let held = calm.utilization(workers.low) * f64::from(workers.low) / calm.rate;
     let queueing = 1e9 * ((1.0 - WORK_EXCESS_MAX) * calm.latency - held).max(0.0);
     // The wait of the queue includes bursts, from which no work can come.
-    let wait = (1e9 * calm.wait).min(mean_of(service, |own| own) - work.low - 2.0 * LATENCY);
+    let wait =
+        (1e9 * calm.wait).min(mean_of(service, |own_time| own_time) - work.low - 2.0 * LATENCY);
     let high = (most_constant(service, 1e9 * calm.latency, WORK_EXCESS_MAX) - queueing)
         .min(service.time_inside)
         .min(work.low + WAIT_SHARE_MAX * wait)
@@ -189,7 +190,10 @@ fn widen_work(service: &Service, plan: &mut ServicePlan<'_>, calm: &Queue) {
     let in_period = calm.rate * QUOTA_PERIOD / 1e9;
     let in_busy_period = in_period + QUOTA_HEADROOM * (in_period * plan.batch).sqrt() + plan.batch;
     let unthrottled = declared.cpu_limit.unwrap_or(f64::INFINITY) * QUOTA_PERIOD / in_busy_period;
-    let fast = service.operations.iter().map(|own| own.requests as f64 * own.own_time.0[1]);
+    let fast = service
+        .operations
+        .iter()
+        .map(|operation| operation.requests as f64 * operation.own_time.0[1]);
     let fast = fast.sum::<f64>() / service.figures.requests as f64;
     let low = plan.ranges.work.low;
     let high = (1e9 * CPU_BUSY_MAX * cores / calm.rate)
@@ -241,10 +245,11 @@ fn widen_workers(model: &Model, service: &Service, plan: &mut ServicePlan<'_>, c
 /// queueing is within its own time, however much the slow ones could hide.
 fn workers_for_fast_operations(service: &Service, queue: &Queue) -> u32 {
     let latency = 1e9 * queue.latency;
-    let fast = service.operations.iter().filter(|own| {
-        own.requests >= FAST_REQUESTS_MIN && own.slowest.iter().all(|it| (*it as f64) < latency)
+    let fast = service.operations.iter().filter(|operation| {
+        operation.requests >= FAST_REQUESTS_MIN
+            && operation.slowest.iter().all(|nanos| (*nanos as f64) < latency)
     });
-    let share = fast.map(|own| own.own_time.mean() / latency).reduce(f64::min);
+    let share = fast.map(|operation| operation.own_time.mean() / latency).reduce(f64::min);
     share.map_or(1, |share| queue.fewest_workers(1.0, share, EXCESS_MAX))
 }
 
@@ -255,7 +260,10 @@ fn most_queueing(service: &Service, latency: f64) -> f64 {
         return QUEUEING_MAX;
     }
     let variance = |times: &Bins| Bins(times.0.map(|time| time * (time - times.mean()))).mean();
-    let total = service.operations.iter().map(|own| own.requests as f64 * variance(&own.own_time));
+    let total = service
+        .operations
+        .iter()
+        .map(|operation| operation.requests as f64 * variance(&operation.own_time));
     let deviation = (total.sum::<f64>() / service.figures.requests as f64).max(0.0).sqrt() / 1e9;
     (QUEUEING_PER_DEVIATION * deviation / latency).clamp(QUEUEING_UNSEEN, QUEUEING_MAX)
 }
@@ -270,8 +278,8 @@ pub(super) fn mean_latencies(model: &Model) -> Vec<f64> {
     for (index, service) in model.services.iter().enumerate().rev() {
         for operation in &service.operations {
             let calls = operation.calls.iter();
-            let calls =
-                calls.map(|it| f64::from(it.count) * it.chance * latencies[it.target.service]);
+            let calls = calls
+                .map(|call| f64::from(call.count) * call.chance * latencies[call.target.service]);
             let latency = operation.own_time.mean() / 1e9 + calls.sum::<f64>();
             latencies[index] = latency.max(latencies[index]);
         }

@@ -76,19 +76,22 @@ pub fn read(scenario: &Scenario, sources: &[Source]) -> Result<Stated, BadInput>
     let pairs = joined.declared.iter().zip(&services);
     let known: BTreeMap<&str, &str> =
         pairs.filter_map(|(declared, name)| Some((&*(*declared)?.name, &**name))).collect();
-    let find =
-        |name: &str| declared.find(name).and_then(|it| known.get(it).copied()).or(own.find(name));
+    let find = |name: &str| {
+        declared.find(name).and_then(|in_files| known.get(in_files).copied()).or(own.find(name))
+    };
     for object in &mut objects {
         let renamed = object.subjects.iter().map(|name| find(name).unwrap_or(name).to_owned());
         object.subjects = renamed.collect();
     }
     let mut places = Vec::new();
     for (scope, settings) in &joined.scopes {
-        let placed = settings.values().filter_map(|it| Some((&it.key, it.place.clone()?)));
+        let placed =
+            settings.values().filter_map(|setting| Some((&setting.key, setting.place.clone()?)));
         places.extend(placed.map(|(key, place)| (scope.clone(), key.clone(), place)));
     }
     let named = settings.services.iter().map(|service| &service.name).chain(&settings.routed);
-    let (related, foreign): (BTreeSet<_>, BTreeSet<_>) = named.partition(|it| find(it).is_some());
+    let (related, foreign): (BTreeSet<_>, BTreeSet<_>) =
+        named.partition(|name| find(name).is_some());
     let pods = joined
         .declared
         .iter()
@@ -128,30 +131,30 @@ fn read_values(written: &str, header: &str, names: &[String]) -> Values {
 fn outline(scenario: &Scenario) -> Model {
     let calls = scenario.services.iter().flat_map(stated::Service::calls);
     let called = BTreeSet::from_iter(calls.map(|call| call.service.index()));
-    let service = |(index, own): (usize, &stated::Service)| Service {
-        name: own.name.clone(),
-        role: match (own.external, called.contains(&index)) {
+    let service = |(index, service): (usize, &stated::Service)| Service {
+        name: service.name.clone(),
+        role: match (service.external, called.contains(&index)) {
             (false, _) => Role::Server,
             (true, true) => Role::Untraced,
             (true, false) => Role::Client,
         },
         ports: BTreeSet::new(),
-        backend: own.backend.clone(),
-        protocol: own.server.protocol,
-        error_status: own.server.error_status,
+        backend: service.backend.clone(),
+        protocol: service.server.protocol,
+        error_status: service.server.error_status,
         replicas: None,
         figures: Figures::default(),
         peak: 0,
         concurrency: Concurrency::default(),
         time_inside: 0.0,
-        operations: own.operations.iter().map(operation).collect(),
+        operations: service.operations.iter().map(operation).collect(),
         bursts: None,
         throttling: None,
     };
-    let load = |own: &stated::Load| Load {
-        service: own.service.index(),
+    let load = |load: &stated::Load| Load {
+        service: load.service.index(),
         figures: Figures::default(),
-        mix: own.mix.iter().map(|part| (part.operation, 1)).collect(),
+        mix: load.mix.iter().map(|part| (part.operation, 1)).collect(),
     };
     Model {
         services: scenario.services.iter().enumerate().map(service).collect(),

@@ -70,7 +70,8 @@ pub(super) fn rounded_up(nanos: u64) -> String {
 
 /// The shortest distribution that fits the bins; `None` if they are all but zero.
 pub(super) fn distribution(bins: &Bins) -> Option<String> {
-    let (median, longest) = (bins.0[2], bins.0[7]);
+    let median = bins.0[2];
+    let longest = bins.0[7];
     if longest < 1_000.0 {
         return None;
     }
@@ -103,7 +104,8 @@ pub(super) fn empirical(points: impl Iterator<Item = (f64, f64)>) -> String {
     }
     let values: Vec<String> = merged.iter().map(|(value, _)| time(*value)).collect();
     let weights: Vec<String> = merged.iter().map(|(_, weight)| number(*weight)).collect();
-    let (values, weights) = (values.join(", "), weights.join(", "));
+    let values = values.join(", ");
+    let weights = weights.join(", ");
     format!("{{ kind = \"empirical\", values = [{values}], weights = [{weights}] }}")
 }
 

@@ -15,7 +15,8 @@ pub(super) fn of_service(service: &Service, declared: Option<&DeclaredService>) 
     if service.role == Role::Client {
         return Wire::default();
     }
-    let only_posts = service.operations.iter().all(|own| matches!(own.method, None | Some("POST")));
+    let only_posts =
+        service.operations.iter().all(|operation| matches!(operation.method, None | Some("POST")));
     let protocol = match (declared.and_then(|declared| declared.protocol), service.protocol) {
         // A port for HTTP also carries gRPC.
         (Some(Protocol::Http1 | Protocol::Http2), Some(Protocol::Grpc)) => service.protocol,
@@ -48,7 +49,8 @@ fn wires<'a>(
     joined: &Joined<'_>,
 ) -> BTreeMap<Selectors<'a>, BTreeSet<Wire>> {
     let services = model.services.iter().zip(&joined.declared);
-    let callees: Vec<Wire> = services.map(|(own, declared)| of_service(own, *declared)).collect();
+    let callees: Vec<Wire> =
+        services.map(|(service, declared)| of_service(service, *declared)).collect();
     let mut wires: BTreeMap<Selectors<'a>, BTreeSet<Wire>> = BTreeMap::new();
     let mut add = |caller: &'a str, target: Target, wire: &Wire| {
         let to = Some(model.services[target.service].name.as_str());

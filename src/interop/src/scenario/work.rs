@@ -28,7 +28,8 @@ impl Work {
     /// The work that comes closest to this mean.
     pub(super) fn fit(service: &Service, mean: f64, cpu_limit: Option<f64>) -> Work {
         // A request that needs more than a quota is always throttled, on top of its traced time.
-        let most = cpu_limit.filter(|cores| *cores < 1.0).map_or(f64::MAX, |it| it * QUOTA_PERIOD);
+        let most =
+            cpu_limit.filter(|cores| *cores < 1.0).map_or(f64::MAX, |cores| cores * QUOTA_PERIOD);
         let constant = most_constant(service, mean.min(most), EXCESS_MAX);
         let share = largest(1.0, |share| Work::Share { share, most }.mean(service) <= mean);
         let varying = Work::Share { share, most };
@@ -48,7 +49,7 @@ impl Work {
     }
 
     pub(super) fn mean(self, service: &Service) -> f64 {
-        mean_of(service, |own| self.within(own))
+        mean_of(service, |own_time| self.within(own_time))
     }
 
     /// If it varies: the work of an operation, and what to take off each own time to get its wait.
@@ -66,13 +67,15 @@ impl Work {
 /// The most work for every request, up to a limit, that makes a service slower by at most a share.
 pub(super) fn most_constant(service: &Service, limit: f64, excess: f64) -> f64 {
     let allowed = excess * service.figures.mean.as_nanos() as f64;
-    largest(limit, |work| mean_of(service, |own| (work - own).max(0.0)) <= allowed)
+    largest(limit, |work| mean_of(service, |own_time| (work - own_time).max(0.0)) <= allowed)
 }
 
 /// The mean of a function of the own time, over all requests.
 pub(super) fn mean_of(service: &Service, function: impl Fn(f64) -> f64) -> f64 {
     let operations = service.operations.iter();
-    let sums = operations.map(|it| it.requests as f64 * Bins(it.own_time.0.map(&function)).mean());
+    let sums = operations.map(|operation| {
+        operation.requests as f64 * Bins(operation.own_time.0.map(&function)).mean()
+    });
     sums.sum::<f64>() / service.figures.requests as f64
 }
 

@@ -301,8 +301,9 @@ impl Writer<'_> {
             out.set_with("host.memory", format!("\"{} GiB\"", needed.div_ceil(1 << 30)), "assumed");
         }
         // Likewise, so that replicas do not wait for the cores of hosts that are only assumed.
-        let used =
-            |own: &ServicePlan<'_>| own.rate / f64::from(own.replicas) * own.ranges.work.high / 1e9;
+        let used = |service: &ServicePlan<'_>| {
+            service.rate / f64::from(service.replicas) * service.ranges.work.high / 1e9
+        };
         let cores =
             (2 * REPLICAS_PER_HOST) as f64 * plan.services.iter().map(used).fold(0.0, f64::max);
         // Twice the need covers an assumed peak, but not every measured one.
@@ -319,7 +320,8 @@ impl Writer<'_> {
         let load = &self.model.loads[index];
         let rate = self.plan.rates[index];
         let is_measured = self.is_measured();
-        let (out, service) = (&mut self.out, &self.model.services[load.service]);
+        let out = &mut self.out;
+        let service = &self.model.services[load.service];
         out.table("[[load]]", "");
         out.set("name", quoted(name));
         out.set("service", quoted(&service.name));
@@ -429,8 +431,9 @@ impl Writer<'_> {
                 write_memory(out, limit, declared.memory_request);
             }
             let needs = Vec::from_iter(declared.readiness_needs.iter().filter_map(|name| {
-                let is_named =
-                    |other: &ServicePlan<'_>| other.declared.is_some_and(|it| it.name == *name);
+                let is_named = |other: &ServicePlan<'_>| {
+                    other.declared.is_some_and(|declared| declared.name == *name)
+                };
                 let found = self.plan.services.iter().position(is_named)?;
                 (found != position).then(|| quoted(&self.model.services[found].name))
             }));

@@ -82,7 +82,8 @@ pub(super) fn objects(
         }
         objects.push(object);
     }
-    let read = BTreeSet::from_iter(found.settings.iter().filter_map(|it| it.place.as_ref()));
+    let read =
+        BTreeSet::from_iter(found.settings.iter().filter_map(|setting| setting.place.as_ref()));
     let others = sources.iter().filter(|source| !kubernetes::recognize(source));
     objects.extend(others.map(|source| of_file(source, &read)));
     Ok(objects)
@@ -91,7 +92,7 @@ pub(super) fn objects(
 impl Object {
     /// Makes one field of a Secret, of which only the keys are public.
     fn join_fields(&mut self) {
-        let all = BTreeSet::from_iter(self.fields.drain(..).map(|it| (it.path, it.value)));
+        let all = BTreeSet::from_iter(self.fields.drain(..).map(|field| (field.path, field.value)));
         let value = all
             .iter()
             .flat_map(|(path, value)| [path.as_str(), "\0", value.as_str(), "\0"])
@@ -164,7 +165,8 @@ fn of_file(source: &Source, read: &BTreeSet<&Place>) -> Object {
     let mut is_in_secret_map = false;
     let mut blocks = crate::secrets::SecretBlocks::default();
     for (text, line) in source.text.lines().zip(1..) {
-        let words = Vec::from_iter(text.split_whitespace().take_while(|it| !it.starts_with('#')));
+        let words =
+            Vec::from_iter(text.split_whitespace().take_while(|word| !word.starts_with('#')));
         let value = words.join(" ");
         if value.is_empty() {
             continue;

@@ -200,7 +200,7 @@ pub(super) fn round_trip(
         export
             .applied
             .iter()
-            .all(|it| calls[1..].iter().all(|call| !it.scope.covers(&call.scope())))
+            .all(|setting| calls[1..].iter().all(|call| !setting.scope.covers(&call.scope())))
     );
     edited
 }

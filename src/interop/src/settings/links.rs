@@ -39,18 +39,21 @@ pub(super) fn read_proxies(
     let mut calls = Vec::new();
     for (source, own) in sources.iter().zip(&backends) {
         let is_backend =
-            |name: &str| own.iter().flat_map(spellings).any(|it| names::same(it, name));
+            |name: &str| own.iter().flat_map(spellings).any(|spelling| names::same(spelling, name));
         let mut services = found.services.iter().chain(backends.iter().flatten());
-        let owner = services.find(|it| lies_in(source, it) && !spellings(it).any(is_backend));
+        let owner = services
+            .find(|service| lies_in(source, service) && !spellings(service).any(is_backend));
         // A folder such as `nginx` may be that of a workload after all.
-        let folder = source.name.rsplit(['/', '\\']).nth(1).filter(|it| !is_backend(it));
-        let folder = folder.filter(|it| it.eq_ignore_ascii_case(format.system.name()));
-        let has_folder = |it: &&DeclaredService| spellings(it).any(|name| Some(name) == folder);
+        let folder = source.name.rsplit(['/', '\\']).nth(1).filter(|folder| !is_backend(folder));
+        let folder = folder.filter(|folder| folder.eq_ignore_ascii_case(format.system.name()));
+        let has_folder =
+            |service: &&DeclaredService| spellings(service).any(|name| Some(name) == folder);
         let owner = owner.or_else(|| found.services.iter().find(has_folder));
         // A sidecar has one listener for its own service, and others for the calls of that service.
         let may_be_sidecar = has_listeners(source) && own.len() > 1;
-        let owner = owner.or_else(|| own.iter().find(|it| may_be_sidecar && lies_in(source, it)));
-        let Some(owner) = owner.filter(|_| !own.is_empty()).map(|it| it.name.clone()) else {
+        let owner =
+            owner.or_else(|| own.iter().find(|backend| may_be_sidecar && lies_in(source, backend)));
+        let Some(owner) = owner.filter(|_| !own.is_empty()).map(|owner| owner.name.clone()) else {
             if may_be_sidecar && found.operations.is_empty() {
                 let text = "users reach every listener; if this is a sidecar, import it from a \
                     folder with the name of its service";
@@ -88,7 +91,9 @@ pub(super) fn read_proxies(
         if let Some(owner) = found.services.iter_mut().find(|service| service.name == owner) {
             owner.calls.extend(own.iter().copied().flat_map(spellings).map(str::to_owned));
         }
-        for service in found.services[first..].iter_mut().filter(|it| !public.contains(&it.name)) {
+        for service in
+            found.services[first..].iter_mut().filter(|service| !public.contains(&service.name))
+        {
             service.is_entry &= own.iter().all(|backend| backend.name != service.name);
         }
     }
@@ -102,7 +107,7 @@ pub(super) fn read_proxies(
 /// Whether this is the main file of a proxy, which no other includes.
 pub(crate) fn is_main(system: System, source: &Source) -> bool {
     let has_block =
-        |name| source.text.lines().any(|it| it.trim().trim_end_matches([' ', '{']) == name);
+        |name| source.text.lines().any(|line| line.trim().trim_end_matches([' ', '{']) == name);
     (system == System::Envoy && mentions_key(&source.text, "static_resources"))
         || (system == System::Haproxy && has_block("global"))
         || (system == System::Nginx && has_block("http"))
@@ -128,7 +133,8 @@ pub(super) fn merge_namesakes(services: &mut Vec<DeclaredService>, workloads: us
     for service in services.iter().take(workloads) {
         spellings(service).for_each(|name| known.add(name, &service.name));
     }
-    let is_application = |it: &&DeclaredService| !it.calls.is_empty() && it.aliases.is_empty();
+    let is_application =
+        |service: &&DeclaredService| !service.calls.is_empty() && service.aliases.is_empty();
     for service in services.iter().skip(workloads).filter(is_application) {
         if known.find(&service.name).is_none() {
             known.add(&service.name, &service.name);

@@ -150,7 +150,9 @@ fn read_all(
     std::mem::take(&mut found.unread).report(&mut found.notes);
     pools::read_spring(sources, &mut found);
     // What the manifests expose may be behind a proxy that they do not show.
-    if found.systems.contains(&System::Kubernetes) && found.systems.iter().any(|it| it.is_proxy()) {
+    if found.systems.contains(&System::Kubernetes)
+        && found.systems.iter().any(|system| system.is_proxy())
+    {
         for service in &mut found.services {
             service.gateways = service.gateways.filter(|pods| *pods > 0);
         }

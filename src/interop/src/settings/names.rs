@@ -58,7 +58,7 @@ impl Names {
 /// Whether two names can mean one service. Among several services use [`Names`], which prefers the
 /// closest spelling.
 pub fn same(one: &str, other: &str) -> bool {
-    spellings(one).into_iter().zip(spellings(other)).any(|(one, other)| one == other)
+    spellings(one).into_iter().zip(spellings(other)).any(|(spelling, other)| spelling == other)
 }
 
 /// A host without its port and, in a cluster, without namespace and domain:

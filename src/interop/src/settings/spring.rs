@@ -23,7 +23,7 @@ pub(super) fn recognize(source: &Source) -> bool {
 
 /// `spring.application.name`, or else the name of the module's folder.
 pub(crate) fn application_of(source: &Source) -> Option<String> {
-    let module = || source.name.rsplit(['/', '\\']).skip_while(|it| *it != "src").nth(1);
+    let module = || source.name.rsplit(['/', '\\']).skip_while(|folder| *folder != "src").nth(1);
     application_name(&Properties::parse(source).ok()?).or_else(|| module().map(str::to_owned))
 }
 
@@ -63,7 +63,7 @@ fn add_calls(
 ) {
     let directory = &manifests.directory;
     let name = application_of(source).and_then(|name| directory.find(&name));
-    let Some(index) = found.services.iter().position(|it| Some(&*it.name) == name) else {
+    let Some(index) = found.services.iter().position(|service| Some(&*service.name) == name) else {
         let text = "the addresses of a Spring application that is no workload of the files";
         return note(found, NoteKind::Ignored, source.place(0), text.to_owned());
     };
@@ -77,7 +77,8 @@ fn add_calls(
             let caller = &mut found.services[index];
             match callee.filter(|callee| directory.has_pods(callee)) {
                 Some(callee)
-                    if callee != caller.name && caller.calls.iter().all(|it| it != callee) =>
+                    if callee != caller.name
+                        && caller.calls.iter().all(|called| called != callee) =>
                 {
                     caller.calls.push(callee.to_owned());
                     let text = format!("{} calls {callee}, by its default profile", caller.name);

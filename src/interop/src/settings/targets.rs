@@ -217,7 +217,8 @@ pub(super) fn assign_to_backends(
         backends.extend(plain_names(request).into_iter().map(|(to, name)| (to, vec![name])));
     }
     let backend_word = proxy.backend_word;
-    let protocols = BTreeMap::from_iter(found.services.iter().map(|it| (&it.name, it.protocol)));
+    let protocols =
+        BTreeMap::from_iter(found.services.iter().map(|service| (&service.name, service.protocol)));
     let split = if proxy.exempts_operations {
         split_services(request, found, &backends)
     } else {
@@ -259,8 +260,8 @@ pub(super) fn assign_to_backends(
         unchanged.remove(&target.part);
     }
     targets.extend(unchanged.into_iter().map(|(part, calls)| Target::new(part, &calls)));
-    targets.sort_by(|one, other| one.part.cmp(&other.part));
-    for target in targets.iter_mut().filter(|it| split.contains(it.calls[0].to.as_str())) {
+    targets.sort_by(|target, other| target.part.cmp(&other.part));
+    for target in targets.iter_mut().filter(|target| split.contains(target.calls[0].to.as_str())) {
         target.has_side_effect =
             if target.is_operation() { is_resend } else { |key| !is_resend(key) };
     }

@@ -38,7 +38,12 @@ fn names(found: &SystemSettings) -> Vec<&str> {
 }
 
 fn ignored(found: &SystemSettings) -> Vec<&str> {
-    found.notes.iter().filter(|it| it.kind >= NoteKind::Unknown).map(|it| &*it.text).collect()
+    found
+        .notes
+        .iter()
+        .filter(|note| note.kind >= NoteKind::Unknown)
+        .map(|note| &*note.text)
+        .collect()
 }
 
 fn of_cart(values: &[(&str, Value)]) -> Vec<Setting> {
@@ -55,7 +60,7 @@ fn a_rollout_has_the_replicas_and_the_workload_that_it_names_has_the_probes() {
     assert!(has_note(&read(&files[..1]).unwrap(), "`workloadRef` is not among"));
     for (key, name) in [("replicas", "a"), ("probes.readiness_period_seconds", "b")] {
         let trip = patch(System::Kubernetes, &files, &of_cart(&[(key, Value::Integer(9))]));
-        assert_eq!(Vec::from_iter(trip.export.files.iter().map(|it| &it.name)), [name]);
+        assert_eq!(Vec::from_iter(trip.export.files.iter().map(|file| &file.name)), [name]);
     }
 }
 
@@ -197,7 +202,7 @@ fn a_proxy_in_a_config_map_acts_on_the_calls_of_the_pods_that_mount_it() {
             + &app("web", "containers: [{}], volumes: [{configMap: {name: files}}]")
             + &app("cart", PLAIN);
         let found = imported(&text);
-        let timeout = found.settings.iter().find(|it| it.key == "timeout").unwrap();
+        let timeout = found.settings.iter().find(|setting| setting.key == "timeout").unwrap();
         assert_eq!((&timeout.scope, &timeout.value), (&between("web", "cart"), &millis(3_000)));
         assert_eq!(timeout.place.as_ref().unwrap().to_string(), "a:8");
         assert_eq!(

@@ -54,8 +54,9 @@ pub fn has_relevant_keys(text: &str) -> bool {
         let line = line.trim_start_matches([' ', '\t', '-']);
         let (key, value) = line.split_once([':', '=', ' ']).unwrap_or_default();
         let authority = value.split_once("://").and_then(|(_, rest)| rest.split(['/', '"']).next());
-        let is_internal = |it: &str| {
-            it.contains(".svc") || !(it.is_empty() || it.contains('.') || it.contains("localhost"))
+        let is_internal = |host: &str| {
+            host.contains(".svc")
+                || !(host.is_empty() || host.contains('.') || host.contains("localhost"))
         };
         !key.starts_with('#')
             && (is_of_calls(key)
@@ -108,7 +109,9 @@ impl Unread {
 
     /// Adds a word if it is nearly one of the `known` ones, and returns whether it is.
     pub(super) fn add_misspelled(&mut self, word: &str, known: &[&str], place: Place) -> bool {
-        let Some(meant) = known.iter().find(|it| is_misspelling(word, it)) else { return false };
+        let Some(meant) = known.iter().find(|keyword| is_misspelling(word, keyword)) else {
+            return false;
+        };
         let text = format!("{} is not read; did you mean `{meant}`?", quoted(word));
         self.add(Weight::Misspelled, text, place);
         true

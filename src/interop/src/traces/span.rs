@@ -210,7 +210,9 @@ impl Spans {
     /// Whether a span is in a namespace or an environment of this name.
     pub fn has_namespace(&self, name: &str) -> bool {
         let symbol = self.symbols.get(name);
-        symbol.is_some_and(|symbol| self.located.keys().any(|(_, own)| own.contains(symbol)))
+        symbol.is_some_and(|symbol| {
+            self.located.keys().any(|(_, location)| location.contains(symbol))
+        })
     }
 
     /// Limits the model to the traces that pass this namespace or environment, or another chosen

@@ -148,7 +148,8 @@ impl SpanTable {
                        start_time and duration_us (or _ns, _ms)";
             Flaw::new(format!("the table has no column for {what}"), fix).at(file, None)
         };
-        let (service, pod) = (header.find(SERVICE), header.find(POD).or(header.find(INSTANCE)));
+        let service = header.find(SERVICE);
+        let pod = header.find(POD).or(header.find(INSTANCE));
         if service.is_none() && pod.is_none() {
             return Err(missing("the service"));
         }
@@ -291,7 +292,8 @@ impl SpanTable {
         spans: &mut Spans,
     ) -> Result<(), Flaw> {
         let (Length::End(column) | Length::Duration(column)) = self.length;
-        let (start, length) = (cell(self.start.position).trim(), cell(column.position).trim());
+        let start = cell(self.start.position).trim();
+        let length = cell(column.position).trim();
         if start.is_empty() || length.is_empty() {
             return Ok(());
         }
@@ -377,7 +379,9 @@ fn parse_instant(text: &str, unit: Option<u64>) -> Option<(u64, u64)> {
 /// `2024-12-13T12:38:43.472468Z` in ns since 1970; also with a space, an offset, or no zone.
 fn parse_date(text: &str) -> Option<u64> {
     let number = |from: usize, to: usize| Some(i64::from(text.get(from..to)?.parse::<u16>().ok()?));
-    let (year, month, day) = (number(0, 4)?, number(5, 7)?, number(8, 10)?);
+    let year = number(0, 4)?;
+    let month = number(5, 7)?;
+    let day = number(8, 10)?;
     // In a year that begins in March, the leap day comes last (Hinnant, "days_from_civil").
     let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
     let days =
@@ -428,7 +432,8 @@ pub(super) fn read_csv(
     };
     let mut csv = csv::ReaderBuilder::new().delimiter(delimiter).flexible(true).from_reader(input);
     let header = csv.headers().map_err(explain)?;
-    let (width, table) = (header.len(), SpanTable::new(file, &header.iter().collect::<Vec<_>>())?);
+    let width = header.len();
+    let table = SpanTable::new(file, &header.iter().collect::<Vec<_>>())?;
     let mut row = csv::StringRecord::new();
     while csv.read_record(&mut row).map_err(explain)? {
         if row.as_slice().trim().is_empty() {

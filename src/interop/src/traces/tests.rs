@@ -88,8 +88,10 @@ fn every_format_is_recognized_and_gives_the_same_spans() {
         assert_eq!(read("t", &file[..], &mut spans), Ok(format));
         let show = |span: &Span| {
             let Span { trace, id, parent, start, duration, kind, .. } = span;
-            let (service, name) = (spans.name(span.service), spans.name(span.name));
-            let (start, outcome) = (start - START, span.outcome());
+            let service = spans.name(span.service);
+            let name = spans.name(span.name);
+            let start = start - START;
+            let outcome = span.outcome();
             format!(
                 "{trace} {id} {parent} {service} {name} {kind:?} {start} {duration} {outcome:?}"
             )

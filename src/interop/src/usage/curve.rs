@@ -31,7 +31,7 @@ pub(super) struct Curve {
 impl Curve {
     pub(super) fn new(points: Points, file: &str) -> Curve {
         let pairs = points.keys().zip(points.keys().skip(1));
-        let mut steps = Vec::from_iter(pairs.map(|(one, next)| (next - one) as f64));
+        let mut steps = Vec::from_iter(pairs.map(|(time, next)| (next - time) as f64));
         Curve { step: quantile(&mut steps, 0.5) as i64, points, pods: 0, file: file.to_owned() }
     }
 

@@ -29,7 +29,9 @@ const TITLE_LINES_MAX: usize = 10;
 pub fn recognize(source: &Source) -> bool {
     let text = source.text.trim_start_matches('\u{feff}').trim_start();
     if text.starts_with(['{', '[']) {
-        let head = String::from_iter(text.chars().filter(|it| !it.is_whitespace()).take(200));
+        let head = String::from_iter(
+            text.chars().filter(|character| !character.is_whitespace()).take(200),
+        );
         let is_error = head.starts_with(r#"{"status":"error","errorType":"#);
         let signs = [r#""resultType":"matrix""#, r#""resultType":"vector""#, r#"[{"metric":{"#];
         return is_error || signs.iter().any(|sign| head.contains(sign));
@@ -119,7 +121,8 @@ pub(super) fn read(
 impl Reader<'_> {
     fn file(&mut self, source: &Source) -> Result<(), BadInput> {
         let file = source.name.as_str();
-        let all = readings(&source.text).map_err(|it| unreadable(file, it))?.unwrap_or_default();
+        let all =
+            readings(&source.text).map_err(|error| unreadable(file, error))?.unwrap_or_default();
         let mut groups: BTreeMap<Quantity, Group> = BTreeMap::new();
         let mut foreign = None;
         let mut is_unclear = false;
@@ -195,7 +198,9 @@ impl Reader<'_> {
     fn report_strangers(&mut self) -> Result<(), BadInput> {
         self.strangers.remove("");
         let is_missing = |quantity: Quantity| self.parts.keys().all(|key| key.0 != quantity);
-        if let Some((quantity, file)) = self.foreign.iter().find(|(it, _)| is_missing(**it)) {
+        if let Some((quantity, file)) =
+            self.foreign.iter().find(|(quantity, _)| is_missing(**quantity))
+        {
             if self.strangers.is_empty() {
                 return Err(bad(file, "the metrics name no pod or service", fix_for(*quantity)));
             }
@@ -240,7 +245,8 @@ impl Group {
         let least = match quantity {
             Quantity::Requests => {
                 let services = self.services.iter().map(|service| &model.services[*service]);
-                services.filter_map(|it| model.rate(&it.figures)).fold(0.0, f64::max) / 10.0
+                services.filter_map(|service| model.rate(&service.figures)).fold(0.0, f64::max)
+                    / 10.0
             }
             Quantity::Cores => IDLE_CORES * self.series as f64,
             Quantity::Utilization => return Ok(()),

@@ -106,7 +106,11 @@ pub fn measure(
     let notes = &mut usage.notes;
     let Some(model) = model.filter(|model| model.window.is_some() && !sources.is_empty()) else {
         let heading = "metrics, which need enough traces of their period to tell a rate";
-        notes.extend(Note::listing(NoteKind::Ignored, heading, sources.iter().map(|it| &it.name)));
+        notes.extend(Note::listing(
+            NoteKind::Ignored,
+            heading,
+            sources.iter().map(|source| &source.name),
+        ));
         return Ok(usage);
     };
     let comparison = Comparison::new(sources, model, settings, notes)?;
@@ -144,7 +148,7 @@ impl<'a> Comparison<'a> {
         let services = Services::new(model, settings);
         let millis = |nanos: &u64| (nanos / 1_000_000) as i64;
         let periods = Vec::from_iter(
-            model.periods.times.iter().map(|it| millis(it.start())..=millis(it.end())),
+            model.periods.times.iter().map(|period| millis(period.start())..=millis(period.end())),
         );
         let mut curves = BTreeMap::new();
         for (key, curve) in files::read(sources, model, &services, notes)? {
@@ -173,8 +177,9 @@ impl<'a> Comparison<'a> {
     /// The most replicas that a service may have had.
     fn replicas(&self, service: usize) -> f64 {
         let declared = self.services.declared[service];
-        let stated =
-            declared.and_then(|it| it.replicas.max(it.autoscaler.as_ref().map(|it| it.max)));
+        let stated = declared.and_then(|declared| {
+            declared.replicas.max(declared.autoscaler.as_ref().map(|autoscaler| autoscaler.max))
+        });
         f64::from(stated.max(self.model.services[service].replicas).unwrap_or(1))
     }
 
@@ -253,9 +258,9 @@ impl<'a> Comparison<'a> {
             (!values.is_empty()).then(|| quantile(&mut values, 0.5))
         };
         let is_near = |at: i64| {
-            self.periods
-                .iter()
-                .any(|it| (it.start() - CPU_MARGIN..=it.end() + CPU_MARGIN).contains(&at))
+            self.periods.iter().any(|period| {
+                (period.start() - CPU_MARGIN..=period.end() + CPU_MARGIN).contains(&at)
+            })
         };
         let near = median_at(traced, &is_near).unwrap_or(*mean);
         if peak.factor <= AGREEMENT {
@@ -277,7 +282,7 @@ impl<'a> Comparison<'a> {
         let Some((found, mut unit)) = share.or(absolute) else { return Ok(None) };
         if share.is_some() && found.0.pods == 0 {
             // The share of a whole service is one of all its limits together.
-            let stated = self.services.declared[index].and_then(|it| it.replicas);
+            let stated = self.services.declared[index].and_then(|declared| declared.replicas);
             unit *= f64::from(service.replicas.or(stated).unwrap_or(1));
         }
         let cores = unit * self.cpu_use(found);

@@ -152,8 +152,10 @@ fn without_matchers(name: &str) -> String {
 
 impl<'a> Services<'a> {
     pub(super) fn new(model: &'a Model, settings: &'a SystemSettings) -> Services<'a> {
-        let servers = model.services.iter().zip(0..).filter(|(it, _)| it.role != Role::Client);
-        let positions = BTreeMap::from_iter(servers.map(|(it, index)| (it.name.as_str(), index)));
+        let servers =
+            model.services.iter().zip(0..).filter(|(service, _)| service.role != Role::Client);
+        let positions =
+            BTreeMap::from_iter(servers.map(|(service, index)| (service.name.as_str(), index)));
         let traced = Names::new(positions.keys().copied());
         let mut names = traced.clone();
         let mut declared = vec![None; model.services.len()];
@@ -180,7 +182,8 @@ impl<'a> Services<'a> {
             let callee = reading.name().rsplit(['>', '→']).next().unwrap_or_default().trim();
             [callee].into_iter().chain(legend_parts(callee)).collect()
         };
-        let names = OWNERS.iter().map(values).find(|it| !it.is_empty()).unwrap_or_else(legend);
+        let names =
+            OWNERS.iter().map(values).find(|names| !names.is_empty()).unwrap_or_else(legend);
         let find = |name| self.names.find(name).map(|found| self.positions[found]);
         for &name in &names {
             if let service @ Some(_) = find(name) {
@@ -198,7 +201,9 @@ impl<'a> Services<'a> {
 pub(super) fn label<'a>(reading: &'a Reading, keys: &str) -> Option<&'a str> {
     let is_wanted = |name: &str| is_among(&plain_key(name), keys);
     let mut labels = reading.labels().iter();
-    labels.find(|(name, value)| is_wanted(name) && !value.is_empty()).map(|(_, it)| it.as_str())
+    labels
+        .find(|(name, value)| is_wanted(name) && !value.is_empty())
+        .map(|(_, value)| value.as_str())
 }
 
 /// `title` is the name of the series' file.

@@ -10,7 +10,8 @@ type Series<'a> = (&'a str, &'a dyn Fn(f64) -> f64);
 /// Seven hours that begin with the traces.
 fn response(name: &str, series: &[Series<'_>]) -> Source {
     let entry = |(labels, value): &Series<'_>| {
-        let labels = BTreeMap::from_iter(labels.split(',').filter_map(|it| it.split_once('=')));
+        let labels =
+            BTreeMap::from_iter(labels.split(',').filter_map(|label| label.split_once('=')));
         let point = |minute: u32| json!([60 * minute, value(minute.into()).to_string()]);
         json!({ "metric": labels, "values": Vec::from_iter((0..420).map(point)) })
     };

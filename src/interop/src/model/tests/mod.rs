@@ -72,7 +72,8 @@ fn outline(model: &Model) -> Vec<String> {
     for service in &model.services {
         for operation in &service.operations {
             let calls: String = operation.calls.iter().map(call).collect();
-            let (millis, errors) = (operation.own_time.mean() / 1e6, operation.errors);
+            let millis = operation.own_time.mean() / 1e6;
+            let errors = operation.errors;
             let errors = if errors > 0.0 { format!(" fails {errors}") } else { String::new() };
             lines.push(format!("{} {} {millis:.0}{errors}:{calls}", service.name, operation.name));
         }
@@ -173,7 +174,8 @@ fn a_client_span_without_its_server_span_goes_where_others_of_its_name_go() {
 #[test]
 fn stray_orphans_are_left_out_and_many_are_load() {
     let orphan = "3 2 db get server 10 3";
-    let (few, many) = (measured(&[(50, PAGE), (1, orphan)]), measured(&[(50, PAGE), (20, orphan)]));
+    let few = measured(&[(50, PAGE), (1, orphan)]);
+    let many = measured(&[(50, PAGE), (20, orphan)]);
     assert_eq!((few.loads.len(), many.loads.len()), (1, 2));
     assert!(says(&few, "stray requests") && says(&many, "taken as load: 20"));
 }

@@ -44,7 +44,10 @@ fn rare_writes_keep_their_paths_among_many_reads() {
         let rows = reads.chain(paths.map(|path| row.replace("PATH", path)));
         let known = measure(table("url.path,http.route", rows)).unwrap().operations();
         for path in paths {
-            assert!(known.iter().any(|own| own.name == format!("POST {path}")), "{row}: {path}");
+            assert!(
+                known.iter().any(|operation| operation.name == format!("POST {path}")),
+                "{row}: {path}"
+            );
         }
     }
 }

@@ -12,7 +12,8 @@ fn exponentials() -> impl FnMut() -> f64 {
 /// The model of 4,000 requests at random times, with this mean pause. `time` gives the time of one
 /// that starts then; all in ms.
 fn served(pause: f64, mut time: impl FnMut(u64, f64) -> u64) -> Model {
-    let (mut draw, mut now) = (exponentials(), 0.0);
+    let mut draw = exponentials();
+    let mut now = 0.0;
     let request = |_| {
         now += pause * draw();
         (now as u64, format!("1 - web x server 0 {}", time(now as u64, draw())))

@@ -17,7 +17,8 @@ fn check_folder(name: &str) -> Vec<(Model, Value)> {
     let truth = fs::read_to_string(folder.join("TRUTH.json")).unwrap();
     let truth: Value = serde_json::from_str(&truth).unwrap();
     let check = |(name, truth): (&String, &Value)| {
-        let (file, mut spans) = (File::open(folder.join(name)).unwrap(), Spans::default());
+        let file = File::open(folder.join(name)).unwrap();
+        let mut spans = Spans::default();
         if name.ends_with(".gz") {
             traces::read(name, BufReader::new(GzDecoder::new(file)), &mut spans).unwrap();
         } else {
@@ -119,7 +120,8 @@ fn assert_calls(model: &Model, truth: &Value, tolerance: f64) {
     let calls = modelled_calls(model);
     for (from, service) in entries(&truth["services"]) {
         for (to, edge) in entries(&service["edges"]) {
-            let (ours, theirs) = (calls[&(&**from, &**to)], edge["calls"].as_f64().unwrap());
+            let ours = calls[&(&**from, &**to)];
+            let theirs = edge["calls"].as_f64().unwrap();
             assert!(
                 (ours / theirs - 1.0).abs() <= tolerance,
                 "{from} to {to}: {ours}, not {theirs}"

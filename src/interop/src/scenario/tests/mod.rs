@@ -91,7 +91,8 @@ fn throttling_is_written_as_work_only_where_the_scenario_can_repeat_it() {
 
 #[test]
 fn sampling_raises_the_rate_and_clients_close_the_load() {
-    let (model, none) = (measured(&[(20, PAGE)]), SystemSettings::default());
+    let model = measured(&[(20, PAGE)]);
+    let none = SystemSettings::default();
     let sampled = Options { sampling: 0.1, ..Options::new("my") };
     assert_eq!(column(&imported(Some(&model), &none, &sampled).0["load"], "arrivals"), ["100/s"]);
     let closed = Options { clients: Some(20), ..sampled.clone() };
@@ -233,7 +234,8 @@ fn the_slos_leave_room_for_the_traced_figures() {
 #[test]
 fn an_autoscaler_is_written_if_its_pods_request_cpu() {
     let with_request = |cpu_request| {
-        let (up_window, down_window) = (Duration::ZERO, Duration::from_secs(60));
+        let up_window = Duration::ZERO;
+        let down_window = Duration::from_secs(60);
         let autoscaler = crate::settings::Autoscaler {
             min: 2,
             max: 6,

@@ -98,7 +98,7 @@ fn find_files(manifests: &Manifests) -> Result<BTreeMap<(User<'_>, usize), Files
         for (key, node) in map.node.get("data").into_iter().flat_map(Node::entries) {
             let text = node.as_str().unwrap_or("").to_owned();
             let source = Source { name: format!("{}/{key}", map.name), text };
-            let Some(format) = FORMATS.iter().position(|it| (it.recognize)(&source)) else {
+            let Some(format) = FORMATS.iter().position(|format| (format.recognize)(&source)) else {
                 continue;
             };
             for user in &users {

@@ -23,8 +23,12 @@ const PREFIX: &str = "nginx.ingress.kubernetes.io/";
 
 fn is_served(ingress: &Object<'_>) -> bool {
     let annotations = ingress.node.at(&["metadata", "annotations"]);
-    let has =
-        |prefix| annotations.iter().flat_map(|it| it.entries()).any(|it| it.0.starts_with(prefix));
+    let has = |prefix| {
+        annotations
+            .iter()
+            .flat_map(|map| map.entries())
+            .any(|annotation| annotation.0.starts_with(prefix))
+    };
     let class = ingress_class(ingress).unwrap_or("");
     let is_other = ["alb", "gce", "haproxy", "istio", "kong", "traefik"].contains(&class);
     // F5's controller has the same class, and other annotations and defaults.
@@ -43,10 +47,11 @@ pub(super) fn read(
     found: &mut SystemSettings,
 ) -> Result<(), BadInput> {
     let objects = manifests.objects()?;
-    let config_map = objects.iter().find(|it| it.is("", "ConfigMap") && is_controller(it.name));
+    let config_map =
+        objects.iter().find(|object| object.is("", "ConfigMap") && is_controller(object.name));
     let general = config_map.and_then(|map| map.node.get("data"));
     let mut by_service: BTreeMap<&str, Vec<(usize, Node<'_>)>> = BTreeMap::new();
-    for ingress in objects.iter().filter(|it| it.kind == "Ingress" && is_served(it)) {
+    for ingress in objects.iter().filter(|object| object.kind == "Ingress" && is_served(object)) {
         if let Some(other) = other {
             found
                 .unread
@@ -68,11 +73,17 @@ pub(super) fn read(
         let annotations = ingresses[0].1.at(&["metadata", "annotations"]);
         record(service, Options { annotations, general }, known, found);
     }
-    let pods = found.services.iter().find(|it| is_controller(&it.name)).and_then(|it| it.replicas);
+    let pods = found
+        .services
+        .iter()
+        .find(|service| is_controller(&service.name))
+        .and_then(|controller| controller.replicas);
     if !by_service.is_empty() {
         found.services.retain(|service| !is_controller(&service.name));
     }
-    for service in found.services.iter_mut().filter(|it| by_service.contains_key(&*it.name)) {
+    for service in
+        found.services.iter_mut().filter(|service| by_service.contains_key(&*service.name))
+    {
         service.gateways = pods;
         if let Some(served) = &mut service.pods {
             served.has_unknown_proxy = false;

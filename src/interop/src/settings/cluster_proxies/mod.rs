@@ -58,7 +58,8 @@ fn spare_unsafe_methods(from: Option<&str>, to: &str, known: &Known, found: &mut
     let operations = if known.protocol(to) == Some(Protocol::Grpc) {
         vec![None]
     } else {
-        let spared = known.operations(to).iter().filter(|it| it.wire.has_unsafe_method());
+        let spared =
+            known.operations(to).iter().filter(|operation| operation.wire.has_unsafe_method());
         spared.map(|operation| Some(operation.name.clone())).collect()
     };
     for operation in operations {

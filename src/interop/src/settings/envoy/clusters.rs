@@ -49,7 +49,8 @@ pub(super) fn is_written(key: &str) -> bool {
 
 /// A cluster that states nothing.
 pub(super) fn defaults() -> Policy {
-    let (on, off) = (Value::Switch(true), Value::Switch(false));
+    let on = Value::Switch(true);
+    let off = Value::Switch(false);
     Policy::of([
         ("connect_timeout", millis(5_000)),
         ("balancing.choice", choice("round_robin")),
@@ -242,7 +243,8 @@ pub(super) fn read_service(
     for check in &checks {
         // One that waits for a response notices a hang.
         connecting.extend(
-            lookup(*check, &["tcp_health_check"])?.filter(|it| it.get("receive").is_none()),
+            lookup(*check, &["tcp_health_check"])?
+                .filter(|tcp_check| tcp_check.get("receive").is_none()),
         );
     }
     if let Some(check) = connecting.first().filter(|_| connecting.len() < checks.len()) {

@@ -47,7 +47,8 @@ pub(super) fn read(route: Node<'_>, action: Node<'_>) -> Result<Condition, BadIn
 /// Whether Envoy would reject the regular expression of a path. It allows 100 instructions of RE2:
 /// one for each byte, and about ten for each variable.
 pub(super) fn is_too_long(narrowed: &Narrowed) -> bool {
-    let regex = narrowed.path.as_ref().filter(|path| path.literal().is_none()).map(|it| it.regex());
+    let regex =
+        narrowed.path.as_ref().filter(|path| path.literal().is_none()).map(|path| path.regex());
     regex.is_some_and(|regex| regex.len() + 6 * regex.matches('[').count() > 94)
 }
 

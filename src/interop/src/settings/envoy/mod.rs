@@ -452,7 +452,8 @@ fn write_branch(
 /// A file of xDS resources with a route and a cluster for each service whose calls change.
 fn skeleton(plan: &Plan<'_>) -> Document {
     let is_written = |key: &str| is_of_routes(key) || clusters::is_written(key);
-    let (mut hosts, mut resources) = (Vec::new(), Vec::new());
+    let mut hosts = Vec::new();
+    let mut resources = Vec::new();
     for (name, _) in
         plan.by_callee().into_iter().filter(|(_, edges)| plan.changes(edges, is_written))
     {

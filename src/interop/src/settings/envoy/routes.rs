@@ -91,7 +91,8 @@ pub(super) fn read(
         }
     }
     // Without a shorter one, an attempt has all the time of the route.
-    let (timeout, deadline) = (policy.time("timeout"), policy.time("deadline"));
+    let timeout = policy.time("timeout");
+    let deadline = policy.time("deadline");
     if timeout.is_none() || (deadline.is_some() && timeout >= deadline) {
         policy.derive_time("timeout", "deadline", 1);
     }

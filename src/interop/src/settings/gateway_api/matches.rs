@@ -18,7 +18,7 @@ pub(super) fn read(rule: Node<'_>) -> Result<Vec<Condition>, BadInput> {
     let is_rewritten = filters.any(|filter| filter.at(&["urlRewrite", "path"]).is_some());
     let condition = |node: Option<Node<'_>>| {
         let text = |path: &[&str]| node?.at(path)?.as_str();
-        let count = |key| node.and_then(|it| it.get(key)).map_or(0, |all| all.items().count());
+        let count = |key| node.and_then(|node| node.get(key)).map_or(0, |all| all.items().count());
         let path = text(&["path", "value"]).unwrap_or("/");
         let kind = text(&["path", "type"]).unwrap_or("PathPrefix");
         let method = text(&["method"]);
@@ -53,7 +53,9 @@ fn compete(one: Node<'_>, other: Node<'_>) -> bool {
     ["parentRefs", "hostnames"].into_iter().all(|key| {
         let [one, other] = [one, other].map(|route| {
             let items = route.at(&["spec", key]).into_iter().flat_map(Node::items);
-            BTreeSet::from_iter(items.filter_map(|it| it.get("name").unwrap_or(it).as_str()))
+            BTreeSet::from_iter(items.filter_map(|parent_or_host| {
+                parent_or_host.get("name").unwrap_or(parent_or_host).as_str()
+            }))
         });
         let has_wildcard = one.union(&other).any(|name| name.starts_with('*'));
         one.is_empty() || other.is_empty() || has_wildcard || !one.is_disjoint(&other)
@@ -97,7 +99,10 @@ pub(super) fn refusal(
     for route in routes().filter(|route| compete(own.node, route.node)) {
         for other in route.node.list_at(&["spec", "rules"])? {
             let loses = |other: &Condition| {
-                branch.conditions.iter().any(|it| overtakes(&rule.conditions[it.index], it, other))
+                branch
+                    .conditions
+                    .iter()
+                    .any(|narrowed| overtakes(&rule.conditions[narrowed.index], narrowed, other))
             };
             if (route.file, other.id()) != (rule.file, rule.id) && read(other)?.iter().any(loses) {
                 return Ok(Some(format!(

@@ -149,8 +149,10 @@ impl Editor<'_> {
                 continue;
             };
             let service = name.without_method();
-            let entry =
-                [name, &service, &Name::default()].iter().find_map(|it| config.get(it)).copied();
+            let entry = [name, &service, &Name::default()]
+                .iter()
+                .find_map(|selector| config.get(selector))
+                .copied();
             let same = groups.iter_mut().find(|(other, members)| {
                 entry.is_some()
                     && other.map(Node::id) == entry.map(Node::id)
@@ -180,7 +182,8 @@ impl Editor<'_> {
     ) -> Result<Id, BadInput> {
         let mut copy = vec![("name".to_owned(), Data::list(names.iter().map(name_data)))];
         if let Some(original) = original {
-            let (mut moved, mut staying) = (0, Vec::new());
+            let mut moved = 0;
+            let mut staying = Vec::new();
             for node in self.document.node(original.id()).list_at(&["name"])? {
                 if names.contains(&Name::read(node)?) {
                     moved += 1;

@@ -221,8 +221,9 @@ fn read_config(
     }
     for (name, entry) in &entries {
         // An entry takes nothing from a more general one.
-        let hides_deadline =
-            [&name.without_method(), &Name::default()].iter().any(|it| with_deadline.contains(it));
+        let hides_deadline = [&name.without_method(), &Name::default()]
+            .iter()
+            .any(|wider| with_deadline.contains(wider));
         let deadline = entry.get("timeout").map(duration).transpose()?;
         for scope in callees.scopes(name, &names) {
             let mut known: &[KnownOperation] = &[];
@@ -251,7 +252,8 @@ fn read_config(
     let notes = found.notes.split_off(first_note);
     found.notes.extend(notes.into_iter().filter(|note| noted.insert(note.clone())));
     services.retain(|name| {
-        protocol_of(callees.operations.named(name)).is_none_or(|it| it == Protocol::Grpc)
+        protocol_of(callees.operations.named(name))
+            .is_none_or(|protocol| protocol == Protocol::Grpc)
     });
     for name in services.iter().cloned() {
         note(found, NoteKind::Read, root.place(), format!("the gRPC service config of `{name}`"));
@@ -334,7 +336,8 @@ fn record_retries(
     recorder.plain_retries();
     let attempts = attempts(policy, recorder.found)?;
     recorder.count("retry.attempts", attempts, policy.get("maxAttempts").map(Node::place));
-    let (first, longest) = (required("initialBackoff")?, required("maxBackoff")?);
+    let first = required("initialBackoff")?;
+    let longest = required("maxBackoff")?;
     recorder.backoff(duration(first)?.min(duration(longest)?), SPREAD, Some(first.place()));
     let upper_end = duration(longest)?.mul_f64(1.0 + SPREAD);
     recorder.time("retry.pause_max", upper_end, Some(longest.place()));

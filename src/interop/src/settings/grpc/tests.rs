@@ -139,7 +139,7 @@ fn an_entry_whose_methods_all_change_is_edited_in_place() {
     let all = changes(&crate::settings::Scope::calls_to("cart"), &values);
     let export = export(System::Grpc, &config(), &calls, &all);
     assert_eq!(export.files[0].after, CONFIG.replace(": 9", ": 2"));
-    assert!(export.unsupported.iter().map(|it| &it.setting.key).eq(["timeout"; 2]));
+    assert!(export.unsupported.iter().map(|rejected| &rejected.setting.key).eq(["timeout"; 2]));
 }
 
 /// A call of a process whose name is not that of its services.
@@ -158,7 +158,8 @@ fn a_method_is_read_and_written_by_its_path() {
         let found = import_for(&round_trip(System::Grpc, &config(), &calls, &values), &calls);
         assert_eq!(switches(&found.settings, &calls, "retry.errors"), [true, false, false, false]);
         assert_eq!(switches(&found.settings, &calls, "hedge.enabled"), [false, false, false, true]);
-        let services = found.services.iter().map(|it| (it.name.as_str(), it.protocol));
+        let services =
+            found.services.iter().map(|service| (service.name.as_str(), service.protocol));
         assert_eq!(Vec::from_iter(services), [("store", Some(Protocol::Grpc))]);
     }
 }

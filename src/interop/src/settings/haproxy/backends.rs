@@ -182,7 +182,8 @@ impl Backend<'_> {
         let path = if self.exemptions.rewrites_paths { None } else { wire.path.clone() };
         let received = Wire { path, ..wire.clone() };
         let in_frontends = self.frontends.iter().map(|frontend| frontend.exempts(&received));
-        let agreed = in_frontends.reduce(|one, other| if one == other { one } else { None });
+        let agreed =
+            in_frontends.reduce(|agreed, other| if agreed == other { agreed } else { None });
         any(agreed.into_iter().chain([self.exemptions.exempts(wire)]))
     }
 

@@ -105,7 +105,9 @@ impl<'a> Matcher<'a> {
             negations += word.len() - name.len();
             let value = match name {
                 "" => continue,
-                "{" => self.criterion(&Vec::from_iter(words.by_ref().take_while(|it| *it != "}"))),
+                "{" => {
+                    self.criterion(&Vec::from_iter(words.by_ref().take_while(|word| *word != "}")))
+                }
                 _ => self.acl(name),
             };
             terms.push(value.map(|holds| holds == negations.is_multiple_of(2)));
@@ -171,7 +173,7 @@ fn compare(sample: &str, comparison: &str, pattern: &str) -> Option<bool> {
             let rest = pattern.strip_prefix('^')?;
             let body = rest.strip_suffix('$').unwrap_or(rest).replace(ANY_SEGMENT, "\n");
             let is_understood =
-                |it: &str| it == "\n" || it.replace("\\.", "").chars().all(is_plain);
+                |segment: &str| segment == "\n" || segment.replace("\\.", "").chars().all(is_plain);
             if !body.split('/').all(is_understood) {
                 return None;
             }

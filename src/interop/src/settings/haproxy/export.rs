@@ -40,8 +40,9 @@ fn edit(
     let sections = parse_all(sources)?;
     let backends = backends::resolve(&sections, &mut SystemSettings::default())?;
     let mut edits = Edits::default();
-    for targets in targets.chunk_by_mut(|one, other| one.part.id == other.part.id) {
-        if let Some(backend) = backends.iter().find(|it| it.name() == targets[0].part.id) {
+    for targets in targets.chunk_by_mut(|target, other| target.part.id == other.part.id) {
+        if let Some(backend) = backends.iter().find(|backend| backend.name() == targets[0].part.id)
+        {
             let plan = retries::plan(request, backend, targets, export);
             let target = &mut targets[0];
             let mut editor = Editor { request, backend, target, edits: &mut edits, export };
@@ -58,7 +59,7 @@ fn edit(
 
 fn empty_fragment(targets: &[Target<String>]) -> Source {
     let mut text = String::from("# Put these lines into your backends, above their servers.\n");
-    for targets in targets.chunk_by(|one, other| one.part.id == other.part.id) {
+    for targets in targets.chunk_by(|target, other| target.part.id == other.part.id) {
         let name = &targets[0].part.id;
         let mode = if targets[0].speaks(Protocol::Tcp) { "tcp" } else { "http" };
         text += &format!("\nbackend {name}\n    mode {mode}\n    default-server\n");

@@ -54,7 +54,7 @@ pub(super) fn recognize(source: &Source) -> bool {
 pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<(), BadInput> {
     let sections = parse_all(sources)?;
     if sources.len() > 1 {
-        let mut order = Vec::from_iter(sections.iter().map(|it| &it.header.source.name));
+        let mut order = Vec::from_iter(sections.iter().map(|section| &section.header.source.name));
         order.dedup();
         let heading = "one HAProxy reads these files, in this order";
         found.notes.extend(Note::listing(NoteKind::Assumed, heading, order));
@@ -72,9 +72,11 @@ pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<()
 /// file comes first, then the first `defaults`, and the others as they were given.
 fn parse_all<'a>(sources: &[&'a Source]) -> Result<Vec<Section<'a>>, BadInput> {
     let mut files: Vec<_> = sources.iter().copied().map(syntax::parse).collect::<Result<_, _>>()?;
-    let has = |file: &[Section<'_>], kind| file.iter().any(|it| it.header.word(0) == kind);
+    let has =
+        |file: &[Section<'_>], kind| file.iter().any(|section| section.header.word(0) == kind);
     files.sort_by_key(|file| {
-        let is_main = file.iter().any(|it| it.header.source.name.ends_with("haproxy.cfg"));
+        let is_main =
+            file.iter().any(|section| section.header.source.name.ends_with("haproxy.cfg"));
         (!has(file, "global"), !is_main)
     });
     if let Some(first) = files.iter().position(|file| has(file, "defaults")) {
@@ -149,7 +151,9 @@ fn protocol(
         return server.speaks_http2.then_some(Protocol::Http2);
     }
     // `mode tcp` also passes HTTP on, in which another proxy would see requests.
-    let may_be_http = known.iter().any(|it| it.wire.method.is_some() || it.wire.path.is_some())
+    let may_be_http = known
+        .iter()
+        .any(|operation| operation.wire.method.is_some() || operation.wire.path.is_some())
         || found.systems.iter().any(|system| is_envoy(system.name()));
     (!may_be_http).then_some(Protocol::Tcp)
 }
@@ -158,7 +162,8 @@ fn protocol(
 fn record_conditions(backend: &Backend<'_>, known: &[KnownOperation], recorder: &mut Recorder<'_>) {
     let name = backend.name();
     let words = backend.options.conditions();
-    let stated = backend.options.retry_on.filter(|_| backend.options.is_http).map(|it| it.place());
+    let stated =
+        backend.options.retry_on.filter(|_| backend.options.is_http).map(|line| line.place());
     let in_general = backend.exempts(&Wire::default());
     let mut resends = false;
     for (key, word) in CONDITIONS {
@@ -213,7 +218,9 @@ fn note_differences(backend: &Backend<'_>, servers: &[&Server<'_>], found: &mut 
         let interval = or(options.inter, Duration::ZERO);
         (or(options.check, false), ejects(options), interval, counts.map(|count| or(count, 0)))
     };
-    if let Some(other) = servers.iter().find(|it| summary(&it.options) != summary(&first.options)) {
+    if let Some(other) =
+        servers.iter().find(|server| summary(&server.options) != summary(&first.options))
+    {
         let text = format!("all servers of `{name}` have the checks and limits of the first one");
         add(NoteKind::Assumed, other.line.place(), text);
     }

@@ -96,7 +96,7 @@ pub(super) fn plan(
     }
     let stated = &backend.exemptions.rules;
     rule.retain(|new| {
-        !stated.iter().any(|it| !it.is_conditional && it.source.text[it.span()] == *new)
+        !stated.iter().any(|rule| !rule.is_conditional && rule.source.text[rule.span()] == *new)
     });
     Some(Plan { conditions: list(&words), rule })
 }
@@ -170,7 +170,8 @@ pub(super) fn may_have_body(wire: &Wire) -> bool {
 fn limiting_rule(backend: &Backend<'_>, retried: &[Call], spared: &[Call]) -> Option<Vec<String>> {
     let spared_methods = BTreeSet::from_iter(spared.iter().map(|call| method_of(&call.wire)));
     let is_free = |method| !spared_methods.contains(&None) && !spared_methods.contains(&method);
-    let writes = BTreeSet::from_iter(spared.iter().filter(|it| it.is_write).map(|it| &it.wire));
+    let writes =
+        BTreeSet::from_iter(spared.iter().filter(|call| call.is_write).map(|call| &call.wire));
     let mut terms = BTreeSet::new();
     let mut paths: BTreeMap<Option<&str>, BTreeSet<String>> = BTreeMap::new();
     for wire in BTreeSet::from_iter(retried.iter().map(|call| &call.wire)) {
@@ -203,7 +204,7 @@ fn limiting_rule(backend: &Backend<'_>, retried: &[Call], spared: &[Call]) -> Op
             name.push('_');
         }
         lines.extend(criteria.iter().map(|criterion| format!("acl {name} {criterion}")));
-        let term = method.map_or(name.clone(), |it| format!("{{ method {it} }} {name}"));
+        let term = method.map_or(name.clone(), |method| format!("{{ method {method} }} {name}"));
         // The body of a gRPC call may be a stream that does not end.
         let waits = |wire: &Wire| may_have_body(wire) && wire.protocol != Some(Protocol::Grpc);
         if retried.iter().any(|call| method_of(&call.wire) == method && waits(&call.wire)) {

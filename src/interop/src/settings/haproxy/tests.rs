@@ -66,7 +66,10 @@ fn haproxy_accepts_the_exports() {
 #[test]
 fn a_backend_inherits_from_named_defaults_and_default_server() {
     let found = import(&file());
-    let services = found.services.iter().map(|it| (it.name.as_str(), it.replicas, it.is_entry));
+    let services = found
+        .services
+        .iter()
+        .map(|service| (service.name.as_str(), service.replicas, service.is_entry));
     let expected = [("api", Some(3), true), ("plain", Some(1), false), ("db", Some(1), true)];
     assert_eq!(Vec::from_iter(services), expected);
     let expected = [
@@ -105,7 +108,7 @@ fn a_new_defaults_section_resets_everything() {
 fn the_file_of_patroni_is_read() {
     let file = real_file("haproxy-patroni/haproxy.cfg");
     let found = import(&[file]);
-    assert_eq!(Vec::from_iter(found.services.iter().map(|it| it.replicas)), [Some(2)]);
+    assert_eq!(Vec::from_iter(found.services.iter().map(|service| service.replicas)), [Some(2)]);
     let expected = [
         ("timeout", millis(1_800_000)),
         ("retry.attempts", Integer(3)),
@@ -206,7 +209,8 @@ fn an_export_reports_rounding_side_effects_and_what_it_cannot_write() {
     let export = export(System::Haproxy, &file(), &calls, &all.concat());
     let applied = [("connect_timeout", millis(50)), ("retry.pause", millis(50))];
     assert_eq!(export.applied, changes(&Scope::calls_to("plain"), &applied));
-    let mut rejected = Vec::from_iter(export.unsupported.iter().map(|it| it.setting.key.as_str()));
+    let mut rejected =
+        Vec::from_iter(export.unsupported.iter().map(|rejected| rejected.setting.key.as_str()));
     rejected.sort_unstable();
     assert_eq!(
         rejected,
@@ -234,7 +238,8 @@ fn a_hash_stays_and_only_a_consistent_one_redispatches() {
         let text = format!("defaults\n {lines}\nbackend api\n server a 127.0.0.1:9001\n");
         [source("haproxy.cfg", &text)]
     };
-    let (scope, calls) = (Scope::calls_to("api"), [call("users", "api")]);
+    let scope = Scope::calls_to("api");
+    let calls = [call("users", "api")];
     let other = [("balancing.retry_target", choice("other"))];
     let wanted = changes(&scope, &[("balancing.choice", choice("round_robin")), other[0].clone()]);
     for hash in ["source", "uri depth 2", "hdr(host)", "url_param id"] {
@@ -418,7 +423,7 @@ fn any_patch_leaves_tls_affinity_routing_and_other_sections_alone() {
     let unrelated = |text: &str| {
         let mut kept = Vec::new();
         for line in
-            text.lines().filter(|it| !tuned.iter().any(|start| it.trim().starts_with(start)))
+            text.lines().filter(|line| !tuned.iter().any(|start| line.trim().starts_with(start)))
         {
             let mut words = line.split(' ');
             while let Some(word) = words.next() {

@@ -98,13 +98,15 @@ impl Destinations {
         let mut all =
             Destinations { namespaces: directory.namespaces.clone(), ..Destinations::default() };
         let mut groups: BTreeMap<_, Vec<Object<'_>>> = BTreeMap::new();
-        for rule in manifests.objects()?.into_iter().filter(|it| it.is(GROUP, "DestinationRule")) {
+        for rule in
+            manifests.objects()?.into_iter().filter(|object| object.is(GROUP, "DestinationRule"))
+        {
             let host = host_of(&rule)?;
             let mut key = host.to_owned();
             if !host.starts_with('*') {
                 key = directory.service_at(host, rule.namespace);
             } else if ".svc.cluster.local".ends_with(&host[1..]) {
-                all.has_local_wildcard |= rule.namespace.is_some_and(|own| own != ROOT);
+                all.has_local_wildcard |= rule.namespace.is_some_and(|namespace| namespace != ROOT);
             } else {
                 all.has_local_wildcard |= host.ends_with(".svc.cluster.local");
             }
@@ -177,7 +179,8 @@ impl Destinations {
     /// Why a new rule for a service might hide settings of another one.
     pub(super) fn risk_of_adding(&self, service: &str) -> Option<&'static str> {
         let home = self.namespace(service);
-        let is_at_home = |rule: &Destination| rule.namespace.as_ref().is_none_or(|own| own == home);
+        let is_at_home =
+            |rule: &Destination| rule.namespace.as_ref().is_none_or(|namespace| namespace == home);
         if self.has_local_wildcard && !self.namespaces.contains_key(service) {
             Some(
                 "a new DestinationRule could hide a wildcard's TLS settings; state the namespace \
@@ -202,7 +205,10 @@ impl Destinations {
         let home = self.namespace(service);
         self.matching(service).iter().any(|rule| {
             !rule.export_to.is_empty()
-                && rule.namespace.as_ref().is_none_or(|own| own == home || own == ROOT)
+                && rule
+                    .namespace
+                    .as_ref()
+                    .is_none_or(|namespace| namespace == home || namespace == ROOT)
         })
     }
 

@@ -391,7 +391,7 @@ impl Writer<'_> {
                 group.or_insert((own, Vec::new())).1.push(edge.clone());
             }
         }
-        groups.into_values().try_for_each(|(own, edges)| self.write_destination(own, &edges))
+        groups.into_values().try_for_each(|(rule, edges)| self.write_destination(rule, &edges))
     }
 
     fn write_destination(

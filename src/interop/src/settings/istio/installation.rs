@@ -26,8 +26,9 @@ pub(super) fn configuring<'a>(objects: &[Object<'a>], key: &str) -> Option<Node<
 pub(in crate::settings) fn differences(objects: &[Object<'_>]) -> Vec<Note> {
     let has_waypoint = objects
         .iter()
-        .any(|it| it.label("istio.io/use-waypoint").is_some_and(|name| name != "none"));
-    let ambient = objects.iter().find(|it| it.label("istio.io/dataplane-mode") == Some("ambient"));
+        .any(|object| object.label("istio.io/use-waypoint").is_some_and(|name| name != "none"));
+    let ambient =
+        objects.iter().find(|object| object.label("istio.io/dataplane-mode") == Some("ambient"));
     let of_ambient = if has_waypoint {
         "ambient mode is not modelled: only services with a waypoint get timeouts and retries, and \
          all callers share its limits"

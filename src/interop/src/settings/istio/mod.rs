@@ -120,7 +120,9 @@ impl Mesh {
             }
             used.extend(rule.map(identity));
         }
-        for (file, spec) in self.destinations.all().map(identity).filter(|it| !used.contains(it)) {
+        for (file, spec) in
+            self.destinations.all().map(identity).filter(|rule| !used.contains(rule))
+        {
             let text = "a DestinationRule for other hosts, or for callers in another namespace";
             notes.push(ignore(text, manifests.documents[file].node(spec)));
         }
@@ -135,9 +137,14 @@ pub(super) fn read(manifests: &Manifests, found: &mut SystemSettings) -> Result<
     if !is_used(&objects) {
         return Ok(());
     }
-    let outside = objects.iter().filter(|it| matches!(it.injection(), Some("false" | "disabled")));
+    let outside =
+        objects.iter().filter(|object| matches!(object.injection(), Some("false" | "disabled")));
     let heading = "these have no sidecars, yet their calls get Istio's settings in the model";
-    found.notes.extend(Note::listing(NoteKind::Assumed, heading, outside.map(|it| it.name)));
+    found.notes.extend(Note::listing(
+        NoteKind::Assumed,
+        heading,
+        outside.map(|object| object.name),
+    ));
     let mesh = Mesh::read(manifests, manifests.known(&found.operations), &mut found.notes)?;
     let known = &mesh.rules.known;
     let first = found.settings.len();

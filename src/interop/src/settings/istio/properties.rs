@@ -21,8 +21,9 @@ const PROXIES: [(&str, &str); 3] = [("shop", "web"), ("far", "ads"), (ROOT, "doo
 /// A mapping with one alternative of each of these entries.
 fn mapping(entries: &[&'static [&'static str]]) -> impl Strategy<Value = String> + use<> {
     let chosen = Vec::from_iter(entries.iter().map(|alternatives| select(*alternatives)));
-    chosen
-        .prop_map(|parts| Vec::from_iter(parts.into_iter().filter(|it| !it.is_empty())).join(", "))
+    chosen.prop_map(|parts| {
+        Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty())).join(", ")
+    })
 }
 
 fn traffic_policy() -> impl Strategy<Value = String> {
@@ -37,7 +38,7 @@ fn traffic_policy() -> impl Strategy<Value = String> {
         &["", "connectionPool: {tcp: {maxConnections: 7, idleTimeout: 3s}}"],
         &["", "", "portLevelSettings: [{port: {number: 7070}, tls: {mode: MUTUAL}}]"],
     ]);
-    let stated = policy.prop_map(|it| format!(", trafficPolicy: {{{it}}}"));
+    let stated = policy.prop_map(|policy| format!(", trafficPolicy: {{{policy}}}"));
     prop_oneof![1 => Just(String::new()), 3 => stated]
 }
 
@@ -56,8 +57,8 @@ fn destination_rule() -> impl Strategy<Value = Object> {
     ]);
     let namespace = select(&["shop", "shop", "far", ROOT]);
     (namespace, head, traffic_policy(), select(&["a", "b"]), traffic_policy()).prop_map(
-        |(namespace, head, policy, subset, own)| {
-            let spec = format!("{head}{policy}, subsets: [{{name: {subset}{own}}}]");
+        |(namespace, head, policy, subset, subset_policy)| {
+            let spec = format!("{head}{policy}, subsets: [{{name: {subset}{subset_policy}}}]");
             ("DestinationRule", namespace, spec)
         },
     )
@@ -142,8 +143,8 @@ fn closeness(host: &Json) -> Option<usize> {
 /// The merged rules that a proxy uses: of its namespace, else the service's, else the root's.
 fn rules_for<'a>(objects: &'a [Json], from: &str) -> Vec<&'a Json> {
     for (step, namespace) in [from, "shop", ROOT].into_iter().enumerate() {
-        let here = objects.iter().filter(|it| it["metadata"]["namespace"] == namespace);
-        let mut specs = Vec::from_iter(here.map(|it| &it["spec"]));
+        let here = objects.iter().filter(|object| object["metadata"]["namespace"] == namespace);
+        let mut specs = Vec::from_iter(here.map(|object| &object["spec"]));
         specs.retain(|spec| match spec["exportTo"][0].as_str() {
             Some(".") => namespace == from,
             Some(other) => other == from,
@@ -161,10 +162,16 @@ fn rules_for<'a>(objects: &'a [Json], from: &str) -> Vec<&'a Json> {
 fn traffic(objects: &[Json], from: &str, subset: &str, port: &str) -> Json {
     let specs = rules_for(objects, from);
     let general = specs.iter().find_map(|spec| spec.get("trafficPolicy"));
-    let subset = specs.iter().flat_map(|it| items(&it["subsets"])).find(|it| it["name"] == subset);
+    let subset = specs
+        .iter()
+        .flat_map(|spec| items(&spec["subsets"]))
+        .find(|candidate| candidate["name"] == subset);
     let mut all = Map::new();
-    for policy in general.into_iter().chain(subset.and_then(|it| it.get("trafficPolicy"))) {
-        match items(&policy["portLevelSettings"]).iter().find(|it| it["port"]["number"] == port) {
+    for policy in general.into_iter().chain(subset.and_then(|subset| subset.get("trafficPolicy"))) {
+        match items(&policy["portLevelSettings"])
+            .iter()
+            .find(|settings| settings["port"]["number"] == port)
+        {
             Some(of_port) => all.clone_from(of_port.as_object().unwrap()),
             None => all.extend(policy.as_object().unwrap().clone()),
         }
@@ -174,7 +181,7 @@ fn traffic(objects: &[Json], from: &str, subset: &str, port: &str) -> Json {
 }
 
 fn fits(pattern: &Json, text: &str) -> bool {
-    let Some((kind, pattern)) = pattern.as_object().and_then(|it| it.iter().next()) else {
+    let Some((kind, pattern)) = pattern.as_object().and_then(|map| map.iter().next()) else {
         return true;
     };
     match (kind.as_str(), pattern.as_str().unwrap()) {
@@ -187,8 +194,9 @@ fn fits(pattern: &Json, text: &str) -> bool {
 
 /// The route of a request, with the part of the path that a rewrite replaces.
 fn route(objects: &[Json], [label, method, path, beta]: [&str; 4]) -> Json {
-    let specs = objects.iter().map(|it| &it["spec"]).filter(|it| it["http"].is_array());
-    let (of_gateway, of_mesh): (Vec<_>, Vec<_>) = specs.partition(|it| it["gateways"].is_array());
+    let specs = objects.iter().map(|object| &object["spec"]).filter(|spec| spec["http"].is_array());
+    let (of_gateway, of_mesh): (Vec<_>, Vec<_>) =
+        specs.partition(|spec| spec["gateways"].is_array());
     let mut routes = Vec::new();
     if label == "door" {
         // A gateway joins the VirtualServices of a host, and tries their catch-all routes last.
@@ -201,11 +209,11 @@ fn route(objects: &[Json], [label, method, path, beta]: [&str; 4]) -> Json {
     } else {
         return json!({"route": [{"destination": {"host": "cart"}}]});
     }
-    let takes = |it: &&Json| {
-        fits(&it["uri"], path)
-            && fits(&it["method"], method)
-            && fits(&it["headers"]["beta"], beta)
-            && it.get("sourceLabels").is_none_or(|labels| labels["run"] == label)
+    let takes = |condition: &&Json| {
+        fits(&condition["uri"], path)
+            && fits(&condition["method"], method)
+            && fits(&condition["headers"]["beta"], beta)
+            && condition.get("sourceLabels").is_none_or(|labels| labels["run"] == label)
     };
     for mut route in routes.into_iter().cloned() {
         let conditions = route.as_object_mut().unwrap().remove("match").unwrap_or(json!([{}]));
@@ -224,7 +232,7 @@ fn observe(objects: &[Json], wanted: &[Setting]) -> Vec<String> {
     let changes = |start: &str| wanted.iter().any(|change| change.key.starts_with(start));
     let changes_all_operations = wanted.iter().any(|change| {
         matches!(change.scope, Scope::Calls { operation: None, .. })
-            && ["retry.", "timeout", "deadline"].iter().any(|it| change.key.starts_with(it))
+            && ["retry.", "timeout", "deadline"].iter().any(|prefix| change.key.starts_with(prefix))
     });
     let fields = [
         ("/exists", false),
@@ -238,7 +246,9 @@ fn observe(objects: &[Json], wanted: &[Setting]) -> Vec<String> {
     ];
     let mut seen = Vec::new();
     for (namespace, label) in PROXIES {
-        for (subset, port) in ["", "a", "b"].into_iter().flat_map(|it| [(it, "7070"), (it, "80")]) {
+        for (subset, port) in
+            ["", "a", "b"].into_iter().flat_map(|subset| [(subset, "7070"), (subset, "80")])
+        {
             let policy = traffic(objects, namespace, subset, port);
             for (field, _) in fields.iter().filter(|(_, may_change)| !may_change) {
                 seen.push(format!("{label} {subset}:{port} {field} {:?}", policy.pointer(field)));

@@ -93,7 +93,8 @@ fn read_rule(
     }
     let callers = callers(&matches, directory)?.or(callers(&outer, directory)?);
     let rewrite = stating(node, parent, "rewrite").get("rewrite");
-    let is_rewritten = rewrite.into_iter().flat_map(Node::entries).any(|it| it.0 != "authority");
+    let is_rewritten =
+        rewrite.into_iter().flat_map(Node::entries).any(|entry| entry.0 != "authority");
     let all = Condition { is_rewritten, ..Condition::default() };
     let all = match outer[..] {
         [] => all,
@@ -360,7 +361,8 @@ pub(super) fn copy_branch(document: &mut Document, branch: &Branch<'_>, labels: 
             document.set(condition, &["method"], Data::map([("exact", method.as_str().into())]));
         }
         if let Some(path) = &narrowed.path {
-            let (kind, text) = path.literal().map_or(("regex", path.regex()), |it| ("exact", it));
+            let (kind, text) =
+                path.literal().map_or(("regex", path.regex()), |literal| ("exact", literal));
             document.set(condition, &["uri"], Data::map([(kind, text.into())]));
         }
         for (key, value) in labels {

@@ -119,7 +119,8 @@ fn a_route_with_a_policy_of_its_own_is_named_and_neither_edited_nor_copied() {
         (&at_gateway, between("users", "web"), 8),
     ] {
         let trip = patch(System::Istio, &[shop(), file("m.yaml", text)], &changes(&scope, &values));
-        let (after, end) = (&trip.files[1].text, text.find("  # everything").unwrap());
+        let after = &trip.files[1].text;
+        let end = text.find("  # everything").unwrap();
         assert!(after.starts_with(&text[..end]) && after.contains("timeout: 9s"), "{after}");
         assert_eq!(after.matches("/admin").count(), 1);
         assert!(trip.export.remarks[0].starts_with(&format!("The route at m.yaml:{line} stays")));

@@ -124,7 +124,8 @@ pub(super) fn has_unmodelled_balancing(rule: &[Node<'_>]) -> bool {
 
 /// Whether a rule states locality settings, or has failover today through its outlier detection.
 pub(super) fn has_locality(rule: &[Node<'_>]) -> bool {
-    policies(rule).any(|it| it.at(&LOCALITY_BLOCK).or(it.get("outlierDetection")).is_some())
+    policies(rule)
+        .any(|policy| policy.at(&LOCALITY_BLOCK).or(policy.get("outlierDetection")).is_some())
 }
 
 /// Writes changes into a DestinationRule, and into subsets and ports that would hide them.

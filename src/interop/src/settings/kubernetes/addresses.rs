@@ -84,7 +84,8 @@ impl Addresses {
         for object in objects.iter().filter(|object| object.is("", "ConfigMap")) {
             maps.entry(object.name).or_default().push(*object);
         }
-        let secrets = &Vec::from_iter(objects.iter().copied().filter(|it| it.is("", "Secret")));
+        let secrets =
+            &Vec::from_iter(objects.iter().copied().filter(|object| object.is("", "Secret")));
         let mut all = Addresses::default();
         for (service, app) in &directory.apps {
             for workload in &app.workloads {
@@ -99,9 +100,11 @@ impl Addresses {
                 for volume in workload.pod_list(documents, "volumes") {
                     let projected = volume.at(&["projected", "sources"]);
                     let sources = projected.into_iter().flat_map(Node::items).chain([volume]);
-                    sources.filter_map(|it| it.get("configMap")).for_each(|it| pod.read_files(it));
+                    sources
+                        .filter_map(|source| source.get("configMap"))
+                        .for_each(|reference| pod.read_files(reference));
                     let secret = pod.secret(volume.at(&["secret", "secretName"]));
-                    if secret.is_some_and(|files| files.values().any(|it| it.contains("://"))) {
+                    if secret.is_some_and(|files| files.values().any(|text| text.contains("://"))) {
                         pod.all.with_secrets.insert(service.clone());
                     }
                 }
@@ -110,13 +113,16 @@ impl Addresses {
         // A program may fetch one through the API, as Spring Cloud Kubernetes does.
         for map in maps.values().flatten() {
             let names_service = |(key, value)| {
-                hosts(key, value).iter().any(|it| directory.resolve(it.1, map.namespace).is_some())
+                hosts(key, value)
+                    .iter()
+                    .any(|address| directory.resolve(address.1, map.namespace).is_some())
             };
             let matters = |(file, text): (&str, Node<'_>)| {
                 has_own_settings(text.as_str().unwrap_or("")) && file != "mesh"
             };
             let files = || map.node.get("data").into_iter().flat_map(Node::entries);
-            let mut lines = files().flat_map(|(file, it)| pairs(file, it.as_str().unwrap_or("")));
+            let mut lines =
+                files().flat_map(|(file, text)| pairs(file, text.as_str().unwrap_or("")));
             if !all.given_maps.contains(&(map.file, map.node.id()))
                 && (files().any(matters) || lines.any(names_service))
             {
@@ -194,7 +200,7 @@ fn is_of_proxy(text: &str) -> bool {
 
 /// Whether a host is the name of another machine, or a variable for one.
 fn is_named(host: &str) -> bool {
-    (host_name(host).is_some_and(|it| it != "file") && host.contains(char::is_alphabetic))
+    (host_name(host).is_some_and(|name| name != "file") && host.contains(char::is_alphabetic))
         || host.starts_with('$')
 }
 
@@ -226,15 +232,17 @@ impl<'a> Pod<'a, '_> {
 
     /// The values of a Secret, if it is among the files.
     fn secret(&self, name: Option<Node<'_>>) -> Option<BTreeMap<&'a str, String>> {
-        let (name, namespace) = (name?.as_str()?, self.workload.namespace.as_deref());
-        let mut namesakes = self.secrets.iter().filter(|it| it.name == name);
-        let secret = namesakes.find(|it| may_share_namespace(it.namespace, namespace))?;
+        let name = name?.as_str()?;
+        let namespace = self.workload.namespace.as_deref();
+        let mut namesakes = self.secrets.iter().filter(|secret| secret.name == name);
+        let secret = namesakes.find(|secret| may_share_namespace(secret.namespace, namespace))?;
         let entries = |key| secret.node.get(key).into_iter().flat_map(Node::entries);
         let decoded = entries("data").map(|(key, value)| {
             let bytes = BASE64_STANDARD.decode(value.as_str()?.replace('\n', "")).ok()?;
             Some((key, String::from_utf8_lossy(&bytes).into_owned()))
         });
-        let plain = entries("stringData").map(|(key, it)| Some((key, it.as_str()?.to_owned())));
+        let plain =
+            entries("stringData").map(|(key, value)| Some((key, value.as_str()?.to_owned())));
         decoded.chain(plain).collect()
     }
 
@@ -250,10 +258,11 @@ impl<'a> Pod<'a, '_> {
     }
 
     fn read_variables(&mut self, container: Node<'_>) {
-        for reference in items(container, "envFrom").filter_map(|it| it.get("configMapRef")) {
+        for reference in items(container, "envFrom").filter_map(|source| source.get("configMapRef"))
+        {
             self.read_map(reference, Self::add_variable);
         }
-        for reference in items(container, "envFrom").filter_map(|it| it.get("secretRef")) {
+        for reference in items(container, "envFrom").filter_map(|source| source.get("secretRef")) {
             let Some(values) = self.secret(reference.get("name")) else {
                 self.all.with_secrets.insert(self.service.to_owned());
                 self.all.with_hidden.insert(self.service.to_owned());
@@ -301,7 +310,7 @@ impl<'a> Pod<'a, '_> {
     /// Reads mounted files of any format.
     fn read_files(&mut self, reference: Node<'_>) {
         let chosen =
-            Vec::from_iter(items(reference, "items").filter_map(|it| it.get("key")?.as_str()));
+            Vec::from_iter(items(reference, "items").filter_map(|file| file.get("key")?.as_str()));
         self.read_map(reference, |pod, file, text| {
             // No request waits for what Prometheus or a collector calls.
             let is_monitoring = text.contains("scrape_configs") || text.contains("exporters:");
@@ -369,7 +378,7 @@ impl<'a> Pod<'a, '_> {
             let Some(callee) = self.directory.resolve(host, namespace) else { continue };
             self.all
                 .protocols
-                .extend(protocols::of_scheme(scheme).map(|it| (callee.to_owned(), it)));
+                .extend(protocols::of_scheme(scheme).map(|protocol| (callee.to_owned(), protocol)));
             has_calls |= self.directory.has_pods(callee);
             let rest = host.strip_prefix(callee).and_then(|rest| rest.strip_prefix('.'));
             let stated = rest.and_then(|rest| rest.split('.').next()).map(str::to_owned);
@@ -389,7 +398,10 @@ pub(in crate::settings) fn hosts<'a>(name: &str, value: &'a str) -> Vec<(&'a str
         return Vec::new();
     }
     let is_sentence = value.split_whitespace().count() > 2
-        && value.trim_end_matches(',').chars().all(|it| it.is_alphabetic() || " \"".contains(it));
+        && value
+            .trim_end_matches(',')
+            .chars()
+            .all(|character| character.is_alphabetic() || " \"".contains(character));
     let is_address = has_word(name, &ADDRESS_WORDS) && !is_sentence;
     let host_of = |word: &'a str| {
         // A value may have keys of its own, as in `Data Source=db;User=a` or `-Dcart.url=cart:80`.

@@ -126,7 +126,7 @@ impl Directory {
         let services = objects.iter().filter(|object| object.is("", "Service"));
         let has_istio = objects.iter().any(Object::implies_istio);
         let hosts: Vec<Host> =
-            services.map(|it| read_host(it, has_istio)).collect::<Result<_, _>>()?;
+            services.map(|service| read_host(service, has_istio)).collect::<Result<_, _>>()?;
         let selected = selected_workloads(&hosts, &workloads);
         let mut own_hosts = vec![Vec::new(); workloads.len()];
         for (host, workloads) in selected.iter().enumerate() {
@@ -157,7 +157,7 @@ impl Directory {
             });
             // Nobody knows a controller by the Service that Prometheus scrapes.
             let name = main.map(|host| &hosts[*host].name);
-            let name = name.filter(|it| is_label(it) || !it.ends_with("-metrics"));
+            let name = name.filter(|name| is_label(name) || !name.ends_with("-metrics"));
             let name = name.unwrap_or(&workload.name);
             namespaces.add(name, object.namespace, object.node)?;
             for label in workload.labels.clone() {
@@ -233,16 +233,16 @@ impl Directory {
             _ => return None,
         };
         let namesakes = self.hosts.get(name)?;
-        let exact = namesakes.iter().find(|(own, _)| own.as_deref() == namespace);
+        let exact = namesakes.iter().find(|(home, _)| home.as_deref() == namespace);
         let likely =
-            || namesakes.iter().find(|(own, _)| may_share_namespace(own.as_deref(), namespace));
+            || namesakes.iter().find(|(home, _)| may_share_namespace(home.as_deref(), namespace));
         exact.or_else(likely).map(|(_, app)| &**app)
     }
 
     fn has_namespace(&self, host: &str, namespace: &str) -> bool {
         let mut namesakes = self.hosts.get(host).into_iter().flatten();
-        namesakes.any(|(own, _)| {
-            own.as_ref().map_or(!DOMAINS.contains(&namespace), |own| own == namespace)
+        namesakes.any(|(home, _)| {
+            home.as_ref().map_or(!DOMAINS.contains(&namespace), |home| home == namespace)
         })
     }
 
@@ -360,7 +360,8 @@ fn read_workloads(
     let mut workloads = Vec::new();
     for (object, template) in templates {
         let mut namesakes = autoscalers.get(&(object.kind, object.name)).into_iter().flatten();
-        let autoscaler = namesakes.find(|own| may_share_namespace(own.namespace, object.namespace));
+        let autoscaler = namesakes
+            .find(|autoscaler| may_share_namespace(autoscaler.namespace, object.namespace));
         workloads.push(Workload {
             file: object.file,
             id: object.node.id(),

@@ -29,8 +29,10 @@ pub(super) enum Owner {
 
 /// The field and the owner of a setting that [`write()`] knows.
 pub(super) fn find(key: &str) -> Option<(&'static Field, Owner)> {
-    let field =
-        Part::Deployment.fields().chain(Part::Autoscaler.fields()).find(|it| it.key == key)?;
+    let field = Part::Deployment
+        .fields()
+        .chain(Part::Autoscaler.fields())
+        .find(|field| field.key == key)?;
     let owner = match key {
         GRACE | EVICTION => Owner::Template,
         PRE_STOP | MEMORY | DEPENDENCIES => Owner::Container,
@@ -106,8 +108,9 @@ fn write_sleep(
 
 fn write_toleration(document: &mut Document, template: Id, seconds: Data) {
     let own = document.node(template).at(&POD).and_then(lifecycle::toleration);
-    let own =
-        own.filter(|it| it.get("key").and_then(Node::as_str) == Some(UNREACHABLE)).map(Node::id);
+    let own = own
+        .filter(|toleration| toleration.get("key").and_then(Node::as_str) == Some(UNREACHABLE))
+        .map(Node::id);
     let toleration = own.unwrap_or_else(|| {
         let path = [&POD[..], &["tolerations"]].concat();
         let list = document.node(template).at(&path).map(Node::id);
@@ -148,10 +151,12 @@ fn write_cpu_target(document: &mut Document, autoscaler: Id, percent: Data) -> R
     let node = document.node(autoscaler);
     let version = node.get("apiVersion").and_then(Node::as_str);
     let metrics = Vec::from_iter(node.at(&["spec", "metrics"]).into_iter().flat_map(Node::items));
-    let mut resources =
-        metrics.iter().filter_map(|it| it.get("resource").or(it.get("containerResource")));
-    let cpu =
-        resources.find(|it| it.get("name").and_then(Node::as_str) == Some("cpu")).map(Node::id);
+    let mut resources = metrics
+        .iter()
+        .filter_map(|metric| metric.get("resource").or(metric.get("containerResource")));
+    let cpu = resources
+        .find(|resource| resource.get("name").and_then(Node::as_str) == Some("cpu"))
+        .map(Node::id);
     let target =
         Data::map([("type", "Utilization".into()), ("averageUtilization", percent.clone())]);
     match (version, cpu) {

@@ -248,7 +248,8 @@ impl Gateways {
         let default_labels = Labels::from([("istio".to_owned(), "ingressgateway".to_owned())]);
         let count = |selector: &Labels| {
             let candidates = selector.iter().next().and_then(|label| by_label.get(&label));
-            let selected = candidates.into_iter().flatten().filter(|it| selects(selector, it.0));
+            let selected =
+                candidates.into_iter().flatten().filter(|workload| selects(selector, workload.0));
             let named = by_name.get(DEFAULT_GATEWAY).filter(|_| *selector == default_labels);
             selected.map(|(_, replicas)| *replicas).reduce(u32::saturating_add).or(named.copied())
         };
@@ -259,8 +260,9 @@ impl Gateways {
             };
             pods.entry(gateway.name.to_owned()).or_insert(own);
         }
-        let has_meshed_controller =
-            objects.iter().any(|it| it.name.contains("ingress-nginx") && it.asks_for_sidecars());
+        let has_meshed_controller = objects
+            .iter()
+            .any(|object| object.name.contains("ingress-nginx") && object.asks_for_sidecars());
         Ok(Gateways { pods, default: count(&default_labels), has_meshed_controller })
     }
 }

@@ -16,8 +16,8 @@ pub(super) fn read_pools(
     let maps = Vec::from_iter(objects.iter().filter(|object| object.is("", "ConfigMap")));
     for (service, app) in &manifests.directory.apps {
         let mut workloads = app.workloads.iter();
-        let running =
-            workloads.find(|it| read_replicas(it, documents).is_ok_and(|count| count > 0));
+        let running = workloads
+            .find(|workload| read_replicas(workload, documents).is_ok_and(|count| count > 0));
         let Some(workload) = running else { continue };
         let container = workload.container(documents);
         let variables = variables(container, workload.namespace.as_deref(), &maps);
@@ -33,8 +33,9 @@ fn variables<'a>(
 ) -> Vec<(String, Node<'a>)> {
     let data = |reference: Node<'_>| {
         let name = reference.get("name")?.as_str()?;
-        let map =
-            maps.iter().find(|it| it.name == name && may_share_namespace(it.namespace, namespace));
+        let map = maps
+            .iter()
+            .find(|map| map.name == name && may_share_namespace(map.namespace, namespace));
         map?.node.get("data")
     };
     let mut variables = Vec::new();
@@ -49,8 +50,9 @@ fn variables<'a>(
             data(reference)?.get(reference.get("key")?.as_str()?)
         };
         let value = variable.get("value").or_else(referenced).unwrap_or(variable);
-        variables
-            .extend(variable.get("name").and_then(Node::as_str).map(|it| (it.to_owned(), value)));
+        variables.extend(
+            variable.get("name").and_then(Node::as_str).map(|name| (name.to_owned(), value)),
+        );
     }
     variables
 }

@@ -253,7 +253,8 @@ impl Editor {
                 && !changes.contains_key(STARTUP_TIMEOUT)
                 && request.before(&probe.scope, STARTUP_TIMEOUT).is_some_and(|old| old != timeout)
             {
-                let (key, value) = (STARTUP_TIMEOUT.to_owned(), timeout.clone());
+                let key = STARTUP_TIMEOUT.to_owned();
+                let value = timeout.clone();
                 export.applied.push(Setting { key, value, ..(*probe).clone() });
             }
             for (key, change) in changes {
@@ -414,7 +415,11 @@ fn refused_in_patch<'a>(
     let others = Policy::of([GRACE, PRE_STOP].into_iter().filter_map(after));
     let least = match changes.get("replicas") {
         Some(Value::Integer(replicas)) => *replicas,
-        _ => request.services.iter().find(|it| it.name == service).map_or(1, |it| it.replicas),
+        _ => request
+            .services
+            .iter()
+            .find(|stated| stated.name == service)
+            .map_or(1, |stated| stated.replicas),
     };
     changes
         .iter()
@@ -537,8 +542,10 @@ fn write_patch(
             ("metadata", name.clone()),
         ]))
     };
-    let root =
-        owners.iter().any(|it| *it != Owner::Autoscaler).then(|| object("apps/v1", "Deployment"));
+    let root = owners
+        .iter()
+        .any(|owner| *owner != Owner::Autoscaler)
+        .then(|| object("apps/v1", "Deployment"));
     let autoscaler = owners
         .contains(&Owner::Autoscaler)
         .then(|| object("autoscaling/v2", "HorizontalPodAutoscaler"));

@@ -42,7 +42,8 @@ pub(super) fn read(
         if let Some(toleration) = toleration(pod) {
             let stated = toleration.get("tolerationSeconds");
             // Without a time it is tolerated for ever, and a negative one counts as 0.
-            let seconds = stated.map(Node::number).transpose()?.map_or(u32::MAX, |it| it as u32);
+            let seconds =
+                stated.map(Node::number).transpose()?.map_or(u32::MAX, |seconds| seconds as u32);
             policy.state(
                 EVICTION,
                 Value::Integer(seconds),
@@ -80,7 +81,7 @@ fn read_strategy(
     if kind == Some("StatefulSet") {
         policy.state(STRATEGY, Value::Choice("stateful_set".to_owned()), workload, notes);
         let stated = |path: &[&str]| workload.at(&["spec", "updateStrategy"])?.at(path);
-        let on_delete = stated(&["type"]).filter(|it| it.as_str() == Some("OnDelete"));
+        let on_delete = stated(&["type"]).filter(|strategy| strategy.as_str() == Some("OnDelete"));
         if let Some(at) = on_delete {
             policy.state(PARTITION, Value::Integer(u32::MAX), at, &mut Vec::new());
         } else if let Some(at) = stated(&["rollingUpdate", "partition"]) {
@@ -141,7 +142,7 @@ pub(super) fn read_amount(
 /// The toleration that keeps a pod on an unreachable node.
 pub(super) fn toleration(pod: Node<'_>) -> Option<Node<'_>> {
     pod.get("tolerations")?.items().find(|toleration| {
-        let text = |key| toleration.get(key).and_then(Node::as_str).filter(|it| !it.is_empty());
+        let text = |key| toleration.get(key).and_then(Node::as_str).filter(|text| !text.is_empty());
         let matches_any = text("operator") == Some("Exists");
         text("key").map_or(matches_any, |key| key == UNREACHABLE)
             && text("effect").is_none_or(|effect| effect == "NoExecute")
@@ -170,7 +171,7 @@ fn sleep_of(words: &[&str]) -> Option<u32> {
     names.find(|name| !only_launches(name)).filter(|name| *name == "sleep")?;
     let time = names.next()?;
     let (digits, unit) =
-        time.strip_suffix('m').map_or((time.trim_end_matches('s'), 1.0), |it| (it, 60.0));
+        time.strip_suffix('m').map_or((time.trim_end_matches('s'), 1.0), |minutes| (minutes, 60.0));
     Some((digits.parse::<f64>().ok()? * unit) as u32)
 }
 
@@ -190,8 +191,9 @@ pub(super) fn readiness_needs(
     addresses.extend(
         ["httpGet", "tcpSocket"].into_iter().filter_map(|kind| probe.at(&[kind, "host"])?.as_str()),
     );
-    let hosts =
-        addresses.iter().filter_map(|it| it.rsplit("://").next()?.split([':', '/', '.']).next());
+    let hosts = addresses
+        .iter()
+        .filter_map(|address| address.rsplit("://").next()?.split([':', '/', '.']).next());
     let hosts = BTreeSet::from_iter(hosts);
     let is_asked = |callee: &&String| {
         hosts.contains(callee.as_str())

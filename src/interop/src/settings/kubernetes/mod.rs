@@ -104,7 +104,7 @@ impl Manifests {
                 Entry::Sidecar => continue,
             };
         }
-        for service in self.directory.apps.keys().filter(|it| !known.outside.contains(*it)) {
+        for service in self.directory.apps.keys().filter(|name| !known.outside.contains(*name)) {
             if self.directory.host(service).is_some_and(|host| host.is_opaque) {
                 known.protocols.insert(service.clone(), Protocol::Tcp);
             }
@@ -130,7 +130,7 @@ impl Manifests {
     /// Whether an object routes the calls to a service in the mesh, which a new one would displace.
     pub(super) fn has_mesh_route(&self, service: &str) -> bool {
         let namespace = self.directory.namespaces.get(service).map_or("default", String::as_str);
-        matching_hosts(service, namespace).iter().any(|it| self.entries.mesh_hosts.contains(it))
+        matching_hosts(service, namespace).iter().any(|host| self.entries.mesh_hosts.contains(host))
     }
 
     /// The services whose pods get a ConfigMap.
@@ -199,7 +199,9 @@ fn note_sidecars(manifests: &Manifests) -> Option<Note> {
     for (service, app) in &manifests.directory.apps {
         for workload in &app.workloads {
             let containers = workload.pod_list(&manifests.documents, "containers");
-            for container in containers.iter().filter(|it| it.id() != workload.container) {
+            for container in
+                containers.iter().filter(|container| container.id() != workload.container)
+            {
                 let name = container.get("name").and_then(Node::as_str).unwrap_or("one");
                 sidecars.insert(format!("{name} of {service}"));
                 container.mark_all();
@@ -217,7 +219,8 @@ fn read_service(
     objects: &[Object<'_>],
     found: &mut SystemSettings,
 ) -> Result<Option<DeclaredService>, BadInput> {
-    let (documents, notes) = (&manifests.documents, &mut found.notes);
+    let documents = &manifests.documents;
+    let notes = &mut found.notes;
     let mut running = Vec::new();
     for workload in &app.workloads {
         let container = workload.container(documents);
@@ -266,7 +269,9 @@ fn read_service(
         notes.push(note(NoteKind::Assumed, text, container));
     }
     let mut calls = BTreeSet::new();
-    let (mut replicas, mut least, mut most) = (0_u32, 0_u32, 0_u32);
+    let mut replicas = 0_u32;
+    let mut least = 0_u32;
+    let mut most = 0_u32;
     let mut autoscaler = None;
     for (workload, _, count) in running {
         let callees = manifests.addresses.callees.get(&(workload.file, workload.id));
@@ -277,7 +282,8 @@ fn read_service(
             }
             None => None,
         };
-        let (min, max) = own.as_ref().map_or((count, count), |own| (own.min, own.max));
+        let (min, max) =
+            own.as_ref().map_or((count, count), |autoscaler| (autoscaler.min, autoscaler.max));
         replicas = replicas.saturating_add(count);
         (least, most) = (least.saturating_add(min), most.saturating_add(max));
         autoscaler = autoscaler.or(own);

@@ -47,7 +47,10 @@ impl<'a> Namespaces<'a> {
 
     /// The namespace of each service that states one.
     pub(super) fn into_map(self) -> BTreeMap<String, String> {
-        self.by_name.into_iter().map(|(name, (own, _))| (name, own.to_owned())).collect()
+        self.by_name
+            .into_iter()
+            .map(|(name, (namespace, _))| (name, namespace.to_owned()))
+            .collect()
     }
 
     /// Adds a host, unless it is a wildcard or outside the cluster.

@@ -106,7 +106,8 @@ pub(super) fn objects<'a>(
             objects.push(*object);
             continue;
         }
-        let (kind, name) = (object.kind.escape_debug(), object.name.escape_debug());
+        let kind = object.kind.escape_debug();
+        let name = object.name.escape_debug();
         let text = format!("{kind} {name} is replaced by the one at {}", object.node.place());
         notes.push(note(NoteKind::Ignored, text, objects[position].node));
         objects[position] = *object;

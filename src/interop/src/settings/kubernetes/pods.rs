@@ -22,7 +22,9 @@ pub(super) fn templates<'a>(
 ) -> Vec<(Object<'a>, Object<'a>)> {
     let workloads = || objects.iter().copied().filter(Object::is_workload);
     let mut by_name: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    workloads().for_each(|it| by_name.entry((it.kind, it.name)).or_default().push(it));
+    workloads().for_each(|workload| {
+        by_name.entry((workload.kind, workload.name)).or_default().push(workload)
+    });
     let mut pairs = Vec::new();
     let mut replaced = BTreeSet::new();
     for workload in workloads() {
@@ -32,7 +34,8 @@ pub(super) fn templates<'a>(
         };
         let text = |key| reference.get(key).and_then(Node::as_str);
         let namesakes = text("kind").zip(text("name")).and_then(|key| by_name.get(&key));
-        let is_near = |it: &&Object<'_>| may_share_namespace(it.namespace, workload.namespace);
+        let is_near =
+            |object: &&Object<'_>| may_share_namespace(object.namespace, workload.namespace);
         let name = workload.name.escape_debug();
         let Some(template) = namesakes.into_iter().flatten().find(is_near) else {
             let text = format!("the Rollout {name}, whose `workloadRef` is not among the files");

@@ -47,10 +47,12 @@ pub(super) fn read(
     let mut all = BTreeMap::new();
     for (name, app) in &directory.apps {
         let ports = app.hosts.first().map(|host| &host.protocols).filter(|all| all.len() == 1);
-        let container = app.workloads.first().map(|it| it.container(documents));
+        let container = app.workloads.first().map(|workload| workload.container(documents));
         let protocol = ports.and_then(|all| *all.first()?).or(container.and_then(of_image));
         all.extend(
-            protocol.or(addresses.protocols.get(name).copied()).map(|it| (name.clone(), it)),
+            protocol
+                .or(addresses.protocols.get(name).copied())
+                .map(|protocol| (name.clone(), protocol)),
         );
     }
     all
@@ -87,7 +89,7 @@ fn may_be_http(port: Node<'_>) -> bool {
 }
 
 fn has_vague_name(port: Node<'_>) -> bool {
-    let rest = port.get("name").and_then(Node::as_str).and_then(|it| it.strip_prefix("tcp-"));
+    let rest = port.get("name").and_then(Node::as_str).and_then(|name| name.strip_prefix("tcp-"));
     port.get("appProtocol").is_none() && rest.is_some_and(|rest| !STORES.contains(&rest))
 }
 

@@ -56,7 +56,8 @@ fn of_cart(values: &[(&str, Value)]) -> Vec<settings::Setting> {
 #[test]
 fn the_workloads_behind_a_service_are_one_service_and_no_value_is_copied() {
     let found = settings::read(&[file("a.yaml", VERSIONS)]).unwrap();
-    let (up_window, down_window) = (Duration::from_secs(30), Duration::from_secs(300));
+    let up_window = Duration::from_secs(30);
+    let down_window = Duration::from_secs(300);
     let cart = DeclaredService {
         anti_affinity: None,
         backend_ports: None,
@@ -121,9 +122,9 @@ fn one_name_in_two_namespaces_is_neither_imported_nor_patched() {
             (format!("{istio} VirtualService"), &format!("{namespace}-edge"), route(&host)),
             (gateway.to_owned(), &format!("{namespace}-edge"), backend),
         ]
-        .map(|(head, own, spec)| {
+        .map(|(head, home, spec)| {
             let text =
-                format!("{head}\nmetadata: {{name: cart, namespace: {own}}}\nspec: {spec}\n");
+                format!("{head}\nmetadata: {{name: cart, namespace: {home}}}\nspec: {spec}\n");
             file(&format!("{namespace}.yaml"), &text)
         })
     };
@@ -204,7 +205,7 @@ fn what_a_workload_cannot_have_is_named() {
 fn real_manifests_give_their_services() {
     let service = |found: &SystemSettings, name: &str| {
         let is_named = |service: &&DeclaredService| {
-            service.aliases.iter().chain([&service.name]).any(|own| own == name)
+            service.aliases.iter().chain([&service.name]).any(|spelling| spelling == name)
         };
         found.services.iter().find(is_named).unwrap_or_else(|| panic!("{name}")).clone()
     };

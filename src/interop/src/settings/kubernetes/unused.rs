@@ -73,7 +73,7 @@ pub(in crate::settings) fn report(
         } else if kind != "ConfigMap" {
             // Labels and the status set nothing, while each annotation may.
             let paths: [&[&str]; 2] = [&["status"], &["metadata", "labels"]];
-            paths.iter().filter_map(|path| object.node.at(path)).for_each(|it| it.mark_all());
+            paths.iter().filter_map(|path| object.node.at(path)).for_each(|node| node.mark_all());
             object.node.at(&["metadata", "annotations"]);
             found.unread.add_rest(&kind, object.node);
         }

@@ -42,8 +42,10 @@ pub(in crate::settings) fn http_routes<'a>(
         for node in root.node.list_at(&["spec", "http"])? {
             let text = |key| node.at(&["delegate", key]).and_then(Node::as_str);
             let namespace = text("namespace").or(root.namespace);
-            let mut namesakes = text("name").and_then(|it| delegates.get(it)).into_iter().flatten();
-            let Some(&owner) = namesakes.find(|it| may_share_namespace(it.namespace, namespace))
+            let mut namesakes =
+                text("name").and_then(|name| delegates.get(name)).into_iter().flatten();
+            let Some(&owner) =
+                namesakes.find(|delegate| may_share_namespace(delegate.namespace, namespace))
             else {
                 routes.push(HttpRoute { node, owner: root, root, parent: None });
                 continue;
@@ -79,7 +81,8 @@ impl<'a> HttpRoute<'a> {
     /// Whether only requests with some header or parameter take it, such as those of testers.
     fn is_exception(&self) -> bool {
         let asks = |each: Node<'_>| each.get("headers").or(each.get("queryParams")).is_some();
-        let mut lists = self.parent.iter().chain([&self.node]).filter_map(|it| it.get("match"));
+        let mut lists =
+            self.parent.iter().chain([&self.node]).filter_map(|route| route.get("match"));
         lists.any(|list| list.items().next().is_some() && list.items().all(asks))
     }
 }
@@ -114,7 +117,8 @@ pub(super) fn mark_idle(
     }
     for (name, selectors) in selectors.into_iter().filter(|(name, _)| is_routed(name)) {
         let Some(app) = directory.apps.get_mut(&name) else { continue };
-        let is_selected = |labels: &Labels| selectors.iter().any(|it| selects(it, labels));
+        let is_selected =
+            |labels: &Labels| selectors.iter().any(|selector| selects(selector, labels));
         // Otherwise a controller adds the labels, as Argo Rollouts does.
         if app.workloads.iter().any(|workload| is_selected(&workload.labels)) {
             for workload in &mut app.workloads {

@@ -95,7 +95,9 @@ pub(super) fn scaled_request(
     let Some((file, id)) = workload.autoscaler else { return Ok(own) };
     let autoscaler = documents[file].node(id);
     let list = |key| workload.pod_list(documents, key);
-    let stays = |it: &Node<'_>| it.get("restartPolicy").and_then(Node::as_str) == Some("Always");
+    let stays = |container: &Node<'_>| {
+        container.get("restartPolicy").and_then(Node::as_str) == Some("Always")
+    };
     let mut containers = list("containers");
     containers.extend(list("initContainers").into_iter().filter(stays));
     let is_of_container = |metric: &Node<'_>| {

@@ -295,7 +295,8 @@ impl Editor<'_> {
 
     fn set_parameter(&mut self, key: &str, value: &str) {
         let name = NginxServer.field(key).name();
-        let (start, text) = (format!("{name}="), format!("{name}={value}"));
+        let start = format!("{name}=");
+        let text = format!("{name}={value}");
         for server in self.service.directives("server") {
             match server.words.iter().skip(2).rfind(|word| word.text.starts_with(&start)) {
                 Some(old) => self.edits.replace(server.source, old.span.clone(), text.clone()),

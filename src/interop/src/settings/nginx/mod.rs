@@ -72,7 +72,7 @@ pub(super) fn read(sources: &[&Source], found: &mut SystemSettings) -> Result<()
     }
     // A file that is included in several places has given its notes each time.
     let mut notes = found.notes.split_off(first_note);
-    notes.sort_by(|one, other| (&one.place, &one.text).cmp(&(&other.place, &other.text)));
+    notes.sort_by(|note, other| (&note.place, &note.text).cmp(&(&other.place, &other.text)));
     notes.dedup();
     found.notes.extend(notes);
     add_system(found, System::Nginx, declared);
@@ -160,7 +160,12 @@ fn record_calls(name: &str, service: &Service<'_>, recorder: &mut Recorder<'_>) 
     }
     if let Some(place) = list {
         let words = services::conditions(route).into_iter();
-        note_statuses(recorder.found, name, words.filter_map(|it| it.strip_prefix("http_")), place);
+        note_statuses(
+            recorder.found,
+            name,
+            words.filter_map(|word| word.strip_prefix("http_")),
+            place,
+        );
     }
 }
 

@@ -85,7 +85,8 @@ pub(super) type File<'a> = (&'a str, Vec<Directive<'a>>);
 
 /// Whether the files show that nginx has one worker process, which is its default.
 pub(super) fn has_one_worker(files: &[File<'_>]) -> bool {
-    let find = |name| files.iter().flat_map(|(_, top)| top).find(|it| it.word(0) == name);
+    let find =
+        |name| files.iter().flat_map(|(_, top)| top).find(|directive| directive.word(0) == name);
     match find("worker_processes") {
         Some(workers) => workers.word(1) == "1",
         None => find("events").is_some() && find("include").is_none(),
@@ -218,7 +219,8 @@ impl<'a> Walker<'a, '_> {
                 directives.push(directive);
                 continue;
             }
-            let (files, pattern) = (self.files, directive.word(1));
+            let files = self.files;
+            let pattern = directive.word(1);
             let matching = || (0..files.len()).filter(|at| names_file(pattern, files[*at].0));
             let matching = self.matches.entry(pattern).or_insert_with(|| matching().collect());
             // A file that seems to include itself means one of the same name in another folder.
@@ -256,8 +258,10 @@ fn split_module<'a>(directive: &'a Directive<'_>) -> Option<(usize, &'a str)> {
 /// Whether an `include` can mean this file. Users keep their files elsewhere than nginx does, so
 /// only the file's name is compared, and for a pattern with `*` its folder too.
 fn names_file(pattern: &str, path: &str) -> bool {
-    let (mut wanted, mut parts) = (pattern.rsplit('/'), path.rsplit(['/', '\\']));
-    let (pattern, name) = (wanted.next().unwrap_or(""), parts.next().unwrap_or(""));
+    let mut wanted = pattern.rsplit('/');
+    let mut parts = path.rsplit(['/', '\\']);
+    let pattern = wanted.next().unwrap_or("");
+    let name = parts.next().unwrap_or("");
     match pattern.split_once('*') {
         Some((start, end)) => {
             name.strip_prefix(start).is_some_and(|rest| rest.ends_with(end))

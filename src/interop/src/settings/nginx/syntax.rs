@@ -93,7 +93,8 @@ impl<'a> Parser<'a> {
 
     /// The directives up to the `}` of a block, or up to the end of the file at depth 0.
     fn parse_block(&mut self, depth: usize) -> Result<Vec<Directive<'a>>, BadInput> {
-        let (source, first_line) = (self.source, self.line);
+        let source = self.source;
+        let first_line = self.line;
         if depth > DEPTH_MAX {
             let cause = format!("blocks are nested more than {DEPTH_MAX} deep");
             return Err(bad_line(source, self.line, cause, "look for missing `}`"));
@@ -141,7 +142,8 @@ impl<'a> Parser<'a> {
     }
 
     fn parse_word(&mut self) -> Result<Word, BadInput> {
-        let (start, line) = (self.at, self.line);
+        let start = self.at;
+        let line = self.line;
         let quote = self.peek().filter(|first| matches!(first, '"' | '\''));
         if quote.is_some() {
             self.advance();

@@ -276,8 +276,11 @@ fn any_patch_leaves_tls_affinity_routing_and_other_blocks_alone() {
     let tuned = ["proxy_read_", "proxy_connect_", "proxy_next_", "least_conn", "random", "zone"];
     let unrelated = |text: &str| {
         let directives = text.split_inclusive([';', '{', '}']).map(str::trim);
-        let kept = directives.filter(|it| !tuned.iter().any(|start| it.starts_with(start)));
-        let words = kept.flat_map(|it| it.split([' ', ';'])).filter(|it| !it.starts_with("max_"));
+        let kept =
+            directives.filter(|directive| !tuned.iter().any(|start| directive.starts_with(start)));
+        let words = kept
+            .flat_map(|directive| directive.split([' ', ';']))
+            .filter(|word| !word.starts_with("max_"));
         Vec::from_iter(words.map(str::to_owned))
     };
     let others = SITE.replace("api", "old");

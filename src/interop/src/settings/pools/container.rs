@@ -26,11 +26,11 @@ pub(in crate::settings) fn read(
     variables: &[(String, Node<'_>)],
     notes: &mut Vec<Note>,
 ) -> Option<Pool> {
-    let stated = |it: Node<'_>| Stated {
-        text: it.as_str().unwrap_or_default().to_owned(),
-        place: it.place(),
+    let stated = |node: Node<'_>| Stated {
+        text: node.as_str().unwrap_or_default().to_owned(),
+        place: node.place(),
     };
-    let variables = variables.iter().map(|(name, it)| (name.clone(), stated(*it)));
+    let variables = variables.iter().map(|(name, value)| (name.clone(), stated(*value)));
     let mut container = Container { variables: variables.collect(), words: Vec::new() };
     let lists = ["command", "args"].into_iter().filter_map(|key| node.get(key));
     for item in lists.flat_map(Node::items).map(stated) {
@@ -53,7 +53,8 @@ impl Container {
 
     /// The arguments of a program, if the container starts it.
     fn arguments(&self, program: &str) -> Option<&[Stated]> {
-        let at = self.words.iter().rposition(|it| it.text.rsplit('/').next() == Some(program))?;
+        let at =
+            self.words.iter().rposition(|word| word.text.rsplit('/').next() == Some(program))?;
         self.words[at + 1..]
             .split(|word| ["&&", "&", ";", "|"].contains(&word.text.as_str()))
             .next()
@@ -95,7 +96,7 @@ fn gunicorn(container: &Container) -> Found {
     let threads = option(&["--threads"]);
     let class = option(&["--worker-class", "-k"]);
     if let Some(class) =
-        class.as_ref().filter(|it| !["sync", "gthread"].contains(&it.text.as_str()))
+        class.as_ref().filter(|class| !["sync", "gthread"].contains(&class.text.as_str()))
     {
         return Err(class.unknown(ASYNCHRONOUS));
     }
@@ -108,7 +109,7 @@ fn gunicorn(container: &Container) -> Found {
     let workers = count(processes.as_ref(), 1)?.saturating_mul(count(threads.as_ref(), 1)?);
     let mut queue = count(option(&["--backlog"]).as_ref(), 2_048)?;
     // A process with threads accepts connections before a thread is free.
-    if count(threads.as_ref(), 1)? > 1 || class.is_some_and(|it| it.text == "gthread") {
+    if count(threads.as_ref(), 1)? > 1 || class.is_some_and(|class| class.text == "gthread") {
         let each = count(option(&["--worker-connections"]).as_ref(), 1_000)?;
         let accepted = each.saturating_mul(count(processes.as_ref(), 1)?);
         queue = queue.saturating_add(accepted.saturating_sub(workers));
@@ -130,8 +131,8 @@ fn uwsgi(container: &Container) -> Found {
     if let Some(cores) = option(&["--gevent", "--async", "--asyncio"]) {
         return Err(cores.unknown(ASYNCHRONOUS));
     }
-    let has_file =
-        option(&["--ini", "--yaml"]).is_some() || words.iter().any(|it| it.text.ends_with(".ini"));
+    let has_file = option(&["--ini", "--yaml"]).is_some()
+        || words.iter().any(|word| word.text.ends_with(".ini"));
     if has_file && (processes.is_none() || threads.is_none()) {
         return Err(first.unknown(IN_FILE));
     }
@@ -157,12 +158,13 @@ fn puma(container: &Container) -> Found {
 fn spring(container: &Container) -> Found {
     // A later source wins: the environment, the JVM's options, the arguments.
     let variables = container.variables.iter();
-    let mut properties = BTreeMap::from_iter(variables.map(|(key, it)| (plain(key), it.clone())));
+    let mut properties =
+        BTreeMap::from_iter(variables.map(|(key, value)| (plain(key), value.clone())));
     let options = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "JAVA_OPTS"];
     let options = options.into_iter().filter_map(|name| container.variables.get(name));
     for word in options.flat_map(split).chain(container.words.iter().cloned()) {
         let property = word.text.strip_prefix("-D").or(word.text.strip_prefix("--"));
-        if let Some((key, value)) = property.and_then(|it| it.split_once('=')) {
+        if let Some((key, value)) = property.and_then(|property| property.split_once('=')) {
             properties.insert(plain(key), container.expand(value, &word));
         }
     }

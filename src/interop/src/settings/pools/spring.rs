@@ -34,7 +34,7 @@ fn parse(source: &Source) -> Option<Properties<'_>> {
 
 fn of_file(file: &Properties<'_>) -> Found {
     tomcat(&|key| {
-        let property = file.all.iter().rfind(|it| plain(&it.path.concat()) == key)?;
+        let property = file.all.iter().rfind(|property| plain(&property.path.concat()) == key)?;
         let text = without_placeholder(&property.value).to_owned();
         Some(Stated { text, place: property.place.clone() })
     })
@@ -56,7 +56,8 @@ pub(in crate::settings) fn read(sources: &[Source], found: &mut SystemSettings) 
         }
         // An application without a name goes by that of its module.
         let folders = source.name.rsplit(['/', '\\']).skip(1);
-        let mut folders = folders.filter(|it| !["config", "resources", "main", "src"].contains(it));
+        let mut folders =
+            folders.filter(|folder| !["config", "resources", "main", "src"].contains(folder));
         let names = name.into_iter().chain(folders.next().map(str::to_owned)).collect();
         found.pools.extend(record(of_file(&file), names, &mut found.notes));
     }
@@ -69,10 +70,12 @@ pub(super) fn tomcat(property: &dyn Fn(&str) -> Option<Stated>) -> Found {
     let Some(first) = threads.as_ref().or(backlog.as_ref()).or(connections.as_ref()) else {
         return Ok(None);
     };
-    if let Some(switch) = property(VIRTUAL).filter(|it| it.text.eq_ignore_ascii_case("true")) {
+    if let Some(switch) =
+        property(VIRTUAL).filter(|switch| switch.text.eq_ignore_ascii_case("true"))
+    {
         return Err(switch.unknown("virtual threads have no pool"));
     }
-    let is_unlimited = connections.as_ref().is_some_and(|it| it.text == "-1");
+    let is_unlimited = connections.as_ref().is_some_and(|limit| limit.text == "-1");
     let connections = if is_unlimited { u32::MAX } else { count(connections.as_ref(), 8_192)? };
     let workers = count(threads.as_ref(), 200)?.min(connections);
     // `accept-count` is only the socket's backlog, which fills after `max-connections` are open.

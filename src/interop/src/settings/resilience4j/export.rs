@@ -47,8 +47,10 @@ pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadIn
     let fragments = empty_files(request);
     let all = Vec::from_iter(request.files.iter().filter(|file| recognize(file)).chain(&fragments));
     let sources = Vec::from_iter(all.iter().copied().filter(|file| !is_of_profile(file, &all)));
-    let parse = || sources.iter().map(|it| Properties::parse(it)).collect::<Result<Vec<_>, _>>();
-    let (originals, mut files) = (parse()?, parse()?);
+    let parse =
+        || sources.iter().map(|source| Properties::parse(source)).collect::<Result<Vec<_>, _>>();
+    let originals = parse()?;
+    let mut files = parse()?;
     let mut applications = Vec::new();
     for file in &originals {
         let instances = instances::resolve(file)?;
@@ -74,7 +76,8 @@ pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadIn
     }
     let edited: Vec<Source> =
         files.into_iter().map(Properties::edited).collect::<Result<_, _>>()?;
-    let (mut before, mut after) = (SystemSettings::default(), SystemSettings::default());
+    let mut before = SystemSettings::default();
+    let mut after = SystemSettings::default();
     read(&sources, &mut before)?;
     read(&Vec::from_iter(&edited), &mut after)?;
     let readings = Readings { before: &before, after: &after };
@@ -143,8 +146,10 @@ impl Locator<'_> {
         };
         let applications = self.applications;
         let file = (self.fragments.iter().position(|caller| *caller == call.from))
-            .or_else(|| applications.iter().rposition(|it| means(&it.name, &call.from)))
-            .or_else(|| applications.iter().rposition(|it| it.name.is_none()))
+            .or_else(|| {
+                applications.iter().rposition(|application| means(&application.name, &call.from))
+            })
+            .or_else(|| applications.iter().rposition(|application| application.name.is_none()))
             .ok_or("the caller is a load, or no file has it as `spring.application.name`")?;
         let Application { name, instances } = &applications[file];
         let existing = instances.iter().rposition(|instance| {

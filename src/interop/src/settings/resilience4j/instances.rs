@@ -49,7 +49,7 @@ pub(super) struct Instance<'a> {
 
 /// The name of the application of a file.
 pub(in crate::settings) fn application_name(file: &Properties<'_>) -> Option<String> {
-    let name = file.all.iter().rfind(|it| it.is(&["spring", "application", "name"]))?;
+    let name = file.all.iter().rfind(|property| property.is(&["spring", "application", "name"]))?;
     let is_plain = |sign: char| sign.is_alphanumeric() || "-_. ".contains(sign);
     let name = without_placeholder(&name.value);
     (!name.is_empty() && name.chars().all(is_plain)).then(|| name.to_owned())
@@ -103,7 +103,8 @@ pub(super) fn resolve<'a>(file: &'a Properties<'_>) -> Result<Vec<Instance<'a>>,
             chain.push(current.clone());
         }
         chain.extend(config("default").cloned());
-        let (key, callee) = (&first.path[..4], callee_of(name));
+        let key = &first.path[..4];
+        let callee = callee_of(name);
         instances.push(Instance {
             kind: kind.clone(),
             key,

@@ -92,7 +92,11 @@ pub(super) fn is_of_profile(source: &Source, sources: &[&Source]) -> bool {
 fn note_unused(file: &Properties<'_>, found: &mut SystemSettings) {
     let known = Vec::from_iter(Resilience4j.fields().map(|field| field.name()));
     let mut ignored = BTreeSet::new();
-    for property in file.all.iter().filter(|it| it.path.len() > 1 && it.path[0] == "resilience4j") {
+    for property in file
+        .all
+        .iter()
+        .filter(|property| property.path.len() > 1 && property.path[0] == "resilience4j")
+    {
         let place = property.place.clone();
         let stated = property.path.get(4).unwrap_or(&property.path[property.path.len() - 1]);
         let is_stated = |name: &&&str| relaxed(name) == relaxed(stated);
@@ -120,7 +124,8 @@ fn read_application(file: &Properties<'_>, found: &mut SystemSettings) -> Result
     let instances = instances::resolve(file)?;
     note_retried_rejections(&instances, found)?;
     for instance in instances {
-        let (from, to) = (application.clone(), instance.callee.clone());
+        let from = application.clone();
+        let to = instance.callee.clone();
         let mut recorder = Recorder { found, scope: Scope::Calls { from, to, operation: None } };
         let name = instance.key[3].escape_debug();
         match instance.kind.as_str() {
@@ -170,9 +175,11 @@ fn note_retried_rejections(
     instances: &[Instance<'_>],
     found: &mut SystemSettings,
 ) -> Result<(), BadInput> {
-    let rejects =
-        |it: &&Instance| matches!(&*it.kind, "bulkhead" | "circuitbreaker" | "ratelimiter");
-    let guarded = BTreeSet::from_iter(instances.iter().filter(rejects).map(|it| &it.callee));
+    let rejects = |instance: &&Instance| {
+        matches!(&*instance.kind, "bulkhead" | "circuitbreaker" | "ratelimiter")
+    };
+    let guarded =
+        BTreeSet::from_iter(instances.iter().filter(rejects).map(|instance| &instance.callee));
     for retry in instances.iter().filter(|instance| instance.kind == "retry") {
         let overlaps = guarded.contains(&retry.callee)
             || guarded.contains(&None)
@@ -210,7 +217,8 @@ fn record_retry(retry: &Instance<'_>, recorder: &mut Recorder<'_>) -> Result<(),
     let is_stated = place.is_some();
     let spread = if is_stated { spread(retry)? } else { 0.0 };
     recorder.backoff(wait, spread, place);
-    let (mut factor, mut longest) = ((1.0, None), (HOUR, None));
+    let mut factor = (1.0, None);
+    let mut longest = (HOUR, None);
     if is_stated && retry.switch("enableExponentialBackoff")? {
         factor = retry.number("exponentialBackoffMultiplier", 1.5, 1_000.0)?;
         if factor.1.is_some() {

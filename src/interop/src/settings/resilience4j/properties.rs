@@ -107,7 +107,8 @@ impl<'a> Properties<'a> {
         } else {
             let document = Document::parse(source)?;
             for root in document.roots() {
-                let (mut properties, mut maps) = (Vec::new(), Vec::new());
+                let mut properties = Vec::new();
+                let mut maps = Vec::new();
                 flatten(root.mapping()?, Vec::new(), &mut properties, &mut maps);
                 file.add_document(properties, maps);
             }
@@ -137,11 +138,16 @@ impl<'a> Properties<'a> {
                 ours == theirs || at < 3 && relaxed(ours) == relaxed(theirs)
             })
         };
-        let own =
-            Vec::from_iter(self.all.iter().filter(|it| it.path.len() > 4 && leads_there(&it.path)));
-        let existing = own.iter().rfind(|it| relaxed(&it.path[4]) == relaxed(name));
-        let all = Vec::from_iter(self.all.iter().filter(|it| is_of_resilience4j(&it.path)));
-        let uses_dashes = all.iter().any(|it| it.path.get(4).is_some_and(|key| key.contains('-')));
+        let own = Vec::from_iter(
+            self.all
+                .iter()
+                .filter(|property| property.path.len() > 4 && leads_there(&property.path)),
+        );
+        let existing = own.iter().rfind(|property| relaxed(&property.path[4]) == relaxed(name));
+        let all =
+            Vec::from_iter(self.all.iter().filter(|property| is_of_resilience4j(&property.path)));
+        let uses_dashes =
+            all.iter().any(|property| property.path.get(4).is_some_and(|key| key.contains('-')));
         let name = if uses_dashes { with_dashes(name) } else { name.to_owned() };
         if let Some(document) = &mut self.document {
             if let Some(Site::Node(id)) = existing.map(|property| &property.site) {

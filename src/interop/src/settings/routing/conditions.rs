@@ -173,7 +173,9 @@ impl Methods {
         match (self, method) {
             (Methods::All, _) => Fit::All,
             (Methods::Unknown, _) | (_, None) => Fit::Maybe,
-            (Methods::Only(all), Some(method)) if all.iter().any(|it| it == method) => Fit::All,
+            (Methods::Only(all), Some(method)) if all.iter().any(|allowed| allowed == method) => {
+                Fit::All
+            }
             (Methods::Only(_), Some(_)) => Fit::Never,
         }
     }

@@ -273,7 +273,8 @@ impl Dialect {
     /// A time in whole milliseconds from 1, which is what these systems keep.
     fn time(self, time: Duration) -> String {
         let millis = (time.as_nanos().saturating_add(NANOS_PER_MILLI / 2) / NANOS_PER_MILLI).max(1);
-        let (seconds, rest) = (millis / 1_000, millis % 1_000);
+        let seconds = millis / 1_000;
+        let rest = millis % 1_000;
         match self {
             _ if rest == 0 => format!("{seconds}s"),
             Dialect::Protobuf { .. } => format!("{}s", millis as f64 / 1e3),

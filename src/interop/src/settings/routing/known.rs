@@ -79,7 +79,8 @@ impl Known {
                 found.settings.push(setting);
                 continue;
             };
-            let error_status = self.operations(to).first().and_then(|it| it.wire.error_status);
+            let error_status =
+                self.operations(to).first().and_then(|operation| operation.wire.error_status);
             let wire = Wire { protocol: self.protocol(to), error_status, ..Wire::default() };
             let Some(obstacle) = wire.obstacle(system.name(), &setting.key) else {
                 found.settings.push(setting);

@@ -35,7 +35,10 @@ pub(in crate::settings) struct Branch<'a> {
 impl Branch<'_> {
     /// Whether it has all requests of the route, which then needs no copy.
     pub(in crate::settings) fn is_whole(&self) -> bool {
-        let kept = self.conditions.iter().filter(|it| it.method.is_none() && it.path.is_none());
+        let kept = self
+            .conditions
+            .iter()
+            .filter(|condition| condition.method.is_none() && condition.path.is_none());
         self.caller.is_none() && kept.count() == self.rule.conditions.len()
     }
 
@@ -49,11 +52,12 @@ impl Branch<'_> {
     ) -> Id {
         let rule = self.rule;
         let route = document.node(rule.id);
-        let old =
-            Vec::from_iter(route.get(key).iter().flat_map(|it| it.items()).map(|it| it.data()));
+        let old = Vec::from_iter(
+            route.get(key).iter().flat_map(|list| list.items()).map(|condition| condition.data()),
+        );
         let rest = route.entries().filter(|(name, _)| *name != key);
         let entries =
-            [(key, Data::Null)].into_iter().chain(rest.map(|(name, it)| (name, it.data())));
+            [(key, Data::Null)].into_iter().chain(rest.map(|(name, value)| (name, value.data())));
         let copy = document.insert_before(rule.list, rule.id, Data::map(entries));
         let list = document.set(copy, &[key], Data::Null);
         for narrowed in &self.conditions {
@@ -163,8 +167,8 @@ pub(in crate::settings) fn branches<'a>(
     let mut by_rule: BTreeMap<(usize, Id), Vec<Branch<'a>>> = BTreeMap::new();
     for edges in plan.by_callee().values() {
         let calls = edges.iter().flat_map(|edge| plan.calls(edge));
-        let all = Vec::from_iter(calls.filter_map(|it| Routed::new(it, plan, rules)));
-        for own in all.iter().filter(|own| !own.missing.is_empty()) {
+        let all = Vec::from_iter(calls.filter_map(|call| Routed::new(call, plan, rules)));
+        for own in all.iter().filter(|routed| !routed.missing.is_empty()) {
             let call = std::slice::from_ref(&own.call);
             for rule in own.reach.iter().filter(|rule| rule.policy.same_values(&own.rule.policy)) {
                 let (wire, caller) = match own.selector(rule, &all, selects_callers) {
@@ -188,7 +192,7 @@ pub(in crate::settings) fn branches<'a>(
                 let known = by_rule.entry((rule.file, rule.id)).or_default();
                 match known
                     .iter_mut()
-                    .find(|it| it.caller == caller && it.values.same_values(&values))
+                    .find(|branch| branch.caller == caller && branch.values.same_values(&values))
                 {
                     Some(branch) => {
                         branch.conditions.extend(conditions);

@@ -456,7 +456,8 @@ impl<'a> Plan<'a> {
                 None => {
                     let refusal = |scope| self.refusals.get(&scope)?.get(*key).cloned();
                     let obstacle = self.obstacle(edge, key);
-                    let obstacle = obstacle.map(|it| format!("{}; {}", it.cause(), it.fix()));
+                    let obstacle = obstacle
+                        .map(|obstacle| format!("{}; {}", obstacle.cause(), obstacle.fix()));
                     let rejection = match obstacle.or(refusal(edge.pair())) {
                         Some(reason) if !self.is_of_operation(*position) => (edge.pair(), reason),
                         stated => {

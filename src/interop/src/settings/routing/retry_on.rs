@@ -95,7 +95,8 @@ pub(in crate::settings) fn rewrite(
     protocol: Option<Protocol>,
 ) -> Vec<String> {
     let resets = target.is_on("retry.resets") || target.is_on("retry.timeouts");
-    let (errors, refusals) = (target.is_on("retry.errors"), target.is_on("retry.refusals"));
+    let errors = target.is_on("retry.errors");
+    let refusals = target.is_on("retry.refusals");
     let [of_errors, of_unavailable] = by_status(protocol);
     let is_grpc = protocol == Some(Protocol::Grpc);
     let drops_errors = !errors && has_any(old, of_errors);

@@ -192,12 +192,14 @@ impl Rules {
                 if own.same_values(general) {
                     continue;
                 }
-                let (from, to) = (Some(caller.to_owned()), Some(callee.clone()));
+                let from = Some(caller.to_owned());
+                let to = Some(callee.clone());
                 let scope = Scope::Calls { from, to, operation: None };
                 found.settings.extend(own.settings(&scope, general));
                 used.push(own);
                 if own.get("timeout").is_none() && general.get("timeout").is_some() {
-                    let (caller, callee) = (caller.escape_debug(), callee.escape_debug());
+                    let caller = caller.escape_debug();
+                    let callee = callee.escape_debug();
                     let text = format!("calls from {caller} to {callee} have the others' timeout");
                     found.notes.push(Note { kind: NoteKind::Assumed, text, place: None });
                 }
@@ -226,7 +228,9 @@ impl Rules {
         found: &mut SystemSettings,
     ) -> Vec<&Policy> {
         let mut used = Vec::new();
-        for operation in self.known.operations(callee).iter().filter(|it| !it.name.is_empty()) {
+        for operation in
+            self.known.operations(callee).iter().filter(|operation| !operation.name.is_empty())
+        {
             // What is set for the operation of all callers comes later than a caller's settings.
             let mut of_all = Policy::default();
             for caller in [Some(UNNAMED_SERVICE)].into_iter().chain(callers.iter().copied()) {
@@ -244,11 +248,16 @@ impl Rules {
                     operation: Some(operation.name.clone()),
                 };
                 let settings = own.settings(&scope, &inherited);
-                if settings.iter().all(|it| inherited.get(&it.key) == Some(&it.value)) {
+                if settings
+                    .iter()
+                    .all(|setting| inherited.get(&setting.key) == Some(&setting.value))
+                {
                     continue;
                 }
                 if from == UNNAMED_SERVICE {
-                    of_all = Policy::of(settings.iter().map(|it| (&*it.key, it.value.clone())));
+                    of_all = Policy::of(
+                        settings.iter().map(|setting| (&*setting.key, setting.value.clone())),
+                    );
                 }
                 found.settings.extend(settings);
             }

@@ -213,8 +213,8 @@ pub(in crate::settings) fn patch_calls(
         // Retries of errors include those of status 503.
         let retries_errors = value_in(&again, &scope, "retry.errors") == Some(&ON);
         for key in keys.iter().filter(|key| **key != "retry.unavailable" || !retries_errors) {
-            let (found, promised) =
-                (value_in(&again, &scope, key), value_in(&promised, &scope, key));
+            let found = value_in(&again, &scope, key);
+            let promised = value_in(&promised, &scope, key);
             assert_eq!(
                 found,
                 promised,
@@ -233,12 +233,14 @@ pub(in crate::settings) fn fragment(system: System, files: &[Source], changes: &
 
 /// Checks that changes are written as they are, as a patch and as a fragment.
 pub(in crate::settings) fn assert_exact(system: System, files: &[Source], changes: &[Setting]) {
-    let (patch, fragment) = (patch(system, files, changes), fragment(system, files, changes));
+    let patch = patch(system, files, changes);
+    let fragment = fragment(system, files, changes);
     for trip in [&patch, &fragment] {
         assert!(trip.rejected().is_empty(), "{changes:?}: {:?}", trip.rejected());
         assert_eq!(trip.export.applied[..changes.len()], *changes);
     }
-    let (baseline, found) = (import(system, files, &[]), import(system, &fragment.files, &[]));
+    let baseline = import(system, files, &[]);
+    let found = import(system, &fragment.files, &[]);
     for change in changes {
         for scope in calls().iter().map(Call::scope).filter(|scope| change.scope.covers(scope)) {
             let value = value_in(baseline.iter().chain(changes), &scope, &change.key);
@@ -303,7 +305,7 @@ pub(in crate::settings) fn real_files(folders: &[&str]) -> Vec<Source> {
     }
     // The schemas beside the examples are large, and have no settings.
     files.retain(|file| settings::recognize(file) && !file.text.contains("openAPIV3Schema"));
-    files.sort_by(|one, other| one.name.cmp(&other.name));
+    files.sort_by(|file, other| file.name.cmp(&other.name));
     files
 }
 
@@ -325,10 +327,12 @@ pub(in crate::settings) fn patch_real(
         ("outlier.consecutive", Value::Integer(2)),
         ("balancing.choice", choice("round_robin")),
     ];
-    let (mut all, mut scenario) = (Vec::new(), Vec::new());
+    let mut all = Vec::new();
+    let mut scenario = Vec::new();
     for (from, to) in calls {
-        let (is_load, from, to) =
-            (from.is_none(), from.unwrap_or("users").to_owned(), (*to).to_owned());
+        let is_load = from.is_none();
+        let from = from.unwrap_or("users").to_owned();
+        let to = (*to).to_owned();
         all.extend(changes(&Scope::calls_to(&to), &values));
         all.extend(changes(&between(&from, &to), &[("timeout", millis(400))]));
         let wire = Wire { error_status: Some(ErrorStatus::Internal), ..Wire::default() };

@@ -49,7 +49,12 @@ fn edited_shop(old: &str, new: &str) -> Source {
 }
 
 fn cart(files: &[Source]) -> DeclaredService {
-    settings::read(files).unwrap().services.into_iter().find(|it| it.name == "cart").unwrap()
+    settings::read(files)
+        .unwrap()
+        .services
+        .into_iter()
+        .find(|service| service.name == "cart")
+        .unwrap()
 }
 
 fn retries(scope: &Scope) -> Vec<Setting> {
@@ -188,7 +193,9 @@ fn grpc_gets_its_own_conditions_and_no_limit_of_connections() {
     for system in [System::Istio, System::Envoy] {
         let trip = patch_calls(system, &files(system), &wanted, &calls);
         let lines = trip.changed_lines();
-        assert!(["internal", "unavailable", "/shop.Cart/Get"].iter().all(|it| lines.contains(it)));
+        assert!(
+            ["internal", "unavailable", "/shop.Cart/Get"].iter().all(|word| lines.contains(word))
+        );
         assert!(!lines.contains("500") && !lines.contains("onnections"), "{lines}");
         assert!(trip.rejected()[0].contains(Obstacle::Multiplexed.cause()));
     }
