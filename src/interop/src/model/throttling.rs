@@ -39,8 +39,8 @@ const UNHINDERED_MAX: f64 = QUOTA_PERIOD / 4.0;
 /// A replica that uses more of its quota is overloaded, and its traces show no steady state.
 const UTILIZATION_MAX: f64 = 0.9;
 
-/// Work is counted in this many cells to a quota.
-const CELLS: usize = 16;
+/// Work is counted in this many slices to a quota.
+const SLICES: usize = 16;
 const ITERATIONS: usize = 50;
 /// Only so many requests are fitted, which bounds the time.
 const FITTED_MAX: usize = 10_000;
@@ -73,13 +73,13 @@ impl Work {
         self.0.iter().map(|(work, chance)| work * chance).sum()
     }
 
-    /// Joins cells in classes that double in width, which keeps the mean and the tail.
-    fn from_cells(chances: &[f64]) -> Work {
+    /// Joins slices in classes that double in width, which keeps the mean and the tail.
+    fn from_slices(chances: &[f64]) -> Work {
         let mut classes: BTreeMap<u32, (f64, f64)> = BTreeMap::new();
-        for (cells, chance) in chances.iter().enumerate() {
-            let (sum, total) = classes.entry(usize::BITS - cells.leading_zeros()).or_default();
-            // Whole cells fill a quota from half a cell below it on.
-            *sum += chance * cells as f64 / (CELLS as f64 - 0.5);
+        for (slices, chance) in chances.iter().enumerate() {
+            let (sum, total) = classes.entry(usize::BITS - slices.leading_zeros()).or_default();
+            // Whole slices fill a quota from half a slice below it on.
+            *sum += chance * slices as f64 / (SLICES as f64 - 0.5);
             *total += chance;
         }
         let seen = classes.into_values().filter(|(_, total)| *total >= 0.1 / FITTED_MAX as f64);
@@ -109,7 +109,7 @@ pub(super) fn fit(observations: &[Observation]) -> Option<(Work, Vec<bool>)> {
         periods += 1.0 + since(recording, &recording[recording.len() - 1]);
     }
     let per_period = observations.len() as f64 / periods;
-    let work = Work::from_cells(&most_likely_work(&busy_periods, per_period));
+    let work = Work::from_slices(&most_likely_work(&busy_periods, per_period));
     (work.mean() * per_period <= UTILIZATION_MAX && work.usual() > 0.0).then_some((work, held))
 }
 
@@ -192,13 +192,13 @@ fn count_busy_periods(passages: &[(i64, i64)], counts: &mut BTreeMap<Vec<usize>,
     }
 }
 
-/// The chance of each number of cells of work, with so many requests in a period.
+/// The chance of each number of slices of work, with so many requests in a period.
 fn most_likely_work(busy_periods: &BTreeMap<Vec<usize>, f64>, per_period: f64) -> Vec<f64> {
     let longest = busy_periods.keys().flatten().copied().max().unwrap_or(0);
     // It begins with a geometric distribution that uses half of the quota, and a thin long tail.
-    let mean = CELLS as f64 / 2.0 / per_period.max(1.0);
-    let guess = |cells: usize| libm::pow(mean / (1.0 + mean), cells as f64) + 1e-6;
-    let mut chances: Vec<f64> = (0..(longest + 1) * CELLS).map(guess).collect();
+    let mean = SLICES as f64 / 2.0 / per_period.max(1.0);
+    let guess = |slices: usize| libm::pow(mean / (1.0 + mean), slices as f64) + 1e-6;
+    let mut chances: Vec<f64> = (0..(longest + 1) * SLICES).map(guess).collect();
     for _ in 0..ITERATIONS {
         let mut expected = vec![0.0; chances.len()];
         for (steps, count) in busy_periods {
@@ -212,29 +212,29 @@ fn most_likely_work(busy_periods: &BTreeMap<Vec<usize>, f64>, per_period: f64) -
 
 /// Adds how many requests of `count` such busy periods are expected to have had each work.
 fn add_expected_work(steps: &[usize], count: f64, chances: &[f64], expected: &mut [f64]) {
-    // The cells of its period that a request can leave used, if it finds `before` used.
-    let reachable = |step: usize, before: usize| if step == 0 { before..CELLS } else { 0..CELLS };
-    // The chances of the used cells that each request finds, and the likelihood of its step.
+    // The slices of its period that a request can leave used, if it finds `before` used.
+    let reachable = |step: usize, before: usize| if step == 0 { before..SLICES } else { 0..SLICES };
+    // The chances of the used slices that each request finds, and the likelihood of its step.
     let mut forward = Vec::with_capacity(steps.len());
-    let mut used = [0.0; CELLS];
+    let mut used = [0.0; SLICES];
     used[0] = 1.0;
     for &step in steps {
-        let mut next = [0.0; CELLS];
+        let mut next = [0.0; SLICES];
         for (before, chance) in used.iter().enumerate() {
             for after in reachable(step, before) {
-                next[after] += chance * chances[step * CELLS + after - before];
+                next[after] += chance * chances[step * SLICES + after - before];
             }
         }
         let likelihood = next.iter().sum::<f64>().max(f64::MIN_POSITIVE);
         forward.push((used, likelihood));
         used = next.map(|chance| chance / likelihood);
     }
-    let mut backward = [1.0; CELLS];
+    let mut backward = [1.0; SLICES];
     for (&step, (used, likelihood)) in steps.iter().zip(forward).rev() {
-        let mut earlier = [0.0; CELLS];
+        let mut earlier = [0.0; SLICES];
         for (before, chance) in used.iter().enumerate().filter(|(_, chance)| **chance > 0.0) {
             for after in reachable(step, before) {
-                let work = step * CELLS + after - before;
+                let work = step * SLICES + after - before;
                 let weight = chances[work] * backward[after] / likelihood;
                 earlier[before] += weight;
                 expected[work] += count * chance * weight;

@@ -280,19 +280,20 @@ fn order_services(requests: &Requests, targets: &[Option<Target>], entries: &[u3
     let order_after = |rank: &BTreeMap<Symbol, usize>| {
         let mut owners: Vec<Symbol> =
             requests.list.iter().map(|request| requests.span(request).service).collect();
-        let mut edges: BTreeMap<Symbol, BTreeMap<Symbol, usize>> = BTreeMap::new();
+        let mut call_counts: BTreeMap<Symbol, BTreeMap<Symbol, usize>> = BTreeMap::new();
         for (position, request) in requests.list.iter().enumerate() {
             let owner = owners[position];
             for call in request.calls.clone() {
                 let Some(callee) = service(call) else { continue };
-                *edges.entry(owner).or_default().entry(callee).or_default() += 1;
+                *call_counts.entry(owner).or_default().entry(callee).or_default() += 1;
                 if rank.get(&callee) < rank.get(&owner) {
                     owners[call as usize] = owner;
                 }
             }
         }
-        let edges = edges.into_iter().map(|(caller, to)| (caller, busiest_first(to))).collect();
-        callers_first(&starts, &edges)
+        let callees =
+            call_counts.into_iter().map(|(caller, to)| (caller, busiest_first(to))).collect();
+        callers_first(&starts, &callees)
     };
     // The first order finds the cycles, and the second makes room for the calls that they hand on.
     order_after(&order_after(&BTreeMap::new()).into_iter().zip(0..).collect())

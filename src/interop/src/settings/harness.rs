@@ -59,8 +59,8 @@ pub(super) fn has_note(found: &SystemSettings, kind: NoteKind, text: &str) -> bo
 
 /// Asserts that each text is rejected at its line, with this cause and without the word `secret`.
 #[track_caller]
-pub(super) fn assert_rejected(name: &str, cases: &[(&str, usize, &str)]) {
-    for (text, line, cause) in cases {
+pub(super) fn assert_rejected(name: &str, examples: &[(&str, usize, &str)]) {
+    for (text, line, cause) in examples {
         let error = super::read(&[source(name, text)]).expect_err(text);
         assert_eq!(error.place.line, Some(*line), "{error}");
         assert!(error.cause.contains(cause) && !error.to_string().contains("secret"), "{error}");

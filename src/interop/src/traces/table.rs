@@ -67,7 +67,7 @@ const ATTRIBUTES: [(Attribute, &[&str]); 27] = [
     (Attribute::Statement, &["dboperation", "dboperationname"]),
 ];
 
-/// How exporters write an empty cell.
+/// How exporters write an empty field.
 const NULLS: [&str; 6] = ["null", "none", "nan", "nil", "-", "\\N"];
 
 /// Nanoseconds in each unit, and how the name of a column may end; the finest first.
@@ -213,7 +213,7 @@ impl SpanTable {
         columns
     }
 
-    /// Adds the span of a row. `cell` gives a column's value as text: empty for null, hexadecimal
+    /// Adds the span of a row. `field` gives a column's value as text: empty for null, hexadecimal
     /// for binary ids. `line` is the row's place in messages.
     ///
     /// # Errors
@@ -221,7 +221,7 @@ impl SpanTable {
     pub fn push<'a>(
         &self,
         line: usize,
-        cell: &dyn Fn(usize) -> &'a str,
+        field: &dyn Fn(usize) -> &'a str,
         spans: &mut Spans,
     ) -> Result<(), BadInput> {
         if spans.files.last() != Some(&self.file) {
@@ -232,23 +232,27 @@ impl SpanTable {
             spans.unused_columns.extend(self.unused_columns().into_iter().map(name));
             spans.add_file(&self.file);
         }
-        self.read_row(cell, spans).map_err(|flaw| flaw.at(&self.file, Some(line)))
+        self.read_row(field, spans).map_err(|flaw| flaw.at(&self.file, Some(line)))
     }
 
-    fn read_row<'a>(&self, cell: &dyn Fn(usize) -> &'a str, spans: &mut Spans) -> Result<(), Flaw> {
+    fn read_row<'a>(
+        &self,
+        field: &dyn Fn(usize) -> &'a str,
+        spans: &mut Spans,
+    ) -> Result<(), Flaw> {
         let optional = |column: Option<usize>| {
-            let value = column.map_or("", |column| cell(column).trim());
+            let value = column.map_or("", |column| field(column).trim());
             if NULLS.iter().any(|word| value.eq_ignore_ascii_case(word)) { "" } else { value }
         };
         let count_unknown = |column: usize, spans: &mut Spans| {
             *spans.unknown_values.entry(self.names[column].clone()).or_default() += 1;
         };
         let mut draft = Draft::default();
-        draft.span.trace = parse_id(cell(self.trace).trim());
-        draft.span.id = parse_span_id(cell(self.id).trim());
-        let mut parent = cell(self.parent).trim();
+        draft.span.trace = parse_id(field(self.trace).trim());
+        draft.span.id = parse_span_id(field(self.id).trim());
+        let mut parent = field(self.parent).trim();
         // Where ids have dots themselves, `1.0` is a child of `1`.
-        if !cell(self.id).contains('.') {
+        if !field(self.id).contains('.') {
             // A column of numbers has decimals if it has gaps.
             parent = parent.trim_end_matches(".0");
         }
@@ -281,19 +285,19 @@ impl SpanTable {
             draft.infer_kind();
         }
         draft.locate(spans);
-        self.read_times(cell, &mut draft, spans)?;
+        self.read_times(field, &mut draft, spans)?;
         draft.finish(spans)
     }
 
     fn read_times<'a>(
         &self,
-        cell: &dyn Fn(usize) -> &'a str,
+        field: &dyn Fn(usize) -> &'a str,
         draft: &mut Draft,
         spans: &mut Spans,
     ) -> Result<(), Flaw> {
         let (Length::End(column) | Length::Duration(column)) = self.length;
-        let start = cell(self.start.position).trim();
-        let length = cell(column.position).trim();
+        let start = field(self.start.position).trim();
+        let length = field(column.position).trim();
         if start.is_empty() || length.is_empty() {
             return Ok(());
         }

@@ -27,8 +27,8 @@ fn steady(name: &str, levels: &[(&str, f64)]) -> Source {
     response(name, &Vec::from_iter(series))
 }
 
-fn table(name: &str, headings: &str, cells: &str) -> Source {
-    let rows = (0..4).map(|minute| format!("1970-01-01 00:0{minute}:00,{cells}\n"));
+fn table(name: &str, headings: &str, fields: &str) -> Source {
+    let rows = (0..4).map(|minute| format!("1970-01-01 00:0{minute}:00,{fields}\n"));
     Source { name: name.into(), text: format!("Time,{headings}\n{}", String::from_iter(rows)) }
 }
 

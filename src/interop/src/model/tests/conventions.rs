@@ -119,15 +119,15 @@ fn a_host_with_two_labels_names_a_callee_only_if_it_is_a_known_service() {
 
 #[test]
 fn stated_sampling_gives_the_share_of_traced_requests() {
-    for (cells, share) in [
+    for (fields, share) in [
         (["ot=rv:1;th:c,,"; 2], Some(0.25)),
         ([",probabilistic,0.125"; 2], Some(0.125)),
         (["ot=th:c,,", "ot=th:0,,"], Some(0.4)),
         ([",ratelimiting,0.5", "ot=th:fffffffffffffff,,"], None),
     ] {
-        let rows = cells.map(|cells| format!("1,,inn,GET /,{cells}"));
+        let rows = fields.map(|fields| format!("1,,inn,GET /,{fields}"));
         let model = measure(table("TraceState,sampler.type,sampler.param", rows)).unwrap();
-        assert_eq!(model.sampling, share, "{cells:?}");
+        assert_eq!(model.sampling, share, "{fields:?}");
     }
 }
 

@@ -24,10 +24,10 @@ pub(crate) fn spans<'a>(traces: impl Iterator<Item = (u64, Trace<'a>)>) -> Spans
         "trace_id,span_id,parent_id,service,name,kind,start_ms,duration_ms,status\n".to_owned();
     for (number, (base, trace)) in (1..).zip(traces) {
         for line in trace.lines() {
-            let mut cells: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
-            cells.resize(8, String::new());
-            cells[5] = (cells[5].parse::<u64>().unwrap() + base).to_string();
-            csv += &format!("{number},{}\n", cells.join(","));
+            let mut fields: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
+            fields.resize(8, String::new());
+            fields[5] = (fields[5].parse::<u64>().unwrap() + base).to_string();
+            csv += &format!("{number},{}\n", fields.join(","));
         }
     }
     let mut spans = Spans::default();

@@ -52,7 +52,7 @@ fn true_counts(truth: &Value) -> BTreeMap<String, u64> {
         add(name.clone(), &service["count"]);
         add(format!("{name} errors"), &service["errors"]);
         entries(&service["edges"])
-            .for_each(|(to, edge)| add(format!("{name} to {to}"), &edge["calls"]));
+            .for_each(|(to, traffic)| add(format!("{name} to {to}"), &traffic["calls"]));
         entries(&service["leaf_calls"]).for_each(|(_, calls)| add(format!("{name} leaves"), calls));
     }
     counts.retain(|_, count| *count > 0);
@@ -119,9 +119,9 @@ fn modelled_calls(model: &Model) -> BTreeMap<(&str, &str), f64> {
 fn assert_calls(model: &Model, truth: &Value, tolerance: f64) {
     let calls = modelled_calls(model);
     for (from, service) in entries(&truth["services"]) {
-        for (to, edge) in entries(&service["edges"]) {
+        for (to, traffic) in entries(&service["edges"]) {
             let ours = calls[&(&**from, &**to)];
-            let theirs = edge["calls"].as_f64().unwrap();
+            let theirs = traffic["calls"].as_f64().unwrap();
             assert!(
                 (ours / theirs - 1.0).abs() <= tolerance,
                 "{from} to {to}: {ours}, not {theirs}"

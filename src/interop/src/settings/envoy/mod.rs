@@ -20,7 +20,7 @@ use hms_machine::protocol::Protocol;
 use self::istio_names::IstioNames;
 use super::names::Names;
 use super::routing::{
-    BALANCING, Branch, Dialect, Edge, Extent, KEEPS_BALANCING, Known, Plan, Policy, Rule, Rules,
+    BALANCING, Branch, Dialect, Extent, Hop, KEEPS_BALANCING, Known, Plan, Policy, Rule, Rules,
     branches, counted, ignore, is_of_routes, lookup, operations_of,
 };
 use super::{
@@ -249,7 +249,7 @@ impl Proxy {
     }
 
     /// The parameters of calls to a service, as far as the files have its route and its cluster.
-    fn policy(&self, call: &Edge) -> Policy {
+    fn policy(&self, call: &Hop) -> Policy {
         let service = &call.callee;
         let route = self.rules.main(None, service).map(|_| self.rules.policy_of(call).clone());
         let stated = |cluster: &Cluster| {
@@ -371,10 +371,10 @@ pub(super) fn export(request: &Request<'_>) -> Result<Export, BadInput> {
     let mut plan = Plan::new(request, System::Envoy, &before.rules.known, |name| {
         names.iter().find_map(|all| all.find(name)).unwrap_or(name).to_owned()
     });
-    for (callee, edges) in plan.by_callee() {
-        let mut values = plan.shared_values(&edges, extent, is_of_routes);
+    for (callee, hops) in plan.by_callee() {
+        let mut values = plan.shared_values(&hops, extent, is_of_routes);
         if extent == Extent::Everything {
-            plan.add_stated_timeout(&edges, &mut values);
+            plan.add_stated_timeout(&hops, &mut values);
         }
         let (modelled, others) = before.rules.split_modelled(&callee);
         for rule in others.into_iter().filter(|_| !values.is_empty()) {
@@ -390,17 +390,17 @@ pub(super) fn export(request: &Request<'_>) -> Result<Export, BadInput> {
             )?;
         }
         if before.rules.to(&callee).is_empty() {
-            plan.refuse(&edges, is_of_routes, "the files have no route to this service");
+            plan.refuse(&hops, is_of_routes, "the files have no route to this service");
         }
         match before.clusters.get(&callee) {
             Some(Cluster { file, id, keeps_balancing, .. }) => {
                 let is_kept = |key: &str| key == BALANCING && *keeps_balancing;
-                plan.refuse(&edges, is_kept, KEEPS_BALANCING);
+                plan.refuse(&hops, is_kept, KEEPS_BALANCING);
                 let is_written = |key: &str| clusters::is_written(key) && !is_kept(key);
-                let values = plan.shared_values(&edges, extent, is_written);
+                let values = plan.shared_values(&hops, extent, is_written);
                 clusters::write(&mut documents[*file], dialects[*file], *id, &values)?;
             }
-            None => plan.refuse(&edges, |_| true, "the files have no cluster of this service"),
+            None => plan.refuse(&hops, |_| true, "the files have no cluster of this service"),
         }
     }
     let general = Proxy::read(&documents, &operations, &mut Vec::new())?;
@@ -409,7 +409,7 @@ pub(super) fn export(request: &Request<'_>) -> Result<Export, BadInput> {
         write_branch(&mut documents[file], dialects[file], &branch, &mut plan)?;
     }
     let after = Proxy::read(&documents, &operations, &mut Vec::new())?;
-    let read = |edge: &Edge| [&before, &after].map(|proxy| proxy.policy(edge));
+    let read = |hop: &Hop| [&before, &after].map(|proxy| proxy.policy(hop));
     plan.report("Envoy", read, &mut export);
     for change in request.changes.iter().filter(|change| matches!(change.scope, Scope::Service(_)))
     {
@@ -454,8 +454,7 @@ fn skeleton(plan: &Plan<'_>) -> Document {
     let is_written = |key: &str| is_of_routes(key) || clusters::is_written(key);
     let mut hosts = Vec::new();
     let mut resources = Vec::new();
-    for (name, _) in
-        plan.by_callee().into_iter().filter(|(_, edges)| plan.changes(edges, is_written))
+    for (name, _) in plan.by_callee().into_iter().filter(|(_, hops)| plan.changes(hops, is_written))
     {
         let name = Data::from(name);
         let route = Data::map([

@@ -16,7 +16,7 @@ use hms_settings::Part::HttpRoute;
 use super::kubernetes::{Editor, Manifests};
 use super::names::Names;
 use super::routing::{
-    Dialect, Edge, Extent, Fields, Known, NO_GATEWAY_ROUTE, Plan, Policy, Rule, Rules,
+    Dialect, Extent, Fields, Hop, Known, NO_GATEWAY_ROUTE, Plan, Policy, Rule, Rules,
     USERS_IN_MESH, branches, counted, is_of_routes, millis, note, operations_of, plain_retries,
     retry_on, select,
 };
@@ -207,45 +207,45 @@ pub(super) fn export(request: &Request<'_>) -> Result<Export, BadInput> {
     });
     editor.manifests.keep_users_outside(plan.by_callee().into_keys(), &mut before);
     let mut export = Export::default();
-    for (callee, edges) in plan.by_callee() {
+    for (callee, hops) in plan.by_callee() {
         if has_istio {
             let reason =
                 "Istio retries neither timeouts nor resets for an HTTPRoute; use a VirtualService";
-            plan.refuse(&edges, |key| matches!(key, "retry.timeouts" | "retry.resets"), reason);
+            plan.refuse(&hops, |key| matches!(key, "retry.timeouts" | "retry.resets"), reason);
         }
         let protocol = before.known.protocol(&callee);
         let rules = before.to(&callee);
         let has_gateway = before.has_gateway(&callee) || before.known.outside.contains(&callee);
         let has_shared_rule = rules.iter().any(|rule| rule.at_gateway && rule.in_mesh);
         let (modelled, others) = before.split_modelled(&callee);
-        let (outside, inside): (Vec<Edge>, Vec<Edge>) = edges
+        let (outside, inside): (Vec<Hop>, Vec<Hop>) = hops
             .into_iter()
-            .partition(|edge| has_shared_rule || (has_gateway && edge.caller.is_none()));
-        for (edges, in_mesh) in [(outside, false), (inside, true)] {
+            .partition(|hop| has_shared_rule || (has_gateway && hop.caller.is_none()));
+        for (hops, in_mesh) in [(outside, false), (inside, true)] {
             let is_met = |rule: &&Rule| has_shared_rule || rule.in_mesh == in_mesh;
             let mut targets: Vec<(usize, Id)> =
                 modelled.iter().copied().filter(is_met).map(|rule| (rule.file, rule.id)).collect();
             let extent = if targets.is_empty() { Extent::Everything } else { Extent::Changes };
             let retries_timeouts = !has_istio
-                && plan.shared_values(&edges, Extent::Changes, |_| true).is_on("retry.timeouts");
-            if plan.shared_values(&edges, Extent::Changes, is_written).is_empty()
+                && plan.shared_values(&hops, Extent::Changes, |_| true).is_on("retry.timeouts");
+            if plan.shared_values(&hops, Extent::Changes, is_written).is_empty()
                 && !retries_timeouts
-                && !plan.changes_operations(&edges)
+                && !plan.changes_operations(&hops)
             {
                 continue;
             }
-            let mut values = plan.shared_values(&edges, extent, is_written);
+            let mut values = plan.shared_values(&hops, extent, is_written);
             if retries_timeouts {
-                plan.add_stated_timeout(&edges, &mut values);
+                plan.add_stated_timeout(&hops, &mut values);
             }
             if targets.is_empty() {
                 if let Some(reason) = risk_of_adding(&editor.manifests, &callee, in_mesh) {
-                    plan.refuse(&edges, is_of_routes, reason);
+                    plan.refuse(&hops, is_of_routes, reason);
                     continue;
                 }
                 targets.push(add_route(&mut editor, &callee, in_mesh, &mut export));
             }
-            if in_mesh && edges.iter().any(|edge| edge.caller.is_none()) {
+            if in_mesh && hops.iter().any(|hop| hop.caller.is_none()) {
                 export.remark(USERS_IN_MESH);
             }
             for rule in others.iter().copied().filter(is_met) {
@@ -265,7 +265,7 @@ pub(super) fn export(request: &Request<'_>) -> Result<Export, BadInput> {
     let general = read_rules(&editor.manifests, has_istio, before.known.clone(), &mut Vec::new())?;
     write_branches(&mut editor.manifests, has_istio, &general, &mut plan, &mut export)?;
     let after = read_rules(&editor.manifests, has_istio, general.known, &mut Vec::new())?;
-    let read = |edge: &Edge| [&before, &after].map(|rules| rules.policy_of(edge).clone());
+    let read = |hop: &Hop| [&before, &after].map(|rules| rules.policy_of(hop).clone());
     plan.report("the Gateway API", read, &mut export);
     if export.applied.iter().any(|setting| setting.key.starts_with("retry.")) {
         export.remark(

@@ -113,14 +113,14 @@ fn grpcio_accepts_the_exports() {
 
 fn export_every_setting() -> Vec<Source> {
     let attempts = ("retry.attempts", Integer(3));
-    let cases: &[&[(&str, Value)]] = &[
+    let examples: &[&[(&str, Value)]] = &[
         &[("deadline", millis(750))],
         &[("retry.attempts", Integer(1))],
         &[attempts.clone(), ("retry.pause", millis(60)), ("retry.pause_max", millis(600))],
         &[attempts, ("retry.errors", ON), ("retry.factor", Real(1.5))],
     ];
     let mut results = Vec::new();
-    for values in cases {
+    for values in examples {
         for (files, operation) in [(&config()[..], "Get"), (&config(), "Add"), (&[], "Get")] {
             let calls = [method("Cart", operation), method("Cart", "List"), method("Ads", "Get")];
             let edited = round_trip(System::Grpc, files, &calls, values);

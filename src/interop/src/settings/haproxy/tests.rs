@@ -145,7 +145,7 @@ fn every_setting_of_a_search_returns_from_a_patch_or_fragment() {
 fn export_every_setting(validate: fn(&[Source])) {
     let checks = ("active_check.enabled", ON);
     let limits = ("connections.enabled", ON);
-    let cases: &[&[(&str, Value)]] = &[
+    let examples: &[&[(&str, Value)]] = &[
         &[("timeout", millis(750))],
         &[("connect_timeout", millis(50))],
         &[("retry.attempts", Integer(1))],
@@ -165,7 +165,7 @@ fn export_every_setting(validate: fn(&[Source])) {
             ("connections.queue_timeout", millis(400)),
         ],
     ];
-    for values in cases {
+    for values in examples {
         for (files, to, other) in
             [(&file()[..], "api", "plain"), (&file(), "plain", "db"), (&[], "api", "db")]
         {

@@ -12,7 +12,7 @@ use crate::error::BadInput;
 use crate::settings::kubernetes::{Editor, Labels, Manifests};
 use crate::settings::names::Names;
 use crate::settings::routing::{
-    BALANCING, Branch, Condition, Edge, Extent, KEEPS_BALANCING, Known, NO_GATEWAY_ROUTE, Plan,
+    BALANCING, Branch, Condition, Extent, Hop, KEEPS_BALANCING, Known, NO_GATEWAY_ROUTE, Plan,
     Policy, Rule, Rules, USERS_IN_MESH, branches, is_of_routes, operations_of,
 };
 use crate::settings::{Export, Request, System, Value};
@@ -44,9 +44,9 @@ pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadIn
         is_fragment,
         export: Export::default(),
     };
-    for (callee, edges) in writer.plan.by_callee() {
-        writer.write_routes(&callee, &edges)?;
-        writer.write_traffic_policy(&callee, &edges)?;
+    for (callee, hops) in writer.plan.by_callee() {
+        writer.write_routes(&callee, &hops)?;
+        writer.write_traffic_policy(&callee, &hops)?;
     }
     let general = read_again(&writer.editor)?;
     let joined = routes::joined_lists(&writer.editor.manifests.objects()?)?;
@@ -63,9 +63,9 @@ pub(in crate::settings) fn export(request: &Request<'_>) -> Result<Export, BadIn
     let Writer { editor, plan, mut export, .. } = writer;
     let after = read_again(&editor)?;
     let new_traffic = read_traffic(&after, &plan, &editor.manifests)?;
-    let read = |edge: &Edge| {
+    let read = |hop: &Hop| {
         [(&before, &old_traffic), (&after, &new_traffic)]
-            .map(|(mesh, traffic)| mesh.rules.policy_of(edge).with(&traffic[&edge.ends()]))
+            .map(|(mesh, traffic)| mesh.rules.policy_of(hop).with(&traffic[&hop.ends()]))
     };
     plan.report("Istio", read, &mut export);
     add_remarks(&mut export);
@@ -80,14 +80,14 @@ type Traffic = BTreeMap<(Option<String>, String), Policy>;
 
 fn read_traffic(mesh: &Mesh, plan: &Plan<'_>, manifests: &Manifests) -> Result<Traffic, BadInput> {
     let mut all = Traffic::new();
-    for edge in plan.by_callee().values().flatten() {
-        let rule = mesh.destination(edge, manifests);
-        let mut policy = mesh.traffic(rule, &edge.callee, manifests, &mut Vec::new())?;
+    for hop in plan.by_callee().values().flatten() {
+        let rule = mesh.destination(hop, manifests);
+        let mut policy = mesh.traffic(rule, &hop.callee, manifests, &mut Vec::new())?;
         let layers = rule.map(|rule| rule.nodes(&manifests.documents)).unwrap_or_default();
         if traffic::has_unmodelled_balancing(&layers) {
             policy.unset(BALANCING);
         }
-        all.insert(edge.ends(), policy);
+        all.insert(hop.ends(), policy);
     }
     Ok(all)
 }
@@ -129,10 +129,10 @@ struct Writer<'a> {
 
 impl Writer<'_> {
     /// Whether the files lack a change of these keys. A fragment stands for files that do.
-    fn lacks(&self, edges: &[Edge], keys: fn(&str) -> bool) -> bool {
-        edges.iter().flat_map(|edge| self.plan.calls(edge)).any(|edge| {
-            let changes = self.plan.values(edge, Extent::Changes).only(keys);
-            let current = self.before.rules.policy_of(edge).with(&self.traffic[&edge.ends()]);
+    fn lacks(&self, hops: &[Hop], keys: fn(&str) -> bool) -> bool {
+        hops.iter().flat_map(|hop| self.plan.calls(hop)).any(|hop| {
+            let changes = self.plan.values(hop, Extent::Changes).only(keys);
+            let current = self.before.rules.policy_of(hop).with(&self.traffic[&hop.ends()]);
             !changes.is_empty() && (self.is_fragment || !changes.holds_in(&current))
         })
     }
@@ -142,10 +142,10 @@ impl Writer<'_> {
     }
 
     /// A sidecar retries no timeout but its own, so it gets the one that the scenario states.
-    fn for_route(&self, edges: &[Edge], values: &Policy) -> Policy {
+    fn for_route(&self, hops: &[Hop], values: &Policy) -> Policy {
         let mut values = values.only(is_of_routes);
         if values.is_on("retry.timeouts") {
-            self.plan.add_stated_timeout(edges, &mut values);
+            self.plan.add_stated_timeout(hops, &mut values);
         }
         values
     }
@@ -154,13 +154,13 @@ impl Writer<'_> {
         routes::write(&mut self.editor.manifests.documents[rule.file], rule.id, rule, values)
     }
 
-    fn write_routes(&mut self, callee: &str, edges: &[Edge]) -> Result<(), BadInput> {
-        if !self.plan.changes(edges, is_of_routes) {
+    fn write_routes(&mut self, callee: &str, hops: &[Hop]) -> Result<(), BadInput> {
+        if !self.plan.changes(hops, is_of_routes) {
             return Ok(());
         }
         let existing = &self.before.rules;
-        let (mut clients, mut in_mesh): (Vec<Edge>, Vec<Edge>) =
-            edges.iter().cloned().partition(|edge| edge.caller.is_none());
+        let (mut clients, mut in_mesh): (Vec<Hop>, Vec<Hop>) =
+            hops.iter().cloned().partition(|hop| hop.caller.is_none());
         let of_clients = self.plan.shared_values(&clients, Extent::Changes, is_of_routes);
         let of_clients = self.for_route(&clients, &of_clients);
         let (modelled, others) = existing.split_modelled(callee);
@@ -206,23 +206,22 @@ impl Writer<'_> {
             (rules, extent) = (&added, Extent::Everything);
         }
         let general = if clients.is_empty() {
-            self.for_route(edges, &self.plan.general_values(&edges[0], extent))
+            self.for_route(hops, &self.plan.general_values(&hops[0], extent))
         } else {
             let shared = self.plan.shared_values(&clients, extent, is_of_routes);
             self.for_route(&clients, &shared)
         };
         // The copies for single callers start from the routes as they were.
-        for edge in &in_mesh {
-            self.write_own_routes(edge, rules, extent, &general)?;
+        for hop in &in_mesh {
+            self.write_own_routes(hop, rules, extent, &general)?;
         }
         for rule in rules.split_modelled(callee).0.into_iter().filter(|rule| rule.in_mesh) {
             let values = match &rule.callers {
                 None => general.clone(),
                 Some(callers) => {
-                    let is_named = |edge: &&Edge| {
-                        callers.iter().any(|name| Some(name) == edge.caller.as_ref())
-                    };
-                    let named: Vec<Edge> = edges.iter().filter(is_named).cloned().collect();
+                    let is_named =
+                        |hop: &&Hop| callers.iter().any(|name| Some(name) == hop.caller.as_ref());
+                    let named: Vec<Hop> = hops.iter().filter(is_named).cloned().collect();
                     let shared = self.plan.shared_values(&named, extent, is_of_routes);
                     self.for_route(&named, &shared)
                 }
@@ -236,20 +235,20 @@ impl Writer<'_> {
     /// and that the model stands for.
     fn write_own_routes(
         &mut self,
-        edge: &Edge,
+        hop: &Hop,
         rules: &Rules,
         extent: Extent,
         general: &Policy,
     ) -> Result<(), BadInput> {
-        let edges = std::slice::from_ref(edge);
-        let own = self.for_route(edges, &self.plan.values(edge, extent));
-        let Some(caller) = edge.caller.as_deref().filter(|_| !own.same_values(general)) else {
+        let hops = std::slice::from_ref(hop);
+        let own = self.for_route(hops, &self.plan.values(hop, extent));
+        let Some(caller) = hop.caller.as_deref().filter(|_| !own.same_values(general)) else {
             return Ok(());
         };
-        let Some(labels) = self.labels(caller, edges) else { return Ok(()) };
-        let modelled = rules.policy(Some(caller), &edge.callee);
+        let Some(labels) = self.labels(caller, hops) else { return Ok(()) };
+        let modelled = rules.policy(Some(caller), &hop.callee);
         let mut own_conditions = Vec::new();
-        for rule in rules.met_by(Some(caller), &edge.callee) {
+        for rule in rules.met_by(Some(caller), &hop.callee) {
             let document = &mut self.editor.manifests.documents[rule.file];
             let conditions = routes::request_conditions(document.node(rule.id));
             if rule.callers.is_some() {
@@ -258,7 +257,7 @@ impl Writer<'_> {
                 && !routes::selects_pods(document.node(rule.id))
             {
                 if self.canaries.contains(&(rule.file, rule.list)) {
-                    self.plan.refuse(edges, is_of_routes, KEEPS_CANARY);
+                    self.plan.refuse(hops, is_of_routes, KEEPS_CANARY);
                 } else if rule.policy.same_values(modelled) {
                     let copy = routes::copy_for(document, rule, caller, &labels);
                     routes::write(document, copy, rule, &own)?;
@@ -273,8 +272,8 @@ impl Writer<'_> {
         Ok(())
     }
 
-    /// The labels that select a caller. Without any, the changes of its edges are refused.
-    fn labels(&mut self, caller: &str, edges: &[Edge]) -> Option<Labels> {
+    /// The labels that select a caller. Without any, the changes of its hops are refused.
+    fn labels(&mut self, caller: &str, hops: &[Hop]) -> Option<Labels> {
         let directory = &self.editor.manifests.directory;
         if !directory.has_pods(caller) {
             self.export.remark(
@@ -285,7 +284,7 @@ impl Writer<'_> {
         }
         let labels = directory.labels(caller);
         if labels.is_none() {
-            self.plan.refuse(edges, is_of_routes, "no label selects only the caller's pods");
+            self.plan.refuse(hops, is_of_routes, "no label selects only the caller's pods");
         }
         labels
     }
@@ -323,7 +322,7 @@ impl Writer<'_> {
     }
 
     /// Gives a fragment the route of a gateway. A patch cannot know its hosts and paths.
-    fn add_gateway_route(&mut self, callee: &str, clients: &[Edge]) -> Result<(), BadInput> {
+    fn add_gateway_route(&mut self, callee: &str, clients: &[Hop]) -> Result<(), BadInput> {
         if !self.is_fragment || !self.plan.changes(clients, is_of_routes) {
             self.plan.refuse(clients, is_of_routes, NO_GATEWAY_ROUTE);
             return Ok(());
@@ -366,13 +365,13 @@ impl Writer<'_> {
     }
 
     /// Edits the rules of a service that its callers get, and adds one for the other callers.
-    fn write_traffic_policy(&mut self, callee: &str, edges: &[Edge]) -> Result<(), BadInput> {
+    fn write_traffic_policy(&mut self, callee: &str, hops: &[Hop]) -> Result<(), BadInput> {
         let mesh = self.before;
         let mut groups = BTreeMap::new();
-        for edge in edges {
+        for hop in hops {
             let manifests = &self.editor.manifests;
-            let own = mesh.destination(edge, manifests).filter(|rule| !rule.is_wildcard);
-            let from = mesh.namespace(edge, manifests);
+            let own = mesh.destination(hop, manifests).filter(|rule| !rule.is_wildcard);
+            let from = mesh.namespace(hop, manifests);
             let refusal = match own {
                 Some(rule) => rule.is_ambiguous.then_some(
                     "several DestinationRules of this host compete, and Istio uses the oldest; \
@@ -385,21 +384,21 @@ impl Writer<'_> {
                 None => mesh.destinations.risk_of_adding(callee),
             };
             if let Some(reason) = refusal {
-                self.plan.refuse(std::slice::from_ref(edge), traffic::is_written, reason);
+                self.plan.refuse(std::slice::from_ref(hop), traffic::is_written, reason);
             } else {
                 let group = groups.entry(own.map(|rule| rule.layers[0]));
-                group.or_insert((own, Vec::new())).1.push(edge.clone());
+                group.or_insert((own, Vec::new())).1.push(hop.clone());
             }
         }
-        groups.into_values().try_for_each(|(rule, edges)| self.write_destination(rule, &edges))
+        groups.into_values().try_for_each(|(rule, hops)| self.write_destination(rule, &hops))
     }
 
     fn write_destination(
         &mut self,
         own: Option<&Destination>,
-        edges: &[Edge],
+        hops: &[Hop],
     ) -> Result<(), BadInput> {
-        let callee = &edges[0].callee;
+        let callee = &hops[0].callee;
         let destinations = &self.before.destinations;
         let manifests = &self.editor.manifests;
         let rule = own.or_else(|| destinations.at_home(callee));
@@ -407,7 +406,7 @@ impl Writer<'_> {
         let nodes = rule.map(|rule| rule.nodes(&manifests.documents)).unwrap_or_default();
         let keeps_balancing = traffic::has_unmodelled_balancing(&nodes);
         if keeps_balancing {
-            self.plan.refuse(edges, |key| key == BALANCING, KEEPS_BALANCING);
+            self.plan.refuse(hops, |key| key == BALANCING, KEEPS_BALANCING);
         }
         let keeps_locality = self.before.has_locality
             || traffic::has_locality(&nodes)
@@ -415,22 +414,22 @@ impl Writer<'_> {
         if keeps_locality {
             let reason = "the files have locality settings or outlier detection of their own, \
                 which this would override";
-            self.plan.refuse(edges, |key| key == traffic::LOCALITY, reason);
+            self.plan.refuse(hops, |key| key == traffic::LOCALITY, reason);
         }
         let is_written = |key: &str| match key {
             BALANCING => !keeps_balancing,
             traffic::LOCALITY => !keeps_locality,
             _ => traffic::is_written(key),
         };
-        let mut values = self.plan.shared_values(edges, Extent::Changes, is_written);
+        let mut values = self.plan.shared_values(hops, Extent::Changes, is_written);
         // Outlier detection switches locality failover on, which would end the even spread.
-        let ejected = self.plan.values(&edges[0], Extent::Baseline).is_on("outlier.enabled");
+        let ejected = self.plan.values(&hops[0], Extent::Baseline).is_on("outlier.enabled");
         if values.is_on("outlier.enabled") && !ejected && !keeps_locality {
             values = Policy::of([(traffic::LOCALITY, Value::Switch(false))]).with(&values);
         }
         let layers = if let Some(own) = own {
             own.layers.clone()
-        } else if values.is_empty() || !self.lacks(edges, traffic::is_written) {
+        } else if values.is_empty() || !self.lacks(hops, traffic::is_written) {
             return Ok(());
         } else {
             let mut spec = vec![("host", self.editor.host(callee, &mut self.export).into())];
@@ -445,7 +444,7 @@ impl Writer<'_> {
                         .iter()
                         .any(|(changed, _)| changed.split('.').next() == key.split('.').next())
                 };
-                let baseline = self.plan.shared_values(edges, Extent::Everything, is_written);
+                let baseline = self.plan.shared_values(hops, Extent::Everything, is_written);
                 values = baseline.only(|key| self.is_fragment || is_changed(key)).with(&values);
             }
             let spec = self.editor.manifests.documents[file].node(spec);

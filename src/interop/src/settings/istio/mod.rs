@@ -26,7 +26,7 @@ pub(super) use self::export::export;
 pub(super) use self::installation::{differences, is_used};
 pub(super) use self::routes::{DEFAULT_RETRY_ON, defaults as route_defaults};
 use super::kubernetes::Manifests;
-use super::routing::{Edge, Known, Policy, Rules, counted, ignore};
+use super::routing::{Hop, Known, Policy, Rules, counted, ignore};
 use super::{Scope, System, SystemSettings, names};
 use crate::document::Node;
 use crate::error::BadInput;
@@ -72,17 +72,17 @@ impl Mesh {
     }
 
     /// The namespace of the proxy that makes a call.
-    fn namespace<'a>(&'a self, edge: &Edge, manifests: &'a Manifests) -> &'a str {
-        let home = self.destinations.namespace(&edge.callee);
-        match &edge.caller {
+    fn namespace<'a>(&'a self, hop: &Hop, manifests: &'a Manifests) -> &'a str {
+        let home = self.destinations.namespace(&hop.callee);
+        match &hop.caller {
             Some(caller) => manifests.directory.namespaces.get(caller).map_or(home, String::as_str),
-            None if manifests.entries.has_gateway(&edge.callee) => ROOT,
+            None if manifests.entries.has_gateway(&hop.callee) => ROOT,
             None => home,
         }
     }
 
-    fn destination(&self, edge: &Edge, manifests: &Manifests) -> Option<&Destination> {
-        self.destinations.find(self.namespace(edge, manifests), &edge.callee)
+    fn destination(&self, hop: &Hop, manifests: &Manifests) -> Option<&Destination> {
+        self.destinations.find(self.namespace(hop, manifests), &hop.callee)
     }
 
     /// What a rule means for the calls to a service.

@@ -145,7 +145,7 @@ fn every_setting_of_a_search_returns_from_a_patch_or_fragment() {
 
 fn export_every_setting(validate: fn(&[Source])) {
     let ejects = ("passive_check.enabled", ON);
-    let cases: &[&[(&str, Value)]] = &[
+    let examples: &[&[(&str, Value)]] = &[
         &[("timeout", millis(750)), ("connect_timeout", millis(50))],
         &[("retry.attempts", Integer(2))],
         &[("retry.errors", ON), ("retry.timeouts", OFF)],
@@ -158,7 +158,7 @@ fn export_every_setting(validate: fn(&[Source])) {
         &[("passive_check.enabled", OFF)],
         &[("connections.enabled", ON), ("connections.per_replica", Integer(4))],
     ];
-    for values in cases {
+    for values in examples {
         for (files, to, other) in
             [(&site()[..], "api", "plain"), (&site(), "plain", "api"), (&[], "api", "b")]
         {

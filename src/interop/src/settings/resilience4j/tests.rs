@@ -117,7 +117,7 @@ fn mistakes_name_their_line_and_no_value() {
 
 #[test]
 fn every_setting_of_a_search_returns_from_a_patch_or_fragment() {
-    let cases = [
+    let examples = [
         ("timeout", millis(750)),
         ("retry.attempts", Integer(2)),
         ("retry.pause", millis(25)),
@@ -127,7 +127,7 @@ fn every_setting_of_a_search_returns_from_a_patch_or_fragment() {
         ("bulkhead.caller", Integer(8)),
     ];
     let calls = [call("shop", "stock"), call("shop", "ads"), call("other", "stock")];
-    for values in cases.chunks(1).chain([&cases[..]]) {
+    for values in examples.chunks(1).chain([&examples[..]]) {
         round_trip(System::Resilience4j, &[], &calls, values);
         for (name, text) in FILES {
             let edited = round_trip(System::Resilience4j, &[source(name, text)], &calls, values);

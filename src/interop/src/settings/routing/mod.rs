@@ -30,7 +30,7 @@ pub(super) use self::conditions::{Condition, Fit, Methods, Paths};
 pub(super) use self::fields::{Dialect, Fields, Section, has_unmodelled_choice, lookup, select};
 pub(super) use self::known::{Known, operations_of};
 pub(super) use self::operations::{Branch, Narrowed, branches};
-pub(super) use self::plan::{Edge, Extent, Plan};
+pub(super) use self::plan::{Extent, Hop, Plan};
 pub(super) use self::rules::{Rule, Rules};
 use super::range::within_range;
 use super::{Scope, Setting, Value};

@@ -9,7 +9,7 @@ use hms_machine::protocol::Wire;
 
 use super::conditions::{Fit, Methods, Paths, Template};
 use super::plan::is_rounded;
-use super::{Edge, Plan, Policy, Rule, Rules, is_of_routes};
+use super::{Hop, Plan, Policy, Rule, Rules, is_of_routes};
 use crate::document::{Data, Document, Id};
 use crate::settings::Export;
 
@@ -29,7 +29,7 @@ pub(in crate::settings) struct Branch<'a> {
     pub(in crate::settings) caller: Option<String>,
     pub(in crate::settings) conditions: BTreeSet<Narrowed>,
     pub(in crate::settings) values: Policy,
-    pub(in crate::settings) calls: Vec<Edge>,
+    pub(in crate::settings) calls: Vec<Hop>,
 }
 
 impl Branch<'_> {
@@ -71,7 +71,7 @@ impl Branch<'_> {
 
 /// The calls of one caller to one operation, on their way through the routes.
 struct Routed<'a> {
-    call: Edge,
+    call: Hop,
     rule: &'a Rule,
     /// The rules that some of its requests may take.
     reach: Vec<&'a Rule>,
@@ -80,7 +80,7 @@ struct Routed<'a> {
 }
 
 impl<'a> Routed<'a> {
-    fn new(call: &Edge, plan: &Plan<'_>, rules: &'a Rules) -> Option<Routed<'a>> {
+    fn new(call: &Hop, plan: &Plan<'_>, rules: &'a Rules) -> Option<Routed<'a>> {
         let caller = call.caller.as_deref();
         let rule = rules.taken_by(caller, &call.callee, &call.wire)?;
         let has_own_route = !rule.policy.same_values(rules.policy(caller, &call.callee));
@@ -165,8 +165,8 @@ pub(in crate::settings) fn branches<'a>(
     export: &mut Export,
 ) -> Vec<Branch<'a>> {
     let mut by_rule: BTreeMap<(usize, Id), Vec<Branch<'a>>> = BTreeMap::new();
-    for edges in plan.by_callee().values() {
-        let calls = edges.iter().flat_map(|edge| plan.calls(edge));
+    for hops in plan.by_callee().values() {
+        let calls = hops.iter().flat_map(|hop| plan.calls(hop));
         let all = Vec::from_iter(calls.filter_map(|call| Routed::new(call, plan, rules)));
         for own in all.iter().filter(|routed| !routed.missing.is_empty()) {
             let call = std::slice::from_ref(&own.call);

@@ -14,7 +14,7 @@ const RESENDS: [&str; 3] = ["retry.errors", "retry.resets", "retry.timeouts"];
 
 /// The calls of one caller to one service, or to one of its operations.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::settings) struct Edge {
+pub(in crate::settings) struct Hop {
     /// The names in the scenario.
     from: String,
     to: String,
@@ -29,7 +29,7 @@ pub(in crate::settings) struct Edge {
     is_write: bool,
 }
 
-impl Edge {
+impl Hop {
     /// Its caller and its callee in the files.
     pub(in crate::settings) fn ends(&self) -> (Option<String>, String) {
         (self.caller.clone(), self.callee.clone())
@@ -73,19 +73,19 @@ pub(in crate::settings) struct Plan<'a> {
     index: BTreeMap<&'a Scope, Vec<usize>>,
     system: System,
     is_fragment: bool,
-    edges: Vec<Edge>,
-    /// The calls to single operations, by the scope of their edge.
-    calls: BTreeMap<Scope, Vec<Edge>>,
+    hops: Vec<Hop>,
+    /// The calls to single operations, by the scope of their hop.
+    calls: BTreeMap<Scope, Vec<Hop>>,
     /// For each callee, the keys whose changes go only into the routes of single operations.
     reads_only: BTreeMap<String, BTreeSet<&'static str>>,
-    /// Why changes of an edge were not written, by key.
+    /// Why changes of a hop were not written, by key.
     refusals: BTreeMap<Scope, BTreeMap<String, String>>,
 }
 
-/// What became of a change on the edges where it counts.
+/// What became of a change on the hops where it counts.
 #[derive(Default)]
 struct Fate {
-    edges: usize,
+    hops: usize,
     /// Whether the change itself, as an override, would claim more than the files do.
     is_partial: bool,
     rejections: Vec<(Scope, String)>,
@@ -104,8 +104,8 @@ impl<'a> Plan<'a> {
         for (position, setting) in settings.iter().enumerate() {
             index.entry(&setting.scope).or_default().push(position);
         }
-        let mut edges: BTreeMap<(&str, &str), Edge> = BTreeMap::new();
-        let mut calls: BTreeMap<Scope, Vec<Edge>> = BTreeMap::new();
+        let mut hops: BTreeMap<(&str, &str), Hop> = BTreeMap::new();
+        let mut calls: BTreeMap<Scope, Vec<Hop>> = BTreeMap::new();
         for call in request.calls {
             let is_inside = !call.is_load && !names::is_ingress(&call.from);
             let callee = name_in_files(&call.to);
@@ -114,7 +114,7 @@ impl<'a> Plan<'a> {
                 is_direct: call.wire.is_direct || (!is_inside && known.direct.contains(&callee)),
                 ..call.wire.clone()
             };
-            let own = Edge {
+            let own = Hop {
                 from: call.from.clone(),
                 to: call.to.clone(),
                 operation: call.operation.clone(),
@@ -124,12 +124,12 @@ impl<'a> Plan<'a> {
                 wire: wire.clone(),
                 is_write: call.is_write,
             };
-            let edge = edges.entry((&call.to, &call.from)).or_insert_with(|| Edge {
+            let hop = hops.entry((&call.to, &call.from)).or_insert_with(|| Hop {
                 operation: None,
                 wire: Wire { method: None, path: None, ..wire },
                 ..own.clone()
             });
-            edge.timeout = edge.timeout.max(call.timeout);
+            hop.timeout = hop.timeout.max(call.timeout);
             calls.entry(own.pair()).or_default().push(own);
         }
         let mut plan = Plan {
@@ -138,19 +138,19 @@ impl<'a> Plan<'a> {
             index,
             system,
             is_fragment: request.files.is_empty(),
-            edges: edges.into_values().collect(),
+            hops: hops.into_values().collect(),
             calls,
             reads_only: BTreeMap::new(),
             refusals: BTreeMap::new(),
         };
-        for (callee, edges) in plan.by_callee() {
-            plan.reads_only.insert(callee, plan.keys_for_reads(&edges));
+        for (callee, hops) in plan.by_callee() {
+            plan.reads_only.insert(callee, plan.keys_for_reads(&hops));
         }
         plan
     }
 
     /// The changed keys by which a call is repeated more often after it was sent.
-    fn added_resends(&self, call: &Edge) -> Vec<&'static str> {
+    fn added_resends(&self, call: &Hop) -> Vec<&'static str> {
         let before = self.values(call, Extent::Baseline);
         let after = before.with(&self.values(call, Extent::Changes));
         let mut keys = Vec::from_iter(RESENDS.into_iter().filter(|key| after.is_on(key)));
@@ -164,11 +164,11 @@ impl<'a> Plan<'a> {
 
     /// A service may have writes that were never traced. So retries that were simulated only for
     /// reads stay out of the general route, if other routes can match all those reads.
-    fn keys_for_reads(&self, edges: &[Edge]) -> BTreeSet<&'static str> {
-        let calls = || edges.iter().flat_map(|edge| self.calls(edge));
+    fn keys_for_reads(&self, hops: &[Hop]) -> BTreeSet<&'static str> {
+        let calls = || hops.iter().flat_map(|hop| self.calls(hop));
         let mut keys = BTreeSet::from_iter(calls().flat_map(|call| self.added_resends(call)));
         keys.retain(|key| {
-            let is_changed = |call: &&Edge| self.values(call, Extent::Changes).get(key).is_some();
+            let is_changed = |call: &&Hop| self.values(call, Extent::Changes).get(key).is_some();
             calls().filter(is_changed).all(|call| {
                 !call.is_write && (call.has_safe_method() || Template::of(&call.wire).is_some())
             })
@@ -176,34 +176,34 @@ impl<'a> Plan<'a> {
         keys
     }
 
-    fn is_for_reads(&self, edge: &Edge, key: &str) -> bool {
-        self.reads_only.get(&edge.callee).is_some_and(|keys| keys.contains(key))
+    fn is_for_reads(&self, hop: &Hop, key: &str) -> bool {
+        self.reads_only.get(&hop.callee).is_some_and(|keys| keys.contains(key))
     }
 
-    /// The edges to each service that pass a proxy, by its name in the files.
-    pub(in crate::settings) fn by_callee(&self) -> BTreeMap<String, Vec<Edge>> {
-        let mut groups: BTreeMap<String, Vec<Edge>> = BTreeMap::new();
-        for edge in self.edges.iter().filter(|edge| !edge.wire.is_direct) {
-            groups.entry(edge.callee.clone()).or_default().push(edge.clone());
+    /// The hops to each service that pass a proxy, by its name in the files.
+    pub(in crate::settings) fn by_callee(&self) -> BTreeMap<String, Vec<Hop>> {
+        let mut groups: BTreeMap<String, Vec<Hop>> = BTreeMap::new();
+        for hop in self.hops.iter().filter(|hop| !hop.wire.is_direct) {
+            groups.entry(hop.callee.clone()).or_default().push(hop.clone());
         }
         groups
     }
 
-    /// The calls of an edge to each operation.
-    pub(in crate::settings) fn calls(&self, edge: &Edge) -> &[Edge] {
-        &self.calls[&edge.pair()]
+    /// The calls of a hop to each operation.
+    pub(in crate::settings) fn calls(&self, hop: &Hop) -> &[Hop] {
+        &self.calls[&hop.pair()]
     }
 
-    fn obstacle(&self, edge: &Edge, key: &str) -> Option<Obstacle> {
-        edge.wire.obstacle(self.system.name(), key)
+    fn obstacle(&self, hop: &Hop, key: &str) -> Option<Obstacle> {
+        hop.wire.obstacle(self.system.name(), key)
     }
 
-    /// The settings that apply to the calls of an edge, with the one that counts last.
-    fn candidates(&self, edge: &Edge) -> Vec<usize> {
+    /// The settings that apply to the calls of a hop, with the one that counts last.
+    fn candidates(&self, hop: &Hop) -> Vec<usize> {
         let mut scopes = BTreeSet::from([Scope::Stack]);
-        for from in [None, Some(&edge.from)] {
-            for to in [None, Some(&edge.to)] {
-                for operation in [None, edge.operation.clone()] {
+        for from in [None, Some(&hop.from)] {
+            for to in [None, Some(&hop.to)] {
+                for operation in [None, hop.operation.clone()] {
                     scopes.insert(Scope::Calls { from: from.cloned(), to: to.cloned(), operation });
                 }
             }
@@ -214,9 +214,9 @@ impl<'a> Plan<'a> {
         positions
     }
 
-    fn winners(&self, edge: &Edge) -> BTreeMap<&'a str, usize> {
+    fn winners(&self, hop: &Hop) -> BTreeMap<&'a str, usize> {
         let mut winners = BTreeMap::new();
-        for position in self.candidates(edge) {
+        for position in self.candidates(hop) {
             winners.insert(&*self.settings[position].key, position);
         }
         winners
@@ -226,18 +226,18 @@ impl<'a> Plan<'a> {
         matches!(self.settings[position].scope, Scope::Calls { operation: Some(_), .. })
     }
 
-    /// The values of one edge that can act on it.
-    pub(in crate::settings) fn values(&self, edge: &Edge, extent: Extent) -> Policy {
-        let is_general = edge.wire.method.is_none() && edge.wire.path.is_none();
+    /// The values of one hop that can act on it.
+    pub(in crate::settings) fn values(&self, hop: &Hop, extent: Extent) -> Policy {
+        let is_general = hop.wire.method.is_none() && hop.wire.path.is_none();
         let mut values = Policy::default();
-        for position in self.candidates(edge) {
+        for position in self.candidates(hop) {
             let Setting { key, value, .. } = self.settings[position];
             let is_change = position >= self.first_change;
             let skips_change =
-                extent == Extent::Baseline || (is_general && self.is_for_reads(edge, key));
+                extent == Extent::Baseline || (is_general && self.is_for_reads(hop, key));
             if !is_change && extent == Extent::Changes {
                 values.unset(key);
-            } else if !(is_change && skips_change) && self.obstacle(edge, key).is_none() {
+            } else if !(is_change && skips_change) && self.obstacle(hop, key).is_none() {
                 values.set(key, value.clone());
             }
         }
@@ -259,7 +259,7 @@ impl<'a> Plan<'a> {
     }
 
     /// The values of a route that an operation does not get from the general route.
-    pub(super) fn operation_values(&self, call: &Edge, has_own_route: bool) -> Policy {
+    pub(super) fn operation_values(&self, call: &Hop, has_own_route: bool) -> Policy {
         let winners = self.winners(call);
         let changes = self.candidates(call).into_iter().filter(|at| *at >= self.first_change);
         let changed = BTreeSet::from_iter(changes.map(|at| &*self.settings[at].key));
@@ -277,37 +277,37 @@ impl<'a> Plan<'a> {
         })
     }
 
-    /// The values for callers of an edge's callee that no setting names.
-    pub(in crate::settings) fn general_values(&self, edge: &Edge, extent: Extent) -> Policy {
-        self.values(&Edge { from: String::new(), ..edge.clone() }, extent)
+    /// The values for callers of a hop's callee that no setting names.
+    pub(in crate::settings) fn general_values(&self, hop: &Hop, extent: Extent) -> Policy {
+        self.values(&Hop { from: String::new(), ..hop.clone() }, extent)
     }
 
-    /// The values on which edges agree that have to share them. The others are refused.
+    /// The values on which hops agree that have to share them. The others are refused.
     pub(in crate::settings) fn shared_values(
         &mut self,
-        edges: &[Edge],
+        hops: &[Hop],
         extent: Extent,
         keep: impl Fn(&str) -> bool,
     ) -> Policy {
         let mut shared = Policy::default();
-        for edge in edges {
-            shared = shared.with(&self.values(edge, extent).only(&keep));
+        for hop in hops {
+            shared = shared.with(&self.values(hop, extent).only(&keep));
         }
         let mut disputed = BTreeSet::new();
-        for edge in edges {
-            let own = self.values(edge, Extent::Everything).with(&self.values(edge, extent));
+        for hop in hops {
+            let own = self.values(hop, Extent::Everything).with(&self.values(hop, extent));
             let differing = shared.iter().filter(|(key, value)| own.get(key) != Some(value));
             disputed.extend(differing.map(|(key, _)| key.to_owned()));
         }
         let reason = "it cannot differ between the callers of a service";
-        self.refuse(edges, |key| disputed.contains(key), reason);
+        self.refuse(hops, |key| disputed.contains(key), reason);
         shared.only(|key| !disputed.contains(key))
     }
 
     /// Adds the scenario's timeout to values, unless a setting replaces it.
-    pub(in crate::settings) fn add_stated_timeout(&self, edges: &[Edge], values: &mut Policy) {
-        let is_replaced = |edge: &Edge| self.winners(edge).contains_key("timeout");
-        let stated = edges.iter().filter(|edge| !is_replaced(edge)).filter_map(|edge| edge.timeout);
+    pub(in crate::settings) fn add_stated_timeout(&self, hops: &[Hop], values: &mut Policy) {
+        let is_replaced = |hop: &Hop| self.winners(hop).contains_key("timeout");
+        let stated = hops.iter().filter(|hop| !is_replaced(hop)).filter_map(|hop| hop.timeout);
         if let Some(timeout) = stated.max()
             && values.get("timeout").is_none()
         {
@@ -315,32 +315,32 @@ impl<'a> Plan<'a> {
         }
     }
 
-    /// Whether any of the edges has a change of these keys.
-    pub(in crate::settings) fn changes(&self, edges: &[Edge], keep: impl Fn(&str) -> bool) -> bool {
-        let mut calls = edges.iter().flat_map(|edge| self.calls(edge));
+    /// Whether any of the hops has a change of these keys.
+    pub(in crate::settings) fn changes(&self, hops: &[Hop], keep: impl Fn(&str) -> bool) -> bool {
+        let mut calls = hops.iter().flat_map(|hop| self.calls(hop));
         calls.any(|call| !self.values(call, Extent::Changes).only(&keep).is_empty())
     }
 
-    /// Whether an operation of the edges needs a route of its own for a change.
-    pub(in crate::settings) fn changes_operations(&self, edges: &[Edge]) -> bool {
-        let mut calls = edges.iter().flat_map(|edge| self.calls(edge));
-        self.changes(edges, is_of_routes)
+    /// Whether an operation of the hops needs a route of its own for a change.
+    pub(in crate::settings) fn changes_operations(&self, hops: &[Hop]) -> bool {
+        let mut calls = hops.iter().flat_map(|hop| self.calls(hop));
+        self.changes(hops, is_of_routes)
             && calls.any(|call| !self.operation_values(call, false).is_empty())
     }
 
     /// Records why changes of some keys are not written. The first reason stays.
     pub(in crate::settings) fn refuse(
         &mut self,
-        edges: &[Edge],
+        hops: &[Hop],
         keys: impl Fn(&str) -> bool,
         reason: &str,
     ) {
-        for edge in edges {
-            let is_part = |call: &&Edge| edge.operation.is_none() || *call == edge;
-            let calls = self.calls(edge).iter().filter(is_part);
+        for hop in hops {
+            let is_part = |call: &&Hop| hop.operation.is_none() || *call == hop;
+            let calls = self.calls(hop).iter().filter(is_part);
             let changes = Vec::from_iter(calls.map(|call| self.values(call, Extent::Changes)));
             for (key, _) in changes.iter().flat_map(Policy::iter).filter(|(key, _)| keys(key)) {
-                let reasons = self.refusals.entry(edge.scope()).or_default();
+                let reasons = self.refusals.entry(hop.scope()).or_default();
                 reasons.entry(key.to_owned()).or_insert_with(|| reason.to_owned());
             }
         }
@@ -351,19 +351,19 @@ impl<'a> Plan<'a> {
     pub(in crate::settings) fn report(
         &self,
         system: &str,
-        read: impl Fn(&Edge) -> [Policy; 2],
+        read: impl Fn(&Hop) -> [Policy; 2],
         export: &mut Export,
     ) {
         let mut fates: BTreeMap<usize, Fate> = BTreeMap::new();
         let mut outcomes = Vec::new();
-        for edge in &self.edges {
-            let outcome = |call: &Edge| {
+        for hop in &self.hops {
+            let outcome = |call: &Hop| {
                 let policies = if call.wire.is_direct { Default::default() } else { read(call) };
                 let [before, after] =
                     policies.map(|policy| policy.only(|key| self.obstacle(call, key).is_none()));
                 self.compare(call, [&before, &after], system, &mut fates)
             };
-            outcomes.push((edge, Vec::from_iter(self.calls(edge).iter().map(outcome))));
+            outcomes.push((hop, Vec::from_iter(self.calls(hop).iter().map(outcome))));
         }
         for (position, change) in self.settings.iter().enumerate().skip(self.first_change) {
             let is_replaced = self.index[&change.scope]
@@ -376,20 +376,20 @@ impl<'a> Plan<'a> {
                 (_, Some(fate)) => fate.report(change, export),
             }
         }
-        for (edge, outcomes) in outcomes {
-            self.report_edge(edge, &outcomes, &fates, export);
+        for (hop, outcomes) in outcomes {
+            self.report_hop(hop, &outcomes, &fates, export);
         }
     }
 
-    /// Adds what the calls of an edge got and no whole change states, and names retried writes.
-    fn report_edge(
+    /// Adds what the calls of a hop got and no whole change states, and names retried writes.
+    fn report_hop(
         &self,
-        edge: &Edge,
+        hop: &Hop,
         outcomes: &[Policy],
         fates: &BTreeMap<usize, Fate>,
         export: &mut Export,
     ) {
-        let calls = self.calls(edge);
+        let calls = self.calls(hop);
         let winners = Vec::from_iter(calls.iter().map(|call| self.winners(call)));
         let common = outcomes[0].only(|key| {
             outcomes.iter().all(|other| other.get(key) == outcomes[0].get(key))
@@ -430,15 +430,15 @@ impl<'a> Plan<'a> {
         }
     }
 
-    /// The values that the edits give an edge.
+    /// The values that the edits give a hop.
     fn compare(
         &self,
-        edge: &Edge,
+        hop: &Hop,
         [before, after]: [&Policy; 2],
         system: &str,
         fates: &mut BTreeMap<usize, Fate>,
     ) -> Policy {
-        let winners = self.winners(edge);
+        let winners = self.winners(hop);
         let wanted = |key: &str| winners.get(key).map(|position| &self.settings[*position].value);
         // Side effects; what only repeats the baseline in a new object is none.
         let mut outcome =
@@ -449,20 +449,20 @@ impl<'a> Plan<'a> {
         for (key, position) in winners.iter().filter(|winner| *winner.1 >= self.first_change) {
             let change = &self.settings[*position].value;
             let fate = fates.entry(*position).or_default();
-            fate.edges += 1;
+            fate.hops += 1;
             fate.is_partial |= after.get(key) != Some(change);
             match after.get(key).filter(|written| is_rounded(change, written)) {
                 Some(written) => outcome.set(key, written.clone()),
                 None => {
                     let refusal = |scope| self.refusals.get(&scope)?.get(*key).cloned();
-                    let obstacle = self.obstacle(edge, key);
+                    let obstacle = self.obstacle(hop, key);
                     let obstacle = obstacle
                         .map(|obstacle| format!("{}; {}", obstacle.cause(), obstacle.fix()));
-                    let rejection = match obstacle.or(refusal(edge.pair())) {
-                        Some(reason) if !self.is_of_operation(*position) => (edge.pair(), reason),
+                    let rejection = match obstacle.or(refusal(hop.pair())) {
+                        Some(reason) if !self.is_of_operation(*position) => (hop.pair(), reason),
                         stated => {
-                            let stated = stated.or(refusal(edge.scope()));
-                            (edge.scope(), stated.unwrap_or_else(|| reason(system, key, after)))
+                            let stated = stated.or(refusal(hop.scope()));
+                            (hop.scope(), stated.unwrap_or_else(|| reason(system, key, after)))
                         }
                     };
                     fate.rejections.push(rejection);
@@ -470,7 +470,7 @@ impl<'a> Plan<'a> {
             }
         }
         // A change that another one hides must not show where that one is left out.
-        for position in self.candidates(edge) {
+        for position in self.candidates(hop) {
             let key = &*self.settings[position].key;
             if position >= self.first_change {
                 let is_left_out = winners[key] >= self.first_change && outcome.get(key).is_none();
@@ -487,7 +487,7 @@ impl Fate {
             export.applied.push(change.clone());
         }
         let Some((_, first)) = self.rejections.first() else { return };
-        if self.rejections.iter().filter(|(_, reason)| reason == first).count() == self.edges {
+        if self.rejections.iter().filter(|(_, reason)| reason == first).count() == self.hops {
             return export.reject(change, first);
         }
         for (scope, reason) in &self.rejections {

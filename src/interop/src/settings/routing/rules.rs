@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hms_machine::protocol::{Protocol, Wire};
 
-use super::{Condition, Edge, Fit, Known, NO_TIMEOUT, Paths, Policy, retry_on};
+use super::{Condition, Fit, Hop, Known, NO_TIMEOUT, Paths, Policy, retry_on};
 use crate::document::{Data, Id};
 use crate::note::{Note, NoteKind};
 use crate::settings::{Export, Scope, SystemSettings, Value};
@@ -150,7 +150,7 @@ impl Rules {
         rule.map_or_else(|| self.defaults(self.known.protocol(callee)), |rule| &rule.policy)
     }
 
-    pub(in crate::settings) fn policy_of(&self, call: &Edge) -> &Policy {
+    pub(in crate::settings) fn policy_of(&self, call: &Hop) -> &Policy {
         self.policy_for(call.caller.as_deref(), &call.callee, &call.wire)
     }
 
