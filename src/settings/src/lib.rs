@@ -71,7 +71,7 @@ pub fn tunable(name: &str) -> Option<&'static Tunable> {
 }
 
 /// The settings of a real system that a search may change.
-fn of_system(system: &str) -> impl Iterator<Item = &'static Setting> {
+fn of_system(system: System) -> impl Iterator<Item = &'static Setting> {
     static OF_SYSTEMS: LazyLock<Vec<Setting>> =
         LazyLock::new(|| table::rows().flat_map(Setting::in_systems).collect());
     OF_SYSTEMS.iter().filter(move |setting| setting.system() == Some(system))
@@ -82,7 +82,7 @@ fn of_system(system: &str) -> impl Iterator<Item = &'static Setting> {
 pub fn settings_of(baseline: &Configuration) -> Vec<&'static Setting> {
     let mut settings: Vec<&'static Setting> = Vec::new();
     // Where two systems have a setting, it is that of the one that was named last.
-    for setting in baseline.systems.iter().rev().flat_map(|system| of_system(system)) {
+    for setting in System::of_stack(baseline).into_iter().rev().flat_map(of_system) {
         if settings.iter().all(|known| known.name != setting.name) {
             settings.push(setting);
         }
@@ -102,6 +102,6 @@ pub fn settings_of(baseline: &Configuration) -> Vec<&'static Setting> {
 
 /// The system of the baseline whose files have a setting.
 pub fn system_of(baseline: &Configuration, setting: &Setting) -> Option<System> {
-    let mut known = baseline.systems.iter().rev().flat_map(|system| of_system(system));
-    System::named(known.find(|known| known.name == setting.name)?.system()?)
+    let mut known = System::of_stack(baseline).into_iter().rev().flat_map(of_system);
+    known.find(|known| known.name == setting.name)?.system()
 }

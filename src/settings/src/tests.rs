@@ -1,4 +1,4 @@
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use hms_stack::overrides::Scope;
@@ -56,12 +56,12 @@ fn exactly_the_settings_that_a_search_changes_unasked_have_costs() {
 fn advice_is_in_the_syntax_of_each_system() {
     let time = Value::Duration(hms_machine::Duration::from_millis(250));
     for (system, name, value, line) in [
-        ("envoy", "timeout", time, "route: retry_policy.per_try_timeout: 0.25s"),
-        ("nginx", "timeout", time, "location: proxy_read_timeout 250ms;"),
-        ("haproxy", "retry.attempts", Value::Integer(3), "backend: retries 2"),
-        ("resilience4j", "retry.attempts", Value::Integer(3), "retry: maxAttempts: 3"),
-        ("grpc", "retry.attempts", Value::Integer(1), "methodConfig: remove retryPolicy"),
-        ("istio", "retry.timeouts", ON, "VirtualService: retries.retryOn: add reset"),
+        (System::Envoy, "timeout", time, "route: retry_policy.per_try_timeout: 0.25s"),
+        (System::Nginx, "timeout", time, "location: proxy_read_timeout 250ms;"),
+        (System::Haproxy, "retry.attempts", Value::Integer(3), "backend: retries 2"),
+        (System::Resilience4j, "retry.attempts", Value::Integer(3), "retry: maxAttempts: 3"),
+        (System::Grpc, "retry.attempts", Value::Integer(1), "methodConfig: remove retryPolicy"),
+        (System::Istio, "retry.timeouts", ON, "VirtualService: retries.retryOn: add reset"),
     ] {
         let setting = of_system(system).find(|setting| setting.name == name).unwrap();
         assert_eq!(setting.native_line(value).unwrap(), line);
@@ -255,8 +255,9 @@ fn the_reference_of_settings_is_current() {
     for setting in all().iter().filter(|setting| setting.is_main.is_some()) {
         writeln!(page, "{}", reference_row(setting)).unwrap();
     }
-    for system in BTreeSet::from_iter(everywhere().filter_map(|setting| setting.system())) {
-        writeln!(page, "\n## {system}\n\n{head} field |\n|---|---|---|---|---|").unwrap();
+    let systems = everywhere().filter_map(|setting| setting.system());
+    for (name, system) in BTreeMap::from_iter(systems.map(|system| (system.name(), system))) {
+        writeln!(page, "\n## {name}\n\n{head} field |\n|---|---|---|---|---|").unwrap();
         for setting in of_system(system) {
             let place = setting.native.unwrap().place();
             let place = place.trim_end_matches(": ");

@@ -1,6 +1,6 @@
 //! Where and how a real system states a setting.
 
-use crate::{Level, ON, Setting, Value};
+use crate::{Level, ON, Setting, System, Value};
 
 /// The part of a system's files from which the path of a field starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -97,34 +97,40 @@ pub struct Field {
 }
 
 impl Part {
-    /// Its system, as the key `system` of a stack file names it.
-    pub fn system(self) -> &'static str {
-        self.names().0
+    /// The system whose files have it.
+    pub fn system(self) -> System {
+        let (system, _) = self.system_and_prefix();
+        system
     }
 
-    /// Its system, and how a line of advice begins.
-    fn names(self) -> (&'static str, &'static str) {
+    /// How a line of advice begins.
+    fn advice_prefix(self) -> &'static str {
+        let (_, prefix) = self.system_and_prefix();
+        prefix
+    }
+
+    fn system_and_prefix(self) -> (System, &'static str) {
         match self {
-            Part::Deployment => ("kubernetes", "Deployment: "),
-            Part::Autoscaler => ("kubernetes", "HorizontalPodAutoscaler: "),
-            Part::DisruptionBudget => ("kubernetes", "PodDisruptionBudget: "),
-            Part::VirtualService => ("istio", "VirtualService: "),
-            Part::DestinationRule => ("istio", "DestinationRule: "),
-            Part::HttpRoute => ("gateway-api", "HTTPRoute: "),
-            Part::EnvoyRoute => ("envoy", "route: "),
-            Part::EnvoyRetries => ("envoy", "route: retry_policy."),
-            Part::EnvoyCluster => ("envoy", "cluster: "),
-            Part::EnvoyThresholds => ("envoy", "cluster: circuit_breakers.thresholds."),
-            Part::EnvoyCheck => ("envoy", "cluster: health_checks."),
-            Part::HaproxyBackend => ("haproxy", "backend: "),
-            Part::HaproxyServer => ("haproxy", "server: "),
-            Part::HaproxyCheck => ("haproxy", "server: check "),
-            Part::NginxLocation => ("nginx", "location: proxy_"),
-            Part::NginxUpstream => ("nginx", "upstream: "),
-            Part::NginxServer => ("nginx", "server: "),
-            Part::Resilience4j => ("resilience4j", ""),
-            Part::GrpcMethod => ("grpc", "methodConfig: "),
-            Part::GrpcChannel => ("grpc", ""),
+            Part::Deployment => (System::Kubernetes, "Deployment: "),
+            Part::Autoscaler => (System::Kubernetes, "HorizontalPodAutoscaler: "),
+            Part::DisruptionBudget => (System::Kubernetes, "PodDisruptionBudget: "),
+            Part::VirtualService => (System::Istio, "VirtualService: "),
+            Part::DestinationRule => (System::Istio, "DestinationRule: "),
+            Part::HttpRoute => (System::GatewayApi, "HTTPRoute: "),
+            Part::EnvoyRoute => (System::Envoy, "route: "),
+            Part::EnvoyRetries => (System::Envoy, "route: retry_policy."),
+            Part::EnvoyCluster => (System::Envoy, "cluster: "),
+            Part::EnvoyThresholds => (System::Envoy, "cluster: circuit_breakers.thresholds."),
+            Part::EnvoyCheck => (System::Envoy, "cluster: health_checks."),
+            Part::HaproxyBackend => (System::Haproxy, "backend: "),
+            Part::HaproxyServer => (System::Haproxy, "server: "),
+            Part::HaproxyCheck => (System::Haproxy, "server: check "),
+            Part::NginxLocation => (System::Nginx, "location: proxy_"),
+            Part::NginxUpstream => (System::Nginx, "upstream: "),
+            Part::NginxServer => (System::Nginx, "server: "),
+            Part::Resilience4j => (System::Resilience4j, ""),
+            Part::GrpcMethod => (System::Grpc, "methodConfig: "),
+            Part::GrpcChannel => (System::Grpc, ""),
         }
     }
 
@@ -196,23 +202,28 @@ impl Field {
     /// Its part and its path, as advice names them.
     pub(crate) fn place(&self) -> String {
         let path = self.path.join(if self.part == Part::Resilience4j { ": " } else { "." });
-        format!("{}{}{path}", self.part.names().1, self.between[0])
+        format!("{}{}{path}", self.part.advice_prefix(), self.between[0])
     }
 
     /// What a person has to write to give it this value.
     pub(crate) fn advice(&self, value: Value) -> String {
         if let Some((_, advice)) = self.exception.filter(|(special, _)| *special == value) {
-            return format!("{}{advice}", self.part.names().1);
+            return format!("{}{advice}", self.part.advice_prefix());
         }
         let place = self.place();
         if let Encoding::Words(words) = self.encoding {
             return format!("{place}: {} {words}", if value == ON { "add" } else { "remove" });
         }
         let (separator, end) = match self.part.system() {
-            "nginx" if self.part == Part::NginxServer => ("=", ""),
-            "nginx" => (" ", ";"),
-            "haproxy" => (" ", ""),
-            _ => (": ", ""),
+            System::Nginx if self.part == Part::NginxServer => ("=", ""),
+            System::Nginx => (" ", ";"),
+            System::Haproxy => (" ", ""),
+            System::Kubernetes
+            | System::Istio
+            | System::GatewayApi
+            | System::Envoy
+            | System::Resilience4j
+            | System::Grpc => (": ", ""),
         };
         let separator = if self.path.is_empty() { "" } else { separator };
         format!("{place}{separator}{}{}{end}", self.text(value), self.between[1])
@@ -225,7 +236,7 @@ impl Field {
             }
             // Protobuf's JSON form has only seconds. The others also read `ms`, and none `min`.
             Value::Duration(time) => match time.as_millis_f64().round() as u64 {
-                millis if self.part.system() == "envoy" || millis.is_multiple_of(1_000) => {
+                millis if self.part.system() == System::Envoy || millis.is_multiple_of(1_000) => {
                     format!("{}s", time.as_secs_f64())
                 }
                 millis => format!("{millis}ms"),

@@ -194,7 +194,7 @@ impl Setting {
         })
     }
 
-    pub(crate) fn system(&self) -> Option<&'static str> {
+    pub(crate) fn system(&self) -> Option<System> {
         self.native.map(|field| field.part.system())
     }
 
