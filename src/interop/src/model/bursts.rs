@@ -14,7 +14,8 @@ const OBSERVATIONS_MAX: usize = 4_000;
 /// By how much the log-likelihood must beat that of independent requests, for three parameters.
 const EVIDENCE_MIN: f64 = 12.0;
 /// The range of a burst's mean length, in s.
-const LENGTHS: (f64, f64) = (0.005, 10.0);
+const LENGTH_MIN: f64 = 0.005;
+const LENGTH_MAX: f64 = 10.0;
 
 /// One request. They are sorted by replica and then by start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -42,7 +43,7 @@ impl Switching {
         let logistic = |x: f64| 1.0 / (1.0 + libm::exp(-x.clamp(-9.0, 9.0)));
         Switching {
             share: logistic(share),
-            length: libm::exp(length).clamp(LENGTHS.0, LENGTHS.1),
+            length: libm::exp(length).clamp(LENGTH_MIN, LENGTH_MAX),
             slow_when_calm: logistic(calm),
             slow_in_burst: logistic(burst),
         }
@@ -60,7 +61,7 @@ impl Switching {
     /// had that not been slow; `None` if there is no such call.
     pub(super) fn chances(&self, pauses: &[Option<f64>], excess: &Bins) -> Vec<f64> {
         let memory = |nanos: f64| libm::exp(-nanos / 1e9 / (self.length * (1.0 - self.share)));
-        let after_slow = Bins(excess.0.map(memory)).mean();
+        let after_slow = excess.map(memory).mean();
         let kept = |slow: f64| 1.0 - slow + slow * after_slow;
         let mut in_burst = self.share;
         let chance = |pause: &Option<f64>| {
@@ -85,7 +86,8 @@ impl Switching {
                 let by_burst = in_burst * chance(self.slow_in_burst);
                 let by_either = by_burst + (1.0 - in_burst) * chance(self.slow_when_calm);
                 total += libm::log(by_either);
-                (in_burst, last) = (by_burst / by_either, request.start);
+                in_burst = by_burst / by_either;
+                last = request.start;
             }
         }
         total
@@ -99,7 +101,8 @@ pub(super) fn fit(observations: &[Observation]) -> Option<Switching> {
     if slow < SLOW_MIN || slow == observations.len() {
         return None;
     }
-    let (slow, fast) = (slow as f64, (observations.len() - slow) as f64);
+    let fast = (observations.len() - slow) as f64;
+    let slow = slow as f64;
     let independent =
         slow * libm::log(slow / (slow + fast)) + fast * libm::log(fast / (slow + fast));
     let score = |free: [f64; 4]| Switching::from_free(free).log_likelihood(observations);
@@ -114,7 +117,8 @@ pub(super) fn fit(observations: &[Observation]) -> Option<Switching> {
             candidate[parameter] += sign * step;
             let candidate_score = score(candidate);
             if candidate_score > best_score {
-                (best, best_score) = (candidate, candidate_score);
+                best = candidate;
+                best_score = candidate_score;
             }
         }
     }

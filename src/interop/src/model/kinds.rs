@@ -70,7 +70,8 @@ struct Usage {
     /// The position of its first call among all calls.
     position: usize,
     /// The first and last group of overlapping calls that it is in.
-    groups: (usize, usize),
+    first_group: usize,
+    last_group: usize,
     asynchronous: usize,
 }
 
@@ -205,7 +206,7 @@ impl Sorted {
                 tally.positions += usage.position as f64 / calls as f64;
                 tally.asynchronous += usage.asynchronous;
                 if usage.count > 1 {
-                    let groups = usage.groups.1 - usage.groups.0 + 1;
+                    let groups = usage.last_group - usage.first_group + 1;
                     tally.parallel_lead += if 2 * groups <= usage.count { 1 } else { -1 };
                 }
             }
@@ -239,10 +240,16 @@ impl Sorted {
                     latest = Some(call);
                 }
             }
-            let first = Usage { count: 0, position, groups: (group, group), asynchronous: 0 };
+            let first = Usage {
+                count: 0,
+                position,
+                first_group: group,
+                last_group: group,
+                asynchronous: 0,
+            };
             let usage = usages.entry(self.targets[index]).or_insert(first);
             usage.count += 1;
-            usage.groups.1 = group;
+            usage.last_group = group;
             usage.asynchronous += usize::from(call.is_async);
         }
         usages
@@ -262,7 +269,8 @@ impl Sorted {
                 .collect();
             present.sort_by_key(|(index, _)| *index);
             for ((_, before), (index, usage)) in present.iter().zip(present.iter().skip(1)) {
-                let shares_group = [before.groups.0, before.groups.1].contains(&usage.groups.0);
+                let shares_group =
+                    [before.first_group, before.last_group].contains(&usage.first_group);
                 leads[*index] += if shares_group { 1 } else { -1 };
             }
         }

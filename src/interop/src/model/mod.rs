@@ -3,6 +3,9 @@
 //! All times are those that the caller saw. Between a client span and its server span lie network,
 //! proxies and queues, often for longer than the server span itself.
 //!
+//! A *visit* is one request at one service, and its *own time* is the time that its calls do not
+//! explain. The requests of one traced operation are sorted into *kinds*, mainly by their calls.
+//!
 //! - Overlapping calls share a `stage`. A call is `optional` if requests outlive its failure, and
 //!   `async` if they do not wait for it.
 //! - Errors count where they began. A 4xx response other than 408 and 429, or a gRPC code such as
@@ -280,22 +283,7 @@ pub fn measure(mut spans: Spans) -> Result<Model, BadInput> {
         return Err(bad(cause, "export a part of the system; a service's name must not be an id"));
     }
     let periods = periods::choose(&mut visits, &spans, &mut notes);
-    let mut by_service: BTreeMap<Symbol, Vec<usize>> = BTreeMap::new();
-    for (position, visit) in visits.list.iter().enumerate() {
-        by_service.entry(visit.service).or_default().push(position);
-    }
-    let mut targets = vec![Target::default(); visits.list.len()];
-    let mut sorted = Sorted::default();
-    let mut services = Vec::new();
-    for (index, service) in visits.services.iter().enumerate().rev() {
-        let requests = &by_service[&service.0];
-        sorted.gather(requests, &visits.list, &targets);
-        services.push(service::fit(index, *service, &mut sorted, &visits.evidence, &spans));
-        for (request, target) in requests.iter().zip(&sorted.targets) {
-            targets[*request] = *target;
-        }
-    }
-    services.reverse();
+    let (services, targets) = fit_services(&visits, &spans);
     let entries = &visits.list[..visits.entries];
     let mut model = Model {
         services,
@@ -312,6 +300,29 @@ pub fn measure(mut spans: Spans) -> Result<Model, BadInput> {
     notes.extend(gateways);
     model.notes = notes;
     Ok(model)
+}
+
+/// Returns the services, and the operation of each visit.
+///
+/// Callees are fitted first, since the kind of a request depends on the kinds that it calls.
+fn fit_services(visits: &Visits, spans: &Spans) -> (Vec<Service>, Vec<Target>) {
+    let mut by_service: BTreeMap<Symbol, Vec<usize>> = BTreeMap::new();
+    for (position, visit) in visits.list.iter().enumerate() {
+        by_service.entry(visit.service).or_default().push(position);
+    }
+    let mut targets = vec![Target::default(); visits.list.len()];
+    let mut sorted = Sorted::default();
+    let mut services = Vec::new();
+    for (index, &(name, role)) in visits.services.iter().enumerate().rev() {
+        let requests = &by_service[&name];
+        sorted.gather(requests, &visits.list, &targets);
+        services.push(service::fit(index, (name, role), &mut sorted, &visits.evidence, spans));
+        for (request, target) in requests.iter().zip(&sorted.targets) {
+            targets[*request] = *target;
+        }
+    }
+    services.reverse();
+    (services, targets)
 }
 
 /// A request that was traced with the chance p stands for 1/p requests.

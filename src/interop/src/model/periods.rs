@@ -14,7 +14,7 @@ use std::ops::RangeInclusive;
 
 use hms_machine::format;
 
-use super::times::{Figures, quantile};
+use super::times::{Estimate, Figures, quantile};
 use super::visits::{Visit, Visits};
 use crate::note::{Note, NoteKind};
 use crate::traces::{Spans, Symbol};
@@ -109,15 +109,16 @@ fn time_of(period: &[usize], visits: &Visits) -> RangeInclusive<u64> {
     visits.list[period[0]].start..=visits.list[period[period.len() - 1]].start
 }
 
-/// From the lightest.
+fn nanos_of(period: &[usize], visits: &Visits) -> u64 {
+    let time = time_of(period, visits);
+    time.end() - time.start()
+}
+
+/// Groups the periods by their load, from the lightest to the highest.
 fn levels(visits: &Visits) -> Vec<Level> {
-    let length = |period: &[usize]| {
-        let time = time_of(period, visits);
-        time.end() - time.start()
-    };
-    let rate = |period: &[usize]| 1e9 * (period.len() - 1) as f64 / length(period) as f64;
+    let rate = |period: &[usize]| 1e9 * (period.len() - 1) as f64 / nanos_of(period, visits) as f64;
     let mut periods = periods(visits);
-    periods.retain(|period| period.len() >= REQUESTS_MIN && length(period) >= LENGTH_MIN);
+    periods.retain(|period| period.len() >= REQUESTS_MIN && nanos_of(period, visits) >= LENGTH_MIN);
     periods.sort_by(|period, other| rate(period).total_cmp(&rate(other)));
     let mut levels = Vec::new();
     while let Some(highest) = periods.last().map(|period| rate(period)) {
@@ -133,7 +134,7 @@ fn levels(visits: &Visits) -> Vec<Level> {
                 members[position] = members[caller as usize];
             }
         }
-        let nanos: u64 = alike.iter().map(|period| length(period)).sum();
+        let nanos: u64 = alike.iter().map(|period| nanos_of(period, visits)).sum();
         let requests = entries.iter().map(|entry| &visits.list[*entry]);
         levels.push(Level {
             rate: 1e9 * (entries.len() - alike.len()) as f64 / nanos as f64,
@@ -154,7 +155,7 @@ impl Level {
         )
     }
 
-    fn among<'a>(&self, visits: &'a [Visit]) -> impl Iterator<Item = &'a Visit> {
+    fn members_of<'a>(&self, visits: &'a [Visit]) -> impl Iterator<Item = &'a Visit> {
         visits
             .iter()
             .zip(&self.members)
@@ -165,26 +166,23 @@ impl Level {
     /// The service that gets most requests from outside.
     fn main_entry(&self, visits: &Visits) -> Option<Symbol> {
         let mut counts: BTreeMap<Symbol, usize> = BTreeMap::new();
-        for visit in self.among(&visits.list[..visits.entries]) {
+        for visit in self.members_of(&visits.list[..visits.entries]) {
             *counts.entry(visit.service).or_default() += 1;
         }
         counts.into_iter().max_by_key(|(_, count)| *count).map(|(service, _)| service)
     }
 
-    /// For each service with enough requests, its mean own time and the variance of that mean.
-    fn own_times(&self, visits: &Visits) -> BTreeMap<Symbol, (f64, f64)> {
+    /// For each service with enough requests, its mean own time.
+    fn own_times(&self, visits: &Visits) -> BTreeMap<Symbol, Estimate> {
         let mut times: BTreeMap<Symbol, Vec<f64>> = BTreeMap::new();
-        for visit in self.among(&visits.list) {
+        for visit in self.members_of(&visits.list) {
             times.entry(visit.service).or_default().push(own_time(visit, visits) as f64);
         }
         times.retain(|_, times| times.len() >= REQUESTS_MIN);
-        let estimate = |(service, times): (Symbol, Vec<f64>)| {
-            let count = times.len() as f64;
-            let mean = times.iter().sum::<f64>() / count;
-            let squares: f64 = times.iter().map(|time| (time - mean) * (time - mean)).sum();
-            (service, (mean, squares / (count * count)))
-        };
-        times.into_iter().map(estimate).collect()
+        times
+            .into_iter()
+            .map(|(service, times)| (service, Estimate::of(times.iter().copied())))
+            .collect()
     }
 }
 
@@ -202,13 +200,14 @@ fn own_time(visit: &Visit, visits: &Visits) -> u64 {
 
 fn growth(light: &Level, heavy: &Level, visits: &Visits, names: &Spans) -> BTreeMap<String, f64> {
     let before = light.own_times(visits);
-    let bound = |(service, (mean, variance)): (Symbol, (f64, f64))| {
-        let (earlier, earlier_variance) = before.get(&service)?;
+    let mut growth = BTreeMap::new();
+    for (service, under_heavy) in heavy.own_times(visits) {
+        let Some(&under_light) = before.get(&service) else { continue };
         // Warm caches and cores make a busy service faster, which can hide as much queueing.
-        let most = (mean - earlier).abs() + 2.0 * (variance + earlier_variance).sqrt();
-        Some((names.name(service).to_owned(), most))
-    };
-    heavy.own_times(visits).into_iter().filter_map(bound).collect()
+        let most = (under_heavy.mean - under_light.mean).abs() + under_heavy.noise(under_light);
+        growth.insert(names.name(service).to_owned(), most);
+    }
+    growth
 }
 
 /// Keeps the marked visits, and returns the services that are left without any.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::bursts::{self, Observation};
 use super::evidence::{self, Evidence};
 use super::kinds::{Kind, Sorted};
-use super::times::{Bins, Figures, most_at_once, quantile, slowest};
+use super::times::{Bins, Estimate, Figures, most_at_once, quantile, slowest};
 use super::{Bursts, Concurrency, Operation, Role, Service, Target, Throttling};
 use super::{identity, routes, throttling};
 use crate::traces::{Spans, Symbol};
@@ -33,7 +33,8 @@ struct Timed {
     kind: Kind,
     times: Vec<f64>,
     median: f64,
-    /// The lower one. A CPU limit may hold up more than half of the requests.
+    /// The lower quartile. It stands for an unhindered request, since a CPU limit may hold up more
+    /// than half of them.
     quartile: f64,
 }
 
@@ -95,7 +96,8 @@ pub(super) fn fit(
     }
     let (bursts, explained) = fit_bursts(&timed, sorted).unzip();
     for (index, (operation, timed)) in operations.iter_mut().zip(&timed).enumerate() {
-        operation.own_time = calm_times(timed, explained.as_ref().map_or(0.0, |each| each[index]));
+        operation.own_time =
+            calm_times(timed, explained.as_ref().map_or(0.0, |by_kind| by_kind[index]));
     }
     let mut inside: Vec<f64> = timed
         .iter()
@@ -180,22 +182,19 @@ fn by_repetition(requests: &[usize], sorted: &Sorted) -> Vec<Vec<usize>> {
         let group = if calls.len() > 1 { &mut repeated } else { &mut single };
         group.extend_from_slice(calls);
     }
-    // The mean time, and the variance of that mean.
-    let estimate = |group: &[usize]| {
-        let times = || group.iter().map(|request| sorted.visits[*request].duration as f64);
-        let count = group.len() as f64;
-        let mean = times().sum::<f64>() / count;
-        (mean, times().map(|time| (time - mean) * (time - mean)).sum::<f64>() / (count * count))
-    };
     if repeated.len().min(single.len()) >= GROUP_MIN {
-        let ((one, one_variance), (other, other_variance)) =
-            (estimate(&repeated), estimate(&single));
-        let noise = 2.0 * (one_variance + other_variance).sqrt();
-        if (one - other).abs() > noise.max(GROUP_DIFFERENCE_MIN * one.min(other)) {
+        let of_repeated = mean_duration(&repeated, sorted);
+        let of_single = mean_duration(&single, sorted);
+        let relevant = GROUP_DIFFERENCE_MIN * of_repeated.mean.min(of_single.mean);
+        if (of_repeated.mean - of_single.mean).abs() > of_repeated.noise(of_single).max(relevant) {
             return vec![single, repeated];
         }
     }
     vec![requests.to_vec()]
+}
+
+fn mean_duration(requests: &[usize], sorted: &Sorted) -> Estimate {
+    Estimate::of(requests.iter().map(|request| sorted.visits[*request].duration as f64))
 }
 
 fn fit_throttling(kinds: &[Timed], sorted: &Sorted) -> Option<Throttling> {
@@ -269,13 +268,15 @@ fn fit_bursts(kinds: &[Timed], sorted: &Sorted) -> Option<(Bursts, Vec<f64>)> {
 /// that call; `None` unless it began after that call. `delays` has requests with their delays.
 fn pauses(delays: &[(usize, f64)], sorted: &Sorted) -> Vec<Option<f64>> {
     let pause = |pair: &[(usize, f64)]| {
-        let last = &sorted.visits[pair[0].0];
-        let next = &sorted.visits[pair[1].0];
+        let (last, last_delay) = pair[0];
+        let (next, _) = pair[1];
+        let last = &sorted.visits[last];
+        let next = &sorted.visits[next];
         let is_sibling = next.caller.is_some() && next.caller == last.caller;
         let since = next.offset.checked_sub(last.offset)?;
         let follows =
             is_sibling && next.instance.replica == last.instance.replica && since >= last.duration;
-        follows.then_some(since as f64 - pair[0].1)
+        follows.then_some(since as f64 - last_delay)
     };
     [None].into_iter().chain(delays.windows(2).map(pause)).collect()
 }

@@ -39,7 +39,7 @@ const UNHINDERED_MAX: f64 = QUOTA_PERIOD / 4.0;
 /// A replica that uses more of its quota is overloaded, and its traces show no steady state.
 const UTILIZATION_MAX: f64 = 0.9;
 
-/// Work is counted in this many slices to a quota.
+/// The fit counts work in whole slices, and a quota has this many.
 const SLICES: usize = 16;
 const ITERATIONS: usize = 50;
 /// Only so many requests are fitted, which bounds the time.
@@ -78,7 +78,7 @@ impl Work {
         let mut classes: BTreeMap<u32, (f64, f64)> = BTreeMap::new();
         for (slices, chance) in chances.iter().enumerate() {
             let (sum, total) = classes.entry(usize::BITS - slices.leading_zeros()).or_default();
-            // Whole slices fill a quota from half a slice below it on.
+            // Work is rounded to slices, so a quota counts as full half a slice early.
             *sum += chance * slices as f64 / (SLICES as f64 - 0.5);
             *total += chance;
         }
@@ -130,13 +130,13 @@ fn has_grid<'a>(recordings: impl Iterator<Item = &'a [Observation]>) -> bool {
     let mut of_starts = 0.0;
     for recording in recordings {
         let slow = || recording.iter().filter(|request| request.is_slow);
-        for (one, next) in slow().zip(slow().skip(1)) {
-            let distance = end(recording, next) - end(recording, one);
+        for (request, next) in slow().zip(slow().skip(1)) {
+            let distance = end(recording, next) - end(recording, request);
             // Any stall lets its requests end together.
             if distance.abs() > 0.5 {
                 distances += 1;
                 of_ends += libm::cos(TAU * distance);
-                of_starts += libm::cos(TAU * (since(recording, next) - since(recording, one)));
+                of_starts += libm::cos(TAU * (since(recording, next) - since(recording, request)));
             }
         }
     }
@@ -179,7 +179,8 @@ fn count_busy_periods(passages: &[(i64, i64)], counts: &mut BTreeMap<Vec<usize>,
     let (mut arrivals, mut ends): (Vec<i64>, Vec<i64>) = passages.iter().copied().unzip();
     arrivals.sort_unstable();
     ends.sort_unstable();
-    let (mut busy_periods, mut last): (Vec<Vec<usize>>, _) = (Vec::new(), i64::MIN);
+    let mut busy_periods: Vec<Vec<usize>> = Vec::new();
+    let mut last = i64::MIN;
     for (arrived, ended) in arrivals.into_iter().zip(ends) {
         match busy_periods.last_mut() {
             Some(steps) if arrived <= last => steps.push((ended - last) as usize),

@@ -30,8 +30,55 @@ impl Bins {
         }))
     }
 
+    /// The mean of the fastest fifth.
+    pub(crate) fn fastest(&self) -> f64 {
+        self.0[0]
+    }
+
+    /// The mean of the second fifth, from p20 to p40.
+    pub(crate) fn fast(&self) -> f64 {
+        self.0[1]
+    }
+
+    /// The mean of the middle fifth, which stands for the median.
+    pub(crate) fn middle(&self) -> f64 {
+        self.0[2]
+    }
+
+    /// The mean of the slowest 0.4 %.
+    pub(crate) fn slowest(&self) -> f64 {
+        self.0[7]
+    }
+
+    /// Applies a function to the time of each bin.
+    pub(crate) fn map(&self, function: impl Fn(f64) -> f64) -> Bins {
+        Bins(self.0.map(function))
+    }
+
     pub(crate) fn mean(&self) -> f64 {
         self.0.iter().zip(BIN_WEIGHTS).map(|(time, weight)| time * weight / 100.0).sum()
+    }
+}
+
+/// The mean of samples, and how uncertain it is.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Estimate {
+    pub(super) mean: f64,
+    /// The variance of the mean, not of the samples.
+    variance: f64,
+}
+
+impl Estimate {
+    pub(super) fn of(samples: impl ExactSizeIterator<Item = f64> + Clone) -> Estimate {
+        let count = samples.len() as f64;
+        let mean = samples.clone().sum::<f64>() / count;
+        let squares: f64 = samples.map(|sample| (sample - mean) * (sample - mean)).sum();
+        Estimate { mean, variance: squares / (count * count) }
+    }
+
+    /// By how much two means may differ by chance: two standard errors of their difference.
+    pub(super) fn noise(self, other: Estimate) -> f64 {
+        2.0 * (self.variance + other.variance).sqrt()
     }
 }
 

@@ -14,8 +14,9 @@ use crate::note::NoteKind;
 use crate::settings::names::{self, Names};
 use crate::settings::{DeclaredService, Scope, SystemSettings};
 
-/// The own time of every request: its median in ns, and its sigma.
-const OWN_TIME: (f64, f64) = (10e6, 0.5);
+/// Without traces, the own time of every request is assumed to be log-normal. The median is in ns.
+const OWN_TIME_MEDIAN: f64 = 10e6;
+const OWN_TIME_SIGMA: f64 = 0.5;
 
 /// If a request to a service would cause more calls than this, it makes only one on average.
 const CALLS_MAX: f64 = 50.0;
@@ -275,7 +276,7 @@ fn service(name: &str, methods: Option<&BTreeSet<&str>>) -> Service {
         method: None,
         path: None,
         access: Access::NoEvidence,
-        own_time: lognormal(OWN_TIME.0, OWN_TIME.1),
+        own_time: lognormal(OWN_TIME_MEDIAN, OWN_TIME_SIGMA),
         errors: 0.0,
         calls: Vec::new(),
     };
@@ -296,7 +297,7 @@ fn service(name: &str, methods: Option<&BTreeSet<&str>>) -> Service {
         figures: Figures::default(),
         peak: 0,
         concurrency: Concurrency::default(),
-        time_inside: OWN_TIME.0 / 5.0,
+        time_inside: OWN_TIME_MEDIAN / 5.0,
         operations,
         bursts: None,
         throttling: None,

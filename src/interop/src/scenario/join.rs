@@ -15,7 +15,8 @@ use crate::settings::{DeclaredService, Scope, Setting, System, SystemSettings};
 pub(super) struct Joined<'a> {
     /// The declaration of each service of the model.
     pub(super) declared: Vec<Option<&'a DeclaredService>>,
-    /// The settings of each scope by their keys, in the order of the files. Every scope matches.
+    /// The settings of each scope by their keys, in the order of the files. Scopes that match
+    /// nothing in the model are left out.
     pub(super) scopes: Vec<(Scope, BTreeMap<&'a str, &'a Setting>)>,
 }
 
@@ -83,7 +84,8 @@ impl<'a> Joined<'a> {
                     joined.scopes.push((scope.clone(), BTreeMap::new()));
                     joined.scopes.len() - 1
                 });
-                joined.scopes[position].1.insert(&setting.key, setting);
+                let (_, by_key) = &mut joined.scopes[position];
+                by_key.insert(&setting.key, setting);
             }
         }
         for (scope, settings) in unmatched {
@@ -118,6 +120,7 @@ pub(super) fn describe(scope: &Scope) -> String {
     }
 }
 
+/// Looks up the services and calls of a model by the names that settings use.
 struct Index<'m> {
     model: &'m Model,
     loads: &'m [String],
@@ -143,38 +146,8 @@ impl<'m> Index<'m> {
             model.services.iter().map(|service| service.name.as_str()).zip(0..).collect();
         let traced_names = Names::new(positions.keys().copied());
         let declared_names = declared_names(&settings.services);
-        let mut of_declared = BTreeMap::new();
-        let mut namesakes: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-        for service in settings.services.iter().filter(|service| service.name.contains(".svc")) {
-            namesakes.entry(short(&service.name)).or_default().insert(&service.name);
-        }
-        for service in &settings.services {
-            // Nothing says which of two namespaces was traced.
-            let has_namesake = namesakes.get(short(&service.name)).is_some_and(|all| all.len() > 1);
-            if has_namesake && !positions.contains_key(service.name.as_str()) {
-                continue;
-            }
-            let mut spellings = [&service.name].into_iter().chain(&service.aliases);
-            // Both ways, or `user-service` would be given to `user` where the files declare both.
-            let is_mutual = |traced: &&str| {
-                declared_names.find(traced).is_none_or(|declared| declared == service.name)
-            };
-            if let Some(traced) =
-                spellings.find_map(|name| traced_names.find(name).filter(is_mutual))
-            {
-                of_declared.insert(service.name.as_str(), positions[traced]);
-            }
-        }
-        let mut calls: BTreeMap<&str, BTreeSet<Target>> = BTreeMap::new();
-        for service in &model.services {
-            let own = service.operations.iter().flat_map(|operation| &operation.calls);
-            calls.insert(&service.name, own.map(|call| call.target).collect());
-        }
-        for (name, load) in loads.iter().zip(&model.loads) {
-            let target =
-                |operation: &usize| Target { service: load.service, operation: *operation };
-            calls.insert(name, load.mix.keys().map(target).collect());
-        }
+        let of_declared = match_declared(settings, &declared_names, &traced_names, &positions);
+        let calls = targets_by_caller(model, loads);
         let called = calls.values().flatten().copied().collect();
         let is_proxy = settings.systems.iter().any(|system| system.is_proxy())
             && settings
@@ -287,4 +260,51 @@ impl<'m> Index<'m> {
             |kind: &Target| scope(Some(kind.service), Some(&self.model.operation(*kind).name));
         kinds.into_iter().map(of_kind).collect()
     }
+}
+
+/// The position in the model of each declared service that the model has.
+fn match_declared<'m>(
+    settings: &'m SystemSettings,
+    declared_names: &Names,
+    traced_names: &Names,
+    positions: &BTreeMap<&str, usize>,
+) -> BTreeMap<&'m str, usize> {
+    let mut of_declared = BTreeMap::new();
+    let mut namesakes: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for service in settings.services.iter().filter(|service| service.name.contains(".svc")) {
+        namesakes.entry(short(&service.name)).or_default().insert(&service.name);
+    }
+    for service in &settings.services {
+        // Nothing says which of two namespaces was traced.
+        let has_namesake = namesakes.get(short(&service.name)).is_some_and(|all| all.len() > 1);
+        if has_namesake && !positions.contains_key(service.name.as_str()) {
+            continue;
+        }
+        let mut spellings = [&service.name].into_iter().chain(&service.aliases);
+        // Both ways, or `user-service` would be given to `user` where the files declare both.
+        let is_mutual = |traced: &&str| {
+            declared_names.find(traced).is_none_or(|declared| declared == service.name)
+        };
+        if let Some(traced) = spellings.find_map(|name| traced_names.find(name).filter(is_mutual)) {
+            of_declared.insert(service.name.as_str(), positions[traced]);
+        }
+    }
+    of_declared
+}
+
+/// What each service and each load calls, by its name.
+fn targets_by_caller<'m>(
+    model: &'m Model,
+    loads: &'m [String],
+) -> BTreeMap<&'m str, BTreeSet<Target>> {
+    let mut calls: BTreeMap<&str, BTreeSet<Target>> = BTreeMap::new();
+    for service in &model.services {
+        let made = service.operations.iter().flat_map(|operation| &operation.calls);
+        calls.insert(&service.name, made.map(|call| call.target).collect());
+    }
+    for (name, load) in loads.iter().zip(&model.loads) {
+        let target = |operation: &usize| Target { service: load.service, operation: *operation };
+        calls.insert(name, load.mix.keys().map(target).collect());
+    }
+    calls
 }

@@ -18,15 +18,17 @@ mod work;
 mod write;
 mod writes;
 
+use std::collections::BTreeSet;
+
 use hms_machine::Duration;
 use thiserror::Error;
 
 use self::join::Joined;
 use self::plan::Plan;
 use self::write::Writer;
-use crate::model::Model;
+use crate::model::{Load, Model};
 use crate::note::{Note, NoteKind};
-use crate::settings::SystemSettings;
+use crate::settings::{System, SystemSettings};
 use crate::usage::Usage;
 
 /// What the user states and metrics show, besides traces and settings.
@@ -145,14 +147,14 @@ pub fn import(
     let closed =
         options.clients.map(|clients| close_loads(model, &plan.rates, clients)).transpose()?;
     let write = |plan: &Plan<'_>, notes: &mut Notes| {
-        let has_workloads = settings.systems.contains(&crate::settings::System::Kubernetes);
+        let has_workloads = settings.systems.contains(&System::Kubernetes);
         let writer = Writer { model, plan, options, has_workloads, out: text::Toml::default() };
         writer.scenario(&loads, closed.as_deref(), notes)
     };
-    // Whoever reads the final text reports why it is no valid scenario.
-    if let Ok(ample) =
-        hms_scenario::parse(&write(&plan, &mut Notes::default()), &|_| Err(String::new()))
-    {
+    // Widening needs the scenario's own queueing model, so a draft is written and parsed first. If
+    // the draft is invalid, the caller gets the error when it parses the final text.
+    let draft = write(&plan, &mut Notes::default());
+    if let Ok(ample) = hms_scenario::parse(&draft, &|_| Err(String::new())) {
         ranges::widen(&mut plan, model, &joined, &ample.scenario);
     }
     narrow::ranges(&mut plan, model, &options.usage, &settings.pools, &mut notes);
@@ -162,11 +164,11 @@ pub fn import(
     Ok(Import { scenario, stack, notes: notes.0 })
 }
 
-/// The name of each load. No service has it, since an override's `from` may be either.
+/// Names each load differently from every service, since an override's `from` can mean either.
 fn load_names(model: &Model) -> Vec<String> {
-    let services: std::collections::BTreeSet<&str> =
+    let services: BTreeSet<&str> =
         model.services.iter().map(|service| service.name.as_str()).collect();
-    let name = |load: &crate::model::Load| {
+    let name = |load: &Load| {
         let mut name = match model.loads.len() {
             1 => "users".to_owned(),
             _ => format!("users-of-{}", model.services[load.service].name),
@@ -179,8 +181,16 @@ fn load_names(model: &Model) -> Vec<String> {
     model.loads.iter().map(name).collect()
 }
 
-/// The clients of each load, and the think time in s with which they send its rate (Little's law).
-fn close_loads(model: &Model, rates: &[f64], clients: u32) -> Result<Vec<(u32, f64)>, BadOption> {
+/// A load whose clients each wait for a response before they send again.
+#[derive(Clone, Copy, Debug)]
+struct ClosedLoad {
+    clients: u32,
+    /// The mean pause between a response and the client's next request.
+    think_seconds: f64,
+}
+
+/// Divides the clients among the loads so that each load keeps its rate (Little's law).
+fn close_loads(model: &Model, rates: &[f64], clients: u32) -> Result<Vec<ClosedLoad>, BadOption> {
     let latencies = || model.loads.iter().map(|load| load.figures.mean.as_secs_f64());
     let waiting: f64 = rates.iter().zip(latencies()).map(|(rate, latency)| rate * latency).sum();
     if f64::from(clients) <= waiting {
@@ -189,8 +199,8 @@ fn close_loads(model: &Model, rates: &[f64], clients: u32) -> Result<Vec<(u32, f
     let think = (f64::from(clients) - waiting) / rates.iter().sum::<f64>();
     let close = |(rate, latency): (&f64, f64)| {
         // Clients are whole, and each load needs more of them than are waiting.
-        let own = (rate * (think + latency)).round().max((rate * latency).floor() + 1.0);
-        (own as u32, (own / rate - latency).max(1e-6))
+        let clients = (rate * (think + latency)).round().max((rate * latency).floor() + 1.0);
+        ClosedLoad { clients: clients as u32, think_seconds: (clients / rate - latency).max(1e-6) }
     };
     Ok(rates.iter().zip(latencies()).map(close).collect())
 }

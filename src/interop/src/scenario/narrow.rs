@@ -175,20 +175,9 @@ fn set_pools(plan: &mut Plan<'_>, model: &Model, pools: &[Pool], notes: &mut Not
     let latencies = mean_latencies(model);
     let mut sized = BTreeSet::new();
     for pool in pools {
-        let find = |name: &String| {
-            let is_declared = |service: &ServicePlan<'_>| {
-                service.declared.is_some_and(|declared| declared.name == *name)
-            };
-            plan.services.iter().position(is_declared).or_else(|| {
-                let traced = names.find(name)?;
-                model
-                    .services
-                    .iter()
-                    .position(|service| service.name == traced && service.role != Role::Client)
-            })
-        };
         let mut text = format!("{} of {}", counted(pool.workers as usize, "worker"), pool.server);
-        let outcome = match pool.names.iter().find_map(find) {
+        let service = pool.names.iter().find_map(|name| find_service(name, plan, model, &names));
+        let outcome = match service {
             None => Err("the application has the name of no service".to_owned()),
             Some(index) if !sized.insert(index) => Err("another setting comes first".to_owned()),
             Some(index) => {
@@ -202,6 +191,19 @@ fn set_pools(plan: &mut Plan<'_>, model: &Model, pools: &[Pool], notes: &mut Not
         };
         notes.push(Note { kind, text, place: Some(pool.place.clone()) });
     }
+}
+
+/// The position of the service that has this name in the settings, or else in the traces.
+fn find_service(name: &str, plan: &Plan<'_>, model: &Model, names: &Names) -> Option<usize> {
+    let is_declared =
+        |service: &ServicePlan<'_>| service.declared.is_some_and(|declared| declared.name == name);
+    plan.services.iter().position(is_declared).or_else(|| {
+        let traced = names.find(name)?;
+        model
+            .services
+            .iter()
+            .position(|service| service.name == traced && service.role != Role::Client)
+    })
 }
 
 /// The error says why the pool cannot be the one that serves the requests.

@@ -1,4 +1,7 @@
 //! Decides the values that neither traces nor settings state.
+//!
+//! The constants are assumptions, chosen by hand. Those for workers and work give the ample end of
+//! each range (see `ranges.rs`), and `tests/cli/accuracy.rs` compares the result with real traces.
 
 use std::collections::BTreeMap;
 
@@ -38,12 +41,15 @@ pub(super) const CORES_MIN: f64 = 0.001;
 
 /// Seconds in which a running system fills its queues.
 pub(super) const WARMUP: u64 = 3;
-/// After them, a run lasts at least so many seconds, and at most so many.
-const RUN_SECONDS: (f64, f64) = (60.0, 600.0);
-/// It outlasts its episode by more than users wait, and has so many requests if that takes no more
-/// than so many seconds.
+/// The limits of a run's length after the warm-up.
+const RUN_SECONDS_MIN: f64 = 60.0;
+const RUN_SECONDS_MAX: f64 = 600.0;
+/// A run lasts this many times as long as users wait, so that it outlasts its episode by more than
+/// their patience.
 const RUN_PATIENCES: f64 = 5.0;
-const RUN_REQUESTS: (f64, f64) = (300.0, 180.0);
+/// Under a light load, a run is extended to this many requests, but only up to this many seconds.
+const RUN_REQUESTS: f64 = 300.0;
+const LIGHT_RUN_SECONDS_MAX: f64 = 180.0;
 
 /// Under sampling, the peak of all requests in progress is so many standard deviations above
 /// their mean.
@@ -77,20 +83,41 @@ pub(super) struct ServicePlan<'a> {
     /// Whether somebody else runs it.
     pub(super) is_external: bool,
     pub(super) replicas: u32,
-    /// Where the number of replicas comes from.
-    pub(super) replicas_source: &'static str,
+    pub(super) replicas_source: ReplicasSource,
     pub(super) ranges: Ranges,
-    /// A replica in the traces, once the ranges are widened; `None` without a traced rate.
+    /// The queueing model of a replica under the traced load. `ranges::widen` sets it if the traces
+    /// tell a rate.
     pub(super) calm: Option<Queue>,
     /// Most requests in progress at once, traced or not.
     pub(super) peak: u32,
     /// The calls to it that one request of a user causes; at least 1.
     pub(super) batch: f64,
-    /// What metrics give, unless it is throttled. Its mean is in the ranges.
+    /// The CPU time that metrics show; `None` also if it is throttled. `ranges.work` has its mean.
     pub(super) measured_work: Option<Work>,
     pub(super) throttled: Option<Throttled<'a>>,
     /// Requests per second.
     pub(super) rate: f64,
+}
+
+/// Where the number of a service's replicas comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum ReplicasSource {
+    AllClients,
+    Read,
+    Measured,
+    Assumed,
+}
+
+impl ReplicasSource {
+    /// The comment beside the number in the scenario.
+    pub(super) fn comment(self) -> &'static str {
+        match self {
+            ReplicasSource::AllClients => "stands for all clients",
+            ReplicasSource::Read => "read",
+            ReplicasSource::Measured => "measured",
+            ReplicasSource::Assumed => "assumed",
+        }
+    }
 }
 
 /// Measured throttling, and the CPU limit in whose terms it is written.
@@ -113,61 +140,17 @@ impl<'a> Plan<'a> {
         let gateways = gateways(model, joined, systems, notes);
         let rates = load_rates(model, assumed_rate(joined), options, notes);
         let service_rates = service_rates(model, &rates);
-        let slowest = model.services.iter().map(|service| service.figures.max).max();
-        let enough =
-            (PATIENCE_FACTOR * slowest.unwrap_or_default().as_secs_f64() / 10.0).ceil() as u64;
-        let patience = Duration::from_secs(PATIENCE_MIN.max(10 * enough));
-        if options.patience.is_none() {
-            notes.assumed(format!("users wait for {patience}; if not, state --patience"));
-        }
-        let patience = options.patience.unwrap_or(patience);
-        let for_requests = (RUN_REQUESTS.0 / rates.iter().sum::<f64>()).min(RUN_REQUESTS.1);
-        let seconds = for_requests.max(RUN_PATIENCES * patience.as_secs_f64());
-        let seconds = seconds.clamp(RUN_SECONDS.0, RUN_SECONDS.1) as u64 / 10 * 10;
+        let patience = options.patience.unwrap_or_else(|| assume_patience(model, notes));
+        let duration = WARMUP + run_seconds(rates.iter().sum(), patience);
         let mut services: Vec<_> = (0..model.services.len())
             .map(|index| {
                 plan_service(model, index, joined.declared[index], service_rates[index], options)
             })
             .collect();
         for (service, plan) in model.services.iter().zip(&mut services) {
-            let Some(measured) = &service.throttling else { continue };
-            match throttling_limit(service, measured, plan, options) {
-                Ok(cores) => {
-                    let work = measured.work.usual() * cores * QUOTA_PERIOD;
-                    plan.ranges.work = Range::new(
-                        [work; 2],
-                        "measured from its throttling, in proportion to `cpu_limit`",
-                    );
-                    plan.throttled = Some(Throttled { measured, cores });
-                }
-                Err(why) => notes.assumed(format!(
-                    "the throttling of {} does not depend on its load, since {why}",
-                    service.name
-                )),
-            }
+            plan_throttling(service, plan, options, notes);
         }
-        report_servers(&services, notes);
-        let unknown = model.services.iter().zip(&services);
-        let unknown = unknown.filter(|(_, plan)| plan.replicas_source == "assumed");
-        let unknown: Vec<&str> = unknown.map(|(service, _)| service.name.as_str()).collect();
-        if !unknown.is_empty() {
-            notes.assumed(format!("one replica of {}", unknown.join(", ")));
-        }
-        notes.assumed(
-            "hosts, and ranges that each seed draws from: workers, queues, CPU time, start-up \
-             times, peak load, abandoned requests",
-        );
-        if model
-            .services
-            .iter()
-            .flat_map(|service| &service.operations)
-            .any(|op| !op.calls.is_empty())
-        {
-            notes.assumed(format!(
-                "an application gives up a call after {patience} (`timeout`), and needs it unless \
-                 a traced request outlived its failure (`optional`)"
-            ));
-        }
+        report_assumptions(model, &services, patience, notes);
         Plan {
             services,
             peaks: vec![Range::new([1.0; 2], "assumed: factor on the arrivals"); rates.len()],
@@ -175,11 +158,51 @@ impl<'a> Plan<'a> {
             gateways,
             called_writes,
             patience,
-            duration: WARMUP + seconds,
+            duration,
         }
     }
 }
 
+/// How long users wait if the options do not say, rounded up to 10 s.
+fn assume_patience(model: &Model, notes: &mut Notes) -> Duration {
+    let slowest = model.services.iter().map(|service| service.figures.max).max();
+    let seconds = PATIENCE_FACTOR * slowest.unwrap_or_default().as_secs_f64();
+    let rounded = 10 * (seconds / 10.0).ceil() as u64;
+    let patience = Duration::from_secs(PATIENCE_MIN.max(rounded));
+    notes.assumed(format!("users wait for {patience}; if not, state --patience"));
+    patience
+}
+
+/// The length of a run after its warm-up, rounded down to 10 s.
+fn run_seconds(total_rate: f64, patience: Duration) -> u64 {
+    let for_requests = (RUN_REQUESTS / total_rate).min(LIGHT_RUN_SECONDS_MAX);
+    let seconds = for_requests.max(RUN_PATIENCES * patience.as_secs_f64());
+    seconds.clamp(RUN_SECONDS_MIN, RUN_SECONDS_MAX) as u64 / 10 * 10
+}
+
+/// Gives a throttled service the work and CPU limit that reproduce its throttling, if possible.
+fn plan_throttling<'a>(
+    service: &'a Service,
+    plan: &mut ServicePlan<'a>,
+    options: &Options,
+    notes: &mut Notes,
+) {
+    let Some(measured) = &service.throttling else { return };
+    match throttling_limit(service, measured, plan, options) {
+        Ok(cores) => {
+            let work = measured.work.usual() * cores * QUOTA_PERIOD;
+            plan.ranges.work =
+                Range::new([work; 2], "measured from its throttling, in proportion to `cpu_limit`");
+            plan.throttled = Some(Throttled { measured, cores });
+        }
+        Err(why) => notes.assumed(format!(
+            "the throttling of {} does not depend on its load, since {why}",
+            service.name
+        )),
+    }
+}
+
+/// The gateway pods in front of each load; `None` where the scenario does not state them.
 fn gateways(
     model: &Model,
     joined: &Joined<'_>,
@@ -230,13 +253,35 @@ fn gateways(
     pods
 }
 
-/// Says what the defaults of a scenario assume of the applications.
-fn report_servers(services: &[ServicePlan<'_>], notes: &mut Notes) {
+/// Notes what the plan and the defaults of a scenario assume of the applications.
+fn report_assumptions(
+    model: &Model,
+    services: &[ServicePlan<'_>],
+    patience: Duration,
+    notes: &mut Notes,
+) {
     if services
         .iter()
         .any(|plan| !plan.declared.is_some_and(|declared| declared.checks_only_connect))
     {
         notes.assumed("a health check waits for a worker, like any request (`health`)");
+    }
+    let unknown = model.services.iter().zip(services);
+    let unknown = unknown.filter(|(_, plan)| plan.replicas_source == ReplicasSource::Assumed);
+    let unknown: Vec<&str> = unknown.map(|(service, _)| service.name.as_str()).collect();
+    if !unknown.is_empty() {
+        notes.assumed(format!("one replica of {}", unknown.join(", ")));
+    }
+    notes.assumed(
+        "hosts, and ranges that each seed draws from: workers, queues, CPU time, start-up \
+         times, peak load, abandoned requests",
+    );
+    let mut operations = model.services.iter().flat_map(|service| &service.operations);
+    if operations.any(|operation| !operation.calls.is_empty()) {
+        notes.assumed(format!(
+            "an application gives up a call after {patience} (`timeout`), and needs it unless \
+             a traced request outlived its failure (`optional`)"
+        ));
     }
 }
 
@@ -321,20 +366,20 @@ fn plan_service<'a>(
         declared.replicas.max(least)
     });
     let (replicas, replicas_source) = match (stated, service.replicas) {
-        _ if service.role == Role::Client => (1, "stands for all clients"),
-        (Some(stated), _) if stated > 0 => (stated, "read"),
-        (_, Some(seen)) => (seen, "measured"),
-        (_, None) => (1, "assumed"),
+        _ if service.role == Role::Client => (1, ReplicasSource::AllClients),
+        (Some(stated), _) if stated > 0 => (stated, ReplicasSource::Read),
+        (_, Some(seen)) => (seen, ReplicasSource::Measured),
+        (_, None) => (1, ReplicasSource::Assumed),
     };
-    let each = rate / f64::from(replicas);
+    let replica_rate = rate / f64::from(replicas);
     let cores = declared.map_or(1.0, |declared| {
         [declared.cpu_limit, declared.cpu_request].into_iter().flatten().fold(1.0, f64::min)
     });
-    let fastest = service.operations.iter().map(|operation| operation.own_time.0[0]);
+    let fastest = service.operations.iter().map(|operation| operation.own_time.fastest());
     let work = (fastest.fold(service.time_inside, f64::min) / 2.0)
-        .min(UTILIZATION_MAX * cores / each * 1e9)
-        .min(cores * 100e6 / REQUESTS_PER_QUOTA);
-    let in_progress = each * service.figures.mean.as_secs_f64();
+        .min(UTILIZATION_MAX * cores / replica_rate * 1e9)
+        .min(cores * QUOTA_PERIOD / REQUESTS_PER_QUOTA);
+    let in_progress = replica_rate * service.figures.mean.as_secs_f64();
     let workers = WORKERS_MIN * (WORKERS_FACTOR * in_progress / WORKERS_MIN).ceil().max(1.0);
     let batch = batch(model, index);
     let in_all = in_progress * f64::from(replicas);
@@ -355,6 +400,8 @@ fn plan_service<'a>(
     }
 }
 
+/// How many calls reach a service together: its mean calls per user request, or the most that one
+/// operation makes to it if that is more.
 fn batch(model: &Model, index: usize) -> f64 {
     let operations = model.services[..index].iter().flat_map(|caller| &caller.operations);
     let calls = operations
@@ -385,7 +432,8 @@ fn throttling_limit(
     }
     let work_per_core = measured.work.usual() * QUOTA_PERIOD;
     let Some(cores) = plan.declared.and_then(|declared| declared.cpu_limit) else {
-        let fastest = measured.own_times.iter().map(|times| times.0[0]).fold(f64::MAX, f64::min);
+        let fastest =
+            measured.own_times.iter().map(|times| times.fastest()).fold(f64::MAX, f64::min);
         return Ok((fastest / 2.0 / work_per_core).clamp(CORES_MIN, 1.0));
     };
     let cores = cores.max(CORES_MIN);

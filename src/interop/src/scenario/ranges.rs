@@ -1,7 +1,13 @@
 //! Chooses the ranges of what no input states: each is as wide as the calm traces allow.
 //!
-//! A plan begins with the ample ends. [`widen`] finds the busy ones with the queueing model of the
-//! scenario itself, so that the scenario accepts them and each draw has the traced latencies.
+//! A range has an *ample* end, with many workers and little work, and a *busy* end, with few
+//! workers and much work. A plan begins with the ample ends. [`widen`] finds the busy ones with the
+//! queueing model of the scenario itself, so that the scenario accepts them and each draw has the
+//! traced latencies.
+//!
+//! The limits below were chosen by hand. After a change, run `tests/ranges.rs` beside this file,
+//! and `every_draw_gives_the_calm_p50_and_p95_within_a_fifth` in `tests/cli/accuracy.rs`. That test
+//! compares draws with real traces, and needs `HMS_TEST_DATA`.
 
 use hms_machine::ServiceId;
 use hms_scenario::model::{Queue, Scenario};
@@ -13,32 +19,37 @@ use super::text::Toml;
 use super::work::{mean_of, most_constant};
 use crate::model::{Bins, Model, QUOTA_PERIOD, Role, Service};
 
-/// At the busy end, workers are at most this busy, queueing is at most this share of the latency,
-/// and what the waits cannot make up for adds at most this share to it.
+/// The highest utilization of the workers, as long as their queueing is within `QUEUEING_UNSEEN`.
 const WORKERS_BUSY_MAX: f64 = 0.72;
-const QUEUEING_MAX: f64 = 0.3;
-const EXCESS_MAX: f64 = 0.04;
-/// Queueing varies by more than its mean, so it is at most this share of the standard deviation of
-/// the own times. Below this share of the latency, it hardly changes the tail.
-const QUEUEING_PER_DEVIATION: f64 = 0.8;
-const QUEUEING_UNSEEN: f64 = 0.08;
-/// A pool that queues more than that is at most this busy, or its tail is too long.
+/// Their highest utilization with more queueing, which would otherwise make the tail too long.
 const QUEUEING_BUSY_MAX: f64 = 0.67;
+/// Queueing below this share of the latency hardly changes the tail.
+const QUEUEING_UNSEEN: f64 = 0.08;
+/// Queueing is never more than this share of the latency.
+const QUEUEING_MAX: f64 = 0.3;
+/// Queueing varies by more than its mean, so its mean is at most this share of the standard
+/// deviation of the own times.
+const QUEUEING_PER_DEVIATION: f64 = 0.8;
+/// A scenario shortens its waits to make room for queueing. Where they are too short for that, the
+/// latency may grow by this share.
+const EXCESS_MAX: f64 = 0.04;
 /// Fewer requests of an operation may all have missed the queue by chance.
 const FAST_REQUESTS_MIN: usize = 20;
 
-/// If even a small pool would be less busy than this, nobody has sized it to the load. Overlapping
-/// spans raise the fewest workers up to these sizes, and no further, since a span may include a queue.
+/// A pool counts as sized to its load if `SIZED_WORKERS_MIN` workers would be at least this busy.
 const SIZED_BUSY_MIN: f64 = 0.2;
+/// Overlapping spans suggest several workers, but a span may include time in a queue. So they raise
+/// the fewest workers only up to these numbers: for a sized pool, and for any other.
 const SIZED_WORKERS_MIN: u32 = 2;
 const DEFAULT_WORKERS_MIN: u32 = 8;
 
 /// Without a traced rate, the fewest workers are at most this busy.
 const ASSUMED_BUSY_MAX: f64 = 0.2;
 
-/// Calls come in batches from so many per user request on, or under throttling. They queue for
-/// longer than the model says, so the workers are enough for this share of the traced peak.
+/// With this many calls per user request, the calls to a service count as batches.
 const BATCH_MIN: f64 = 1.2;
+/// Batches and throttled requests queue for longer than the model says. Such a service gets workers
+/// for at least this share of its traced peak of requests in progress.
 const BATCH_PEAK_SHARE: f64 = 0.6;
 /// The same for the caller of a throttled service, whose requests all stall at once.
 const STALLED_PEAK_SHARE: f64 = 0.8;
@@ -46,10 +57,10 @@ const STALLED_PEAK_SHARE: f64 = 0.8;
 /// At the busy end, work takes at most this share of the CPU, and of a fast request's own time.
 const CPU_BUSY_MAX: f64 = 0.6;
 const WORK_SHARE_MAX: f64 = 0.7;
-/// The most work adds at most this share to the mean latency by the requests that are faster, and
-/// as much by the queueing for which it leaves no time.
+/// Constant work slows down the requests that were faster than it, and leaves less time for
+/// queueing. Each effect may add this share to the mean latency.
 const WORK_EXCESS_MAX: f64 = 0.01;
-/// It leaves some of the waits, which are written as rounded fits.
+/// Work replaces at most this share of the waits, since they are written as rounded fits.
 const WAIT_SHARE_MAX: f64 = 0.9;
 /// Without a limit, less work than so many ns is not worth a range for the user to check.
 const WORK_RANGE_MIN: f64 = 1e6;
@@ -62,7 +73,7 @@ const STARTUP: [f64; 2] = [2.0, 20.0];
 pub(super) const GATEWAYS: [u32; 2] = [1, 3];
 
 /// The peak is at most this many times the traced load, and leaves a measured CPU this busy at most.
-const PEAK_MAX: f64 = 1.5;
+pub(super) const PEAK_MAX: f64 = 1.5;
 const PEAK_CPU_BUSY_MAX: f64 = 0.7;
 
 /// The values from which a seed draws. Equal ends are one value.
@@ -131,30 +142,38 @@ pub(super) fn widen(plan: &mut Plan<'_>, model: &Model, joined: &Joined<'_>, amp
                     widen_unlimited_work(service, plan, &calm);
                 }
             }
-            None => {
-                let busy = plan.rate * latencies[index] / f64::from(plan.replicas);
-                let workers = &mut plan.ranges.workers;
-                let fewest = if plan.is_external { DEFAULT_WORKERS_MIN } else { 1 };
-                // The ample end is at most a tenth busy, so a fifth of it is at most half busy.
-                workers.low =
-                    ((busy / ASSUMED_BUSY_MAX).ceil() as u32).clamp(fewest, workers.high / 5);
-            }
+            None => widen_workers_without_rate(plan, latencies[index]),
         }
-        let Ranges { queue, startup, allowances, .. } = &mut plan.ranges;
+        let queue = &mut plan.ranges.queue;
         queue.low = queue.low.max(plan.peak.div_ceil(plan.replicas));
         queue.high = queue.high.max(queue.low);
-        *allowances = Allowances::of(joined, &service.name);
-        // A service that took longer would never have run.
-        let longest = allowances.start.map_or(f64::INFINITY, |time| time.as_nanos() as f64);
-        if longest < startup.high {
-            let source = "assumed: its probes allow no more";
-            *startup = Range::new([startup.low.min(longest / 2.0), longest], source);
-        }
+        plan.ranges.allowances = Allowances::of(joined, &service.name);
+        limit_startup(&mut plan.ranges);
     }
     // An assumed rate has no peak of its own, and has to stay below the rate limits.
     if model.window.is_some() {
+        // Rounded down to a multiple of 0.05.
         let highest = ((20.0 * peak).floor() / 20.0).max(1.0);
         plan.peaks.iter_mut().for_each(|peak| peak.high = highest);
+    }
+}
+
+/// Finds the fewest workers from the assumed rate and a latency in s.
+fn widen_workers_without_rate(plan: &mut ServicePlan<'_>, latency: f64) {
+    let busy = plan.rate * latency / f64::from(plan.replicas);
+    let workers = &mut plan.ranges.workers;
+    let fewest = if plan.is_external { DEFAULT_WORKERS_MIN } else { 1 };
+    // The ample end is at most a tenth busy, so a fifth of it is at most half busy.
+    workers.low = ((busy / ASSUMED_BUSY_MAX).ceil() as u32).clamp(fewest, workers.high / 5);
+}
+
+/// Cuts the start-up time to what the probes allow. A slower service would never have run.
+fn limit_startup(ranges: &mut Ranges) {
+    let Ranges { startup, allowances, .. } = ranges;
+    let longest = allowances.start.map_or(f64::INFINITY, |time| time.as_nanos() as f64);
+    if longest < startup.high {
+        let source = "assumed: its probes allow no more";
+        *startup = Range::new([startup.low.min(longest / 2.0), longest], source);
     }
 }
 
@@ -166,8 +185,8 @@ fn limiting_cores(plan: &ServicePlan<'_>) -> Option<f64> {
     declared.cpu_limit.into_iter().chain(target).reduce(f64::min)
 }
 
-/// Without such a limit, a request may compute for all of its own time that the fewest workers do
-/// not need as queueing.
+/// Without [`limiting_cores`], work may fill a request's own time, less the time that it queues
+/// with the fewest workers.
 fn widen_unlimited_work(service: &Service, plan: &mut ServicePlan<'_>, calm: &Queue) {
     let Ranges { work, workers, .. } = &mut plan.ranges;
     let held = calm.utilization(workers.low) * f64::from(workers.low) / calm.rate;
@@ -193,7 +212,7 @@ fn widen_work(service: &Service, plan: &mut ServicePlan<'_>, calm: &Queue) {
     let fast = service
         .operations
         .iter()
-        .map(|operation| operation.requests as f64 * operation.own_time.0[1]);
+        .map(|operation| operation.requests as f64 * operation.own_time.fast());
     let fast = fast.sum::<f64>() / service.figures.requests as f64;
     let low = plan.ranges.work.low;
     let high = (1e9 * CPU_BUSY_MAX * cores / calm.rate)
@@ -259,7 +278,7 @@ fn most_queueing(service: &Service, latency: f64) -> f64 {
     if service.bursts.is_some() {
         return QUEUEING_MAX;
     }
-    let variance = |times: &Bins| Bins(times.0.map(|time| time * (time - times.mean()))).mean();
+    let variance = |times: &Bins| times.map(|time| time * (time - times.mean())).mean();
     let total = service
         .operations
         .iter()

@@ -3,11 +3,11 @@
 use super::Notes;
 use super::join::Joined;
 use super::text::{self, Toml, quoted};
-use crate::settings::{self, Baseline, Scope, SystemSettings, Value};
+use crate::settings::{self, Baseline, Scope, System, SystemSettings, Value};
 
 /// The system of an import without settings. Its defaults have no timeout and retry no error, so
 /// they leave the measured behaviour as it is, and a search has all usual settings to change.
-const ASSUMED_SYSTEM: &str = "istio";
+const ASSUMED_SYSTEM: System = System::Istio;
 
 pub(super) fn write(settings: &SystemSettings, joined: &Joined<'_>, notes: &mut Notes) -> String {
     let mut out = Toml::default();
@@ -18,7 +18,7 @@ pub(super) fn write(settings: &SystemSettings, joined: &Joined<'_>, notes: &mut 
         notes.assumed(
             "the defaults of Istio on Kubernetes; import your manifests or proxy settings too",
         );
-        out.set_with("extends", quoted(ASSUMED_SYSTEM), "assumed");
+        out.set_with("extends", quoted(ASSUMED_SYSTEM.name()), "assumed");
     } else {
         let Baseline { extends, systems } = settings::baseline(settings);
         out.set("extends", one_or_list(&extends));

@@ -70,12 +70,12 @@ pub(super) fn rounded_up(nanos: u64) -> String {
 
 /// The shortest distribution that fits the bins; `None` if they are all but zero.
 pub(super) fn distribution(bins: &Bins) -> Option<String> {
-    let median = bins.0[2];
-    let longest = bins.0[7];
+    let median = bins.middle();
+    let longest = bins.slowest();
     if longest < 1_000.0 {
         return None;
     }
-    if longest - bins.0[0] < 0.02 * longest {
+    if longest - bins.fastest() < 0.02 * longest {
         return Some(time(median));
     }
     let sigma = libm::log(bins.0[4] / bins.0[1]) / (BIN_SCORES[4] - BIN_SCORES[1]);

@@ -17,7 +17,7 @@ const EXCESS_MAX: f64 = 0.04;
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Work {
     Constant(f64),
-    /// A share of each own time, up to a most.
+    /// A share of each own time, but no more than `most`.
     Share {
         share: f64,
         most: f64,
@@ -41,10 +41,10 @@ impl Work {
         }
     }
 
-    fn within(self, own: f64) -> f64 {
+    fn within(self, own_time: f64) -> f64 {
         match self {
             Work::Constant(work) => work,
-            Work::Share { share, most } => most.min(share * own),
+            Work::Share { share, most } => most.min(share * own_time),
         }
     }
 
@@ -56,11 +56,11 @@ impl Work {
     ///
     /// The two are drawn independently, so a scaled wait would lose the tail. A shifted one keeps
     /// the mean, and the whole distribution if that is constant or exponential.
-    pub(super) fn split(self, own: &Bins) -> Option<(Bins, f64)> {
+    pub(super) fn split(self, own_time: &Bins) -> Option<(Bins, f64)> {
         let Work::Share { .. } = self else { return None };
-        let work = Bins(own.0.map(|time| self.within(time)));
-        let taken = |shift: f64| Bins(own.0.map(|time| time.min(shift))).mean();
-        Some((work, largest(own.0[own.0.len() - 1], |shift| taken(shift) <= work.mean())))
+        let work = own_time.map(|time| self.within(time));
+        let taken = |shift: f64| own_time.map(|time| time.min(shift)).mean();
+        Some((work, largest(own_time.slowest(), |shift| taken(shift) <= work.mean())))
     }
 }
 
@@ -73,9 +73,8 @@ pub(super) fn most_constant(service: &Service, limit: f64, excess: f64) -> f64 {
 /// The mean of a function of the own time, over all requests.
 pub(super) fn mean_of(service: &Service, function: impl Fn(f64) -> f64) -> f64 {
     let operations = service.operations.iter();
-    let sums = operations.map(|operation| {
-        operation.requests as f64 * Bins(operation.own_time.0.map(&function)).mean()
-    });
+    let sums = operations
+        .map(|operation| operation.requests as f64 * operation.own_time.map(&function).mean());
     sums.sum::<f64>() / service.figures.requests as f64
 }
 

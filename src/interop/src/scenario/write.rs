@@ -6,14 +6,16 @@ use hms_scenario::file::{ScalingRate, SelectPolicy};
 use hms_scenario::model::{Domain, EpisodeKind};
 
 use super::plan::{CORES_MIN, LATENCY, Plan, ServicePlan, Throttled, WARMUP};
+use super::ranges::PEAK_MAX;
 use super::text::{self, Toml, key, number, quoted};
 use super::work::Work;
-use super::{Notes, Options, writes};
+use super::{ClosedLoad, Notes, Options, writes};
 use crate::label::grpc_path;
 use crate::model::{
-    Access, BIN_WEIGHTS, Bins, Call, Mode, Model, Operation, QUOTA_PERIOD, Role, Service, Target,
+    Access, BIN_WEIGHTS, Bins, Bursts, Call, Mode, Model, Operation, QUOTA_PERIOD, Role, Service,
+    Target,
 };
-use crate::settings::Autoscaler;
+use crate::settings::{Autoscaler, DeclaredService};
 
 const REPLICAS_PER_HOST: u64 = 8;
 const ZONES: u64 = 3;
@@ -21,8 +23,9 @@ const ZONES: u64 = 3;
 const HOST_CORES: f64 = 4.0;
 const HOST_MEMORY: Bytes = Bytes::from_mib(16 << 10);
 
-/// The error budget, besides one and a half times the traced error rate.
+/// The assumed SLO allows this error rate, plus `ERRORS_FACTOR` times the traced one.
 const ERROR_BUDGET: f64 = 0.001;
+const ERRORS_FACTOR: f64 = 1.5;
 /// The SLO of latency allows this many times the traced p95.
 const LATENCY_FACTOR: f64 = 2.0;
 
@@ -119,6 +122,14 @@ fn write_memory(out: &mut Toml, limit: Bytes, request: Option<Bytes>) {
     out.set_with("memory.base", size(base), "assumed, and so is the default of `per_request`");
 }
 
+fn write_bursts(out: &mut Toml, bursts: &Bursts) {
+    let waits = bursts.wait.0.into_iter().zip(BIN_WEIGHTS.map(|weight| weight * bursts.chance));
+    let spared = (0.0, 100.0 * (1.0 - bursts.chance));
+    out.set("bursts.every", exponential(bursts.every));
+    out.set("bursts.for", exponential(bursts.length));
+    out.set("bursts.wait", text::empirical([spared].into_iter().chain(waits)));
+}
+
 /// Writes what a proxy sees of a service.
 fn write_server(out: &mut Toml, service: &Service, plan: &ServicePlan<'_>) {
     if let Some(backend) = &service.backend {
@@ -213,14 +224,15 @@ pub(super) struct Writer<'a> {
 }
 
 impl Writer<'_> {
-    /// The whole text. `closed` has the clients of each load, and their think time in s.
+    /// The whole text. `closed` is `None` if the loads are open.
     pub(super) fn scenario(
         mut self,
         loads: &[String],
-        closed: Option<&[(u32, f64)]>,
+        closed: Option<&[ClosedLoad]>,
         notes: &mut Notes,
     ) -> String {
         self.head();
+        self.cluster();
         for (index, name) in loads.iter().enumerate() {
             self.load(name, index, closed.map(|closed| closed[index]));
         }
@@ -279,6 +291,11 @@ impl Writer<'_> {
         out.set("duration", text::duration(Duration::from_secs(plan.duration)));
         out.set("warmup", text::duration(Duration::from_secs(WARMUP)));
         out.set("running", true);
+    }
+
+    /// Writes enough hosts for all replicas, and the network between them.
+    fn cluster(&mut self) {
+        let Writer { out, plan, .. } = self;
         let replicas: u64 = plan.services.iter().map(|service| u64::from(service.replicas)).sum();
         out.table("[cluster]", "");
         let mut zones = ZONES;
@@ -307,7 +324,7 @@ impl Writer<'_> {
         let cores =
             (2 * REPLICAS_PER_HOST) as f64 * plan.services.iter().map(used).fold(0.0, f64::max);
         // Twice the need covers an assumed peak, but not every measured one.
-        let cores = cores * plan.peaks.iter().map(|peak| peak.high / 1.5).fold(1.0, f64::max);
+        let cores = cores * plan.peaks.iter().map(|peak| peak.high / PEAK_MAX).fold(1.0, f64::max);
         if cores > HOST_CORES {
             out.set_with("host.cores", cores.ceil(), "assumed");
         }
@@ -315,8 +332,7 @@ impl Writer<'_> {
         out.set_with("latency", text::time(LATENCY), "assumed; the rest is in the waits");
     }
 
-    /// Writes a load; `clients` and their think time in s make it closed.
-    fn load(&mut self, name: &str, index: usize, closed: Option<(u32, f64)>) {
+    fn load(&mut self, name: &str, index: usize, closed: Option<ClosedLoad>) {
         let load = &self.model.loads[index];
         let rate = self.plan.rates[index];
         let is_measured = self.is_measured();
@@ -327,10 +343,10 @@ impl Writer<'_> {
         out.set("service", quoted(&service.name));
         let arrivals = match closed {
             None => format!("\"{}/s\"", number(rate)),
-            Some((clients, think)) => {
+            Some(ClosedLoad { clients, think_seconds }) => {
                 format!(
                     "{{ kind = \"closed\", clients = {clients}, think = {} }}",
-                    exponential(think * 1e9)
+                    exponential(think_seconds * 1e9)
                 )
             }
         };
@@ -389,7 +405,7 @@ impl Writer<'_> {
             };
             out.set_with("external", true, &format!("assumed: {why}"));
         }
-        out.set_with("replicas", plan.replicas, plan.replicas_source);
+        out.set_with("replicas", plan.replicas, plan.replicas_source.comment());
         if let Some([fewest, most]) = node_pool(plan) {
             out.set_with(
                 "node_pool",
@@ -419,50 +435,55 @@ impl Writer<'_> {
             out.set_with("cpu_limit", number(cores), "assumed: change it only with `work`");
         }
         if let Some(declared) = plan.declared {
-            if declared.pods.as_ref().is_some_and(|pods| pods.has_own_data) {
-                out.set_with(
-                    "fixed",
-                    r#"["replicas"]"#,
-                    "inferred: a further pod would not have the data of its volume",
-                );
-            }
-            // Nothing would restart an external service.
-            if let Some(limit) = declared.memory_limit.filter(|_| !plan.is_external) {
-                write_memory(out, limit, declared.memory_request);
-            }
-            let needs = Vec::from_iter(declared.readiness_needs.iter().filter_map(|name| {
-                let is_named = |other: &ServicePlan<'_>| {
-                    other.declared.is_some_and(|declared| declared.name == *name)
-                };
-                let found = self.plan.services.iter().position(is_named)?;
-                (found != position).then(|| quoted(&self.model.services[found].name))
-            }));
-            if !needs.is_empty() {
-                out.set_with(
-                    "readiness_needs",
-                    format!("[{}]", needs.join(", ")),
-                    "inferred: its probe seems to ask these",
-                );
-            }
-            if let Some(autoscaler) = &declared.autoscaler
-                && let Err(why) = write_autoscaler(out, autoscaler, declared.cpu_request, plan)
-            {
-                let name = &service.name;
-                notes.ignored(format!("the autoscaler of {name}, but for its minimum: {why}"));
-            }
+            self.declared_keys(position, declared, notes);
         }
-        if let (Some(bursts), None) = (&service.bursts, plan.throttled) {
-            let waits =
-                bursts.wait.0.into_iter().zip(BIN_WEIGHTS.map(|weight| weight * bursts.chance));
-            let spared = (0.0, 100.0 * (1.0 - bursts.chance));
-            out.set("bursts.every", exponential(bursts.every));
-            out.set("bursts.for", exponential(bursts.length));
-            out.set("bursts.wait", text::empirical([spared].into_iter().chain(waits)));
+        if let Some(bursts) = &service.bursts
+            && plan.throttled.is_none()
+        {
+            write_bursts(&mut self.out, bursts);
         }
         for (index, operation) in service.operations.iter().enumerate() {
             let unheld = plan.throttled.map(|throttled| &throttled.measured.own_times[index]);
             let target = Target { service: position, operation: index };
             self.operation(target, unheld.unwrap_or(&operation.own_time), plan);
+        }
+    }
+
+    /// Writes the volume, memory, readiness needs and autoscaler that a service's manifests state.
+    fn declared_keys(&mut self, position: usize, declared: &DeclaredService, notes: &mut Notes) {
+        let service = &self.model.services[position];
+        let plan = &self.plan.services[position];
+        let out = &mut self.out;
+        if declared.pods.as_ref().is_some_and(|pods| pods.has_own_data) {
+            out.set_with(
+                "fixed",
+                r#"["replicas"]"#,
+                "inferred: a further pod would not have the data of its volume",
+            );
+        }
+        // Nothing would restart an external service.
+        if let Some(limit) = declared.memory_limit.filter(|_| !plan.is_external) {
+            write_memory(out, limit, declared.memory_request);
+        }
+        let needs = Vec::from_iter(declared.readiness_needs.iter().filter_map(|name| {
+            let is_named = |other: &ServicePlan<'_>| {
+                other.declared.is_some_and(|declared| declared.name == *name)
+            };
+            let found = self.plan.services.iter().position(is_named)?;
+            (found != position).then(|| quoted(&self.model.services[found].name))
+        }));
+        if !needs.is_empty() {
+            out.set_with(
+                "readiness_needs",
+                format!("[{}]", needs.join(", ")),
+                "inferred: its probe seems to ask these",
+            );
+        }
+        if let Some(autoscaler) = &declared.autoscaler
+            && let Err(why) = write_autoscaler(out, autoscaler, declared.cpu_request, plan)
+        {
+            let name = &service.name;
+            notes.ignored(format!("the autoscaler of {name}, but for its minimum: {why}"));
         }
     }
 
@@ -494,7 +515,7 @@ impl Writer<'_> {
             );
             simulated = shift + 2.0 * LATENCY;
         }
-        let wait = Bins(own_time.0.map(|time| (time - simulated).max(0.0)));
+        let wait = own_time.map(|time| (time - simulated).max(0.0));
         match text::distribution(&wait) {
             Some(wait) if is_measured => out.set("wait", wait),
             Some(wait) => out.set_with("wait", wait, "assumed"),
@@ -548,7 +569,7 @@ impl Writer<'_> {
 
     fn slos(&mut self, notes: &mut Notes) {
         let figures = &self.model.figures;
-        let budget = ERROR_BUDGET + 1.5 * figures.error_rate();
+        let budget = ERROR_BUDGET + ERRORS_FACTOR * figures.error_rate();
         let percent = (10_000.0 * (1.0 - budget).max(0.01)).round() / 100.0;
         self.out.table("[[slo]]", "");
         self.out.set_with("answered", format!("\"{percent} %\""), "assumed");

@@ -62,7 +62,9 @@ pub(super) fn report(model: &Model, called: &BTreeMap<Target, Target>, notes: &m
             }
         };
         let kinds: Vec<_> = own.operations.iter().map(|kind| &kind.name).zip(0..).collect();
-        for kinds in kinds.chunk_by(|kind, next| operation_of(kind.0) == operation_of(next.0)) {
+        for kinds in
+            kinds.chunk_by(|(name, ..), (next, ..)| operation_of(name) == operation_of(next))
+        {
             // Kinds are named only where they differ.
             let distinct: BTreeSet<_> = kinds.iter().map(|(_, index)| decide(*index)).collect();
             let is_uniform = distinct.len() == 1;

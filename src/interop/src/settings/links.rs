@@ -22,13 +22,13 @@ pub(super) fn read_proxies(
     sources: &[&Source],
     found: &mut SystemSettings,
 ) -> Result<(), BadInput> {
-    let has_listeners = |source: &Source| {
-        format.system == System::Envoy && source.text.matches("filter_chains").count() > 1
-    };
-    if sources.len() == 1 && found.services.is_empty() && !has_listeners(sources[0]) {
+    if sources.len() == 1
+        && found.services.is_empty()
+        && !has_several_listeners(format.system, sources[0])
+    {
         return (format.read)(sources, found);
     }
-    let backends = Vec::from_iter(sources.iter().map(|source| {
+    let backends_by_file = Vec::from_iter(sources.iter().map(|source| {
         let mut alone = SystemSettings::default();
         (format.read)(&[source], &mut alone).map(|()| alone.services).unwrap_or_default()
     }));
@@ -37,36 +37,32 @@ pub(super) fn read_proxies(
     let mut at_entry = Vec::new();
     let mut public = BTreeSet::new();
     let mut calls = Vec::new();
-    for (source, own) in sources.iter().zip(&backends) {
-        let is_backend =
-            |name: &str| own.iter().flat_map(spellings).any(|spelling| names::same(spelling, name));
-        let mut services = found.services.iter().chain(backends.iter().flatten());
-        let owner = services
-            .find(|service| lies_in(source, service) && !spellings(service).any(is_backend));
-        // A folder such as `nginx` may be that of a workload after all.
-        let folder = source.name.rsplit(['/', '\\']).nth(1).filter(|folder| !is_backend(folder));
-        let folder = folder.filter(|folder| folder.eq_ignore_ascii_case(format.system.name()));
-        let has_folder =
-            |service: &&DeclaredService| spellings(service).any(|name| Some(name) == folder);
-        let owner = owner.or_else(|| found.services.iter().find(has_folder));
+    for (source, backends) in sources.iter().zip(&backends_by_file) {
         // A sidecar has one listener for its own service, and others for the calls of that service.
-        let may_be_sidecar = has_listeners(source) && own.len() > 1;
-        let owner =
-            owner.or_else(|| own.iter().find(|backend| may_be_sidecar && lies_in(source, backend)));
-        let Some(owner) = owner.filter(|_| !own.is_empty()).map(|owner| owner.name.clone()) else {
+        let may_be_sidecar = has_several_listeners(format.system, source) && backends.len() > 1;
+        let mut owner =
+            owner_by_folder(format.system, source, backends, &found.services, &backends_by_file);
+        if owner.is_none() && may_be_sidecar {
+            owner = backends.iter().find(|backend| lies_in(source, backend));
+        }
+        let Some(owner) = owner.filter(|_| !backends.is_empty()).map(|owner| owner.name.clone())
+        else {
             if may_be_sidecar && found.operations.is_empty() {
                 let text = "users reach every listener; if this is a sidecar, import it from a \
                     folder with the name of its service";
                 note(found, NoteKind::Assumed, source.place(0), text.to_owned());
-            } else if !own.is_empty() && !found.services.is_empty() && found.operations.is_empty() {
+            } else if !backends.is_empty()
+                && !found.services.is_empty()
+                && found.operations.is_empty()
+            {
                 let text = "users reach the backends of this proxy; if one of the services runs \
                     it, import it from a folder with the name of that service";
                 note(found, NoteKind::Assumed, source.place(0), text.to_owned());
             }
-            public.extend(own.iter().map(|backend| &backend.name));
-            at_entry.extend(
-                (is_main(format.system, source) && !own.is_empty()).then_some(&source.name),
-            );
+            public.extend(backends.iter().map(|backend| &backend.name));
+            if is_main(format.system, source) && !backends.is_empty() {
+                at_entry.push(&source.name);
+            }
             modelled.push(*source);
             continue;
         };
@@ -80,21 +76,21 @@ pub(super) fn read_proxies(
         } else {
             modelled.push(*source);
         }
-        let callees = Vec::from_iter(own.iter().filter(|backend| backend.name != owner));
+        let callees = Vec::from_iter(backends.iter().filter(|backend| backend.name != owner));
         calls.push((owner, callees));
     }
     let first = found.services.len();
     if !modelled.is_empty() {
         (format.read)(&modelled, found)?;
     }
-    for (owner, own) in calls {
+    for (owner, backends) in calls {
         if let Some(owner) = found.services.iter_mut().find(|service| service.name == owner) {
-            owner.calls.extend(own.iter().copied().flat_map(spellings).map(str::to_owned));
+            owner.calls.extend(backends.iter().copied().flat_map(spellings).map(str::to_owned));
         }
         for service in
             found.services[first..].iter_mut().filter(|service| !public.contains(&service.name))
         {
-            service.is_entry &= own.iter().all(|backend| backend.name != service.name);
+            service.is_entry &= backends.iter().all(|backend| backend.name != service.name);
         }
     }
     if at_entry.len() > 1 && found.operations.is_empty() {
@@ -104,13 +100,48 @@ pub(super) fn read_proxies(
     Ok(())
 }
 
+fn has_several_listeners(system: System, source: &Source) -> bool {
+    system == System::Envoy && source.text.matches("filter_chains").count() > 1
+}
+
+/// The service, other than the proxy's own `backends`, in whose folder the proxy's file lies.
+fn owner_by_folder<'a>(
+    system: System,
+    source: &Source,
+    backends: &[DeclaredService],
+    declared: &'a [DeclaredService],
+    backends_by_file: &'a [Vec<DeclaredService>],
+) -> Option<&'a DeclaredService> {
+    let is_backend = |name: &str| {
+        backends.iter().flat_map(spellings).any(|spelling| names::same(spelling, name))
+    };
+    for service in declared.iter().chain(backends_by_file.iter().flatten()) {
+        if lies_in(source, service) && !spellings(service).any(is_backend) {
+            return Some(service);
+        }
+    }
+    // `lies_in` skips a folder such as `nginx`, but a workload may have that name.
+    let folder = source.name.rsplit(['/', '\\']).nth(1)?;
+    if is_backend(folder) || !folder.eq_ignore_ascii_case(system.name()) {
+        return None;
+    }
+    declared.iter().find(|service| spellings(service).any(|name| name == folder))
+}
+
 /// Whether this is the main file of a proxy, which no other includes.
 pub(crate) fn is_main(system: System, source: &Source) -> bool {
     let has_block =
         |name| source.text.lines().any(|line| line.trim().trim_end_matches([' ', '{']) == name);
-    (system == System::Envoy && mentions_key(&source.text, "static_resources"))
-        || (system == System::Haproxy && has_block("global"))
-        || (system == System::Nginx && has_block("http"))
+    match system {
+        System::Envoy => mentions_key(&source.text, "static_resources"),
+        System::Haproxy => has_block("global"),
+        System::Nginx => has_block("http"),
+        System::Kubernetes
+        | System::Istio
+        | System::GatewayApi
+        | System::Resilience4j
+        | System::Grpc => false,
+    }
 }
 
 fn spellings(service: &DeclaredService) -> impl Iterator<Item = &str> {
@@ -150,7 +181,9 @@ pub(super) fn merge_namesakes(services: &mut Vec<DeclaredService>, workloads: us
         match target {
             Some(target) if target != index && (!is_backend || has_backend.insert(target)) => {
                 let service = &mut services[target];
-                service.aliases.extend((other.name != service.name).then_some(other.name));
+                if other.name != service.name {
+                    service.aliases.push(other.name);
+                }
                 service.calls.extend(other.calls);
                 service.is_entry |= other.is_entry;
                 service.replicas = service.replicas.or(other.replicas);

@@ -107,7 +107,8 @@ pub fn read_for(
     sources: &[Source],
     operations: Vec<KnownOperation>,
 ) -> Result<SystemSettings, BadInput> {
-    Ok(read_all(sources, operations)?.0)
+    let (found, _) = read_all(sources, operations)?;
+    Ok(found)
 }
 
 /// As [`read_for`], with everything that the files state, whether or not it was read.
@@ -125,23 +126,22 @@ fn read_all(
     operations: Vec<KnownOperation>,
 ) -> Result<(SystemSettings, Manifests), BadInput> {
     let mut found = SystemSettings { operations, ..SystemSettings::default() };
-    let manifests = Vec::from_iter(sources.iter().filter(|source| kubernetes::recognize(source)));
-    let manifests = Manifests::parse(&manifests)?;
+    let manifests = parse_manifests(sources)?;
     kubernetes::read(&manifests, &mut found)?;
     istio::read(&manifests, &mut found)?;
     gateway_api::read(&manifests, &mut found)?;
     spring::read_calls(sources, &manifests, &mut found)?;
     let workloads = found.services.len();
     for format in FORMATS {
-        let own: Vec<&Source> =
+        let files: Vec<&Source> =
             sources.iter().filter(|source| (format.recognize)(source)).collect();
-        if own.is_empty() {
+        if files.is_empty() {
             continue;
         }
         if format.system.is_proxy() {
-            links::read_proxies(format, &own, &mut found)?;
+            links::read_proxies(format, &files, &mut found)?;
         } else {
-            (format.read)(&own, &mut found)?;
+            (format.read)(&files, &mut found)?;
         }
     }
     links::merge_namesakes(&mut found.services, workloads);
@@ -160,13 +160,17 @@ fn read_all(
     Ok((found, manifests))
 }
 
+fn parse_manifests(sources: &[Source]) -> Result<Manifests, BadInput> {
+    let files = Vec::from_iter(sources.iter().filter(|source| kubernetes::recognize(source)));
+    Manifests::parse(&files)
+}
+
 /// The Services in manifests, each with its namespace if it states one.
 ///
 /// # Errors
 /// As [`read`].
 pub fn cluster_services(sources: &[Source]) -> Result<Vec<(String, Option<String>)>, BadInput> {
-    let manifests = Vec::from_iter(sources.iter().filter(|source| kubernetes::recognize(source)));
-    let manifests = Manifests::parse(&manifests)?;
+    let manifests = parse_manifests(sources)?;
     let services = manifests.objects()?.into_iter().filter(|object| object.is("", "Service"));
     Ok(services
         .map(|service| (service.name.to_owned(), service.namespace.map(str::to_owned)))
@@ -360,8 +364,8 @@ pub struct DeclaredService {
     pub calls: Vec<String>,
     /// Whether clients reach it from outside.
     pub is_entry: bool,
-    /// The pods of its gateway, 0 if clients pass no proxy. `None`: not known. Unless it is an
-    /// entry, that is assumed.
+    /// The pods of its gateway, 0 if clients pass no proxy. `None`: not known. If the service
+    /// is no entry, the number is assumed and not read.
     pub gateways: Option<u32>,
     /// What it speaks, if a port, an address, an image or a proxy's settings show that.
     pub protocol: Option<Protocol>,

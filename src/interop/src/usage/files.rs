@@ -45,8 +45,13 @@ pub fn recognize(source: &Source) -> bool {
             && readings(text).is_ok_and(|found| found.is_some()))
 }
 
-/// A quantity, and a service by its position.
-pub(super) type Key = (Quantity, usize);
+/// What a curve measures.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Key {
+    pub(super) quantity: Quantity,
+    /// By its position in the model.
+    pub(super) service: usize,
+}
 
 /// The series of one quantity in one file.
 #[derive(Default)]
@@ -99,7 +104,7 @@ pub(super) fn read(
         reader.others,
     );
     let mut curves = BTreeMap::new();
-    for ((quantity, service), series) in reader.parts {
+    for (Key { quantity, service }, series) in reader.parts {
         let total = Total {
             quantity,
             service: &model.services[service].name,
@@ -110,7 +115,7 @@ pub(super) fn read(
         let fix = "select one of them in the query, or export their sum if they are parts of one";
         let curve =
             total.of(series).map_err(|conflict| bad(&conflict.file, &conflict.cause, fix))?;
-        curves.extend(curve.map(|curve| ((quantity, service), curve)));
+        curves.extend(curve.map(|curve| (Key { quantity, service }, curve)));
     }
     for ((kind, heading), items) in decisions {
         notes.extend(Note::listing(kind, heading, items));
@@ -142,7 +147,7 @@ impl Reader<'_> {
                     self.check_places(reading, service, file)?;
                     let points = values(reading, quantity, factor, file)?;
                     groups.entry(quantity).or_default().add(service, &points, reading);
-                    self.parts.entry((quantity, service)).or_default().push(Series {
+                    self.parts.entry(Key { quantity, service }).or_default().push(Series {
                         identity: Identity::new(reading, &owner, quantity),
                         curve: Curve::new(Points::from_iter(points), file),
                     });
@@ -197,7 +202,7 @@ impl Reader<'_> {
 
     fn report_strangers(&mut self) -> Result<(), BadInput> {
         self.strangers.remove("");
-        let is_missing = |quantity: Quantity| self.parts.keys().all(|key| key.0 != quantity);
+        let is_missing = |quantity: Quantity| self.parts.keys().all(|key| key.quantity != quantity);
         if let Some((quantity, file)) =
             self.foreign.iter().find(|(quantity, _)| is_missing(**quantity))
         {

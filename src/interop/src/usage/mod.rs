@@ -155,7 +155,7 @@ impl<'a> Comparison<'a> {
             let Some(mean) = curve.during(&periods) else {
                 let cause = format!(
                     "the metrics of {} are of another period ({} to {}) than the traces ({} to {} UTC)",
-                    model.services[key.1].name,
+                    model.services[key.service].name,
                     format_time(*curve.span().start()),
                     format_time(*curve.span().end()),
                     format_time(*periods[0].start()),
@@ -185,8 +185,8 @@ impl<'a> Comparison<'a> {
 
     /// The services with a request rate, each with its curve and its mean during the traces.
     fn rates(&self) -> impl Iterator<Item = (usize, &Curve, f64)> {
-        let rates = self.curves.iter().filter(|(key, _)| key.0 == Quantity::Requests);
-        rates.map(|(key, (curve, mean))| (key.1, curve, *mean))
+        let rates = self.curves.iter().filter(|(key, _)| key.quantity == Quantity::Requests);
+        rates.map(|(key, (curve, mean))| (key.service, curve, *mean))
     }
 
     /// The rate that stands for the load: that of the busiest entry, or else of the busiest service.
@@ -247,8 +247,8 @@ impl<'a> Comparison<'a> {
     }
 
     /// The CPU use that goes with the traced load, in the unit of its curve.
-    fn cpu_use(&self, (curve, mean): &(Curve, f64)) -> f64 {
-        let Some(((_, load, traced), peak)) = self.load().zip(self.peak()) else { return *mean };
+    fn cpu_use(&self, curve: &Curve, mean: f64) -> f64 {
+        let Some(((_, load, traced), peak)) = self.load().zip(self.peak()) else { return mean };
         let median_at = |level: f64, is_wanted: &dyn Fn(i64) -> bool| {
             let scaled = |(at, used): (&i64, &f64)| {
                 let rate = load.at(*at)?;
@@ -257,12 +257,7 @@ impl<'a> Comparison<'a> {
             let mut values = Vec::from_iter(curve.points.iter().filter_map(scaled));
             (!values.is_empty()).then(|| quantile(&mut values, 0.5))
         };
-        let is_near = |at: i64| {
-            self.periods.iter().any(|period| {
-                (period.start() - CPU_MARGIN..=period.end() + CPU_MARGIN).contains(&at)
-            })
-        };
-        let near = median_at(traced, &is_near).unwrap_or(*mean);
+        let near = median_at(traced, &|at| self.is_near_traces(at)).unwrap_or(mean);
         if peak.factor <= AGREEMENT {
             return near;
         }
@@ -271,22 +266,29 @@ impl<'a> Comparison<'a> {
         median_at(peak.factor * traced, &|_| true).map_or(near, |at_peak| at_peak.min(near))
     }
 
+    fn is_near_traces(&self, at: i64) -> bool {
+        self.periods
+            .iter()
+            .any(|period| (period.start() - CPU_MARGIN..=period.end() + CPU_MARGIN).contains(&at))
+    }
+
     fn limit(&self, service: usize) -> Option<f64> {
         self.services.declared[service]?.cpu_limit
     }
 
     fn cores(&self, index: usize, sampling: f64) -> Result<Option<f64>, BadInput> {
         let service = &self.model.services[index];
-        let share = self.curves.get(&(Quantity::Utilization, index)).zip(self.limit(index));
-        let absolute = self.curves.get(&(Quantity::Cores, index)).map(|found| (found, 1.0));
-        let Some((found, mut unit)) = share.or(absolute) else { return Ok(None) };
-        if share.is_some() && found.0.pods == 0 {
+        let measured = |quantity| self.curves.get(&Key { quantity, service: index });
+        let share = measured(Quantity::Utilization).zip(self.limit(index));
+        let absolute = measured(Quantity::Cores).map(|found| (found, 1.0));
+        let Some(((curve, mean), mut unit)) = share.or(absolute) else { return Ok(None) };
+        if share.is_some() && curve.pods == 0 {
             // The share of a whole service is one of all its limits together.
             let stated = self.services.declared[index].and_then(|declared| declared.replicas);
             unit *= f64::from(service.replicas.or(stated).unwrap_or(1));
         }
-        let cores = unit * self.cpu_use(found);
-        let replicas = self.replicas(index).max(found.0.pods as f64);
+        let cores = unit * self.cpu_use(curve, *mean);
+        let replicas = self.replicas(index).max(curve.pods as f64);
         let in_progress = self.traced_rate(index) / sampling * service.figures.mean.as_secs_f64();
         let uses = format!("{} uses {} cores", service.name, three_digits(cores));
         if let Some(limit) = self.limit(index).filter(|limit| cores > AGREEMENT * limit * replicas)
@@ -296,7 +298,7 @@ impl<'a> Comparison<'a> {
             );
             let fix =
                 "export cores by pod and container, and import the manifests that were running";
-            return Err(bad(&found.0.file, &cause, fix));
+            return Err(bad(&curve.file, &cause, fix));
         }
         if cores > CORES_PER_REQUEST_MAX * in_progress + BACKGROUND_CORES_MAX * replicas {
             let cause = format!(
@@ -305,21 +307,21 @@ impl<'a> Comparison<'a> {
             );
             let fix = "export cores, not percent or millicores; if the traces are sampled, add \
                 request rates or state --sampling";
-            return Err(bad(&found.0.file, &cause, fix));
+            return Err(bad(&curve.file, &cause, fix));
         }
         // A running service uses some CPU, so 0 is a failed scrape or a rounded value.
         Ok((cores > 0.0).then_some(cores))
     }
 
     fn report_percentages(&self, notes: &mut Vec<Note>) {
-        let shares = self.curves.keys().filter(|key| key.0 == Quantity::Utilization);
+        let shares = self.curves.keys().filter(|key| key.quantity == Quantity::Utilization);
         let (used, unused): (Vec<&Key>, Vec<&Key>) =
-            shares.partition(|key| self.limit(key.1).is_some());
+            shares.partition(|key| self.limit(key.service).is_some());
         for (kind, heading, keys) in [
             (NoteKind::Assumed, "CPU use in percent is a share of the CPU limit", used),
             (NoteKind::Ignored, "CPU use in percent, since no manifest states the limit", unused),
         ] {
-            let names = keys.iter().map(|key| &self.model.services[key.1].name);
+            let names = keys.iter().map(|key| &self.model.services[key.service].name);
             notes.extend(Note::listing(kind, heading, names));
         }
     }

@@ -24,10 +24,7 @@ const PREFIX: &str = "nginx.ingress.kubernetes.io/";
 fn is_served(ingress: &Object<'_>) -> bool {
     let annotations = ingress.node.at(&["metadata", "annotations"]);
     let has = |prefix| {
-        annotations
-            .iter()
-            .flat_map(|map| map.entries())
-            .any(|annotation| annotation.0.starts_with(prefix))
+        annotations.iter().flat_map(|map| map.entries()).any(|(key, _)| key.starts_with(prefix))
     };
     let class = ingress_class(ingress).unwrap_or("");
     let is_other = ["alb", "gce", "haproxy", "istio", "kong", "traefik"].contains(&class);

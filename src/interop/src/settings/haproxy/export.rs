@@ -101,7 +101,7 @@ impl Editor<'_> {
         }
         let balance = HaproxyBackend.field("balancing.choice");
         if let Some(name) = self.target.take_choice(balance) {
-            self.set_value(options.balance.map(|stated| stated.1), balance.name(), name);
+            self.set_value(options.balance.map(|(_, line)| line), balance.name(), name);
         }
         let timeouts = [
             ("connect_timeout", options.timeout_connect),
@@ -110,20 +110,20 @@ impl Editor<'_> {
         ];
         for (key, stated) in timeouts {
             if let Some(time) = self.target.take_time(key) {
-                self.set_value(stated.map(|stated| stated.1), directive(key), &time_text(time));
+                self.set_value(stated.map(|(_, line)| line), directive(key), &time_text(time));
             }
         }
         if let Some(attempts) = self.target.take_count("retry.attempts") {
             let retries = attempts.saturating_sub(1).to_string();
             self.set_value(
-                options.retries.map(|stated| stated.1),
+                options.retries.map(|(_, line)| line),
                 directive("retry.attempts"),
                 &retries,
             );
         }
         if let Some(text) = self.target.take_choice(HaproxyBackend.field("balancing.retry_target"))
         {
-            match self.own(options.redispatch.map(|stated| stated.1)) {
+            match self.own(options.redispatch.map(|(_, line)| line)) {
                 Some(line) => self.edits.replace(line.source, line.span(), text.to_owned()),
                 None => self.add_line(text),
             }
@@ -268,7 +268,7 @@ impl Editor<'_> {
             && let Some(Value::Duration(time)) =
                 self.request.before(scope, "connections.queue_timeout")
         {
-            let stated = self.backend.options.timeout_queue.map(|stated| stated.1);
+            let stated = self.backend.options.timeout_queue.map(|(_, line)| line);
             self.set_value(stated, directive("connections.queue_timeout"), &time_text(*time));
         }
     }

@@ -85,16 +85,17 @@ fn read_rule(
     let outer = parent.map_or(Ok(Vec::new()), |parent| parent.list_at(&["match"]))?;
     let own = node.list_at(&["match"])?;
     let (outer, matches) = if own.is_empty() { (Vec::new(), outer) } else { (outer, own) };
-    let mut bound = if matches.is_empty() { bindings(&gateways) } else { (false, false) };
+    let mut bound = if matches.is_empty() { bindings(&gateways) } else { Bindings::default() };
     for condition in &matches {
         let own = stating(*condition, outer.first().copied(), "gateways").list_at(&["gateways"])?;
-        let (at_gateway, in_mesh) = bindings(if own.is_empty() { &gateways } else { &own });
-        bound = (bound.0 || at_gateway, bound.1 || in_mesh);
+        let of_match = bindings(if own.is_empty() { &gateways } else { &own });
+        bound.at_gateway |= of_match.at_gateway;
+        bound.in_mesh |= of_match.in_mesh;
     }
     let callers = callers(&matches, directory)?.or(callers(&outer, directory)?);
     let rewrite = stating(node, parent, "rewrite").get("rewrite");
     let is_rewritten =
-        rewrite.into_iter().flat_map(Node::entries).any(|entry| entry.0 != "authority");
+        rewrite.into_iter().flat_map(Node::entries).any(|(key, _)| key != "authority");
     let all = Condition { is_rewritten, ..Condition::default() };
     let all = match outer[..] {
         [] => all,
@@ -103,7 +104,9 @@ fn read_rule(
     };
     let condition = |node: &Node<'_>| read_match(*node, all.clone(), callers.is_some());
     let mut conditions = Vec::from_iter(matches.iter().map(condition));
-    conditions.extend(matches.is_empty().then_some(all));
+    if matches.is_empty() {
+        conditions.push(all);
+    }
     let inherited = |parent: Node<'_>| {
         INHERITED.into_iter().filter_map(|key| Some((key, parent.get(key)?.data()))).collect()
     };
@@ -112,8 +115,8 @@ fn read_rule(
         id: node.id(),
         list: owner.node.at(&["spec", "http"]).expect("the route is in this list").id(),
         place: node.place(),
-        at_gateway: is_orphan || (bound.0 && !(bound.1 && callers.is_some())),
-        in_mesh: !is_orphan && bound.1,
+        at_gateway: is_orphan || (bound.at_gateway && !(bound.in_mesh && callers.is_some())),
+        in_mesh: !is_orphan && bound.in_mesh,
         conditions,
         protocol,
         callers,
@@ -128,7 +131,7 @@ pub(super) fn joined_lists(objects: &[Object<'_>]) -> Result<BTreeSet<(usize, Id
     let mut by_host: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
     for object in objects.iter().filter(|object| object.is(GROUP, "VirtualService")) {
         let Some(list) = object.node.at(&["spec", "http"]) else { continue };
-        if bindings(&object.node.list_at(&["spec", "gateways"])?).0 {
+        if bindings(&object.node.list_at(&["spec", "gateways"])?).at_gateway {
             for host in object.node.list_at(&["spec", "hosts"])? {
                 by_host.entry(host.text()?).or_default().insert((object.file, list.id()));
             }
@@ -159,10 +162,20 @@ pub(super) fn canary_lists(objects: &[Object<'_>]) -> BTreeSet<(usize, Id)> {
         .collect()
 }
 
-/// Whether a list of gateways has a real one, and whether it has the mesh.
-fn bindings(gateways: &[Node<'_>]) -> (bool, bool) {
+/// Where a route applies.
+#[derive(Default)]
+struct Bindings {
+    at_gateway: bool,
+    in_mesh: bool,
+}
+
+/// Reads a list of `gateways`. The name `mesh`, or an empty list, stands for the sidecars.
+fn bindings(gateways: &[Node<'_>]) -> Bindings {
     let is_mesh = |gateway: &Node<'_>| gateway.as_str() == Some("mesh");
-    (!gateways.iter().all(is_mesh), gateways.is_empty() || gateways.iter().any(is_mesh))
+    Bindings {
+        at_gateway: !gateways.iter().all(is_mesh),
+        in_mesh: gateways.is_empty() || gateways.iter().any(is_mesh),
+    }
 }
 
 /// Adds what a match asks for to a condition. `has_callers`: its labels select whole services.

@@ -115,7 +115,7 @@ impl Addresses {
             let names_service = |(key, value)| {
                 hosts(key, value)
                     .iter()
-                    .any(|address| directory.resolve(address.1, map.namespace).is_some())
+                    .any(|(_, host)| directory.resolve(host, map.namespace).is_some())
             };
             let matters = |(file, text): (&str, Node<'_>)| {
                 has_own_settings(text.as_str().unwrap_or("")) && file != "mesh"

@@ -249,7 +249,7 @@ impl Gateways {
         let count = |selector: &Labels| {
             let candidates = selector.iter().next().and_then(|label| by_label.get(&label));
             let selected =
-                candidates.into_iter().flatten().filter(|workload| selects(selector, workload.0));
+                candidates.into_iter().flatten().filter(|(labels, _)| selects(selector, labels));
             let named = by_name.get(DEFAULT_GATEWAY).filter(|_| *selector == default_labels);
             selected.map(|(_, replicas)| *replicas).reduce(u32::saturating_add).or(named.copied())
         };

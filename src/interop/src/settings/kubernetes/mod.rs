@@ -285,7 +285,8 @@ fn read_service(
         let (min, max) =
             own.as_ref().map_or((count, count), |autoscaler| (autoscaler.min, autoscaler.max));
         replicas = replicas.saturating_add(count);
-        (least, most) = (least.saturating_add(min), most.saturating_add(max));
+        least = least.saturating_add(min);
+        most = most.saturating_add(max);
         autoscaler = autoscaler.or(own);
     }
     if app.hosts.first().is_some_and(|host| host.protocols.iter().flatten().count() > 1) {

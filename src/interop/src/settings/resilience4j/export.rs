@@ -19,12 +19,20 @@ use crate::settings::{
 };
 use crate::source::Source;
 
-/// For the keys of a stack file that begin so: the module, and its annotation.
-const MODULES: [(&str, &str, &str); 4] = [
-    ("timeout", "timelimiter", "TimeLimiter"),
-    ("retry.", "retry", "Retry"),
-    ("breaker.", "circuitbreaker", "CircuitBreaker"),
-    ("bulkhead.", "bulkhead", "Bulkhead"),
+/// A module of resilience4j.
+struct Module {
+    /// How its keys begin in a stack file.
+    key_prefix: &'static str,
+    /// Its name in Spring's properties.
+    kind: &'static str,
+    annotation: &'static str,
+}
+
+const MODULES: [Module; 4] = [
+    Module { key_prefix: "timeout", kind: "timelimiter", annotation: "TimeLimiter" },
+    Module { key_prefix: "retry.", kind: "retry", annotation: "Retry" },
+    Module { key_prefix: "breaker.", kind: "circuitbreaker", annotation: "CircuitBreaker" },
+    Module { key_prefix: "bulkhead.", kind: "bulkhead", annotation: "Bulkhead" },
 ];
 
 /// An instance to edit.
@@ -137,7 +145,8 @@ struct Locator<'a> {
 
 impl Locator<'_> {
     fn locate(&self, call: &Call, key: &str) -> Result<Part<Site>, String> {
-        let Some((_, kind, _)) = MODULES.iter().find(|(start, ..)| key.starts_with(start)) else {
+        let module = MODULES.iter().find(|module| key.starts_with(module.key_prefix));
+        let Some(Module { kind, .. }) = module else {
             return Err("resilience4j has no such setting".to_owned());
         };
         targets::check_acts(&call.wire, System::Resilience4j, key)?;
@@ -179,7 +188,8 @@ impl Locator<'_> {
 
 fn remark_on_new(request: &Request<'_>, target: &mut Target<Site>, export: &mut Export) {
     let key = &target.part.id.key;
-    let Some((start, _, annotation)) = MODULES.iter().find(|(_, kind, _)| *kind == key[1]) else {
+    let module = MODULES.iter().find(|module| module.kind == key[1]);
+    let Some(Module { key_prefix, annotation, .. }) = module else {
         return;
     };
     export.remark(format!(
@@ -187,7 +197,7 @@ fn remark_on_new(request: &Request<'_>, target: &mut Target<Site>, export: &mut 
         key[3]
     ));
     // The fragment joins an instance that exists, whose other values stay.
-    let enabled = request.before(&target.part.in_scenario, &format!("{start}enabled"));
+    let enabled = request.before(&target.part.in_scenario, &format!("{key_prefix}enabled"));
     if request.files.is_empty() && enabled == Some(&Value::Switch(true)) {
         target.has_side_effect = |_| false;
     }

@@ -217,17 +217,19 @@ fn record_retry(retry: &Instance<'_>, recorder: &mut Recorder<'_>) -> Result<(),
     let is_stated = place.is_some();
     let spread = if is_stated { spread(retry)? } else { 0.0 };
     recorder.backoff(wait, spread, place);
-    let mut factor = (1.0, None);
-    let mut longest = (HOUR, None);
+    let mut factor = 1.0;
+    let mut factor_place = None;
+    let mut longest = HOUR;
+    let mut longest_place = None;
     if is_stated && retry.switch("enableExponentialBackoff")? {
-        factor = retry.number("exponentialBackoffMultiplier", 1.5, 1_000.0)?;
-        if factor.1.is_some() {
-            longest = retry.time("exponentialMaxWaitDuration", 3_600_000)?;
+        (factor, factor_place) = retry.number("exponentialBackoffMultiplier", 1.5, 1_000.0)?;
+        if factor_place.is_some() {
+            (longest, longest_place) = retry.time("exponentialMaxWaitDuration", 3_600_000)?;
         }
     }
-    recorder.real("retry.factor", factor.0, factor.1);
+    recorder.real("retry.factor", factor, factor_place);
     // A stack's limit must not be below its first backoff.
-    recorder.time("retry.pause_max", longest.0.max(wait.mul_f64(1.0 + spread)), longest.1);
+    recorder.time("retry.pause_max", longest.max(wait.mul_f64(1.0 + spread)), longest_place);
     Ok(())
 }
 

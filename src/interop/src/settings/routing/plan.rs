@@ -214,6 +214,7 @@ impl<'a> Plan<'a> {
         positions
     }
 
+    /// For each key, the position of the setting that counts for a hop.
     fn winners(&self, hop: &Hop) -> BTreeMap<&'a str, usize> {
         let mut winners = BTreeMap::new();
         for position in self.candidates(hop) {
@@ -226,7 +227,7 @@ impl<'a> Plan<'a> {
         matches!(self.settings[position].scope, Scope::Calls { operation: Some(_), .. })
     }
 
-    /// The values of one hop that can act on it.
+    /// The values for a hop, without those that can have no effect on its calls.
     pub(in crate::settings) fn values(&self, hop: &Hop, extent: Extent) -> Policy {
         let is_general = hop.wire.method.is_none() && hop.wire.path.is_none();
         let mut values = Policy::default();
@@ -282,7 +283,7 @@ impl<'a> Plan<'a> {
         self.values(&Hop { from: String::new(), ..hop.clone() }, extent)
     }
 
-    /// The values on which hops agree that have to share them. The others are refused.
+    /// For hops that share one policy: the values on which they agree. Other changes are refused.
     pub(in crate::settings) fn shared_values(
         &mut self,
         hops: &[Hop],
@@ -381,7 +382,7 @@ impl<'a> Plan<'a> {
         }
     }
 
-    /// Adds what the calls of a hop got and no whole change states, and names retried writes.
+    /// Reports a hop's side effects and partly applied changes, and warns of retried writes.
     fn report_hop(
         &self,
         hop: &Hop,
@@ -430,6 +431,27 @@ impl<'a> Plan<'a> {
         }
     }
 
+    /// Why the change at `position` is missing from a hop's written policy, and for which calls.
+    fn rejection(
+        &self,
+        hop: &Hop,
+        position: usize,
+        system: &str,
+        written: &Policy,
+    ) -> (Scope, String) {
+        let key = self.settings[position].key.as_str();
+        let refusal = |scope| self.refusals.get(&scope)?.get(key).cloned();
+        let obstacle = self.obstacle(hop, key);
+        let obstacle = obstacle.map(|obstacle| format!("{}; {}", obstacle.cause(), obstacle.fix()));
+        match obstacle.or(refusal(hop.pair())) {
+            Some(reason) if !self.is_of_operation(position) => (hop.pair(), reason),
+            stated => {
+                let stated = stated.or(refusal(hop.scope()));
+                (hop.scope(), stated.unwrap_or_else(|| reason(system, key, written)))
+            }
+        }
+    }
+
     /// The values that the edits give a hop.
     fn compare(
         &self,
@@ -440,36 +462,26 @@ impl<'a> Plan<'a> {
     ) -> Policy {
         let winners = self.winners(hop);
         let wanted = |key: &str| winners.get(key).map(|position| &self.settings[*position].value);
-        // Side effects; what only repeats the baseline in a new object is none.
+        // Begin with the side effects: values that are new, and that no setting asked for.
         let mut outcome =
             after.only(|key| ![before.get(key), wanted(key)].contains(&after.get(key)));
         if after.is_on("retry.errors") {
             outcome.unset(retry_on::UNAVAILABLE);
         }
-        for (key, position) in winners.iter().filter(|winner| *winner.1 >= self.first_change) {
+        for (key, position) in
+            winners.iter().filter(|(_, position)| **position >= self.first_change)
+        {
             let change = &self.settings[*position].value;
             let fate = fates.entry(*position).or_default();
             fate.hops += 1;
             fate.is_partial |= after.get(key) != Some(change);
             match after.get(key).filter(|written| is_rounded(change, written)) {
                 Some(written) => outcome.set(key, written.clone()),
-                None => {
-                    let refusal = |scope| self.refusals.get(&scope)?.get(*key).cloned();
-                    let obstacle = self.obstacle(hop, key);
-                    let obstacle = obstacle
-                        .map(|obstacle| format!("{}; {}", obstacle.cause(), obstacle.fix()));
-                    let rejection = match obstacle.or(refusal(hop.pair())) {
-                        Some(reason) if !self.is_of_operation(*position) => (hop.pair(), reason),
-                        stated => {
-                            let stated = stated.or(refusal(hop.scope()));
-                            (hop.scope(), stated.unwrap_or_else(|| reason(system, key, after)))
-                        }
-                    };
-                    fate.rejections.push(rejection);
-                }
+                None => fate.rejections.push(self.rejection(hop, *position, system, after)),
             }
         }
-        // A change that another one hides must not show where that one is left out.
+        // If the winning change was not written, the changes that it overrides do not apply to this
+        // hop either, so they count as partial.
         for position in self.candidates(hop) {
             let key = &*self.settings[position].key;
             if position >= self.first_change {
