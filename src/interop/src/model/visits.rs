@@ -156,7 +156,8 @@ fn find_targets(
         if request.origin == Origin::Leaf {
             continue;
         }
-        let (span, outer) = (requests.span(request), requests.outer(request));
+        let span = requests.span(request);
+        let outer = requests.outer(request);
         *target = Some((span.service, *operation));
         traced.insert(span.service);
         if request.outer != request.span {
@@ -279,19 +280,20 @@ fn order_services(requests: &Requests, targets: &[Option<Target>], entries: &[u3
     let order_after = |rank: &BTreeMap<Symbol, usize>| {
         let mut owners: Vec<Symbol> =
             requests.list.iter().map(|request| requests.span(request).service).collect();
-        let mut edges: BTreeMap<Symbol, BTreeMap<Symbol, usize>> = BTreeMap::new();
+        let mut call_counts: BTreeMap<Symbol, BTreeMap<Symbol, usize>> = BTreeMap::new();
         for (position, request) in requests.list.iter().enumerate() {
             let owner = owners[position];
             for call in request.calls.clone() {
                 let Some(callee) = service(call) else { continue };
-                *edges.entry(owner).or_default().entry(callee).or_default() += 1;
+                *call_counts.entry(owner).or_default().entry(callee).or_default() += 1;
                 if rank.get(&callee) < rank.get(&owner) {
                     owners[call as usize] = owner;
                 }
             }
         }
-        let edges = edges.into_iter().map(|(caller, to)| (caller, busiest_first(to))).collect();
-        callers_first(&starts, &edges)
+        let callees =
+            call_counts.into_iter().map(|(caller, to)| (caller, busiest_first(to))).collect();
+        callers_first(&starts, &callees)
     };
     // The first order finds the cycles, and the second makes room for the calls that they hand on.
     order_after(&order_after(&BTreeMap::new()).into_iter().zip(0..).collect())
@@ -323,7 +325,8 @@ impl Builder<'_> {
 
     fn visit(&self, position: u32, offset: u64, is_async: bool) -> Option<Visit> {
         let request = self.request(position);
-        let (span, outer) = (self.requests.span(request), self.requests.outer(request));
+        let span = self.requests.span(request);
+        let outer = self.requests.outer(request);
         let (service, operation) = self.targets[position as usize]?;
         // A producer's span ends when the message is sent, and says nothing of the work.
         let duration = if is_async { span.duration } else { outer.duration };

@@ -14,8 +14,9 @@ use crate::note::NoteKind;
 use crate::settings::names::{self, Names};
 use crate::settings::{DeclaredService, Scope, SystemSettings};
 
-/// The own time of every request: its median in ns, and its sigma.
-const OWN_TIME: (f64, f64) = (10e6, 0.5);
+/// Without traces, the own time of every request is assumed to be log-normal. The median is in ns.
+const OWN_TIME_MEDIAN: f64 = 10e6;
+const OWN_TIME_SIGMA: f64 = 0.5;
 
 /// If a request to a service would cause more calls than this, it makes only one on average.
 const CALLS_MAX: f64 = 50.0;
@@ -84,7 +85,8 @@ pub(super) fn model(settings: &SystemSettings, notes: &mut Notes) -> Model {
         let (callees, back): (Vec<usize>, Vec<usize>) =
             calls[index].iter().map(|callee| position[callee]).partition(|callee| *callee > caller);
         for callee in back {
-            let (from, to) = (&services[caller].name, &services[callee].name);
+            let from = &services[caller].name;
+            let to = &services[callee].name;
             notes
                 .ignored(format!("calls from {from} back to {to}, since a scenario has no cycles"));
         }
@@ -161,7 +163,8 @@ fn add_unnamed_callee(
     notes: &mut Notes,
 ) {
     let names = super::join::declared_names(services);
-    let (mut callers, mut with_callee) = (BTreeSet::new(), BTreeSet::new());
+    let mut callers = BTreeSet::new();
+    let mut with_callee = BTreeSet::new();
     for setting in &settings.settings {
         if let Scope::Calls { from: Some(from), to, .. } = &setting.scope {
             let group = if to.is_some() { &mut with_callee } else { &mut callers };
@@ -273,7 +276,7 @@ fn service(name: &str, methods: Option<&BTreeSet<&str>>) -> Service {
         method: None,
         path: None,
         access: Access::NoEvidence,
-        own_time: lognormal(OWN_TIME.0, OWN_TIME.1),
+        own_time: lognormal(OWN_TIME_MEDIAN, OWN_TIME_SIGMA),
         errors: 0.0,
         calls: Vec::new(),
     };
@@ -294,7 +297,7 @@ fn service(name: &str, methods: Option<&BTreeSet<&str>>) -> Service {
         figures: Figures::default(),
         peak: 0,
         concurrency: Concurrency::default(),
-        time_inside: OWN_TIME.0 / 5.0,
+        time_inside: OWN_TIME_MEDIAN / 5.0,
         operations,
         bursts: None,
         throttling: None,

@@ -17,7 +17,7 @@ const EXCESS_MAX: f64 = 0.04;
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Work {
     Constant(f64),
-    /// A share of each own time, up to a most.
+    /// A share of each own time, but no more than `most`.
     Share {
         share: f64,
         most: f64,
@@ -28,7 +28,8 @@ impl Work {
     /// The work that comes closest to this mean.
     pub(super) fn fit(service: &Service, mean: f64, cpu_limit: Option<f64>) -> Work {
         // A request that needs more than a quota is always throttled, on top of its traced time.
-        let most = cpu_limit.filter(|cores| *cores < 1.0).map_or(f64::MAX, |it| it * QUOTA_PERIOD);
+        let most =
+            cpu_limit.filter(|cores| *cores < 1.0).map_or(f64::MAX, |cores| cores * QUOTA_PERIOD);
         let constant = most_constant(service, mean.min(most), EXCESS_MAX);
         let share = largest(1.0, |share| Work::Share { share, most }.mean(service) <= mean);
         let varying = Work::Share { share, most };
@@ -40,39 +41,40 @@ impl Work {
         }
     }
 
-    fn within(self, own: f64) -> f64 {
+    fn within(self, own_time: f64) -> f64 {
         match self {
             Work::Constant(work) => work,
-            Work::Share { share, most } => most.min(share * own),
+            Work::Share { share, most } => most.min(share * own_time),
         }
     }
 
     pub(super) fn mean(self, service: &Service) -> f64 {
-        mean_of(service, |own| self.within(own))
+        mean_of(service, |own_time| self.within(own_time))
     }
 
     /// If it varies: the work of an operation, and what to take off each own time to get its wait.
     ///
     /// The two are drawn independently, so a scaled wait would lose the tail. A shifted one keeps
     /// the mean, and the whole distribution if that is constant or exponential.
-    pub(super) fn split(self, own: &Bins) -> Option<(Bins, f64)> {
+    pub(super) fn split(self, own_time: &Bins) -> Option<(Bins, f64)> {
         let Work::Share { .. } = self else { return None };
-        let work = Bins(own.0.map(|time| self.within(time)));
-        let taken = |shift: f64| Bins(own.0.map(|time| time.min(shift))).mean();
-        Some((work, largest(own.0[own.0.len() - 1], |shift| taken(shift) <= work.mean())))
+        let work = own_time.map(|time| self.within(time));
+        let taken = |shift: f64| own_time.map(|time| time.min(shift)).mean();
+        Some((work, largest(own_time.slowest(), |shift| taken(shift) <= work.mean())))
     }
 }
 
 /// The most work for every request, up to a limit, that makes a service slower by at most a share.
 pub(super) fn most_constant(service: &Service, limit: f64, excess: f64) -> f64 {
     let allowed = excess * service.figures.mean.as_nanos() as f64;
-    largest(limit, |work| mean_of(service, |own| (work - own).max(0.0)) <= allowed)
+    largest(limit, |work| mean_of(service, |own_time| (work - own_time).max(0.0)) <= allowed)
 }
 
 /// The mean of a function of the own time, over all requests.
 pub(super) fn mean_of(service: &Service, function: impl Fn(f64) -> f64) -> f64 {
     let operations = service.operations.iter();
-    let sums = operations.map(|it| it.requests as f64 * Bins(it.own_time.0.map(&function)).mean());
+    let sums = operations
+        .map(|operation| operation.requests as f64 * operation.own_time.map(&function).mean());
     sums.sum::<f64>() / service.figures.requests as f64
 }
 

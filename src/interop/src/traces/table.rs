@@ -67,7 +67,7 @@ const ATTRIBUTES: [(Attribute, &[&str]); 27] = [
     (Attribute::Statement, &["dboperation", "dboperationname"]),
 ];
 
-/// How exporters write an empty cell.
+/// How exporters write an empty field.
 const NULLS: [&str; 6] = ["null", "none", "nan", "nil", "-", "\\N"];
 
 /// Nanoseconds in each unit, and how the name of a column may end; the finest first.
@@ -148,7 +148,8 @@ impl SpanTable {
                        start_time and duration_us (or _ns, _ms)";
             Flaw::new(format!("the table has no column for {what}"), fix).at(file, None)
         };
-        let (service, pod) = (header.find(SERVICE), header.find(POD).or(header.find(INSTANCE)));
+        let service = header.find(SERVICE);
+        let pod = header.find(POD).or(header.find(INSTANCE));
         if service.is_none() && pod.is_none() {
             return Err(missing("the service"));
         }
@@ -212,7 +213,7 @@ impl SpanTable {
         columns
     }
 
-    /// Adds the span of a row. `cell` gives a column's value as text: empty for null, hexadecimal
+    /// Adds the span of a row. `field` gives a column's value as text: empty for null, hexadecimal
     /// for binary ids. `line` is the row's place in messages.
     ///
     /// # Errors
@@ -220,7 +221,7 @@ impl SpanTable {
     pub fn push<'a>(
         &self,
         line: usize,
-        cell: &dyn Fn(usize) -> &'a str,
+        field: &dyn Fn(usize) -> &'a str,
         spans: &mut Spans,
     ) -> Result<(), BadInput> {
         if spans.files.last() != Some(&self.file) {
@@ -231,23 +232,27 @@ impl SpanTable {
             spans.unused_columns.extend(self.unused_columns().into_iter().map(name));
             spans.add_file(&self.file);
         }
-        self.read_row(cell, spans).map_err(|flaw| flaw.at(&self.file, Some(line)))
+        self.read_row(field, spans).map_err(|flaw| flaw.at(&self.file, Some(line)))
     }
 
-    fn read_row<'a>(&self, cell: &dyn Fn(usize) -> &'a str, spans: &mut Spans) -> Result<(), Flaw> {
+    fn read_row<'a>(
+        &self,
+        field: &dyn Fn(usize) -> &'a str,
+        spans: &mut Spans,
+    ) -> Result<(), Flaw> {
         let optional = |column: Option<usize>| {
-            let value = column.map_or("", |column| cell(column).trim());
+            let value = column.map_or("", |column| field(column).trim());
             if NULLS.iter().any(|word| value.eq_ignore_ascii_case(word)) { "" } else { value }
         };
         let count_unknown = |column: usize, spans: &mut Spans| {
             *spans.unknown_values.entry(self.names[column].clone()).or_default() += 1;
         };
         let mut draft = Draft::default();
-        draft.span.trace = parse_id(cell(self.trace).trim());
-        draft.span.id = parse_span_id(cell(self.id).trim());
-        let mut parent = cell(self.parent).trim();
+        draft.span.trace = parse_id(field(self.trace).trim());
+        draft.span.id = parse_span_id(field(self.id).trim());
+        let mut parent = field(self.parent).trim();
         // Where ids have dots themselves, `1.0` is a child of `1`.
-        if !cell(self.id).contains('.') {
+        if !field(self.id).contains('.') {
             // A column of numbers has decimals if it has gaps.
             parent = parent.trim_end_matches(".0");
         }
@@ -280,18 +285,19 @@ impl SpanTable {
             draft.infer_kind();
         }
         draft.locate(spans);
-        self.read_times(cell, &mut draft, spans)?;
+        self.read_times(field, &mut draft, spans)?;
         draft.finish(spans)
     }
 
     fn read_times<'a>(
         &self,
-        cell: &dyn Fn(usize) -> &'a str,
+        field: &dyn Fn(usize) -> &'a str,
         draft: &mut Draft,
         spans: &mut Spans,
     ) -> Result<(), Flaw> {
         let (Length::End(column) | Length::Duration(column)) = self.length;
-        let (start, length) = (cell(self.start.position).trim(), cell(column.position).trim());
+        let start = field(self.start.position).trim();
+        let length = field(column.position).trim();
         if start.is_empty() || length.is_empty() {
             return Ok(());
         }
@@ -377,7 +383,9 @@ fn parse_instant(text: &str, unit: Option<u64>) -> Option<(u64, u64)> {
 /// `2024-12-13T12:38:43.472468Z` in ns since 1970; also with a space, an offset, or no zone.
 fn parse_date(text: &str) -> Option<u64> {
     let number = |from: usize, to: usize| Some(i64::from(text.get(from..to)?.parse::<u16>().ok()?));
-    let (year, month, day) = (number(0, 4)?, number(5, 7)?, number(8, 10)?);
+    let year = number(0, 4)?;
+    let month = number(5, 7)?;
+    let day = number(8, 10)?;
     // In a year that begins in March, the leap day comes last (Hinnant, "days_from_civil").
     let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
     let days =
@@ -428,7 +436,8 @@ pub(super) fn read_csv(
     };
     let mut csv = csv::ReaderBuilder::new().delimiter(delimiter).flexible(true).from_reader(input);
     let header = csv.headers().map_err(explain)?;
-    let (width, table) = (header.len(), SpanTable::new(file, &header.iter().collect::<Vec<_>>())?);
+    let width = header.len();
+    let table = SpanTable::new(file, &header.iter().collect::<Vec<_>>())?;
     let mut row = csv::StringRecord::new();
     while csv.read_record(&mut row).map_err(explain)? {
         if row.as_slice().trim().is_empty() {

@@ -29,7 +29,9 @@ const TITLE_LINES_MAX: usize = 10;
 pub fn recognize(source: &Source) -> bool {
     let text = source.text.trim_start_matches('\u{feff}').trim_start();
     if text.starts_with(['{', '[']) {
-        let head = String::from_iter(text.chars().filter(|it| !it.is_whitespace()).take(200));
+        let head = String::from_iter(
+            text.chars().filter(|character| !character.is_whitespace()).take(200),
+        );
         let is_error = head.starts_with(r#"{"status":"error","errorType":"#);
         let signs = [r#""resultType":"matrix""#, r#""resultType":"vector""#, r#"[{"metric":{"#];
         return is_error || signs.iter().any(|sign| head.contains(sign));
@@ -43,8 +45,13 @@ pub fn recognize(source: &Source) -> bool {
             && readings(text).is_ok_and(|found| found.is_some()))
 }
 
-/// A quantity, and a service by its position.
-pub(super) type Key = (Quantity, usize);
+/// What a curve measures.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Key {
+    pub(super) quantity: Quantity,
+    /// By its position in the model.
+    pub(super) service: usize,
+}
 
 /// The series of one quantity in one file.
 #[derive(Default)]
@@ -97,7 +104,7 @@ pub(super) fn read(
         reader.others,
     );
     let mut curves = BTreeMap::new();
-    for ((quantity, service), series) in reader.parts {
+    for (Key { quantity, service }, series) in reader.parts {
         let total = Total {
             quantity,
             service: &model.services[service].name,
@@ -108,7 +115,7 @@ pub(super) fn read(
         let fix = "select one of them in the query, or export their sum if they are parts of one";
         let curve =
             total.of(series).map_err(|conflict| bad(&conflict.file, &conflict.cause, fix))?;
-        curves.extend(curve.map(|curve| ((quantity, service), curve)));
+        curves.extend(curve.map(|curve| (Key { quantity, service }, curve)));
     }
     for ((kind, heading), items) in decisions {
         notes.extend(Note::listing(kind, heading, items));
@@ -119,7 +126,8 @@ pub(super) fn read(
 impl Reader<'_> {
     fn file(&mut self, source: &Source) -> Result<(), BadInput> {
         let file = source.name.as_str();
-        let all = readings(&source.text).map_err(|it| unreadable(file, it))?.unwrap_or_default();
+        let all =
+            readings(&source.text).map_err(|error| unreadable(file, error))?.unwrap_or_default();
         let mut groups: BTreeMap<Quantity, Group> = BTreeMap::new();
         let mut foreign = None;
         let mut is_unclear = false;
@@ -139,7 +147,7 @@ impl Reader<'_> {
                     self.check_places(reading, service, file)?;
                     let points = values(reading, quantity, factor, file)?;
                     groups.entry(quantity).or_default().add(service, &points, reading);
-                    self.parts.entry((quantity, service)).or_default().push(Series {
+                    self.parts.entry(Key { quantity, service }).or_default().push(Series {
                         identity: Identity::new(reading, &owner, quantity),
                         curve: Curve::new(Points::from_iter(points), file),
                     });
@@ -194,8 +202,10 @@ impl Reader<'_> {
 
     fn report_strangers(&mut self) -> Result<(), BadInput> {
         self.strangers.remove("");
-        let is_missing = |quantity: Quantity| self.parts.keys().all(|key| key.0 != quantity);
-        if let Some((quantity, file)) = self.foreign.iter().find(|(it, _)| is_missing(**it)) {
+        let is_missing = |quantity: Quantity| self.parts.keys().all(|key| key.quantity != quantity);
+        if let Some((quantity, file)) =
+            self.foreign.iter().find(|(quantity, _)| is_missing(**quantity))
+        {
             if self.strangers.is_empty() {
                 return Err(bad(file, "the metrics name no pod or service", fix_for(*quantity)));
             }
@@ -240,7 +250,8 @@ impl Group {
         let least = match quantity {
             Quantity::Requests => {
                 let services = self.services.iter().map(|service| &model.services[*service]);
-                services.filter_map(|it| model.rate(&it.figures)).fold(0.0, f64::max) / 10.0
+                services.filter_map(|service| model.rate(&service.figures)).fold(0.0, f64::max)
+                    / 10.0
             }
             Quantity::Cores => IDLE_CORES * self.series as f64,
             Quantity::Utilization => return Ok(()),

@@ -10,7 +10,8 @@ type Series<'a> = (&'a str, &'a dyn Fn(f64) -> f64);
 /// Seven hours that begin with the traces.
 fn response(name: &str, series: &[Series<'_>]) -> Source {
     let entry = |(labels, value): &Series<'_>| {
-        let labels = BTreeMap::from_iter(labels.split(',').filter_map(|it| it.split_once('=')));
+        let labels =
+            BTreeMap::from_iter(labels.split(',').filter_map(|label| label.split_once('=')));
         let point = |minute: u32| json!([60 * minute, value(minute.into()).to_string()]);
         json!({ "metric": labels, "values": Vec::from_iter((0..420).map(point)) })
     };
@@ -26,8 +27,8 @@ fn steady(name: &str, levels: &[(&str, f64)]) -> Source {
     response(name, &Vec::from_iter(series))
 }
 
-fn table(name: &str, headings: &str, cells: &str) -> Source {
-    let rows = (0..4).map(|minute| format!("1970-01-01 00:0{minute}:00,{cells}\n"));
+fn table(name: &str, headings: &str, fields: &str) -> Source {
+    let rows = (0..4).map(|minute| format!("1970-01-01 00:0{minute}:00,{fields}\n"));
     Source { name: name.into(), text: format!("Time,{headings}\n{}", String::from_iter(rows)) }
 }
 

@@ -113,14 +113,14 @@ fn grpcio_accepts_the_exports() {
 
 fn export_every_setting() -> Vec<Source> {
     let attempts = ("retry.attempts", Integer(3));
-    let cases: &[&[(&str, Value)]] = &[
+    let examples: &[&[(&str, Value)]] = &[
         &[("deadline", millis(750))],
         &[("retry.attempts", Integer(1))],
         &[attempts.clone(), ("retry.pause", millis(60)), ("retry.pause_max", millis(600))],
         &[attempts, ("retry.errors", ON), ("retry.factor", Real(1.5))],
     ];
     let mut results = Vec::new();
-    for values in cases {
+    for values in examples {
         for (files, operation) in [(&config()[..], "Get"), (&config(), "Add"), (&[], "Get")] {
             let calls = [method("Cart", operation), method("Cart", "List"), method("Ads", "Get")];
             let edited = round_trip(System::Grpc, files, &calls, values);
@@ -139,7 +139,7 @@ fn an_entry_whose_methods_all_change_is_edited_in_place() {
     let all = changes(&crate::settings::Scope::calls_to("cart"), &values);
     let export = export(System::Grpc, &config(), &calls, &all);
     assert_eq!(export.files[0].after, CONFIG.replace(": 9", ": 2"));
-    assert!(export.unsupported.iter().map(|it| &it.setting.key).eq(["timeout"; 2]));
+    assert!(export.unsupported.iter().map(|rejected| &rejected.setting.key).eq(["timeout"; 2]));
 }
 
 /// A call of a process whose name is not that of its services.
@@ -158,7 +158,8 @@ fn a_method_is_read_and_written_by_its_path() {
         let found = import_for(&round_trip(System::Grpc, &config(), &calls, &values), &calls);
         assert_eq!(switches(&found.settings, &calls, "retry.errors"), [true, false, false, false]);
         assert_eq!(switches(&found.settings, &calls, "hedge.enabled"), [false, false, false, true]);
-        let services = found.services.iter().map(|it| (it.name.as_str(), it.protocol));
+        let services =
+            found.services.iter().map(|service| (service.name.as_str(), service.protocol));
         assert_eq!(Vec::from_iter(services), [("store", Some(Protocol::Grpc))]);
     }
 }

@@ -26,7 +26,7 @@ pub(super) use self::export::export;
 pub(super) use self::installation::{differences, is_used};
 pub(super) use self::routes::{DEFAULT_RETRY_ON, defaults as route_defaults};
 use super::kubernetes::Manifests;
-use super::routing::{Edge, Known, Policy, Rules, counted, ignore};
+use super::routing::{Hop, Known, Policy, Rules, counted, ignore};
 use super::{Scope, System, SystemSettings, names};
 use crate::document::Node;
 use crate::error::BadInput;
@@ -72,17 +72,17 @@ impl Mesh {
     }
 
     /// The namespace of the proxy that makes a call.
-    fn namespace<'a>(&'a self, edge: &Edge, manifests: &'a Manifests) -> &'a str {
-        let home = self.destinations.namespace(&edge.callee);
-        match &edge.caller {
+    fn namespace<'a>(&'a self, hop: &Hop, manifests: &'a Manifests) -> &'a str {
+        let home = self.destinations.namespace(&hop.callee);
+        match &hop.caller {
             Some(caller) => manifests.directory.namespaces.get(caller).map_or(home, String::as_str),
-            None if manifests.entries.has_gateway(&edge.callee) => ROOT,
+            None if manifests.entries.has_gateway(&hop.callee) => ROOT,
             None => home,
         }
     }
 
-    fn destination(&self, edge: &Edge, manifests: &Manifests) -> Option<&Destination> {
-        self.destinations.find(self.namespace(edge, manifests), &edge.callee)
+    fn destination(&self, hop: &Hop, manifests: &Manifests) -> Option<&Destination> {
+        self.destinations.find(self.namespace(hop, manifests), &hop.callee)
     }
 
     /// What a rule means for the calls to a service.
@@ -120,7 +120,9 @@ impl Mesh {
             }
             used.extend(rule.map(identity));
         }
-        for (file, spec) in self.destinations.all().map(identity).filter(|it| !used.contains(it)) {
+        for (file, spec) in
+            self.destinations.all().map(identity).filter(|rule| !used.contains(rule))
+        {
             let text = "a DestinationRule for other hosts, or for callers in another namespace";
             notes.push(ignore(text, manifests.documents[file].node(spec)));
         }
@@ -135,9 +137,14 @@ pub(super) fn read(manifests: &Manifests, found: &mut SystemSettings) -> Result<
     if !is_used(&objects) {
         return Ok(());
     }
-    let outside = objects.iter().filter(|it| matches!(it.injection(), Some("false" | "disabled")));
+    let outside =
+        objects.iter().filter(|object| matches!(object.injection(), Some("false" | "disabled")));
     let heading = "these have no sidecars, yet their calls get Istio's settings in the model";
-    found.notes.extend(Note::listing(NoteKind::Assumed, heading, outside.map(|it| it.name)));
+    found.notes.extend(Note::listing(
+        NoteKind::Assumed,
+        heading,
+        outside.map(|object| object.name),
+    ));
     let mesh = Mesh::read(manifests, manifests.known(&found.operations), &mut found.notes)?;
     let known = &mesh.rules.known;
     let first = found.settings.len();

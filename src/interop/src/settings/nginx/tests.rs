@@ -145,7 +145,7 @@ fn every_setting_of_a_search_returns_from_a_patch_or_fragment() {
 
 fn export_every_setting(validate: fn(&[Source])) {
     let ejects = ("passive_check.enabled", ON);
-    let cases: &[&[(&str, Value)]] = &[
+    let examples: &[&[(&str, Value)]] = &[
         &[("timeout", millis(750)), ("connect_timeout", millis(50))],
         &[("retry.attempts", Integer(2))],
         &[("retry.errors", ON), ("retry.timeouts", OFF)],
@@ -158,7 +158,7 @@ fn export_every_setting(validate: fn(&[Source])) {
         &[("passive_check.enabled", OFF)],
         &[("connections.enabled", ON), ("connections.per_replica", Integer(4))],
     ];
-    for values in cases {
+    for values in examples {
         for (files, to, other) in
             [(&site()[..], "api", "plain"), (&site(), "plain", "api"), (&[], "api", "b")]
         {
@@ -276,8 +276,11 @@ fn any_patch_leaves_tls_affinity_routing_and_other_blocks_alone() {
     let tuned = ["proxy_read_", "proxy_connect_", "proxy_next_", "least_conn", "random", "zone"];
     let unrelated = |text: &str| {
         let directives = text.split_inclusive([';', '{', '}']).map(str::trim);
-        let kept = directives.filter(|it| !tuned.iter().any(|start| it.starts_with(start)));
-        let words = kept.flat_map(|it| it.split([' ', ';'])).filter(|it| !it.starts_with("max_"));
+        let kept =
+            directives.filter(|directive| !tuned.iter().any(|start| directive.starts_with(start)));
+        let words = kept
+            .flat_map(|directive| directive.split([' ', ';']))
+            .filter(|word| !word.starts_with("max_"));
         Vec::from_iter(words.map(str::to_owned))
     };
     let others = SITE.replace("api", "old");
