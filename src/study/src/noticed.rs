@@ -9,10 +9,11 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::Path;
 
+use hms_trial::ObjectiveKind;
 use polars::prelude::*;
 
 /// The objective to which this applies.
-pub const RESTORE_MEAN: &str = "restore_mean";
+pub const RESTORE_MEAN: &str = ObjectiveKind::RestoreMean.name();
 
 /// How many faults of paired runs users have noticed.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]

@@ -7,16 +7,16 @@
 //! detected at all, and as the worst if nothing was. [`Missing`] defines which rule applies to
 //! which objective, so that no configuration looks better because it detects less.
 
-use hms_trial::{DEFINITIONS, Definition, Unit};
+use hms_trial::{DEFINITIONS, Definition, Missing, ObjectiveKind, Unit};
 
 /// The main objectives: the key in flags and JSON, the column in tables, and the label.
 pub const MAIN: [(&str, &str, &str); 6] = [
-    ("error_rate", "client_loss", "Error rate"),
-    ("time_to_restore", "restore_mean", "Time to restore service"),
-    ("time_to_detect", "detection_mean", "Time to detect"),
-    ("false_alarms", "false_alarms", "False alarms"),
-    ("latency_all_p99", "latency_all_p99", "Latency p99"),
-    ("replica_seconds", "replica_seconds", "Replica-seconds"),
+    ("error_rate", ObjectiveKind::ClientLoss.name(), "Error rate"),
+    ("time_to_restore", ObjectiveKind::RestoreMean.name(), "Time to restore service"),
+    ("time_to_detect", ObjectiveKind::DetectionMean.name(), "Time to detect"),
+    ("false_alarms", ObjectiveKind::FalseAlarms.name(), "False alarms"),
+    ("latency_all_p99", ObjectiveKind::LatencyAllP99.name(), "Latency p99"),
+    ("replica_seconds", ObjectiveKind::ReplicaSeconds.name(), "Replica-seconds"),
 ];
 
 /// The objective that a user names by its key or column, in any command or file. A hyphen may stand
@@ -24,69 +24,37 @@ pub const MAIN: [(&str, &str, &str); 6] = [
 pub fn named(name: &str) -> Option<&'static Definition> {
     let name = name.replace('-', "_");
     let main = MAIN.iter().find(|(key, ..)| *key == name);
-    Some(&DEFINITIONS[place(main.map_or(name.as_str(), |(_, column, _)| column))?])
-}
-
-/// What it means that a run does not give an objective.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Missing {
-    /// Something failed to happen: the worst value, unless there was no occasion for it.
-    Never,
-    /// No mistake was made: the best value, unless nothing was detected either.
-    NoMistake,
-    /// Nothing had to be repaired or rebuilt: the best value, unless a fault was left unrepaired.
-    NothingToRepair,
-    /// There was nothing bad to measure.
-    NothingBad,
-    /// No fault called for it. A run censors these figures itself, so nothing replaces them.
-    NoOccasion,
-}
-
-/// What it means that a run does not give this objective.
-pub fn missing(definition: &Definition) -> Missing {
-    match definition.name {
-        "false_positive_share" | "mistake_duration" | "mistake_recurrence" | "query_accuracy" => {
-            Missing::NoMistake
-        }
-        "first_attempt" | "state_kept" | "state_whole" => Missing::NothingToRepair,
-        // It is measured only with full detail, which the trials of a search do not keep.
-        "breaker_reaction" => Missing::NothingBad,
-        // The scenario has no objectives of its own, or no occasion to measure them.
-        "slos_kept" | "slo_excess" => Missing::NothingBad,
-        // No call was made, or no request reached a worker.
-        "attempts_per_request" | "wasted_work" | "async_loss" => Missing::NothingBad,
-        // The scenario has no writes.
-        "duplicate_writes" => Missing::NothingBad,
-        // The schedule has no fault that can be judged, whatever the stack does.
-        "restore_mean" | "restore_p95" | "restore_censored" => Missing::NothingBad,
-        "detected" | "detection_mean" | "detection_p50" | "detection_p99" | "suspicion_mean"
-        | "recovery_p50" | "recovery_p95" => Missing::NoOccasion,
-        _ => Missing::Never,
-    }
+    let column = main.map_or(name.as_str(), |(_, column, _)| column);
+    ObjectiveKind::named(column).map(ObjectiveKind::definition)
 }
 
 /// The value that replaces a missing objective in a run with these values that is `horizon` seconds
 /// long; `None` if the run says nothing about it. A configuration that detects or repairs less
 /// never looks better because of it.
 pub fn assumed(definition: &Definition, values: &[Option<f64>], horizon: f64) -> Option<f64> {
-    let nothing_bad = || {
-        (!matches!(missing(definition), Missing::Never | Missing::NoOccasion))
-            .then(|| end(definition, definition.maximise, horizon))
+    let best = match definition.missing {
+        Missing::NoMistake | Missing::NothingToRepair | Missing::NothingBad => {
+            Some(end(definition, definition.maximise, horizon))
+        }
+        Missing::Never | Missing::NoOccasion => None,
     };
-    worst(definition, values, horizon).or_else(nothing_bad)
+    worst(definition, values, horizon).or(best)
 }
 
 /// The worst value, if an objective is missing because a fault was not detected, not repaired, or
 /// requests failed.
 pub(crate) fn worst(definition: &Definition, values: &[Option<f64>], horizon: f64) -> Option<f64> {
-    let share = |name: &str| place(name).and_then(|place| values[place]);
+    let availability = ObjectiveKind::Availability.value_in(values);
+    let incidents = ObjectiveKind::Incidents.value_in(values);
+    let detected = ObjectiveKind::Detected.value_in(values);
+    let recovered = ObjectiveKind::Recovered.value_in(values);
     // If no request succeeded, there is no latency, with faults or without.
-    let all_failed = definition.name.starts_with("latency") && share("availability").is_some();
-    let called_for = all_failed || share("incidents").is_some_and(|incidents| incidents > 0.0);
-    let failed = match missing(definition) {
+    let all_failed = definition.is_latency() && availability.is_some();
+    let called_for = all_failed || incidents.is_some_and(|incidents| incidents > 0.0);
+    let failed = match definition.missing {
         Missing::Never => true,
-        Missing::NoMistake => share("detected").is_none_or(|detected| detected == 0.0),
-        Missing::NothingToRepair => share("recovered").is_none_or(|recovered| recovered < 1.0),
+        Missing::NoMistake => detected.is_none_or(|detected| detected == 0.0),
+        Missing::NothingToRepair => recovered.is_none_or(|recovered| recovered < 1.0),
         Missing::NothingBad | Missing::NoOccasion => false,
     };
     (called_for && failed).then(|| end(definition, !definition.maximise, horizon))
@@ -99,7 +67,7 @@ fn end(definition: &Definition, high: bool, horizon: f64) -> f64 {
         // A censored time, and the time between mistakes if there were none, are at least the
         // length of the run.
         Unit::Seconds if high => horizon,
-        // No run leaves one of these out that has a high end.
+        // Counts and rates have no high end, and no run omits one where that would be needed.
         Unit::Seconds
         | Unit::Count
         | Unit::PerSecond
@@ -113,7 +81,7 @@ fn end(definition: &Definition, high: bool, horizon: f64) -> f64 {
 
 /// The place of an objective in [`DEFINITIONS`].
 pub fn place(name: &str) -> Option<usize> {
-    DEFINITIONS.iter().position(|definition| definition.name == name)
+    ObjectiveKind::named(name).map(ObjectiveKind::index)
 }
 
 /// An objective's value as a loss.

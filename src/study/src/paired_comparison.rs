@@ -5,19 +5,19 @@
 //! [`crate::outcomes::difference`].
 //!
 //! If only one side gives a value in a pair, it is compared with what the absence means on the
-//! other ([`crate::objectives::missing`]): a censored time counts as the longest that was seen on
+//! other ([`hms_trial::Missing`]): a censored time counts as the longest that was seen on
 //! either side, so a side never looks better because something was not measured.
 //!
 //! **Contract.** An objective is called better or worse only by the corrected p-value.
 
 use hms_evolve::proof::bootstrap::Interval;
 use hms_evolve::proof::normal;
-use hms_trial::{DEFINITIONS, Definition};
+use hms_trial::Definition;
 
 use crate::objectives::assumed;
 use crate::outcomes::difference::{LEVEL, Question, answer, pairs_min};
 use crate::statistics::{CONFIDENCE, Estimate, estimate};
-use crate::trials::Measured;
+use crate::trials::{Measured, value_of};
 
 /// If more pairs than this would be needed, no number is given.
 const PAIRS_MAX: f64 = 10_000.0;
@@ -38,7 +38,7 @@ pub enum Better {
 /// An objective on both sides.
 #[derive(Clone, Debug)]
 pub struct Compared {
-    /// Which.
+    /// The objective that is compared.
     pub objective: &'static Definition,
     /// Means over the pairs that count.
     pub means: Option<(Estimate, Estimate)>,
@@ -107,50 +107,45 @@ fn pairs_needed(compared: &Compared, comparisons: usize) -> Option<u64> {
     (pairs <= PAIRS_MAX).then_some(pairs as u64)
 }
 
-/// An objective without its test, and the question for that.
+/// The means and counts of an objective, still without a verdict, and the question whose answer
+/// gives the verdict.
 fn compared(
     objective: &'static Definition,
     first: &[&Measured],
     second: &[&Measured],
 ) -> (Compared, Question) {
-    let place = DEFINITIONS
-        .iter()
-        .position(|definition| definition.name == objective.name)
-        .expect("objectives are defined");
-    let value = |cell: &Measured| {
-        cell.as_ref().ok().and_then(|values| values[place]).filter(|value| !value.is_nan())
-    };
-    let values: Vec<(Option<f64>, Option<f64>)> =
-        first.iter().zip(second).map(|(one, other)| (value(one), value(other))).collect();
-    let longest =
-        values.iter().flat_map(|(one, other)| [one, other]).flatten().copied().fold(0.0, f64::max);
-    let absent = |cell: &Measured| assumed(objective, cell.as_ref().ok()?, longest);
+    let runs = first.iter().zip(second);
+    let values: Vec<[Option<f64>; 2]> = runs
+        .clone()
+        .map(|(first, second)| [first, second].map(|run| value_of(run, objective.kind)))
+        .collect();
+    let longest = values.iter().flatten().flatten().copied().fold(0.0, f64::max);
+    let assumed_in = |run: &Measured| assumed(objective, run.as_ref().ok()?, longest);
     let mut pairs: Vec<(f64, f64)> = Vec::new();
-    for ((one, other), given) in first.iter().zip(second).zip(&values) {
+    for ((first_run, second_run), given) in runs.zip(&values) {
         pairs.extend(match *given {
-            (Some(first), Some(second)) => Some((first, second)),
-            (Some(first), None) => absent(other).map(|second| (first, second)),
-            (None, Some(second)) => absent(one).map(|first| (first, second)),
-            (None, None) => None,
+            [Some(first), Some(second)] => Some((first, second)),
+            [Some(first), None] => assumed_in(second_run).map(|second| (first, second)),
+            [None, Some(second)] => assumed_in(first_run).map(|first| (first, second)),
+            [None, None] => None,
         });
     }
-    let apart: Vec<f64> = pairs.iter().map(|(one, other)| other - one).collect();
     let sign = if objective.maximise { 1.0 } else { -1.0 };
-    let count = |ahead: &dyn Fn(f64) -> bool| {
-        apart.iter().filter(|difference| ahead(sign * **difference)).count()
-    };
-    let (one, other): (Vec<f64>, Vec<f64>) = pairs.iter().copied().unzip();
+    let gains = pairs.iter().map(|(first, second)| sign * (second - first));
+    let first_ahead = gains.clone().filter(|gain| *gain < 0.0).count();
+    let second_ahead = gains.filter(|gain| *gain > 0.0).count();
+    let (of_first, of_second): (Vec<f64>, Vec<f64>) = pairs.iter().copied().unzip();
     let compared = Compared {
         objective,
-        means: estimate(&one, CONFIDENCE).zip(estimate(&other, CONFIDENCE)),
+        means: estimate(&of_first, CONFIDENCE).zip(estimate(&of_second, CONFIDENCE)),
         difference: None,
         p: 1.0,
         p_corrected: 1.0,
         pairs: pairs.len(),
-        ahead: (count(&|gain| gain < 0.0), count(&|gain| gain > 0.0)),
+        ahead: (first_ahead, second_ahead),
         alone: (
-            values.iter().filter(|pair| matches!(pair, (Some(_), None))).count(),
-            values.iter().filter(|pair| matches!(pair, (None, Some(_)))).count(),
+            values.iter().filter(|pair| matches!(pair, [Some(_), None])).count(),
+            values.iter().filter(|pair| matches!(pair, [None, Some(_)])).count(),
         ),
         better: Better::Inconclusive,
         pairs_needed: None,
@@ -165,10 +160,9 @@ fn verdict(compared: &Compared) -> Better {
         // was seen.
         return if compared.alone == (0, 0) { Better::Same } else { Better::Inconclusive };
     }
-    match (
-        compared.p_corrected <= LEVEL,
-        (difference.estimate > 0.0) == compared.objective.maximise,
-    ) {
+    let is_significant = compared.p_corrected <= LEVEL;
+    let favours_second = (difference.estimate > 0.0) == compared.objective.maximise;
+    match (is_significant, favours_second) {
         (false, _) => Better::Inconclusive,
         (true, true) => Better::Second,
         (true, false) => Better::First,

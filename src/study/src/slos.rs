@@ -1,13 +1,13 @@
 //! Judges the objectives that the author of a scenario has set (`[[slo]]`) over many runs.
 
-use hms_trial::DEFINITIONS;
+use hms_trial::ObjectiveKind;
 
 use crate::statistics::{CONFIDENCE, Estimate, estimate};
 use crate::trials::Measured;
 use crate::verdict::{Judged, Target, judge_mean};
 
 /// The objective that says which share of a scenario's own objectives a run has met.
-pub const SHARE_MET: &str = "slos_kept";
+pub const SHARE_MET: &str = ObjectiveKind::SlosKept.name();
 
 /// Whether all objectives are met, by the mean share of those that are: met if the whole
 /// interval is 1, missed if none of it is.
@@ -17,8 +17,8 @@ pub fn judged(share_met: Estimate) -> Judged {
 
 /// The mean share of objectives that runs have met; `None` if their scenarios have none.
 pub fn share_met(runs: &[Measured]) -> Option<Estimate> {
-    let place = DEFINITIONS.iter().position(|definition| definition.name == SHARE_MET)?;
-    let values: Vec<f64> = runs.iter().filter_map(|run| *run.as_ref().ok()?.get(place)?).collect();
+    let values: Vec<f64> =
+        runs.iter().flatten().filter_map(|run| ObjectiveKind::SlosKept.value_in(run)).collect();
     estimate(&values, CONFIDENCE)
 }
 
@@ -29,7 +29,7 @@ mod tests {
 
     fn verdict(shares: &[f64]) -> TargetStatus {
         let run = |share: &f64| {
-            Ok(DEFINITIONS
+            Ok(hms_trial::DEFINITIONS
                 .iter()
                 .map(|definition| (definition.name == SHARE_MET).then_some(*share))
                 .collect())

@@ -9,13 +9,18 @@ use hms_inputs::Inputs;
 use hms_machine::Seed;
 use hms_sim::kernel::RunError;
 use hms_stack::Configuration;
-use hms_trial::{Outcome, Progress, Trial};
+use hms_trial::{ObjectiveKind, Outcome, Progress, Trial};
 
 use crate::runner::Runner;
 
 /// The results of one seed: every objective in the order of [`hms_trial::DEFINITIONS`], or the
 /// reason for the failure.
 pub type Measured = Result<Vec<Option<f64>>, String>;
+
+/// The value of an objective in a run; `None` if the run failed or gave no number for it.
+pub fn value_of(run: &Measured, kind: ObjectiveKind) -> Option<f64> {
+    kind.value_in(run.as_ref().ok()?).filter(|value| !value.is_nan())
+}
 
 /// Progress of the trials, reported from any thread.
 #[derive(Clone, Copy, Debug)]

@@ -55,7 +55,7 @@ pub use incidents::{
     Restoration, RestoreSummary, fault_label, fault_targets, kind_name,
 };
 pub use literal::literal;
-pub use objectives::{DEFINITIONS, Definition, Objective, Unit};
+pub use objectives::{DEFINITIONS, Definition, Missing, Objective, ObjectiveKind, Scaling, Unit};
 pub use overdue::omitted_requests;
 
 pub use reasons::{ReasonRow, Subject};
@@ -429,12 +429,14 @@ impl Outcome {
         judged.map(|incident| &incident.restoration)
     }
 
-    /// The value of an objective by name; `None` where it is not defined for this run (no
-    /// incidents, no requests) or unknown.
+    /// The value of an objective; `None` where it is not defined for this run (no incidents, no
+    /// requests).
+    pub fn value(&self, kind: ObjectiveKind) -> Option<f64> {
+        self.objectives.iter().find(|objective| objective.definition.kind == kind)?.value
+    }
+
+    /// The [value](Self::value) of an objective by name; `None` also if the name is unknown.
     pub fn objective(&self, name: &str) -> Option<f64> {
-        self.objectives
-            .iter()
-            .find(|objective| objective.definition.name == name)
-            .and_then(|objective| objective.value)
+        self.value(ObjectiveKind::named(name)?)
     }
 }

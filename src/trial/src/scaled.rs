@@ -17,7 +17,7 @@ use hms_scenario::model::{
 use hms_stack::overrides::Overrides;
 use hms_stack::{Configuration, Value, document};
 
-use crate::{Entry, Outcome, Trial, cost, effective_stack};
+use crate::{Entry, Outcome, Scaling, Trial, cost, effective_stack};
 
 /// Requests per second that remain at least: of all users, and of the service of the median call.
 const RATES_MIN: (f64, f64) = (20.0, 4.0);
@@ -203,10 +203,10 @@ impl Scale {
         outcome: &'a Outcome,
     ) -> impl Iterator<Item = Option<f64>> + 'a {
         outcome.objectives.iter().map(|objective| {
-            objective.value.map(|value| match objective.definition.name {
-                "goodput" => value * self.divisor,
-                name if name.starts_with("latency_") => self.real_seconds(value),
-                _ => value,
+            objective.value.map(|value| match objective.definition.scaling {
+                Scaling::Throughput => value * self.divisor,
+                Scaling::Latency => self.real_seconds(value),
+                Scaling::Unscaled => value,
             })
         })
     }

@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 use hms_inputs::parameters::parameters;
 use hms_scenario::Problem;
 use hms_stack::Configuration;
-use hms_trial::{DEFINITIONS, Definition};
+use hms_trial::{DEFINITIONS, Definition, ObjectiveKind};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use toml::Spanned;
@@ -20,13 +20,13 @@ const REPLICATES: u32 = 10;
 
 /// Objectives in a campaign's table if the file does not say: did it work, how fast were faults
 /// detected and repaired, what did that cost.
-const OBJECTIVES: [&str; 6] = [
-    "availability",
-    "latency_all_p999",
-    "detection_p99",
-    "recovery_p95",
-    "false_positives",
-    "overhead_bytes",
+const OBJECTIVES: [ObjectiveKind; 6] = [
+    ObjectiveKind::Availability,
+    ObjectiveKind::LatencyAllP999,
+    ObjectiveKind::DetectionP99,
+    ObjectiveKind::RecoveryP95,
+    ObjectiveKind::FalsePositives,
+    ObjectiveKind::OverheadBytes,
 ];
 
 /// Prefixes of the paths of settings.
@@ -403,10 +403,7 @@ impl Reader<'_> {
     fn objectives(&mut self, file: &File) -> Vec<&'static Definition> {
         let find = crate::objectives::named;
         let Some(named) = &file.objectives else {
-            return OBJECTIVES
-                .iter()
-                .map(|name| find(name).expect("the default objectives exist"))
-                .collect();
+            return OBJECTIVES.map(ObjectiveKind::definition).to_vec();
         };
         if named.get_ref().is_empty() {
             self.report(

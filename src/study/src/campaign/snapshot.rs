@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use hms_inputs::{Inputs, SideFile, Texts};
 use hms_machine::Seed;
 use hms_results::{Columns, MANIFEST, ResultsError, check_table, is_within};
-use hms_trial::{DEFINITIONS, Detail};
+use hms_trial::{Detail, ObjectiveKind};
 
 use super::folder::{
     CAMPAIGN, FORMAT_VERSION, LAUNCH, Launch, Launched, SHARD_RUNS, SHARDS, read, read_rows,
@@ -81,7 +81,7 @@ fn frozen_campaign(folder: &Path, layout: &Layout) -> Result<Campaign, SweepErro
     }
     let path = folder.join(CAMPAIGN);
     let objectives = if layout.objectives.is_empty() {
-        vec![&DEFINITIONS[0]]
+        vec![ObjectiveKind::ClientLoss.definition()]
     } else {
         layout.objectives.clone()
     };

@@ -158,7 +158,7 @@ fn for_each_value<T: Borrow<End>, E, Runs: Iterator<Item = Result<Option<T>, E>>
 }
 
 fn ranking(configurations: &[ConfigurationSummary], by: &'static Definition) -> Vec<usize> {
-    let objective = position(by);
+    let objective = by.kind.index();
     let key = |place: &usize| {
         let mean = configurations[*place].means[objective]
             .map(|estimate| estimate.mean)
@@ -173,12 +173,4 @@ fn ranking(configurations: &[ConfigurationSummary], by: &'static Definition) -> 
         (None, None) => std::cmp::Ordering::Equal,
     });
     places
-}
-
-/// The place of an objective among [`DEFINITIONS`].
-pub(super) fn position(objective: &Definition) -> usize {
-    DEFINITIONS
-        .iter()
-        .position(|definition| definition.name == objective.name)
-        .expect("objectives come from the definitions")
 }

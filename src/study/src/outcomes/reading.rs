@@ -9,11 +9,10 @@ use hms_scenario::model::Scenario;
 use hms_settings::Symptom;
 use hms_sim::world::Stage;
 use hms_trial::scaled::Scale;
-use hms_trial::{Entry, Outcome, Restoration, SeriesRow};
+use hms_trial::{Entry, ObjectiveKind, Outcome, Restoration, SeriesRow};
 
 use super::judgement::Impact;
 use super::size::Size;
-use crate::objectives::place;
 use crate::trials::{self, Measured, Step};
 
 /// The share of an error that a fallback response counts as.
@@ -104,9 +103,14 @@ impl Reading {
         Reading { impact: Arc::new(self.impact.with_only_errors()), ..self.clone() }
     }
 
+    /// The value of an objective; `None` if the trial gave nothing to measure.
+    pub fn value(&self, kind: ObjectiveKind) -> Option<f64> {
+        kind.value_in(&self.objectives)
+    }
+
     /// Failed requests / requests, of all users together.
     pub fn error_rate(&self) -> f64 {
-        self.objectives[place("client_loss").expect("the objective is defined")].unwrap_or(0.0)
+        self.value(ObjectiveKind::ClientLoss).unwrap_or(0.0)
     }
 
     /// The requests of all users.

@@ -22,7 +22,7 @@ use hms_evolve::proof::bootstrap::Interval;
 use hms_machine::Seed;
 use hms_stack::balancing::BalancingChoice;
 use hms_stack::{Configuration, Tunable, Value, Visitor};
-use hms_trial::{DEFINITIONS, Definition};
+use hms_trial::{DEFINITIONS, Definition, ObjectiveKind};
 
 use crate::objectives::given;
 use crate::paired_comparison::{Better, Compared, against};
@@ -41,15 +41,21 @@ pub const DEFAULT: &str = "default";
 pub const OFF: &str = "off";
 
 /// Objectives in which a preset may hurt.
-pub const JUDGED: [&str; 6] =
-    ["client_loss", "client_outage", "detection_p99", "recovery_p95", "false_alarms", "goodput"];
+pub const JUDGED: [&str; 6] = [
+    ObjectiveKind::ClientLoss.name(),
+    ObjectiveKind::ClientOutage.name(),
+    ObjectiveKind::DetectionP99.name(),
+    ObjectiveKind::RecoveryP95.name(),
+    ObjectiveKind::FalseAlarms.name(),
+    ObjectiveKind::Goodput.name(),
+];
 
 /// The default objective for the ranking: clients come first.
-pub const FIRST: &str = "client_loss";
+pub const FIRST: &str = ObjectiveKind::ClientLoss.name();
 
 /// The share of requests with a fallback response. They count as successes, so every comparison
 /// shows it beside the error rate.
-pub const FALLBACKS: &str = "degraded";
+pub const FALLBACKS: &str = ObjectiveKind::Degraded.name();
 
 /// A stack configuration with a name.
 #[derive(Clone, Debug, PartialEq)]
@@ -58,7 +64,7 @@ pub struct Preset {
     pub name: String,
     /// Its file.
     pub path: Option<PathBuf>,
-    /// What it says.
+    /// Its settings.
     pub stack: Configuration,
 }
 
@@ -83,7 +89,7 @@ pub struct Ranked {
 /// An objective in which a preset is worse than the default.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Hurt {
-    /// Which.
+    /// The objective.
     pub objective: &'static Definition,
     /// By how much: preset minus default; `None`: the default gives a value and the preset never
     /// does (it detects or recovers nothing).
@@ -105,12 +111,12 @@ impl Ranked {
     /// Whether it hurts; `None` for the default itself.
     pub fn harm(&self) -> Option<Harm> {
         let mut judged =
-            self.compared.iter().filter(|one| JUDGED.contains(&one.objective.name)).peekable();
+            self.compared.iter().filter(|compared| is_judged(compared.objective)).peekable();
         judged.peek()?;
         // If neither ever gives a value, there is nothing to compare.
-        let harmless = |one: &Compared| {
-            matches!(one.better, Better::Second | Better::Same)
-                || one.pairs == 0 && self.measured > 0
+        let harmless = |compared: &Compared| {
+            matches!(compared.better, Better::Second | Better::Same)
+                || (compared.pairs == 0 && self.measured > 0)
         };
         Some(match (self.hurts.is_empty(), judged.all(harmless)) {
             (false, _) => Harm::Significant,
@@ -161,79 +167,68 @@ pub fn rank(
         .iter()
         .position(|preset| preset.name == DEFAULT)
         .expect("the default is among the presets");
-    let cells = |place: usize| -> Vec<&Measured> { measured[place].iter().collect() };
-    let others: Vec<usize> = (0..presets.len()).filter(|&place| place != default).collect();
-    let theirs: Vec<Vec<&Measured>> = others.iter().map(|&place| cells(place)).collect();
-    let held = against(&cells(default), &theirs, &asked(objective));
-    let mut ranked = vec![ranked(default, seeds, measured, Vec::new(), horizon)];
-    ranked.extend(
-        others
-            .into_iter()
-            .zip(held)
-            .map(|(place, compared)| self::ranked(place, seeds, measured, compared, horizon)),
-    );
-    ranked.sort_by_key(|found| found.preset);
-    let position = DEFINITIONS
-        .iter()
-        .position(|definition| definition.name == objective.name)
-        .expect("objectives are defined");
-    let key = |found: &Ranked| {
-        let value = found.means[position]
-            .map_or(f64::INFINITY, |mean| if objective.maximise { -mean.mean } else { mean.mean });
-        if value.is_nan() { f64::INFINITY } else { value }
-    };
-    ranked.sort_by(|one, other| key(one).total_cmp(&key(other)));
+    let runs_of = |place: usize| -> Vec<&Measured> { measured[place].iter().collect() };
+    let others: Vec<Vec<&Measured>> =
+        (0..presets.len()).filter(|&place| place != default).map(runs_of).collect();
+    let mut comparisons = against(&runs_of(default), &others, &asked(objective));
+    // The default is not compared with itself.
+    comparisons.insert(default, Vec::new());
+    let mut ranked = Vec::new();
+    for (place, compared) in comparisons.into_iter().enumerate() {
+        ranked.push(summarize(place, seeds, &measured[place], compared, horizon));
+    }
+    ranked.sort_by(|left, right| sort_key(left, objective).total_cmp(&sort_key(right, objective)));
     ranked
+}
+
+/// Smaller for a better mean, and infinite without one.
+fn sort_key(ranked: &Ranked, objective: &Definition) -> f64 {
+    let estimate = ranked.means[objective.kind.index()];
+    match estimate.map(|estimate| estimate.mean).filter(|mean| !mean.is_nan()) {
+        Some(mean) if objective.maximise => -mean,
+        Some(mean) => mean,
+        None => f64::INFINITY,
+    }
+}
+
+fn is_judged(objective: &Definition) -> bool {
+    JUDGED.contains(&objective.name)
 }
 
 /// The objectives in which presets are compared with the default: the one that ranks, and those
 /// that are [`JUDGED`].
 pub fn asked(objective: &Definition) -> Vec<&'static Definition> {
-    let first = DEFINITIONS.iter().filter(|definition| definition.name == objective.name);
-    first
-        .chain(
-            JUDGED
-                .iter()
-                .filter(|name| **name != objective.name)
-                .filter_map(|name| self::objective(name)),
-        )
-        .collect()
+    let judged = JUDGED.into_iter().filter_map(ObjectiveKind::named);
+    let others = judged.filter(|kind| *kind != objective.kind);
+    std::iter::once(objective.kind).chain(others).map(ObjectiveKind::definition).collect()
 }
 
-fn ranked(
-    place: usize,
+/// The results of one preset, from its runs on `seeds` and its comparison with the default.
+fn summarize(
+    preset: usize,
     seeds: &[Seed],
-    measured: &[Vec<Measured>],
+    runs: &[Measured],
     compared: Vec<Compared>,
     horizon: f64,
 ) -> Ranked {
-    let mean = |position: usize| {
-        let of = |found: &Measured| given(position, found.as_ref().ok()?, horizon);
-        estimate(&measured[place].iter().filter_map(of).collect::<Vec<f64>>(), CONFIDENCE)
-    };
-    let means: Vec<Option<Estimate>> = (0..DEFINITIONS.len()).map(mean).collect();
-    let hurts =
-        |one: &&Compared| JUDGED.contains(&one.objective.name) && one.better == Better::First;
-    let hurt = |one: &Compared| {
-        let position =
-            DEFINITIONS.iter().position(|definition| definition.name == one.objective.name);
-        let gives = |found: &Measured| {
-            found.as_ref().is_ok_and(|values| position.is_some_and(|place| values[place].is_some()))
-        };
-        let never = !measured[place].iter().any(gives);
-        Hurt { objective: one.objective, difference: one.difference.filter(|_| !never) }
-    };
-    let hurts = compared.iter().filter(hurts).map(hurt).collect();
-    let failure = |(seed, found): (&Seed, &Measured)| {
-        found.as_ref().err().map(|reason| (*seed, reason.clone()))
-    };
-    let failures: Vec<_> = seeds.iter().zip(&measured[place]).filter_map(failure).collect();
-    Ranked {
-        preset: place,
-        measured: measured[place].len() - failures.len(),
-        failures,
-        means,
-        compared,
-        hurts,
+    let mut means = Vec::new();
+    for objective in 0..DEFINITIONS.len() {
+        let values: Vec<f64> =
+            runs.iter().flatten().filter_map(|run| given(objective, run, horizon)).collect();
+        means.push(estimate(&values, CONFIDENCE));
     }
+    let mut hurts = Vec::new();
+    for &Compared { objective, better, difference, .. } in &compared {
+        if is_judged(objective) && better == Better::First {
+            let has_value = runs.iter().flatten().any(|run| objective.kind.value_in(run).is_some());
+            hurts.push(Hurt { objective, difference: difference.filter(|_| has_value) });
+        }
+    }
+    let mut failures = Vec::new();
+    for (seed, run) in seeds.iter().zip(runs) {
+        if let Err(reason) = run {
+            failures.push((*seed, reason.clone()));
+        }
+    }
+    Ranked { preset, measured: runs.len() - failures.len(), failures, means, compared, hurts }
 }

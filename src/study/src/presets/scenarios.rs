@@ -5,11 +5,11 @@
 //! judged by differences on the same seeds (see [`crate::verdict`]), and by the worst seed as well.
 
 use hms_machine::Seed;
-use hms_trial::DEFINITIONS;
+use hms_trial::ObjectiveKind;
 
-use super::{DEFAULT, FALLBACKS, FIRST, OFF, Preset};
+use super::{DEFAULT, OFF, Preset};
 use crate::statistics::{CONFIDENCE, Estimate, estimate};
-use crate::trials::{Measured, met_by_all};
+use crate::trials::{Measured, met_by_all, value_of};
 use crate::verdict::{Judged, Target, TargetStatus, judge_mean};
 
 /// The loss beyond that of the best preset with which a stack still counts as no worse, as a share
@@ -81,16 +81,7 @@ impl Rule {
 
 /// The error rate of clients; `None` without any, or where the run failed.
 pub fn lost(cell: &Measured) -> Option<f64> {
-    share(cell, FIRST)
-}
-
-fn share(cell: &Measured, objective: &str) -> Option<f64> {
-    let values = cell.as_ref().ok()?;
-    let place = DEFINITIONS
-        .iter()
-        .position(|definition| definition.name == objective)
-        .expect("objectives are defined");
-    values[place].filter(|share| !share.is_nan())
+    value_of(cell, ObjectiveKind::ClientLoss)
 }
 
 /// Evaluates one scenario from its cells: the outer list is that of the presets, the inner that of
@@ -139,8 +130,10 @@ pub fn read(
             let failure = |&seed: &usize| {
                 Some((seeds[seed], cells[place][seed].as_ref()?.as_ref().err()?.clone()))
             };
-            let fallbacks: Vec<f64> =
-                measured[place].iter().filter_map(|cell| share(cell, FALLBACKS)).collect();
+            let fallbacks: Vec<f64> = measured[place]
+                .iter()
+                .filter_map(|cell| value_of(cell, ObjectiveKind::Degraded))
+                .collect();
             StackResult {
                 preset: place,
                 lost: mean(place),
@@ -208,9 +201,9 @@ mod tests {
 
     /// A run in which this share was lost.
     fn cell(lost: f64) -> Option<Measured> {
-        Some(Ok(DEFINITIONS
+        Some(Ok(hms_trial::DEFINITIONS
             .iter()
-            .map(|definition| (definition.name == FIRST).then_some(lost))
+            .map(|definition| (definition.kind == ObjectiveKind::ClientLoss).then_some(lost))
             .collect()))
     }
 

@@ -1,11 +1,14 @@
 //! Each objective read off a run.
 
+use std::ops::Range;
+
 use hdrhistogram::Histogram;
 use hms_machine::statistics::{quantile, ratio};
 use hms_machine::{Component, Duration, Instant, NodeId, Record, ServiceId};
 use hms_scenario::model::Scenario;
-use hms_sim::world::{BUCKET, Recorder, ServiceTally, Totals, TraceKind, TraceRow};
+use hms_sim::world::{BUCKET, Recorder, Requests, ServiceTally, Totals, TraceKind};
 
+use super::ObjectiveKind;
 use crate::checkers::Findings;
 use crate::incidents::{Incident, Outage, RestoreSummary};
 use crate::overdue::{AllRequests, latencies};
@@ -74,153 +77,152 @@ impl<'a> Reader<'a> {
         }
     }
 
-    pub(super) fn value(&self, name: &str) -> Option<f64> {
-        let requests = |read: fn(&hms_sim::world::Requests) -> u64| -> f64 {
-            self.recorder.loads.iter().map(|load| read(&load.requests)).sum::<u64>() as f64
-        };
-        let succeeded = requests(|requests| requests.succeeded);
-        let degraded = requests(|requests| requests.degraded);
-        let ended = requests(hms_sim::world::Requests::ended) + self.all.missing() as f64;
+    /// The value of an objective; `None` if the run gives nothing to measure.
+    pub(super) fn value(&self, kind: ObjectiveKind) -> Option<f64> {
+        use ObjectiveKind as Kind;
+
+        let Findings { detectors, recoveries, state, leadership, breakers, overhead, .. } =
+            self.findings;
+        let succeeded = self.sum_over_loads(|requests| requests.succeeded);
+        let degraded = self.sum_over_loads(|requests| requests.degraded);
+        let ended = self.sum_over_loads(Requests::ended) + self.all.missing() as f64;
         let node_seconds = self.node_seconds(Instant::ZERO);
-        match name {
-            "client_loss" => ratio(ended - succeeded - degraded, ended),
-            "sent_loss" => {
+        match kind {
+            Kind::ClientLoss => ratio(ended - succeeded - degraded, ended),
+            Kind::SentLoss => {
                 let sent = ended - self.all.omitted as f64;
                 ratio(sent - succeeded - degraded, sent)
             }
-            "duplicate_writes" => ratio(self.recorder.duplicate_writes? as f64, ended),
-            "client_outage" => self.client_outage(),
-            "client_outage_p50" => self.client_outages(0.5),
-            "client_outage_p95" => self.client_outages(0.95),
-            "longest_outage" => {
+            Kind::DuplicateWrites => ratio(self.recorder.duplicate_writes? as f64, ended),
+            Kind::ClientOutage => self.client_outage(),
+            Kind::ClientOutageP50 => self.client_outages(0.5),
+            Kind::ClientOutageP95 => self.client_outages(0.95),
+            Kind::LongestOutage => {
                 let longest = self.outages.iter().map(|outage| outage.length).max();
                 (ended > 0.0).then(|| longest.unwrap_or(Duration::ZERO).as_secs_f64())
             }
-            "suffered" => self.share(|incident| incident.suffered.is_some()),
-            "false_alarms" => ratio(self.findings.alarms.wrong() as f64, self.node_hours()),
-            "availability" => ratio(succeeded + degraded, ended),
-            "degraded" => ratio(degraded, ended),
-            "node_availability" => ratio(node_seconds - self.node_seconds_down(), node_seconds),
-            "goodput" => ratio(succeeded, self.window.as_secs_f64()),
-            "latency_p50" => latency(&self.succeeded, 0.5),
-            "latency_p90" => latency(&self.succeeded, 0.9),
-            "latency_p95" => latency(&self.succeeded, 0.95),
-            "latency_p99" => latency(&self.succeeded, 0.99),
-            "latency_all_p50" => latency(&self.all.latencies, 0.5),
-            "latency_all_p90" => latency(&self.all.latencies, 0.9),
-            "latency_all_p95" => latency(&self.all.latencies, 0.95),
-            "latency_all_p99" => latency(&self.all.latencies, 0.99),
-            "latency_all_p999" => latency(&self.all.latencies, 0.999),
-            "slos_kept" => slos::kept(&self.scenario.slos, self.slos),
-            "slo_excess" => slos::excess(&self.scenario.slos, self.slos),
-            "incidents" => Some(self.incidents.len() as f64),
-            "detected" => {
-                let shown = self.judged.iter().filter(|incident| incident.shown.is_some());
-                let detected = shown.clone().filter(|incident| incident.detected.is_some()).count();
-                ratio(detected as f64, shown.count() as f64)
-            }
-            "detection_p50" => self.times(Incident::detection_or_worst, 0.5),
-            "detection_p99" => self.times(Incident::detection_or_worst, 0.99),
-            "recovered" => self.share(|incident| incident.recovered.is_some()),
-            "recovery_p50" => self.times(Incident::recovery_or_worst, 0.5),
-            "recovery_p95" => self.times(Incident::recovery_or_worst, 0.95),
-            "false_positives" => ratio(
-                self.suspicions(false) + self.findings.alarms.wrong_but_suspicions() as f64,
+            Kind::Suffered => self.share(|incident| incident.suffered.is_some()),
+            Kind::FalseAlarms => ratio(self.findings.alarms.wrong() as f64, self.node_hours()),
+            Kind::Availability => ratio(succeeded + degraded, ended),
+            Kind::Degraded => ratio(degraded, ended),
+            Kind::NodeAvailability => ratio(node_seconds - self.node_seconds_down(), node_seconds),
+            Kind::Goodput => ratio(succeeded, self.window.as_secs_f64()),
+            Kind::LatencyP50 => latency(&self.succeeded, 0.5),
+            Kind::LatencyP90 => latency(&self.succeeded, 0.9),
+            Kind::LatencyP95 => latency(&self.succeeded, 0.95),
+            Kind::LatencyP99 => latency(&self.succeeded, 0.99),
+            Kind::LatencyAllP50 => latency(&self.all.latencies, 0.5),
+            Kind::LatencyAllP90 => latency(&self.all.latencies, 0.9),
+            Kind::LatencyAllP95 => latency(&self.all.latencies, 0.95),
+            Kind::LatencyAllP99 => latency(&self.all.latencies, 0.99),
+            Kind::LatencyAllP999 => latency(&self.all.latencies, 0.999),
+            Kind::SlosKept => slos::kept(&self.scenario.slos, self.slos),
+            Kind::SloExcess => slos::excess(&self.scenario.slos, self.slos),
+            Kind::Incidents => Some(self.incidents.len() as f64),
+            Kind::Detected => self.detected(),
+            Kind::DetectionP50 => self.times(Incident::detection_or_worst, 0.5),
+            Kind::DetectionP99 => self.times(Incident::detection_or_worst, 0.99),
+            Kind::Recovered => self.share(|incident| incident.recovered.is_some()),
+            Kind::RecoveryP50 => self.times(Incident::recovery_or_worst, 0.5),
+            Kind::RecoveryP95 => self.times(Incident::recovery_or_worst, 0.95),
+            Kind::FalsePositives => ratio(
+                self.wrong_suspicions() + self.findings.alarms.wrong_but_suspicions() as f64,
                 self.node_hours(),
             ),
-            "false_positive_share" => self.findings.detectors.per_detection,
-            "state_kept" => self.state_kept(),
-            "restarts" => Some(self.restarts()),
-            "overhead_cpu" => self.findings.overhead.cpu,
-            "overhead_bytes" => self.findings.overhead.bytes,
-            "stack_messages" => ratio(self.spent.stack_messages as f64, node_seconds),
-            "stack_traffic" => ratio(self.spent.stack_bytes as f64, node_seconds),
-            "attempts_per_request" => {
-                let attempts = self
-                    .sum_over_services(|tally| (tally.calls + tally.retries + tally.hedges) as f64);
-                ratio(attempts, self.sum_over_services(|tally| tally.calls as f64))
+            Kind::FalsePositiveShare => detectors.per_detection,
+            Kind::StateKept => self.state_kept(),
+            Kind::Restarts => Some(self.restarts()),
+            Kind::OverheadCpu => overhead.cpu,
+            Kind::OverheadBytes => overhead.bytes,
+            Kind::StackMessages => ratio(self.spent.stack_messages as f64, node_seconds),
+            Kind::StackTraffic => ratio(self.spent.stack_bytes as f64, node_seconds),
+            Kind::AttemptsPerRequest => self.attempts_per_request(),
+            Kind::WastedWork => self.wasted_work(),
+            Kind::AsyncLoss => self.async_loss(),
+            Kind::ReplicaSeconds => Some(self.replica_seconds()),
+            Kind::ServiceRecoveryP50 => self.times(Incident::service_recovery_or_worst, 0.5),
+            Kind::ServiceRecoveryP95 => self.times(Incident::service_recovery_or_worst, 0.95),
+            Kind::RestoreMean => Some(self.restore()?.mean),
+            Kind::RestoreP95 => Some(self.restore()?.p95),
+            Kind::RestoreCensored => self.share(|incident| incident.restoration.is_censored),
+            Kind::DetectionMean => self.detection_mean(),
+            Kind::Restored => self.restored(),
+            Kind::FirstAttempt => recoveries.first_attempt,
+            Kind::Recoveries => Some(recoveries.started as f64),
+            Kind::NeedlessRecoveries => Some(self.findings.needless_recoveries as f64),
+            Kind::SuspicionMean => detectors.suspicion_mean,
+            Kind::Moved => {
+                Some(self.count_records(|record| matches!(record, Record::Moved { .. })))
             }
-            "wasted_work" => {
-                let wasted = self.sum_over_services(|tally| tally.wasted.as_secs_f64());
-                ratio(wasted, self.sum_over_services(|tally| tally.worker_time().as_secs_f64()))
+            Kind::Quarantined => {
+                Some(self.count_records(|record| matches!(record, Record::Quarantined { .. })))
             }
-            "async_loss" => {
-                let failed = self
-                    .sum_over_services(|tally| (tally.async_calls - tally.async_succeeded) as f64);
-                ratio(failed, self.sum_over_services(|tally| tally.async_calls as f64))
-            }
-            "replica_seconds" => {
-                let replicas: f64 =
-                    self.scenario.services.iter().map(|service| f64::from(service.replicas)).sum();
-                // Each change counts from its time to the end, and a removal takes that back.
-                let end = self.warmup + self.window;
-                let scaled = self.recorder.scalings.iter().map(|row| {
-                    let seconds = end.saturating_since(row.at.max(self.warmup)).as_secs_f64();
-                    if row.exists { seconds } else { -seconds }
-                });
-                Some(replicas * self.window.as_secs_f64() + scaled.sum::<f64>())
-            }
-            _ => self.healing(name),
+            Kind::MistakeDuration => detectors.mistake_duration,
+            Kind::MistakeRecurrence => detectors.mistake_recurrence,
+            Kind::QueryAccuracy => detectors.query_accuracy,
+            Kind::Cascades => Some(self.findings.cascades.len() as f64),
+            Kind::DoubleLeadership => Some(leadership.double),
+            Kind::StartedTwice => Some(leadership.twice as f64),
+            Kind::StaleWrites => self.stale_writes(),
+            Kind::StateLost => Some(state.lost as f64),
+            Kind::StateWhole => state.share_whole(),
+            Kind::BreakerOpens => Some(breakers.opens as f64),
+            Kind::BreakerReaction => breakers.reaction_max,
+            Kind::GoodputKept => self.goodput_kept(),
+            Kind::OverheadCpuHealth => overhead.cpu_of(Component::Health),
+            Kind::OverheadCpuSupervisor => overhead.cpu_of(Component::Supervisor),
+            Kind::OverheadCpuBreaker => overhead.cpu_of(Component::Breaker),
+            Kind::OverheadCpuOverload => overhead.cpu_of(Component::Overload),
         }
     }
 
-    /// Objectives of healing and of what it must not do.
-    fn healing(&self, name: &str) -> Option<f64> {
-        let Findings {
-            changes: _,
-            detectors,
-            alarms: _,
-            recoveries,
-            needless_recoveries,
-            state,
-            cascades,
-            leadership,
-            consensus: _,
-            quorum_lost: _,
-            breakers,
-            overhead,
-        } = self.findings;
-        match name {
-            "service_recovery_p50" => self.times(Incident::service_recovery_or_worst, 0.5),
-            "service_recovery_p95" => self.times(Incident::service_recovery_or_worst, 0.95),
-            "restore_mean" => Some(self.restore()?.mean),
-            "restore_p95" => Some(self.restore()?.p95),
-            "restore_censored" => self.share(|incident| incident.restoration.is_censored),
-            "detection_mean" => {
-                let times =
-                    self.judged.iter().filter_map(|incident| incident.restoration.detection);
-                ratio(times.clone().map(Duration::as_secs_f64).sum(), times.count() as f64)
-            }
-            "restored" => self.restored(),
-            "first_attempt" => recoveries.first_attempt,
-            "recoveries" => Some(recoveries.started as f64),
-            "needless_recoveries" => Some(*needless_recoveries as f64),
-            "suspicion_mean" => detectors.suspicion_mean,
-            "moved" => Some(self.count_records(|record| matches!(record, Record::Moved { .. }))),
-            "quarantined" => {
-                Some(self.count_records(|record| matches!(record, Record::Quarantined { .. })))
-            }
-            "mistake_duration" => detectors.mistake_duration,
-            "mistake_recurrence" => detectors.mistake_recurrence,
-            "query_accuracy" => detectors.query_accuracy,
-            "cascades" => Some(cascades.len() as f64),
-            "double_leadership" => Some(leadership.double),
-            "started_twice" => Some(leadership.twice as f64),
-            "stale_writes" => {
-                let has_primary = self.scenario.services.iter().any(|one| one.lease.is_some());
-                has_primary.then_some(self.recorder.stale_writes as f64)
-            }
-            "state_lost" => Some(state.lost as f64),
-            "state_whole" => state.share_whole(),
-            "breaker_opens" => Some(breakers.opens as f64),
-            "breaker_reaction" => breakers.reaction_max,
-            "goodput_kept" => self.goodput_kept(),
-            "overhead_cpu_health" => overhead.cpu_of(Component::Health),
-            "overhead_cpu_supervisor" => overhead.cpu_of(Component::Supervisor),
-            "overhead_cpu_breaker" => overhead.cpu_of(Component::Breaker),
-            "overhead_cpu_overload" => overhead.cpu_of(Component::Overload),
-            _ => unreachable!("{name} is defined and not read"),
-        }
+    fn detected(&self) -> Option<f64> {
+        let shown = self.judged.iter().filter(|incident| incident.shown.is_some());
+        let detected = shown.clone().filter(|incident| incident.detected.is_some()).count();
+        ratio(detected as f64, shown.count() as f64)
+    }
+
+    fn detection_mean(&self) -> Option<f64> {
+        let times = self.judged.iter().filter_map(|incident| incident.restoration.detection);
+        ratio(times.clone().map(Duration::as_secs_f64).sum(), times.count() as f64)
+    }
+
+    fn attempts_per_request(&self) -> Option<f64> {
+        let attempts =
+            self.sum_over_services(|tally| (tally.calls + tally.retries + tally.hedges) as f64);
+        ratio(attempts, self.sum_over_services(|tally| tally.calls as f64))
+    }
+
+    fn wasted_work(&self) -> Option<f64> {
+        let wasted = self.sum_over_services(|tally| tally.wasted.as_secs_f64());
+        ratio(wasted, self.sum_over_services(|tally| tally.worker_time().as_secs_f64()))
+    }
+
+    fn async_loss(&self) -> Option<f64> {
+        let failed =
+            self.sum_over_services(|tally| (tally.async_calls - tally.async_succeeded) as f64);
+        ratio(failed, self.sum_over_services(|tally| tally.async_calls as f64))
+    }
+
+    fn replica_seconds(&self) -> f64 {
+        let replicas: f64 =
+            self.scenario.services.iter().map(|service| f64::from(service.replicas)).sum();
+        // Each change counts from its time to the end, and a removal takes that back.
+        let end = self.warmup + self.window;
+        let scaled = self.recorder.scalings.iter().map(|row| {
+            let seconds = end.saturating_since(row.at.max(self.warmup)).as_secs_f64();
+            if row.exists { seconds } else { -seconds }
+        });
+        replicas * self.window.as_secs_f64() + scaled.sum::<f64>()
+    }
+
+    fn stale_writes(&self) -> Option<f64> {
+        let has_primary = self.scenario.services.iter().any(|service| service.lease.is_some());
+        has_primary.then_some(self.recorder.stale_writes as f64)
+    }
+
+    fn sum_over_loads(&self, read: fn(&Requests) -> u64) -> f64 {
+        self.recorder.loads.iter().map(|load| read(&load.requests)).sum::<u64>() as f64
     }
 
     fn sum_over_services(&self, read: impl Fn(&ServiceTally) -> f64) -> f64 {
@@ -228,6 +230,7 @@ impl<'a> Reader<'a> {
         services.filter_map(|service| self.recorder.reasons.of(service)).map(read).sum()
     }
 
+    /// The share of the judged incidents for which something holds.
     fn share(&self, holds: impl Fn(&Incident) -> bool) -> Option<f64> {
         ratio(
             self.judged.iter().filter(|incident| holds(incident)).count() as f64,
@@ -235,6 +238,7 @@ impl<'a> Reader<'a> {
         )
     }
 
+    /// A quantile of some time of the judged incidents. `time` also gets the length of the run.
     fn times(
         &self,
         time: impl Fn(&Incident, Duration) -> Option<Duration>,
@@ -313,68 +317,76 @@ impl<'a> Reader<'a> {
         cluster.hosts.len() as f64 * end.saturating_since(from).as_secs_f64() - absent
     }
 
-    fn suspicions(&self, wanted: bool) -> f64 {
-        let fits = |kind: &TraceKind| matches!(kind, TraceKind::Stack { record: Record::Suspected(_), justified, .. } if *justified == wanted);
-        self.recorder.trace.iter().filter(|row| row.at >= self.warmup && fits(&row.kind)).count()
-            as f64
+    /// How many rows of the trace after the warm-up are of some kind.
+    fn count_measured(&self, wanted: impl Fn(&TraceKind) -> bool) -> f64 {
+        let measured = self.recorder.trace.iter().filter(|row| row.at >= self.warmup);
+        measured.filter(|row| wanted(&row.kind)).count() as f64
+    }
+
+    fn wrong_suspicions(&self) -> f64 {
+        self.count_measured(|kind| {
+            matches!(kind, TraceKind::Stack { record: Record::Suspected(_), justified: false, .. })
+        })
     }
 
     fn restarts(&self) -> f64 {
-        let fits = |kind: &TraceKind| {
+        self.count_measured(|kind| {
             matches!(kind, TraceKind::Stack { record: Record::RecoveryStarted { .. }, .. })
-        };
-        self.recorder.trace.iter().filter(|row| row.at >= self.warmup && fits(&row.kind)).count()
-            as f64
+        })
     }
 
-    /// How often nodes said such a thing, over the whole run.
+    /// How many records of some kind the nodes have made, warm-up included.
     fn count_records(&self, wanted: impl Fn(&Record) -> bool) -> f64 {
-        let fits = |row: &&TraceRow| matches!(&row.kind, TraceKind::Stack { record, .. } if wanted(record));
-        self.recorder.trace.iter().filter(fits).count() as f64
+        let records = self.recorder.trace.iter().filter_map(|row| match &row.kind {
+            TraceKind::Stack { record, .. } => Some(record),
+            _ => None,
+        });
+        records.filter(|record| wanted(record)).count() as f64
+    }
+
+    /// The buckets of the request log before `end` in which some incident is open, as sorted ranges
+    /// that do not overlap.
+    fn buckets_with_incident(&self, end: u64) -> Vec<Range<u64>> {
+        let mut ranges = Vec::new();
+        for incident in &self.incidents {
+            let fault_end = incident.end.unwrap_or(incident.start);
+            let closed = incident.verified.unwrap_or(Instant::MAX).max(fault_end);
+            ranges.push(bucket_of(incident.start)..bucket_of(closed).saturating_add(1).min(end));
+        }
+        ranges.sort_unstable_by_key(|range| (range.start, range.end));
+        let mut merged: Vec<Range<u64>> = Vec::new();
+        for range in ranges {
+            match merged.last_mut() {
+                Some(last) if range.start <= last.end => last.end = last.end.max(range.end),
+                _ => merged.push(range),
+            }
+        }
+        merged
     }
 
     /// Successful requests per second among those made while an incident is open, against those
     /// made while none is.
     fn goodput_kept(&self) -> Option<f64> {
-        let over = |incident: &Incident| {
-            incident.verified.unwrap_or(Instant::MAX).max(incident.end.unwrap_or(incident.start))
-        };
-        let bucket = |at: Instant| at.as_nanos() / BUCKET.as_nanos();
-        let end = bucket(Instant::ZERO + self.scenario.run.duration);
-        let mut open: Vec<(u64, u64)> = self
-            .incidents
-            .iter()
-            .map(|incident| {
-                (bucket(incident.start), bucket(over(incident)).saturating_add(1).min(end))
-            })
-            .collect();
-        open.sort_unstable();
-        // Stretches that meet become one.
-        open.dedup_by(|next, before| {
-            let meet = next.0 <= before.1;
-            before.1 = if meet { before.1.max(next.1) } else { before.1 };
-            meet
-        });
-        let is_open = |bucket: u64| {
-            let after = open.partition_point(|(from, _)| *from <= bucket);
-            after > 0 && bucket < open[after - 1].1
-        };
-        let (mut during, mut apart) = (0.0, 0.0);
+        let first = bucket_of(self.warmup);
+        let end = bucket_of(Instant::ZERO + self.scenario.run.duration);
+        let open = self.buckets_with_incident(end);
+        let mut succeeded_during = 0.0;
+        let mut succeeded_outside = 0.0;
         for load in 0..self.recorder.loads.len() {
-            for row in self
-                .recorder
-                .request_log
-                .of_load(load)
-                .iter()
-                .filter(|row| row.bucket >= bucket(self.warmup))
-            {
-                *(if is_open(row.bucket) { &mut during } else { &mut apart }) +=
-                    row.succeeded as f64;
+            let rows = self.recorder.request_log.of_load(load);
+            for row in rows.iter().filter(|row| row.bucket >= first) {
+                let begun = open.partition_point(|range| range.start <= row.bucket);
+                if begun > 0 && row.bucket < open[begun - 1].end {
+                    succeeded_during += row.succeeded as f64;
+                } else {
+                    succeeded_outside += row.succeeded as f64;
+                }
             }
         }
-        let time = open.iter().map(|(from, until)| until.saturating_sub(*from)).sum::<u64>() as f64;
-        let whole = end.saturating_sub(bucket(self.warmup)) as f64;
-        ratio(ratio(during, time)?, ratio(apart, whole - time)?)
+        let time_during =
+            open.iter().map(|range| range.end.saturating_sub(range.start)).sum::<u64>() as f64;
+        let time_outside = end.saturating_sub(first) as f64 - time_during;
+        ratio(ratio(succeeded_during, time_during)?, ratio(succeeded_outside, time_outside)?)
     }
 
     fn state_kept(&self) -> Option<f64> {
@@ -429,4 +441,9 @@ impl<'a> Reader<'a> {
 
 fn latency(histogram: &Histogram<u64>, share: f64) -> Option<f64> {
     (!histogram.is_empty()).then(|| histogram.value_at_quantile(share) as f64 / 1e9)
+}
+
+/// The bucket of the request log into which an instant falls.
+fn bucket_of(at: Instant) -> u64 {
+    at.as_nanos() / BUCKET.as_nanos()
 }
