@@ -78,8 +78,12 @@ fn growth(mode: HealthMode) {
     for (count, runs) in [(10, RUNS), (100, RUNS), (1_000, 1)] {
         let mut trial = trial(&nodes(count, RESTED + MEASURED));
         trial.stack.health.mode = mode;
-        let (mut started, mut rested) = (f64::INFINITY, f64::INFINITY);
-        let (mut first, mut then, mut held, mut peak) = (0, 0, 0, 0);
+        let mut started = f64::INFINITY;
+        let mut rested = f64::INFINITY;
+        let mut first = 0;
+        let mut then = 0;
+        let mut held = 0;
+        let mut peak = 0;
         for _ in 0..runs {
             let before = HELD.load(Ordering::Relaxed);
             PEAK.store(before, Ordering::Relaxed);
@@ -97,7 +101,8 @@ fn growth(mode: HealthMode) {
             held = HELD.load(Ordering::Relaxed) - before;
             peak = PEAK.load(Ordering::Relaxed) - before;
         }
-        let (nodes, seconds) = (f64::from(count), MEASURED as f64);
+        let nodes = f64::from(count);
+        let seconds = MEASURED as f64;
         println!(
             "{count:>6} nodes: start {first:>9} events, {:>7.0} ns each; at rest {:>5.0} events \
              and {:>6.1} us per node and second, {:>5.0} ns per event; {:>7.0} bytes per node, \

@@ -43,8 +43,8 @@ impl Cost {
 
     /// Estimates the cost of a run. Faults, retries and queues are not counted.
     pub fn of(scenario: &Scenario, stack: &Configuration) -> Cost {
-        let (nodes, ingress_nodes) =
-            (scenario.cluster.hosts.len() as f64, scenario.loads.len() as f64);
+        let nodes = scenario.cluster.hosts.len() as f64;
+        let ingress_nodes = scenario.loads.len() as f64;
         let health = &stack.health;
         let per_second = match health.mode {
             _ if !health.enabled => 0.0,
@@ -55,7 +55,7 @@ impl Cost {
                 (2.0 * watched_by + 4.0) / health.heartbeat.as_secs_f64()
             }
         };
-        let (of_nodes, own) = known_bytes(scenario, stack);
+        let NodeBytes { per_peer, own } = node_bytes(scenario, stack);
         let efforts = efforts(scenario);
         let requests = |(index, load): (usize, &Load)| {
             scenario.family.highest_peak(index)
@@ -64,16 +64,17 @@ impl Cost {
         Cost {
             events: nodes * per_second * scenario.run.duration.as_secs_f64()
                 + scenario.loads.iter().enumerate().map(requests).sum::<f64>(),
-            memory: fixed_bytes(scenario) + nodes * (nodes * of_nodes + own),
+            memory: fixed_bytes(scenario) + nodes * (nodes * per_peer + own),
         }
     }
 
     /// The number of nodes up to which a run needs no more than so many bytes, if nodes are all
     /// that changes.
     pub fn nodes_within(scenario: &Scenario, stack: &Configuration, memory: f64) -> usize {
-        let (of_nodes, own) = known_bytes(scenario, stack);
+        let NodeBytes { per_peer, own } = node_bytes(scenario, stack);
         let free = (memory - fixed_bytes(scenario)).max(0.0);
-        (((own * own + 4.0 * of_nodes * free).sqrt() - own) / (2.0 * of_nodes)) as usize
+        // Solves `nodes * (nodes * per_peer + own) = free`.
+        (((own * own + 4.0 * per_peer * free).sqrt() - own) / (2.0 * per_peer)) as usize
     }
 }
 
@@ -82,21 +83,30 @@ fn fixed_bytes(scenario: &Scenario) -> f64 {
     Cost::BASE_BYTES + scenario.loads.len() as f64 * LOAD_BYTES
 }
 
-/// Bytes that a node keeps about every node, and the bytes that do not depend on the other nodes:
-/// its own, and those about all agents and loads.
-fn known_bytes(scenario: &Scenario, stack: &Configuration) -> (f64, f64) {
+/// The memory of one node.
+struct NodeBytes {
+    /// What it keeps about each node of the cluster.
+    per_peer: f64,
+    /// What does not depend on the other nodes: its own state, and that about all agents and loads.
+    own: f64,
+}
+
+fn node_bytes(scenario: &Scenario, stack: &Configuration) -> NodeBytes {
     let health = &stack.health;
     let swims = health.enabled && health.mode == HealthMode::Swim;
     let agents: f64 =
         scenario.services.iter().map(|service| f64::from(service.most_replicas())).sum();
     let own = NODE_BYTES + agents * AGENT_BYTES + scenario.loads.len() as f64 * REPORT_BYTES;
     if swims {
-        return (MEMBER_BYTES, own);
+        return NodeBytes { per_peer: MEMBER_BYTES, own };
     }
     let monitored = if health.enabled { f64::from(health.monitors) } else { 0.0 };
     let heartbeats = scenario.run.duration.as_secs_f64() / health.heartbeat.as_secs_f64();
     let intervals = heartbeats.min(f64::from(health.window));
-    (PEER_BYTES, own + monitored * (MONITORED_BYTES + intervals * INTERVAL_BYTES))
+    NodeBytes {
+        per_peer: PEER_BYTES,
+        own: own + monitored * (MONITORED_BYTES + intervals * INTERVAL_BYTES),
+    }
 }
 
 /// Time and events of a request, with all calls that it causes.
@@ -186,10 +196,8 @@ mod tests {
             ]
             load = [{ service = "a", mix = { x = 1, y = 3 }, arrivals = { kind = "closed", clients = 8, think = "10ms" } }]
             cluster.nodes = 3"#;
-        let (small, large) = (
-            format!("[cluster]\nnodes = 3\n{calls}{load}"),
-            format!("[cluster]\nnodes = 24\n{calls}"),
-        );
+        let small = format!("[cluster]\nnodes = 3\n{calls}{load}");
+        let large = format!("[cluster]\nnodes = 24\n{calls}");
         for text in [small, large, operations.to_owned()] {
             let scenario = scenario(&text);
             let estimated = Cost::of(&scenario, &Configuration::default()).events;

@@ -176,7 +176,9 @@ pub(crate) fn made_with(
     trace.sort_by_key(|row| row.at);
     // What happens in one second happens in one event.
     trace.iter_mut().for_each(|row| row.seq = row.at.as_nanos() / 1_000_000_000);
-    let (kills, hindered, harm) = (&harm.kills, &harm.hindered, harm.rows());
+    let kills = &harm.kills;
+    let hindered = &harm.hindered;
+    let harm = harm.rows();
     let timeline = Timeline::new(&places, &trace, secs(120));
     let recoveries = recovery::collect(&trace);
     let (incidents, outages) = incidents::join(&incidents::Evidence {

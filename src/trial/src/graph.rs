@@ -42,20 +42,18 @@ pub(crate) fn stated_errors(scenario: &Scenario, service: ServiceId) -> f64 {
     of(scenario, service, &mut vec![None; scenario.services.len()])
 }
 
-/// Services with an edge to or from this one.
+/// The services that this one calls or needs, and those that call or need it.
 pub(crate) fn neighbours(scenario: &Scenario, service: ServiceId) -> Vec<ServiceId> {
-    let edges = |from: usize| {
-        let model = &scenario.services[from];
-        model
-            .calls()
-            .map(|call| call.service)
-            .chain(model.needs.iter().copied())
-            .collect::<Vec<_>>()
-    };
-    let all = (0..scenario.services.len()).map(ServiceId::from_index);
-    let ours = edges(service.index());
-    all.filter(|other| {
-        *other != service && (ours.contains(other) || edges(other.index()).contains(&service))
-    })
-    .collect()
+    (0..scenario.services.len())
+        .map(ServiceId::from_index)
+        .filter(|&other| other != service)
+        .filter(|&other| {
+            depends_on(scenario, service, other) || depends_on(scenario, other, service)
+        })
+        .collect()
+}
+
+fn depends_on(scenario: &Scenario, from: ServiceId, to: ServiceId) -> bool {
+    let from = &scenario.services[from.index()];
+    from.calls().any(|call| call.service == to) || from.needs.contains(&to)
 }

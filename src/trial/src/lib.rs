@@ -3,7 +3,14 @@
 //!
 //! The objectives are computed after the run, with ground truth from the simulator. The crate is
 //! deterministic: the same inputs give the same [`Outcome`] on any machine and any number of
-//! threads. Files, tables and threads are handled by the `hms-lab` crate.
+//! threads. Files and tables are in `hms-inputs` and `hms-results`, and threads in `hms-study`.
+//!
+//! A trial has three steps:
+//!
+//! 1. [`Trial::new`] draws the case of a seed, and applies the stack's [`settings`] to the scenario.
+//! 2. [`Trial::run`] simulates it.
+//! 3. [`Trial::read`], with which `run` ends, joins the records into [`Incident`]s, runs the
+//!    [`checkers`], and computes each [`ObjectiveKind`]. A live run enters here by [`Trial::judge`].
 
 pub mod canary;
 pub mod checkers;
@@ -18,7 +25,6 @@ mod literal;
 mod objectives;
 mod overdue;
 pub mod planner;
-
 mod reasons;
 mod recovery;
 pub mod scaled;
@@ -57,7 +63,6 @@ pub use incidents::{
 pub use literal::literal;
 pub use objectives::{DEFINITIONS, Definition, Missing, Objective, ObjectiveKind, Scaling, Unit};
 pub use overdue::omitted_requests;
-
 pub use reasons::{ReasonRow, Subject};
 pub use recovery::Recovery;
 pub use settling::is_stationary;
@@ -149,8 +154,8 @@ pub struct Outcome {
     pub objectives: Vec<Objective>,
 }
 
-/// The stack with those components on that the scenario's pushes and leases, or other components, need, and
-/// with its overrides resolved.
+/// The stack as nodes run it. Its overrides are resolved, and every component is on that another
+/// component needs, or that the scenario's pushes and leases need.
 pub fn effective_stack(scenario: &Scenario, mut stack: Configuration) -> Configuration {
     let has_push = scenario.faults.iter().any(|fault| fault.kind.push().is_some());
     if has_push && !stack.rollout.enabled && !settings::replaces_pods(scenario, &stack) {
@@ -179,7 +184,6 @@ impl Trial {
             detail: Detail::Changes,
             queue: QueueKind::default(),
             schedule: None,
-
             ends_when_settled: false,
         }
     }
@@ -205,7 +209,8 @@ impl Trial {
         trial.stack.optimizer.enabled = false;
         trial.schedule.insert(schedule.clone()).retain(|fault| fault.kind.push().is_none());
         let mut simulation = trial.simulation();
-        // Without the later rows, outages count against the changes.
+        // If this run exceeds its budget, its series ends early, and later outages count against
+        // the changes.
         let _ = simulation.run(&Limits { until, ..self.limits() });
         simulation.model.recorder.series
     }
@@ -306,9 +311,12 @@ impl Trial {
         changes: Option<checkers::changes::Changes>,
     ) -> Outcome {
         let Observed { hash, chunks, events, schedule, recorder, spent, voters } = observed;
-        let (scenario, trace) = (self.scenario.as_ref(), &recorder.trace);
-        let (places, harm, end) =
-            (Placement::new(scenario), recorder.harm.rows(), Instant::ZERO + scenario.run.duration);
+        let scenario = self.scenario.as_ref();
+        let trace = &recorder.trace;
+        let places = Placement::new(scenario);
+        let harm = recorder.harm.rows();
+        let end = Instant::ZERO + scenario.run.duration;
+        let measured_from = Instant::ZERO + scenario.run.warmup;
         let timeline = Timeline::new(&places, trace, end);
         let mut recoveries = recovery::collect(trace);
         recovery::note_successes(&mut recoveries, &harm);
@@ -335,7 +343,7 @@ impl Trial {
             persistence: &self.stack.state,
         });
         let nodes = scenario.cluster.hosts.len() + scenario.loads.len();
-        let evidence = checkers::cascades::Evidence {
+        let cascade_evidence = checkers::cascades::Evidence {
             scenario,
             places: &places,
             trace,
@@ -356,7 +364,7 @@ impl Trial {
                 trace,
                 &timeline,
                 nodes,
-                Instant::ZERO + scenario.run.warmup,
+                measured_from,
             ),
             alarms: checkers::alarms::check(&checkers::alarms::Evidence {
                 scenario,
@@ -372,11 +380,11 @@ impl Trial {
                 trace,
                 &incidents,
                 history,
-                Instant::ZERO + scenario.run.warmup,
+                measured_from,
                 end,
             ),
             state: checkers::state::check(trace),
-            cascades: checkers::cascades::check(&evidence),
+            cascades: checkers::cascades::check(&cascade_evidence),
             leadership: checkers::leadership::check(trace, &timeline, &recorder.deletions),
             consensus: self.stack.coordination.enabled.then(|| {
                 checkers::consensus::check(&recorder.consensus, trace, &timeline, &separated)
@@ -413,7 +421,7 @@ fn releases_in_force<'a>(
     recorder: &'a Recorder,
     end: Instant,
 ) -> impl Iterator<Item = (&'a str, Range<Instant>)> {
-    recorder.updates.chunk_by(|one, next| one.fault == next.fault).map(move |rows| {
+    recorder.updates.chunk_by(|update, next| update.fault == next.fault).map(move |rows| {
         let fault = schedule.get(rows[0].fault);
         let is_good = fault.kind.push().is_some_and(|push| push.flaw.is_none());
         let done = rows.iter().map(|row| row.ended.unwrap_or(end)).fold(fault.start, Instant::max);

@@ -77,7 +77,8 @@ pub fn search(
             let values = values.map(|(gene, part)| {
                 (gene.tunable.name.to_owned(), document::setting(gene.moved(*part)))
             });
-            let (id, candidate) = (asked.id, document::apply(&present, &values.collect()));
+            let id = asked.id;
+            let candidate = document::apply(&present, &values.collect());
             let loss = if candidate.conflicts().is_empty() {
                 losses(&candidate, seed.derive("twin", 0)).share()
             } else {
@@ -176,10 +177,14 @@ impl Twin {
 /// The delay and the loss that were measured beyond those of the scenario's network, as faults of
 /// all links.
 fn network_faults(scenario: &Scenario, request: &PlanRequest) -> Vec<Fault> {
-    let (topology, network, leader) = (Topology::new(scenario), &scenario.network, request.leader);
-    let (mut delays, mut losses) = (Vec::new(), Vec::new());
+    let topology = Topology::new(scenario);
+    let network = &scenario.network;
+    let leader = request.leader;
+    let mut delays = Vec::new();
+    let mut losses = Vec::new();
     for (&node, round_trip) in &request.conditions.round_trips {
-        let (from, to) = (topology.region_of(leader), topology.region_of(node));
+        let from = topology.region_of(leader);
+        let to = topology.region_of(node);
         let near = if topology.zone_of(leader) == topology.zone_of(node) {
             &network.zone
         } else {

@@ -113,11 +113,7 @@ pub(crate) fn rows(scenario: &Scenario, places: &Placement, recorder: &Recorder)
     }
     rows.extend(reported(scenario, places, recorder));
     rows.retain(|row| row.count > 0);
-    rows.sort_by(|one, other| {
-        let place =
-            |row: &ReasonRow| (row.subject, row.service, std::cmp::Reverse(row.count), row.load);
-        place(one).cmp(&place(other))
-    });
+    rows.sort_by_key(|row| (row.subject, row.service, std::cmp::Reverse(row.count), row.load));
     rows
 }
 

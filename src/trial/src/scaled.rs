@@ -19,22 +19,31 @@ use hms_stack::{Configuration, Value, document};
 
 use crate::{Entry, Outcome, Scaling, Trial, cost, effective_stack};
 
-/// Requests per second that remain at least: of all users, and of the service of the median call.
-const RATES_MIN: (f64, f64) = (20.0, 4.0);
+// These limits are chosen by hand: looser ones save more time and distort more.
+// `tests/libraries/trial/scaled.rs` compares a scaled model with the full one.
+
+/// The requests per second that all users together still send, at least.
+const USER_RATE_MIN: f64 = 20.0;
+/// The requests per second that the service of the [median call](rate_at_median_call) still gets.
+const SERVICE_RATE_MIN: f64 = 4.0;
 /// Requests that hang fill the workers more slowly by the stretch. Beyond this one, a fault is often
 /// over before they do, and timeouts seem to gain nothing.
 const STRETCH_MAX: f64 = 7.0;
-/// The requests in progress that a replica at the entry keeps: before any stretch, and at least.
-const IN_PROGRESS_MIN: (f64, f64) = (6.0, 2.0);
-/// A stretched request takes at most this share of its user's patience, and of the run, if all its
-/// calls followed each other.
-const LATENCY_MAX: (f64, f64) = (0.04, 0.007);
+/// A model is first thinned, until a replica that users call has this many requests in progress.
+const IN_PROGRESS_BEFORE_STRETCH: f64 = 6.0;
+/// Once the stretch is used up, thinning goes on down to this many.
+const IN_PROGRESS_MIN: f64 = 2.0;
+/// A stretched request takes at most this share of its user's deadline, even if all its calls
+/// follow each other.
+const SHARE_OF_PATIENCE_MAX: f64 = 0.04;
+/// It also takes at most this share of the run.
+const SHARE_OF_RUN_MAX: f64 = 0.007;
 /// Workers and cores that are this busy are not thinned to less than one.
 const BOTTLENECK: f64 = 0.3;
 /// A queue keeps room for so many calls that arrive together.
 const QUEUE_MIN: u32 = 12;
 
-/// The settings that are times of a request, and those that count requests in progress.
+/// The settings that are times of a request.
 const TIMES: [&str; 11] = [
     "timeout",
     "deadline",
@@ -48,6 +57,7 @@ const TIMES: [&str; 11] = [
     "shedding.target",
     "shedding.interval",
 ];
+/// The settings that count requests in progress.
 const LIMITS: [&str; 10] = [
     "connections.per_replica",
     "connections.per_service",
@@ -67,28 +77,36 @@ pub fn greatest_divisor(scenario: &Scenario) -> u32 {
     let is_fixed = |arrivals: &Arrivals| {
         matches!(arrivals, Arrivals::Closed { .. } | Arrivals::Timestamps { .. })
     };
-    let mut rates = rates_of(scenario);
     if scenario.loads.iter().any(|load| is_fixed(&load.arrivals))
         || scenario.services.iter().any(|service| service.journal.is_some())
     {
         return 1;
     }
-    rates.sort_by(f64::total_cmp);
     let run = scenario.run.duration;
     let requests: f64 = scenario.loads.iter().map(|load| load.arrivals.expected(run)).sum();
-    let by_users = requests / run.as_secs_f64() / RATES_MIN.0;
-    let mut half = rates.iter().sum::<f64>() / 2.0;
-    let median = rates.into_iter().find(|rate| {
-        half -= rate;
-        half <= 0.0
-    });
+    let by_users = requests / run.as_secs_f64() / USER_RATE_MIN;
+    let by_services = rate_at_median_call(scenario) / SERVICE_RATE_MIN;
     let bounds = Bounds::of(scenario);
-    by_users.min(bounds.stretch * bounds.thinning).min(median.unwrap_or(0.0) / RATES_MIN.1).max(1.0)
-        as u32
+    by_users.min(bounds.stretch * bounds.thinning).min(by_services).max(1.0) as u32
 }
 
+/// The request rate of a typical service: half of all calls go to services that are no busier.
+fn rate_at_median_call(scenario: &Scenario) -> f64 {
+    let mut rates = rates_of(scenario);
+    rates.sort_by(f64::total_cmp);
+    let mut rest_of_half = rates.iter().sum::<f64>() / 2.0;
+    for rate in rates {
+        rest_of_half -= rate;
+        if rest_of_half <= 0.0 {
+            return rate;
+        }
+    }
+    0.0
+}
+
+/// The requests per second of each service.
 fn rates_of(scenario: &Scenario) -> Vec<f64> {
-    scenario.request_rates().iter().map(|own| own.iter().sum()).collect()
+    scenario.request_rates().iter().map(|by_operation| by_operation.iter().sum()).collect()
 }
 
 /// How far a scenario can be stretched and thinned. All factors are at least 1.
@@ -103,37 +121,57 @@ struct Bounds {
 
 impl Bounds {
     fn of(scenario: &Scenario) -> Bounds {
-        let Scenario { services, loads, cluster, run, .. } = scenario;
-        let least =
-            |factors: &mut dyn Iterator<Item = f64>| factors.fold(f64::INFINITY, f64::min).max(1.0);
+        let Scenario { loads, run, .. } = scenario;
         let patience =
             loads.iter().map(|load| load.deadline).min().unwrap_or(run.duration).as_secs_f64();
-        let longest = (LATENCY_MAX.0 * patience).min(LATENCY_MAX.1 * run.duration.as_secs_f64());
+        let longest =
+            (SHARE_OF_PATIENCE_MAX * patience).min(SHARE_OF_RUN_MAX * run.duration.as_secs_f64());
         let rates = rates_of(scenario);
         let busy = cost::busy_workers(scenario);
-        let busy_in_one = |at: usize| busy[at] / f64::from(services[at].replicas);
-        let operations = services.iter().flat_map(|service| &service.operations);
-        let work = operations
-            .zip(scenario.request_rates().concat())
-            .map(|(one, rate)| rate * one.work.mean() / 1e9);
-        let busy_cores = work.sum::<f64>() / cluster.hosts.len() as f64;
-        let workers =
-            services.iter().enumerate().map(|(at, one)| (busy_in_one(at), f64::from(one.workers)));
-        let cores =
-            cluster.hosts.iter().map(|host| (busy_cores / host.speed, f64::from(host.cores)));
-        let bottlenecks = workers.chain(cores).filter(|(busy, all)| *busy >= BOTTLENECK * all);
-        let thinning = least(&mut bottlenecks.map(|(_, all)| all));
-        let entries = || loads.iter().map(|load| load.service.index());
-        let leaving =
-            |count: f64| least(&mut entries().map(|at| busy_in_one(at) / count)).min(thinning);
+        // By Little's law, a request takes `busy / rate` seconds.
+        let entries = loads.iter().map(|load| load.service.index());
+        let stretches = entries.map(|entry| longest * rates[entry] / busy[entry]);
+        let bottleneck = narrowest_bottleneck(scenario, &busy);
         Bounds {
-            stretch: least(&mut entries().map(|at| longest * rates[at] / busy[at]))
-                .min(STRETCH_MAX),
-            thinning: leaving(IN_PROGRESS_MIN.1),
-            first_thinning: leaving(IN_PROGRESS_MIN.0),
+            stretch: least_factor(stretches).min(STRETCH_MAX),
+            thinning: thinning_down_to(IN_PROGRESS_MIN, scenario, &busy).min(bottleneck),
+            first_thinning: thinning_down_to(IN_PROGRESS_BEFORE_STRETCH, scenario, &busy)
+                .min(bottleneck),
             patience,
         }
     }
+}
+
+/// The smallest of some factors, but at least 1; infinite if there are none.
+fn least_factor(factors: impl Iterator<Item = f64>) -> f64 {
+    factors.fold(f64::INFINITY, f64::min).max(1.0)
+}
+
+/// The thinning that leaves each replica that users call with at least `in_progress` requests.
+/// `busy` has the busy workers of each service.
+fn thinning_down_to(in_progress: f64, scenario: &Scenario, busy: &[f64]) -> f64 {
+    least_factor(scenario.loads.iter().map(|load| {
+        let entry = load.service.index();
+        busy[entry] / f64::from(scenario.services[entry].replicas) / in_progress
+    }))
+}
+
+/// The fewest workers of a replica, or cores of a host, that are a [`BOTTLENECK`]. Thinning by more
+/// would round them up to one, and so relieve them.
+fn narrowest_bottleneck(scenario: &Scenario, busy: &[f64]) -> f64 {
+    let Scenario { services, cluster, .. } = scenario;
+    let operations = services.iter().flat_map(|service| &service.operations);
+    let work = operations
+        .zip(scenario.request_rates().concat())
+        .map(|(operation, rate)| rate * operation.work.mean() / 1e9);
+    let busy_cores = work.sum::<f64>() / cluster.hosts.len() as f64;
+    let workers = services
+        .iter()
+        .zip(busy)
+        .map(|(service, busy)| (busy / f64::from(service.replicas), f64::from(service.workers)));
+    let cores = cluster.hosts.iter().map(|host| (busy_cores / host.speed, f64::from(host.cores)));
+    let bottlenecks = workers.chain(cores).filter(|(busy, all)| *busy >= BOTTLENECK * all);
+    least_factor(bottlenecks.map(|(_, all)| all))
 }
 
 /// How a scenario is made smaller.
@@ -310,8 +348,8 @@ impl Scale {
             _ => None,
         };
         let parameters = document::parameters(stack).into_iter();
-        let settings =
-            parameters.filter_map(|(one, value)| Some((one.name, scaled(one.name, value)?)));
+        let settings = parameters
+            .filter_map(|(tunable, value)| Some((tunable.name, scaled(tunable.name, value)?)));
         let mut tables = stack.overrides.tables().to_vec();
         for (name, value) in tables.iter_mut().flat_map(|table| &mut table.settings) {
             *value = scaled(name, *value).unwrap_or(*value);

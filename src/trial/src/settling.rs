@@ -12,17 +12,23 @@ use hms_sim::world::{Mark, Requests};
 
 use crate::{ClusterSimulation, stepping};
 
-/// The time between two looks, and the shortest calm.
+// These limits are chosen by hand. `tests/libraries/trial/scaled.rs` compares runs that end early
+// with whole ones.
+
+/// The time between two checks of whether the run has settled.
 const STEP: Duration = Duration::from_secs(1);
+/// How long a run must be calm to count as settled.
 const CALM_MIN: Duration = Duration::from_secs(3);
 /// The end of a run shows a collapse, so it is simulated wholly or not at all.
 const REST_MIN: Duration = Duration::from_secs(15);
-/// The requests of a calm if none failed before the faults, and otherwise. The latter must measure
-/// a rate.
-const REQUESTS_MIN: (u64, u64) = (100, 5_000);
-/// There is a backlog if the requests in progress exceed those before the faults by this factor, and
-/// this number.
-const BACKLOG: (f64, f64) = (1.5, 5.0);
+/// The requests that must end during the calm, if none failed before the faults.
+const CALM_REQUESTS_MIN: u64 = 100;
+/// The same if some did. The calm then has to measure the error rate that is extrapolated.
+const CALM_REQUESTS_FOR_RATE: u64 = 5_000;
+/// There is a backlog if more requests are in progress than this factor times their peak before the
+/// faults, plus the margin.
+const BACKLOG_FACTOR: f64 = 1.5;
+const BACKLOG_MARGIN: f64 = 5.0;
 
 /// What a run was like before its faults.
 #[derive(Default)]
@@ -34,13 +40,13 @@ struct Usual {
 impl Usual {
     /// Whether so many failures are within three standard deviations of the usual rate.
     fn explains(&self, requests: &Requests) -> bool {
-        let rate = bad(&self.requests) / self.requests.ended().max(1) as f64;
+        let rate = failed_or_degraded(&self.requests) / self.requests.ended().max(1) as f64;
         let expected = rate * requests.ended() as f64;
-        bad(requests) <= expected + 3.0 * expected.sqrt()
+        failed_or_degraded(requests) <= expected + 3.0 * expected.sqrt()
     }
 }
 
-fn bad(requests: &Requests) -> f64 {
+fn failed_or_degraded(requests: &Requests) -> f64 {
     (requests.failed + requests.degraded) as f64
 }
 
@@ -55,7 +61,7 @@ pub fn is_stationary(scenario: &Scenario) -> bool {
             && service
                 .autoscaler
                 .as_ref()
-                .is_none_or(|one| one.down_window >= scenario.run.duration)
+                .is_none_or(|autoscaler| autoscaler.down_window >= scenario.run.duration)
     };
     scenario.services.iter().all(is_steady)
         && (scenario.loads.iter()).all(|load| {
@@ -92,18 +98,18 @@ pub(crate) fn run(
         if now <= first {
             usual = Usual { requests: total, open: usual.open.max(total.open()) };
         }
-        let is_whole = recorder.series.last().is_some_and(|row| row.agents_ready >= replicas);
+        let all_are_ready = recorder.series.last().is_some_and(|row| row.agents_ready >= replicas);
         if now < over
-            || !is_whole
-            || total.open() as f64 > BACKLOG.0 * usual.open as f64 + BACKLOG.1
+            || !all_are_ready
+            || total.open() as f64 > BACKLOG_FACTOR * usual.open as f64 + BACKLOG_MARGIN
         {
             calm = None;
             continue;
         }
         calm.take_if(|mark| !usual.explains(&total.since(&mark.total)));
         let mark = calm.get_or_insert_with(|| recorder.mark(now));
-        let has_few = bad(&usual.requests) == 0.0;
-        let needed = if has_few { REQUESTS_MIN.0 } else { REQUESTS_MIN.1 };
+        let had_no_failures = failed_or_degraded(&usual.requests) == 0.0;
+        let needed = if had_no_failures { CALM_REQUESTS_MIN } else { CALM_REQUESTS_FOR_RATE };
         if now - mark.at >= CALM_MIN && total.since(&mark.total).ended() >= needed {
             let times = (limits.until - now).as_secs_f64() / (now - mark.at).as_secs_f64();
             simulation.model.extrapolate(mark, times);

@@ -65,7 +65,8 @@ fn success_rate(
     recorder: &Recorder,
     loads: std::ops::Range<usize>,
 ) -> Option<f64> {
-    let (mut good, mut all) = (0, 0);
+    let mut good = 0;
+    let mut all = 0;
     for load in loads {
         let mut requests = AllRequests::default();
         requests.add(scenario, recorder, load);
@@ -80,7 +81,8 @@ fn success_rate(
 fn call_success_rate(scenario: &Scenario, recorder: &Recorder, service: ServiceId) -> Option<f64> {
     let end = Instant::ZERO + scenario.run.duration;
     let from = scenario.run.warmup.as_nanos();
-    let (mut good, mut all) = (0, 0);
+    let mut good = 0;
+    let mut all = 0;
     let mut count = |rows: &[RequestRow], patience| {
         for row in rows.iter().filter(|row| row.bucket * BUCKET.as_nanos() >= from) {
             good += row.succeeded;

@@ -118,7 +118,8 @@ struct Reader {
 
 impl Reader {
     fn new(places: &Placement) -> Reader {
-        let (hosts, agents) = (places.by_node.len(), places.agents.len());
+        let hosts = places.by_node.len();
+        let agents = places.agents.len();
         Reader {
             up: vec![false; hosts],
             paused: vec![false; hosts],

@@ -77,7 +77,8 @@ fn has_new_outage(outages: &[Outage], others: &[Outage], since: Instant) -> bool
         let later = &others[others.partition_point(|other| end(other) < outage.start)..];
         let overlapping = &later[..later.partition_point(|other| other.start <= end(outage))];
         let uncovered = overlapping.iter().fold(outage.length, |left, other| {
-            let (from, until) = (other.start.max(outage.start), end(other).min(end(outage)));
+            let from = other.start.max(outage.start);
+            let until = end(other).min(end(outage));
             left.saturating_sub(until.saturating_since(from))
         });
         overlapping.is_empty() || uncovered >= PROLONGED

@@ -59,7 +59,8 @@ impl Model for Requests {
 /// Simulates `count` requests at 1,000 a second, and returns the number of events.
 pub(crate) fn requests(count: u32) -> u64 {
     let network = || lognormal(0.25e6, 0.5);
-    let (api, store) = (lognormal(2e6, 0.6), lognormal(0.8e6, 0.5));
+    let api = lognormal(2e6, 0.6);
+    let store = lognormal(0.8e6, 0.5);
     let mut simulation = Simulation::new(Requests {
         streams: Streams::new(Seed(1)),
         gap: Distribution::exponential(1e6).expect("the mean is positive"),
@@ -90,11 +91,14 @@ impl Model for Heartbeats {
     type Event = (u32, u32);
 
     fn handle(&mut self, (sender, number): (u32, u32), kernel: &mut Scheduler<(u32, u32)>) {
-        let (incarnation, sequence, nodes) = (1, u64::from(number), self.nodes.len());
+        let incarnation = 1;
+        let sequence = u64::from(number);
+        let nodes = self.nodes.len();
         for position in 0..self.monitors {
             let link = u64::from(sender) << 32 | position as u64;
             let age = self.delay.duration_from(self.streams.draw(DELAY, link, sequence));
-            let (now, difference) = (kernel.now() + age, age.as_nanos() as i64);
+            let now = kernel.now() + age;
+            let difference = age.as_nanos() as i64;
             let (detector, links) = &mut self.nodes[(sender as usize + 1 + position) % nodes];
             detector.handle_heartbeat(position, Heartbeat { incarnation, sequence, age }, now);
             let arrival = Arrival { incarnation, sequence, difference };

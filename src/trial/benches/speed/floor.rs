@@ -28,11 +28,14 @@ enum Step {
 pub(crate) fn run(requests: u32) -> f64 {
     let mut random = Xoshiro256PlusPlus::seed_from_u64(1);
     let time = |median: f64, sigma| LogNormal::new(median.ln(), sigma).expect("sigma is positive");
-    let (network, api_work, store_work) = (time(0.25e6, 0.5), time(2e6, 0.6), time(0.8e6, 0.5));
+    let network = time(0.25e6, 0.5);
+    let api_work = time(2e6, 0.6);
+    let store_work = time(0.8e6, 0.5);
     let gap = Exp::new(1e-6).expect("the rate is positive");
     let mut replicas = vec![(WORKERS, VecDeque::new()); API_REPLICAS + STORE_REPLICAS];
     let mut heap = BinaryHeap::from([Reverse((0_u64, Step::Sent, (0_u64, 0_usize, 0_usize)))]);
-    let (mut sent, mut latency) = (1, 0);
+    let mut sent = 1;
+    let mut latency = 0;
     while let Some(Reverse((now, step, request @ (start, api, store)))) = heap.pop() {
         let mut after =
             |delay: f64, step, request| heap.push(Reverse((now + delay as u64, step, request)));

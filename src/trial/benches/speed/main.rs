@@ -89,8 +89,9 @@ fn report(name: &str, goal: &str, mut measure: impl FnMut() -> (f64, String)) ->
             (seconds / floor, seconds, note)
         })
         .collect();
-    rounds.sort_by(|one, other| one.0.total_cmp(&other.0));
-    let (least, most) = (rounds[0].0, rounds[ROUNDS - 1].0);
+    rounds.sort_by(|(left, ..), (right, ..)| left.total_cmp(right));
+    let least = rounds[0].0;
+    let most = rounds[ROUNDS - 1].0;
     let (multiple, seconds, note) = &rounds[ROUNDS / 2];
     let range = format!("{least:.1} to {most:.1}");
     println!("{name:<32} {:>12.2} {multiple:>10.1} {range:>22} {goal:>5}  {note}", seconds * 1e6);
@@ -154,7 +155,8 @@ fn trials(wants: &dyn Fn(&str) -> bool) {
 
 /// Runs a trial and nothing else for some seconds, for `parts.py` to sample.
 fn repeat(text: &str) {
-    let (trial, mut seconds) = (trial(text, &Configuration::default()), 0.0);
+    let trial = trial(text, &Configuration::default());
+    let mut seconds = 0.0;
     while seconds < 8.0 {
         seconds += run(&trial).0;
     }

@@ -145,8 +145,9 @@ impl Changes {
     }
 }
 
-fn tally(cases: impl Iterator<Item = bool>) -> (usize, usize) {
-    cases.fold((0, 0), |(part, all), case| (part + usize::from(case), all + 1))
+/// How many of some answers are yes, and how many there are.
+fn tally(answers: impl Iterator<Item = bool>) -> (usize, usize) {
+    answers.fold((0, 0), |(part, all), is_yes| (part + usize::from(is_yes), all + 1))
 }
 
 /// The versions that each node has applied, in order.
@@ -342,9 +343,8 @@ fn adaptations(history: &[Change], notices: &[NoticeRow]) -> Vec<Adaptation> {
         if request.is_first && all.last().is_none_or(|last| last.has_converged) {
             all.push(Adaptation { at: row.at, ..Adaptation::default() });
         }
-        let (Some(last), Some(change)) =
-            (all.last_mut(), history.iter().find(|change| change.id == request.change))
-        else {
+        let Some(last) = all.last_mut() else { continue };
+        let Some(change) = history.iter().find(|change| change.id == request.change) else {
             continue;
         };
         last.losses.push(request.conditions.client_loss);

@@ -93,8 +93,10 @@ pub(crate) fn check(
         failovers: failovers(rows, trace, timeline, separated),
         ..Consensus::default()
     };
-    let (mut leaders, mut states, mut proposals, mut reads) =
-        (BTreeMap::new(), BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+    let mut leaders = BTreeMap::new();
+    let mut states = BTreeMap::new();
+    let mut proposals = BTreeMap::new();
+    let mut reads = BTreeMap::new();
     let mut applied = 0;
     for ConsensusRow { at, node, event } in rows {
         match *event {
@@ -139,7 +141,9 @@ fn failovers(
     timeline: &Timeline,
     separated: Separated<'_>,
 ) -> Vec<f64> {
-    let (mut leader, mut since, mut gaps) = (None, None::<Instant>, Vec::new());
+    let mut leader = None;
+    let mut since = None::<Instant>;
+    let mut gaps = Vec::new();
     // A paused leader that resumes ends the gap, unless it steps down without having led for as
     // long as it was away.
     let mut resumed = None;
@@ -181,14 +185,14 @@ fn failovers(
         let was_up = |node: &&NodeId| {
             timeline.works[node.index()].iter().any(|up| up.from <= *from && up.until >= *until)
         };
-        let reached = |one: &NodeId| {
+        let reached = |voter: &NodeId| {
             voters
                 .iter()
                 .filter(was_up)
-                .filter(|other| !separated([*one, **other], *from, *until))
+                .filter(|other| !separated([*voter, **other], *from, *until))
                 .count()
         };
-        voters.iter().filter(was_up).any(|one| 2 * reached(one) > voters.len())
+        voters.iter().filter(was_up).any(|voter| 2 * reached(voter) > voters.len())
     };
     gaps.into_iter()
         .filter(had_majority)

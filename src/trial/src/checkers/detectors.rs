@@ -209,7 +209,9 @@ fn pair_seconds(timeline: &Timeline, observers: usize, warmup: Instant) -> f64 {
     }
     changes.push((timeline.end, 0.0));
     changes.sort_by_key(|(at, _)| *at);
-    let (mut working, mut since, mut sum) = (0.0, warmup, 0.0);
+    let mut working = 0.0;
+    let mut since = warmup;
+    let mut sum = 0.0;
     for (at, change) in changes {
         sum += at.saturating_since(since).as_secs_f64() * working * (working - 1.0 + ingress_nodes);
         working += change;

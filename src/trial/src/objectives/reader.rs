@@ -46,7 +46,8 @@ impl<'a> Reader<'a> {
         slos: &'a [Option<f64>],
     ) -> Self {
         let warmup = Instant::ZERO + scenario.run.warmup;
-        let (mut succeeded, mut all) = (latencies(), AllRequests::default());
+        let mut succeeded = latencies();
+        let mut all = AllRequests::default();
         for (index, load) in recorder.loads.iter().enumerate() {
             succeeded.add(&load.succeeded).expect("histograms of one shape");
             all.add(scenario, recorder, index);
@@ -306,7 +307,8 @@ impl<'a> Reader<'a> {
 
     /// Node-seconds from an instant to the end in which hosts belonged to the cluster.
     fn node_seconds(&self, from: Instant) -> f64 {
-        let (cluster, end) = (&self.scenario.cluster, Instant::ZERO + self.scenario.run.duration);
+        let cluster = &self.scenario.cluster;
+        let end = Instant::ZERO + self.scenario.run.duration;
         let absences =
             (0..cluster.hosts.len()).flat_map(|index| cluster.absences(NodeId::from_index(index)));
         let absent: f64 = absences
@@ -390,7 +392,8 @@ impl<'a> Reader<'a> {
     }
 
     fn state_kept(&self) -> Option<f64> {
-        let (mut before, mut after) = (0, 0);
+        let mut before = 0;
+        let mut after = 0;
         for row in &self.recorder.trace {
             if let TraceKind::StateRebuilt { acknowledged, kept, .. } = row.kind {
                 before += acknowledged;
@@ -405,7 +408,8 @@ impl<'a> Reader<'a> {
     fn node_seconds_down(&self) -> f64 {
         let hosts = self.scenario.cluster.hosts.len();
         let end = Instant::ZERO + self.scenario.run.duration;
-        let (mut down, mut paused) = (vec![false; hosts], vec![false; hosts]);
+        let mut down = vec![false; hosts];
+        let mut paused = vec![false; hosts];
         let mut since: Vec<Option<Instant>> = vec![None; hosts];
         let missed = |node: NodeId, from: Instant, until: Instant| {
             let absences = self.scenario.cluster.absences(node).into_iter();

@@ -154,11 +154,11 @@ fn unmatched(scenario: &Scenario, calls: &[StatedCall<'_>], scope: &Scope) -> Op
     if matches!(scope, Scope::Service(_)) || calls.iter().any(|call| scope.includes(call.names)) {
         return None;
     }
-    let edges: Vec<String> =
+    let known_calls: Vec<String> =
         calls.iter().map(|call| format!("{} → {}", call.names.from, call.names.to)).collect();
     let problem =
         Problem::new("", format!("no call of scenario `{}` matches {scope}", scenario.name))
-            .expected(one_of(&edges.iter().map(String::as_str).collect::<Vec<_>>()))
+            .expected(one_of(&known_calls.iter().map(String::as_str).collect::<Vec<_>>()))
             .help(
                 "`from` is the caller, `to` and `operation` are what it calls: correct them, or \
             remove the override",
@@ -260,7 +260,10 @@ fn of_external_service(scenario: &Scenario, table: &Override) -> Option<Mistake>
 fn without_autoscaler(scenario: &Scenario, table: &Override) -> Option<Mistake> {
     let Scope::Service(name) = &table.scope else { return None };
     let key = table.settings.keys().find(|key| key.starts_with("autoscaler."))?;
-    scenario.services.iter().find(|own| own.name == *name && own.autoscaler.is_none())?;
+    scenario
+        .services
+        .iter()
+        .find(|service| service.name == *name && service.autoscaler.is_none())?;
     let problem = Problem::new("", format!("`{key}` cannot act: `{name}` has no autoscaler"));
     Some(Mistake::new(&table.scope, key, problem.help("remove it, or add one in the scenario")))
 }

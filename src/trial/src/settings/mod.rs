@@ -142,9 +142,9 @@ pub fn effective_scenario(scenario: &Arc<Scenario>, stack: &Configuration) -> Ar
     calls::apply(scenario, stack, &mut changed);
     for (index, service) in changed.services.iter_mut().enumerate() {
         service.server.deployment = systems::deployment(scenario, stack, service);
-        let own = stack.overrides.of_service(&service.name);
-        workloads::apply(service, &own);
-        if let Some(Value::Integer(replicas)) = own.get(REPLICAS.name)
+        let overrides = stack.overrides.of_service(&service.name);
+        workloads::apply(service, &overrides);
+        if let Some(Value::Integer(replicas)) = overrides.get(REPLICAS.name)
             && REPLICAS.admits(Value::Integer(*replicas))
             && check::replicas_named(scenario, index).is_none_or(|(least, _)| *replicas >= least)
         {

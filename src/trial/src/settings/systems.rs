@@ -131,9 +131,9 @@ pub(super) fn deployment(
     stack: &Configuration,
     service: &Service,
 ) -> Deployment {
-    let own = stack.overrides.of_service(&service.name);
+    let overrides = stack.overrides.of_service(&service.name);
     // Shedding is the part of HMS's own stack that runs in the server and knows deadlines.
-    let abandoned = if is_on(&own, "shedding.enabled", stack.shedding.enabled) {
+    let abandoned = if is_on(&overrides, "shedding.enabled", stack.shedding.enabled) {
         Abandoned::Deadline
     } else if service.server.protocol.is_none() && of_calls(stack).eq(["grpc"]) {
         Abandoned::Cancel
@@ -154,7 +154,7 @@ pub(super) fn deployment(
             && stack.systems.iter().all(is_load_balancer)
             && !stack.balancing.per_caller
             && !has_own_probes,
-        ..super::workloads::deployment(scenario, stack, service, &own)
+        ..super::workloads::deployment(scenario, stack, service, &overrides)
     }
 }
 

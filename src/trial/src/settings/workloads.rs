@@ -100,17 +100,19 @@ pub(super) fn stated(service: &Service, name: &str) -> Option<Value> {
     let values = [
         (REPLICAS, Some(Value::Integer(service.fewest_replicas()))),
         (MEMORY_LIMIT, service.memory.limit.map(mebibytes).map(Value::Integer)),
-        (AUTOSCALER_MAX, autoscaler.map(|own| Value::Integer(own.max))),
-        (CPU_TARGET, autoscaler.map(|own| Value::Real(own.cpu_target))),
-        (UP_WINDOW, autoscaler.map(|own| Value::Duration(own.up_window))),
-        (DOWN_WINDOW, autoscaler.map(|own| Value::Duration(own.down_window))),
+        (AUTOSCALER_MAX, autoscaler.map(|autoscaler| Value::Integer(autoscaler.max))),
+        (CPU_TARGET, autoscaler.map(|autoscaler| Value::Real(autoscaler.cpu_target))),
+        (UP_WINDOW, autoscaler.map(|autoscaler| Value::Duration(autoscaler.up_window))),
+        (DOWN_WINDOW, autoscaler.map(|autoscaler| Value::Duration(autoscaler.down_window))),
     ];
     values.into_iter().find(|(tunable, _)| tunable.name == name)?.1
 }
 
 /// Gives a service the memory limit and the autoscaler that its overrides set.
-pub(super) fn apply(service: &mut Service, own: &Settings) {
-    let set = |tunable: Tunable| own.get(tunable.name).copied().filter(|it| tunable.admits(*it));
+pub(super) fn apply(service: &mut Service, overrides: &Settings) {
+    let set = |tunable: Tunable| {
+        overrides.get(tunable.name).copied().filter(|value| tunable.admits(*value))
+    };
     if let Some(Value::Integer(limit)) = set(MEMORY_LIMIT) {
         service.memory.limit = Some(Bytes::from_mib(limit.into()));
     }

@@ -1,5 +1,5 @@
-//! Cascades: failures whose cause is a recovery action, or overload that spread over an edge of the
-//! graph of calls and needs.
+//! Cascades: failures whose cause is a recovery action, or overload that spread along a call or
+//! a need.
 //!
 //! Five things count, each once, with the incident that it follows from:
 //!
@@ -8,12 +8,12 @@
 //!    the [`RECENT`] before, an action on another agent of its service or node began. Stops are
 //!    justified where another process of the agent is ready (it has moved) or this one never became
 //!    ready; a belief of the stack justifies nothing: agents that are restarted because their
-//!    probes time out under the load of the restarted are the textbook case.
+//!    probes time out under the load of the restarted are the textbook example.
 //! 2. **Spread.** A service of which no agent is affected by an open incident, and which calls none
 //!    of which one is, directly or through others, succeeds in less than half of its attempts in
 //!    each of two seconds or more in a row, and that begins during an incident or within [`RECENT`]
-//!    after it, where the incident affected an agent of a service joined to it by an edge (either
-//!    way), or one placed on a host with one of its own.
+//!    after it, where the incident affected an agent of a service joined to it by a call or a need
+//!    (either way), or one placed on a host with one of its own.
 //! 3. **Callers.** The clients of a service, or the services that call it, get less than half of
 //!    the successful responses that the unaffected replicas could give, over five seconds and
 //!    [`CALLS_MIN`] requests, during an incident that affects some of its replicas, or some of a
