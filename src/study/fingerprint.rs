@@ -78,7 +78,8 @@ fn is_source(name: &OsStr) -> bool {
 /// # Errors
 /// Which folder cannot be read, and why.
 pub(crate) fn files(folder: &Path, without: &[&str]) -> Result<Vec<PathBuf>, String> {
-    let (mut found, mut open) = (BTreeSet::new(), vec![folder.to_owned()]);
+    let mut found = BTreeSet::new();
+    let mut open = vec![folder.to_owned()];
     while let Some(path) = open.pop() {
         if !path.is_dir() {
             if path.file_name().is_some_and(is_source) {
@@ -129,7 +130,8 @@ pub(crate) fn locked(lock: &str, root: &str) -> Vec<String> {
         line.map_or_else(String::new, |value| value.trim_matches('"').to_owned())
     };
     let blocks: Vec<&str> = lock.split("[[package]]").skip(1).collect();
-    let (mut found, mut open) = (BTreeSet::new(), vec![root.to_owned()]);
+    let mut found = BTreeSet::new();
+    let mut open = vec![root.to_owned()];
     while let Some(wanted) = open.pop() {
         // `name`, or `name version` where there are several of one name.
         let (name, version) = wanted.split_once(' ').unwrap_or((&wanted, ""));

@@ -208,7 +208,7 @@ impl State {
     fn append(&mut self, key: Key, measured: &Measured) {
         let Some((path, file)) = &mut self.log else { return };
         if let Err(error) = file.write_all(&record(key, measured)) {
-            let (path, error) = (path.clone(), error);
+            let path = path.clone();
             self.log = None;
             self.broken = Some(FileError::new("write", &path)(error));
         }
@@ -309,8 +309,8 @@ mod tests {
     fn results_are_found_again_by_a_later_process_and_made_once() {
         let place = tempfile::tempdir().unwrap();
         let path = place.path().join("cells");
-        let (good, bad): (Measured, Measured) =
-            (Ok(vec![Some(0.1), None, Some(f64::NAN)]), Err("too many events".to_owned()));
+        let good: Measured = Ok(vec![Some(0.1), None, Some(f64::NAN)]);
+        let bad: Measured = Err("too many events".to_owned());
         {
             let cache = Cache::open(&path, &program()).unwrap();
             assert_eq!(cache.get(&id(2), || Some(bad.clone())), Some(bad.clone()));

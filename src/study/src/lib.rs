@@ -1,5 +1,13 @@
 //! Many trials: sweeps on one or many machines, comparisons of configurations, the scorecard, and
 //! their statistics.
+//!
+//! | to learn | read |
+//! |---|---|
+//! | how trials run in parallel, and only once | [`trials`], [`runner`], [`cache`] |
+//! | when a change is worse or does harm, in any command | [`outcomes`] |
+//! | how two configurations are compared in each objective | [`paired_comparison`], [`objectives`] |
+//! | how a sweep is read, run, stored and queried | [`campaign`], [`query`] |
+//! | how the defaults of other systems are ranked | [`presets`] |
 
 pub mod cache;
 pub mod campaign;

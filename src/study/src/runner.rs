@@ -183,7 +183,7 @@ mod tests {
     #[test]
     fn an_item_may_use_the_runner_that_runs_it() {
         let runner = Runner::new(1).unwrap();
-        let products = runner.map(&[1, 2], |one| runner.map(&[3, 4], |other| one * other));
+        let products = runner.map(&[1, 2], |outer| runner.map(&[3, 4], |inner| outer * inner));
         assert_eq!(products, [[3, 4], [6, 8]]);
     }
 

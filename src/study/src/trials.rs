@@ -65,13 +65,13 @@ pub fn measure_scenarios(
 
 /// The places of the seeds on which every stack has run in a scenario, and the results on these. An
 /// interruption on the hardest seeds must not make a stack look better.
-pub fn met_by_all(cells: &[Vec<Option<Measured>>]) -> (Vec<usize>, Vec<Vec<Measured>>) {
-    let seeds = cells.iter().map(Vec::len).min().unwrap_or(0);
+pub fn met_by_all(runs: &[Vec<Option<Measured>>]) -> (Vec<usize>, Vec<Vec<Measured>>) {
+    let seeds = runs.iter().map(Vec::len).min().unwrap_or(0);
     let met: Vec<usize> =
-        (0..seeds).filter(|&seed| cells.iter().all(|row| row[seed].is_some())).collect();
-    let of =
+        (0..seeds).filter(|&seed| runs.iter().all(|row| row[seed].is_some())).collect();
+    let on_met_seeds =
         |row: &Vec<Option<Measured>>| met.iter().filter_map(|&seed| row[seed].clone()).collect();
-    let measured = cells.iter().map(of).collect();
+    let measured = runs.iter().map(on_met_seeds).collect();
     (met, measured)
 }
 
@@ -135,29 +135,31 @@ mod tests {
     #[test]
     fn measuring_gives_the_same_on_any_number_of_threads_and_as_a_single_run() {
         let inputs = fixture::inputs(1);
-        let (stacks, seeds) = ([Configuration::default(), switched_off()], [Seed(1), Seed(2)]);
+        let stacks = [Configuration::default(), switched_off()];
+        let seeds = [Seed(1), Seed(2)];
         let measure = |jobs| {
-            let mut cells =
+            let mut runs =
                 measure_scenarios(std::slice::from_ref(&inputs), &stacks, &seeds, jobs, &|_| true)
                     .unwrap();
-            met_by_all(&cells.remove(0)).1
+            met_by_all(&runs.remove(0)).1
         };
-        let one = measure(1);
-        assert_eq!(one, measure(3));
+        let serial = measure(1);
+        assert_eq!(serial, measure(3));
 
         let run: Vec<_> =
             fixture::run(&inputs).objectives.iter().map(|objective| objective.value).collect();
-        assert_eq!(one[0][0], Ok(run));
-        assert_ne!(one[0], one[1], "the stack does something");
+        assert_eq!(serial[0][0], Ok(run));
+        assert_ne!(serial[0], serial[1], "the stack does something");
     }
 
     #[test]
     fn a_comparison_that_is_stopped_has_every_scenario_and_stack_on_the_seeds_that_were_run() {
         let scenarios =
             [fixture::inputs(1), fixture::inputs_of(&fixture::SCENARIO.replace("0.4ms", "4ms"), 1)];
-        let (stacks, seeds) =
-            ([Configuration::default(), switched_off()], [Seed(1), Seed(2), Seed(3)]);
-        let (ended, stopped) = (AtomicUsize::new(0), AtomicBool::new(false));
+        let stacks = [Configuration::default(), switched_off()];
+        let seeds = [Seed(1), Seed(2), Seed(3)];
+        let ended = AtomicUsize::new(0);
+        let stopped = AtomicBool::new(false);
         // The fifth run is one of the second seed.
         let watch = |step: Step| {
             if matches!(step, Step::Ended) && ended.fetch_add(1, Ordering::Relaxed) == 4 {
@@ -165,9 +167,9 @@ mod tests {
             }
             !stopped.load(Ordering::Relaxed)
         };
-        let cells = measure_scenarios(&scenarios, &stacks, &seeds, 1, &watch).unwrap();
-        for (cells, scenario) in cells.iter().zip(&scenarios) {
-            let (met, measured) = met_by_all(cells);
+        let runs = measure_scenarios(&scenarios, &stacks, &seeds, 1, &watch).unwrap();
+        for (runs, scenario) in runs.iter().zip(&scenarios) {
+            let (met, measured) = met_by_all(runs);
             assert_eq!(met, [0]);
             let alone = |stack: &Configuration| {
                 vec![run(&scenario.with_stack(stack.clone()), &|_| true).unwrap()]

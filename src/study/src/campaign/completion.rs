@@ -31,7 +31,8 @@ pub(super) fn complete<T: Borrow<End>>(
     };
     let mut written = Vec::new();
 
-    let (name, sorted_by) = ("runs", ["configuration", "replicate"]);
+    let name = "runs";
+    let sorted_by = ["configuration", "replicate"];
     let file = folder.write(tables::RUNS, |sink| {
         let empty = tables::runs(campaign, 0..0, &[]);
         let mut writer =
@@ -45,7 +46,8 @@ pub(super) fn complete<T: Borrow<End>>(
     })?;
     written.push((entry(name, tables::RUNS, campaign.run_count() as u64, &sorted_by), file));
 
-    let (name, sorted_by) = ("configurations", ["configuration"]);
+    let name = "configurations";
+    let sorted_by = ["configuration"];
     let mut table = tables::configurations(campaign, &overview.summary);
     let file = folder.write(tables::CONFIGURATIONS, |sink| {
         write_frame(sink, name, &mut table.frame, &table.about, &sorted_by)

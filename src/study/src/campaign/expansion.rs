@@ -1,7 +1,7 @@
 //! Expands a campaign's file into its runs: every combination that the condition allows, with all
 //! its inputs.
 //!
-//! Order is part of the contract, since tables and seeds follow it: scenarios, in them cases, in
+//! Order is part of the contract, since tables and seeds follow it: scenarios, in them variants, in
 //! them axes in the order of the file with the last one varying fastest, and replicates innermost.
 //!
 //! Seeds depend only on the campaign's seed, the scenario's file name and the replicate's number.
@@ -46,7 +46,7 @@ pub(super) fn expand(
         text: text.to_owned(),
         problems,
     };
-    let sides = [parsed.scenarios.len(), parsed.cases.len().max(1)];
+    let sides = [parsed.scenarios.len(), parsed.variants.len().max(1)];
     let combinations = sides
         .into_iter()
         .chain(parsed.axes.iter().map(Vec::len))
@@ -60,19 +60,19 @@ pub(super) fn expand(
                 ),
             ])
         })?;
-    let mut of_cases = Vec::new();
-    for (position, case) in parsed.file.case.iter().enumerate() {
-        let source = case.stack.as_ref().map(|name| {
+    let mut stacks_of_variants = Vec::new();
+    for (position, variant) in parsed.file.case.iter().enumerate() {
+        let source = variant.stack.as_ref().map(|name| {
             StackSource::named(folder, name.get_ref()).map_err(|problem| {
                 let problem = Problem { path: format!("case[{position}].stack"), ..*problem };
                 wrong(vec![problem.located(text, Some(name.span()))])
             })
         });
-        of_cases.push(source.transpose()?);
+        stacks_of_variants.push(source.transpose()?);
     }
     let mut expander = Expander {
         folder,
-        stacks_of_cases: &of_cases,
+        stacks_of_variants: &stacks_of_variants,
         text,
         parsed,
         stack: None,
@@ -109,12 +109,12 @@ type Overrides = Vec<(String, String)>;
 /// One point of the product.
 struct Chosen<'a> {
     scenario: usize,
-    case: Option<&'a str>,
-    /// The stack that the case names.
+    variant: Option<&'a str>,
+    /// The stack that the variant names.
     stack: Option<&'a StackSource>,
     /// What paths among the values are relative to.
     folder: &'a Path,
-    /// Later ones win: `[set]`, then the case, then the axes.
+    /// Later ones win: `[set]`, then the variant, then the axes.
     assignments: Vec<&'a Assignment>,
 }
 
@@ -182,7 +182,7 @@ struct LoadedScenario {
 struct Expander<'a> {
     /// That of the campaign's file.
     folder: &'a Path,
-    stacks_of_cases: &'a [Option<StackSource>],
+    stacks_of_variants: &'a [Option<StackSource>],
     text: &'a str,
     parsed: &'a Parsed,
     stack: Option<StackSource>,
@@ -201,10 +201,10 @@ impl<'a> Expander<'a> {
             digits.push(rest % axis.len());
             rest /= axis.len();
         }
-        let cases = self.parsed.cases.len().max(1);
-        let case = self.parsed.cases.get(rest % cases);
+        let variants = self.parsed.variants.len().max(1);
+        let variant = self.parsed.variants.get(rest % variants);
         let mut assignments: Vec<&Assignment> = self.parsed.set.iter().collect();
-        for assignment in case.iter().flat_map(|(_, assignments)| assignments) {
+        for assignment in variant.iter().flat_map(|(_, assignments)| assignments) {
             assignments.retain(|earlier| earlier.path != assignment.path);
             assignments.push(assignment);
         }
@@ -212,9 +212,9 @@ impl<'a> Expander<'a> {
             self.parsed.axes.iter().zip(digits.iter().rev()).map(|(axis, digit)| &axis[*digit]),
         );
         Chosen {
-            scenario: rest / cases,
-            case: case.map(|(name, _)| name.as_str()),
-            stack: self.stacks_of_cases.get(rest % cases).and_then(Option::as_ref),
+            scenario: rest / variants,
+            variant: variant.map(|(name, _)| name.as_str()),
+            stack: self.stacks_of_variants.get(rest % variants).and_then(Option::as_ref),
             folder: self.folder,
             assignments,
         }
@@ -267,7 +267,7 @@ impl<'a> Expander<'a> {
             scenario: file::label(&self.parsed.scenarios[chosen.scenario].value),
             scenario_path: path,
             stack_path: source.map(|stack| stack.argument().to_owned()),
-            case: chosen.case.map(str::to_owned),
+            case: chosen.variant.map(str::to_owned),
             settings: chosen
                 .assignments
                 .iter()
@@ -551,12 +551,12 @@ fn value_of(
             }
         };
     }
-    match (name, chosen.case) {
+    match (name, chosen.variant) {
         ("scenario", _) => Ok(Value::Text(label.to_owned())),
-        ("case", Some(case)) => Ok(Value::Text(case.to_owned())),
+        ("case", Some(variant)) => Ok(Value::Text(variant.to_owned())),
         ("case", None) => unknown("the campaign has no cases"),
         _ => unknown(
-            "names begin with `scenario.` or `stack.`; strings need quotes; `case` and `scenario` \
+            "names begin with `scenario.` or `stack.`; strings need quotes; `variant` and `scenario` \
              are names by themselves",
         ),
     }

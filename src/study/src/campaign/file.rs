@@ -79,7 +79,7 @@ pub(super) struct File {
     axes: BTreeMap<Spanned<String>, Spanned<Vec<Spanned<toml::Value>>>>,
     /// Settings that vary together; every case is combined with every point of the axes.
     #[serde(default)]
-    pub(super) case: Vec<Case>,
+    pub(super) case: Vec<Variant>,
     /// Condition that a combination must fulfil to be run:
     /// `stack.health.timeout > 2 * stack.health.heartbeat`.
     #[serde(rename = "where")]
@@ -95,7 +95,7 @@ pub(super) struct File {
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "case")]
-pub(super) struct Case {
+pub(super) struct Variant {
     /// Name in tables; `case` in conditions.
     #[schemars(with = "String")]
     name: Spanned<String>,
@@ -144,7 +144,8 @@ pub(super) struct Parsed {
     pub(super) file: File,
     pub(super) scenarios: Vec<Located<String>>,
     pub(super) set: Vec<Assignment>,
-    pub(super) cases: Vec<(String, Vec<Assignment>)>,
+    /// The name and the settings of each `[[case]]`.
+    pub(super) variants: Vec<(String, Vec<Assignment>)>,
     /// Each axis with its values; no axis is empty.
     pub(super) axes: Vec<Vec<Assignment>>,
     pub(super) condition: Option<Located<Expression>>,
@@ -209,7 +210,7 @@ impl Reader<'_> {
     fn read(&mut self, file: File) -> Parsed {
         let scenarios = self.scenarios(&file);
         let set = self.settings(&file.set, "set");
-        let cases = self.cases(&file);
+        let variants = self.variants(&file);
         let axes = self.axes(&file);
         self.overlaps(&file);
         let condition_at = file.condition.as_ref().map(|condition| self.inside(condition));
@@ -224,7 +225,7 @@ impl Reader<'_> {
             }
         });
         let objectives = self.objectives(&file);
-        Parsed { file, scenarios, set, cases, axes, condition, condition_at, objectives }
+        Parsed { file, scenarios, set, variants, axes, condition, condition_at, objectives }
     }
 
     fn scenarios(&mut self, file: &File) -> Vec<Located<String>> {
@@ -246,7 +247,9 @@ impl Reader<'_> {
                 return Vec::new();
             }
         };
-        if let (true, Some(several)) = (named.is_empty(), &file.scenarios) {
+        if named.is_empty()
+            && let Some(several) = &file.scenarios
+        {
             self.report(
                 several.span(),
                 Problem::new("scenarios", "the list of scenarios is empty")
@@ -284,26 +287,26 @@ impl Reader<'_> {
         assignments.into_iter().map(|(_, assignment)| assignment).collect()
     }
 
-    fn cases(&mut self, file: &File) -> Vec<(String, Vec<Assignment>)> {
-        let mut cases: Vec<(String, Vec<Assignment>)> = Vec::new();
-        for (position, case) in file.case.iter().enumerate() {
-            let name = case.name.get_ref();
+    fn variants(&mut self, file: &File) -> Vec<(String, Vec<Assignment>)> {
+        let mut variants: Vec<(String, Vec<Assignment>)> = Vec::new();
+        for (position, variant) in file.case.iter().enumerate() {
+            let name = variant.name.get_ref();
             let place = format!("case[{position}]");
             if name.is_empty() {
                 self.report(
-                    case.name.span(),
+                    variant.name.span(),
                     Problem::new(format!("{place}.name"), "a case needs a name"),
                 );
             }
-            if cases.iter().any(|(earlier, _)| earlier == name) {
+            if variants.iter().any(|(earlier, _)| earlier == name) {
                 let problem =
                     Problem::new(format!("{place}.name"), format!("two cases are called `{name}`"));
-                self.report(case.name.span(), problem.help("give them different names"));
+                self.report(variant.name.span(), problem.help("give them different names"));
             }
-            let assignments = self.settings(&case.set, &format!("{place}.set"));
-            cases.push((name.clone(), assignments));
+            let assignments = self.settings(&variant.set, &format!("{place}.set"));
+            variants.push((name.clone(), assignments));
         }
-        cases
+        variants
     }
 
     fn axes(&mut self, file: &File) -> Vec<Vec<Assignment>> {
@@ -350,11 +353,13 @@ impl Reader<'_> {
         for path in file.axes.keys() {
             let name = path.get_ref();
             let fixed = file.set.keys().any(|other| other.get_ref() == name);
-            let case =
-                file.case.iter().find(|case| case.set.keys().any(|other| other.get_ref() == name));
-            let place = match (fixed, case) {
+            let variant = file
+                .case
+                .iter()
+                .find(|variant| variant.set.keys().any(|other| other.get_ref() == name));
+            let place = match (fixed, variant) {
                 (true, _) => "[set]".to_owned(),
-                (false, Some(case)) => format!("case `{}`", case.name.get_ref()),
+                (false, Some(variant)) => format!("case `{}`", variant.name.get_ref()),
                 (false, None) => continue,
             };
             let problem = Problem::new(

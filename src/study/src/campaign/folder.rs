@@ -229,10 +229,8 @@ impl Folder {
             Some(commit) => format!("{version} ({commit})"),
             None => version.to_owned(),
         };
-        let (was, is) = (
-            program(&launch.hms_version, &launch.commit),
-            program(&self.build.version, &self.build.commit),
-        );
+        let was = program(&launch.hms_version, &launch.commit);
+        let is = program(&self.build.version, &self.build.commit);
         if was != is {
             changed.push(format!("they were made by hms {was}, and this is hms {is}"));
         } else if !launch.has_valid_trials(&self.build) {
@@ -386,7 +384,8 @@ impl Folder {
         name: &str,
         write: impl FnOnce(&File) -> PolarsResult<()>,
     ) -> Result<FileEntry, SweepError> {
-        let (partial, place) = (self.path.join(format!(".{name}.partial")), self.path.join(name));
+        let partial = self.path.join(format!(".{name}.partial"));
+        let place = self.path.join(name);
         let file =
             File::options().read(true).write(true).create(true).truncate(true).open(&partial);
         let file = file.map_err(ResultsError::io("write", &partial))?;

@@ -5,23 +5,23 @@ use std::collections::BTreeMap;
 
 use hms_inputs::effects::no_effect;
 
-use super::Campaign;
 use super::file::STACK;
+use super::{Campaign, Configuration};
 
 /// Why settings of a campaign have no effect: one line for each parameter that varies.
 pub fn without_effect(campaign: &Campaign) -> Vec<String> {
     let mut told = Vec::new();
     for path in campaign.varying_paths() {
         let Some(name) = path.strip_prefix(STACK) else { continue };
-        let reasons: Vec<String> = campaign
+        let with_setting = campaign
             .configurations
             .iter()
-            .filter(|one| one.setting(path).is_some())
-            .filter_map(|one| {
-                no_effect(one.inputs().stack(), &[one.inputs().scenario().as_ref()], name)
-            })
+            .filter(|configuration| configuration.setting(path).is_some());
+        let all = with_setting.clone().count();
+        let reasons: Vec<String> = with_setting
+            .map(Configuration::inputs)
+            .filter_map(|inputs| no_effect(inputs.stack(), &[inputs.scenario().as_ref()], name))
             .collect();
-        let all = campaign.configurations.iter().filter(|one| one.setting(path).is_some()).count();
         if let Some(reason) = reasons.first() {
             let many = if reasons.len() < all {
                 format!(" in {} of {all} configurations", reasons.len())

@@ -16,7 +16,7 @@ pub struct Layout {
     pub replicates: u32,
     /// The objectives that its campaign names; none if it leaves them to the default.
     pub objectives: Vec<&'static Definition>,
-    /// What differs between its configurations: scenario, case, and the axes in the file's order.
+    /// What differs between its configurations: scenario, variant, and the axes in the file's order.
     pub factors: Vec<Factor>,
 }
 

@@ -1,11 +1,11 @@
 //! Campaigns: many trials, from one file, into one table.
 //!
-//! A campaign is a factorial experiment. Axes are multiplied, cases are values that change
-//! together, `where` leaves combinations out, and each *configuration* that remains is run with the
-//! same seeds (*replicates*). Seeds derive from the campaign's seed, the scenario's name and the
-//! number of the replicate. Every configuration therefore runs on the same seeds, and differences
-//! are taken pair by pair (common random numbers; Law, "Simulation Modeling and Analysis", 5th ed.,
-//! section 11.2).
+//! A campaign is a factorial experiment. Axes are multiplied, a *variant* (`[[case]]` in the file)
+//! holds values that change together, and `where` leaves combinations out. Each *configuration* that
+//! remains is run several times (*replicates*). Seeds derive from the campaign's seed, the scenario's
+//! name and the number of the replicate. Every configuration therefore runs on the same seeds, and
+//! differences are taken pair by pair (common random numbers; Law, "Simulation Modeling and
+//! Analysis", 5th ed., section 11.2).
 //!
 //! [`load`] reads a file, expands it, and reports everything that can be wrong with it before
 //! anything runs. [`Sweep`] is a folder of results that is being filled: it runs what is missing
@@ -94,10 +94,10 @@ pub struct Configuration {
     pub scenario_path: PathBuf,
     /// The stack's file; `None`: all defaults.
     pub stack_path: Option<PathBuf>,
-    /// The case.
+    /// The name of its variant, which files and tables call `case`.
     pub case: Option<String>,
-    /// What the campaign sets: first what is fixed, then what the case sets, then the axes; each
-    /// path once.
+    /// What the campaign sets: first what is fixed, then what the variant sets, then the axes;
+    /// each path once.
     pub settings: Vec<Setting>,
     /// Its seed is a placeholder; [`Campaign::run`] gives the inputs with the seed of a run.
     pub(crate) inputs: Inputs,
@@ -176,10 +176,11 @@ impl Campaign {
     /// If there are not so many runs.
     pub fn run(&self, index: usize) -> Run {
         let replicates = self.replicates as usize;
-        let (configuration, replicate) = (index / replicates, (index % replicates) as u32);
-        let of = &self.configurations[configuration];
-        let seed = expansion::seed(self.seed, &of.scenario, replicate);
-        Run { index, configuration, replicate, inputs: of.inputs.with_seed(seed) }
+        let configuration = index / replicates;
+        let replicate = (index % replicates) as u32;
+        let Configuration { scenario, inputs, .. } = &self.configurations[configuration];
+        let seed = expansion::seed(self.seed, scenario, replicate);
+        Run { index, configuration, replicate, inputs: inputs.with_seed(seed) }
     }
 
     /// All runs, in order.
@@ -241,13 +242,13 @@ impl Configuration {
         self.settings.iter().find(|setting| setting.path == path)
     }
 
-    /// Scenario, case and settings, for messages.
+    /// Scenario, variant and settings, for messages.
     pub fn name(&self) -> String {
-        let case = self.case.iter().map(|case| format!("case {case}"));
+        let variant = self.case.iter().map(|variant| format!("case {variant}"));
         let settings =
             self.settings.iter().map(|setting| format!("{} = {}", setting.path, setting.shown()));
         std::iter::once(self.scenario.clone())
-            .chain(case)
+            .chain(variant)
             .chain(settings)
             .collect::<Vec<_>>()
             .join(", ")

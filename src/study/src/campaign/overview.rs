@@ -34,8 +34,9 @@ impl Overview {
         ends: impl Iterator<Item = Result<Option<T>, E>>,
         failures_max: usize,
     ) -> Result<Overview, E> {
-        let (mut digest, mut traces, mut failures) =
-            (Some(Digest::default()), Traces::new(campaign), Vec::new());
+        let mut digest = Some(Digest::default());
+        let mut traces = Traces::new(campaign);
+        let mut failures = Vec::new();
         for (run, end) in campaign.runs().zip(ends) {
             let end = end?;
             let end: Option<&End> = end.as_ref().map(Borrow::borrow);

@@ -8,8 +8,8 @@ use serde_json::Value;
 pub fn reference() -> String {
     let schema = super::schema();
     let mut text = rows(&schema);
-    let case = schema.pointer("/definitions/case").expect("the schema defines cases");
-    let _ = write!(text, "\nA `[[case]]`:\n\n{}", rows(case));
+    let variant = schema.pointer("/definitions/case").expect("the schema defines cases");
+    let _ = write!(text, "\nA `[[case]]`:\n\n{}", rows(variant));
     text
 }
 

@@ -114,7 +114,8 @@ impl Sweep<'_> {
 fn finished(folder: &Path) -> Option<(Vec<(String, End)>, DataFrame)> {
     let is_complete = folder.join(MANIFEST).is_file();
     let parts = if is_complete { vec![folder.to_owned()] } else { shards(folder)? };
-    let (mut runs, mut incidents) = (Vec::new(), no_incidents());
+    let mut runs = Vec::new();
+    let mut incidents = no_incidents();
     for part in parts {
         let table = read_frame(&part.join(RUNS), HELP).ok()?;
         if is_complete && !is_as_written(folder, &table) {

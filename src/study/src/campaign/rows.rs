@@ -120,8 +120,10 @@ pub(super) fn ends<'a>(ends: impl Iterator<Item = &'a End> + Clone) -> Vec<Colum
 
 /// Ids and ends from a frame that has these columns, among others.
 pub(super) fn read(frame: &DataFrame) -> PolarsResult<Vec<(String, End)>> {
-    let (ids, reasons) = (frame.column(RUN_ID)?.str()?, frame.column(REASON)?.str()?);
-    let (hashes, events) = (frame.column(TRACE_HASH)?.str()?, frame.column(EVENTS)?.i64()?);
+    let ids = frame.column(RUN_ID)?.str()?;
+    let reasons = frame.column(REASON)?.str()?;
+    let hashes = frame.column(TRACE_HASH)?.str()?;
+    let events = frame.column(EVENTS)?.i64()?;
     // An objective that was not measured when the table was written has no value.
     let known = |definition: &hms_trial::Definition| {
         frame.column(definition.name).ok().map(|column| column.f64()).transpose()

@@ -52,7 +52,8 @@ impl EndSpool {
     /// Sorts the runs, of which every configuration has `replicates`.
     pub(super) fn finish(self, replicates: usize) -> io::Result<SortedEnds> {
         let sorted = self.0.finish()?;
-        let (mut records, mut starts) = (sorted.records(0), Vec::new());
+        let mut records = sorted.records(0);
+        let mut starts = Vec::new();
         for place in 0_usize.. {
             let position = records.position();
             if records.next().transpose()?.is_none() {
@@ -87,7 +88,8 @@ fn decode_end(record: &[u8]) -> End {
     if !record.flag() {
         return End::Failed(record.text().to_owned());
     }
-    let (trace_hash, events) = (record.text().to_owned(), record.number());
+    let trace_hash = record.text().to_owned();
+    let events = record.number();
     let mut objectives = Vec::with_capacity(hms_trial::DEFINITIONS.len());
     while !record.0.is_empty() {
         objectives.push(record.optional(Decoder::number).map(f64::from_bits));
@@ -316,10 +318,8 @@ mod tests {
     #[test]
     fn incidents_come_back_as_polars_sorts_them() {
         let folder = tempfile::tempdir().unwrap();
-        let (mut spool, mut all) = (
-            IncidentSpool::new(folder.path()),
-            DataFrame::empty_with_schema(&Table::Incidents.schema()),
-        );
+        let mut spool = IncidentSpool::new(folder.path());
+        let mut all = DataFrame::empty_with_schema(&Table::Incidents.schema());
         for seed in 1..=5 {
             let inputs = fixture::inputs_of(fixture::SCENARIO, seed);
             let incidents =

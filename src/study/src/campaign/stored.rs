@@ -26,7 +26,7 @@ pub struct StoredCampaign {
 pub struct StoredConfiguration {
     /// Name of the scenario's file.
     pub scenario: String,
-    /// The case.
+    /// The name of its variant, which files and tables call `case`.
     pub case: Option<String>,
     /// Path to TOML value.
     pub settings: BTreeMap<String, String>,
@@ -39,12 +39,12 @@ pub struct StoredConfiguration {
 }
 
 impl StoredConfiguration {
-    /// Scenario, case and settings, for messages.
+    /// Scenario, variant and settings, for messages.
     pub fn name(&self) -> String {
-        let case = self.case.iter().map(|case| format!("case {case}"));
+        let variant = self.case.iter().map(|variant| format!("case {variant}"));
         let settings = self.settings.iter().map(|(path, value)| format!("{path} = {value}"));
         std::iter::once(self.scenario.clone())
-            .chain(case)
+            .chain(variant)
             .chain(settings)
             .collect::<Vec<_>>()
             .join(", ")
@@ -73,18 +73,18 @@ pub fn read_stored(folder: &Path) -> Result<StoredCampaign, SweepError> {
         return Err(damaged(&path, problem));
     }
     let mut configurations = Vec::new();
-    for one in launch.configurations {
-        if !is_within(&one.stack_text) {
+    for launched in launch.configurations {
+        if !is_within(&launched.stack_text) {
             return Err(damaged(
                 &path,
-                format!("`{}` is not a file within the folder", one.stack_text),
+                format!("`{}` is not a file within the folder", launched.stack_text),
             ));
         }
         configurations.push(StoredConfiguration {
-            scenario: one.scenario,
-            case: one.case,
-            settings: one.settings,
-            stack_text: read(&folder.join(one.stack_text))?,
+            scenario: launched.scenario,
+            case: launched.case,
+            settings: launched.settings,
+            stack_text: read(&folder.join(launched.stack_text))?,
             runs: Vec::new(),
             run_ids: BTreeMap::new(),
         });
@@ -93,7 +93,8 @@ pub fn read_stored(folder: &Path) -> Result<StoredCampaign, SweepError> {
     check_table(&path)?;
     let frame = read_frame(&path, help)?;
     let mut fill = || -> PolarsResult<()> {
-        let (places, seeds) = (frame.column("configuration")?.u32()?, frame.column("seed")?.u64()?);
+        let places = frame.column("configuration")?.u32()?;
+        let seeds = frame.column("seed")?.u64()?;
         for (row, (id, end)) in rows::read(&frame)?.into_iter().enumerate() {
             let lacks = || polars_err!(ComputeError: "a run without configuration or seed");
             let place = places
@@ -107,7 +108,10 @@ pub fn read_stored(folder: &Path) -> Result<StoredCampaign, SweepError> {
         Ok(())
     };
     fill().map_err(|error| damaged(&path, error.to_string()))?;
-    let unknown =
-        DEFINITIONS.iter().map(|one| one.name).filter(|name| frame.column(name).is_err()).collect();
+    let unknown = DEFINITIONS
+        .iter()
+        .map(|definition| definition.name)
+        .filter(|name| frame.column(name).is_err())
+        .collect();
     Ok(StoredCampaign { configurations, unknown })
 }

@@ -59,11 +59,11 @@ impl Summary {
         let runs = |configuration: usize| {
             &ends[configuration * replicates..(configuration + 1) * replicates]
         };
-        let of = |configuration: usize| {
+        let replicates_of = |configuration: usize| {
             let runs = runs(configuration);
             compared.iter().map(move |replicate| Ok::<_, Infallible>(runs[*replicate].as_ref()))
         };
-        let Ok(mut summary) = Summary::of_replicates(campaign, shared.len(), of);
+        let Ok(mut summary) = Summary::of_replicates(campaign, shared.len(), replicates_of);
         // The counts include the replicates that are not compared.
         for (place, found) in summary.configurations.iter_mut().enumerate() {
             (found.measured, found.failed, found.missing) = (0, 0, 0);
@@ -72,16 +72,16 @@ impl Summary {
         summary
     }
 
-    /// Calculates the summary without holding the runs in memory. `of` gives the same replicates of
-    /// any configuration, in their order.
+    /// Calculates the summary without holding the runs in memory. `replicates_of` gives the same
+    /// replicates of any configuration, in their order.
     pub(super) fn of_replicates<T: Borrow<End>, E, Runs: Iterator<Item = Result<Option<T>, E>>>(
         campaign: &Campaign,
         shared: usize,
-        of: impl Fn(usize) -> Runs,
+        replicates_of: impl Fn(usize) -> Runs,
     ) -> Result<Summary, E> {
         let places = 0..campaign.configurations.len();
         let configurations: Vec<_> = places
-            .map(|place| ConfigurationSummary::new(campaign, place, &of))
+            .map(|place| ConfigurationSummary::new(campaign, place, &replicates_of))
             .collect::<Result<_, E>>()?;
         let ranking = ranking(&configurations, campaign.objectives[0]);
         Ok(Summary { configurations, ranking, shared })
@@ -97,7 +97,7 @@ impl ConfigurationSummary {
     fn new<T: Borrow<End>, E, Runs: Iterator<Item = Result<Option<T>, E>>>(
         campaign: &Campaign,
         place: usize,
-        of: &impl Fn(usize) -> Runs,
+        replicates_of: &impl Fn(usize) -> Runs,
     ) -> Result<ConfigurationSummary, E> {
         let scenario = &campaign.configurations[place].scenario;
         let baseline = campaign
@@ -106,13 +106,17 @@ impl ConfigurationSummary {
             .position(|other| other.scenario == *scenario)
             .filter(|first| *first != place);
         let mut found = ConfigurationSummary { baseline, ..ConfigurationSummary::default() };
-        for end in of(place) {
+        for end in replicates_of(place) {
             found.count(end?.as_ref().map(Borrow::borrow));
         }
         let mut first = vec![MeanPass::default(); 2 * DEFINITIONS.len()];
-        for_each_value(campaign, place, baseline, of, |series, value| first[series].add(value))?;
+        for_each_value(campaign, place, baseline, replicates_of, |series, value| {
+            first[series].add(value)
+        })?;
         let mut second: Vec<VariancePass> = first.into_iter().map(MeanPass::finish).collect();
-        for_each_value(campaign, place, baseline, of, |series, value| second[series].add(value))?;
+        for_each_value(campaign, place, baseline, replicates_of, |series, value| {
+            second[series].add(value)
+        })?;
         found.means = second.into_iter().map(|pass| pass.finish(CONFIDENCE)).collect();
         found.differences = found.means.split_off(DEFINITIONS.len());
         Ok(found)
@@ -133,15 +137,17 @@ fn for_each_value<T: Borrow<End>, E, Runs: Iterator<Item = Result<Option<T>, E>>
     campaign: &Campaign,
     place: usize,
     baseline: Option<usize>,
-    of: &impl Fn(usize) -> Runs,
+    replicates_of: &impl Fn(usize) -> Runs,
     mut visit: impl FnMut(usize, f64),
 ) -> Result<(), E> {
     let horizon =
         |place: usize| campaign.configurations[place].inputs.scenario().run.duration.as_secs_f64();
-    let (own_horizon, baseline_horizon) = (horizon(place), horizon(baseline.unwrap_or(place)));
-    let mut baseline_runs = baseline.map(of).into_iter().flatten();
-    for end in of(place) {
-        let (end, paired) = (end?, baseline_runs.next().transpose()?.flatten());
+    let own_horizon = horizon(place);
+    let baseline_horizon = horizon(baseline.unwrap_or(place));
+    let mut baseline_runs = baseline.map(replicates_of).into_iter().flatten();
+    for end in replicates_of(place) {
+        let end = end?;
+        let paired = baseline_runs.next().transpose()?.flatten();
         let Some(values) = end.as_ref().and_then(|end| end.borrow().objectives()) else { continue };
         let paired = paired.as_ref().and_then(|end| end.borrow().objectives());
         for objective in 0..DEFINITIONS.len() {
@@ -166,8 +172,8 @@ fn ranking(configurations: &[ConfigurationSummary], by: &'static Definition) -> 
         mean.map(|mean| if by.maximise { -mean } else { mean })
     };
     let mut places: Vec<usize> = (0..configurations.len()).collect();
-    places.sort_by(|one, other| match (key(one), key(other)) {
-        (Some(one), Some(other)) => one.total_cmp(&other),
+    places.sort_by(|left, right| match (key(left), key(right)) {
+        (Some(left), Some(right)) => left.total_cmp(&right),
         (Some(_), None) => std::cmp::Ordering::Less,
         (None, Some(_)) => std::cmp::Ordering::Greater,
         (None, None) => std::cmp::Ordering::Equal,

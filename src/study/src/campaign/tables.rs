@@ -2,7 +2,7 @@
 
 use hms_inputs::parameters::parameters;
 use hms_results::About;
-use hms_trial::DEFINITIONS;
+use hms_trial::{DEFINITIONS, Definition};
 use polars::prelude::*;
 
 use super::file::STACK;
@@ -10,6 +10,7 @@ use super::rows::{self, End};
 use super::summary::Summary;
 use super::{Campaign, Run};
 use crate::expression::Value;
+use crate::statistics::Estimate;
 
 /// File of the table with one row per run.
 pub const RUNS: &str = "runs.parquet";
@@ -90,46 +91,58 @@ pub(super) fn runs(
     Described::new(ids.len(), columns)
 }
 
+/// The results of one configuration in one objective.
+struct SummaryRow {
+    /// The configuration's place in the campaign.
+    place: usize,
+    objective: &'static Definition,
+    mean: Option<Estimate>,
+    baseline: Option<usize>,
+    difference: Option<Estimate>,
+}
+
 /// One row per configuration and objective.
 pub(super) fn configurations(campaign: &Campaign, summary: &Summary) -> Described {
-    let cells: Vec<(usize, usize)> = (0..campaign.configurations.len())
-        .flat_map(|place| (0..DEFINITIONS.len()).map(move |objective| (place, objective)))
-        .collect();
-    let places: Vec<usize> = cells.iter().map(|(place, _)| *place).collect();
+    let mut rows = Vec::new();
+    for (place, results) in summary.configurations.iter().enumerate() {
+        rows.extend(DEFINITIONS.iter().map(|objective| SummaryRow {
+            place,
+            objective,
+            mean: results.means[objective.kind.index()],
+            baseline: results.baseline,
+            difference: results.differences[objective.kind.index()],
+        }));
+    }
+    let places: Vec<usize> = rows.iter().map(|row| row.place).collect();
     let mut columns = settings(campaign, &places);
-    let of = |cell: &(usize, usize)| &summary.configurations[cell.0];
-    let text = |name: &str, help: &str, value: &dyn Fn(&(usize, usize)) -> &'static str| {
+    let text = |name: &str, help: &str, value: fn(&SummaryRow) -> &'static str| {
         (
-            StringChunked::from_iter_values(name.into(), cells.iter().map(value)).into_column(),
+            StringChunked::from_iter_values(name.into(), rows.iter().map(value)).into_column(),
             about(name, "", help),
         )
     };
-    columns.push(text("objective", "What is measured.", &|cell| DEFINITIONS[cell.1].name));
-    columns.push(text("unit", "Unit of the values of this row.", &|cell| {
-        DEFINITIONS[cell.1].unit.symbol()
-    }));
-    let number = |name: &str, help: &str, value: &dyn Fn(&(usize, usize)) -> Option<f64>| {
+    columns.push(text("objective", "What is measured.", |row| row.objective.name));
+    columns
+        .push(text("unit", "Unit of the values of this row.", |row| row.objective.unit.symbol()));
+    let number = |name: &str, help: &str, value: fn(&SummaryRow) -> Option<f64>| {
         (
-            Float64Chunked::from_iter_options(name.into(), cells.iter().map(value)).into_column(),
+            Float64Chunked::from_iter_options(name.into(), rows.iter().map(value)).into_column(),
             about(name, "", help),
         )
     };
-    let counted =
-        cells.iter().map(|cell| of(cell).means[cell.1].map_or(0, |mean| mean.count as i64));
+    let counted = rows.iter().map(|row| row.mean.map_or(0, |mean| mean.count as i64));
     columns.push((
         Int64Chunked::from_iter_values("count".into(), counted).into_column(),
         about("count", "count", "Runs that give a value."),
     ));
-    let interval = |cell: &(usize, usize)| of(cell).means[cell.1].and_then(|mean| mean.interval());
-    columns
-        .push(number("mean", "Mean over those runs.", &|cell| Some(of(cell).means[cell.1]?.mean)));
+    columns.push(number("mean", "Mean over those runs.", |row| Some(row.mean?.mean)));
     columns.push(number(
         "low",
         "Lower end of the 95 % interval of the mean (Student's t).",
-        &|cell| Some(interval(cell)?.0),
+        |row| Some(row.mean?.interval()?.0),
     ));
-    columns.push(number("high", "Upper end of it.", &|cell| Some(interval(cell)?.1)));
-    let baseline = cells.iter().map(|cell| of(cell).baseline.map(|baseline| baseline as u32));
+    columns.push(number("high", "Upper end of it.", |row| Some(row.mean?.interval()?.1)));
+    let baseline = rows.iter().map(|row| row.baseline.map(|baseline| baseline as u32));
     columns.push((
         UInt32Chunked::from_iter_options("baseline".into(), baseline).into_column(),
         about(
@@ -138,24 +151,21 @@ pub(super) fn configurations(campaign: &Campaign, summary: &Summary) -> Describe
             "The first configuration with the same scenario; null for that one itself.",
         ),
     ));
-    let difference = |cell: &(usize, usize)| of(cell).differences[cell.1];
-    let ends =
-        |cell: &(usize, usize)| difference(cell).and_then(|difference| difference.interval());
     columns.push(number(
         "difference",
         "Mean of the differences to the baseline, replicate by replicate.",
-        &|cell| Some(difference(cell)?.mean),
+        |row| Some(row.difference?.mean),
     ));
-    columns.push(number(
-        "difference_low",
-        "Lower end of the 95 % interval of that mean.",
-        &|cell| Some(ends(cell)?.0),
-    ));
-    columns.push(number("difference_high", "Upper end of it.", &|cell| Some(ends(cell)?.1)));
-    Described::new(cells.len(), columns)
+    columns.push(number("difference_low", "Lower end of the 95 % interval of that mean.", |row| {
+        Some(row.difference?.interval()?.0)
+    }));
+    columns.push(number("difference_high", "Upper end of it.", |row| {
+        Some(row.difference?.interval()?.1)
+    }));
+    Described::new(rows.len(), columns)
 }
 
-/// Configuration, scenario, case and every setting, for rows that belong to these configurations.
+/// Configuration, scenario, variant and every setting, for rows that belong to these configurations.
 fn settings(campaign: &Campaign, places: &[usize]) -> Vec<(Column, About)> {
     let of = |place: &usize| &campaign.configurations[*place];
     let mut columns = vec![

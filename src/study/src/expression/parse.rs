@@ -255,7 +255,7 @@ impl Parser {
             };
             self.next += 1;
             let right = self.product()?;
-            left = joined(left, right, |one, other| Kind::Arithmetic(operation, one, other));
+            left = joined(left, right, |left, right| Kind::Arithmetic(operation, left, right));
         }
     }
 
@@ -269,7 +269,7 @@ impl Parser {
             };
             self.next += 1;
             let right = self.primary()?;
-            left = joined(left, right, |one, other| Kind::Arithmetic(operation, one, other));
+            left = joined(left, right, |left, right| Kind::Arithmetic(operation, left, right));
         }
     }
 

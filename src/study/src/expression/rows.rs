@@ -1,4 +1,4 @@
-//! Conditions on the rows of a table, whose numbers have no units and whose cells may be null.
+//! Conditions on the rows of a table, whose numbers have no units and whose fields may be null.
 
 use super::{Expression, Kind, Mistake, Node, Value, truth};
 
@@ -104,7 +104,7 @@ fn truth_or_null(node: &Node, row: &Row<'_>) -> Result<Option<bool>, Mistake> {
             if names(node).into_iter().any(|name| row(name).is_none()) {
                 return Ok(None);
             }
-            let lookup = |name: &str| Ok(row(name).expect("no cell is null"));
+            let lookup = |name: &str| Ok(row(name).expect("no field is null"));
             truth(node, &lookup).map(Some)
         }
     }

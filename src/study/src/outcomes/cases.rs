@@ -14,7 +14,7 @@ use super::reach::stack_within;
 use super::size::Size;
 use super::table::{Stopped, Table};
 
-/// While an answer is open, so many times as many cases are run.
+/// While an answer is open, the number of cases grows by this factor.
 const GROWTH: usize = 3;
 
 /// Cases of one kind.
@@ -106,7 +106,7 @@ impl Judged {
         self.rises.iter().map(|rise| self.setback(*rise))
     }
 
-    /// The so many of its cases in which a figure rises most, and its mean rise in them.
+    /// The `count` cases in which a figure rises most, and its mean rise in them.
     pub fn worst_cases(&self, rise: &Rise, count: usize) -> (Cases, f64) {
         let all = self.cases.seeds.iter().zip(self.paired.rises(rise.figure, rise.entry));
         let (seeds, rises): (Vec<Seed>, Vec<f64>) =

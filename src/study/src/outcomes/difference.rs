@@ -98,7 +98,8 @@ impl Question {
     }
 }
 
-/// The extremes of zero and of some differences, each in the mean of the units.
+/// The range that holds zero and every difference. A row is a difference and its unit, and each
+/// difference is divided by the mean of the units.
 fn span(rows: &[(f64, f64)]) -> [f64; 2] {
     let unit = rows.iter().map(|(_, unit)| unit).sum::<f64>() / rows.len() as f64;
     let differences = || rows.iter().map(|(difference, _)| difference / unit);
@@ -130,9 +131,9 @@ pub fn p_above(differences: &[f64]) -> f64 {
     if differences.iter().sum::<f64>() > 0.0 { half } else { 1.0 - half }
 }
 
-/// The fewest of some numbers of pairs on which gains like these would be significant nine times in
-/// ten, or else the last number. Fix it before any of those pairs runs: to look and then add more
-/// would confirm too much.
+/// How many pairs to run: the first of `counts` at which samples drawn from `gains` are significant
+/// nine times in ten, or else the last. Choose it before any of those pairs runs, since adding pairs
+/// after a look at the result would confirm gains that are only chance.
 pub fn pairs_for_power(gains: &[f64], counts: &[usize]) -> usize {
     if counts.len() == 1 || gains.iter().sum::<f64>() <= 0.0 {
         return counts[0];

@@ -17,6 +17,9 @@ use super::judgement::{Figure, Rise, Severity, is_new_collapse};
 use super::reach::Touch;
 use super::size::Size;
 
+// The numbers of cases and sites are chosen by hand. More of them find rarer harm and take longer;
+// the contract above holds for any choice. `tests/cli/review.rs` has harm that must be found.
+
 /// The first cases of a site: of the whole system, at a changed service, and at another one.
 const CASES_WHOLE: usize = 10;
 const CASES_NEAR: usize = 6;
@@ -31,20 +34,43 @@ const OTHER_SERVICES_MAX: usize = 10;
 /// services get as many stalls as the whole system gets cases.
 const STALLING_MAX: usize = 4;
 const SERVICE_STALL: Fault = Fault::Episode(EpisodeKind::ServiceStall);
-/// If so many failures would make a site worse, a run without any says that it is not (the rule of
-/// three). A system with few requests gets more cases for that, up to a limit.
+/// Seeing no failure clears a site only if an error rate at the threshold would have caused this
+/// many (the rule of three). A system with few requests gets more cases for that, up to a limit.
 const FAILURES_TO_EXPECT: f64 = 3.0;
 const CASES_QUIET_MAX: usize = 24;
-/// The closer looks: so many sites get so many cases.
-const CLOSER_LOOKS: [(usize, usize); 2] = [(10, 5), (5, 10)];
-/// A site with less weight than this gets no closer look.
+/// The rounds of further cases for the most suspicious sites, before any test.
+const CLOSER_LOOKS: [CloserLook; 2] =
+    [CloserLook { sites: 10, cases: 5 }, CloserLook { sites: 5, cases: 10 }];
+/// A site with less [weight](Examination::weigh) than this gets no closer look.
 const WEIGHT_MIN: f64 = 0.1;
 /// The most suspicions that are tested.
 const TESTS: usize = 4;
-/// The new cases after which a test is read, each with the size below which it is given up before.
-const LOOKS: [(usize, f64); 3] = [(10, 0.5), (22, 0.8), (48, 1.0)];
+/// A rise is suspicious from this share of the threshold for *worse*.
+const SUSPICIOUS_SIZE: f64 = 0.5;
+/// The stages of a test. With fewer than 8 new cases, no look could reach its share of the level.
+const LOOKS: [Look; 3] = [
+    Look { cases: 10, size_min: SUSPICIOUS_SIZE },
+    Look { cases: 22, size_min: 0.8 },
+    Look { cases: 48, size_min: 1.0 },
+];
 /// The most suspicions that get further cases once the tests are used up.
 const SUSPICIONS_MAX: usize = 12;
+
+/// A round of further cases.
+struct CloserLook {
+    /// How many of the most suspicious sites take part.
+    sites: usize,
+    /// How many cases each has afterwards, at least.
+    cases: usize,
+}
+
+/// A stage of a test, after which its p-value is read.
+struct Look {
+    /// The new cases of the test up to and including this stage.
+    cases: usize,
+    /// The test ends before this stage if the rise is below this share of the threshold.
+    size_min: f64,
+}
 
 /// A figure that may be worse for the users of one entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -108,21 +134,23 @@ impl<'g, 'a> Examination<'g, 'a> {
             let concerns = |touch: &&Touch| {
                 touch.service.is_none() || site.service.is_none() || touch.service == site.service
             };
-            let own = Vec::from_iter(touches.iter().filter(concerns));
-            site.is_long = own.iter().any(|touch| needs_time(touch, site.fault));
+            let touches_here = Vec::from_iter(touches.iter().filter(concerns));
+            site.is_long = touches_here.iter().any(|touch| needs_time(touch, site.fault));
             let cases = match &site.service {
                 None if is_large && site.size == Size::Whole => CASES_FAR,
                 None => CASES_WHOLE,
                 Some(name) if site.fault == SERVICE_STALL && stalling.contains(&name) => {
                     CASES_WHOLE
                 }
-                Some(name) if own.is_empty() && !others.contains(name) => continue,
-                Some(_) if own.is_empty() || changed.len() > SERVICES_FEW => CASES_FAR,
+                Some(name) if touches_here.is_empty() && !others.contains(name) => continue,
+                Some(_) if touches_here.is_empty() || changed.len() > SERVICES_FEW => CASES_FAR,
                 Some(_) if site.is_long => CASES_NEAR / 2,
                 Some(_) => CASES_NEAR,
             };
             first_cases.push((position, cases));
-            near.extend((!own.is_empty()).then_some(position));
+            if !touches_here.is_empty() {
+                near.push(position);
+            }
         }
         Examination { grid, sides, accepted: None, first_cases, near }
     }
@@ -135,12 +163,16 @@ impl<'g, 'a> Examination<'g, 'a> {
     /// About how many trials it takes if one suspicion needs a test, as multiples of a short run:
     /// at the size of the screening, and at full size.
     pub fn expected_runs(&self) -> (usize, usize) {
-        let mut screened = CLOSER_LOOKS.iter().map(|(sites, cases)| sites * cases / 2).sum();
-        let mut whole = 2 * LOOKS[0].0;
+        let mut screened: usize = CLOSER_LOOKS.iter().map(|look| look.sites * look.cases / 2).sum();
+        let mut whole = 2 * LOOKS[0].cases;
         for &(site, cases) in &self.first_cases {
             let site = &self.grid.sites[site];
             let runs = if site.is_long { 4 * cases } else { cases };
-            *if site.size == Size::Whole { &mut whole } else { &mut screened } += runs;
+            if site.size == Size::Whole {
+                whole += runs;
+            } else {
+                screened += runs;
+            }
         }
         (2 * screened, 2 * whole)
     }
@@ -161,8 +193,8 @@ impl<'g, 'a> Examination<'g, 'a> {
             if (is_costly && is_told) || (rank >= TESTS && !worse.is_empty()) {
                 continue;
             }
-            let size = self.rise(self.sides, suspicion).size(Severity::Worse);
-            let result = if size < LOOKS[0].1 || (tests == TESTS && size < 1.0) {
+            let size = self.rise_size(self.sides, suspicion);
+            let result = if size < SUSPICIOUS_SIZE || (tests == TESTS && size < 1.0) {
                 Test::Small
             } else if tests < TESTS {
                 tests += 1;
@@ -200,10 +232,16 @@ impl<'g, 'a> Examination<'g, 'a> {
         (Suspicion { figure, site, entry: rise.entry }, weight)
     }
 
+    /// The rise so far as a multiple of the threshold for *worse*.
+    fn rise_size(&self, sides: [Side; 2], suspicion: Suspicion) -> f64 {
+        self.rise(sides, suspicion).size(Severity::Worse)
+    }
+
     fn cases(&self, site: usize) -> usize {
         self.grid.readings(self.sides[0], site).len()
     }
 
+    /// Runs the cases that raise suspicions: the first ones, then the closer looks.
     fn explore(&mut self) -> Result<(), GridError> {
         self.grid.run(&self.sides, self.first_cases.clone())?;
         let mut quiet = Vec::new();
@@ -214,17 +252,24 @@ impl<'g, 'a> Examination<'g, 'a> {
             quiet.push((site, cases.min(CASES_QUIET_MAX)));
         }
         self.grid.run(&self.sides, quiet)?;
-        for (count, cases) in CLOSER_LOOKS {
-            let weight = |site: usize| {
-                let weights = Figure::ALL.map(|figure| self.weigh(self.sides, site, figure).1);
-                (site, weights.into_iter().fold(0.0, f64::max))
-            };
-            let weighed = self.sites().into_iter().map(weight);
-            let sites = ranked(weighed.filter(|site| site.1 > WEIGHT_MIN), |site| site.1);
-            self.grid
-                .run(&self.sides, sites.into_iter().take(count).map(|site| (site.0, cases)))?;
+        for look in CLOSER_LOOKS {
+            let sites = self.suspicious_sites().into_iter().take(look.sites);
+            self.grid.run(&self.sides, sites.map(|site| (site, look.cases)))?;
         }
         Ok(())
+    }
+
+    /// The sites that deserve a closer look, the most suspicious first.
+    fn suspicious_sites(&self) -> Vec<usize> {
+        let mut suspicious = Vec::new();
+        for site in self.sites() {
+            let weighed = Figure::ALL.map(|figure| self.weigh(self.sides, site, figure));
+            let weight = weighed.into_iter().map(|(_, weight)| weight).fold(0.0, f64::max);
+            if weight > WEIGHT_MIN {
+                suspicious.push((site, weight));
+            }
+        }
+        ranked(suspicious, |(_, weight)| *weight).into_iter().map(|(site, _)| site).collect()
     }
 
     /// The strongest of each figure, and then the others.
@@ -240,10 +285,10 @@ impl<'g, 'a> Examination<'g, 'a> {
         for site in self.sites() {
             for figure in Figure::ALL.into_iter().filter(|figure| Some(*figure) != self.accepted) {
                 let (suspicion, weight) = self.weigh(self.sides, site, figure);
-                let size = self.rise(self.sides, suspicion).size(Severity::Worse);
+                let size = self.rise_size(self.sides, suspicion);
                 // Harm without any fault shows at every site, and is the simplest account of them all.
                 let is_calm = self.grid.sites[site].fault == Fault::None && size >= 1.0;
-                if size >= LOOKS[0].1 {
+                if size >= SUSPICIOUS_SIZE {
                     found.push((suspicion, size, if is_calm { f64::INFINITY } else { weight }));
                 }
                 // The entry that seems to suffer most may be one with few requests, and be cleared.
@@ -252,11 +297,9 @@ impl<'g, 'a> Examination<'g, 'a> {
                     (0..entries).filter(|entry| *entry != suspicion.entry && figure.is_of_entry())
                 {
                     let size = paired.rise(figure, entry).size(Severity::Worse);
-                    found.extend((size >= 1.0).then_some((
-                        Suspicion { entry, ..suspicion },
-                        size,
-                        0.0,
-                    )));
+                    if size >= 1.0 {
+                        found.push((Suspicion { entry, ..suspicion }, size, 0.0));
+                    }
                 }
             }
         }
@@ -279,28 +322,30 @@ impl<'g, 'a> Examination<'g, 'a> {
         is_thorough: bool,
     ) -> Result<Test, GridError> {
         let Suspicion { figure, site, entry } = suspicion;
-        let size = |own: &Self| own.rise(sides, suspicion).size(Severity::Worse);
+        // The cases that raised the suspicion are counted at the first look, and are not tested.
         let mut seen = None;
-        for (more, least) in if is_thorough { &LOOKS[..] } else { &LOOKS[..1] } {
-            if size(self) < *least {
+        let looks = if is_thorough { &LOOKS[..] } else { &LOOKS[..1] };
+        for look in looks {
+            if self.rise_size(sides, suspicion) < look.size_min {
                 return Ok(Test::Small);
             }
             self.grid.use_full_size(site);
             let seen = *seen.get_or_insert(self.cases(site));
-            self.grid.run(&sides, [(site, seen + more)])?;
+            self.grid.run(&sides, [(site, seen + look.cases)])?;
             let p = p_above(&self.grid.paired(sides, site).rises(figure, entry)[seen..]);
-            if p <= LEVEL / (TESTS * LOOKS.len()) as f64 && size(self) >= 1.0 {
+            if p <= LEVEL / (TESTS * LOOKS.len()) as f64 && self.rise_size(sides, suspicion) >= 1.0
+            {
                 return Ok(Test::Significant);
             }
         }
-        Ok(if size(self) >= 1.0 { Test::Inconclusive } else { Test::Small })
+        Ok(if self.rise_size(sides, suspicion) >= 1.0 { Test::Inconclusive } else { Test::Small })
     }
 
     /// Adds cases while a figure looks worse. That can clear it, but proves nothing against it.
     fn settle(&mut self, suspicion: Suspicion) -> Result<Test, GridError> {
-        for (cases, _) in LOOKS {
+        for Look { cases, .. } in LOOKS {
             self.grid.run(&self.sides, [(suspicion.site, cases)])?;
-            if self.rise(self.sides, suspicion).size(Severity::Worse) < 1.0 {
+            if self.rise_size(self.sides, suspicion) < 1.0 {
                 return Ok(Test::Small);
             }
         }
@@ -314,7 +359,8 @@ impl<'g, 'a> Examination<'g, 'a> {
     pub fn findings(&mut self) -> Result<Vec<Judged>, GridError> {
         let mut findings = Vec::new();
         let mut all = self.run()?;
-        // A review ends with its first proof, and asks for more than one collapse.
+        // `run` tests few suspicions, and a single collapse can be below its threshold. So look
+        // for collapses and duplicate writes at every site that has run at full size.
         for site in
             self.sites().into_iter().filter(|site| self.grid.sites[*site].size == Size::Whole)
         {

@@ -27,7 +27,7 @@ const LONGEST_RUN: Duration = Duration::from_secs(3_600);
 /// The seeds of grids with different `--seed` begin so far apart.
 const SEED_STRIDE: u64 = 100_000;
 
-/// Fewer events take some seconds, and are not timed beforehand.
+/// A grid with fewer events ends within seconds, so [`Grid::time_of`] spends no trial on timing it.
 const EVENTS_TIMED_MIN: f64 = 5e7;
 
 /// A column of the grid.
@@ -53,12 +53,14 @@ impl Fault {
 
     /// Its heading.
     pub fn title(self) -> &'static str {
-        self.words().0
+        let (title, _) = self.words();
+        title
     }
 
     /// Such as `when a replica of cart hangs`.
     pub fn condition(self, service: Option<&str>) -> String {
-        self.words().1.replace('_', service.unwrap_or_default())
+        let (_, condition) = self.words();
+        condition.replace('_', service.unwrap_or_default())
     }
 
     /// What goes on in its cases.
@@ -70,6 +72,7 @@ impl Fault {
         }
     }
 
+    /// Its title, and its condition with `_` for the service.
     fn words(self) -> (&'static str, &'static str) {
         match self {
             Fault::None => ("no fault", "without any fault"),
@@ -123,7 +126,7 @@ pub struct Side(usize);
 /// Values of the scenario, as `--set` takes them.
 type Sets = Vec<(String, String)>;
 
-/// One kind of fault at one service.
+/// A cell of the grid: one kind of fault at one service.
 #[derive(Debug)]
 pub struct Site {
     /// `None` for the whole system.
@@ -159,14 +162,15 @@ pub struct Grid<'a> {
     episodes: Arc<Scenario>,
     next_seed: u64,
     sides: Vec<Inputs>,
-    /// The model with some values, which most sides share.
-    variants: BTreeMap<Sets, Inputs>,
+    /// The model with each list of values set. Sides that change only the stack share these.
+    models: BTreeMap<Sets, Inputs>,
     inputs: BTreeMap<(Side, Sets), Inputs>,
     readings: BTreeMap<(Side, usize), Vec<Reading>>,
 }
 
-/// What makes a model run one column of the grid. It is the same for all kinds of episode. The
-/// measured time is no less than `least`.
+/// The values to set so that a model has only the faults of one column of the grid. They are the
+/// same for all kinds of episode, since the seed picks the kind. The measured time is no less than
+/// `least`.
 fn sets(model: &Inputs, fault: Fault, least: Duration) -> Sets {
     let Scenario { faults, swarm, episodes, run, .. } = &**model.stated_scenario();
     let mut sets = Sets::new();
@@ -176,7 +180,7 @@ fn sets(model: &Inputs, fault: Fault, least: Duration) -> Sets {
         let usual = |kind| {
             f64::from(has_pods || !matches!(kind, EpisodeKind::Release | EpisodeKind::Drain))
         };
-        let rate = |kind| episodes.as_ref().map_or(usual(kind), |own| own.rate(kind));
+        let rate = |kind| episodes.as_ref().map_or(usual(kind), |episodes| episodes.rate(kind));
         let kinds = Vec::from_iter(EpisodeKind::ALL.into_iter().filter(|kind| rate(*kind) > 0.0));
         // A rare kind needs as many cases as any other.
         if episodes.is_none() || kinds.iter().any(|kind| rate(*kind) != rate(kinds[0])) {
@@ -195,10 +199,10 @@ fn sets(model: &Inputs, fault: Fault, least: Duration) -> Sets {
     if swarm.is_some() {
         set("swarm", "");
     }
-    let own = run.duration.saturating_sub(run.warmup);
-    let usual = if episodes.is_some() { own } else { own.min(SHORT_RUN) };
+    let stated = run.duration.saturating_sub(run.warmup);
+    let usual = if episodes.is_some() { stated } else { stated.min(SHORT_RUN) };
     let measured = usual.max(least);
-    if measured != own {
+    if measured != stated {
         set("run.duration", &format!("{}s", (run.warmup + measured).as_secs_f64()));
     }
     sets
@@ -225,7 +229,7 @@ pub(super) fn key_of(episode: &Episode) -> (Fault, Option<ServiceId>) {
 }
 
 impl<'a> Grid<'a> {
-    /// The sites of a model that are within a reach, which has users.
+    /// The sites of the part of a model that is within `reach`. Some user must call that part.
     ///
     /// # Errors
     /// [`GridError::Model`].
@@ -268,7 +272,7 @@ impl<'a> Grid<'a> {
             next_seed: model.seed().0.wrapping_mul(SEED_STRIDE),
             model,
             sides: Vec::new(),
-            variants: BTreeMap::from([(sets, with_episodes)]),
+            models: BTreeMap::from([(sets, with_episodes)]),
             inputs: BTreeMap::new(),
             readings: BTreeMap::new(),
         })
@@ -343,21 +347,24 @@ impl<'a> Grid<'a> {
     pub fn inputs(&mut self, side: Side, site: usize) -> Result<&Inputs, GridError> {
         let key = (side, self.sets_of(site));
         if !self.inputs.contains_key(&key) {
-            let version = &self.sides[side.0];
-            let inputs = if version.scenario_text() != self.model.scenario_text() {
-                version.with_values(&key.1)?
-            } else {
-                if !self.variants.contains_key(&key.1) {
-                    self.variants.insert(key.1.clone(), self.model.with_values(&key.1)?);
-                }
-                self.variants[&key.1].with_stack(version.stack().clone())
-            };
+            let inputs = self.with_sets(side, &self.sets_of(site))?;
             self.inputs.insert(key.clone(), inputs);
         }
         Ok(&self.inputs[&key])
     }
 
-    /// Deals seeds to their sites until this one has so many.
+    fn with_sets(&mut self, Side(side): Side, sets: &Sets) -> Result<Inputs, GridError> {
+        let version = &self.sides[side];
+        if version.scenario_text() != self.model.scenario_text() {
+            return Ok(version.with_values(sets)?);
+        }
+        if !self.models.contains_key(sets) {
+            self.models.insert(sets.clone(), self.model.with_values(sets)?);
+        }
+        Ok(self.models[sets].with_stack(version.stack().clone()))
+    }
+
+    /// Gives each next seed to the site of its episode, until `site` has a seed for each case.
     fn find_seeds(&mut self, site: usize, cases: usize) {
         while self.sites[site].seeds.len() < cases {
             let seed = Seed(self.next_seed);
@@ -370,7 +377,8 @@ impl<'a> Grid<'a> {
         }
     }
 
-    /// Runs the first so many cases of some sites under each of the sides.
+    /// Runs the cases that each side still lacks. `wanted` lists sites, each with the number of
+    /// cases that it should have in all.
     ///
     /// # Errors
     /// [`GridError`].
@@ -444,7 +452,7 @@ impl<'a> Grid<'a> {
         if site.size != Size::Whole {
             site.size = Size::Whole;
             site.seeds.clear();
-            self.readings.retain(|(_, own), _| *own != position);
+            self.readings.retain(|(_, site), _| *site != position);
         }
     }
 
@@ -471,6 +479,6 @@ impl<'a> Grid<'a> {
 /// The items by descending score; equal ones keep their order.
 pub fn ranked<T>(items: impl IntoIterator<Item = T>, score: impl Fn(&T) -> f64) -> Vec<T> {
     let mut scored = Vec::from_iter(items.into_iter().map(|item| (score(&item), item)));
-    scored.sort_by(|first, second| second.0.total_cmp(&first.0));
+    scored.sort_by(|(first, _), (second, _)| second.total_cmp(first));
     scored.into_iter().map(|(_, item)| item).collect()
 }

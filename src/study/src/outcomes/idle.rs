@@ -100,7 +100,8 @@ mod tests {
     fn a_spare_trial_pauses_while_all_cores_are_needed_and_ends_when_it_is_not_wanted() {
         let cores = Cores::new(2);
         let (sender, steps) = mpsc::channel();
-        let (spare, _first) = (cores.wait_for_idle().unwrap(), cores.take());
+        let spare = cores.wait_for_idle().unwrap();
+        let _first = cores.take();
         assert!(spare.give_way(), "there is a core for each");
         let second = cores.take();
         thread::scope(|scope| {

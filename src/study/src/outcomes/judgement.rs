@@ -12,28 +12,36 @@ use serde::{Deserialize, Serialize};
 use super::difference::p_above;
 use crate::units::{percent, time_text};
 
-/// A rate is worse if it rises by this share of itself,
+// These thresholds are a policy, chosen by hand. `docs/judgement.md` states them to users, so change
+// both together.
+
+/// To be worse, a rate must rise by this share of itself, and by one of the three amounts below.
 const RISE: f64 = 0.25;
-/// and by this much: errors in everyday operation, errors under a fault, and duplicate writes.
+/// The least rise of the error rate that is worse without a fault, or in a release.
 const EVERYDAY_ERRORS: f64 = 0.001;
+/// The least rise of the error rate that is worse under a fault.
 const FAULT_ERRORS: f64 = 0.005;
+/// The least rise of the share of requests with a duplicate write that is worse.
 const DUPLICATES: f64 = 0.0005;
-/// Latency is worse from these factors on.
+/// Latency is worse from this factor on if nothing happens.
 const EVERYDAY_SLOWDOWN: f64 = 1.5;
+/// Latency is worse from this factor on under a fault, or in a release.
 const FAULT_SLOWDOWN: f64 = 2.0;
-/// Users do not notice so many seconds, so they are added to both sides of that factor.
+/// Seconds that are added to both latencies before they are divided, so that a rise that no user
+/// notices, such as from 1 to 3 ms, is not worse.
 const UNNOTICED: f64 = 0.02;
-/// Collapses and lost replicas are worse in this share of the cases.
+/// Collapses and lost replicas are worse if their mean over the cases rises by this much.
 const CASE_SHARE: f64 = 0.15;
 
 /// Errors do harm if they double, and rise by this much.
 const HARMFUL_ERRORS: f64 = 0.03;
-/// The same number of duplicate writes varies by this share with the requests that have ended.
+/// Any more duplicate writes do harm, beyond this share of the baseline's: the same number of them
+/// gives a slightly different rate if a different number of requests has ended.
 const SAME_DUPLICATES: f64 = 0.01;
 
 /// A run has collapsed if more than this share of its last requests fail.
 const COLLAPSED: f64 = 0.5;
-/// A collapse is new if the other run has not collapsed, and fails so much fewer of them.
+/// A collapse is new if the other run has not collapsed, and its error rate is this much lower.
 const COLLAPSE_GAP: f64 = 0.4;
 
 /// What one trial has done to the users.
@@ -57,16 +65,17 @@ impl Impact {
         self.entries.iter().all(|entry| entry.late_error_rate > COLLAPSED)
     }
 
-    /// By how much the error rate is beyond what is worse than in another run of the same case, and
-    /// beyond chance, on average over the entries.
+    /// The rise of the error rate over another run of the same case, less what is tolerated: the
+    /// threshold for *worse*, or the noise if that is larger. It is a mean over the entries.
     pub fn errors_beyond(&self, other: &Impact) -> f64 {
         let mut sum = 0.0;
-        for (other, own) in other.entries.iter().zip(&self.entries) {
-            let worse = Figure::Errors.worse_from(Occasion::Fault, other.error_rate);
+        for (before, after) in other.entries.iter().zip(&self.entries) {
+            let worse = Figure::Errors.worse_from(Occasion::Fault, before.error_rate);
             // Two standard deviations of the difference between two Poisson counts.
-            let chance = 2.0 * ((other.error_rate + own.error_rate) / own.requests.max(1.0)).sqrt();
+            let chance =
+                2.0 * ((before.error_rate + after.error_rate) / after.requests.max(1.0)).sqrt();
             let allowed = worse.max(chance);
-            sum += (own.error_rate - other.error_rate - allowed).max(0.0);
+            sum += (after.error_rate - before.error_rate - allowed).max(0.0);
         }
         sum / self.entries.len().max(1) as f64
     }
@@ -84,7 +93,7 @@ impl Impact {
     /// Whether an entry has collapsed that has not in another run of the same case.
     pub fn collapses_unlike(&self, other: &Impact) -> bool {
         let mut pairs = other.entries.iter().zip(&self.entries);
-        pairs.any(|(other, own)| is_new_collapse(other.late_error_rate, own.late_error_rate))
+        pairs.any(|(before, after)| is_new_collapse(before.late_error_rate, after.late_error_rate))
     }
 }
 
@@ -204,6 +213,7 @@ impl Figure {
     /// The least mean rise over so many cases that is harm.
     fn harm_from(self, before: f64, cases: usize) -> f64 {
         match self {
+            // One more collapse is harm. Half of one keeps rounding out of the comparison.
             Figure::Collapse => 0.5 / cases.max(1) as f64,
             Figure::Errors => HARMFUL_ERRORS.max(before),
             Figure::DuplicateWrites => (SAME_DUPLICATES * before).max(f64::EPSILON),

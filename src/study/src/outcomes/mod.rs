@@ -1,7 +1,7 @@
 //! The table of outcomes: how does this configuration fare in that case?
 //!
-//! A *case* is a scenario with a seed, and a *row* is a configuration. The risk map is the
-//! baseline's row. A review adds one row, a search many, and a stress test adds cases.
+//! A *case* is all that one seed draws of a scenario, and a *row* is a configuration. The risk map
+//! is the baseline's row. A review adds one row, a search many, and a stress test adds cases.
 //!
 //! | module | job |
 //! |---|---|

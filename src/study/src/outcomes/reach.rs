@@ -82,7 +82,7 @@ impl Reach {
         }
         let is_changed = |position: &usize| {
             let name = &scenario.services[*position].name;
-            touches.iter().any(|touch| touch.service.as_ref().is_none_or(|own| own == name))
+            touches.iter().any(|touch| touch.service.as_ref().is_none_or(|touched| touched == name))
         };
         let changed = (0..scenario.services.len()).filter(is_changed);
         let mut open = VecDeque::from_iter(changed.map(|position| (position, 0)));

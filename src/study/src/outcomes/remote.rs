@@ -67,7 +67,11 @@ pub(super) fn measure(
 ) -> Result<Option<Measured>, String> {
     let job = Job {
         scenario: inputs.scenario_text().to_owned(),
-        files: inputs.files().iter().map(|one| (one.name.clone(), one.content.clone())).collect(),
+        files: inputs
+            .files()
+            .iter()
+            .map(|file| (file.name.clone(), file.content.clone()))
+            .collect(),
         stack: inputs.stack_text().to_owned(),
         seed: inputs.seed().0,
         size,

@@ -11,7 +11,7 @@ use super::grid::key_of;
 /// The seeds from which episodes are picked: several times as many as a search needs.
 const POOL: usize = 2_048;
 
-/// The first so many of some seeds.
+/// The first `count` of some seeds.
 pub fn first_seeds<R: Role>(seeds: &Seeds<R>, count: usize) -> Vec<Seed> {
     (0..count as u64).map(|index| seeds.get(index)).collect()
 }
@@ -27,17 +27,18 @@ pub fn stratified<R: Role>(scenario: &Scenario, seeds: &Seeds<R>, count: usize) 
         kinds.entry(cell.map(|(kind, _)| kind)).or_default().push((*round, seed));
         *round += 1;
     }
+    // Each kind spreads its seeds evenly from 0 to 1, so sorting by that place interleaves the kinds.
     let mut all = Vec::new();
     for mut of_kind in kinds.into_values() {
         of_kind.sort_by_key(|(round, _)| *round);
         let place = |at: usize| (at as f64 + 0.5) / of_kind.len() as f64;
         all.extend(of_kind.iter().enumerate().map(|(at, (_, seed))| (place(at), *seed)));
     }
-    all.sort_by(|one, other| one.0.total_cmp(&other.0));
+    all.sort_by(|(left, _), (right, _)| left.total_cmp(right));
     all.into_iter().take(count).map(|(_, seed)| seed).collect()
 }
 
-/// So many new seeds whose episode is of the kind, and at the service, of this one's.
+/// `count` new seeds whose episodes have the same kind and service as that of `seed`.
 pub fn like(scenario: &Scenario, seed: Seed, count: usize) -> Vec<Seed> {
     let site = |seed: Seed| scenario.episode(seed).map(|episode| key_of(&episode));
     let wanted = site(seed);

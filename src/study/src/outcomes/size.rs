@@ -8,9 +8,9 @@ use hms_trial::Trial;
 use hms_trial::scaled::{Scale, greatest_divisor};
 use serde::{Deserialize, Serialize};
 
-/// A system is large from so many events in a run, which take about a quarter of a second.
+/// A system is large if a run has this many events, which take about a quarter of a second.
 const EVENTS_MIN: f64 = 5e5;
-/// A smaller step saves too little for what it distorts.
+/// Dividing the request rate by less saves too little time to be worth the distortion.
 const DIVISOR_MIN: u32 = 4;
 /// The longest time for which a trial is watched to learn its pace.
 const PILOT: Duration = Duration::from_millis(700);

@@ -22,7 +22,8 @@ pub fn reference(presets: &[Preset]) -> String {
     let mut text = String::from(
         "\n## Common parameters\n\n| parameter | default | what it does |\n|---|---|---|\n",
     );
-    for (tunable, default) in defaults.iter().filter(|(one, _)| COMMON.contains(&one.name)) {
+    for (tunable, default) in defaults.iter().filter(|(tunable, _)| COMMON.contains(&tunable.name))
+    {
         let help = tunable.help.replace('|', "\\|");
         let _ = writeln!(text, "| `{}` | {default} | {help} |", tunable.name);
     }

@@ -80,11 +80,11 @@ impl Rule {
 }
 
 /// The error rate of clients; `None` without any, or where the run failed.
-pub fn lost(cell: &Measured) -> Option<f64> {
-    value_of(cell, ObjectiveKind::ClientLoss)
+pub fn lost(run: &Measured) -> Option<f64> {
+    value_of(run, ObjectiveKind::ClientLoss)
 }
 
-/// Evaluates one scenario from its cells: the outer list is that of the presets, the inner that of
+/// Evaluates one scenario from its runs: the outer list is that of the presets, the inner that of
 /// the seeds, `None` is a run that was not made. `own` are places of stacks that have to keep the
 /// rules as the default does; the best preset is chosen from the others except [`OFF`].
 ///
@@ -94,7 +94,7 @@ pub fn read(
     presets: &[Preset],
     own: &[usize],
     seeds: &[Seed],
-    cells: &[Vec<Option<Measured>>],
+    runs: &[Vec<Option<Measured>>],
 ) -> ScenarioRanking {
     let place = |name: &str| {
         presets
@@ -102,58 +102,64 @@ pub fn read(
             .position(|preset| preset.name == name)
             .expect("both of ours are among the presets")
     };
-    let (default, off) = (place(DEFAULT), place(OFF));
+    let default = place(DEFAULT);
+    let off = place(OFF);
     // Only seeds that all stacks have finished: an interruption on the hardest ones must not make a
     // stack look better.
-    let (whole, measured) = met_by_all(cells);
+    let (finished, measured) = met_by_all(runs);
+    let seeds: Vec<Seed> = finished.into_iter().map(|seed| seeds[seed]).collect();
     let losses: Vec<Vec<Option<f64>>> =
         measured.iter().map(|row| row.iter().map(lost).collect()).collect();
-    let mean = |place: usize| {
-        estimate(&losses[place].iter().flatten().copied().collect::<Vec<_>>(), CONFIDENCE)
-    };
-    let others =
+    let rivals =
         (0..presets.len()).filter(|place| ![default, off].contains(place) && !own.contains(place));
-    let whole_ones = others
-        .filter(|&place| !losses[place].is_empty() && losses[place].iter().all(Option::is_some));
-    let best =
-        whole_ones.min_by(|&one, &other| mean_of(&losses[one]).total_cmp(&mean_of(&losses[other])));
-    let mut stacks: Vec<StackResult> = (0..presets.len())
-        .map(|place| {
-            let held = place == default || own.contains(&place);
-            let rule = |against: usize, share: f64, tolerance: f64| {
-                if held { rule(&losses, place, against, share, tolerance) } else { None }
-            };
-            let worst = whole
-                .iter()
-                .zip(&losses[place])
-                .filter_map(|(&seed, lost)| Some((seeds[seed], (*lost)?)));
-            let failure = |&seed: &usize| {
-                Some((seeds[seed], cells[place][seed].as_ref()?.as_ref().err()?.clone()))
-            };
-            let fallbacks: Vec<f64> = measured[place]
-                .iter()
-                .filter_map(|cell| value_of(cell, ObjectiveKind::Degraded))
-                .collect();
-            StackResult {
-                preset: place,
-                lost: mean(place),
-                fallbacks: estimate(&fallbacks, CONFIDENCE),
-                worst: worst.max_by(|one, other| one.1.total_cmp(&other.1)),
-                to_default: (place != default)
-                    .then(|| apart(&losses[place], &losses[default], 1.0, 0.0))
-                    .flatten(),
-                to_off: (place != off)
-                    .then(|| apart(&losses[place], &losses[off], 1.0, 0.0))
-                    .flatten(),
-                failures: whole.iter().filter_map(failure).collect(),
-                half: rule(off, HALF, 0.0),
-                best: best.and_then(|best| rule(best, 1.0, TOLERANCE)),
-            }
-        })
-        .collect();
-    let key = |found: &StackResult| found.lost.map_or(f64::INFINITY, |lost| lost.mean);
-    stacks.sort_by(|one, other| key(one).total_cmp(&key(other)));
-    ScenarioRanking { seeds: whole.into_iter().map(|seed| seeds[seed]).collect(), stacks }
+    let best = best_of(rivals, &losses);
+    let mut stacks = Vec::new();
+    for (place, runs) in measured.iter().enumerate() {
+        let mut stack = summarize(place, &seeds, runs);
+        if place != default {
+            stack.to_default = excess_loss(&losses[place], &losses[default], 1.0, 0.0);
+        }
+        if place != off {
+            stack.to_off = excess_loss(&losses[place], &losses[off], 1.0, 0.0);
+        }
+        if place == default || own.contains(&place) {
+            stack.half = rule(&losses, place, off, HALF, 0.0);
+            stack.best = best.and_then(|best| rule(&losses, place, best, 1.0, TOLERANCE));
+        }
+        stacks.push(stack);
+    }
+    let mean_loss = |stack: &StackResult| stack.lost.map_or(f64::INFINITY, |lost| lost.mean);
+    stacks.sort_by(|left, right| mean_loss(left).total_cmp(&mean_loss(right)));
+    ScenarioRanking { seeds, stacks }
+}
+
+/// The results of one stack on these seeds, before it is compared with any other.
+fn summarize(preset: usize, seeds: &[Seed], runs: &[Measured]) -> StackResult {
+    let mean = |kind| {
+        let values: Vec<f64> = runs.iter().filter_map(|run| value_of(run, kind)).collect();
+        estimate(&values, CONFIDENCE)
+    };
+    let by_seed = seeds.iter().copied().zip(runs);
+    let losses = by_seed.clone().filter_map(|(seed, run)| Some((seed, lost(run)?)));
+    let failures = by_seed.filter_map(|(seed, run)| Some((seed, run.as_ref().err()?.clone())));
+    StackResult {
+        preset,
+        lost: mean(ObjectiveKind::ClientLoss),
+        fallbacks: mean(ObjectiveKind::Degraded),
+        worst: losses.max_by(|(_, left), (_, right)| left.total_cmp(right)),
+        to_default: None,
+        to_off: None,
+        failures: failures.collect(),
+        half: None,
+        best: None,
+    }
+}
+
+/// The stack with the lowest mean loss, among those that have a loss for every seed.
+fn best_of(places: impl Iterator<Item = usize>, losses: &[Vec<Option<f64>>]) -> Option<usize> {
+    places
+        .filter(|&place| !losses[place].is_empty() && losses[place].iter().all(Option::is_some))
+        .min_by(|&left, &right| mean_of(&losses[left]).total_cmp(&mean_of(&losses[right])))
 }
 
 fn mean_of(losses: &[Option<f64>]) -> f64 {
@@ -161,18 +167,18 @@ fn mean_of(losses: &[Option<f64>]) -> f64 {
 }
 
 /// What one stack loses beyond `share` of the other's loss and `tolerance`, seed by seed.
-fn apart(
-    one: &[Option<f64>],
-    other: &[Option<f64>],
+fn excess_loss(
+    losses: &[Option<f64>],
+    other_losses: &[Option<f64>],
     share: f64,
     tolerance: f64,
 ) -> Option<Estimate> {
-    let apart: Vec<f64> = one
+    let excesses: Vec<f64> = losses
         .iter()
-        .zip(other)
-        .filter_map(|(one, other)| Some((*one)? - share * (*other)? - tolerance))
+        .zip(other_losses)
+        .filter_map(|(loss, other_loss)| Some((*loss)? - share * (*other_loss)? - tolerance))
         .collect();
-    estimate(&apart, CONFIDENCE)
+    estimate(&excesses, CONFIDENCE)
 }
 
 /// `None` if a run of the stack that has to keep the rule failed: its loss there is not known.
@@ -183,11 +189,12 @@ fn rule(
     share: f64,
     tolerance: f64,
 ) -> Option<Rule> {
-    let (own, other) = (&losses[place], &losses[against]);
+    let own = &losses[place];
+    let other = &losses[against];
     if own.iter().any(Option::is_none) {
         return None;
     }
-    let beyond = apart(own, other, share, tolerance)?;
+    let beyond = excess_loss(own, other, share, tolerance)?;
     let worst = |losses: &[Option<f64>]| losses.iter().flatten().copied().fold(0.0, f64::max);
     let worst_beyond = worst(own) - share * worst(other) - tolerance;
     Some(Rule { against, beyond, judged: judge_mean(beyond, Target::AtMost(0.0)), worst_beyond })
@@ -200,7 +207,7 @@ mod tests {
     use super::*;
 
     /// A run in which this share was lost.
-    fn cell(lost: f64) -> Option<Measured> {
+    fn run(lost: f64) -> Option<Measured> {
         Some(Ok(hms_trial::DEFINITIONS
             .iter()
             .map(|definition| (definition.kind == ObjectiveKind::ClientLoss).then_some(lost))
@@ -215,7 +222,7 @@ mod tests {
     impl Read {
         /// Stacks with what each lost on five seeds; `mine` is one's own.
         fn new(rows: &[(&str, [f64; 5])]) -> Read {
-            Read::of(rows.iter().map(|(name, row)| (*name, row.map(cell).to_vec())).collect())
+            Read::of(rows.iter().map(|(name, row)| (*name, row.map(run).to_vec())).collect())
         }
 
         fn of(rows: Vec<(&str, Vec<Option<Measured>>)>) -> Read {
@@ -227,13 +234,17 @@ mod tests {
             let presets: Vec<Preset> = rows.iter().map(|(name, _)| named(name)).collect();
             let own: Vec<usize> =
                 (0..rows.len()).filter(|&place| rows[place].0 == "mine").collect();
-            let cells: Vec<Vec<Option<Measured>>> = rows.into_iter().map(|(_, row)| row).collect();
-            let ranking = read(&presets, &own, &[1, 2, 3, 4, 5].map(Seed), &cells);
+            let runs: Vec<Vec<Option<Measured>>> = rows.into_iter().map(|(_, row)| row).collect();
+            let ranking = read(&presets, &own, &[1, 2, 3, 4, 5].map(Seed), &runs);
             Read { presets, ranking }
         }
 
         fn stack(&self, name: &str) -> &StackResult {
-            self.ranking.stacks.iter().find(|one| self.presets[one.preset].name == name).unwrap()
+            self.ranking
+                .stacks
+                .iter()
+                .find(|stack| self.presets[stack.preset].name == name)
+                .unwrap()
         }
     }
 
@@ -252,11 +263,12 @@ mod tests {
             .ranking
             .stacks
             .iter()
-            .map(|one| found.presets[one.preset].name.as_str())
+            .map(|stack| found.presets[stack.preset].name.as_str())
             .collect();
         assert_eq!(order, ["good", "mine", DEFAULT, OFF, "bad"]);
         let default = found.stack(DEFAULT);
-        let (half, best) = (default.half.unwrap(), default.best.unwrap());
+        let half = default.half.unwrap();
+        let best = default.best.unwrap();
         assert_eq!((half.verdict(), best.verdict()), (TargetStatus::Met, TargetStatus::Missed));
         assert_eq!(
             found.presets[best.against].name, "good",
@@ -295,7 +307,7 @@ mod tests {
 
     #[test]
     fn only_seeds_that_all_have_met_count_and_a_failed_run_leaves_no_verdict() {
-        let [default, off, good] = [[0.0; 5], [0.2; 5], [0.0; 5]].map(|row| row.map(cell).to_vec());
+        let [default, off, good] = [[0.0; 5], [0.2; 5], [0.0; 5]].map(|row| row.map(run).to_vec());
         let mut interrupted = off.clone();
         interrupted[4] = None;
         let found =

@@ -368,13 +368,15 @@ fn a_preset_hurts_where_it_is_shown_to_be_worse_and_nowhere_else() {
     assert_eq!(order, ["better", DEFAULT, "blind", "unsure", "worse"]);
     let hurts = |name: &str| -> Vec<(&str, Option<f64>)> {
         let found = ranked.iter().find(|found| presets[found.preset].name == name).unwrap();
-        let difference = |hurt: &Hurt| hurt.difference.map(|it| (it.estimate * 1e6).round() / 1e6);
+        let difference =
+            |hurt: &Hurt| hurt.difference.map(|interval| (interval.estimate * 1e6).round() / 1e6);
         found.hurts.iter().map(|hurt| (hurt.objective.name, difference(hurt))).collect()
     };
     assert_eq!(hurts("worse"), [("client_loss", Some(0.05)), ("client_outage", Some(2.0))]);
     // As many requests succeed with it, and it gives no length of outages.
     let blind = ranked.iter().find(|found| presets[found.preset].name == "blind").unwrap();
-    let outage = blind.compared.iter().find(|one| one.objective.name == "client_outage").unwrap();
+    let outage =
+        blind.compared.iter().find(|compared| compared.objective.name == "client_outage").unwrap();
     assert_eq!((outage.alone, outage.pairs), ((12, 0), 12));
     for name in [DEFAULT, "unsure", "better"] {
         assert_eq!(hurts(name), [], "{name}");

@@ -101,7 +101,7 @@ impl Condition<'_> {
         };
         let mut columns = BTreeMap::new();
         for name in expression.names() {
-            columns.insert(name, cells(frame.column(name)?)?);
+            columns.insert(name, fields(frame.column(name)?)?);
         }
         for (row, selected) in selected.iter_mut().enumerate() {
             if *selected {
@@ -114,14 +114,15 @@ impl Condition<'_> {
 }
 
 /// The values of a column; `None` for null and NaN.
-fn cells(column: &Column) -> PolarsResult<Vec<Option<Value>>> {
+fn fields(column: &Column) -> PolarsResult<Vec<Option<Value>>> {
     Ok(match column.dtype() {
         DataType::String => {
-            column.str()?.iter().map(|cell| Some(Value::Text(cell?.to_owned()))).collect()
+            column.str()?.iter().map(|field| Some(Value::Text(field?.to_owned()))).collect()
         }
-        DataType::Boolean => column.bool()?.iter().map(|cell| cell.map(Value::Truth)).collect(),
+        DataType::Boolean => column.bool()?.iter().map(|field| field.map(Value::Truth)).collect(),
         _ => {
-            let value = |cell: Option<f64>| cell.filter(|cell| !cell.is_nan()).map(Value::number);
+            let value =
+                |field: Option<f64>| field.filter(|field| !field.is_nan()).map(Value::number);
             column.cast(&DataType::Float64)?.f64()?.iter().map(value).collect()
         }
     })
@@ -198,12 +199,12 @@ impl ShortForm {
 
     fn compare<T: PartialOrd>(
         &self,
-        cells: impl Iterator<Item = Option<T>>,
+        fields: impl Iterator<Item = Option<T>>,
         value: &T,
         selected: &mut [bool],
     ) {
-        for (cell, selected) in cells.zip(selected) {
-            let order = cell.and_then(|cell| cell.partial_cmp(value));
+        for (field, selected) in fields.zip(selected) {
+            let order = field.and_then(|field| field.partial_cmp(value));
             *selected &= order.is_some_and(|order| self.comparison.holds(order));
         }
     }

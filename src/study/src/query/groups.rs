@@ -12,7 +12,7 @@ const GROUPS_MAX: usize = 1_000_000;
 /// The groups so far, in the order in which they first appeared.
 #[derive(Default)]
 pub(super) struct Groups {
-    /// The place of each group, by the bytes of its cells.
+    /// The place of each group, by the bytes of its fields.
     places: PlHashMap<Vec<u8>, usize>,
     /// One row for each group; `None` before the first frame.
     keys: Option<DataFrame>,
@@ -21,27 +21,27 @@ pub(super) struct Groups {
     moments: Vec<Moments>,
 }
 
-/// The cells of a column by which rows are grouped.
-enum Cells<'a> {
+/// The fields of a column by which rows are grouped.
+enum Fields<'a> {
     Texts(Vec<Option<&'a str>>),
     Bits(Vec<Option<u64>>),
 }
 
-impl Cells<'_> {
-    fn of(column: &Column) -> PolarsResult<Cells<'_>> {
+impl Fields<'_> {
+    fn of(column: &Column) -> PolarsResult<Fields<'_>> {
         Ok(match column.dtype() {
-            DataType::String => Cells::Texts(column.str()?.iter().collect()),
-            DataType::UInt64 => Cells::Bits(column.u64()?.iter().collect()),
-            DataType::Int64 => {
-                Cells::Bits(column.i64()?.iter().map(|cell| cell.map(i64::cast_unsigned)).collect())
-            }
+            DataType::String => Fields::Texts(column.str()?.iter().collect()),
+            DataType::UInt64 => Fields::Bits(column.u64()?.iter().collect()),
+            DataType::Int64 => Fields::Bits(
+                column.i64()?.iter().map(|field| field.map(i64::cast_unsigned)).collect(),
+            ),
             // `+ 0.0` turns −0 into 0.
-            _ => Cells::Bits(
+            _ => Fields::Bits(
                 column
                     .cast(&DataType::Float64)?
                     .f64()?
                     .iter()
-                    .map(|cell| Some((cell? + 0.0).to_bits()))
+                    .map(|field| Some((field? + 0.0).to_bits()))
                     .collect(),
             ),
         })
@@ -49,8 +49,8 @@ impl Cells<'_> {
 
     fn append(&self, row: usize, key: &mut Vec<u8>) {
         let (number, text) = match self {
-            Cells::Texts(cells) => (cells[row].map(|text| text.len() as u64), cells[row]),
-            Cells::Bits(cells) => (cells[row], None),
+            Fields::Texts(fields) => (fields[row].map(|text| text.len() as u64), fields[row]),
+            Fields::Bits(fields) => (fields[row], None),
         };
         key.push(u8::from(number.is_some()));
         key.extend_from_slice(&number.unwrap_or(0).to_le_bytes());
@@ -77,7 +77,9 @@ impl Groups {
             let column = frame.column(name)?;
             polars_ensure!(!column.dtype().is_string(), ComputeError: "`{}` holds text, which has no mean: group by it", name);
             for (value, group) in column.cast(&DataType::Float64)?.f64()?.iter().zip(&groups) {
-                if let (Some(value), Some(group)) = (value.filter(|value| !value.is_nan()), group) {
+                if let Some(value) = value.filter(|value| !value.is_nan())
+                    && let Some(group) = group
+                {
                     self.moments[group * width + place].add(value);
                 }
             }
@@ -87,12 +89,13 @@ impl Groups {
 
     /// The group of each row that is selected.
     fn assign(&mut self, keys: &DataFrame, selected: &[bool]) -> PolarsResult<Vec<Option<usize>>> {
-        let columns = keys.columns().iter().map(Cells::of).collect::<PolarsResult<Vec<_>>>()?;
-        let (mut groups, mut firsts, mut key) =
-            (vec![None; selected.len()], Vec::new(), Vec::new());
+        let columns = keys.columns().iter().map(Fields::of).collect::<PolarsResult<Vec<_>>>()?;
+        let mut groups = vec![None; selected.len()];
+        let mut firsts = Vec::new();
+        let mut key = Vec::new();
         for row in (0..selected.len()).filter(|row| selected[*row]) {
             key.clear();
-            columns.iter().for_each(|cells| cells.append(row, &mut key));
+            columns.iter().for_each(|fields| fields.append(row, &mut key));
             let group = self.places.get(&key).copied().unwrap_or(self.rows.len());
             if group == self.rows.len() {
                 polars_ensure!(group < GROUPS_MAX, ComputeError: "more than {} groups: group by fewer columns", GROUPS_MAX);
@@ -113,7 +116,7 @@ impl Groups {
     /// One row for each group and value, sorted by the groups.
     pub(super) fn table(self, query: &Query) -> PolarsResult<DataFrame> {
         let width = query.values.len().max(1);
-        let groups = (0..self.rows.len() * width).map(|cell| cell / width);
+        let groups = (0..self.rows.len() * width).map(|row| row / width);
         let places = IdxCa::from_vec(
             PlSmallStr::EMPTY,
             groups.clone().map(|group| group as IdxSize).collect(),
@@ -126,7 +129,7 @@ impl Groups {
                 .into_column(),
         );
         if !query.values.is_empty() {
-            let names = (0..places.len()).map(|cell| query.values[cell % width].as_str());
+            let names = (0..places.len()).map(|row| query.values[row % width].as_str());
             let counts = self.moments.iter().map(|moments| moments.count() as u64);
             let figure = |name: &str, of: fn(&Moments) -> Option<f64>| {
                 Float64Chunked::from_iter_options(name.into(), self.moments.iter().map(of))

@@ -102,7 +102,8 @@ impl Query {
         let conditions = conditions.collect::<PolarsResult<Vec<_>>>()?;
         let columns = self.columns(&schema, &conditions)?;
         let metadata = reader.get_metadata()?;
-        let (mut first, mut decoded) = (0, None);
+        let mut first = 0;
+        let mut decoded = None;
         let mut add = |frame: Option<DataFrame>| {
             frame.map_or(Ok(()), |frame| groups.add(self, &conditions, &frame))
         };
@@ -154,7 +155,7 @@ impl QueryResult {
 
     /// The names of the columns and then the rows, for reading: numbers have six digits.
     pub fn lines(&self) -> Vec<Vec<String>> {
-        let cell = |value: AnyValue<'_>| match value {
+        let field = |value: AnyValue<'_>| match value {
             AnyValue::Null => "-".to_owned(),
             AnyValue::Float64(number) => {
                 format!("{number:.5e}").parse().unwrap_or(number).to_string()
@@ -162,8 +163,9 @@ impl QueryResult {
             other => other.str_value().into_owned(),
         };
         let columns = || self.0.columns().iter();
-        let rows = (0..self.0.height())
-            .map(|row| columns().map(|column| cell(column.get(row).unwrap_or_default())).collect());
+        let rows = (0..self.0.height()).map(|row| {
+            columns().map(|column| field(column.get(row).unwrap_or_default())).collect()
+        });
         std::iter::once(columns().map(|column| column.name().to_string()).collect())
             .chain(rows)
             .collect()

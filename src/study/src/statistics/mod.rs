@@ -74,18 +74,21 @@ fn errors(confidence: f64, freedom: usize) -> f64 {
     *found.or_insert_with(|| upper_quantile(0.5 - confidence / 2.0, freedom as f64))
 }
 
-/// The mean of `other - one` over the pairs in which both exist. `None` without such pairs.
+/// The mean of `second - first` over the pairs in which both exist. `None` without such pairs.
 ///
 /// # Panics
 /// If the two do not have the same number of places, or `confidence` is not between 0 and 1.
 pub fn paired_difference(
-    one: &[Option<f64>],
-    other: &[Option<f64>],
+    first: &[Option<f64>],
+    second: &[Option<f64>],
     confidence: f64,
 ) -> Option<Estimate> {
-    assert_eq!(one.len(), other.len(), "pairs have two sides");
-    let differences: Vec<f64> =
-        one.iter().zip(other).filter_map(|(one, other)| Some((*other)? - (*one)?)).collect();
+    assert_eq!(first.len(), second.len(), "pairs have two sides");
+    let differences: Vec<f64> = first
+        .iter()
+        .zip(second)
+        .filter_map(|(first, second)| Some((*second)? - (*first)?))
+        .collect();
     estimate(&differences, confidence)
 }
 

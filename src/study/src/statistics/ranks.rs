@@ -23,13 +23,14 @@ pub fn quantile_interval(values: &[f64], share: f64, confidence: f64) -> Option<
     Some(interval)
 }
 
-/// For k from 1 to `count`, the probability that fewer than k of so many independent cases occur,
+/// For k from 1 to `count`, the probability that fewer than k of so many independent events occur,
 /// each with probability `rank`: the distribution function of the binomial distribution, summed up.
 fn fewer_than(rank: f64, count: usize) -> Vec<f64> {
     let odds = (rank / (1.0 - rank)).ln();
-    // The logarithm of the probability of exactly k cases; the probability itself may be too small
+    // The logarithm of the probability of exactly k events; the probability itself may be too small
     // for a number.
-    let (mut exactly, mut sum) = (count as f64 * (1.0 - rank).ln(), 0.0);
+    let mut exactly = count as f64 * (1.0 - rank).ln();
+    let mut sum = 0.0;
     let mut next = |k: usize| {
         sum += exactly.exp();
         exactly += ((count - k) as f64 / (k + 1) as f64).ln() + odds;
@@ -56,8 +57,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn fewer_cases_than_k_have_the_binomial_probability() {
-        // (3/4)^3 and so on; of many cases, all but the last few are certain.
+    fn fewer_events_than_k_have_the_binomial_probability() {
+        // (3/4)^3 and so on; of many events, all but the last few are certain.
         let few = fewer_than(0.25, 3);
         assert!(
             few.iter()

@@ -12,15 +12,18 @@ const BATCH: usize = 5;
 /// best cut of the first half is its end: the series is too short to settle.
 pub fn warmup(series: &[f64]) -> Option<usize> {
     let half = series.len() / BATCH / 2;
-    let (mut rest, mut best) = (Moments::default(), (f64::INFINITY, half));
+    let mut rest = Moments::default();
+    let mut least_error = f64::INFINITY;
+    let mut best_cut = half;
     for (cut, batch) in series.chunks_exact(BATCH).enumerate().rev() {
         rest.add(batch.iter().sum::<f64>() / BATCH as f64);
         let error = rest.squares() / (rest.count() as f64 * rest.count() as f64);
-        if cut <= half && error <= best.0 {
-            best = (error, cut);
+        if cut <= half && error <= least_error {
+            least_error = error;
+            best_cut = cut;
         }
     }
-    (best.1 < half).then_some(best.1 * BATCH)
+    (best_cut < half).then_some(best_cut * BATCH)
 }
 
 /// The fewest replicates with this standard deviation whose t interval is at most `half_width`

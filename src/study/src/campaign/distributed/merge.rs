@@ -86,7 +86,8 @@ impl PlanFolder {
     fn sort(&self, folder: &Path) -> Result<(SortedEnds, SortedIncidents), PlanError> {
         let failed =
             |error| PlanError::io("write temporary files in", folder.display().to_string())(error);
-        let (mut ends, mut incidents) = (EndSpool::new(folder), IncidentSpool::new(folder));
+        let mut ends = EndSpool::new(folder);
+        let mut incidents = IncidentSpool::new(folder);
         for batch in 0..self.plan.batches() {
             let shard = self.decode(batch, &self.read(batch)?)?;
             incidents

@@ -222,7 +222,7 @@ impl Plan {
             .campaign
             .configurations
             .iter()
-            .map(|one| estimate(one.inputs()).memory)
+            .map(|configuration| estimate(configuration.inputs()).memory)
             .fold(0.0, f64::max);
         2.0 * largest * f64::from(cores) + RESULT_BYTES * self.batch as f64
     }
@@ -261,7 +261,11 @@ fn other_version((place, found): &(String, String), alternative: &'static str) -
 }
 
 fn seconds(campaign: &Campaign) -> f64 {
-    let events: f64 = campaign.configurations.iter().map(|one| estimate(one.inputs()).events).sum();
+    let events: f64 = campaign
+        .configurations
+        .iter()
+        .map(|configuration| estimate(configuration.inputs()).events)
+        .sum();
     events * f64::from(campaign.replicates) / EVENTS_PER_SECOND
 }
 
@@ -277,23 +281,26 @@ impl Frozen {
             texts.entry(key.clone()).or_insert_with(|| text.to_owned());
             key
         };
-        let freeze = |one: &Configuration| FrozenConfiguration {
-            scenario: one.scenario.clone(),
-            case: one.case.clone(),
-            settings: one
+        let freeze = |configuration: &Configuration| FrozenConfiguration {
+            scenario: configuration.scenario.clone(),
+            case: configuration.case.clone(),
+            settings: configuration
                 .settings
                 .iter()
                 .map(|setting| (setting.path.clone(), setting.value.to_string()))
                 .collect(),
-            text: keep(one.inputs.scenario_text()),
-            files: one
+            text: keep(configuration.inputs.scenario_text()),
+            files: configuration
                 .inputs
                 .files()
                 .iter()
                 .map(|file| (file.name.clone(), keep(&file.content)))
                 .collect(),
-            stack: render_changes(&hms_stack::Configuration::default(), one.inputs.stack()),
-            id: one.inputs.run_id().to_owned(),
+            stack: render_changes(
+                &hms_stack::Configuration::default(),
+                configuration.inputs.stack(),
+            ),
+            id: configuration.inputs.run_id().to_owned(),
         };
         Frozen {
             name: campaign.name.clone(),
@@ -333,15 +340,16 @@ impl Frozen {
         }
         let mut scenarios = BTreeMap::new();
         let mut configurations = Vec::new();
-        for (index, one) in self.configurations.iter().enumerate() {
+        for (index, frozen) in self.configurations.iter().enumerate() {
             let scenario = scenarios
-                .entry((&one.text, &one.files))
-                .or_insert_with(|| self.scenario(one))
+                .entry((&frozen.text, &frozen.files))
+                .or_insert_with(|| self.scenario(frozen))
                 .as_ref()
                 .map_err(String::clone)?;
-            let inputs = scenario
-                .with_stack(parse_stack("stack", &one.stack).map_err(|error| error.to_string())?);
-            if has_same_ids && inputs.run_id() != one.id {
+            let inputs = scenario.with_stack(
+                parse_stack("stack", &frozen.stack).map_err(|error| error.to_string())?,
+            );
+            if has_same_ids && inputs.run_id() != frozen.id {
                 return Err(format!("the inputs of configuration {index} do not have their id"));
             }
             let setting = |(path, value): &(String, String)| {
@@ -349,11 +357,11 @@ impl Frozen {
             };
             configurations.push(Configuration {
                 index,
-                scenario: one.scenario.clone(),
+                scenario: frozen.scenario.clone(),
                 scenario_path: PathBuf::from(place),
                 stack_path: None,
-                case: one.case.clone(),
-                settings: one
+                case: frozen.case.clone(),
+                settings: frozen
                     .settings
                     .iter()
                     .map(setting)
@@ -375,15 +383,15 @@ impl Frozen {
     }
 
     /// The scenario of a configuration, with the default stack.
-    fn scenario(&self, one: &FrozenConfiguration) -> Result<Inputs, String> {
+    fn scenario(&self, frozen: &FrozenConfiguration) -> Result<Inputs, String> {
         let text = |key: &String| {
             self.texts.get(key).cloned().ok_or_else(|| format!("the text {key} is missing"))
         };
         let file = |(name, key): &(String, String)| {
             text(key).map(|content| SideFile { name: name.clone(), content })
         };
-        let files = one.files.iter().map(file).collect::<Result<_, _>>()?;
-        let texts = Texts { scenario: text(&one.text)?, files, stack: String::new() };
+        let files = frozen.files.iter().map(file).collect::<Result<_, _>>()?;
+        let texts = Texts { scenario: text(&frozen.text)?, files, stack: String::new() };
         Inputs::from_texts(texts, Seed(0), Detail::Changes).map_err(|error| error.to_string())
     }
 }

@@ -76,7 +76,8 @@ slice() {{
 
     /// A job array for `sbatch`.
     pub fn slurm(&self) -> String {
-        let (Job { id, slices, cores, .. }, function) = (self, self.function());
+        let Job { id, slices, cores, .. } = self;
+        let function = self.function();
         format!(
             r#"#!/usr/bin/env bash
 #SBATCH --job-name=hms-{id}
@@ -91,7 +92,8 @@ slice "$SLURM_ARRAY_TASK_ID"
 
     /// A script for GNU parallel, which gets the script's arguments.
     pub fn parallel(&self) -> String {
-        let (slices, function) = (self.slices, self.function());
+        let slices = self.slices;
+        let function = self.function();
         format!(
             r#"#!/usr/bin/env bash
 # Arguments go to GNU parallel, such as --jobs 4 or --sshloginfile hosts.txt.

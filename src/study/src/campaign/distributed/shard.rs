@@ -84,12 +84,12 @@ fn rename_runs(incidents: &mut DataFrame, renamed: &BTreeMap<&str, &str>) -> Pol
 
 /// The file for all trials of a batch, given in any order.
 pub(super) fn encode(plan: &Plan, batch: usize, mut made: Vec<Made>) -> Vec<u8> {
-    made.sort_by_key(|one| plan.number(one.finished.index));
-    let ends: Vec<&End> = made.iter().map(|one| &one.finished.end).collect();
+    made.sort_by_key(|trial| plan.number(trial.finished.index));
+    let ends: Vec<&End> = made.iter().map(|trial| &trial.finished.end).collect();
     let runs =
-        tables::runs(plan.campaign(), made.iter().map(|one| one.finished.index), &ends).frame;
+        tables::runs(plan.campaign(), made.iter().map(|trial| trial.finished.index), &ends).frame;
     let mut incidents = no_incidents();
-    for frame in made.into_iter().filter_map(|one| one.incidents) {
+    for frame in made.into_iter().filter_map(|trial| trial.incidents) {
         incidents.vstack_mut_owned(frame).expect("incidents have one schema");
     }
     let parquet = |mut frame: DataFrame| {

@@ -123,8 +123,9 @@ impl PlanFolder {
         let mut report = SliceReport::default();
         self.plan.run(batches, jobs, watch, |batch, made| {
             report.trials += made.len();
-            report.failed += made.iter().filter(|one| one.finished.end.reason().is_some()).count();
-            report.in_trials += made.iter().map(|one| one.took).sum();
+            report.failed +=
+                made.iter().filter(|trial| trial.finished.end.reason().is_some()).count();
+            report.in_trials += made.iter().map(|trial| trial.took).sum();
             match self.commit(batch, &shard::encode(&self.plan, batch, made))? {
                 Commit::Stored => report.stored += 1,
                 Commit::Confirmed => report.confirmed += 1,

@@ -3,10 +3,10 @@
 use super::{Bench, GRID};
 use crate::campaign::Campaign;
 
-/// One line per configuration: scenario, case, and what varies.
+/// One line per configuration: scenario, variant, and what varies.
 fn shown(campaign: &Campaign) -> String {
     let line = |configuration: &crate::campaign::Configuration| {
-        let case = configuration.case.as_deref().unwrap_or("-");
+        let variant = configuration.case.as_deref().unwrap_or("-");
         let settings = campaign.varying_paths().into_iter().map(|path| {
             configuration.setting(path).map_or_else(|| "-".to_owned(), |setting| setting.shown())
         });
@@ -14,7 +14,7 @@ fn shown(campaign: &Campaign) -> String {
             "{} {} {} {}\n",
             configuration.index,
             configuration.scenario,
-            case,
+            variant,
             settings.collect::<Vec<_>>().join(" ")
         )
     };
@@ -32,7 +32,7 @@ fn axes_are_multiplied_with_the_last_one_varying_fastest() {
 }
 
 #[test]
-fn scenarios_cases_and_axes_are_combined_and_the_condition_thins_them_out() {
+fn scenarios_variants_and_axes_are_combined_and_the_condition_thins_them_out() {
     let campaign = Bench::new().good(
         r#"version = 1
 scenarios = ["small.toml", "slower.toml"]

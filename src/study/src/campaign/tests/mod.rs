@@ -13,7 +13,7 @@ use tempfile::TempDir;
 use super::{Campaign, load};
 use crate::fixture;
 
-/// Axes and a case over the small scenario, a few runs of a few milliseconds.
+/// Axes and a variant over the small scenario, a few runs of a few milliseconds.
 const GRID: &str = r#"version = 1
 scenario = "small.toml"
 replicates = 2

@@ -39,10 +39,10 @@ fn frame(path: &Path) -> DataFrame {
 fn results_are_the_same_on_one_thread_and_on_two() {
     let bench = Bench::new();
     let campaign = bench.good(GRID);
-    let (one, two) =
-        (run_all(&campaign, &bench.path("one"), 1), run_all(&campaign, &bench.path("two"), 2));
-    assert_eq!(one.results_hash().unwrap(), two.results_hash().unwrap());
-    assert_eq!(tables(one.folder()), tables(two.folder()));
+    let serial = run_all(&campaign, &bench.path("one"), 1);
+    let parallel = run_all(&campaign, &bench.path("two"), 2);
+    assert_eq!(serial.results_hash().unwrap(), parallel.results_hash().unwrap());
+    assert_eq!(tables(serial.folder()), tables(parallel.folder()));
 }
 
 #[test]
@@ -219,12 +219,13 @@ fn more_replicates_take_over_what_is_finished_and_give_the_same_tables() {
 #[test]
 fn failed_runs_are_made_again_when_asked_and_the_others_stay() {
     let bench = Bench::new();
-    let case = "\n[[case]]\nname = \"starved\"\nset = { \"scenario.run.events_max\" = 5000 }\n\
+    let variants = "\n[[case]]\nname = \"starved\"\nset = { \"scenario.run.events_max\" = 5000 }\n\
         [[case]]\nname = \"fed\"\n";
     let campaign =
-        bench.good(&format!("{}{case}", GRID.replace("[\"300ms\", \"500ms\"]", "[\"500ms\"]")));
+        bench.good(&format!("{}{variants}", GRID.replace("[\"300ms\", \"500ms\"]", "[\"500ms\"]")));
     let mut sweep = run_all(&campaign, &bench.path("out"), 2);
-    let (hash, before) = (sweep.results_hash(), tables(sweep.folder()));
+    let hash = sweep.results_hash();
+    let before = tables(sweep.folder());
     assert_eq!(sweep.forget_failed(&[0, 1, 2, 3, 4]).unwrap(), 4);
     assert_eq!(sweep.missing(), [0, 2, 1, 3]);
     drop(sweep);
