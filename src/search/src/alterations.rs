@@ -192,7 +192,8 @@ fn surges(scenario: &Scenario) -> Vec<Value> {
 
 /// Every message takes longer by the average latency between the hosts that are farthest apart.
 fn slower(scenario: &Scenario) -> Value {
-    let (network, zones) = (&scenario.network, &scenario.cluster.zones);
+    let network = &scenario.network;
+    let zones = &scenario.cluster.zones;
     let regions = zones.iter().any(|zone| zone.region != zones[0].region);
     let mean = match &network.matrix {
         Some(matrix) if regions => {
@@ -219,7 +220,8 @@ fn slower(scenario: &Scenario) -> Value {
 
 /// All of [`KINDS`], from the warm-up until a quarter of the run is left.
 fn others(scenario: &Scenario) -> Table {
-    let (begin, end) = (scenario.run.warmup.as_nanos(), scenario.run.duration.as_nanos() / 4 * 3);
+    let begin = scenario.run.warmup.as_nanos();
+    let end = scenario.run.duration.as_nanos() / 4 * 3;
     let end = end.max(begin + 1);
     table([
         ("kinds", Value::Array(KINDS.map(Value::from).to_vec())),

@@ -65,7 +65,11 @@ impl SearchCampaign {
         cells: &[Measured],
         master_seed: Seed,
     ) -> Result<Option<String>, EvolveError> {
-        let constraint = self.goals.constraints.iter().find(|one| one.base && !one.standing);
+        let constraint = self
+            .goals
+            .constraints
+            .iter()
+            .find(|constraint| constraint.base && !constraint.standing);
         match (constraint, self.goals.evaluate(cells).failure) {
             (Some(constraint), Some(reason)) => Err(EvolveError::BaseFails {
                 campaign: self.path.clone(),

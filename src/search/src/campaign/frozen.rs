@@ -39,12 +39,13 @@ impl Frozen {
             files: inputs
                 .files()
                 .iter()
-                .map(|one| (one.name.clone(), one.content.clone()))
+                .map(|file| (file.name.clone(), file.content.clone()))
                 .collect(),
         };
-        let phase =
-            |one: &CampaignPhase| (one.generation, one.scenarios.iter().map(scenario).collect());
-        let preset = |one: &Preset| (one.name.clone(), render_stack(&one.stack));
+        let phase = |phase: &CampaignPhase| {
+            (phase.generation, phase.scenarios.iter().map(scenario).collect())
+        };
+        let preset = |preset: &Preset| (preset.name.clone(), render_stack(&preset.stack));
         Frozen {
             name: campaign.name.clone(),
             text: campaign.text.clone(),

@@ -157,7 +157,9 @@ fn resolve(
     let all = scenarios.iter().chain(phases.iter().flat_map(|phase| &phase.scenarios));
     if !all.clone().any(|scenario| scenario.inputs.scenario().has_writes()) {
         let duplicates = hms_study::objectives::place(DUPLICATES);
-        goals.constraints.retain(|one| !one.standing || Some(one.objective) != duplicates);
+        goals
+            .constraints
+            .retain(|constraint| !constraint.standing || Some(constraint.objective) != duplicates);
     }
     let horizon = all
         .clone()

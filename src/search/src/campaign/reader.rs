@@ -225,7 +225,8 @@ impl Reader<'_> {
     }
 
     fn stopping_rule(&mut self, file: &File) -> StoppingRule {
-        let (seeds, several) = (&file.seeds, file.objectives.get_ref().len() > 1);
+        let seeds = &file.seeds;
+        let several = file.objectives.get_ref().len() > 1;
         let race = seeds.race.as_ref().map(|race| *race.get_ref());
         // With several objectives, earlier releases tested by default, and so took `error` alone.
         let tests = several && seeds.error.is_some();
@@ -245,7 +246,8 @@ impl Reader<'_> {
     }
 
     pub(super) fn settings(&mut self, file: &File) -> Settings {
-        let (search, seeds) = (&file.search, &file.seeds);
+        let search = &file.search;
+        let seeds = &file.seeds;
         // If there is none at all, another check reports it.
         let objectives = file.objectives.get_ref().len().max(1);
         if let Err(reason) = search.algorithm.fits(objectives) {
@@ -349,7 +351,8 @@ fn range(tunable: &Tunable, value: &toml::Value) -> Result<Range, (String, Strin
     if let Some(other) = table.keys().find(|key| !["low", "high"].contains(&key.as_str())) {
         return Err((format!("a range has no `{other}`"), expected));
     }
-    let (low, high) = (end("low", tunable.low)?, end("high", tunable.high)?);
+    let low = end("low", tunable.low)?;
+    let high = end("high", tunable.high)?;
     if low > high {
         return Err((format!("the range of `{name}` is empty: {low} is above {high}"), expected));
     }

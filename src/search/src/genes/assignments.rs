@@ -21,7 +21,8 @@ pub(crate) fn apply(
 
 /// The text that follows `extends` in a stack file.
 pub(crate) fn render(assignments: &[Assignment]) -> String {
-    let (mut parameters, mut overrides) = (Vec::new(), Vec::new());
+    let mut parameters = Vec::new();
+    let mut overrides = Vec::new();
     for (scope, name, value) in assignments {
         match scope {
             Some(scope) => overrides.push((scope.clone(), *name, *value)),

@@ -66,7 +66,8 @@ fn halfway(from: Value, to: Value) -> Value {
     };
     match (from, to) {
         (Value::Duration(from), Value::Duration(to)) => {
-            let (from, to) = (from.as_nanos(), to.as_nanos());
+            let from = from.as_nanos();
+            let to = to.as_nanos();
             let next = middle(from as f64, to as f64).round() as u64;
             Value::Duration(Duration::from_nanos(if next == from { to } else { next }))
         }

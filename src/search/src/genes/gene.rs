@@ -62,8 +62,9 @@ impl Gene {
 
     /// The position of the value that is nearest to a number.
     pub(crate) fn nearest(&self, wanted: f64) -> usize {
-        let distance =
-            |at: &usize| number(self.values[*at]).map_or(f64::MAX, |own| (own - wanted).abs());
+        let distance = |at: &usize| {
+            number(self.values[*at]).map_or(f64::MAX, |offered| (offered - wanted).abs())
+        };
         let positions = 0..self.values.len();
         positions.min_by(|first, second| distance(first).total_cmp(&distance(second))).unwrap_or(0)
     }

@@ -94,7 +94,8 @@ impl Genes {
                     all.iter().find(|(other, _)| other.name == on).map(|(_, value)| *value);
                 present.is_none_or(|present| values.contains(&plain(present, 0)))
             };
-            let (switch, on) = (switch_of(tunable.name), vec![GeneValue::Switch(true)]);
+            let switch = switch_of(tunable.name);
+            let on = vec![GeneValue::Switch(true)];
             let choice = dependence(tunable.name).map(|found| (found.on, admitting(found, ranges)));
             let dead_switch = switch != tunable.name && !is_gene(&switch) && !decided(&switch, &on);
             let dead_choice = choice.as_ref().is_some_and(|(on, values)| {
@@ -283,8 +284,8 @@ fn domain(
     let choices =
         range.and_then(|range| range.choices.clone()).unwrap_or_else(|| tunable.choices.to_vec());
     let bounds = || {
-        let (least, most) =
-            (number(tunable.low).unwrap_or(0.0), number(tunable.high).unwrap_or(0.0));
+        let least = number(tunable.low).unwrap_or(0.0);
+        let most = number(tunable.high).unwrap_or(0.0);
         if let Some(numbers) = range.and_then(|range| range.numbers) {
             return numbers;
         }
@@ -310,7 +311,8 @@ fn domain(
         Value::Choice(_) => Domain::Choice(choices.into_iter().map(str::to_owned).collect()),
         Value::Integer(_) => {
             let (low, high) = bounds();
-            let (low, high) = (low.ceil() as i64, high.floor() as i64);
+            let low = low.ceil() as i64;
+            let high = high.floor() as i64;
             place.shift = if low < 1 { 1 - low } else { 0 };
             Domain::Integer {
                 low: low + place.shift,

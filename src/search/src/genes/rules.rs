@@ -106,7 +106,7 @@ struct Draft<'a> {
 impl Draft<'_> {
     /// Gives a setting this value wherever it can have it.
     fn set(&mut self, name: &str, value: Value) {
-        self.choose(name, |gene| gene.values.iter().position(|own| *own == value));
+        self.choose(name, |gene| gene.values.iter().position(|offered| *offered == value));
     }
 
     /// Changes a setting wherever `value_of` gives the position of a value, by the widest genes.

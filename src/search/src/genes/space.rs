@@ -66,7 +66,8 @@ impl Space {
         settings: &[&'static Setting],
         allows_duplicates: bool,
     ) -> Space {
-        let (scenario, baseline) = (inputs.stated_scenario(), inputs.stack());
+        let scenario = inputs.stated_scenario();
+        let baseline = inputs.stack();
         let calls = calls_of(scenario);
         let mut space = Space {
             genes: Vec::new(),
@@ -136,7 +137,8 @@ impl Space {
                 !settings::adds_blockage(&self.scenario, &self.baseline, &changed)
             });
             if !values.is_empty() {
-                let (services, calls) = (BTreeSet::from([position]), BTreeSet::new());
+                let services = BTreeSet::from([position]);
+                let calls = BTreeSet::new();
                 self.genes.push(Gene {
                     weight: 1.0,
                     lowest_baseline: None,
@@ -313,8 +315,8 @@ impl Space {
                 continue;
             }
             let services = gene.services.iter().map(|at| &self.scenario.services[*at]);
-            let mut limits =
-                services.filter_map(|one| traced::limit_and_peak(gene.setting, *value, one));
+            let mut limits = services
+                .filter_map(|service| traced::limit_and_peak(gene.setting, *value, service));
             if limits.any(|(limit, peak)| limit < traced::HEADROOM * peak) {
                 return false;
             }
@@ -322,7 +324,7 @@ impl Space {
                 let seconds = limit.as_secs_f64() / traced::HEADROOM;
                 cut += self
                     .operations_of(gene)
-                    .map(|one| traced::slower_than(one, seconds))
+                    .map(|operation| traced::slower_than(operation, seconds))
                     .sum::<u64>();
             }
         }
@@ -578,7 +580,7 @@ impl Space {
     /// can repeat a write together although neither does alone.
     pub(crate) fn is_valid(&self, changes: &Changes) -> bool {
         let stack = self.apply(changes);
-        self.scenarios().all(|one| settings::check(one, &stack).is_ok())
+        self.scenarios().all(|scenario| settings::check(scenario, &stack).is_ok())
             && self.is_safe(&stack, &Scope::ALL_CALLS)
             && self.spares_traces(&self.listed(changes))
             && !self.multiplies_attempts(changes)
@@ -600,10 +602,10 @@ impl Space {
 
     /// For each change, the candidate that makes it in as many places as can take its value.
     pub(crate) fn widened(&self, changes: &Changes) -> Vec<Changes> {
-        let widen = |(own, value): (&Gene, Value)| {
-            let wider = self.genes.iter().enumerate().filter(|(_, wide)| wide.covers(own));
+        let widen = |(narrow, value): (&Gene, Value)| {
+            let wider = self.genes.iter().enumerate().filter(|(_, wide)| wide.covers(narrow));
             let able = wider.filter_map(|(at, wide)| {
-                Some((at, wide.values.iter().position(|one| *one == value)?))
+                Some((at, wide.values.iter().position(|offered| *offered == value)?))
             });
             let (at, value) = able.max_by_key(|(at, _)| self.genes[*at].extent().len())?;
             let mut child = changes.clone();
@@ -624,7 +626,7 @@ impl Space {
         let child = |(at, part): (usize, &Gene)| {
             let mut child = changes.clone();
             child.remove(&gene);
-            child.insert(at, part.values.iter().position(|own| *own == value)?);
+            child.insert(at, part.values.iter().position(|offered| *offered == value)?);
             Some(child)
         };
         parts.into_iter().filter_map(child).collect()
@@ -632,9 +634,9 @@ impl Space {
 
     fn is_safe(&self, stack: &Configuration, scope: &Scope) -> bool {
         self.allows_duplicates
-            || self
-                .scenarios()
-                .all(|one| settings::repeated_writes(one, scope, &self.baseline, stack).is_empty())
+            || self.scenarios().all(|scenario| {
+                settings::repeated_writes(scenario, scope, &self.baseline, stack).is_empty()
+            })
     }
 
     fn scenarios(&self) -> impl Iterator<Item = &Arc<Scenario>> {
@@ -669,7 +671,8 @@ fn common_value(members: &BTreeSet<usize>, present: &[Option<Value>]) -> Option<
 }
 
 fn calls_of(scenario: &Scenario) -> Vec<Call> {
-    let (mut calls, writes) = (BTreeSet::new(), scenario.writes());
+    let mut calls = BTreeSet::new();
+    let writes = scenario.writes();
     let mut add = |from: &str, to: usize, operation: usize, policy: &CallPolicy| {
         let is_write =
             !policy.idempotent || writes.contains(&(ServiceId::from_index(to), operation));

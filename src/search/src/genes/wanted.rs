@@ -43,19 +43,22 @@ impl Wanted<'_> {
         let main = hms_settings::settings_of(base);
         let is_parameter = |name: &str| value_of(base, name).is_some();
         let scoped = |name: &&str| {
-            let native = main.iter().copied().find(|one| one.name == *name && one.native.is_some());
+            let native = main
+                .iter()
+                .copied()
+                .find(|setting| setting.name == *name && setting.native.is_some());
             if is_parameter(name) {
                 // Several scenarios need not have a service in common.
                 native.filter(|_| last.len() == 1)
             } else {
                 native.or(hms_settings::setting(name)
-                    .filter(|one| base.systems.is_empty() && one.level != Level::Stack))
+                    .filter(|setting| base.systems.is_empty() && setting.level != Level::Stack))
             }
         };
         let settings: Vec<&Setting> = self.names.iter().filter_map(scoped).collect();
         let mut space =
             Space::new(&last[0].inputs.with_stack(base.clone()), &settings, self.allows_duplicates);
-        space.others = all.map(|one| one.inputs.stated_scenario().clone()).collect();
+        space.others = all.map(|scenario| scenario.inputs.stated_scenario().clone()).collect();
         let fits = |at: &usize| {
             (0..space.genes[*at].values.len())
                 .any(|value| space.is_valid(&Changes::from([(*at, value)])))
@@ -72,14 +75,14 @@ impl Wanted<'_> {
             );
             return Err(problem.help("remove it; `hms evolve SCENARIO --dry-run` lists what can"));
         }
-        for tunable in self.genes.tunables().filter(|one| !scoped.contains(one.name)) {
+        for tunable in self.genes.tunables().filter(|tunable| !scoped.contains(tunable.name)) {
             let name = tunable.name;
             let mut gene = space.stack_gene(
                 hms_settings::setting_in(base, name).expect("every parameter has a row"),
             );
             let is_main = name.ends_with(".enabled")
-                || main.iter().any(|one| one.name == name)
-                || self.written.iter().any(|one| one == name);
+                || main.iter().any(|setting| setting.name == name)
+                || self.written.iter().any(|written| written == name);
             gene.weight = if is_main { 1.0 } else { MINOR_WEIGHT };
             gene.needs = self.needs(base.clone(), name);
             gene.values.extend(tunable.choices.iter().copied().map(Value::Choice));
@@ -112,14 +115,15 @@ impl Wanted<'_> {
         {
             values.retain(|value| {
                 matches!(value, Value::Switch(_))
-                    || number(*value).is_some_and(|one| (now / reach..=now * reach).contains(&one))
+                    || number(*value)
+                        .is_some_and(|amount| (now / reach..=now * reach).contains(&amount))
             });
         }
         // A stored change is found again by its text.
         let mut texts = BTreeSet::from([gene.text(gene.baseline)]);
         values.retain(|value| texts.insert(gene.text(Some(*value))));
-        values.sort_by(|one, other| {
-            number(*one).unwrap_or(0.0).total_cmp(&number(*other).unwrap_or(0.0))
+        values.sort_by(|first, second| {
+            number(*first).unwrap_or(0.0).total_cmp(&number(*second).unwrap_or(0.0))
         });
         gene.values = values;
         (!gene.values.is_empty()).then_some(gene)
@@ -130,14 +134,16 @@ impl Wanted<'_> {
         let mut needs = Vec::new();
         while let Some((on, present)) = idle(&parameters(&stack), name) {
             let allowed = self.range(on).and_then(|range| range.choices.as_ref());
-            let chain = std::iter::successors(dependence(name), |one| dependence(one.on));
-            let mut choices = chain.filter(|one| one.on == on).flat_map(|one| one.values);
-            let value =
-                match (present, choices.find(|one| allowed.is_none_or(|all| all.contains(one)))) {
-                    (Value::Switch(_), _) => Value::Switch(true),
-                    (_, Some(choice)) => Value::Choice(choice),
-                    (_, None) => break,
-                };
+            let chain = std::iter::successors(dependence(name), |link| dependence(link.on));
+            let mut choices = chain.filter(|link| link.on == on).flat_map(|link| link.values);
+            let value = match (
+                present,
+                choices.find(|choice| allowed.is_none_or(|all| all.contains(choice))),
+            ) {
+                (Value::Switch(_), _) => Value::Switch(true),
+                (_, Some(choice)) => Value::Choice(choice),
+                (_, None) => break,
+            };
             needs.push((on, value));
             stack = with_values(&stack, &[(on, value)]);
         }

@@ -117,29 +117,30 @@ impl Figures {
     /// The mean of each figure over one or more trials.
     pub(crate) fn mean(trials: &[Figures]) -> Figures {
         let objectives = 0..trials.first().map_or(0, |first| first.losses.len());
-        let losses = objectives.map(|at| mean(trials.iter().map(|one| one.losses[at]))).collect();
+        let losses =
+            objectives.map(|at| mean(trials.iter().map(|trial| trial.losses[at]))).collect();
         let mean = |figure: fn(&Figures) -> f64| {
             trials.iter().map(figure).sum::<f64>() / trials.len() as f64
         };
         Figures {
-            error_rate: mean(|one| one.error_rate),
-            fallback_rate: mean(|one| one.fallback_rate),
-            async_error_rate: mean(|one| one.async_error_rate),
-            latency_p99: mean(|one| one.latency_p99),
-            latency_p50: mean(|one| one.latency_p50),
-            attempts_per_request: mean(|one| one.attempts_per_request),
-            wasted_work: mean(|one| one.wasted_work),
-            replica_seconds: mean(|one| one.replica_seconds),
-            slos_met: mean(|one| one.slos_met),
-            slo_excess: mean(|one| one.slo_excess),
+            error_rate: mean(|trial| trial.error_rate),
+            fallback_rate: mean(|trial| trial.fallback_rate),
+            async_error_rate: mean(|trial| trial.async_error_rate),
+            latency_p99: mean(|trial| trial.latency_p99),
+            latency_p50: mean(|trial| trial.latency_p50),
+            attempts_per_request: mean(|trial| trial.attempts_per_request),
+            wasted_work: mean(|trial| trial.wasted_work),
+            replica_seconds: mean(|trial| trial.replica_seconds),
+            slos_met: mean(|trial| trial.slos_met),
+            slo_excess: mean(|trial| trial.slo_excess),
             duplicate_writes: trials
                 .iter()
-                .any(|one| one.duplicate_writes.is_some())
-                .then(|| mean(|one| one.duplicate_writes.unwrap_or(0.0))),
-            latency_all_p50: mean(|one| one.latency_all_p50),
+                .any(|trial| trial.duplicate_writes.is_some())
+                .then(|| mean(|trial| trial.duplicate_writes.unwrap_or(0.0))),
+            latency_all_p50: mean(|trial| trial.latency_all_p50),
             healing: Healing::mean(trials),
-            cells: trials.iter().flat_map(|one| one.cells.clone()).collect(),
-            cases: trials.iter().flat_map(|one| one.cases.clone()).collect(),
+            cells: trials.iter().flat_map(|trial| trial.cells.clone()).collect(),
+            cases: trials.iter().flat_map(|trial| trial.cases.clone()).collect(),
             noticed: Vec::new(),
             losses,
         }
@@ -150,7 +151,7 @@ impl Figures {
         self.cells
             .iter()
             .zip(&baseline.cells)
-            .map(|(own, base)| Ok([&own[..], base].concat()))
+            .map(|(candidate, base)| Ok([&candidate[..], base].concat()))
             .collect()
     }
 
@@ -173,18 +174,18 @@ impl Figures {
 impl Healing {
     fn mean(trials: &[Figures]) -> Option<Healing> {
         let mean = |figure: fn(Healing) -> Option<f64>| {
-            mean(trials.iter().map(|one| one.healing.and_then(figure)))
+            mean(trials.iter().map(|trial| trial.healing.and_then(figure)))
         };
         Some(Healing {
-            time_to_restore: mean(|one| one.time_to_restore),
-            time_to_detect: mean(|one| one.time_to_detect),
-            time_to_suspect: mean(|one| one.time_to_suspect),
-            false_alarms: mean(|one| Some(one.false_alarms))?,
-            recoveries: mean(|one| Some(one.recoveries))?,
-            needless_recoveries: mean(|one| one.needless_recoveries),
-            overhead: mean(|one| Some(one.overhead))?,
-            state_lost: mean(|one| Some(one.state_lost))?,
-            started_twice: mean(|one| Some(one.started_twice))?,
+            time_to_restore: mean(|healing| healing.time_to_restore),
+            time_to_detect: mean(|healing| healing.time_to_detect),
+            time_to_suspect: mean(|healing| healing.time_to_suspect),
+            false_alarms: mean(|healing| Some(healing.false_alarms))?,
+            recoveries: mean(|healing| Some(healing.recoveries))?,
+            needless_recoveries: mean(|healing| healing.needless_recoveries),
+            overhead: mean(|healing| Some(healing.overhead))?,
+            state_lost: mean(|healing| Some(healing.state_lost))?,
+            started_twice: mean(|healing| Some(healing.started_twice))?,
         })
     }
 }

@@ -34,7 +34,7 @@ impl Objective {
         let (aggregate, inner) = risk_measures::objective(name).ok()?;
         let (column, parts) = match inner {
             COST => (COST.to_owned(), Vec::new()),
-            _ => Objective::named(inner).map(|one| (one.0.name, one.0.parts))?,
+            _ => Objective::named(inner).map(|objective| (objective.0.name, objective.0.parts))?,
         };
         Some(Objective(Target { name: name.replace(inner, &column), aggregate, parts, relative }))
     }

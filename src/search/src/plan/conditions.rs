@@ -65,7 +65,10 @@ impl Condition {
     pub(crate) fn apply(self, scenarios: &[Inputs]) -> Result<Vec<Inputs>, InputError> {
         let Some(alteration) = self.alteration() else { return Ok(scenarios.to_vec()) };
         let in_turn = scenarios.iter().cycle().skip(self as usize - 1);
-        in_turn.take(scenarios.len().min(SCENARIOS)).map(|one| alteration.apply(one)).collect()
+        in_turn
+            .take(scenarios.len().min(SCENARIOS))
+            .map(|inputs| alteration.apply(inputs))
+            .collect()
     }
 }
 
@@ -73,5 +76,8 @@ impl Condition {
 pub(crate) type Conditions = BTreeMap<Condition, Vec<Inputs>>;
 
 pub(crate) fn conditions_of(scenarios: &[Inputs]) -> Result<Conditions, InputError> {
-    Condition::ALL.into_iter().map(|one| Ok((one, one.apply(scenarios)?))).collect()
+    Condition::ALL
+        .into_iter()
+        .map(|condition| Ok((condition, condition.apply(scenarios)?)))
+        .collect()
 }

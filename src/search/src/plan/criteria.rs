@@ -49,14 +49,14 @@ impl Criteria {
     ) -> Self {
         let heals = inputs.stack().systems.is_empty();
         let horizon = inputs.scenario().run.duration.as_secs_f64();
-        let family = Some(inputs.stated_scenario().clone()).filter(|one| one.is_family());
+        let family = Some(inputs.stated_scenario().clone()).filter(|scenario| scenario.is_family());
         Criteria { objectives, allows_duplicates, heals, family, horizon, ..Criteria::default() }
     }
 
     pub(crate) fn of_campaign(campaign: &SearchCampaign) -> Self {
         let goals = &campaign.goals;
-        let written = goals.constraints.iter().filter(|one| !one.standing);
-        let written = written.map(|one| DEFINITIONS[one.objective].name.to_owned());
+        let written = goals.constraints.iter().filter(|constraint| !constraint.standing);
+        let written = written.map(|constraint| DEFINITIONS[constraint.objective].name.to_owned());
         Criteria {
             objectives: goals.targets.iter().cloned().map(Objective).collect(),
             allows_duplicates: campaign.space.allows_duplicates,
@@ -75,9 +75,9 @@ impl Criteria {
     pub(crate) fn figures(&self, readings: &[Reading]) -> Result<Figures, String> {
         let targets = self.objectives.iter().map(|objective| objective.0.clone()).collect();
         let goals = Goals { targets, constraints: Vec::new(), horizon: self.horizon };
-        let horizons: Vec<f64> = readings.iter().map(|one| one.seconds).collect();
+        let horizons: Vec<f64> = readings.iter().map(|reading| reading.seconds).collect();
         let combined = |units| {
-            let rows = readings.iter().map(|one| Ok(one.objectives.clone()));
+            let rows = readings.iter().map(|reading| Ok(reading.objectives.clone()));
             combine(rows.collect(), &horizons, self.combination, units)
         };
         let cell = combined(&self.units);
@@ -124,7 +124,8 @@ impl Criteria {
         let mut figures = Figures::mean(seeds);
         for (at, (loss, objective)) in figures.losses.iter_mut().zip(&self.objectives).enumerate() {
             if loss.is_some() && !objective.0.is_mean() {
-                let losses: Vec<f64> = seeds.iter().filter_map(|one| one.losses[at]).collect();
+                let losses: Vec<f64> =
+                    seeds.iter().filter_map(|of_seed| of_seed.losses[at]).collect();
                 *loss = Some(objective.0.aggregate.of(&losses));
             }
         }
@@ -150,7 +151,11 @@ impl Criteria {
 
     /// The value of each objective.
     pub(crate) fn values(&self, figures: &Figures) -> Vec<f64> {
-        self.objectives.iter().enumerate().map(|(at, one)| one.value(figures.loss(at))).collect()
+        self.objectives
+            .iter()
+            .enumerate()
+            .map(|(at, objective)| objective.value(figures.loss(at)))
+            .collect()
     }
 
     /// Whether a cost is an objective, or left to a campaign. It then has neither limit nor price,
@@ -192,7 +197,7 @@ impl Criteria {
         let is_lifted = |limit: Constraint| {
             self.trades(limit) || (limit == Constraint::DuplicateWrites && self.allows_duplicates)
         };
-        let binding = Constraint::ALL.into_iter().filter(|one| !is_lifted(*one));
+        let binding = Constraint::ALL.into_iter().filter(|limit| !is_lifted(*limit));
         let collapsed = candidate.collapses(baseline) as f64 / baseline.cases.len().max(1) as f64;
         binding.map(|limit| self.excess(limit, baseline, candidate)).sum::<f64>() + collapsed
     }

@@ -302,11 +302,13 @@ impl SearchPlan {
     /// The text by which a folder is known to hold this search. The run id covers scenario,
     /// baseline and seed.
     pub(crate) fn identity(&self) -> String {
-        let (run_id, trials) = (self.inputs().run_id(), self.search_trials);
+        let run_id = self.inputs().run_id();
+        let trials = self.search_trials;
         let mut text =
             format!("run_id = \"{run_id}\"\nsearch_trials = {trials}\nmethod = {METHOD}\n");
         if let Some(campaign) = &self.campaign {
-            let (digest, program) = (campaign.digest(), hms_study::sources::OF_TRIAL);
+            let digest = campaign.digest();
+            let program = hms_study::sources::OF_TRIAL;
             text += &format!("campaign = \"{digest}\"\nsimulator = {program:?}\n");
             if let Some(compared) = &campaign.compared {
                 text += &format!("compared = \"{}\"\n", compared.text());

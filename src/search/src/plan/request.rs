@@ -45,14 +45,15 @@ pub struct Request {
 
 /// The algorithms that suit so many objectives, the default first.
 pub fn algorithms(objectives: usize) -> Vec<&'static str> {
-    let suits = |name: &&str| engine(name).is_some_and(|one| one.fits(objectives).is_ok());
+    let suits =
+        |name: &&str| engine(name).is_some_and(|algorithm| algorithm.fits(objectives).is_ok());
     [GUIDED].into_iter().chain(file::algorithms().map(|(name, _)| name).filter(suits)).collect()
 }
 
 fn engine(name: &str) -> Option<AlgorithmName> {
     serde_json::from_value(name.into())
         .ok()
-        .filter(|one| !matches!(one, AlgorithmName::Default | AlgorithmName::Guided))
+        .filter(|algorithm| !matches!(algorithm, AlgorithmName::Default | AlgorithmName::Guided))
 }
 
 impl Request {
@@ -105,10 +106,12 @@ impl Request {
             return Ok(None);
         };
         let found = engine(name).ok_or("there is no such algorithm");
-        found.and_then(|one| one.fits(objectives).map(|()| Some(one))).map_err(|cause| {
-            let names = algorithms(objectives).join(", ");
-            format!("--algorithm {}: {cause}\n  fix: name one of {names}", quoted(name))
-        })
+        found.and_then(|algorithm| algorithm.fits(objectives).map(|()| Some(algorithm))).map_err(
+            |cause| {
+                let names = algorithms(objectives).join(", ");
+                format!("--algorithm {}: {cause}\n  fix: name one of {names}", quoted(name))
+            },
+        )
     }
 
     /// The genes that it names, and the components that the baseline has besides.
@@ -131,8 +134,10 @@ impl Request {
             space.genes.iter().map(|gene| gene.setting.component()).collect()
         };
         let all = components(&space);
-        let names = |name: &str, one: &Setting| [ALL, one.name, one.component()].contains(&name);
-        let is_unknown = |name: &&String| !space.genes.iter().any(|one| names(name, one.setting));
+        let names = |name: &str, setting: &Setting| {
+            [ALL, setting.name, setting.component()].contains(&name)
+        };
+        let is_unknown = |name: &&String| !space.genes.iter().any(|gene| names(name, gene.setting));
         if let Some(name) = self.genes.iter().find(is_unknown).filter(|_| !all.is_empty()) {
             let cause = hms_settings::setting(name).and_then(|_| why_idle(name));
             return Err(format!(
@@ -148,11 +153,11 @@ impl Request {
                 || self.genes.iter().any(|name| name != ALL && names(name, gene.setting))
         });
         let adds_replicas = objectives.is_empty()
-            || objectives.iter().any(|one| WITH_REPLICAS.contains(&one.key()));
+            || objectives.iter().any(|objective| WITH_REPLICAS.contains(&objective.key()));
         // Under episodes, more replicas would drown all settings, so the result offers them apart.
         let adds_replicas = adds_replicas
             && (inputs.scenario().episodes.is_none()
-                || objectives.iter().any(|one| one.key() == "replica_seconds"));
+                || objectives.iter().any(|objective| objective.key() == "replica_seconds"));
         let second_replicas = space.second_replicas().map(|gene| space.genes[gene].clone());
         space.genes.retain(|gene| match self.genes.as_slice() {
             [] => adds_replicas || gene.setting.group() != hms_settings::Group::Replicas,

@@ -58,7 +58,9 @@ impl<'a> Sample<'a> {
             |condition| if condition == Condition::Scenario { self.scenario } else { self.others };
         Condition::ALL
             .into_iter()
-            .filter(|one| *one == Condition::Scenario || self.only.is_none_or(|only| only == *one))
+            .filter(|condition| {
+                *condition == Condition::Scenario || self.only.is_none_or(|only| only == *condition)
+            })
             .map(|condition| (condition, seeds(condition)))
             .filter(|(_, seeds)| !seeds.is_empty())
             .collect()

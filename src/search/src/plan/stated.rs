@@ -22,8 +22,11 @@ impl SearchPlan {
     /// If a scenario is not valid in one of the other conditions.
     pub fn of_campaign(campaign: &SearchCampaign, stress: bool) -> Result<SearchPlan, InputError> {
         let settings = campaign.settings.clone();
-        let inputs = |one: &NamedScenario| {
-            one.inputs.with_stack(campaign.genes.base().clone()).with_seed(settings.master_seed)
+        let inputs = |scenario: &NamedScenario| {
+            scenario
+                .inputs
+                .with_stack(campaign.genes.base().clone())
+                .with_seed(settings.master_seed)
         };
         let phases = Vec::from_iter(
             campaign.scenarios_by_phase().iter().map(|all| all.iter().map(inputs).collect()),

@@ -118,28 +118,30 @@ impl Faults {
 
     /// After how many of them service was not restored by the end of the run.
     pub fn censored(&self) -> usize {
-        self.0.iter().filter(|one| one.is_censored).count()
+        self.0.iter().filter(|fault| fault.is_censored).count()
     }
 
     /// Seconds, and the share of the faults that were detected by then, as stairs. They end below
     /// 1 if some never were.
     pub fn detection_curve(&self) -> Vec<[f64; 2]> {
-        let time = |one: &Times| Some((one.time_to_detect?, one.is_undetected));
+        let time = |fault: &Times| Some((fault.time_to_detect?, fault.is_undetected));
         distribution(&Vec::from_iter(self.0.iter().filter_map(time)))
     }
 
     /// The same for the time to restore service.
     pub fn restore_curve(&self) -> Vec<[f64; 2]> {
-        let time = |one: &Times| (one.time_to_restore, one.is_censored);
+        let time = |fault: &Times| (fault.time_to_restore, fault.is_censored);
         distribution(&Vec::from_iter(self.0.iter().map(time)))
     }
 
     /// For each kind of fault, the mean seconds of detecting, deciding and starting.
     pub fn phases(&self) -> Vec<(String, [f64; 3])> {
         let mut kinds: BTreeMap<&str, Vec<[f64; 3]>> = BTreeMap::new();
-        self.0.iter().for_each(|one| kinds.entry(&one.kind).or_default().push(one.phases));
+        self.0.iter().for_each(|fault| kinds.entry(&fault.kind).or_default().push(fault.phases));
         let means = |all: &[[f64; 3]]| {
-            std::array::from_fn(|at| all.iter().map(|one| one[at]).sum::<f64>() / all.len() as f64)
+            std::array::from_fn(|at| {
+                all.iter().map(|phases| phases[at]).sum::<f64>() / all.len() as f64
+            })
         };
         kinds.into_iter().map(|(kind, all)| (kind.to_owned(), means(&all))).collect()
     }
@@ -147,7 +149,7 @@ impl Faults {
 
 /// The distribution function of times, each with whether it is censored.
 fn distribution(times: &[(f64, bool)]) -> Vec<[f64; 2]> {
-    let mut ended: Vec<f64> = times.iter().filter(|one| !one.1).map(|one| one.0).collect();
+    let mut ended: Vec<f64> = times.iter().filter(|time| !time.1).map(|time| time.0).collect();
     ended.sort_by(f64::total_cmp);
     let share = |count: usize| count as f64 / times.len() as f64;
     let stair = |(before, time)| [[time, share(before)], [time, share(before + 1)]];

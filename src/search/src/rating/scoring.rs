@@ -142,8 +142,8 @@ impl Scoring {
     pub(crate) fn score(&self, baseline: &Figures, candidate: &Figures, changes: f64) -> f64 {
         // Using less earns nothing: failing early sends fewer attempts too.
         let of_cost = |(cost, price, least): (Constraint, f64, f64)| {
-            let (more, unit) =
-                (cost.of(candidate) - cost.of(baseline), cost.of(baseline).max(least));
+            let more = cost.of(candidate) - cost.of(baseline);
+            let unit = cost.of(baseline).max(least);
             let is_due = more > 0.0 && unit > 0.0 && !self.criteria.trades(cost);
             if !is_due {
                 return 0.0;
@@ -161,7 +161,8 @@ impl Scoring {
 
     /// The shares by which a candidate comes nearer to the constraints that the baseline misses.
     fn repair(&self, baseline: &Figures, candidate: &Figures) -> f64 {
-        let [before, after] = [baseline, candidate].map(|one| self.criteria.misses(baseline, one));
+        let [before, after] =
+            [baseline, candidate].map(|figures| self.criteria.misses(baseline, figures));
         let missed = self.criteria.misses(&self.unit, &self.unit).into_iter().enumerate();
         missed
             .filter(|(_, unit)| *unit > 0.0)
@@ -247,7 +248,8 @@ mod tests {
             ("restarts", Healing { recoveries: 7.0, ..calm }),
             ("overhead_cpu", Healing { overhead: 0.01, ..calm }),
         ] {
-            let (after, one) = (with(1.0, healing), scoring(&["time_to_restore"], before.clone()));
+            let after = with(1.0, healing);
+            let one = scoring(&["time_to_restore"], before.clone());
             assert!(one.score(&before, &after, 0.0) < 0.5, "{cost}");
             assert!(one.criteria.violation(&before, &after) > 0.0, "{cost}");
             let both = scoring(&["time_to_restore", cost], before.clone()).only(0);

@@ -269,7 +269,8 @@ impl<'a> Trials<'a> {
         }
         let keys: Vec<&Key> = missing.keys().collect();
         self.prepare_cases(keys.iter().map(|(_, case, _)| case));
-        let (cases, space) = (&self.cases, &self.plan.space);
+        let cases = &self.cases;
+        let space = &self.plan.space;
         let inputs = self.table.runner().map(&keys, |(changes, case, _)| {
             let baseline = cases[case].as_ref().map_err(Clone::clone);
             let changed = |inputs: &Inputs| inputs.with_stack(space.apply(changes));
@@ -285,10 +286,10 @@ impl<'a> Trials<'a> {
             }
         }
         // The other threads would wait for a long trial that begins last.
-        runs.sort_by(|one, other| other.0.total_cmp(&one.0));
-        let seeded = runs
-            .iter()
-            .flat_map(|(_, _, inputs, seed)| inputs.iter().map(|one| one.with_seed(*seed)));
+        runs.sort_by(|first, second| second.0.total_cmp(&first.0));
+        let seeded = runs.iter().flat_map(|(_, _, inputs, seed)| {
+            inputs.iter().map(|scenario| scenario.with_seed(*seed))
+        });
         let mut readings = self.table.read(&Vec::from_iter(seeded), self.size)?;
         self.count += readings.len() as u64;
         for (_, key, inputs, seed) in runs {
@@ -362,7 +363,7 @@ impl<'a> Trials<'a> {
 
     /// See [`Figures::beside`]. A trial that has failed gives the only cell.
     pub(crate) fn cells(&self, changes: &Changes, seeds: &[Seed]) -> Vec<Measured> {
-        match [changes, BASELINE].map(|one| self.mean(one, (Condition::Scenario, seeds))) {
+        match [changes, BASELINE].map(|side| self.mean(side, (Condition::Scenario, seeds))) {
             [Ok(own), Ok(baseline)] => own.beside(&baseline),
             [Err(why), _] | [_, Err(why)] => vec![Err(why)],
         }
@@ -380,7 +381,7 @@ impl<'a> Trials<'a> {
         known
             .into_iter()
             .flat_map(|by_seed| by_seed.values().flatten())
-            .map(|one| &one.0[0])
+            .map(|result| &result.0[0])
             .collect()
     }
 
@@ -388,7 +389,7 @@ impl<'a> Trials<'a> {
     /// that did not fail.
     pub(crate) fn overall(&self, changes: &Changes) -> (u64, Option<Figures>) {
         let known = &self.known[&self.key(changes, Condition::Scenario)];
-        let figures: Vec<_> = known.values().flatten().map(|one| one.1.clone()).collect();
+        let figures: Vec<_> = known.values().flatten().map(|result| result.1.clone()).collect();
         (known.len() as u64, (!figures.is_empty()).then(|| self.criteria.over(&figures)))
     }
 }

@@ -113,15 +113,15 @@ pub(super) fn of_generations(frame: &mut Frame, campaign: &SearchCampaign, steps
 
 /// The losses of the members that meet the constraints.
 fn feasible(step: &Step) -> impl Iterator<Item = &[f64]> {
-    let all = step.members.iter().map(|one| &one.evaluation);
-    all.filter(|one| !one.objectives.is_empty() && one.violation() <= 0.0)
-        .map(|one| &one.objectives[..])
+    let all = step.members.iter().map(|member| &member.evaluation);
+    all.filter(|evaluation| !evaluation.objectives.is_empty() && evaluation.violation() <= 0.0)
+        .map(|evaluation| &evaluation.objectives[..])
 }
 
 /// Those of them that no other dominates, row by row.
 fn front(step: &Step) -> Vec<f64> {
     let leads =
-        |one: &&[f64]| feasible(step).all(|other| dominance(other, one) != Dominance::First);
+        |losses: &&[f64]| feasible(step).all(|other| dominance(other, losses) != Dominance::First);
     feasible(step).filter(leads).flatten().copied().collect()
 }
 

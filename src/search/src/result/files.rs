@@ -108,7 +108,8 @@ pub(crate) fn write(
     plan: &SearchPlan,
     result: &SearchResult,
 ) -> Result<(), EvolveError> {
-    let overrides = overrides_of(result.changes.iter().map(|one| (&one.gene, one.value)).collect());
+    let overrides =
+        overrides_of(result.changes.iter().map(|change| (&change.gene, change.value)).collect());
     let comment = [result.all_warnings(), result.headlines(), vec![result.conclusion()]].concat();
     // A line break in the name of a service must not end the comment.
     let comment: Vec<String> =
@@ -198,7 +199,8 @@ fn stack_text(plan: &SearchPlan, comment: &str, overrides: &[Assignment]) -> Str
 
 fn markdown(plan: &SearchPlan, result: &SearchResult) -> String {
     let mut text = format!("# {}, from {}\n\n", plain(&result.scenario), plain(&result.baseline));
-    for sentence in result.warnings().iter().map(|one| plain(one)).chain(result.headlines()) {
+    for sentence in result.warnings().iter().map(|warning| plain(warning)).chain(result.headlines())
+    {
         let _ = writeln!(text, "**{sentence}**\n");
     }
     let _ = writeln!(text, "{}", result.conclusion());
@@ -212,7 +214,7 @@ fn markdown(plan: &SearchPlan, result: &SearchResult) -> String {
     }
     for (heading, sentences) in result.further_advice() {
         let _ = write!(text, "\n{heading}:\n\n");
-        sentences.iter().for_each(|one| text += &format!("- {}\n", plain(one)));
+        sentences.iter().for_each(|sentence| text += &format!("- {}\n", plain(sentence)));
     }
     if let Some(stress) = &result.stress {
         let _ = write!(text, "\n{}\n", stress.sentence());
@@ -254,7 +256,10 @@ fn changes_section(result: &SearchResult) -> String {
         let native = code(&change.native().unwrap_or_else(|| change.gene.setting.name.to_owned()));
         let share = if result.is_confirmed() { change.share_text() } else { "–".to_owned() };
         let lines = Vec::from_iter(
-            [&change.sentence()].into_iter().chain(&change.evidence).map(|one| plain(one)),
+            [&change.sentence()]
+                .into_iter()
+                .chain(&change.evidence)
+                .map(|sentence| plain(sentence)),
         );
         let _ = writeln!(text, "| {} | {share} | {native} |", lines.join("<br>"));
     }

@@ -102,7 +102,9 @@ fn gain(cell: &str) -> Option<Gain> {
     let (share, rest) = cell.split_once(" % [")?;
     let (interval, test) = rest.split_once(']')?;
     let (low, high) = interval.split_once(", ")?;
-    let (share, low, high) = (number(share)? / 100.0, number(low)? / 100.0, number(high)? / 100.0);
+    let share = number(share)? / 100.0;
+    let low = number(low)? / 100.0;
+    let high = number(high)? / 100.0;
     let shown = match test.strip_prefix(", p = ") {
         // That release also wrote `not shown` where the winner was significantly worse.
         Some(test) => {
@@ -121,14 +123,15 @@ fn best_preset(contenders: &[Rated], chosen: usize, objective: usize) -> Option<
         .iter()
         .enumerate()
         .skip(chosen)
-        .filter(|(_, one)| ![DEFAULT, BASE].contains(&one.name.as_str()));
-    let gains = presets.filter(|(_, one)| one.missed.is_empty()).filter_map(|(place, one)| {
-        // A preset without any loss has a value, and no gain can be a share of that.
-        let share = one.winner_gains[objective].map_or(f64::NEG_INFINITY, |gain| gain.share);
-        one.values[objective].map(|_| (place, share))
-    });
+        .filter(|(_, contender)| ![DEFAULT, BASE].contains(&contender.name.as_str()));
+    let gains =
+        presets.filter(|(_, preset)| preset.missed.is_empty()).filter_map(|(place, preset)| {
+            // A preset without any loss has a value, and no gain can be a share of that.
+            let share = preset.winner_gains[objective].map_or(f64::NEG_INFINITY, |gain| gain.share);
+            preset.values[objective].map(|_| (place, share))
+        });
     gains
-        .min_by(|one, other| one.1.total_cmp(&other.1))
+        .min_by(|first, second| first.1.total_cmp(&second.1))
         .map(|(place, _)| place)
         .filter(|_| chosen > 0)
 }

@@ -133,7 +133,8 @@ pub struct Findings {
 impl Findings {
     /// Adds what the results of release 0.3 lack. They have one of two objectives.
     fn upgrade(&mut self, stored: &Stored) {
-        let (objective, scenario) = (stored.objective.clone(), &self.conditions[0]);
+        let objective = stored.objective.clone();
+        let scenario = &self.conditions[0];
         let [baseline, optimized] = [&scenario.baseline, &scenario.optimized].map(|figures| {
             if objective == Objective::slo_excess() {
                 figures.slo_excess
@@ -141,7 +142,9 @@ impl Findings {
                 figures.error_rate
             }
         });
-        let (improvement, p, finding) = (self.improvement, self.p, stored.verdict.finding);
+        let improvement = self.improvement;
+        let p = self.p;
+        let finding = stored.verdict.finding;
         self.objectives = vec![Outcome { objective, baseline, optimized, improvement, p, finding }];
         let changes = self.changes.clone();
         let winner = Point {
@@ -200,7 +203,8 @@ impl History {
     }
 
     fn of(generations: &Columns, history: &Columns) -> Option<History> {
-        let (mut objectives, mut columns) = (Vec::new(), Vec::new());
+        let mut objectives = Vec::new();
+        let mut columns = Vec::new();
         for (name, baseline) in &generations.numbers {
             let Some(name) = name.strip_prefix("base_") else { continue };
             let best = generations.number(&format!("best_{name}")).or(generations.number("best"));
@@ -210,7 +214,9 @@ impl History {
             columns.push([baseline.as_slice(), best?, history.number(name)?]);
         }
         objectives.first()?;
-        let values = |kind: usize, row: usize| columns.iter().map(|one| one[kind][row]).collect();
+        let values = |kind: usize, row: usize| {
+            columns.iter().map(|of_objective| of_objective[kind][row]).collect()
+        };
         let trials = generations.number("trials")?;
         let generations = (0..trials.len()).map(|row| Generation {
             trials: trials[row],
@@ -244,7 +250,8 @@ impl History {
             overrides: overrides[row].clone(),
         };
         let candidates = (0..history.rows).map(candidate);
-        let measured = |one: &Candidate| one.values[0].is_finite() && one.trials.is_finite();
+        let measured =
+            |candidate: &Candidate| candidate.values[0].is_finite() && candidate.trials.is_finite();
         Some(History {
             objectives,
             generations: generations.collect(),

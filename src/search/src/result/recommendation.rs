@@ -144,7 +144,8 @@ impl Stored {
     pub(crate) fn new(plan: &SearchPlan, result: &SearchResult, changes: &[Assignment]) -> Stored {
         let inputs = plan.inputs();
         let files = inputs.files().iter().map(|file| (file.name.clone(), file.content.clone()));
-        let mut objectives = result.confirmation.outcomes.iter().map(|one| one.objective.clone());
+        let mut objectives =
+            result.confirmation.outcomes.iter().map(|outcome| outcome.objective.clone());
         Stored {
             verdict: Verdict {
                 finding: result.confirmation.finding,

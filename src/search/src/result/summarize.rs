@@ -19,18 +19,18 @@ impl Summary {
         let confirmation = &result.confirmation;
         let comparison = &confirmation.comparisons[0];
         let outcomes = &confirmation.outcomes;
-        let gain = |one: &Outcome| {
-            Gain::of(one.improvement?, |_| {
-                result.is_confirmed() && one.finding != Finding::Inconclusive
+        let gain = |outcome: &Outcome| {
+            Gain::of(outcome.improvement?, |_| {
+                result.is_confirmed() && outcome.finding != Finding::Inconclusive
             })
         };
-        let measure = |one: &Outcome| Measure {
-            name: one.objective.column().to_owned(),
-            unit: one.objective.symbol().to_owned(),
+        let measure = |outcome: &Outcome| Measure {
+            name: outcome.objective.column().to_owned(),
+            unit: outcome.objective.symbol().to_owned(),
         };
         let contender = |name: &str, value: fn(&Outcome) -> f64, winner_gains| Rated {
             name: name.to_owned(),
-            values: outcomes.iter().map(|one| Some(value(one))).collect(),
+            values: outcomes.iter().map(|outcome| Some(value(outcome))).collect(),
             missed: Vec::new(),
             winner_gains,
         };
@@ -48,10 +48,10 @@ impl Summary {
             seeds: comparison.seeds,
             objectives: outcomes.iter().map(measure).collect(),
             contenders: vec![
-                contender(OPTIMIZED, |one| one.optimized, Vec::new()),
+                contender(OPTIMIZED, |outcome| outcome.optimized, Vec::new()),
                 contender(
                     &result.baseline,
-                    |one| one.baseline,
+                    |outcome| outcome.baseline,
                     outcomes.iter().map(gain).collect(),
                 ),
             ],
@@ -64,8 +64,9 @@ impl Summary {
 
     fn of_campaign(result: &SearchResult, study: &Study) -> Summary {
         let campaign = &study.campaign;
-        let (verdict, targets) = (&study.verdict, &campaign.goals.targets);
-        let contenders = verdict.contenders.iter().enumerate().map(|(place, one)| {
+        let verdict = &study.verdict;
+        let targets = &campaign.goals.targets;
+        let contenders = verdict.contenders.iter().enumerate().map(|(place, contender)| {
             let value = |(target, loss): (usize, &f64)| {
                 Some(targets[target].shown(*loss)).filter(|value| value.is_finite())
             };
@@ -74,11 +75,11 @@ impl Summary {
                 Gain::of(found.improvement?, |_| found.is_significant())
             };
             let values: Vec<Option<f64>> =
-                one.evaluation.objectives.iter().enumerate().map(value).collect();
+                contender.evaluation.objectives.iter().enumerate().map(value).collect();
             Rated {
-                name: one.name.clone(),
+                name: contender.name.clone(),
                 values: if values.is_empty() { vec![None; targets.len()] } else { values },
-                missed: campaign.goals.missed(&one.evaluation, &one.cells),
+                missed: campaign.goals.missed(&contender.evaluation, &contender.cells),
                 winner_gains: if place < verdict.chosen {
                     Vec::new()
                 } else {
@@ -97,7 +98,7 @@ impl Summary {
             seeds: verdict.seeds.len(),
             objectives: targets
                 .iter()
-                .map(|one| Measure { name: one.name.clone(), unit: one.unit().to_owned() })
+                .map(|target| Measure { name: target.name.clone(), unit: target.unit().to_owned() })
                 .collect(),
             contenders: contenders.collect(),
             chosen: verdict.chosen,

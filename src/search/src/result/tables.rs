@@ -131,14 +131,15 @@ pub(crate) fn write_finalists(
     let is_point = |row| row == 0 || plan.objectives().len() > 1 || plan.campaign().is_none();
     frame.switches("front", help, |row| finalists[row].is_feasible() && is_point(row));
     let all = || finalists.iter().map(|finalist| &finalist.changes);
-    let rows = all().map(|own| (own, trials.mean(own, (Condition::Scenario, seeds)).ok()));
+    let rows =
+        all().map(|changes| (changes, trials.mean(changes, (Condition::Scenario, seeds)).ok()));
     add_candidates(&mut frame, plan, trials.criteria(), &Vec::from_iter(rows));
     frame.counts("point", "Its number on the Pareto front, for `--point`.", |row| {
         let is_own = |point: &&Point| plan.find(&point.changes).0 == finalists[row].changes;
         Some(front.iter().find(is_own)?.point as u64)
     });
     if let Some(campaign) = plan.campaign() {
-        let rows = all().map(|own| (own, trials.evaluation(own, seeds)));
+        let rows = all().map(|changes| (changes, trials.evaluation(changes, seeds)));
         stated::of_finalists(&mut frame, campaign, &Vec::from_iter(rows), seeds.len());
     }
     frame.write(folder, FRONT, &[])

@@ -110,7 +110,7 @@ fn held_out_rows(result: &SearchResult) -> Vec<Row> {
         for (column, read) in FIGURES {
             let figure = Objective::named(column).expect("the objective is defined");
             if condition == Condition::Scenario
-                && objectives(result).any(|own| own.column() == column)
+                && objectives(result).any(|objective| objective.column() == column)
             {
                 continue;
             }
@@ -218,7 +218,7 @@ fn curves(result: &SearchResult) -> Frame {
     let help = "The setting's value in this row; times in seconds. Null if it is no number.";
     frame.numbers("setting_value", "", help, |row| number(value(row).or(gene(row).baseline)?));
     frame.texts("setting_text", "The same in words.", |row| {
-        Some(value(row).map_or_else(|| gene(row).today(), |own| gene(row).text(Some(own))))
+        Some(value(row).map_or_else(|| gene(row).today(), |changed| gene(row).text(Some(changed))))
     });
     frame.switches("is_baseline", "It is the baseline's value.", |row| value(row).is_none());
     let is_recommended = |row: usize| value(row) == Some(rows[row].0.value);

@@ -122,13 +122,13 @@ pub(crate) fn cases_by(
 ) -> Result<Vec<Seed>, Stopped> {
     let batch = (Condition::Scenario, seeds);
     trials.run(std::slice::from_ref(candidate), &[batch])?;
-    let [Ok(before), Ok(after)] = [BASELINE, candidate].map(|one| trials.figures(one, batch))
+    let [Ok(before), Ok(after)] = [BASELINE, candidate].map(|side| trials.figures(side, batch))
     else {
         return Ok(seeds.to_vec());
     };
     let figures = before.iter().zip(&after).map(|(before, after)| figure(before, after));
     let mut cases = Vec::from_iter(figures.zip(seeds));
-    cases.sort_by(|one, other| other.0.total_cmp(&one.0));
+    cases.sort_by(|first, second| second.0.total_cmp(&first.0));
     Ok(cases.into_iter().map(|(_, seed)| *seed).collect())
 }
 
@@ -210,7 +210,7 @@ fn losses(
     let sample = Sample::new(seeds, &[]);
     let gain = rate(trials, scoring, std::slice::from_ref(winner), sample)?[0].gain;
     let reduced = rate(trials, scoring, &without_each(winner), sample)?;
-    Ok((gain, reduced.iter().map(|one| gain - one.gain).collect()))
+    Ok((gain, reduced.iter().map(|rest| gain - rest.gain).collect()))
 }
 
 /// The best of the `reduced` candidates that scores no lower than the winner, and violates no more
@@ -223,14 +223,16 @@ fn simplify(
     reduced: &[Rated],
     sample: Sample<'_>,
 ) -> Result<Option<Rated>, Stopped> {
-    let keeps_score = |one: &&Rated| {
-        one.score >= winner.score && !one.changes.is_empty() && space.is_valid(&one.changes)
+    let keeps_score = |simpler: &&Rated| {
+        simpler.score >= winner.score
+            && !simpler.changes.is_empty()
+            && space.is_valid(&simpler.changes)
     };
     let mut promising: Vec<&Rated> = reduced.iter().filter(keeps_score).collect();
-    promising.sort_by(|one, other| one.order(other));
+    promising.sort_by(|first, second| first.order(second));
     if trials.plan.method.removes_at_once && promising.len() > 1 {
         let mut needed = winner.changes.clone();
-        needed.retain(|gene, _| promising.iter().all(|one| one.changes.contains_key(gene)));
+        needed.retain(|gene, _| promising.iter().all(|simpler| simpler.changes.contains_key(gene)));
         if space.is_valid(&needed) {
             let rated = rate(trials, scoring, &[needed], sample)?.remove(0);
             if keeps_score(&&rated) && rated.violation <= winner.violation {

@@ -34,7 +34,7 @@ impl Run<'_> {
             };
             let best = (0..finalists.len())
                 .filter(|place| !is_rejected(place))
-                .min_by(|one, other| loss(one).total_cmp(&loss(other)));
+                .min_by(|first, second| loss(first).total_cmp(&loss(second)));
             names[best.unwrap_or(0)].get_or_insert(name);
         }
         names
@@ -48,10 +48,9 @@ impl Run<'_> {
         let result = self.result.as_mut().expect("the result is made first");
         let confirmation = &result.confirmation;
         let evaluator = campaign.evaluator_in(self.trials.phase, self.trials.table)?;
-        let chosen = names
-            .iter()
-            .zip(finalists)
-            .filter_map(|(name, one)| Some((name.clone()?, campaign.space.apply(&one.changes))));
+        let chosen = names.iter().zip(finalists).filter_map(|(name, finalist)| {
+            Some((name.clone()?, campaign.space.apply(&finalist.changes)))
+        });
         let verdict = contenders::compare_held_out(
             campaign,
             &evaluator,
@@ -60,7 +59,7 @@ impl Run<'_> {
             &confirmation.seeds,
         )?;
         let candidates = &self.course.candidates;
-        let found = Vec::from_iter(candidates.iter().map(|one| (&one.tried, &one.own)));
+        let found = Vec::from_iter(candidates.iter().map(|entry| (&entry.tried, &entry.own)));
         let (trials, trials_saved) =
             self.course.steps.last().map_or((0, 0), |last| (last.trials, last.saved));
         let skipped =

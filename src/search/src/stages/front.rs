@@ -55,9 +55,10 @@ fn validate(
     let found = trials.at(trials.plan.sizes.search, |trials| of_search(trials, search));
     let mut ranked = rank(trials, &search.scoring, &found, sample)?;
     let batch = (Condition::Scenario, sample.scenario);
-    let losses = |changes: &Changes| trials.mean(changes, batch).map(|one| one.all_losses());
-    let beats = |one: &Changes, other: &Changes| matches!((losses(one), losses(other)), (Ok(one), Ok(other)) if covers(&one, &other));
-    ranked.retain(|one| one.is_feasible() && !beats(BASELINE, &one.changes));
+    let losses =
+        |changes: &Changes| trials.mean(changes, batch).map(|figures| figures.all_losses());
+    let beats = |first: &Changes, second: &Changes| matches!((losses(first), losses(second)), (Ok(first), Ok(second)) if covers(&first, &second));
+    ranked.retain(|candidate| candidate.is_feasible() && !beats(BASELINE, &candidate.changes));
     if ranked.is_empty() || (winner.is_feasible() && !beats(BASELINE, &winner.changes)) {
         ranked.insert(0, winner);
     }
@@ -78,7 +79,7 @@ fn validate(
 /// there, evenly thinned.
 pub(crate) fn of_search(trials: &Trials<'_>, search: &Search<'_>) -> Vec<Changes> {
     let seeds = search.member_seeds();
-    let mut tried: Vec<&Changes> = search.history.iter().map(|one| &one.changes).collect();
+    let mut tried: Vec<&Changes> = search.history.iter().map(|tried| &tried.changes).collect();
     tried.retain(|changes| trials.seeds_run(changes, seeds).len() == seeds.len());
     tried.sort_by_key(|changes| changes.len());
     let mut front: Vec<(&Changes, Vec<f64>)> = Vec::new();
@@ -93,7 +94,7 @@ pub(crate) fn of_search(trials: &Trials<'_>, search: &Search<'_>) -> Vec<Changes
         }
     }
     front.retain(|(changes, _)| !changes.is_empty());
-    front.sort_by(|one, other| one.1[0].total_cmp(&other.1[0]));
+    front.sort_by(|first, second| first.1[0].total_cmp(&second.1[0]));
     let count = front.len().min(POINTS_MAX);
     (0..count).map(|at| front[at * (front.len() - 1) / (count - 1).max(1)].0.clone()).collect()
 }

@@ -56,7 +56,7 @@ fn extend_leader(
     let variation = Variation::new(trials.plan, None);
     // With few requests, much of the harm in single cases is chance. The race has its full price.
     let scoring = Scoring { harm_price: HARM_PRICES[1].1, ..search.scoring.clone() };
-    let members = search.population.iter().take(FINALISTS).map(|one| one.changes.clone());
+    let members = search.population.iter().take(FINALISTS).map(|member| member.changes.clone());
     let mut steps =
         vec![rank(trials, &scoring, &Vec::from_iter(members), sample)?.remove(0).changes];
     for _ in 0..ADDITIONS_MAX {
@@ -104,22 +104,28 @@ fn entrants(
     sample: Sample<'_>,
 ) -> Result<Vec<Changes>, Stopped> {
     let space = &trials.plan.space;
-    let is_allowed = |one: &Changes| (1..=CHANGES_MAX).contains(&one.len()) && space.is_valid(one);
+    let is_allowed =
+        |rival: &Changes| (1..=CHANGES_MAX).contains(&rival.len()) && space.is_valid(rival);
     let worst = worst_cases(trials, scoring, leader, sample)?;
     let worst = Sample::new(&worst, &[]);
     let all = BTreeSet::from_iter(rivals.into_iter().filter(is_allowed).chain([leader.clone()]));
     let mut ahead = rate(trials, scoring, &Vec::from_iter(all), worst)?;
     let to_beat = rate(trials, scoring, std::slice::from_ref(leader), worst)?[0].score;
     // The constraints are on means over all cases, so the worst cases cannot judge them.
-    let by_score = |one: &Rated, other: &Rated| other.score.total_cmp(&one.score);
-    ahead.retain(|one| one.score > to_beat);
+    let by_score = |first: &Rated, second: &Rated| second.score.total_cmp(&first.score);
+    ahead.retain(|rival| rival.score > to_beat);
     ahead.sort_by(by_score);
     let with_best = |other: &Rated| combination(leader, &ahead[0].changes, &other.changes);
     let mut both = Vec::from_iter(ahead.iter().map(with_best));
-    both.retain(|one| is_allowed(one) && ahead.iter().all(|known| known.changes != *one));
+    both.retain(|combined| {
+        is_allowed(combined) && ahead.iter().all(|known| known.changes != *combined)
+    });
     both.truncate(FINALISTS);
-    ahead
-        .extend(rate(trials, scoring, &both, worst)?.into_iter().filter(|one| one.score > to_beat));
+    ahead.extend(
+        rate(trials, scoring, &both, worst)?
+            .into_iter()
+            .filter(|combined| combined.score > to_beat),
+    );
     ahead.sort_by(by_score);
     let mut entrants = vec![leader.clone()];
     for one in ahead.into_iter().take(FINALISTS - 1) {
@@ -153,8 +159,8 @@ fn choose(
     let unit = trials.mean(BASELINE, batch).unwrap_or_else(|_| search.scoring.unit.clone());
     let scoring = &Scoring { unit, ..search.scoring.clone() };
     let winner = &steps[0];
-    let has_other_count = |one: &Changes| {
-        one.iter().any(|(gene, value)| {
+    let has_other_count = |rival: &Changes| {
+        rival.iter().any(|(gene, value)| {
             winner[gene] != *value && matches!(space.genes[*gene].values[0], Value::Integer(_))
         })
     };
@@ -167,20 +173,20 @@ fn choose(
     leaders.dedup();
     rivals.extend(leaders.iter().skip(1).step_by(leaders.len().div_ceil(FINALISTS)).cloned());
     // The choice tries the winner with fewer changes anyway.
-    rivals.retain(|one| one.iter().any(|(gene, value)| winner.get(gene) != Some(value)));
-    rivals.retain(|one| space.is_valid(one));
+    rivals.retain(|rival| rival.iter().any(|(gene, value)| winner.get(gene) != Some(value)));
+    rivals.retain(|rival| space.is_valid(rival));
     rivals.push(winner.clone());
     // The one that gains most may do harm somewhere, and none with a value next to its own.
     let worst = worst_cases(trials, scoring, winner, sample)?;
     let rated = rate(trials, scoring, &rivals, Sample::new(&worst, &[]))?;
-    if let Some(boldest) = rated.iter().max_by(|one, other| one.gain.total_cmp(&other.gain)) {
+    if let Some(boldest) = rated.iter().max_by(|first, second| first.gain.total_cmp(&second.gain)) {
         rivals.extend(next_values(space, &boldest.changes));
     }
     let mut best = entrants(trials, scoring, winner, rivals, sample)?;
     if !rate(trials, scoring, &best, sample)?.iter().any(Rated::is_feasible) {
         best.extend_from_slice(&steps[1..]);
     }
-    best.retain(|one| !one.is_empty());
+    best.retain(|entrant| !entrant.is_empty());
     let chosen = choose_among(trials, scoring, &best)?;
     if search.population[0].changes.is_empty()
         && (chosen[0].score <= 0.0 || !chosen[0].is_feasible())

@@ -310,7 +310,7 @@ mod tests {
         let after: Vec<Figures> = before
             .iter()
             .enumerate()
-            .map(|(seed, one)| with(one.error_rate * factor(seed)))
+            .map(|(seed, figures)| with(figures.error_rate * factor(seed)))
             .collect();
 
         let mut criteria = Criteria::default();

@@ -98,7 +98,8 @@ impl Frame {
         let (columns, about): (Vec<Column>, Vec<About>) = self.columns.into_iter().unzip();
         let mut frame =
             DataFrame::new(self.rows, columns).expect("columns of one length with distinct names");
-        let (partial, place) = (folder.join(format!(".{file}.partial")), folder.join(file));
+        let partial = folder.join(format!(".{file}.partial"));
+        let place = folder.join(file);
         let sink = File::create(&partial).map_err(ResultsError::io("write", &partial))?;
         let name = file.strip_suffix(".parquet").unwrap_or(file);
         write_frame(&sink, name, &mut frame, &about, sorted_by)

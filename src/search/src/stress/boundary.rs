@@ -79,21 +79,22 @@ impl Boundary {
             points: self
                 .points
                 .iter()
-                .filter(|one| (one.collapses, one.has_fault) == kind)
+                .filter(|point| (point.collapses, point.has_fault) == kind)
                 .map(at)
                 .collect(),
             dots: true,
             ..ChartCurve::default()
         };
         let weakest = |of_load: &[BoundaryPoint]| {
-            let collapsed = of_load.iter().filter(|one| one.collapses).map(|one| one.strength);
+            let collapsed =
+                of_load.iter().filter(|point| point.collapses).map(|point| point.strength);
             [100.0 * of_load[0].load, collapsed.reduce(f64::min).unwrap_or(f64::NAN)]
         };
         let line = ChartCurve {
             name: "boundary".to_owned(),
             points: self
                 .points
-                .chunk_by(|one, other| one.load == other.load)
+                .chunk_by(|point, next| point.load == next.load)
                 .map(weakest)
                 .collect(),
             dots: false,

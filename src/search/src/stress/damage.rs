@@ -81,7 +81,9 @@ impl<'a> Probe<'a> {
             .map_err(|why| StressError::Failed(format!("a run without faults fails: {why}")))?;
         let slos = &inputs.scenario().slos;
         let is_met = |at: &usize| {
-            readings.iter().all(|one| one.slos[*at].is_none_or(|value| slos[*at].goal.kept(value)))
+            readings
+                .iter()
+                .all(|reading| reading.slos[*at].is_none_or(|value| slos[*at].goal.kept(value)))
         };
         let watched = (0..slos.len()).filter(is_met).collect();
         Ok(Probe { space, table, calm: seeds.iter().copied().zip(readings).collect(), watched })
@@ -122,7 +124,9 @@ impl<'a> Probe<'a> {
             runs.push(self.space.inputs(faults, load)?.with_seed(*seed));
         }
         let readings = self.table.read(&runs, Size::Whole)?.into_iter().zip(trials);
-        Ok(readings.map(|(one, (_, seed))| Some(self.judge(&one.ok()?, *seed, load))).collect())
+        Ok(readings
+            .map(|(reading, (_, seed))| Some(self.judge(&reading.ok()?, *seed, load)))
+            .collect())
     }
 
     /// The damage of some faults on each of these seeds.
@@ -143,7 +147,12 @@ impl<'a> Probe<'a> {
         seeds: &[Seed],
         load: f64,
     ) -> Result<usize, StressError> {
-        Ok(self.repeat(faults, seeds, load)?.iter().flatten().filter(|one| one.has(effect)).count())
+        Ok(self
+            .repeat(faults, seeds, load)?
+            .iter()
+            .flatten()
+            .filter(|damage| damage.has(effect))
+            .count())
     }
 
     /// Whether the faults have an effect on at least `needed` of these seeds. The last seed runs
@@ -161,7 +170,8 @@ impl<'a> Probe<'a> {
     }
 
     fn judge(&self, reading: &Reading, seed: Seed, load: f64) -> Damage {
-        let (calm, slos) = (&self.calm[&seed], &self.space.original.scenario().slos);
+        let calm = &self.calm[&seed];
+        let slos = &self.space.original.scenario().slos;
         let is_missed =
             |at: &usize| reading.slos[*at].is_some_and(|value| !slos[*at].goal.kept(value));
         let missed: Vec<usize> = self.watched.iter().copied().filter(is_missed).collect();

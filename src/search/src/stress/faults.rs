@@ -199,7 +199,7 @@ impl FaultSpace {
             utilization,
             host_down,
         };
-        sites.sort_by(|one, other| space.pressure(*other).total_cmp(&space.pressure(*one)));
+        sites.sort_by(|first, second| space.pressure(*second).total_cmp(&space.pressure(*first)));
         space.sites = sites;
         space
     }
@@ -415,7 +415,8 @@ impl FaultSpace {
         let clause = |fault: &Fault| {
             let name = fault.site.service().map_or("", |at| &scenario.services[at].name);
             let (_, strength) = self.strength(*fault);
-            let (factor, share) = (compact(strength), percent(strength));
+            let factor = compact(strength);
+            let share = percent(strength);
             let what = match fault.site {
                 Site::Slow(_) => format!("{name} is {factor} times slower"),
                 Site::Errors(_) => format!("{name} fails {share} of its requests"),

@@ -53,9 +53,10 @@ pub fn stress(
         )));
     }
     let mut tried = explore(problem, &probe, &seeds)?;
-    let (count, failed) = (tried.len(), tried.iter().filter(|(_, one)| one.is_none()).count());
+    let count = tried.len();
+    let failed = tried.iter().filter(|(_, damage)| damage.is_none()).count();
     let severity = |damage: &Option<Damage>| damage.as_ref().map_or(0.0, Damage::severity);
-    tried.sort_by(|(_, one), (_, other)| severity(other).total_cmp(&severity(one)));
+    tried.sort_by(|(_, first), (_, second)| severity(second).total_cmp(&severity(first)));
     let finds = collect_finds(&probe, &tried, &seeds, &fresh)?;
     let collapse = finds.iter().find(|find| find.effect == Effect::Collapse);
     let boundary =
@@ -154,7 +155,7 @@ fn confirm(
 ) -> Result<Option<Find>, StressError> {
     let damages = seeds.iter().zip(probe.repeat(&faults, seeds, 1.0)?);
     let hits: Vec<(Seed, Damage)> = damages
-        .filter_map(|(seed, damage)| Some((*seed, damage.filter(|one| one.has(effect))?)))
+        .filter_map(|(seed, damage)| Some((*seed, damage.filter(|damage| damage.has(effect))?)))
         .collect();
     let Some((seed, first)) = hits.first() else { return Ok(None) };
     let mean = |figure: fn(&Damage) -> f64| {

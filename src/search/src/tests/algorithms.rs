@@ -41,7 +41,8 @@ fn every_algorithm_completes_its_generations_and_only_the_default_is_guided() {
 fn a_result_comes_with_that_of_the_baseline_on_the_same_seed() {
     let bench = Bench::new(&CAMPAIGN.replace("overhead_cpu <= 0.5", "stack_messages <= base"));
     let campaign = bench.campaign();
-    let (cache, other) = (Cache::new(), hms_stack::Configuration::default());
+    let cache = Cache::new();
+    let other = hms_stack::Configuration::default();
     let mut slow = other.clone();
     slow.health.heartbeat = hms_machine::Duration::from_millis(400);
     let table = hms_study::outcomes::Table::new(&cache, 2, &|_| true).unwrap();

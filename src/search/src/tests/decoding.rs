@@ -185,7 +185,11 @@ fn a_campaign_keeps_duplicate_writes_down_where_there_are_writes() {
     let is_constrained = |head: &str| {
         let bench = crate::tests::Bench::new(&format!("{head}\n{}", crate::tests::CAMPAIGN));
         let campaign = crate::campaign::load(&bench.folder.path().join("campaign.toml")).unwrap();
-        campaign.goals.constraints.iter().any(|one| one.text == "duplicate_writes <= base")
+        campaign
+            .goals
+            .constraints
+            .iter()
+            .any(|constraint| constraint.text == "duplicate_writes <= base")
     };
     let writes = "set = { 'load[0].idempotent' = false }";
     assert!(is_constrained(writes) && !is_constrained(""));

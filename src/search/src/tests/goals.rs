@@ -89,7 +89,8 @@ fn a_bound_may_be_the_baselines_value_on_the_same_seed() {
         let cell = |seed| beside(cell(Some(bad(seed) + more), 0.95), cell(Some(bad(seed)), 0.96));
         goals.evaluate(&(0..8).map(cell).collect::<Vec<Measured>>())
     };
-    let (worse, better) = (apart(0.75), apart(-1.0));
+    let worse = apart(0.75);
+    let better = apart(-1.0);
     // In units of half a second, which is the allowance beyond the baseline.
     assert!(
         (worse.violations[0] - 0.5).abs() < 1e-9 && (better.violations[0] + 3.0).abs() < 1e-9,

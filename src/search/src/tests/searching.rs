@@ -171,7 +171,7 @@ fn the_best_preset_is_tried_first_and_all_are_contenders() {
     assert_eq!(bench.table(GENERATIONS).text("preset").unwrap(), ["fast"; 2]);
     assert_eq!(bench.column(HISTORY, "health.heartbeat")[1], 0.047);
     let summary = Summary::read(&bench.path("out")).unwrap().unwrap();
-    let names = Vec::from_iter(summary.contenders.iter().map(|one| one.name.as_str()));
+    let names = Vec::from_iter(summary.contenders.iter().map(|contender| contender.name.as_str()));
     assert_eq!(names, ["knee", "default", "blind", "fast"]);
     assert_eq!(summary.recommended.unwrap().name, "default", "four seeds confirm nothing");
 }
@@ -302,8 +302,8 @@ fn a_baseline_that_fails_is_refused_if_constraints_need_it() {
 fn early_stopping_is_compared_with_complete_searches_and_no_trial_runs_twice() {
     let bench = Bench::new(&CAMPAIGN.replace("most = 4", "most = 8"));
     let campaign = bench.campaign();
-    let (cells, build) =
-        (bench.path("stopping/cells.bin"), Build { version: "1".to_owned(), commit: None });
+    let cells = bench.path("stopping/cells.bin");
+    let build = Build { version: "1".to_owned(), commit: None };
     let run_from = |master_seeds: &[Seed], share: f64, left: usize| {
         let ended = AtomicUsize::new(0);
         let watch = |step: Step| {
@@ -312,7 +312,8 @@ fn early_stopping_is_compared_with_complete_searches_and_no_trial_runs_twice() {
             }
             ended.load(Ordering::Relaxed) < left
         };
-        let (cells, show) = (Some(cells.as_path()), &|_, _, _| {});
+        let cells = Some(cells.as_path());
+        let show = &|_, _, _| {};
         let options = EarlyStoppingOptions {
             master_seeds,
             share,
@@ -357,7 +358,8 @@ fn early_stopping_is_compared_with_complete_searches_and_no_trial_runs_twice() {
         found.rounds[0].improvement,
         "of one master seed no interval over master seeds is claimed"
     );
-    let (short, long) = (&of_one(0.3).rounds[0], &found.rounds[0]);
+    let short = &of_one(0.3).rounds[0];
+    let long = &found.rounds[0];
     assert_eq!(short.complete.trials, long.complete.trials);
     assert!(
         short.stopping.trials >= short.complete.trials * 3 / 10
@@ -371,8 +373,8 @@ fn early_stopping_is_compared_with_complete_searches_and_no_trial_runs_twice() {
 fn a_file_that_is_no_log_of_trials_is_refused_and_left_as_it_is() {
     let bench = Bench::new(CAMPAIGN);
     let campaign = bench.campaign();
-    let (letter, build) =
-        (bench.path("letter.toml"), Build { version: "1".to_owned(), commit: None });
+    let letter = bench.path("letter.toml");
+    let build = Build { version: "1".to_owned(), commit: None };
     fs::write(&letter, "dear").unwrap();
     let master_seeds = [Seed(1)];
     let options = EarlyStoppingOptions {

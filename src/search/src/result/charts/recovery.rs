@@ -7,7 +7,7 @@ use crate::rating::recovery::{Faults, Recovery};
 
 pub(super) fn distribution(recovery: &Recovery, of: fn(&Faults) -> Vec<[f64; 2]>) -> Option<Chart> {
     let sides = [("optimized", of(&recovery.optimized)), (YOURS, of(&recovery.baseline))];
-    let longest = sides.iter().flat_map(|side| &side.1).fold(0.0, |most, one| one[0].max(most));
+    let longest = sides.iter().flat_map(|side| &side.1).fold(0.0, |most, point| point[0].max(most));
     let curves = sides.map(|(name, points)| {
         let end = [longest, points.last().map_or(0.0, |last| last[1])];
         let points = [[0.0, 0.0]].into_iter().chain(points).chain([end]);

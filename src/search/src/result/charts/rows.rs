@@ -18,7 +18,7 @@ impl<'a> Rows<'a> {
     /// Those that have this text in a column.
     pub(crate) fn with(&self, column: &str, text: &str) -> Rows<'a> {
         let texts = self.table.text(column).unwrap_or_default();
-        let has_it = |row: &usize| texts.get(*row).is_some_and(|own| own == text);
+        let has_it = |row: &usize| texts.get(*row).is_some_and(|entry| entry == text);
         Rows { table: self.table, rows: self.rows.iter().copied().filter(has_it).collect() }
     }
 

@@ -61,7 +61,7 @@ impl Analyst<'_> {
         let mut losses =
             before.iter().zip(&after).map(|(before, after)| loss(before).zip(loss(after)));
         let base = losses.next().flatten();
-        let fallen = Vec::from_iter(losses.filter_map(|own| Some(falls(own?, base?))));
+        let fallen = Vec::from_iter(losses.filter_map(|finalist| Some(falls(finalist?, base?))));
         Ok(Confirmation {
             finalists: fallen.len(),
             unconfirmed: fallen.iter().filter(|has_fallen| **has_fallen).count(),

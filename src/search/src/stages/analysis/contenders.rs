@@ -159,7 +159,9 @@ pub(crate) fn compare_held_out(
 impl HeldOutVerdict {
     /// The winner against the contender at a place, in a target.
     pub(crate) fn against(&self, place: usize, target: usize) -> Option<&Comparison> {
-        self.comparisons.iter().find(|it| (it.chosen, it.baseline, it.target) == (0, place, target))
+        self.comparisons
+            .iter()
+            .find(|pair| (pair.chosen, pair.baseline, pair.target) == (0, place, target))
     }
 
     /// The campaign's baseline, against which everything is judged.

@@ -148,7 +148,8 @@ pub fn compare_early_stopping(
     let statistic = |drawn: &[usize]| {
         let sum =
             |side: fn(&(f64, f64)) -> f64| drawn.iter().map(|&row| side(&losses[row])).sum::<f64>();
-        let (complete, stopping) = (sum(|pair| pair.0), sum(|pair| pair.1));
+        let complete = sum(|pair| pair.0);
+        let stopping = sum(|pair| pair.1);
         if complete == stopping { 0.0 } else { (complete - stopping) / complete.abs() }
     };
     let mut rng = Rng::new(campaign.settings.master_seed.derive("evolve/races", 0), 0);

@@ -170,14 +170,15 @@ fn together(
     let column = |read: fn(&(f64, f64, f64)) -> f64| {
         rows.iter().map(|row| Some(read(row))).collect::<Vec<Option<f64>>>()
     };
-    let (left, right) =
-        (classes(&column(|row| row.0), CLASSES.1), classes(&column(|row| row.1), CLASSES.1));
+    let left = classes(&column(|row| row.0), CLASSES.1);
+    let right = classes(&column(|row| row.1), CLASSES.1);
     let both = left.of.iter().zip(&right.of).map(|(a, b)| a * CLASSES.1 + b).collect();
     let both = Classes { of: both, off: CLASSES.1 * CLASSES.1 };
     let ranks = ranks(&rows.iter().map(|row| row.2).collect::<Vec<f64>>());
     let total = squares(&centred(&ranks));
     let joint = |ranks: &[f64]| {
-        let (rest, sum) = (centred(ranks), left_over([&left, &right].into_iter(), ranks));
+        let rest = centred(ranks);
+        let sum = left_over([&left, &right].into_iter(), ranks);
         (explained(&both, &rest) - (squares(&rest) - squares(&sum))) / total
     };
     if total > 0.0 { beyond_chance(joint, &ranks, &shuffles(&ranks, rng)) } else { None }
@@ -257,7 +258,11 @@ fn means(classes: &Classes, values: &[f64]) -> Vec<(f64, f64)> {
     let (count, sum) =
         sums.iter().fold((0.0, 0.0), |whole, part| (whole.0 + part.0, whole.1 + part.1));
     sums.iter()
-        .map(|&(own, part)| if own > 0.0 { (own, part / own - sum / count) } else { (0.0, 0.0) })
+        .map(
+            |&(members, part)| {
+                if members > 0.0 { (members, part / members - sum / count) } else { (0.0, 0.0) }
+            },
+        )
         .collect()
 }
 

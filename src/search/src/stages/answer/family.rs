@@ -105,8 +105,9 @@ impl Family {
             }
         }
         let rise = |case: &HarmedCase| case.optimized - case.baseline;
-        harmed.sort_by(|one, other| rise(other).total_cmp(&rise(one)));
-        let (range, by_fault) = (range(&pairs, rng), by_fault(scenario, seeds, &pairs));
+        harmed.sort_by(|first, second| rise(second).total_cmp(&rise(first)));
+        let range = range(&pairs, rng);
+        let by_fault = by_fault(scenario, seeds, &pairs);
         Family { range, by_fault, harmed, ..Family::default() }
     }
 
@@ -133,7 +134,7 @@ impl Family {
 
 /// The error rates of two stacks on each seed.
 pub(crate) fn error_rates([one, other]: [&[Figures]; 2]) -> Vec<(f64, f64)> {
-    one.iter().zip(other).map(|(one, other)| (one.error_rate, other.error_rate)).collect()
+    one.iter().zip(other).map(|(before, after)| (before.error_rate, after.error_rate)).collect()
 }
 
 /// The share by which the second error rates are lower in sum; `None` if the first are all 0.

@@ -182,7 +182,7 @@ impl SearchResult {
         notes.extend(self.assumptions.iter().cloned());
         notes.extend(self.baseline_note.clone());
         let Recovery { baseline, optimized } = &self.recovery;
-        let restores = |one: &Outcome| one.objective.column().starts_with("restore");
+        let restores = |outcome: &Outcome| outcome.objective.column().starts_with("restore");
         let shows_time = self.confirmation.in_scenario().baseline.healing.is_some()
             || self.confirmation.outcomes.iter().any(restores);
         if shows_time && baseline.censored() + optimized.censored() > 0 {
@@ -275,12 +275,12 @@ impl SearchResult {
     /// The front as a table with a header, the baseline and a row for each point; empty with one
     /// objective.
     pub fn front_table(&self) -> Vec<Vec<String>> {
-        let objectives = || self.confirmation.outcomes.iter().map(|one| &one.objective);
+        let objectives = || self.confirmation.outcomes.iter().map(|outcome| &outcome.objective);
         if objectives().len() == 1 || self.front.is_empty() || self.front_baseline.is_empty() {
             return Vec::new();
         }
         let row = |name: String, values: &[f64], changes: usize| {
-            let values = objectives().zip(values).map(|(one, value)| one.text(*value));
+            let values = objectives().zip(values).map(|(objective, value)| objective.text(*value));
             [name].into_iter().chain(values).chain([changes.to_string()]).collect()
         };
         let names = objectives().map(Objective::phrase).collect();
@@ -295,21 +295,24 @@ impl SearchResult {
 
     /// The error rate under each kind of episode, and in the other conditions.
     pub fn other_conditions(&self) -> Vec<Row> {
-        let others =
-            self.confirmation.comparisons.iter().filter(|one| one.condition != Condition::Scenario);
-        let row = |one: &Comparison| {
+        let others = self
+            .confirmation
+            .comparisons
+            .iter()
+            .filter(|comparison| comparison.condition != Condition::Scenario);
+        let row = |comparison: &Comparison| {
             [
-                format!("error rate {}", one.condition.phrase()),
-                percent(one.baseline.error_rate),
-                percent(one.optimized.error_rate),
+                format!("error rate {}", comparison.condition.phrase()),
+                percent(comparison.baseline.error_rate),
+                percent(comparison.optimized.error_rate),
             ]
         };
         let by_fault = self.confirmation.family.iter().flat_map(|family| &family.by_fault);
-        let by_fault = by_fault.map(|one| {
+        let by_fault = by_fault.map(|kind| {
             [
-                format!("error rate when {}", one.fault),
-                percent(one.baseline),
-                percent(one.optimized),
+                format!("error rate when {}", kind.fault),
+                percent(kind.baseline),
+                percent(kind.optimized),
             ]
         });
         by_fault.chain(others.map(row)).collect()

@@ -38,9 +38,11 @@ impl Confirmation {
             }
         }
         warnings.extend(self.family.as_ref().and_then(|family| family.harm_text(self.seeds.len())));
-        let is_cost = |one: &&Outcome| one.finding == Finding::Worse && self.finding.is_confirmed();
+        let is_cost =
+            |outcome: &&Outcome| outcome.finding == Finding::Worse && self.finding.is_confirmed();
         for Outcome { objective, baseline, optimized, .. } in self.outcomes.iter().filter(is_cost) {
-            let (before, after) = (objective.text(*baseline), objective.text(*optimized));
+            let before = objective.text(*baseline);
+            let after = objective.text(*optimized);
             let name = objective.phrase();
             warnings.push(format!("The changes are a trade-off: {name} {before} → {after}."));
         }
@@ -81,22 +83,27 @@ impl Confirmation {
                 if has_changes { &after } else { "" }
             )
         };
-        let of_objective = |one: &Outcome| {
-            let texts = [one.baseline, one.optimized].map(|value| one.objective.text(value));
+        let of_objective = |outcome: &Outcome| {
+            let texts =
+                [outcome.baseline, outcome.optimized].map(|value| outcome.objective.text(value));
             // A number that is maximized, such as the goodput, rises when it improves.
             let fall = |gain: Interval| {
-                if one.objective.value(1.0) < 0.0 {
+                if outcome.objective.value(1.0) < 0.0 {
                     Interval { estimate: -gain.estimate, low: -gain.high, high: -gain.low }
                 } else {
                     gain
                 }
             };
-            let text = sentence(one.objective.label(), texts, one.improvement.map(fall));
+            let text = sentence(outcome.objective.label(), texts, outcome.improvement.map(fall));
             // The change of a share that is maximized is that of its distance from 100 %.
-            if one.objective.value(0.0) > 0.0 { text.replacen(" (", " (loss ", 1) } else { text }
+            if outcome.objective.value(0.0) > 0.0 {
+                text.replacen(" (", " (loss ", 1)
+            } else {
+                text
+            }
         };
         let mut headlines: Vec<String> = self.outcomes.iter().map(of_objective).collect();
-        if self.outcomes.iter().all(|one| one.objective != Objective::error_rate()) {
+        if self.outcomes.iter().all(|outcome| outcome.objective != Objective::error_rate()) {
             let texts = [baseline.error_rate, optimized.error_rate].map(percent);
             headlines.push(sentence("Error rate", texts, self.error_rate_improvement));
         }

@@ -48,15 +48,18 @@ impl Study {
     /// Whether the winner is significantly better in the first objective than the result of every
     /// reference method; `None` if none was run.
     pub fn has_earned_its_cost(&self) -> Option<bool> {
-        let is_beaten = |one: &Baseline| {
-            one.losses.is_empty() || one.improvements[0].is_some_and(|gain| gain.low > 0.0)
+        let is_beaten = |reference: &Baseline| {
+            reference.losses.is_empty()
+                || reference.improvements[0].is_some_and(|gain| gain.low > 0.0)
         };
         (!self.references().is_empty()).then(|| self.references().iter().all(is_beaten))
     }
 
     /// Where the winner fails in the harsh conditions of the analysis.
     pub fn harsh_warnings(&self) -> Vec<String> {
-        let harsh = self.other_scenarios.iter().filter(|one| !one.is_ordinary);
-        harsh.filter_map(|one| one.warning(KNEE, self.campaign.baseline_phrase())).collect()
+        let harsh = self.other_scenarios.iter().filter(|scenario| !scenario.is_ordinary);
+        harsh
+            .filter_map(|scenario| scenario.warning(KNEE, self.campaign.baseline_phrase()))
+            .collect()
     }
 }

@@ -255,7 +255,8 @@ fn portfolio(design: &Design<'_>) -> Portfolio<Member> {
 }
 
 fn member(design: &Design<'_>, algorithm: AlgorithmName, population: usize, seed: Seed) -> Member {
-    let (space, objectives) = (design.record.clone(), design.objectives);
+    let space = design.record.clone();
+    let objectives = design.objectives;
     let pacing = Pacing::Steady { outstanding_max: design.window };
     let settings = Settings { pacing, ..standard::generational(population, objectives) };
     let real = |algorithm| Member::Real(Box::new(algorithm));
@@ -285,7 +286,8 @@ fn member(design: &Design<'_>, algorithm: AlgorithmName, population: usize, seed
                 pacing: Pacing::Generational,
                 ..settings
             };
-            let (variation, survival) = (variation(), Generational { elite: 1 });
+            let variation = variation();
+            let survival = Generational { elite: 1 };
             Member::Generational(Box::new(Evolution::new(
                 space,
                 variation,
@@ -296,7 +298,8 @@ fn member(design: &Design<'_>, algorithm: AlgorithmName, population: usize, seed
             )))
         }
         AlgorithmName::SteadyState => {
-            let (settings, variation) = (Settings { brood: 1, ..settings }, variation());
+            let settings = Settings { brood: 1, ..settings };
+            let variation = variation();
             Member::Steady(Box::new(Evolution::new(
                 space,
                 variation,

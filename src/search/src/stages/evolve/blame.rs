@@ -32,8 +32,9 @@ impl Blame {
         let services = scenario.services.len();
         let mut own = vec![[0.0; Symptom::COUNT]; services];
         for count in [Reading::failed_requests, Reading::failed_attempts] {
-            let counts =
-                || readings.iter().flat_map(|one| (0..services).map(|at| (at, count(one, at))));
+            let counts = || {
+                readings.iter().flat_map(|reading| (0..services).map(|at| (at, count(reading, at))))
+            };
             let total: f64 = counts().flat_map(|(_, counts)| counts).sum();
             for (service, counts) in counts().filter(|_| total > 0.0) {
                 add(&mut own[service], counts, 0.5 / total);
@@ -58,7 +59,8 @@ impl Blame {
         let phases = phases(readings);
         let mut blame = Blame { calls: shares, weight_of_calls: 0.0, healing: Default::default() };
         for (objective, weight) in scoring.criteria.objectives.iter().zip(&scoring.weights) {
-            let only = |one: Healing| std::array::from_fn(|at| f64::from(at == one as usize));
+            let only =
+                |weakness: Healing| std::array::from_fn(|at| f64::from(at == weakness as usize));
             let (calls, healing) = match objective.column().split('_').next() {
                 Some("detection" | "detected" | "suspicion") => (0.0, only(Healing::Detecting)),
                 Some("false" | "mistake" | "restarts" | "needless") => {

@@ -68,14 +68,15 @@ pub(crate) struct Member {
 impl Search<'_> {
     pub(super) fn record_step(&mut self, trials: &Trials<'_>) {
         let batch = (Condition::Scenario, self.member_seeds());
-        let leaders = || self.trade_offs.iter().map(|one| &one.leader);
-        let figures: Vec<_> = leaders().flat_map(|one| trials.mean(one, batch)).collect();
-        let least = |at| figures.iter().map(|one| one.loss(at)).fold(f64::INFINITY, f64::min);
+        let leaders = || self.trade_offs.iter().map(|trade_off| &trade_off.leader);
+        let figures: Vec<_> = leaders().flat_map(|leader| trials.mean(leader, batch)).collect();
+        let least =
+            |at| figures.iter().map(|of_leader| of_leader.loss(at)).fold(f64::INFINITY, f64::min);
         let members: BTreeSet<&Changes> =
-            self.population.iter().map(|one| &one.changes).chain(leaders()).collect();
-        let member = |one: &Changes| Member {
-            changes: one.clone(),
-            evaluation: trials.evaluation(one, batch.1),
+            self.population.iter().map(|member| &member.changes).chain(leaders()).collect();
+        let member = |changes: &Changes| Member {
+            changes: changes.clone(),
+            evaluation: trials.evaluation(changes, batch.1),
         };
         let best = Vec::from_iter((0..self.scoring.weights.len()).map(least));
         let interval = |(at, least): (usize, &f64)| {
@@ -99,7 +100,7 @@ impl Search<'_> {
             preset: self.preset.clone(),
             leader: self.trade_offs[0].leader.clone(),
             members: members.into_iter().map(member).collect(),
-            loss: figures.iter().map(|one| self.scoring.loss(one)).fold(0.0, f64::max),
+            loss: figures.iter().map(|of_leader| self.scoring.loss(of_leader)).fold(0.0, f64::max),
             learned: match &self.strategy {
                 Strategy::Dense(dense) => dense.algorithm.learned(),
                 Strategy::Guided(_) => Learned::default(),
@@ -134,7 +135,7 @@ impl Search<'_> {
                 leader,
             });
         }
-        let step = |one: &Step| Step { candidates: before + one.candidates, ..one.clone() };
+        let step = |step: &Step| Step { candidates: before + step.candidates, ..step.clone() };
         course.steps.extend(self.steps[first.min(1)..].iter().map(step));
         course
     }

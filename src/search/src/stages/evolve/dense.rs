@@ -88,7 +88,8 @@ impl<'a> Dense<'a> {
             changes.insert(gene, value);
             self.variation.enable(&mut changes, gene);
         }
-        let (id, origin) = (asked.id, asked.origin);
+        let id = asked.id;
+        let origin = asked.origin;
         Some((id, changes, origin, operator_name(&self.algorithm, &origin)))
     }
 

@@ -184,9 +184,9 @@ impl<'a> Search<'a> {
     /// change, and the winners of the phases before are measured anew.
     pub(crate) fn follow(&mut self, earlier: Course) {
         let last = earlier.steps.last().expect("the baseline is the first step");
-        self.queue(last.members.iter().map(|one| one.changes.clone()));
+        self.queue(last.members.iter().map(|member| member.changes.clone()));
         self.queue(without_each(&last.leader));
-        let phases = earlier.steps.chunk_by(|one, other| one.phase == other.phase);
+        let phases = earlier.steps.chunk_by(|step, next| step.phase == next.phase);
         self.queue(phases.map(|steps| steps[steps.len() - 1].leader.clone()));
         self.saved = last.saved;
         self.earlier = earlier;
@@ -238,7 +238,7 @@ impl<'a> Search<'a> {
         for count in [self.active, self.plan.seeds.search_max] {
             let batch = (Condition::Scenario, &self.seeds[..count]);
             trials.run(std::slice::from_ref(leader), &[batch])?;
-            let [Ok(before), Ok(after)] = [BASELINE, leader].map(|one| trials.mean(one, batch))
+            let [Ok(before), Ok(after)] = [BASELINE, leader].map(|side| trials.mean(side, batch))
             else {
                 return Ok(false);
             };
@@ -254,7 +254,9 @@ impl<'a> Search<'a> {
     pub(crate) fn is_exhausted(&self) -> bool {
         // Each objective gets a turn first.
         let before = self.steps.iter().nth_back(self.scoring.weights.len());
-        before.zip(self.steps.last()).is_some_and(|(one, last)| one.candidates == last.candidates)
+        before
+            .zip(self.steps.last())
+            .is_some_and(|(before, last)| before.candidates == last.candidates)
     }
 
     /// `is_early`: less than half of the trials are used.
@@ -290,7 +292,7 @@ impl<'a> Search<'a> {
                 self.tell(trials, id, &changes);
             }
             let skipped =
-                |one| self.active - trials.seeds_run(one, &self.seeds[..self.active]).len();
+                |child| self.active - trials.seeds_run(child, &self.seeds[..self.active]).len();
             self.saved +=
                 (offspring.iter().map(skipped).sum::<usize>() * self.plan.scenarios().len()) as u64;
             left = left.saturating_sub(offspring.len());
@@ -406,7 +408,7 @@ impl<'a> Search<'a> {
             .harm_prices
             .iter()
             .rfind(|(from, _)| *from <= used)
-            .map_or(HARM_PRICE, |one| one.1);
+            .map_or(HARM_PRICE, |step| step.1);
         if price == self.scoring.harm_price {
             return Ok(());
         }
@@ -419,9 +421,10 @@ impl<'a> Search<'a> {
 
     /// Ranks the population anew, after the seeds or the scoring have changed.
     fn rate_population(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
-        let mut members: Vec<Changes> = self.population.drain(..).map(|one| one.changes).collect();
+        let mut members: Vec<Changes> =
+            self.population.drain(..).map(|member| member.changes).collect();
         // The baseline is always feasible.
-        for changes in self.trade_offs.iter().map(|one| &one.leader).chain([BASELINE]) {
+        for changes in self.trade_offs.iter().map(|trade_off| &trade_off.leader).chain([BASELINE]) {
             if !members.contains(changes) {
                 members.push(changes.clone());
             }
@@ -435,7 +438,8 @@ impl<'a> Search<'a> {
     /// Keeps the best of the population and of the offspring that have survived the race.
     fn select_population(&mut self, mut members: Vec<Rated>) {
         members.append(&mut self.population);
-        self.population = survivors(members, |one| (-one.score, one.violation, &one.changes));
+        self.population =
+            survivors(members, |member| (-member.score, member.violation, &member.changes));
         self.trade_offs[self.trade_off].leader.clone_from(&self.population[0].changes);
     }
 

@@ -82,7 +82,7 @@ impl Search<'_> {
                 self.pending.push((id, changes));
             }
         }
-        self.history[first..].iter().map(|one| one.changes.clone()).collect()
+        self.history[first..].iter().map(|tried| tried.changes.clone()).collect()
     }
 
     /// Has the guided strategy know a candidate by its position in the history, present or next.
@@ -96,7 +96,8 @@ impl Search<'_> {
     pub(super) fn remember(&mut self, changes: Changes, parents: [Option<u64>; 2], operator: &str) {
         if !self.positions.contains_key(&changes) {
             self.positions.insert(changes.clone(), self.history.len());
-            let (generation, operator) = (self.steps.len(), operator.to_owned());
+            let generation = self.steps.len();
+            let operator = operator.to_owned();
             let leader = self.positions[&self.population[0].changes];
             self.history.push(Tried { changes, leader, generation, parents, operator });
         }
@@ -106,9 +107,9 @@ impl Search<'_> {
     /// failed.
     pub(super) fn tell(&mut self, trials: &Trials<'_>, id: u64, changes: &Changes) {
         if let Some(guided) = self.strategy.guided() {
-            let rated = self.population.iter().find(|one| one.changes == *changes);
+            let rated = self.population.iter().find(|member| member.changes == *changes);
             let (loss, violation) =
-                rated.map_or((f64::NAN, 0.0), |one| (-one.score, one.violation));
+                rated.map_or((f64::NAN, 0.0), |member| (-member.score, member.violation));
             return guided.tell(id, Measured { objectives: &[loss], violation });
         }
         let failed = || vec![f64::NAN; self.scoring.weights.len()];
@@ -137,7 +138,9 @@ impl Search<'_> {
         let differences = losses(changes, &own)?.into_iter().zip(losses(leader, &own)?);
         // A lead on a few seeds is mostly chance, so it counts for these seeds alone.
         let share = own.len() as f64 / all.len() as f64;
-        let differences = differences.map(|(own, other)| (own - other).max(share * (own - other)));
+        let differences = differences.map(|(of_child, of_leader)| {
+            (of_child - of_leader).max(share * (of_child - of_leader))
+        });
         Some(losses(leader, all)?.into_iter().zip(differences).map(|(a, b)| a + b).collect())
     }
 }

@@ -28,10 +28,11 @@ impl Search<'_> {
             known = count;
             let mut ranked =
                 Vec::from_iter(cells.iter().map(|cells| campaign.goals.evaluate(cells)).zip(field));
-            ranked.retain(|(one, _)| one.failure.is_none());
-            ranked.sort_by(|(one, _), (other, _)| {
-                let by_violation = one.violation().max(0.0).total_cmp(&other.violation().max(0.0));
-                by_violation.then(one.objectives[0].total_cmp(&other.objectives[0]))
+            ranked.retain(|(evaluation, _)| evaluation.failure.is_none());
+            ranked.sort_by(|(first, _), (second, _)| {
+                let by_violation =
+                    first.violation().max(0.0).total_cmp(&second.violation().max(0.0));
+                by_violation.then(first.objectives[0].total_cmp(&second.objectives[0]))
             });
             self.preset =
                 ranked.first().map(|(best, preset)| (preset.name.clone(), best.objectives.clone()));
@@ -39,7 +40,9 @@ impl Search<'_> {
         }
         let space = self.space;
         let starts = field.iter().flat_map(|preset| parts_of(space, &preset.stack));
-        self.queue(starts.filter(|one| space.is_valid(one)).take(campaign.settings.population / 2));
+        self.queue(
+            starts.filter(|start| space.is_valid(start)).take(campaign.settings.population / 2),
+        );
         Ok(())
     }
 }
@@ -53,7 +56,9 @@ fn parts_of(space: &Space, preset: &Configuration) -> Vec<Changes> {
             value_of(preset, gene.setting.name).filter(|value| Some(*value) != gene.baseline);
         changes.extend(value.map(|value| (at, gene.nearest_to(value))));
     }
-    changes.sort_by(|one, other| space.genes[other.0].weight.total_cmp(&space.genes[one.0].weight));
+    changes.sort_by(|first, second| {
+        space.genes[second.0].weight.total_cmp(&space.genes[first.0].weight)
+    });
     let mut parts: BTreeMap<_, Changes> = BTreeMap::new();
     for &(gene, value) in &changes {
         let component =

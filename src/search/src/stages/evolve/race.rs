@@ -75,7 +75,8 @@ impl Search<'_> {
         let seeds = self.order_seeds(trials);
         let settings = &self.plan.settings;
         // Few seeds say nothing about a tail.
-        let has_tail = self.scoring.criteria.objectives.iter().any(|one| !one.0.is_mean());
+        let has_tail =
+            self.scoring.criteria.objectives.iter().any(|objective| !objective.0.is_mean());
         let (offspring, count) = match settings.stopping_rule {
             _ if has_tail => (offspring, self.active),
             StoppingRule::Never => (offspring, self.active),
@@ -89,7 +90,7 @@ impl Search<'_> {
         self.note_misses(trials, &ranked, first)?;
         let entrants = self.promote(trials, &ranked, first, SECOND_ROUND)?;
         // What has stopped one challenger is likely to stop its relatives.
-        let only = self.population.iter().find_map(|one| one.violated_in);
+        let only = self.population.iter().find_map(|member| member.violated_in);
         let others = if only.is_some() { self.other_seeds() } else { &[] };
         let second =
             Sample { scenario: &seeds[..self.active.min(count - 1 + SECOND_SEEDS)], others, only };
@@ -118,7 +119,7 @@ impl Search<'_> {
             left.retain(|child| {
                 let Ok(own) = trials.figures(child, batch) else { return false };
                 let behind =
-                    own.iter().zip(&leader).map(|(own, leader)| self.scoring.gain(own, leader));
+                    own.iter().zip(&leader).map(|(child, leader)| self.scoring.gain(child, leader));
                 t_above(&Vec::from_iter(behind)) >= error / looks.len() as f64
             });
         }
@@ -177,7 +178,9 @@ impl Search<'_> {
         let leader = std::slice::from_ref(&self.population[0].changes);
         let leader = rate(trials, &self.scoring, leader, sample)?.remove(0);
         let is_infeasible = |parent: &Rated| {
-            self.population.iter().any(|one| !one.is_feasible() && one.changes == parent.changes)
+            self.population
+                .iter()
+                .any(|member| !member.is_feasible() && member.changes == parent.changes)
         };
         let mut promoted = Vec::new();
         for (child, parent) in ranked.iter().zip(&parents) {

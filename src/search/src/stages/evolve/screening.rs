@@ -55,7 +55,7 @@ impl Search<'_> {
         };
         let first = self.round(trials, &episodes, offspring, few)?;
         if let Some(guided) = self.strategy.guided() {
-            for one in first.iter().filter(|one| one.lead <= 0.0) {
+            for one in first.iter().filter(|screened| screened.lead <= 0.0) {
                 for gene in differing(&one.child, &leader) {
                     guided.guide_mut().missed(gene, one.has_acted);
                 }
@@ -68,10 +68,10 @@ impl Search<'_> {
 
     fn episodes(&mut self, trials: &Trials<'_>, leader: &Changes) -> Vec<Episode> {
         let seeds = self.full_sample().scenario;
-        let [baseline, own] = [BASELINE, leader].map(|one| {
-            trials.figures(one, (Condition::Scenario, seeds)).expect("both are feasible")
+        let [baseline, own] = [BASELINE, leader].map(|side| {
+            trials.figures(side, (Condition::Scenario, seeds)).expect("both are feasible")
         });
-        let episode = |(&seed, (baseline, own))| Episode {
+        let episode = |(&seed, (baseline, of_leader))| Episode {
             seed,
             blame: Blame::new(
                 &self.space.scenario,
@@ -79,7 +79,8 @@ impl Search<'_> {
                 &self.scoring,
             ),
             // The worst episodes are often beyond any cure.
-            weight: (self.scoring.loss(own) + LOSS_MIN).sqrt() + self.scoring.harm(baseline, own),
+            weight: (self.scoring.loss(of_leader) + LOSS_MIN).sqrt()
+                + self.scoring.harm(baseline, of_leader),
             luck: self.strategy.rng().open_uniform(),
         };
         seeds.iter().zip(baseline.iter().zip(&own)).map(episode).collect()
@@ -94,7 +95,8 @@ impl Search<'_> {
         count: usize,
     ) -> Result<Vec<Screened>, Stopped> {
         let leader = &self.population[0].changes;
-        let samples = Vec::from_iter(children.iter().map(|one| self.sample(episodes, one, count)));
+        let samples =
+            Vec::from_iter(children.iter().map(|child| self.sample(episodes, child, count)));
         let both = || children.iter().zip(&samples);
         let case = Case::from(Condition::Scenario);
         trials.run_each(both().map(|(child, (seeds, _))| (child, case.clone(), &seeds[..])))?;
@@ -102,7 +104,7 @@ impl Search<'_> {
         let price = self.scoring.price_of_change(&overall.expect("the leader is feasible"));
         let mut screened = Vec::new();
         for (child, (seeds, factor)) in both() {
-            let mean = |one| trials.mean(one, (case.clone(), &seeds[..]));
+            let mean = |changes| trials.mean(changes, (case.clone(), &seeds[..]));
             let [Ok(baseline), Ok(led), Ok(own)] = [BASELINE, leader, child].map(mean) else {
                 continue;
             };
@@ -114,7 +116,7 @@ impl Search<'_> {
             let lead = if own.collapses(&baseline) > 0 { f64::NEG_INFINITY } else { lead };
             screened.push(Screened { child: child.clone(), lead, has_acted: own != led });
         }
-        screened.sort_by(|one, other| other.lead.total_cmp(&one.lead));
+        screened.sort_by(|first, second| second.lead.total_cmp(&first.lead));
         Ok(screened)
     }
 
@@ -128,11 +130,13 @@ impl Search<'_> {
             let weight = episode.weight * cures.fold(f64::EPSILON, f64::max);
             if self.plan.method.has(Part::Focus) { weight } else { 1.0 }
         };
-        let mut all = Vec::from_iter(episodes.iter().map(|one| (weight(one), one)));
-        all.sort_by(|one, other| (one.1.luck / one.0).total_cmp(&(other.1.luck / other.0)));
+        let mut all = Vec::from_iter(episodes.iter().map(|episode| (weight(episode), episode)));
+        all.sort_by(|first, second| {
+            (first.1.luck / first.0).total_cmp(&(second.1.luck / second.0))
+        });
         let chosen = &all[..count.min(all.len())];
         let mean =
-            |some: &[(f64, _)]| some.iter().map(|one| one.0).sum::<f64>() / some.len() as f64;
+            |some: &[(f64, _)]| some.iter().map(|pair| pair.0).sum::<f64>() / some.len() as f64;
         (chosen.iter().map(|(_, episode)| episode.seed).collect(), mean(&all) / mean(chosen))
     }
 
@@ -144,16 +148,17 @@ impl Search<'_> {
         screened: Vec<Screened>,
         places: usize,
     ) -> Result<Vec<Changes>, Stopped> {
-        let stopped = self.population.iter().find(|one| !one.is_feasible());
-        let hazards = stopped.map(|one| trials.collapses(&one.changes)).unwrap_or_default();
-        let only = stopped.and_then(|one| one.violated_in);
+        let stopped = self.population.iter().find(|member| !member.is_feasible());
+        let hazards = stopped.map(|member| trials.collapses(&member.changes)).unwrap_or_default();
+        let only = stopped.and_then(|member| member.violated_in);
         let others = if only.is_some() { self.other_seeds() } else { &[] };
         let mut best = Vec::new();
         for Screened { child, lead, .. } in screened {
             if lead <= 0.0 || best.len() == places {
                 break;
             }
-            let (one, sample) = ([child.clone()], Sample { scenario: &[], others, only });
+            let one = [child.clone()];
+            let sample = Sample { scenario: &[], others, only };
             if trials.collapses_in(&child, &hazards)? == 0
                 && rate(trials, &self.scoring, &one, sample)?[0].is_feasible()
             {

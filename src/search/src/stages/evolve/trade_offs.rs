@@ -75,12 +75,15 @@ impl Search<'_> {
     /// The candidate that is furthest ahead of the leader on the few seeds that it has run, but
     /// behind under the `earlier` weights. No algorithm would propose it again.
     fn overlooked(&self, trials: &Trials<'_>, earlier: &Scoring) -> Option<Changes> {
-        let (all, leader) = (self.full_sample().scenario, &self.population[0].changes);
+        let all = self.full_sample().scenario;
+        let leader = &self.population[0].changes;
         let lead = |changes: &Changes| {
             let seeds = trials.seeds_run(changes, all);
             let seeds = (1..all.len()).contains(&seeds.len()).then_some(&seeds[..])?;
-            let mean = |one| trials.mean(one, (Condition::Scenario, seeds)).ok();
-            let (baseline, own, other) = (mean(BASELINE)?, mean(changes)?, mean(leader)?);
+            let mean = |side| trials.mean(side, (Condition::Scenario, seeds)).ok();
+            let baseline = mean(BASELINE)?;
+            let own = mean(changes)?;
+            let other = mean(leader)?;
             let [now, before] = [&self.scoring, earlier].map(|scoring| {
                 scoring.score(&baseline, &own, self.space.size(changes))
                     - scoring.score(&baseline, &other, self.space.size(leader))
@@ -88,8 +91,11 @@ impl Search<'_> {
             let is_feasible = self.scoring.criteria.violation(&baseline, &own) == 0.0;
             (is_feasible && now > LEAD_MIN && before <= 0.0).then_some(now)
         };
-        let leads = self.history.iter().filter_map(|one| Some((lead(&one.changes)?, &one.changes)));
-        leads.max_by(|one, other| one.0.total_cmp(&other.0)).map(|(_, changes)| changes.clone())
+        let leads =
+            self.history.iter().filter_map(|tried| Some((lead(&tried.changes)?, &tried.changes)));
+        leads
+            .max_by(|first, second| first.0.total_cmp(&second.0))
+            .map(|(_, changes)| changes.clone())
     }
 
     /// Notes how the generation went for the present sum.

@@ -213,7 +213,8 @@ impl Guide for Variation<'_> {
     }
 
     fn relocate(&self, changes: &mut Changes, from: usize, rng: &mut Rng) {
-        let (genes, value) = (&self.space.genes, changes[&from]);
+        let genes = &self.space.genes;
+        let value = changes[&from];
         let weight = |to: usize| {
             let is_other_scope = to != from && genes[to].setting.name == genes[from].setting.name;
             let overlap =
@@ -258,7 +259,7 @@ pub(crate) fn with_wide_timeouts(space: &Space, parent: &Changes) -> Vec<Changes
 pub(crate) fn other_values(space: &Space, parent: &Changes) -> Vec<Changes> {
     let milder = |(position, value): (&usize, &usize)| {
         let gene = &space.genes[*position];
-        let baseline = gene.baseline.map_or(gene.values.len() - 1, |own| gene.nearest_to(own));
+        let baseline = gene.baseline.map_or(gene.values.len() - 1, |today| gene.nearest_to(today));
         let mut child = parent.clone();
         child.insert(*position, (value + baseline).div_ceil(2));
         child

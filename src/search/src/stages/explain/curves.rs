@@ -62,7 +62,9 @@ pub(crate) fn measure(
     };
     let point = |(value, changes): &(Option<Value>, Changes)| CurvePoint {
         value: *value,
-        is_feasible: rated.iter().any(|own| own.changes == *changes && own.is_feasible()),
+        is_feasible: rated
+            .iter()
+            .any(|variant| variant.changes == *changes && variant.is_feasible()),
         objectives: objectives(changes),
     };
     Ok(OnSearchSeeds {

@@ -88,19 +88,20 @@ fn helped(
     [rest, winner]: [&Changes; 2],
     seeds: &[Seed],
 ) -> Result<Vec<ByFault>, Stopped> {
-    let fall = |one: &ByFault| (one.baseline - one.optimized) * one.cases as f64;
+    let fall = |kind: &ByFault| (kind.baseline - kind.optimized) * kind.cases as f64;
     let batch = (Condition::Scenario, seeds);
     trials.run(std::slice::from_ref(rest), &[batch])?;
-    let [without, with] = [rest, winner].map(|one| trials.figures(one, batch).unwrap_or_default());
+    let [without, with] =
+        [rest, winner].map(|side| trials.figures(side, batch).unwrap_or_default());
     let mut kinds = by_fault(&trials.plan.space.scenario, seeds, &error_rates([&without, &with]));
-    kinds.retain(|one| fall(one) > 0.0 && percent(one.baseline) != percent(one.optimized));
-    kinds.sort_by(|one, other| fall(other).total_cmp(&fall(one)));
+    kinds.retain(|kind| fall(kind) > 0.0 && percent(kind.baseline) != percent(kind.optimized));
+    kinds.sort_by(|first, second| fall(second).total_cmp(&fall(first)));
     Ok(kinds)
 }
 
 fn seeds_of(space: &Space, kind: &ByFault, seeds: &[Seed]) -> Vec<Seed> {
     let is_of_kind = |seed: &Seed| {
-        space.scenario.episode(*seed).is_some_and(|one| clause(one.kind) == kind.fault)
+        space.scenario.episode(*seed).is_some_and(|episode| clause(episode.kind) == kind.fault)
     };
     seeds.iter().copied().filter(is_of_kind).collect()
 }
@@ -132,7 +133,10 @@ fn cut_calls(space: &Space, gene: &Gene, value: Value) -> Option<String> {
     let slowest = all().flat_map(|traced| &traced.slowest).max()?;
     Some(format!(
         "Would have cut {} of {} traced calls; the slowest took {}.",
-        space.operations_of(gene).map(|one| traced::slower_than(one, limit)).sum::<u64>(),
+        space
+            .operations_of(gene)
+            .map(|operation| traced::slower_than(operation, limit))
+            .sum::<u64>(),
         all().map(|traced| traced.requests).sum::<u64>(),
         time_text(slowest.as_secs_f64()),
     ))
@@ -145,14 +149,14 @@ fn headroom(space: &Space, gene: &Gene, value: Value) -> Option<String> {
         let (limit, peak) = traced::limit_and_peak(gene.setting, value, service)?;
         Some((limit / peak, peak, &service.name))
     });
-    let (times, peak, name) = limits.min_by(|one, other| one.0.total_cmp(&other.0))?;
+    let (times, peak, name) = limits.min_by(|first, second| first.0.total_cmp(&second.0))?;
     Some(format!("Admits {times:.1} times the traced peak of {peak} requests at once at {name}."))
 }
 
 /// The call that the winner can repeat most often.
 fn attempts(space: &Space, winner: &Changes) -> Option<String> {
     let [before, after] =
-        [BASELINE, winner].map(|one| most_attempts(&space.scenario, &space.apply(one)));
+        [BASELINE, winner].map(|side| most_attempts(&space.scenario, &space.apply(side)));
     let (target, most) = after.into_iter().max_by_key(|(_, most)| *most)?;
     Some(format!(
         "With all changes, at most {most} attempts of one call reach {} (today {}).",

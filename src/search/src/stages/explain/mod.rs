@@ -177,7 +177,9 @@ impl Run<'_> {
         let mut all = Vec::from_iter(self.front.iter().chain(second.map(|second| &second.changes)));
         let with_replicas = self.with_replicas.as_ref();
         all.extend(
-            with_replicas.map(|(changes, _)| changes).filter(|own| !self.front.contains(own)),
+            with_replicas
+                .map(|(changes, _)| changes)
+                .filter(|offered| !self.front.contains(offered)),
         );
         for changes in all {
             let Some(values) = self.values(changes).filter(|_| !changes.is_empty()) else {
@@ -194,7 +196,7 @@ impl Run<'_> {
                 changes: stored_changes(self.plan, changes),
                 setback,
                 second_replicas: with_replicas
-                    .filter(|(own, _)| own == changes)
+                    .filter(|(offered, _)| offered == changes)
                     .map(|(_, offer)| offer.clone()),
             });
         }

@@ -31,7 +31,7 @@ pub(crate) fn to_measure(
         let batch = (Condition::Scenario, seeds);
         trials.run(std::slice::from_ref(winner), &[batch])?;
         let [before, after] =
-            [BASELINE, winner].map(|one| trials.figures(one, batch).unwrap_or_default());
+            [BASELINE, winner].map(|side| trials.figures(side, batch).unwrap_or_default());
         Ok(error_rates([&before, &after]))
     };
     let seeds = [held_out, validation].concat();
@@ -52,7 +52,7 @@ pub(crate) fn to_measure(
     let scaled = |gain: f64| if in_few > 0.0 { 1.0 - (1.0 - gain) * in_all / in_few } else { gain };
     for suspect in suspects(&drawn, &pairs) {
         let mut values = Vec::from_iter(drawn.iter().map(|all| &all[suspect]));
-        values.sort_by(|one, other| one.position.total_cmp(&other.position));
+        values.sort_by(|first, second| first.position.total_cmp(&second.position));
         let [low, high] = [values[0], values[values.len() - 1]];
         let mut gain_at = |end| gain_with(trials, plan, winner, end, seeds);
         if let (Some(one), Some(other)) = (gain_at(low)?, gain_at(high)?) {
@@ -65,9 +65,9 @@ pub(crate) fn to_measure(
             ));
         }
     }
-    let difference = |one: &Sensitivity| (one.gains[0] - one.gains[1]).abs();
-    found.retain(|one| difference(one) >= DIFFERENCE_MIN);
-    found.sort_by(|one, other| difference(other).total_cmp(&difference(one)));
+    let difference = |value: &Sensitivity| (value.gains[0] - value.gains[1]).abs();
+    found.retain(|value| difference(value) >= DIFFERENCE_MIN);
+    found.sort_by(|first, second| difference(second).total_cmp(&difference(first)));
     found.truncate(REPORTED);
     Ok(found)
 }
@@ -83,11 +83,9 @@ fn of_episodes(plan: &SearchPlan, seeds: &[Seed], pairs: &[(f64, f64)]) -> Optio
     let (least, kind) = EpisodeKind::ALL
         .iter()
         .filter_map(without)
-        .min_by(|one, other| one.0.total_cmp(&other.0))?;
-    let (path, label) = (
-        format!("episodes.{}", kind.name()),
-        format!("how often {}, relative to other faults", clause(kind)),
-    );
+        .min_by(|first, second| first.0.total_cmp(&second.0))?;
+    let path = format!("episodes.{}", kind.name());
+    let label = format!("how often {}, relative to other faults", clause(kind));
     let rates = [0.0, scenario.episodes.as_ref()?.rate(kind)].map(|rate| rate.to_string());
     Some(describe(plan, &path, &label, rates, [least, gain(pairs)?]))
 }
@@ -98,13 +96,14 @@ fn suspects(drawn: &[Vec<Assumption>], pairs: &[(f64, f64)]) -> Vec<usize> {
     let strength = |at: usize| {
         let positions = || drawn.iter().map(|all| all[at].position);
         let mean = positions().sum::<f64>() / drawn.len() as f64;
-        let spread: f64 = positions().map(|one| (one - mean) * (one - mean)).sum();
+        let spread: f64 = positions().map(|position| (position - mean) * (position - mean)).sum();
         let residuals = pairs.iter().map(|(before, after)| after - left * before);
-        let product: f64 = positions().zip(residuals).map(|(one, rest)| (one - mean) * rest).sum();
+        let product: f64 =
+            positions().zip(residuals).map(|(position, rest)| (position - mean) * rest).sum();
         product.abs() / spread.sqrt().max(f64::EPSILON)
     };
     let mut all = Vec::from_iter((0..drawn[0].len()).map(|at| (strength(at), at)));
-    all.sort_by(|one, other| other.0.total_cmp(&one.0));
+    all.sort_by(|first, second| second.0.total_cmp(&first.0));
     all.into_iter().take(SUSPECTED_VALUES).map(|(_, at)| at).collect()
 }
 
@@ -119,7 +118,7 @@ fn gain_with(
     let Ok(inputs) = plan.inputs().with_values(&[(fixed.path.clone(), fixed.value.clone())]) else {
         return Ok(None);
     };
-    let sides = [BASELINE, winner].map(|one| inputs.with_stack(plan.space.apply(one)));
+    let sides = [BASELINE, winner].map(|side| inputs.with_stack(plan.space.apply(side)));
     let means = trials.compare_others(&sides, seeds, |reading| reading.error_rate())?;
     Ok(means.and_then(|[before, after]| gain(&[(before, after)])))
 }

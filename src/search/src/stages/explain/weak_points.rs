@@ -25,9 +25,12 @@ pub(crate) fn find(
     plan: &SearchPlan,
     seeds: &[Seed],
 ) -> Result<Vec<WeakPoint>, Stopped> {
-    let (scenario, stack) = (plan.inputs().scenario(), plan.inputs().stack());
+    let scenario = plan.inputs().scenario();
+    let stack = plan.inputs().stack();
     let mut found = Vec::new();
-    for (at, service) in scenario.services.iter().enumerate().filter(|(_, one)| !one.external) {
+    for (at, service) in
+        scenario.services.iter().enumerate().filter(|(_, service)| !service.external)
+    {
         let scope = Scope::Service(service.name.clone());
         let mut cures = Vec::new();
         if service.replicas == 1 && !service.fixed.contains(&Fixed::Replicas) {
@@ -57,11 +60,12 @@ pub(crate) fn find(
             let text = format!(
                 "{service} has {weakness}: a crash fails {before:.0} requests, and {after:.0} {cured}."
             );
-            let (setting, failed_requests) = (setting.to_owned(), [before, after]);
+            let setting = setting.to_owned();
+            let failed_requests = [before, after];
             found.push(WeakPoint { service, setting, failed_requests, text });
         }
     }
-    let cost = |one: &WeakPoint| one.failed_requests[0] - one.failed_requests[1];
-    found.sort_by(|one, other| cost(other).total_cmp(&cost(one)));
+    let cost = |point: &WeakPoint| point.failed_requests[0] - point.failed_requests[1];
+    found.sort_by(|first, second| cost(second).total_cmp(&cost(first)));
     Ok(found)
 }

@@ -118,8 +118,9 @@ impl Run<'_> {
     pub(in crate::stages) fn recall_leader(&mut self) -> Result<(), Stopped> {
         let plan = self.plan;
         let weaknesses = &self.search.scoring.weaknesses;
-        let is_new =
-            |leader: &&Changes| self.guard.rejected.iter().all(|it| it.changes != **leader);
+        let is_new = |leader: &&Changes| {
+            self.guard.rejected.iter().all(|rejected| rejected.changes != **leader)
+        };
         let Some(leader) = self.leaders.first().filter(|_| !weaknesses.is_empty()).filter(is_new)
         else {
             return Ok(());
