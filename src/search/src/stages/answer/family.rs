@@ -115,7 +115,8 @@ impl Family {
     pub fn range_text(&self) -> Option<String> {
         let [least, most] = self.range?.map(signed_change);
         Some(format!(
-            "Over ten of the assumed cases, errors change by {least} to {most} %, four times in five."
+            "The gain depends on the assumptions: in most samples, errors change by {least} to \
+             {most} %. Your system can lie outside that range."
         ))
     }
 
