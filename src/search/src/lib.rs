@@ -17,6 +17,21 @@
 //! | `algorithm_study` | several algorithms on one campaign, judged as in the benchmark |
 //! | `problem`, `benchmark` | genes and trials for other optimizers; frozen problems on which to compare them |
 //!
+//! Start with [`SearchPlan::new`], then read [`tune`] and the table in `stages`. They use these words:
+//!
+//! | word | meaning |
+//! |---|---|
+//! | baseline | the settings from which the search starts |
+//! | gene | one setting in one place, with the values that it may take |
+//! | candidate | a short list of changes to the baseline, each a gene and a value |
+//! | leader, winner | the best candidate on the search seeds; the one chosen on the validation seeds |
+//! | case | all that one seed draws of a scenario: its episode and its assumed values |
+//! | family | a scenario whose seeds draw episodes or assumed values |
+//! | variant | the scenario in one of the four [`Condition`]s, or under the faults of an attack |
+//! | trial | one simulation: a candidate in a variant on a seed |
+//! | measurement | the values of all objectives on one seed |
+//! | gain, score | the share of the baseline's loss that a candidate removes; the gain less its prices |
+//!
 //! **Contract.** The result depends on the plan and the program, and on nothing else: not on threads,
 //! workers, interruptions or the content of the cache. Only a time limit makes it depend on the
 //! machine. No configuration runs twice on the same seed.
@@ -81,7 +96,7 @@ pub use stages::analysis::early_stopping::{
 pub use stages::analysis::pilot::{Advice, CLAIM, Pilot, pilot};
 pub use stages::answer::study::{BEST, RECOMMENDED, REPORT, SO_FAR, Study};
 pub use stages::answer::{Dropped, Effort, Row, SearchResult};
-pub use stages::attack::{StressCase, StressTest};
+pub use stages::attack::{StressFinding, StressTest};
 pub use stages::evolve::SearchEnd;
 pub use stages::front::Point;
 pub use stages::second_replicas::SecondReplicas;

@@ -55,7 +55,7 @@ impl Problem {
         if validation {
             (0..settings.validation).map(|number| seeds.validation.get(number)).collect()
         } else {
-            (0..settings.seeds.1).map(|number| seeds.search.get(number)).collect()
+            (0..settings.most_seeds()).map(|number| seeds.search.get(number)).collect()
         }
     }
 
@@ -88,11 +88,12 @@ impl Problem {
         let watch = |_| go_on();
         let table = Table::new(&self.cache, jobs, &watch).map_err(|error| error.to_string())?;
         let evaluator = self.campaign.evaluator(&table);
-        let cells = evaluator.and_then(|evaluator| evaluator.measure(configurations, seeds));
-        Ok(cells
-            .map_err(|stopped| stopped.to_string())?
+        let by_configuration = evaluator
+            .and_then(|evaluator| evaluator.measure(configurations, seeds))
+            .map_err(|stopped| stopped.to_string())?;
+        Ok(by_configuration
             .iter()
-            .map(|cells| self.campaign.goals.evaluate(cells))
+            .map(|measurements| self.campaign.goals.evaluate(measurements))
             .collect())
     }
 }

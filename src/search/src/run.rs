@@ -17,7 +17,7 @@ use crate::rating::trials::{BASELINE, Trials};
 use crate::result::{files, tables};
 use crate::stages::answer::SearchResult;
 use crate::stages::{Phase, Run, SearchProgress, Surroundings};
-use crate::storage::{CELLS, EvolveError, Folder, Opening};
+use crate::storage::{EvolveError, Folder, Opening, TRIAL_LOG};
 
 /// The file with the times of a scaled search's trials.
 const BATCHES: &str = "batches.csv";
@@ -107,7 +107,7 @@ pub(crate) fn run_in(
     work: impl for<'a> FnOnce(Trials<'a>, Surroundings<'a>) -> Result<Run<'a>, SearchError>,
 ) -> Result<SearchResult, SearchError> {
     let folder = folder.path.as_path();
-    let cache = Cache::open(&folder.join(CELLS), &ProgramId::here(options.build))
+    let cache = Cache::open(&folder.join(TRIAL_LOG), &ProgramId::here(options.build))
         .map_err(EvolveError::from)?;
     let table = table(&cache, options)?;
     let store = |run: &Run<'_>| Ok(record(folder, run)?);
@@ -153,7 +153,7 @@ fn record(folder: &Path, run: &Run<'_>) -> Result<(), EvolveError> {
         return write_result(folder, run, result);
     }
     if run.search.generation() > 0 {
-        files::write_best_so_far(folder, run.plan, &run.search.population[0].changes)?;
+        files::write_best_so_far(folder, run.plan, run.search.leader())?;
     }
     Ok(tables::write_search(folder, run.plan, run.trials.criteria(), &run.course)?)
 }

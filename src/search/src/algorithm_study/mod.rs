@@ -24,7 +24,7 @@ use crate::rating::objective::baseline_figures;
 use crate::rating::trials::{BASELINE, Trials};
 use crate::run::{check_workers, table};
 pub use crate::storage::tables::LEADERS;
-use crate::storage::{CELLS, Folder};
+use crate::storage::{Folder, TRIAL_LOG};
 use crate::{EvolveError, SearchError, SearchOptions, SearchPlan};
 
 /// One search of one algorithm.
@@ -69,7 +69,7 @@ pub fn run(
     let folder =
         Folder::take(&plan.identity(), Some(&campaign.text), options.out, options.opening)?;
     crate::result::files::begin(&folder.path, plan).map_err(EvolveError::from)?;
-    let cache = Cache::open(&folder.path.join(CELLS), &ProgramId::here(options.build))
+    let cache = Cache::open(&folder.path.join(TRIAL_LOG), &ProgramId::here(options.build))
         .map_err(EvolveError::from)?;
     let table = table(&cache, options)?;
     let searches = search_all(plan, compared, &table, count);

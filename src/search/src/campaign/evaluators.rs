@@ -43,7 +43,7 @@ impl SearchCampaign {
             return Ok(evaluator);
         }
         let search = SeedPlan::new(self.settings.master_seed).search;
-        let seeds = first_seeds(&search, self.settings.seeds.1.div_ceil(2) as usize);
+        let seeds = first_seeds(&search, self.settings.most_seeds().div_ceil(2) as usize);
         let presets = self.presets.iter().map(|preset| &preset.stack);
         let configurations = Vec::from_iter([baseline].into_iter().chain(presets).cloned());
         let parts = self.goals.targets.iter().flat_map(|target| &target.parts);
@@ -62,7 +62,7 @@ impl SearchCampaign {
     /// [`EvolveError::BaseFails`] if a constraint of the file then has nothing to compare with.
     pub(crate) fn baseline_failure(
         &self,
-        cells: &[Measured],
+        measurements: &[Measured],
         master_seed: Seed,
     ) -> Result<Option<String>, EvolveError> {
         let constraint = self
@@ -70,7 +70,7 @@ impl SearchCampaign {
             .constraints
             .iter()
             .find(|constraint| constraint.base && !constraint.standing);
-        match (constraint, self.goals.evaluate(cells).failure) {
+        match (constraint, self.goals.evaluate(measurements).failure) {
             (Some(constraint), Some(reason)) => Err(EvolveError::BaseFails {
                 campaign: self.path.clone(),
                 master_seed: master_seed.0,

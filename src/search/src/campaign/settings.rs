@@ -85,6 +85,16 @@ impl Settings {
         }
     }
 
+    /// The number of search seeds that every new candidate runs.
+    pub(crate) fn first_seeds(&self) -> u64 {
+        self.seeds.0
+    }
+
+    /// The most search seeds that any candidate runs.
+    pub(crate) fn most_seeds(&self) -> u64 {
+        self.seeds.1
+    }
+
     pub(crate) fn is_guided(&self) -> bool {
         matches!(self.algorithm, AlgorithmName::Default | AlgorithmName::Guided)
             && self.islands.is_none()
@@ -92,7 +102,7 @@ impl Settings {
 
     /// The seeds that a candidate must run to join the population.
     pub(crate) fn member_seeds(&self) -> usize {
-        SEARCH_SEEDS.clamp(self.seeds.0 as usize, self.seeds.1 as usize)
+        SEARCH_SEEDS.clamp(self.first_seeds() as usize, self.most_seeds() as usize)
     }
 
     /// About how many trials the generations take on so many scenarios.
@@ -101,7 +111,7 @@ impl Settings {
         let members = self.member_seeds() as u64;
         let generation = match self.stopping_rule {
             // About two challengers run all seeds, and one of them the other conditions.
-            StoppingRule::Halving => population * self.seeds.0 + 2 * members + 6,
+            StoppingRule::Halving => population * self.first_seeds() + 2 * members + 6,
             StoppingRule::Never | StoppingRule::Test(_) => population * members,
         };
         self.generations

@@ -26,7 +26,8 @@ use super::{assignments, attempts, groups, traced};
 pub(crate) const CALLEES_NAMED: usize = 4;
 /// In a family of systems, the [`Space::size`] of a change, and of each route that it touches. So a
 /// change of ten routes counts as one.
-const SIZE_IN_FAMILY: (f64, f64) = (0.6, 0.04);
+const SIZE_OF_CHANGE: f64 = 0.6;
+const SIZE_OF_ROUTE: f64 = 0.04;
 /// With more services than this, the routes count as a share of that many. Such a system is
 /// configured from templates.
 const SERVICES_MAX: f64 = 20.0;
@@ -425,16 +426,16 @@ impl Space {
         calls: &[Call],
         present: &[Option<Value>],
     ) -> Vec<(Scope, BTreeSet<usize>)> {
-        let mut by_edge: BTreeMap<(&str, usize), BTreeSet<usize>> = BTreeMap::new();
+        let mut by_caller_and_callee: BTreeMap<(&str, usize), BTreeSet<usize>> = BTreeMap::new();
         let mut by_callee: BTreeMap<usize, BTreeSet<usize>> = BTreeMap::new();
         for (position, call) in calls.iter().enumerate() {
-            by_edge.entry((&call.from, call.to)).or_default().insert(position);
+            by_caller_and_callee.entry((&call.from, call.to)).or_default().insert(position);
             by_callee.entry(call.to).or_default().insert(position);
         }
         let name = |service: usize| Some(self.scenario.services[service].name.clone());
         let mut scopes = Vec::new();
         if level == Level::Call {
-            for ((from, to), members) in by_edge {
+            for ((from, to), members) in by_caller_and_callee {
                 if common_value(&members, present).is_some() {
                     scopes.push((
                         Scope::Calls { from: Some(from.to_owned()), to: name(to), operation: None },
@@ -572,8 +573,8 @@ impl Space {
         let routes = |gene: &Gene| {
             if gene.scope.is_some() { gene.parts.len().max(gene.services.len()) } else { 1 }
         };
-        let each = SIZE_IN_FAMILY.1 * (SERVICES_MAX / self.scenario.services.len() as f64).min(1.0);
-        changes.keys().map(|at| SIZE_IN_FAMILY.0 + each * routes(&self.genes[*at]) as f64).sum()
+        let each = SIZE_OF_ROUTE * (SERVICES_MAX / self.scenario.services.len() as f64).min(1.0);
+        changes.keys().map(|at| SIZE_OF_CHANGE + each * routes(&self.genes[*at]) as f64).sum()
     }
 
     /// Whether a stack file with these changes would be accepted, and is safe for writes. Two changes

@@ -58,13 +58,14 @@ impl Evaluator<'_> {
             let mut units = vec![None; DEFINITIONS.len()];
             for &objective in objectives {
                 let definition = &DEFINITIONS[objective];
-                let lost = |cell: &Measured| {
-                    let values = cell.as_ref().ok()?;
+                let lost = |measurement: &Measured| {
+                    let values = measurement.as_ref().ok()?;
                     let value =
                         values[objective].or_else(|| assumed(definition, values, horizon))?;
                     Some(loss(definition, value))
                 };
-                let means = rows.iter().filter_map(|cells| mean(cells.iter().map(lost)));
+                let means =
+                    rows.iter().filter_map(|measurements| mean(measurements.iter().map(lost)));
                 let least = means.reduce(f64::min).unwrap_or(0.0);
                 units[objective] = Some(least.max(noticeable(definition.unit)));
             }
@@ -73,7 +74,7 @@ impl Evaluator<'_> {
         Ok(self)
     }
 
-    /// Every configuration under every seed; the outer list is that of the configurations. A cell
+    /// Every configuration under every seed; the outer list is that of the configurations. A measurement
     /// has the objectives in the order of [`DEFINITIONS`], and then those of the baseline on the same
     /// seed, which are empty if that fails.
     pub(crate) fn measure(
@@ -92,12 +93,12 @@ impl Evaluator<'_> {
             let found = by_scenario.iter().map(|rows| rows[row][seed].clone());
             combine(found.collect(), &horizons, self.combination, &self.units)
         };
-        let cell = |row: usize, seed: usize| {
+        let measurement = |row: usize, seed: usize| {
             let baseline = combined(configurations.len(), seed);
             Ok([combined(row, seed)?, baseline.unwrap_or_else(|_| vec![None; DEFINITIONS.len()])]
                 .concat())
         };
-        let row = |row: usize| (0..seeds.len()).map(|seed| cell(row, seed)).collect();
+        let row = |row: usize| (0..seeds.len()).map(|seed| measurement(row, seed)).collect();
         Ok((0..configurations.len()).map(row).collect())
     }
 

@@ -46,7 +46,7 @@ pub struct Figures {
     pub(crate) losses: Vec<Option<f64>>,
     /// All objectives on each seed, if a campaign's constraints or tables need them.
     #[serde(skip)]
-    pub(crate) cells: Vec<Arc<[Option<f64>]>>,
+    pub(crate) measurements: Vec<Arc<[Option<f64>]>>,
     /// What each seed has done to the users, if the scenario is a family of systems.
     #[serde(skip)]
     pub(crate) cases: Vec<Arc<Impact>>,
@@ -108,7 +108,7 @@ impl Figures {
                 started_twice: value("started_twice").unwrap_or(0.0),
             }),
             losses: Vec::new(),
-            cells: Vec::new(),
+            measurements: Vec::new(),
             cases: Vec::new(),
             noticed: Vec::new(),
         }
@@ -139,18 +139,18 @@ impl Figures {
                 .then(|| mean(|trial| trial.duplicate_writes.unwrap_or(0.0))),
             latency_all_p50: mean(|trial| trial.latency_all_p50),
             healing: Healing::mean(trials),
-            cells: trials.iter().flat_map(|trial| trial.cells.clone()).collect(),
+            measurements: trials.iter().flat_map(|trial| trial.measurements.clone()).collect(),
             cases: trials.iter().flat_map(|trial| trial.cases.clone()).collect(),
             noticed: Vec::new(),
             losses,
         }
     }
 
-    /// Its cells, each followed by the baseline's on the same seed.
+    /// Its measurements, each followed by the baseline's on the same seed.
     pub(crate) fn beside(&self, baseline: &Figures) -> Vec<Measured> {
-        self.cells
+        self.measurements
             .iter()
-            .zip(&baseline.cells)
+            .zip(&baseline.measurements)
             .map(|(candidate, base)| Ok([&candidate[..], base].concat()))
             .collect()
     }

@@ -178,14 +178,14 @@ impl Goals {
         self.targets.iter().any(|target| target.relative)
     }
 
-    /// The loss of an objective in a cell; `None` where the run says nothing about it.
+    /// The loss of an objective in a measurement; `None` where the run says nothing about it.
     fn part(&self, values: &[Option<f64>], objective: usize) -> Option<f64> {
         let definition = &DEFINITIONS[objective];
         let value = values[objective].or_else(|| assumed(definition, values, self.horizon))?;
         Some(loss(definition, value))
     }
 
-    /// The losses of one cell, target by target.
+    /// The losses of one measurement, target by target.
     ///
     /// # Errors
     /// Why the trial failed, or that a value is not a number.
@@ -205,7 +205,7 @@ impl Goals {
         }
     }
 
-    /// By how much a cell violates each constraint, as a share of the limit, or of what it allows
+    /// By how much a measurement violates each constraint, as a share of the limit, or of what it allows
     /// beyond the baseline (of 1 if that is 0): negative if the constraint holds. If the baseline
     /// has no value, the comparison is left out.
     ///
@@ -215,7 +215,7 @@ impl Goals {
         let values = measured.as_ref().map_err(Clone::clone)?;
         let (own, base) = values.split_at(DEFINITIONS.len());
         let needs_base = self.constraints.iter().any(|constraint| constraint.base);
-        assert!(!needs_base || !base.is_empty(), "cells come with those of the baseline");
+        assert!(!needs_base || !base.is_empty(), "measurements come with those of the baseline");
         let of = |constraint: &Constraint| {
             let definition = &DEFINITIONS[constraint.objective];
             let value = self.part(own, constraint.objective)?;
@@ -232,12 +232,12 @@ impl Goals {
         Ok(self.constraints.iter().map(of).collect())
     }
 
-    /// Objectives and violations of a configuration from its cells, over the seeds that give a
+    /// Objectives and violations of a configuration from its measurements, over the seeds that give a
     /// value. One failed trial makes the whole evaluation fail.
-    pub fn evaluate(&self, cells: &[Measured]) -> Evaluation {
-        let mut losses = Vec::with_capacity(cells.len());
-        let mut margins = Vec::with_capacity(cells.len());
-        for measured in cells {
+    pub fn evaluate(&self, measurements: &[Measured]) -> Evaluation {
+        let mut losses = Vec::with_capacity(measurements.len());
+        let mut margins = Vec::with_capacity(measurements.len());
+        for measured in measurements {
             match (self.losses(measured), self.margins(measured)) {
                 (Ok(loss), Ok(margin)) => {
                     losses.push(loss);
@@ -266,7 +266,7 @@ impl Goals {
         second: &[Measured],
         target: usize,
     ) -> Vec<(f64, f64)> {
-        let loss = |cell: &Measured| self.losses(cell).ok()?[target];
+        let loss = |measurement: &Measured| self.losses(measurement).ok()?[target];
         first
             .iter()
             .zip(second)

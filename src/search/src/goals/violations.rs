@@ -13,9 +13,9 @@ use super::Goals;
 impl Goals {
     /// Which constraints are violated, and by how much: as a share of the limit, or in the unit of
     /// the objective if the limit is 0 or relative to the baseline. Means have their 95 % BCa
-    /// interval over the seeds of `cells`; if it reaches below 0, the constraint may hold on other
+    /// interval over the seeds of `measurements`; if it reaches below 0, the constraint may hold on other
     /// seeds. Empty if all constraints hold; if a trial failed, the text says so.
-    pub fn missed(&self, evaluation: &Evaluation, cells: &[Measured]) -> Vec<String> {
+    pub fn missed(&self, evaluation: &Evaluation, measurements: &[Measured]) -> Vec<String> {
         if let Some(reason) = &evaluation.failure {
             return vec![format!("failed: {reason}")];
         }
@@ -25,17 +25,17 @@ impl Goals {
             .iter()
             .enumerate()
             .filter(|(_, violation)| **violation > 0.0 || violation.is_nan());
-        missed.map(|(place, violation)| self.miss(place, *violation, cells)).collect()
+        missed.map(|(place, violation)| self.miss(place, *violation, measurements)).collect()
     }
 
-    fn miss(&self, place: usize, violation: f64, cells: &[Measured]) -> String {
+    fn miss(&self, place: usize, violation: f64, measurements: &[Measured]) -> String {
         let constraint = &self.constraints[place];
         let (scale, unit) = if constraint.base || constraint.limit == 0.0 {
             (constraint.scale(), DEFINITIONS[constraint.objective].unit.symbol())
         } else {
             (100.0, "%")
         };
-        let ends = self.interval(place, cells).map_or_else(String::new, |found| {
+        let ends = self.interval(place, measurements).map_or_else(String::new, |found| {
             format!(
                 "[{}, {}] ",
                 four_digits_or_exponent(scale * found.low),
@@ -49,11 +49,13 @@ impl Goals {
         )
     }
 
-    /// The interval of an average violation over cells; `None` for probabilities, and for fewer
-    /// than two cells.
-    fn interval(&self, place: usize, cells: &[Measured]) -> Option<Interval> {
-        let margins: Vec<f64> =
-            cells.iter().filter_map(|cell| self.margins(cell).ok()?[place]).collect();
+    /// The interval of an average violation over measurements; `None` for probabilities, and for fewer
+    /// than two measurements.
+    fn interval(&self, place: usize, measurements: &[Measured]) -> Option<Interval> {
+        let margins: Vec<f64> = measurements
+            .iter()
+            .filter_map(|measurement| self.margins(measurement).ok()?[place])
+            .collect();
         if self.constraints[place].probability.is_some() || margins.len() < 2 {
             return None;
         }

@@ -153,20 +153,19 @@ impl SearchPlan {
             self.advice_on_faults()
         };
         let detects = baseline.healing.is_some_and(|healing| healing.time_to_detect.is_some());
-        let other = detects.then(|| {
-            "\nTo detect its faults sooner all the same, use --objective time_to_detect.".to_owned()
-        });
-        let scaled = self
-            .sizes
-            .are_scaled()
-            .then(|| "\nThat holds on a scaled model. --full-size tries all requests.".to_owned());
-        self.baseline_note()
-            .into_iter()
-            .chain([advice])
-            .chain(other)
-            .chain(scaled)
-            .collect::<Vec<_>>()
-            .join("\n")
+        let mut parts = Vec::from_iter(self.baseline_note());
+        parts.push(advice);
+        if detects {
+            parts.push(
+                "\nTo detect its faults sooner all the same, use --objective time_to_detect."
+                    .to_owned(),
+            );
+        }
+        if self.sizes.are_scaled() {
+            parts
+                .push("\nThat holds on a scaled model. --full-size tries all requests.".to_owned());
+        }
+        parts.join("\n")
     }
 
     fn advice_on_faults(&self) -> String {

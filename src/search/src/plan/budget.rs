@@ -1,4 +1,6 @@
 //! About how many trials each part of a search takes.
+//!
+//! These estimates serve the progress display and the time limit.
 
 use super::SearchPlan;
 use super::conditions::Condition;
@@ -13,7 +15,7 @@ pub(crate) const SUSPECTED_VALUES: usize = 3;
 /// The best candidates of the search that compete.
 pub(crate) const FINALISTS: usize = 3;
 /// The most faults that a result lists.
-pub(crate) const CASES_MAX: usize = 3;
+pub(crate) const STRESS_FINDINGS_MAX: usize = 3;
 /// The most severe faults of a search, which run more seeds.
 pub(crate) const SUSPECTS: usize = 4;
 /// About how often the validation seeds are run by the survivors of a scaled model.
@@ -28,7 +30,7 @@ const REVIEW_TRIALS: usize = 150;
 const REVIEW_TRIALS_PER_SERVICE: usize = 35;
 
 impl SearchPlan {
-    /// Those of one attack; 0 without the stress test.
+    /// The trials of one attack; 0 without the stress test.
     pub(crate) fn attack_trials(&self) -> u64 {
         let trials = 2 * (self.method.attack_faults + SUSPECTS * FAULT_SEEDS);
         if self.method.checks.contains(&Check::Stress) { trials as u64 } else { 0 }
@@ -43,14 +45,15 @@ impl SearchPlan {
         self.search_trials + hardening + self.choice_trials() + self.verdict_trials()
     }
 
-    /// Those of one stack on so many seeds of the scenarios, and so many of each other condition.
-    fn in_all_conditions(&self, own: usize, others: usize) -> usize {
+    /// The trials of one stack on `in_scenario` seeds of the scenarios, and `in_others` seeds of
+    /// each other condition.
+    fn in_all_conditions(&self, in_scenario: usize, in_others: usize) -> usize {
         let scenarios = self.scenarios().len();
         let variants = self.conditions[0].values().map(Vec::len).sum::<usize>() - scenarios;
-        scenarios * own + variants * others
+        scenarios * in_scenario + variants * in_others
     }
 
-    /// Those of the choice.
+    /// The trials that choose the winner.
     pub(crate) fn choice_trials(&self) -> u64 {
         let validation = self.seeds.validation.len();
         let points = if self.stages.contains(&Stage::Front) { POINTS_MAX } else { 0 };
@@ -60,7 +63,7 @@ impl SearchPlan {
         (finalists + reduced) as u64 + self.survivor_trials()
     }
 
-    /// Those of the checks, the verdict and its explanation, if the winner needs no repair.
+    /// The trials of the checks, the verdict and its explanation, if the winner needs no repair.
     pub(crate) fn verdict_trials(&self) -> u64 {
         let seeds = &self.seeds;
         let mut trials = 2 * self.in_all_conditions(seeds.held_out_min, seeds.held_out_others);
@@ -71,7 +74,9 @@ impl SearchPlan {
                     REVIEW_TRIALS
                         + REVIEW_TRIALS_PER_SERVICE * self.inputs().scenario().services.len()
                 }
-                Check::Stress => 2 * CASES_MAX * seeds.stress + self.attack_trials() as usize,
+                Check::Stress => {
+                    2 * STRESS_FINDINGS_MAX * seeds.stress + self.attack_trials() as usize
+                }
             };
         }
         if let Some(campaign) = self.campaign() {
@@ -81,7 +86,7 @@ impl SearchPlan {
         trials as u64 + self.curve_trials()
     }
 
-    /// Those of the curves and of the rule by hand.
+    /// The trials for the charts: the curves of the winner's changes, and the rule by hand.
     pub(crate) fn curve_trials(&self) -> u64 {
         (CURVE_POINTS * self.seeds.members * self.scenarios().len()) as u64
     }
@@ -104,17 +109,21 @@ impl SearchPlan {
         ))
     }
 
-    /// Those of the choice that have the size of the survivors.
+    /// The trials of the choice that run at the larger size of the survivors.
     pub(crate) fn survivor_trials(&self) -> u64 {
         let trials = SURVIVOR_ROUNDS * self.seeds.validation.len();
         if self.stages.contains(&Stage::Race) { trials as u64 } else { 0 }
     }
 
-    /// Those that have the full size after a search on a scaled model.
+    /// The trials that run at full size after a search on a scaled model.
     pub(super) fn full_size_trials(&self) -> u64 {
-        let own = self.seeds.held_out_min;
-        let others = (Condition::ALL.len() - 1) * self.seeds.held_out_others;
+        let in_scenario = self.seeds.held_out_min;
+        let in_others = (Condition::ALL.len() - 1) * self.seeds.held_out_others;
         // A third more give the evidence for each change.
-        if self.sizes.are_scaled() { (2 * (own + others) + own / 3) as u64 } else { 0 }
+        if self.sizes.are_scaled() {
+            (2 * (in_scenario + in_others) + in_scenario / 3) as u64
+        } else {
+            0
+        }
     }
 }

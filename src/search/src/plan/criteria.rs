@@ -22,8 +22,8 @@ pub(crate) struct Criteria {
     pub(crate) objectives: Vec<Objective>,
     /// Whether a candidate may execute more writes twice than the baseline.
     pub(crate) allows_duplicates: bool,
-    /// The share of further replicas that has a lower price and does not count towards their limit: a
-    /// second one for each single one, where that is allowed.
+    /// If single replicas may get a second one: these added replicas as a share of today's. They
+    /// have a lower price, and do not count towards the limit on replicas.
     pub(crate) second_replicas: f64,
     /// Whether the baseline is HMS's own stack, whose healing the search may change.
     heals: bool,
@@ -80,25 +80,31 @@ impl Criteria {
             let rows = readings.iter().map(|reading| Ok(reading.objectives.clone()));
             combine(rows.collect(), &horizons, self.combination, units)
         };
-        let cell = combined(&self.units);
-        let losses = goals.losses(&cell)?;
-        let cells = if self.stated.is_some() { vec![cell?.into()] } else { Vec::new() };
+        let measurement = combined(&self.units);
+        let losses = goals.losses(&measurement)?;
+        let measurements =
+            if self.stated.is_some() { vec![measurement?.into()] } else { Vec::new() };
         let figures = Figures::of(&combined(&[])?);
-        let cases = readings.iter().filter(|_| self.family.is_some());
-        let cases = cases.map(|reading| Arc::clone(&reading.impact)).collect();
-        let noticed = readings.iter().filter(|_| self.stated.is_none()).flat_map(Reading::noticed);
+        let mut cases = Vec::new();
+        if self.family.is_some() {
+            cases.extend(readings.iter().map(|reading| Arc::clone(&reading.impact)));
+        }
+        let mut noticed = Vec::new();
+        if self.stated.is_none() {
+            noticed.extend(readings.iter().flat_map(Reading::noticed));
+        }
         Ok(Figures {
-            noticed: noticed.collect(),
+            noticed,
             losses,
-            cells,
+            measurements,
             cases,
             healing: figures.healing.filter(|_| self.heals),
             ..figures
         })
     }
 
-    /// Takes the faults that users noticed on neither side out of the mean times to restore service
-    /// of two stacks on the same seeds.
+    /// Corrects the mean times to restore service of two stacks on the same seeds: a fault that
+    /// users noticed with neither stack does not count.
     pub(crate) fn leave_out_unnoticed(
         &self,
         before: &mut [Figures],
@@ -119,7 +125,7 @@ impl Criteria {
         noticed
     }
 
-    /// The figures over several seeds: means, but for the objectives that are tails.
+    /// The figures over several seeds. They are means, except for objectives that ask for a tail.
     pub(crate) fn over(&self, seeds: &[Figures]) -> Figures {
         let mut figures = Figures::mean(seeds);
         for (at, (loss, objective)) in figures.losses.iter_mut().zip(&self.objectives).enumerate() {
@@ -135,8 +141,9 @@ impl Criteria {
     /// By how much a candidate misses each of a campaign's constraints; 0 if it does not.
     pub(crate) fn misses(&self, baseline: &Figures, candidate: &Figures) -> Vec<f64> {
         let Some(goals) = &self.stated else { return Vec::new() };
-        let margins =
-            Vec::from_iter(candidate.beside(baseline).iter().flat_map(|cell| goals.margins(cell)));
+        let margins = Vec::from_iter(
+            candidate.beside(baseline).iter().flat_map(|measurement| goals.margins(measurement)),
+        );
         (0..goals.constraints.len()).map(|at| goals.violation_over(at, &margins).max(0.0)).collect()
     }
 
@@ -162,11 +169,12 @@ impl Criteria {
     /// so that the front shows what it buys.
     pub(crate) fn trades(&self, cost: Constraint) -> bool {
         use Constraint::{Attempts, FalseAlarms, Overhead, Recoveries, Replicas, TailLatency};
-        let is_cost =
+        let is_tradable =
             matches!(cost, TailLatency | Attempts | Replicas | FalseAlarms | Recoveries | Overhead);
         let mut parts = self.objectives.iter().flat_map(|objective| &objective.0.parts);
-        (is_cost && parts.any(|(part, _)| DEFINITIONS[*part].name == cost.columns()[0]))
-            || self.lifted.iter().any(|name| cost.columns().contains(&name.as_str()))
+        let is_objective =
+            is_tradable && parts.any(|(part, _)| DEFINITIONS[*part].name == cost.columns()[0]);
+        is_objective || self.lifted.iter().any(|name| cost.columns().contains(&name.as_str()))
     }
 
     /// Whether the user has accepted that a figure rises in a condition. A campaign's own limits hold

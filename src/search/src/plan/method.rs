@@ -1,4 +1,7 @@
 //! The stages of a search, and how each goes about its job.
+//!
+//! The constants are chosen by hand. `hms bench search` shows the effect of those that steer the
+//! generations, such as the prices of harm.
 
 use hms_inputs::Inputs;
 
@@ -9,11 +12,18 @@ use crate::campaign::settings::Settings;
 use crate::genes::rules::Rule;
 use crate::plan::tolerance::Tolerance;
 
-/// In a family of systems, errors that a candidate adds in a case count so many times more. The
-/// user's system may be that very case. Each price holds from a share of the trials on: at the last
-/// one from the start, a search would never reach changes that are harmless only together.
-pub(crate) const HARM_PRICES: [(f64, f64); 3] = [(0.0, 2.0), (0.45, 6.0), (0.65, HARM_PRICE)];
+/// In a family of systems, errors that a candidate adds in a single case count so many times more
+/// than others, since the user's system may be that very case.
 pub(crate) const HARM_PRICE: f64 = 20.0;
+/// The price halfway through a search over episodes.
+pub(crate) const MODERATE_HARM_PRICE: f64 = 6.0;
+/// A search over episodes raises the price in steps. At the full price from the start, it would never
+/// reach changes that are harmless only together.
+pub(crate) const HARM_PRICES: [PriceStep; 3] = [
+    PriceStep { from_share: 0.0, price: 2.0 },
+    PriceStep { from_share: 0.45, price: MODERATE_HARM_PRICE },
+    PriceStep { from_share: 0.65, price: HARM_PRICE },
+];
 /// Search trials for each fault with which the leader is attacked, and the fewest and most faults.
 const TRIALS_PER_ATTACK: u64 = 12;
 const ATTACK_MIN: u64 = 8;
@@ -24,10 +34,18 @@ const ATTACK_BATCH: usize = 8;
 /// higher where the faults of the scenario are no better known than those of an attack.
 const WEAKNESS_PRICE_MAX: f64 = 0.05;
 const WEAKNESS_PRICE_MAX_IN_FAMILY: f64 = 0.3;
-/// One in so many episodes holds most of a gain.
+/// On a scaled model, a change's share of the gain is measured on one in so many episodes: those in
+/// which the winner gains most.
 const GAINFUL_ONE_IN: usize = 3;
 /// After so many restarts without a new candidate, a campaign has tried all that it can find.
 const RESTARTS_MAX: usize = 8;
+
+/// A price of harm, and the share of the search's budget from which it holds.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PriceStep {
+    pub(crate) from_share: f64,
+    pub(crate) price: f64,
+}
 
 /// What kind of search it is.
 #[derive(Clone, Copy, Debug)]
@@ -42,7 +60,7 @@ pub(super) struct Shape {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stage {
     Evolve,
-    Complete,
+    ExtendLeader,
     Harden,
     Choose,
     Race,
@@ -67,9 +85,13 @@ pub(crate) enum FirstRounds {
 /// Candidates that every generation makes from its leader, before any mutation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Proposal {
+    /// The review's remedies, one change for a whole group, and the ends of the ranges.
     Known,
+    /// Each of the leader's changes in as many places as can take it.
     Widened,
+    /// Each main setting of calls, set as widely as possible.
     Broad,
+    /// Two values of the timeout that covers the most services.
     WideTimeouts,
 }
 
@@ -137,24 +159,26 @@ pub(crate) struct Method {
     /// The conditions in which candidates are ranked.
     pub(crate) ranked_in: &'static [Condition],
     /// See [`HARM_PRICES`].
-    pub(crate) harm_prices: &'static [(f64, f64)],
+    pub(crate) harm_prices: &'static [PriceStep],
     pub(crate) patience: Patience,
-    /// How often an algorithm that proposes nothing new is started again. With any, each generation
-    /// is filled up, since generations are counted.
+    /// How often an algorithm that proposes nothing new is started again. Above 0, the algorithm is
+    /// also asked until each generation is full, since a campaign counts generations.
     pub(crate) restarts: usize,
     /// The faults of one attack, and how many of them are tried at a time.
     pub(crate) attack_faults: usize,
     pub(crate) attack_batch: usize,
     pub(crate) hardening: Hardening,
-    /// The trials for that.
+    /// The trials that the hardening may take.
     pub(crate) hardening_trials: u64,
+    /// See [`WEAKNESS_PRICE_MAX`].
     pub(crate) weakness_price_max: f64,
     /// A change's part in the gain is measured on one in so many seeds.
     pub(crate) gainful_one_in: usize,
     /// Whether the choice first removes all needless changes at once, since its trials are costly.
     pub(crate) removes_at_once: bool,
     pub(crate) checks: Vec<Check>,
-    /// What the winner may make worse in a review. Under other faults it may always be *worse*.
+    /// What the winner may make worse in a review. The verdict and the stress test always allow
+    /// setbacks short of harm.
     pub(crate) tolerance: Tolerance,
     /// Whether what is worse in the stress test is a warning, since its faults are as likely as the
     /// scenario's.
@@ -174,7 +198,7 @@ impl Shape {
         let is_scaled = self.sizes.are_scaled();
         let stages = [
             (Stage::Evolve, true),
-            (Stage::Complete, is_scaled),
+            (Stage::ExtendLeader, is_scaled),
             (Stage::Harden, stress),
             (Stage::Race, is_scaled),
             (Stage::Choose, !is_scaled),
@@ -223,7 +247,7 @@ impl Method {
                 |services| services.sqrt().sqrt()
             },
             ranked_in: &Condition::ALL,
-            harm_prices: &[(0.0, HARM_PRICE)],
+            harm_prices: &[PriceStep { from_share: 0.0, price: HARM_PRICE }],
             patience: Patience::Trials,
             restarts: 0,
             attack_faults,
@@ -260,19 +284,19 @@ impl Method {
         if shape.is_campaign {
             method.patience = Patience::Generations(settings.patience);
             method.restarts = RESTARTS_MAX;
-            // It states the size of its generations, and starts from its presets.
+            // A campaign states the size of its generations, and starts from its presets.
             method.proposals = &[];
             method.reference = None;
         }
         if shape.has_episodes {
             method.first_rounds = FirstRounds::OwnEpisodes;
             method.proposals = &[Proposal::Known, Proposal::Widened, Proposal::Broad];
-            // Episodes have surges and peak loads. A few drawn systems at the edge of overload would
+            // Episodes have surges and peak loads. A few drawn systems close to overload would
             // only stop candidates by chance, so the higher load is left to the verdict.
             method.ranked_in = &[Condition::Scenario, Condition::NoFaults, Condition::FewErrors];
             method.harm_prices = &HARM_PRICES;
             method.hardening = Hardening::Neighbors;
-            method.hardening_trials = 2 * settings.seeds.1 * Seeds::scale(settings) as u64;
+            method.hardening_trials = 2 * settings.most_seeds() * Seeds::scale(settings) as u64;
         }
         if shape.sizes.are_scaled() {
             // Where time matters, three rounds fill more workers than many.

@@ -41,15 +41,16 @@ use crate::goals::objective::Objective;
 use crate::storage::{BASE_STACK, holds_scenario};
 use crate::stress::faults::{Budget, FaultSpace};
 
-/// The name of a campaign's winner, in that folder and among its contenders.
+/// The name of a campaign's winner, in the folder `best` and among its contenders.
 pub(crate) const KNEE: &str = "knee";
-/// The version of the search. Another one does not take over the folder, and so keeps its result.
+/// The version of the search method. A search does not resume a folder of another version, so that
+/// folder keeps its result.
 pub(crate) const METHOD: u32 = 7;
 /// The default number of search trials for each gene, and the least and most in all.
 const TRIALS_PER_GENE: u64 = 8;
 const TRIALS_MIN: u64 = 600;
 const TRIALS_MAX: u64 = 2_400;
-/// The same if each trial is one episode.
+/// The default number of search trials if each trial is one episode.
 const EPISODE_TRIALS: u64 = 2_000;
 
 /// A search that is ready to run.
@@ -82,7 +83,7 @@ pub struct SearchPlan {
     /// What stands for the baseline in `extends` of a stack file in the folder `best`.
     pub(crate) extends: String,
     pub(crate) space: Space,
-    /// By phase. A scenario has one.
+    /// The scenarios in all conditions, for each phase. Only a campaign has several phases.
     pub(crate) conditions: Vec<Conditions>,
     /// The faults with which the leader is attacked.
     pub(crate) faults: FaultSpace,
@@ -115,21 +116,13 @@ impl SearchPlan {
         let algorithm = request.algorithm(objectives.len()).map_err(SearchError::Request)?;
         let (space, left_out) = request.genes(inputs, &objectives).map_err(SearchError::Request)?;
         if space.searched().is_empty() || scenario.loads.is_empty() {
-            let cause = if scenario.loads.is_empty() {
-                "the scenario has no [[load]], so no call is made"
-            } else if !inputs.stack().systems.is_empty() {
-                "none of its settings can act on these calls: see `protocol` and `gateways`, and \
-                 `fixed`, for which the import gives its reason"
-            } else {
-                "it names no `system`, and its components are off"
-            };
             return Err(SearchError::NothingToTune {
                 scenario: scenario.name.clone(),
                 baseline: baseline.to_owned(),
-                cause,
+                cause: why_nothing_to_tune(inputs),
             });
         }
-        // That objective is read off the whole course of a run.
+        // `goodput_kept` is read off the whole course of a run, so no run may end early.
         let needs_whole = objectives.iter().any(|objective| objective.column() == "goodput_kept");
         let sizes =
             if request.full_size || needs_whole { Sizes::default() } else { Sizes::of(inputs) };
@@ -198,8 +191,8 @@ impl SearchPlan {
     /// Has the search try the changes of an earlier one first. Returns those that it cannot make,
     /// since the scenario or the baseline differs.
     pub fn start_from<'a>(&mut self, changes: &'a [StoredChange]) -> Vec<&'a StoredChange> {
-        let left_out;
-        (self.start, left_out) = self.find(changes);
+        let (found, left_out) = self.find(changes);
+        self.start = found;
         left_out
     }
 
@@ -228,7 +221,8 @@ impl SearchPlan {
         change::stored_changes(self, &changes)
     }
 
-    /// Stored changes as a candidate, and those that it cannot have.
+    /// Turns stored changes into a candidate. Also returns the changes for which this search has no
+    /// gene or value.
     pub(crate) fn find<'a>(&self, changes: &'a [StoredChange]) -> (Changes, Vec<&'a StoredChange>) {
         let mut found = Changes::new();
         let mut left_out = Vec::new();
@@ -337,5 +331,17 @@ impl SearchPlan {
             text += &format!("start = {changes:?}\n");
         }
         text
+    }
+}
+
+/// Why a search has no gene, or no call on which one could act.
+fn why_nothing_to_tune(inputs: &Inputs) -> &'static str {
+    if inputs.scenario().loads.is_empty() {
+        "the scenario has no [[load]], so no call is made"
+    } else if !inputs.stack().systems.is_empty() {
+        "none of its settings can act on these calls: see `protocol` and `gateways`, and \
+         `fixed`, for which the import gives its reason"
+    } else {
+        "it names no `system`, and its components are off"
     }
 }

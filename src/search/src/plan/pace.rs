@@ -12,12 +12,17 @@ use super::SearchPlan;
 const EVENTS_MIN: f64 = 2e8;
 /// About the share of a run that passes until it has settled.
 const UNTIL_SETTLED: f64 = 0.6;
+/// A longer search says how to shorten it.
 const LONG: Duration = Duration::from_secs(3_600);
 
 /// The seconds by which one more trial delays the search: in the generations, in the race of the
 /// survivors, and in the verdict.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Pace([f64; 3]);
+pub(crate) struct Pace {
+    search: f64,
+    survivors: f64,
+    verdict: f64,
+}
 
 /// How long a search will take.
 #[derive(Clone, Debug)]
@@ -31,7 +36,12 @@ pub struct Estimate {
 }
 
 impl Pace {
-    /// `None` for a short search.
+    /// The pace of a search whose trials all have the same size.
+    fn even(seconds: f64) -> Pace {
+        Pace { search: seconds, survivors: seconds, verdict: seconds }
+    }
+
+    /// Times the start of a trial at each size; `None` for a short search.
     pub(crate) fn measure(plan: &SearchPlan, workers: usize) -> Option<Pace> {
         let sizes = plan.sizes;
         let events = estimate(plan.inputs()).events * plan.expected_trials() as f64;
@@ -42,15 +52,18 @@ impl Pace {
             } else {
                 1.0
             };
-            Some(Pace(
-                [sizes.search, sizes.survivors, sizes.verdict].map(|size| share * time(size)),
-            ))
+            Some(Pace {
+                search: share * time(sizes.search),
+                survivors: share * time(sizes.survivors),
+                verdict: share * time(sizes.verdict),
+            })
         } else {
-            (events >= EVENTS_MIN).then(|| Pace([time(Size::Whole); 3]))
+            (events >= EVENTS_MIN).then(|| Pace::even(time(Size::Whole)))
         }
     }
 
-    /// Itself, if later trials are larger than the first ones, so that these do not tell the time left.
+    /// Keeps the pace only if later trials are larger than the first ones. Otherwise the trials so
+    /// far tell how much time is left.
     pub(crate) fn if_uneven(self, plan: &SearchPlan) -> Option<Pace> {
         plan.sizes.are_scaled().then_some(self)
     }
@@ -59,18 +72,17 @@ impl Pace {
     pub(crate) fn time_of(self, plan: &SearchPlan, trials: u64) -> Duration {
         let survivors = plan.survivor_trials();
         let verdict = plan.full_size_trials();
-        let counts = [
-            trials.saturating_sub(survivors + verdict),
-            survivors.min(trials.saturating_sub(verdict)),
-            verdict,
-        ];
-        let seconds = counts.into_iter().zip(self.0).map(|(count, each)| count as f64 * each).sum();
+        let search = trials.saturating_sub(survivors + verdict);
+        let survivors = survivors.min(trials.saturating_sub(verdict));
+        let seconds = search as f64 * self.search
+            + survivors as f64 * self.survivors
+            + verdict as f64 * self.verdict;
         Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX)
     }
 
     /// The trials of a verdict that fit into this time.
     pub(crate) fn verdict_trials_in(self, time: Duration) -> usize {
-        (time.as_secs_f64() / self.0[2]) as usize
+        (time.as_secs_f64() / self.verdict) as usize
     }
 
     pub(crate) fn estimate(
@@ -101,21 +113,9 @@ impl Pace {
         }
         let is_long = time > LONG;
         if is_long {
-            let ways = [
-                (plan.request.full_size, "leave out --full-size"),
-                (limit.is_none(), "set --minutes"),
-                (plan.campaign.is_none(), "lower --trials"),
-                (!plan.request.no_stress, "use --no-stress"),
-            ];
-            let ways = Vec::from_iter(
-                ways.into_iter()
-                    .filter(|way| way.0)
-                    .map(|way| way.1)
-                    .chain(["shorten `run.duration`"]),
-            );
             text += &format!(
                 " To end sooner, {}, or use more cores (--jobs, --engine ray).",
-                ways.join(", ")
+                ways_to_shorten(plan, limit).join(", ")
             );
         }
         Estimate { text, is_long, is_too_short }
@@ -133,6 +133,24 @@ pub fn rough_time(time: Duration) -> String {
     hms_machine::format::counted(count.round().max(1.0) as usize, unit)
 }
 
+/// What the user can still do to shorten this search.
+fn ways_to_shorten(plan: &SearchPlan, limit: Option<Duration>) -> Vec<&'static str> {
+    let mut ways = Vec::new();
+    if plan.request.full_size {
+        ways.push("leave out --full-size");
+    }
+    if limit.is_none() {
+        ways.push("set --minutes");
+    }
+    if plan.campaign.is_none() {
+        ways.push("lower --trials");
+    }
+    if !plan.request.no_stress {
+        ways.push("use --no-stress");
+    }
+    ways.push("shorten `run.duration`");
+    ways
+}
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -143,16 +161,16 @@ mod tests {
     fn a_search_of_over_an_hour_says_how_to_shorten_it_unless_a_limit_does() {
         let request = Request { full_size: true, trials: Some(10_000), ..Request::default() };
         let plan = SearchPlan::new(&fixture::inputs(1), "default", &request).unwrap();
-        let long = Pace([1.0; 3]).estimate(&plan, 2, None);
+        let long = Pace::even(1.0).estimate(&plan, 2, None);
         assert!(long.is_long && long.text.contains("about 4 hours on 2 cores"), "{}", long.text);
         assert!(long.text.contains("leave out --full-size, set --minutes"), "{}", long.text);
         let limit = Some(Duration::from_secs(1_800));
         assert_eq!(
-            Pace([1.0; 3]).estimate(&plan, 1, limit).text,
+            Pace::even(1.0).estimate(&plan, 1, limit).text,
             "This search takes about 30 minutes on 1 core."
         );
         assert!(
-            Pace([60.0; 3]).estimate(&plan, 1, limit).is_long,
+            Pace::even(60.0).estimate(&plan, 1, limit).is_long,
             "no limit shortens this verdict"
         );
     }

@@ -130,14 +130,9 @@ impl Request {
             }
         }
         let mut space = Space::new(inputs, &settings, self.allow_duplicate_writes);
-        let components = |space: &Space| -> BTreeSet<&'static str> {
-            space.genes.iter().map(|gene| gene.setting.component()).collect()
-        };
         let all = components(&space);
-        let names = |name: &str, setting: &Setting| {
-            [ALL, setting.name, setting.component()].contains(&name)
-        };
-        let is_unknown = |name: &&String| !space.genes.iter().any(|gene| names(name, gene.setting));
+        let is_unknown =
+            |name: &&String| !space.genes.iter().any(|gene| selects(name, gene.setting));
         if let Some(name) = self.genes.iter().find(is_unknown).filter(|_| !all.is_empty()) {
             let cause = hms_settings::setting(name).and_then(|_| why_idle(name));
             return Err(format!(
@@ -150,18 +145,13 @@ impl Request {
         // `Recreate` has reasons that no run shows, such as a volume that only one pod can mount.
         space.genes.retain(|gene| {
             !gene.setting.is(Key::DeploymentStrategy)
-                || self.genes.iter().any(|name| name != ALL && names(name, gene.setting))
+                || self.genes.iter().any(|name| name != ALL && selects(name, gene.setting))
         });
-        let adds_replicas = objectives.is_empty()
-            || objectives.iter().any(|objective| WITH_REPLICAS.contains(&objective.key()));
-        // Under episodes, more replicas would drown all settings, so the result offers them apart.
-        let adds_replicas = adds_replicas
-            && (inputs.scenario().episodes.is_none()
-                || objectives.iter().any(|objective| objective.key() == "replica_seconds"));
+        let adds_replicas = adds_replicas_by_default(inputs, objectives);
         let second_replicas = space.second_replicas().map(|gene| space.genes[gene].clone());
         space.genes.retain(|gene| match self.genes.as_slice() {
             [] => adds_replicas || gene.setting.group() != hms_settings::Group::Replicas,
-            named => named.iter().any(|name| names(name, gene.setting)),
+            named => named.iter().any(|name| selects(name, gene.setting)),
         });
         let left_out = all.difference(&components(&space)).copied().collect();
         // No candidate of the search gets this gene, but its second answer may.
@@ -171,4 +161,25 @@ impl Request {
         }
         Ok((space, left_out))
     }
+}
+
+/// The components that have a gene.
+fn components(space: &Space) -> BTreeSet<&'static str> {
+    space.genes.iter().map(|gene| gene.setting.component()).collect()
+}
+
+/// Whether a name in `--genes` includes a setting.
+fn selects(name: &str, setting: &Setting) -> bool {
+    [ALL, setting.name, setting.component()].contains(&name)
+}
+
+/// Whether a search may add replicas if the user names no genes.
+fn adds_replicas_by_default(inputs: &Inputs, objectives: &[Objective]) -> bool {
+    if inputs.scenario().episodes.is_some() {
+        // The gain of more replicas would hide that of every setting, so the result offers them as
+        // a second answer, unless the user asks what they buy.
+        return objectives.iter().any(|objective| objective.key() == "replica_seconds");
+    }
+    objectives.is_empty()
+        || objectives.iter().any(|objective| WITH_REPLICAS.contains(&objective.key()))
 }

@@ -1,4 +1,8 @@
 //! The seeds of a search, by the stage that may use them.
+//!
+//! There are three separate sets. The generations use the *search* seeds, the winner is chosen on
+//! the *validation* seeds, and the verdict uses the *held-out* seeds, which no choice has seen. The
+//! numbers of seeds are chosen by hand, unless a constant says otherwise.
 
 use std::sync::Arc;
 
@@ -22,8 +26,8 @@ pub(crate) const HELD_OUT_OTHERS: usize = 8;
 /// The search trials for each unit of [`Seeds::scale`], and its greatest value.
 const TRIALS_PER_SCALE: u64 = 1_000;
 const SCALE_MAX: u64 = 4;
-/// For each unit of it: the episodes that a member of the population runs at first, and those of
-/// the choice.
+/// For each unit of [`Seeds::scale`]: the episodes that a member of the population runs at first,
+/// and the episodes on which the winner is chosen.
 const MEMBER_EPISODES: usize = 18;
 const VALIDATION_EPISODES: usize = 27;
 /// Each of the fifteen kinds of episode twice. With 18, leaders in the search benchmark dropped changes
@@ -34,7 +38,8 @@ const MEMBER_EPISODES_MIN: usize = 30;
 pub(crate) const CASES_MIN: usize = 12;
 const EPISODES_MIN: usize = 36;
 const CASES_GROWTH_MAX: usize = 4;
-/// Those of each other condition. One such run has as many requests as many small ones.
+/// The held-out seeds of each other condition after a search on a scaled model. Few are enough,
+/// since one run at full size has as many requests as many small ones.
 const SCALED_OTHERS: usize = 2;
 
 /// The seeds on which candidates are compared.
@@ -53,6 +58,7 @@ impl<'a> Sample<'a> {
         Sample { scenario, others, only: None }
     }
 
+    /// Each condition that is run, with its seeds.
     pub(crate) fn batches(self) -> Vec<(Condition, &'a [Seed])> {
         let seeds =
             |condition| if condition == Condition::Scenario { self.scenario } else { self.others };
@@ -70,25 +76,25 @@ impl<'a> Sample<'a> {
 /// The seeds, and how many of them each step takes.
 #[derive(Clone, Debug)]
 pub(crate) struct Seeds {
-    /// Those of the generations, and a few more if an attack needs them.
+    /// The seeds of the generations, and a few more if an attack needs them.
     pub(crate) search: Vec<Seed>,
     /// How many a candidate must run to join the population, and the most that it runs.
     pub(crate) members: usize,
     pub(crate) search_max: usize,
-    /// The factor of the numbers of seeds in a generation.
+    /// Multiplies the numbers of seeds in a search over episodes; otherwise 1.
     pub(crate) scale: usize,
-    /// Those of the choice, and how many of them each other condition runs.
+    /// The seeds on which the winner is chosen, and how many of them each other condition runs.
     pub(crate) validation: Vec<Seed>,
     pub(crate) validation_others: usize,
-    /// The fewest and the most of a verdict, and those of each other condition.
+    /// The fewest and the most seeds of a verdict, and how many of them each other condition runs.
     pub(crate) held_out_min: usize,
     pub(crate) held_out_max: usize,
     pub(crate) held_out_others: usize,
-    /// Those that run the higher load at the size of the choice.
+    /// How many held-out seeds run the higher load at the size of the choice.
     pub(crate) held_out_higher_load: usize,
-    /// The first ones of each fault of the stress test.
+    /// How many seeds each fault of the stress test runs at first.
     pub(crate) stress: usize,
-    /// Those on which the ends of an assumed range are compared.
+    /// On how many seeds the ends of an assumed range are compared.
     pub(crate) sensitivity: usize,
     master: Seed,
     /// The scenario over whose episodes they are spread, if any.
@@ -106,7 +112,8 @@ impl Seeds {
     /// The first held-out seeds of a master seed, for a choice that is final.
     pub(crate) fn held_out_of(master_seed: Seed, count: usize) -> Vec<Seed> {
         let plan = SeedPlan::new(master_seed);
-        first_seeds(&plan.held_out.open(Decision::final_choice((), plan.validation)).1, count)
+        let (_, seeds) = plan.held_out.open(Decision::final_choice((), plan.validation));
+        first_seeds(&seeds, count)
     }
 
     /// Episodes are short and differ much, so a search takes more of them, as far as its trials allow.
@@ -125,7 +132,7 @@ impl Seeds {
             // On a scaled model, only the choice sees a larger size.
             validation = scale.max(if is_scaled { 2 } else { 1 }) * VALIDATION_EPISODES;
         }
-        let search_max = scale * settings.seeds.1 as usize;
+        let search_max = scale * settings.most_seeds() as usize;
         let held_out = scale * settings.held_out as usize;
         let others = Seeds::others_among(held_out, scale);
         let held_out_min = match (is_scaled, shape.has_episodes) {
@@ -175,7 +182,7 @@ impl Seeds {
         &self.search[..self.members]
     }
 
-    /// Those that a member runs in each other condition.
+    /// The seeds that a member of the population runs in each other condition.
     pub(crate) fn of_other_conditions(&self) -> &[Seed] {
         &self.search[..MEMBER_OTHERS * self.scale]
     }

@@ -30,9 +30,11 @@ pub(crate) struct Sizes {
 impl Sizes {
     pub(crate) fn of(inputs: &Inputs) -> Sizes {
         let Size::OneIn(divisor) = Size::for_screening(inputs) else { return Sizes::default() };
+        // The square root, rounded up, lies halfway to the full size on a logarithmic scale.
+        let halfway = (divisor - 1).isqrt() + 1;
         Sizes {
             search: Size::OneIn(divisor),
-            survivors: Size::OneIn(((divisor - 1).isqrt() + 1).max(divisor.div_ceil(GROWTH_MAX))),
+            survivors: Size::OneIn(halfway.max(divisor.div_ceil(GROWTH_MAX))),
             verdict: Size::OneIn(1),
         }
     }

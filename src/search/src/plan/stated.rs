@@ -62,10 +62,12 @@ impl SearchPlan {
         }
     }
 
-    /// Checks that the baseline's first cells give what a campaign's goals need.
-    pub(crate) fn check_baseline(&self, cells: &[Measured]) -> Result<(), SearchError> {
+    /// Checks that the baseline's first measurements give what a campaign's goals need.
+    pub(crate) fn check_baseline(&self, measurements: &[Measured]) -> Result<(), SearchError> {
         let Some(campaign) = self.campaign() else { return Ok(()) };
-        let Some(reason) = campaign.baseline_failure(cells, self.seed)? else { return Ok(()) };
+        let Some(reason) = campaign.baseline_failure(measurements, self.seed)? else {
+            return Ok(());
+        };
         let name = &campaign.name;
         Err(self.baseline_error(format!(
             "{name}: nothing was chosen, since the baseline fails: {reason}"
@@ -80,11 +82,12 @@ impl SearchPlan {
             .saturating_mul((settings.population * self.scenarios().len()) as u64);
         let search =
             |seeds| candidates.saturating_mul(seeds).min(settings.trials.unwrap_or(u64::MAX));
-        let least = search(settings.seeds.0)
+        let least = search(settings.first_seeds())
             + (settings.validation + settings.held_out) * self.scenarios().len() as u64;
         (
             least,
-            self.expected_trials() + search(settings.seeds.1).saturating_sub(self.search_trials),
+            self.expected_trials()
+                + search(settings.most_seeds()).saturating_sub(self.search_trials),
         )
     }
 }

@@ -18,7 +18,8 @@ pub(crate) struct Estimated {
 }
 
 impl Estimated {
-    /// That of a candidate on seeds of the scenario that it has run; `None` if a trial has failed.
+    /// A candidate's objective at position `at`, on seeds of the scenario that it has run; `None`
+    /// if a trial has failed.
     pub(crate) fn of(
         trials: &Trials<'_>,
         changes: &Changes,
@@ -46,7 +47,8 @@ impl Estimated {
         Some(Estimated { value: objective.value(criteria.over(&after).loss(at)), interval })
     }
 
-    /// That of a `value` whose loss is lower than that of `baseline` by the share `gain`.
+    /// A `value` whose interval is known as a `gain`: the share by which its loss is below that of
+    /// `baseline`.
     pub(crate) fn of_gain(
         objective: &Objective,
         [baseline, value]: [f64; 2],

@@ -13,8 +13,8 @@ use crate::plan::{SearchError, SearchPlan};
 
 /// Below this error rate nothing fails: one request in 100,000.
 const ERROR_RATE_MIN: f64 = 1e-5;
-/// The excess of a trial stops growing at about this many error budgets. Beyond them it is the same
-/// for better and worse candidates.
+/// A trial's `slo_excess` stops growing at about this many error budgets. Beyond them it cannot
+/// tell better candidates from worse ones.
 const ERROR_BUDGETS_MAX: f64 = 10.0;
 
 /// The scenario's SLOs if the baseline misses them and they are within reach, else the error rate;

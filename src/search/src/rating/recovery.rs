@@ -50,11 +50,8 @@ pub struct FaultOrigin {
 impl Recovery {
     /// The fault of a kind whose times before and after are nearest to the means of that kind.
     pub fn typical(&self, kind: &str) -> Option<FaultOrigin> {
-        let mean = |faults: &Faults| {
-            Some(faults.phases().into_iter().find(|(name, _)| name == kind)?.1.iter().sum::<f64>())
-        };
-        let mean_before = mean(&self.baseline)?;
-        let mean_after = mean(&self.optimized)?;
+        let mean_before = self.baseline.mean_time_to_restore(kind)?;
+        let mean_after = self.optimized.mean_time_to_restore(kind)?;
         self.nearest(|before, after| {
             let distance = (before.time_to_restore - mean_before).abs()
                 + (after.time_to_restore - mean_after).abs();
@@ -81,7 +78,7 @@ impl Recovery {
     fn nearest(&self, distance: impl Fn(&Times, &Times) -> Option<f64>) -> Option<FaultOrigin> {
         let pairs = self.baseline.0.iter().zip(&self.optimized.0);
         let known = pairs.filter_map(|(before, after)| distance(before, after).zip(after.origin));
-        known.min_by(|first, second| first.0.total_cmp(&second.0)).map(|(_, origin)| origin)
+        known.min_by(|(first, _), (second, _)| first.total_cmp(second)).map(|(_, origin)| origin)
     }
 }
 
@@ -104,6 +101,11 @@ impl Faults {
                 origin: seed.map(|seed| FaultOrigin { seed: seed.0, position }),
             });
         }
+    }
+
+    fn mean_time_to_restore(&self, kind: &str) -> Option<f64> {
+        let (_, phases) = self.phases().into_iter().find(|(name, _)| name == kind)?;
+        Some(phases.iter().sum())
     }
 
     /// Their number.
@@ -137,7 +139,9 @@ impl Faults {
     /// For each kind of fault, the mean seconds of detecting, deciding and starting.
     pub fn phases(&self) -> Vec<(String, [f64; 3])> {
         let mut kinds: BTreeMap<&str, Vec<[f64; 3]>> = BTreeMap::new();
-        self.0.iter().for_each(|fault| kinds.entry(&fault.kind).or_default().push(fault.phases));
+        for fault in &self.0 {
+            kinds.entry(&fault.kind).or_default().push(fault.phases);
+        }
         let means = |all: &[[f64; 3]]| {
             std::array::from_fn(|at| {
                 all.iter().map(|phases| phases[at]).sum::<f64>() / all.len() as f64
@@ -149,7 +153,8 @@ impl Faults {
 
 /// The distribution function of times, each with whether it is censored.
 fn distribution(times: &[(f64, bool)]) -> Vec<[f64; 2]> {
-    let mut ended: Vec<f64> = times.iter().filter(|time| !time.1).map(|time| time.0).collect();
+    let mut ended: Vec<f64> =
+        times.iter().filter(|(_, is_censored)| !is_censored).map(|(time, _)| *time).collect();
     ended.sort_by(f64::total_cmp);
     let share = |count: usize| count as f64 / times.len() as f64;
     let stair = |(before, time)| [[time, share(before)], [time, share(before + 1)]];

@@ -3,6 +3,15 @@
 //! **Contract.** A candidate cannot improve its score by serving clients worse. The latency counts
 //! a failed request with its client's deadline, a fallback response does not count as a full one,
 //! and every attempt and replica has a price.
+//!
+//! score = gain − prices of changes, harm and costs + reward for repaired constraints
+//!
+//! For example, a candidate halves the errors with two changes, and sends 10 % more attempts. It
+//! gains 0.5. Each change costs 0.05 × 0.5 + 0.002 and the attempts 0.5 × 0.1, so it scores 0.396.
+//!
+//! The prices are chosen by hand: they state what we would trade, and are not measured. Another
+//! price changes which candidates win, which `hms bench search` and the outputs in
+//! `tests/manual.rs` show.
 
 use hms_study::outcomes::FALLBACK_PRICE;
 
@@ -15,16 +24,16 @@ use crate::stress::faults::Faults;
 /// The share of the remaining loss that each change must remove to be worth making. The step from
 /// 1 % of errors to 0.5 % counts, even if the baseline has 25 %.
 const CHANGE_PRICE: f64 = 0.05;
-/// The share of the baseline's loss that it must remove in addition.
+/// The share of the baseline's loss that each change must remove on top of [`CHANGE_PRICE`].
 const CHANGE_PRICE_MIN: f64 = 0.002;
-/// The costs, each with the share of the baseline's loss that twice as much must remove, and the
-/// least amount that counts as the baseline's. Replicas cost money, and settings do not.
-const COSTS: [(Constraint, f64, f64); 5] = [
-    (Constraint::Attempts, 0.5, 0.0),
-    (Constraint::Replicas, 2.0, 0.0),
-    (Constraint::FalseAlarms, 0.1, 10.0),
-    (Constraint::Recoveries, 0.2, 2.0),
-    (Constraint::Overhead, 0.05, 1e-3),
+/// What a candidate pays for using more than the baseline. Replicas have the highest price, since
+/// they cost money and settings do not.
+const COSTS: [Cost; 5] = [
+    Cost { figure: Constraint::Attempts, price: 0.5, unit_min: 0.0 },
+    Cost { figure: Constraint::Replicas, price: 2.0, unit_min: 0.0 },
+    Cost { figure: Constraint::FalseAlarms, price: 0.1, unit_min: 10.0 },
+    Cost { figure: Constraint::Recoveries, price: 0.2, unit_min: 2.0 },
+    Cost { figure: Constraint::Overhead, price: 0.05, unit_min: 1e-3 },
 ];
 /// The price of a second replica for single ones, where that is allowed. Twice as many pods have to remove a
 /// quarter of the loss; at the usual price they could never pay.
@@ -32,7 +41,7 @@ const SECOND_REPLICAS_PRICE: f64 = 0.25;
 /// Meeting a constraint that the baseline misses is worth so many times its whole loss, since
 /// constraints come before objectives.
 const REPAIR_REWARD: f64 = 10.0;
-/// See [`Scoring::add_weaknesses`].
+/// The share of the runs in which the faults of a weakness are assumed to occur.
 const WEAKNESS_FREQUENCY: f64 = 0.25;
 /// A weakness that is harm costs so many times the gain, so that halving it is not enough.
 const HARMFUL_WEAKNESS_PRICE: f64 = 2.0;
@@ -42,6 +51,17 @@ const HARMFUL_WEAKNESS_PRICE: f64 = 2.0;
 const ERROR_RATE_WEIGHT: f64 = 0.2;
 /// The least error rate that differences are measured in.
 const LOSS_MIN: f64 = 1e-4;
+
+/// Something of which a candidate may use more than the baseline, at a price.
+#[derive(Clone, Copy)]
+struct Cost {
+    figure: Constraint,
+    /// The share of the baseline's loss that a candidate must remove to pay for using twice as much.
+    price: f64,
+    /// The baseline counts as using at least this much. Otherwise a small rise from nearly nothing
+    /// would be unaffordable.
+    unit_min: f64,
+}
 
 /// Faults under which a candidate looks worse than the baseline.
 #[derive(Clone, Debug)]
@@ -59,8 +79,9 @@ pub(crate) struct Scoring {
     pub(crate) criteria: Criteria,
     /// The weight of each objective. They add up to 1.
     pub(crate) weights: Vec<f64>,
+    /// The baseline's mean figures. Gains are shares of its losses.
     pub(crate) unit: Figures,
-    /// One of the [`HARM_PRICES`].
+    /// The present step of [`HARM_PRICES`](crate::plan::method::HARM_PRICES).
     pub(crate) harm_price: f64,
     /// Faults under which a leader was worse than the baseline, each with the price of an
     /// excess of 1.
@@ -80,20 +101,22 @@ impl Scoring {
         }
     }
 
-    /// The same for one objective alone.
+    /// This scoring with all weight on one objective.
     pub(crate) fn only(&self, objective: usize) -> Scoring {
         let weights = (0..self.weights.len()).map(|at| f64::from(at == objective)).collect();
         Scoring { weights, ..self.clone() }
     }
 
-    /// Adds the weaknesses of a leader with this gain. Short of harm, each counts as if it occurred
-    /// in [`WEAKNESS_FREQUENCY`] of the runs, unless they then take more than the share `most` of the
+    /// Puts a price on the weaknesses of a leader with this `gain`.
+    ///
+    /// One that does harm costs more than the whole gain. Each other one counts as if it occurred
+    /// in [`WEAKNESS_FREQUENCY`] of the runs, but together they take at most `share_max` of the
     /// gain.
-    pub(crate) fn add_weaknesses(&mut self, weaknesses: Vec<Weakness>, gain: f64, most: f64) {
+    pub(crate) fn add_weaknesses(&mut self, weaknesses: Vec<Weakness>, gain: f64, share_max: f64) {
         let gain = gain.max(0.0);
         let total: f64 = weaknesses.iter().map(|weakness| weakness.excess).sum();
         let usual =
-            (WEAKNESS_FREQUENCY / self.unit.error_rate.max(LOSS_MIN)).min(most * gain / total);
+            (WEAKNESS_FREQUENCY / self.unit.error_rate.max(LOSS_MIN)).min(share_max * gain / total);
         for Weakness { faults, excess, is_harm } in weaknesses {
             let price = if is_harm { HARMFUL_WEAKNESS_PRICE * gain / excess } else { usual };
             self.weaknesses.push((faults, price));
@@ -108,11 +131,11 @@ impl Scoring {
             (errors(baseline) - errors(candidate)) / errors(&self.unit).max(LOSS_MIN);
         let gains = self.criteria.objectives.iter().enumerate().map(|(at, objective)| {
             let unit = self.unit.loss(at).abs().max(objective.least_unit());
-            let own = (baseline.loss(at) - candidate.loss(at)) / unit;
+            let gain = (baseline.loss(at) - candidate.loss(at)) / unit;
             match objective.key() {
                 "error_rate" => fewer_errors,
-                "slo_excess" => (1.0 - ERROR_RATE_WEIGHT) * own + ERROR_RATE_WEIGHT * fewer_errors,
-                _ => own,
+                "slo_excess" => (1.0 - ERROR_RATE_WEIGHT) * gain + ERROR_RATE_WEIGHT * fewer_errors,
+                _ => gain,
             }
         });
         gains.zip(&self.weights).map(|(gain, weight)| weight * gain).sum()
@@ -140,23 +163,27 @@ impl Scoring {
     /// The gain less the price of its changes and [`COSTS`]. The baseline scores 0, and higher
     /// is better.
     pub(crate) fn score(&self, baseline: &Figures, candidate: &Figures, changes: f64) -> f64 {
-        // Using less earns nothing: failing early sends fewer attempts too.
-        let of_cost = |(cost, price, least): (Constraint, f64, f64)| {
-            let more = cost.of(candidate) - cost.of(baseline);
-            let unit = cost.of(baseline).max(least);
-            let is_due = more > 0.0 && unit > 0.0 && !self.criteria.trades(cost);
-            if !is_due {
-                return 0.0;
-            }
-            let allowed =
-                if cost == Constraint::Replicas { self.criteria.second_replicas } else { 0.0 };
-            let cheaper = more.min(allowed * unit);
-            (SECOND_REPLICAS_PRICE * cheaper + price * (more - cheaper)) / unit
-        };
+        let costs = COSTS.map(|cost| self.price_of_cost(cost, baseline, candidate));
         let price = self.price_of_change(candidate) * changes
             + self.harm(baseline, candidate)
-            + COSTS.map(of_cost).iter().sum::<f64>();
+            + costs.iter().sum::<f64>();
         self.gain(baseline, candidate) - price + REPAIR_REWARD * self.repair(baseline, candidate)
+    }
+
+    /// The price of what a candidate uses beyond the baseline. Using less earns nothing: failing early
+    /// sends fewer attempts too.
+    fn price_of_cost(&self, cost: Cost, baseline: &Figures, candidate: &Figures) -> f64 {
+        let Cost { figure, price, unit_min } = cost;
+        let added = figure.of(candidate) - figure.of(baseline);
+        let unit = figure.of(baseline).max(unit_min);
+        let is_due = added > 0.0 && unit > 0.0 && !self.criteria.trades(figure);
+        if !is_due {
+            return 0.0;
+        }
+        let discounted_share =
+            if figure == Constraint::Replicas { self.criteria.second_replicas } else { 0.0 };
+        let discounted = added.min(discounted_share * unit);
+        (SECOND_REPLICAS_PRICE * discounted + price * (added - discounted)) / unit
     }
 
     /// The shares by which a candidate comes nearer to the constraints that the baseline misses.
@@ -249,9 +276,9 @@ mod tests {
             ("overhead_cpu", Healing { overhead: 0.01, ..calm }),
         ] {
             let after = with(1.0, healing);
-            let one = scoring(&["time_to_restore"], before.clone());
-            assert!(one.score(&before, &after, 0.0) < 0.5, "{cost}");
-            assert!(one.criteria.violation(&before, &after) > 0.0, "{cost}");
+            let alone = scoring(&["time_to_restore"], before.clone());
+            assert!(alone.score(&before, &after, 0.0) < 0.5, "{cost}");
+            assert!(alone.criteria.violation(&before, &after) > 0.0, "{cost}");
             let both = scoring(&["time_to_restore", cost], before.clone()).only(0);
             assert_eq!(both.score(&before, &after, 0.0), 0.5, "{cost}");
             assert_eq!(both.criteria.violation(&before, &after), 0.0, "{cost}");

@@ -1,7 +1,7 @@
 //! Runs candidates in the scenario, in the other conditions and under other faults, and remembers
 //! their readings.
 //!
-//! **Contract.** [`Trials::count`] counts each candidate, case and seed once, whether the trial ran
+//! **Contract.** [`Trials::count`] counts each candidate, variant and seed once, whether the trial ran
 //! or came from the cache on disk. So an interrupted search repeats its decisions from the cache,
 //! and ends with the same result.
 
@@ -28,42 +28,73 @@ pub(crate) const BASELINE: &Changes = &Changes::new();
 
 /// The variant of the scenario in which a trial runs.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Case {
+pub(crate) enum Variant {
     Condition(Condition),
     /// These faults in place of the scenario's own.
     Faults(Faults),
 }
 
-impl Case {
+impl Variant {
     fn occasion(&self) -> Occasion {
         match self {
-            Case::Condition(condition) => condition.occasion(),
-            Case::Faults(_) => Occasion::Fault,
+            Variant::Condition(condition) => condition.occasion(),
+            Variant::Faults(_) => Occasion::Fault,
         }
     }
 }
 
-impl From<Condition> for Case {
-    fn from(condition: Condition) -> Case {
-        Case::Condition(condition)
+impl From<Condition> for Variant {
+    fn from(condition: Condition) -> Variant {
+        Variant::Condition(condition)
     }
 }
 
-impl From<&Faults> for Case {
-    fn from(faults: &Faults) -> Case {
-        Case::Faults(faults.clone())
+impl From<&Faults> for Variant {
+    fn from(faults: &Faults) -> Variant {
+        Variant::Faults(faults.clone())
     }
 }
 
-/// A candidate in a case at a size.
-type Key = (Changes, Case, Size);
+/// A candidate in a variant at a size.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Key {
+    changes: Changes,
+    variant: Variant,
+    size: Size,
+}
 
-/// What the trials of a seed have given in each scenario, or why one failed.
-type TrialResult = Result<(Vec<Reading>, Figures), String>;
+/// What the trials of one seed have given.
+#[derive(Clone)]
+struct Observed {
+    /// One for each scenario. Only a campaign has several.
+    readings: Vec<Reading>,
+    /// All of them combined.
+    figures: Figures,
+}
+
+/// The results of a seed, or why one of its trials failed.
+type TrialResult = Result<Observed, String>;
 
 fn with_figures(criteria: &Criteria, readings: Result<Vec<Reading>, String>) -> TrialResult {
     let readings = readings?;
-    criteria.figures(&readings).map(|figures| (readings, figures))
+    let figures = criteria.figures(&readings)?;
+    Ok(Observed { readings, figures })
+}
+
+/// A single trial in which a candidate does harm and the baseline does not.
+pub(crate) struct HarmedTrial {
+    size: Size,
+    pub(crate) variant: Variant,
+    pub(crate) seed: Seed,
+}
+
+/// A seed that a candidate has yet to run.
+struct Pending<'a> {
+    key: &'a Key,
+    scenarios: &'a [Inputs],
+    seed: Seed,
+    /// See [`Trials::cost`].
+    cost: f64,
 }
 
 /// The trials of a search.
@@ -74,8 +105,8 @@ pub(crate) struct Trials<'a> {
     pub(crate) phase: usize,
     /// The size at which trials are run and looked up.
     size: Size,
-    /// The baseline's inputs in each case, or why the scenario cannot have its faults.
-    cases: BTreeMap<Case, Result<Vec<Inputs>, String>>,
+    /// The baseline's inputs in each variant, or why the scenario cannot have its faults.
+    variants: BTreeMap<Variant, Result<Vec<Inputs>, String>>,
     known: BTreeMap<Key, BTreeMap<Seed, TrialResult>>,
     criteria: Criteria,
     count: u64,
@@ -88,17 +119,17 @@ impl<'a> Trials<'a> {
             table,
             phase: 0,
             size: plan.sizes.search,
-            cases: BTreeMap::new(),
+            variants: BTreeMap::new(),
             known: BTreeMap::new(),
             criteria: plan.criteria.clone(),
             count: 0,
         }
     }
 
-    /// Turns to the scenarios of a phase, in which no earlier result counts.
+    /// Switches to the scenarios of a phase, and forgets the results of earlier phases.
     pub(crate) fn enter(&mut self, phase: usize) -> Result<(), Stopped> {
         self.phase = phase;
-        self.cases.clear();
+        self.variants.clear();
         self.known.clear();
         self.criteria.units = self.plan.units(phase, self.table)?;
         Ok(())
@@ -117,8 +148,8 @@ impl<'a> Trials<'a> {
         self.size = size;
     }
 
-    fn key(&self, changes: &Changes, case: impl Into<Case>) -> Key {
-        (changes.clone(), case.into(), self.size)
+    fn key(&self, changes: &Changes, variant: impl Into<Variant>) -> Key {
+        Key { changes: changes.clone(), variant: variant.into(), size: self.size }
     }
 
     /// Counts the trials of stacks that are no candidates.
@@ -139,69 +170,76 @@ impl<'a> Trials<'a> {
             return Ok(None);
         };
         let mean = |side: &[Reading]| side.iter().map(figure).sum::<f64>() / seeds.len() as f64;
-        Ok(Some(<[_; 2]>::from(readings.split_at(seeds.len())).map(mean)))
+        let (first, second) = readings.split_at(seeds.len());
+        Ok(Some([mean(first), mean(second)]))
     }
 
-    /// The single trials so far in which a candidate does harm in a figure, the largest first.
-    pub(crate) fn harmed(&self, changes: &Changes, figure: Figure) -> Vec<(Size, Case, Seed)> {
+    /// The trials so far in which a candidate does harm in a figure, those of the largest size first.
+    pub(crate) fn harmed(&self, changes: &Changes, figure: Figure) -> Vec<HarmedTrial> {
         let mut found = Vec::new();
-        for ((_, case, size), own) in self.known.iter().filter(|((known, ..), _)| known == changes)
-        {
-            let baseline = &self.known[&(BASELINE.clone(), case.clone(), *size)];
-            for (seed, own) in own {
-                if let (Some(Ok((baseline, _))), Ok((own, _))) = (baseline.get(seed), own)
-                    && own[0].impact.harm_unlike(&baseline[0].impact) == Some(figure)
+        for (key, results) in self.known.iter().filter(|(key, _)| key.changes == *changes) {
+            let baseline = &self.known[&Key { changes: BASELINE.clone(), ..key.clone() }];
+            for (&seed, result) in results {
+                if let Some(Ok(before)) = baseline.get(&seed)
+                    && let Ok(after) = result
+                    && after.readings[0].impact.harm_unlike(&before.readings[0].impact)
+                        == Some(figure)
                 {
-                    found.push((*size, case.clone(), *seed));
+                    found.push(HarmedTrial { size: key.size, variant: key.variant.clone(), seed });
                 }
             }
         }
-        found.sort_by_key(|(size, ..)| *size);
+        found.sort_by_key(|trial| trial.size);
         found
     }
 
-    /// Those of its collapses that have the present size.
-    pub(crate) fn collapses(&self, changes: &Changes) -> Vec<(Case, Seed)> {
+    /// The trials of the present size in which a candidate collapses and the baseline does not.
+    pub(crate) fn collapses(&self, changes: &Changes) -> Vec<(Variant, Seed)> {
         let all = self.harmed(changes, Figure::Collapse).into_iter();
-        all.filter(|(size, ..)| *size == self.size).map(|(_, case, seed)| (case, seed)).collect()
+        all.filter(|trial| trial.size == self.size)
+            .map(|trial| (trial.variant, trial.seed))
+            .collect()
     }
 
-    /// A candidate against the baseline in the first scenario of a case, on seeds that both have run.
+    /// A candidate against the baseline in the first scenario of a variant, on seeds that both have run.
     pub(crate) fn paired(
         &self,
         changes: &Changes,
-        (case, seeds): (impl Into<Case>, &[Seed]),
+        (variant, seeds): (impl Into<Variant>, &[Seed]),
     ) -> Paired {
-        let case = case.into();
-        let [baseline, own] =
-            [BASELINE, changes].map(|row| &self.known[&self.key(row, case.clone())]);
-        let first = |result: &'_ TrialResult| Some(Arc::clone(&result.as_ref().ok()?.0[0].impact));
-        Paired::of_trials(
-            case.occasion(),
-            seeds.iter().map(|seed| (first(&baseline[seed]), first(&own[seed]))),
-        )
-    }
-
-    /// Some seeds of a case that has been run, in its first scenario; `None` if that is not valid.
-    pub(crate) fn cases(&self, case: &Case, seeds: Vec<Seed>, size: Size) -> Option<Cases> {
-        let baseline = self.cases[case].as_ref().ok()?[0].clone();
-        let episode = seeds.first().and_then(|seed| baseline.scenario().episode(*seed));
-        let condition = match (case, episode) {
-            (Case::Faults(faults), _) => format!("when {}", self.plan.faults.clause(faults)),
-            (Case::Condition(_), Some(episode)) => format!("when {}", episode.text),
-            (Case::Condition(condition), None) => condition.phrase().to_owned(),
+        let variant = variant.into();
+        let baseline = &self.known[&self.key(BASELINE, variant.clone())];
+        let candidate = &self.known[&self.key(changes, variant.clone())];
+        let impact = |result: &TrialResult| {
+            result.as_ref().ok().map(|observed| Arc::clone(&observed.readings[0].impact))
         };
-        Some(Cases { baseline, seeds, size, occasion: case.occasion(), condition })
+        let pairs = seeds.iter().map(|seed| (impact(&baseline[seed]), impact(&candidate[seed])));
+        Paired::of_trials(variant.occasion(), pairs)
     }
 
-    /// The number of [`Trials::collapses`] of a candidate, once it has run those of another.
+    /// Some seeds of a variant that has been run, in its first scenario; `None` if that is not valid.
+    pub(crate) fn cases(&self, variant: &Variant, seeds: Vec<Seed>, size: Size) -> Option<Cases> {
+        let baseline = self.variants[variant].as_ref().ok()?[0].clone();
+        let episode = seeds.first().and_then(|seed| baseline.scenario().episode(*seed));
+        let condition = match (variant, episode) {
+            (Variant::Faults(faults), _) => format!("when {}", self.plan.faults.clause(faults)),
+            (Variant::Condition(_), Some(episode)) => format!("when {}", episode.text),
+            (Variant::Condition(condition), None) => condition.phrase().to_owned(),
+        };
+        Some(Cases { baseline, seeds, size, occasion: variant.occasion(), condition })
+    }
+
+    /// Runs a candidate in the `hazards`, where another one has collapsed, and counts its own
+    /// [`Trials::collapses`].
     pub(crate) fn collapses_in(
         &mut self,
         changes: &Changes,
-        hazards: &[(Case, Seed)],
+        hazards: &[(Variant, Seed)],
     ) -> Result<usize, Stopped> {
         self.run_each(
-            hazards.iter().map(|(case, seed)| (changes, case.clone(), std::slice::from_ref(seed))),
+            hazards
+                .iter()
+                .map(|(variant, seed)| (changes, variant.clone(), std::slice::from_ref(seed))),
         )?;
         Ok(self.collapses(changes).len())
     }
@@ -210,7 +248,8 @@ impl<'a> Trials<'a> {
     pub(crate) fn set_objectives(&mut self, objectives: Vec<Objective>) {
         self.criteria.objectives = objectives;
         for result in self.known.values_mut().flat_map(BTreeMap::values_mut) {
-            *result = with_figures(&self.criteria, result.clone().map(|(reading, _)| reading));
+            let readings = result.clone().map(|observed| observed.readings);
+            *result = with_figures(&self.criteria, readings);
         }
     }
 
@@ -230,7 +269,8 @@ impl<'a> Trials<'a> {
         let known = &self.known[&self.key(changes, Condition::Scenario)];
         let mut faults = recovery::Faults(Vec::new());
         for seed in seeds {
-            for (scenario, reading) in known[seed].iter().flat_map(|result| &result.0).enumerate() {
+            let Ok(observed) = &known[seed] else { continue };
+            for (scenario, reading) in observed.readings.iter().enumerate() {
                 faults.add((scenario == 0).then_some(*seed), reading.restorations());
             }
         }
@@ -242,14 +282,14 @@ impl<'a> Trials<'a> {
         self.count
     }
 
-    /// Runs the candidates, and the baseline, on all seeds of the cases that they have not met.
-    pub(crate) fn run<C: Clone + Into<Case>>(
+    /// Runs the candidates, and the baseline, on all seeds of the variants that they have not met.
+    pub(crate) fn run<C: Clone + Into<Variant>>(
         &mut self,
         candidates: &[Changes],
         batches: &[(C, &[Seed])],
     ) -> Result<(), Stopped> {
         let runs = candidates.iter().chain([BASELINE]).flat_map(|changes| {
-            batches.iter().map(move |(case, seeds)| (changes, case.clone().into(), *seeds))
+            batches.iter().map(move |(variant, seeds)| (changes, variant.clone().into(), *seeds))
         });
         self.run_each(runs)
     }
@@ -257,43 +297,59 @@ impl<'a> Trials<'a> {
     /// Runs each candidate on seeds of its own.
     pub(crate) fn run_each<'r>(
         &mut self,
-        runs: impl Iterator<Item = (&'r Changes, Case, &'r [Seed])>,
+        runs: impl Iterator<Item = (&'r Changes, Variant, &'r [Seed])>,
     ) -> Result<(), Stopped> {
         let mut missing: BTreeMap<Key, BTreeSet<Seed>> = BTreeMap::new();
-        for (changes, case, seeds) in runs {
-            let key = self.key(changes, case);
+        for (changes, variant, seeds) in runs {
+            let key = self.key(changes, variant);
             let known = self.known.entry(key.clone()).or_default();
             for seed in seeds.iter().filter(|seed| !known.contains_key(seed)) {
                 missing.entry(key.clone()).or_default().insert(*seed);
             }
         }
         let keys: Vec<&Key> = missing.keys().collect();
-        self.prepare_cases(keys.iter().map(|(_, case, _)| case));
-        let cases = &self.cases;
-        let space = &self.plan.space;
-        let inputs = self.table.runner().map(&keys, |(changes, case, _)| {
-            let baseline = cases[case].as_ref().map_err(Clone::clone);
-            let changed = |inputs: &Inputs| inputs.with_stack(space.apply(changes));
-            baseline.map(|baseline| Vec::from_iter(baseline.iter().map(changed)))
-        });
-        let mut runs = Vec::new();
+        self.prepare_variants(keys.iter().map(|key| &key.variant));
+        let inputs = self.inputs_of(&keys);
+
+        let mut pending = Vec::new();
         for ((key, seeds), inputs) in missing.iter().zip(&inputs) {
             for &seed in seeds {
                 match inputs {
-                    Ok(inputs) => runs.push((self.cost(key, seed), key, inputs, seed)),
+                    Ok(scenarios) => {
+                        pending.push(Pending { key, scenarios, seed, cost: self.cost(key, seed) });
+                    }
                     Err(why) => self.store(key, seed, Err(why.clone())),
                 }
             }
         }
-        // The other threads would wait for a long trial that begins last.
-        runs.sort_by(|first, second| second.0.total_cmp(&first.0));
-        let seeded = runs.iter().flat_map(|(_, _, inputs, seed)| {
-            inputs.iter().map(|scenario| scenario.with_seed(*seed))
-        });
-        let mut readings = self.table.read(&Vec::from_iter(seeded), self.size)?;
+        self.run_pending(pending)
+    }
+
+    /// For each key, the scenarios of its variant with the stack of its candidate.
+    fn inputs_of(&self, keys: &[&Key]) -> Vec<Result<Vec<Inputs>, String>> {
+        let variants = &self.variants;
+        let space = &self.plan.space;
+        self.table.runner().map(keys, |key| {
+            let scenarios = variants[&key.variant].as_ref().map_err(Clone::clone)?;
+            Ok(scenarios
+                .iter()
+                .map(|inputs| inputs.with_stack(space.apply(&key.changes)))
+                .collect())
+        })
+    }
+
+    /// Runs trials in one batch, and stores their results.
+    fn run_pending(&mut self, mut pending: Vec<Pending<'_>>) -> Result<(), Stopped> {
+        // The longest come first: the other threads would wait for a long trial that begins last.
+        pending.sort_by(|first, second| second.cost.total_cmp(&first.cost));
+        let mut seeded = Vec::new();
+        for run in &pending {
+            seeded.extend(run.scenarios.iter().map(|inputs| inputs.with_seed(run.seed)));
+        }
+        let mut readings = self.table.read(&seeded, self.size)?;
         self.count += readings.len() as u64;
-        for (_, key, inputs, seed) in runs {
-            self.store(key, seed, readings.drain(..inputs.len()).collect());
+        for run in pending {
+            self.store(run.key, run.seed, readings.drain(..run.scenarios.len()).collect());
         }
         Ok(())
     }
@@ -305,41 +361,54 @@ impl<'a> Trials<'a> {
             .insert(seed, with_figures(&self.criteria, readings));
     }
 
-    /// Makes the baseline's inputs for those of the cases that are new.
-    fn prepare_cases<'c>(&mut self, cases: impl Iterator<Item = &'c Case>) {
-        let new = BTreeSet::from_iter(cases.filter(|case| !self.cases.contains_key(case)));
+    /// Makes the baseline's inputs for those of the variants that are new.
+    fn prepare_variants<'c>(&mut self, variants: impl Iterator<Item = &'c Variant>) {
+        let new =
+            BTreeSet::from_iter(variants.filter(|variant| !self.variants.contains_key(variant)));
         let new = Vec::from_iter(new);
-        let inputs = self.table.runner().map(&new, |case| match case {
-            Case::Condition(condition) => Ok(self.plan.conditions[self.phase][condition].clone()),
-            Case::Faults(faults) => match self.plan.faults.inputs(faults, 1.0) {
+        let inputs = self.table.runner().map(&new, |variant| match variant {
+            Variant::Condition(condition) => {
+                Ok(self.plan.conditions[self.phase][condition].clone())
+            }
+            Variant::Faults(faults) => match self.plan.faults.inputs(faults, 1.0) {
                 Ok(inputs) => Ok(vec![inputs]),
                 Err(why) => Err(why.to_string()),
             },
         });
-        self.cases.extend(new.into_iter().cloned().zip(inputs));
+        self.variants.extend(new.into_iter().cloned().zip(inputs));
     }
 
     /// A guess at how long a trial takes, for comparisons only. Failures cause retries, so it grows
     /// with the candidate's error rate so far and with the baseline's on this seed. What is not
     /// known counts as the worst.
-    fn cost(&self, (changes, case, _): &Key, seed: Seed) -> f64 {
-        let own = self.readings(changes, Condition::Scenario);
-        let own = own.iter().map(|reading| reading.error_rate()).reduce(f64::max);
-        let baseline = self.known.get(&self.key(BASELINE, case.clone()));
-        let baseline =
-            baseline.and_then(|known| Some(known.get(&seed)?.as_ref().ok()?.1.error_rate));
-        (own.unwrap_or(1.0) + 0.01) * (baseline.unwrap_or(1.0) + 0.01)
+    fn cost(&self, key: &Key, seed: Seed) -> f64 {
+        let readings = self.readings(&key.changes, Condition::Scenario);
+        let of_candidate = readings.iter().map(|reading| reading.error_rate()).reduce(f64::max);
+        let baseline = self.observed(BASELINE, key.variant.clone(), seed);
+        let of_baseline = baseline.map(|observed| observed.figures.error_rate);
+        (of_candidate.unwrap_or(1.0) + 0.01) * (of_baseline.unwrap_or(1.0) + 0.01)
     }
 
-    /// The figures of a candidate on seeds of a case that it has run, or why one of the trials
+    /// `None` if the candidate has not run this seed, or has failed on it.
+    fn observed(
+        &self,
+        changes: &Changes,
+        variant: impl Into<Variant>,
+        seed: Seed,
+    ) -> Option<&Observed> {
+        let by_seed = self.known.get(&self.key(changes, variant))?;
+        by_seed.get(&seed)?.as_ref().ok()
+    }
+
+    /// The figures of a candidate on seeds of a variant that it has run, or why one of the trials
     /// failed.
     pub(crate) fn figures(
         &self,
         changes: &Changes,
-        (case, seeds): (impl Into<Case>, &[Seed]),
+        (variant, seeds): (impl Into<Variant>, &[Seed]),
     ) -> Result<Vec<Figures>, String> {
-        let known = &self.known[&self.key(changes, case)];
-        let figures = |(_, figures): &(_, Figures)| figures.clone();
+        let known = &self.known[&self.key(changes, variant)];
+        let figures = |observed: &Observed| observed.figures.clone();
         seeds.iter().map(|seed| known[seed].as_ref().map(figures).map_err(Clone::clone)).collect()
     }
 
@@ -347,41 +416,42 @@ impl<'a> Trials<'a> {
     pub(crate) fn mean(
         &self,
         changes: &Changes,
-        batch: (impl Into<Case>, &[Seed]),
+        batch: (impl Into<Variant>, &[Seed]),
     ) -> Result<Figures, String> {
         self.figures(changes, batch).map(|figures| self.criteria.over(&figures))
     }
 
-    /// A candidate by the goals of a campaign; empty without one, or unless it has run these seeds.
+    /// A candidate judged by the goals of a campaign. It is empty without a campaign, or if the
+    /// candidate has not run all of these seeds.
     pub(crate) fn evaluation(&self, changes: &Changes, seeds: &[Seed]) -> Evaluation {
-        let has_run = |_: &_| self.seeds_run(changes, seeds).len() == seeds.len();
-        let Some(goals) = self.criteria.stated.as_ref().filter(has_run) else {
-            return Evaluation::default();
-        };
-        goals.evaluate(&self.cells(changes, seeds))
+        match &self.criteria.stated {
+            Some(goals) if self.seeds_run(changes, seeds).len() == seeds.len() => {
+                goals.evaluate(&self.measurements(changes, seeds))
+            }
+            _ => Evaluation::default(),
+        }
     }
 
-    /// See [`Figures::beside`]. A trial that has failed gives the only cell.
-    pub(crate) fn cells(&self, changes: &Changes, seeds: &[Seed]) -> Vec<Measured> {
+    /// See [`Figures::beside`]. A trial that has failed gives the only measurement.
+    pub(crate) fn measurements(&self, changes: &Changes, seeds: &[Seed]) -> Vec<Measured> {
         match [changes, BASELINE].map(|side| self.mean(side, (Condition::Scenario, seeds))) {
-            [Ok(own), Ok(baseline)] => own.beside(&baseline),
+            [Ok(candidate), Ok(baseline)] => candidate.beside(&baseline),
             [Err(why), _] | [_, Err(why)] => vec![Err(why)],
         }
     }
 
     /// A candidate's reading on a seed of the first scenario.
     pub(crate) fn reading(&self, changes: &Changes, seed: Seed) -> Option<&Reading> {
-        let known = self.known.get(&self.key(changes, Condition::Scenario))?;
-        known.get(&seed)?.as_ref().ok()?.0.first()
+        self.observed(changes, Condition::Scenario, seed)?.readings.first()
     }
 
-    /// A candidate's readings in the first scenario of a case, on all seeds that gave one.
-    pub(crate) fn readings(&self, changes: &Changes, case: impl Into<Case>) -> Vec<&Reading> {
-        let known = self.known.get(&self.key(changes, case));
+    /// A candidate's readings in the first scenario of a variant, on all seeds that gave one.
+    pub(crate) fn readings(&self, changes: &Changes, variant: impl Into<Variant>) -> Vec<&Reading> {
+        let known = self.known.get(&self.key(changes, variant));
         known
             .into_iter()
             .flat_map(|by_seed| by_seed.values().flatten())
-            .map(|result| &result.0[0])
+            .map(|observed| &observed.readings[0])
             .collect()
     }
 
@@ -389,7 +459,8 @@ impl<'a> Trials<'a> {
     /// that did not fail.
     pub(crate) fn overall(&self, changes: &Changes) -> (u64, Option<Figures>) {
         let known = &self.known[&self.key(changes, Condition::Scenario)];
-        let figures: Vec<_> = known.values().flatten().map(|result| result.1.clone()).collect();
+        let figures: Vec<_> =
+            known.values().flatten().map(|observed| observed.figures.clone()).collect();
         (known.len() as u64, (!figures.is_empty()).then(|| self.criteria.over(&figures)))
     }
 }

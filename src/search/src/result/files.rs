@@ -129,10 +129,10 @@ pub(crate) fn write(
     }
     files::remove(&stack_path(folder, SO_FAR))?;
     match result.stress.as_ref().and_then(StressTest::worst) {
-        Some(case) => write_scenario(
+        Some(finding) => write_scenario(
             &folder.join(WORST_FAULTS),
             &plan.faults,
-            &case.injected,
+            &finding.injected,
             &format!("../{BASE_STACK}"),
         )?,
         None => files::remove(&folder.join(WORST_FAULTS))?,
@@ -219,7 +219,10 @@ fn markdown(plan: &SearchPlan, result: &SearchResult) -> String {
     if let Some(stress) = &result.stress {
         let _ = write!(text, "\n{}\n", stress.sentence());
         text += if stress.cases.is_empty() { "" } else { "\n" };
-        stress.cases.iter().for_each(|case| text += &format!("- {}\n", plain(&case.sentence())));
+        stress
+            .cases
+            .iter()
+            .for_each(|finding| text += &format!("- {}\n", plain(&finding.sentence())));
     }
     result.notes().iter().for_each(|note| text += &format!("\n{}\n", plain(note)));
     if let [header, rows @ ..] = result.front_table().as_slice() {

@@ -51,7 +51,7 @@ fn rest_of_line<'a>(report: &'a str, start: &str) -> Option<&'a str> {
     report.lines().find_map(|line| line.strip_prefix(start))
 }
 
-/// The cells of the table right below the line that begins with `start`, with its heading row.
+/// The fields of the table right below the line that begins with `start`, with its heading row.
 fn table<'a>(report: &'a str, start: &str) -> Vec<Vec<&'a str>> {
     let below = report
         .lines()
@@ -96,10 +96,10 @@ fn number(text: &str) -> Option<f64> {
     text.parse().ok().filter(|number: &f64| number.is_finite())
 }
 
-/// Parses a cell such as `+65.1 % [+57.8, +71.1]`, which for a contender is followed by
+/// Parses a field such as `+65.1 % [+57.8, +71.1]`, which for a contender is followed by
 /// `, p = 0.003 (better)` or `(not shown)`.
-fn gain(cell: &str) -> Option<Gain> {
-    let (share, rest) = cell.split_once(" % [")?;
+fn gain(field: &str) -> Option<Gain> {
+    let (share, rest) = field.split_once(" % [")?;
     let (interval, test) = rest.split_once(']')?;
     let (low, high) = interval.split_once(", ")?;
     let share = number(share)? / 100.0;
@@ -131,7 +131,7 @@ fn best_preset(contenders: &[Rated], chosen: usize, objective: usize) -> Option<
             preset.values[objective].map(|_| (place, share))
         });
     gains
-        .min_by(|first, second| first.1.total_cmp(&second.1))
+        .min_by(|(_, first), (_, second)| first.total_cmp(second))
         .map(|(place, _)| place)
         .filter(|_| chosen > 0)
 }

@@ -35,7 +35,7 @@ use crate::stages::answer::sentences::KEEP;
 use crate::stages::guard::checks::review;
 use crate::stages::verdict::{Finding, Hearing};
 use crate::storage::no_recommendation::NoRecommendation;
-use crate::storage::{CELLS, EvolveError, Folder, SCENARIO_SEARCH};
+use crate::storage::{EvolveError, Folder, SCENARIO_SEARCH, TRIAL_LOG};
 
 /// The file that holds a [`Stored`].
 pub(crate) const RECOMMENDATION_FILE: &str = "recommendation.json";
@@ -126,7 +126,7 @@ impl NoRecommendation {
                 "does not exist"
             } else if !folder.is_dir() {
                 "is a file"
-            } else if folder.join(CELLS).is_file() {
+            } else if folder.join(TRIAL_LOG).is_file() {
                 "holds a campaign of an earlier release, which has to be searched again"
             } else {
                 "holds no search"
@@ -295,7 +295,7 @@ impl Recommendation {
         // The folder's log only saves time: it has the baseline's trials.
         let program = ProgramId::here(build);
         let locked = self.folder.as_deref().and_then(Folder::if_free);
-        let cache = match locked.as_ref().map(|folder| folder.path.join(CELLS)) {
+        let cache = match locked.as_ref().map(|folder| folder.path.join(TRIAL_LOG)) {
             Some(log) if Cache::fits(&log, &program).unwrap_or(false) => {
                 Cache::open(&log, &program).unwrap_or_default()
             }

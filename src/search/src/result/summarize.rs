@@ -79,7 +79,7 @@ impl Summary {
             Rated {
                 name: contender.name.clone(),
                 values: if values.is_empty() { vec![None; targets.len()] } else { values },
-                missed: campaign.goals.missed(&contender.evaluation, &contender.cells),
+                missed: campaign.goals.missed(&contender.evaluation, &contender.measurements),
                 winner_gains: if place < verdict.chosen {
                     Vec::new()
                 } else {

@@ -25,12 +25,12 @@ pub struct StressTest {
     pub tried: usize,
     /// The worst for the winner, and those that were added to the search. Those under which the
     /// winner is worse come first.
-    pub cases: Vec<StressCase>,
+    pub cases: Vec<StressFinding>,
 }
 
 /// Baseline and winner under some faults, on new seeds.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct StressCase {
+pub struct StressFinding {
     /// The faults in words: `orders-db is 3 times slower for 20 s`.
     pub faults: String,
     /// The baseline's error rate, at the entry where it rises most.
@@ -51,9 +51,9 @@ pub struct StressCase {
 }
 
 impl StressTest {
-    /// The worst case, if the winner is worse than the baseline in it.
-    pub fn worst(&self) -> Option<&StressCase> {
-        self.cases.first().filter(|case| case.is_worse)
+    /// The worst finding, if the winner is worse than the baseline in it.
+    pub fn worst(&self) -> Option<&StressFinding> {
+        self.cases.first().filter(|finding| finding.is_worse)
     }
 
     /// The result in a sentence.
@@ -75,17 +75,17 @@ impl StressTest {
     }
 }
 
-impl StressCase {
+impl StressFinding {
     pub(crate) fn new(
         judged: &Judged,
         injected: Faults,
         faults: String,
         was_added: bool,
-    ) -> StressCase {
+    ) -> StressFinding {
         let errors = judged.paired.worst(Figure::Errors);
         let p_of_rise = judged.paired.p(&errors);
         let setback = judged.setbacks().min_by_key(|setback| !setback.is_significant);
-        StressCase {
+        StressFinding {
             faults,
             baseline: errors.before,
             optimized: Some(errors.after),
@@ -102,7 +102,7 @@ impl StressCase {
         self.optimized.unwrap_or(1.0) - self.baseline
     }
 
-    /// The case in a sentence.
+    /// The finding in a sentence.
     pub fn sentence(&self) -> String {
         let verdict = match &self.setback {
             _ if self.is_worse => "Worse",
@@ -134,6 +134,7 @@ pub(crate) fn find_weaknesses(
     let is_changed =
         |service| candidate.keys().any(|gene| plan.space.genes[*gene].services.contains(&service));
     let mut sites: Vec<Site> = space.sites.clone();
+    // Services that the candidate does not change are attacked last.
     sites.sort_by_key(|site| !site.service().is_none_or(is_changed));
     let rng = Rng::new(plan.seed.derive("evolve/attack", 0), stream);
     let mut exploration = Exploration::new(space, &sites, plan.method.attack_faults, rng);
@@ -160,18 +161,19 @@ pub(crate) fn find_weaknesses(
     let batches = Vec::from_iter(suspects.map(|(faults, _)| (faults, seeds)));
     trials.run(std::slice::from_ref(candidate), &batches)?;
     let mut weaknesses = Vec::new();
-    for batch in batches {
-        let paired = trials.paired(candidate, batch);
-        let is_harm = |figure| paired.worst(figure).severity() == Some(Severity::Harm);
-        let is_harm = is_harm(Figure::Errors) || is_harm(Figure::Collapse);
-        weaknesses.push(Weakness { faults: batch.0.clone(), excess: paired.excess(), is_harm });
+    for (faults, seeds) in batches {
+        let paired = trials.paired(candidate, (faults, seeds));
+        let harms = |figure| paired.worst(figure).severity() == Some(Severity::Harm);
+        let is_harm = harms(Figure::Errors) || harms(Figure::Collapse);
+        weaknesses.push(Weakness { faults: faults.clone(), excess: paired.excess(), is_harm });
     }
     weaknesses.retain(|weakness| weakness.excess > 0.0);
     weaknesses.sort_by(|first, second| second.excess.total_cmp(&first.excess));
     Ok((weaknesses, tried))
 }
 
-/// By how much a candidate is more than worse in each batch.
+/// Runs a candidate under the faults of each batch, and returns by how much it exceeds the
+/// threshold for being worse than the baseline; 0 where it does not.
 pub(crate) fn excesses(
     trials: &mut Trials<'_>,
     candidate: &Changes,

@@ -13,9 +13,9 @@ use crate::plan::conditions::Condition;
 use crate::plan::seeds::Sample;
 use crate::rating::scoring::Scoring;
 use crate::rating::trials::{BASELINE, Trials};
-use crate::rating::{Rated, rank, rate};
+use crate::rating::{Rated, rank, rate, rate_one};
 
-/// The batches in which two candidates are compared for equal runs.
+/// [`give_same_runs`] splits the seeds into so many batches, to stop at the first difference.
 const SAME_RUNS_LOOKS: usize = 6;
 
 impl Run<'_> {
@@ -48,16 +48,18 @@ pub(crate) fn choose_among(
     let mut finalists = rank(trials, scoring, candidates, sample)?;
     loop {
         let winner = finalists[0].clone();
-        let Doubts { doubtful, needed } = doubts(trials, scoring, &winner, sample.scenario)?;
-        // This takes one run of all cases, in place of one for each change.
+        let Removable { worth_trying, needed } =
+            removable_changes(trials, scoring, &winner, sample.scenario)?;
+        // Removing all needless changes at once takes one run of the cases, not one for each
+        // change.
         if !needed.is_empty() && needed != winner.changes && space.is_valid(&needed) {
-            let rated = rate(trials, scoring, &[needed], sample)?.remove(0);
-            if rated.score >= winner.score && rated.violation <= winner.violation {
+            let rated = rate_one(trials, scoring, &needed, sample)?;
+            if rated.is_no_worse_than(&winner) {
                 finalists.insert(0, rated);
                 continue;
             }
         }
-        let reduced = rate(trials, scoring, &doubtful, Sample { others: &[], ..sample })?;
+        let reduced = rate(trials, scoring, &worth_trying, Sample { others: &[], ..sample })?;
         match simplify(trials, space, scoring, &winner, &reduced, sample)? {
             Some(simpler) => finalists.insert(0, simpler),
             None => break,
@@ -85,8 +87,8 @@ fn milder_twin(
         if space.is_valid(&twin)
             && give_same_runs(trials, [&winner.changes, &twin], sample.scenario)?
         {
-            let rated = rate(trials, scoring, &[twin], sample)?.remove(0);
-            if rated.score >= winner.score && rated.violation <= winner.violation {
+            let rated = rate_one(trials, scoring, &twin, sample)?;
+            if rated.is_no_worse_than(winner) {
                 return Ok(Some(rated));
             }
         }
@@ -113,7 +115,7 @@ fn give_same_runs(
     Ok(true)
 }
 
-/// The seeds by a figure of the baseline and a candidate, the highest first.
+/// Sorts the seeds by a `figure` of the baseline's and the candidate's results, the highest first.
 pub(crate) fn cases_by(
     trials: &mut Trials<'_>,
     candidate: &Changes,
@@ -128,7 +130,7 @@ pub(crate) fn cases_by(
     };
     let figures = before.iter().zip(&after).map(|(before, after)| figure(before, after));
     let mut cases = Vec::from_iter(figures.zip(seeds));
-    cases.sort_by(|first, second| second.0.total_cmp(&first.0));
+    cases.sort_by(|(first, _), (second, _)| second.total_cmp(first));
     Ok(cases.into_iter().map(|(_, seed)| *seed).collect())
 }
 
@@ -157,58 +159,59 @@ pub(crate) fn cases_for_shares(
     seeds: &[Seed],
 ) -> Result<Vec<Seed>, Stopped> {
     let cases = gainful_cases(trials, scoring, winner, seeds)?;
-    let (_, losses) = losses(trials, scoring, winner, &cases)?;
+    let (_, losses) = lost_without_each(trials, scoring, winner, &cases)?;
     Ok(if losses.iter().all(|loss| *loss > 0.0) { cases } else { seeds.to_vec() })
 }
 
-/// What the [`gainful_cases`] say of a winner's changes.
-struct Doubts {
-    /// The changes that earn their own price there.
+/// Which of a winner's changes may be needless, judged on the [`gainful_cases`] alone.
+struct Removable {
+    /// The winner with only the changes that gain more than their own price.
     needed: Changes,
-    /// The winner without each change, except those that also earn all of its harm and costs.
-    doubtful: Vec<Changes>,
+    /// The winner without one change, for each change whose removal might not lower the score. That
+    /// assumes the best: that all harm and costs go away with it.
+    worth_trying: Vec<Changes>,
 }
 
-fn doubts(
+fn removable_changes(
     trials: &mut Trials<'_>,
     scoring: &Scoring,
     winner: &Rated,
     seeds: &[Seed],
-) -> Result<Doubts, Stopped> {
+) -> Result<Removable, Stopped> {
     let space = &trials.plan.space;
     let mut needed = winner.changes.clone();
     let reduced = without_each(&needed);
     let cases = gainful_cases(trials, scoring, &needed, seeds)?;
     let figures = match trials.mean(&needed, (Condition::Scenario, seeds)) {
         Ok(figures) if cases.len() < seeds.len() => figures,
-        _ => return Ok(Doubts { needed, doubtful: reduced }),
+        _ => return Ok(Removable { needed, worth_trying: reduced }),
     };
     let price = |changes: &Changes| scoring.price_of_change(&figures) * space.size(changes);
-    let (_, losses) = losses(trials, scoring, &needed, &cases)?;
-    let mut doubtful = Vec::new();
+    let (_, losses) = lost_without_each(trials, scoring, &needed, &cases)?;
+    let mut worth_trying = Vec::new();
     for (rest, loss) in reduced.into_iter().zip(losses) {
         let earned = loss * cases.len() as f64 / seeds.len() as f64;
         if earned <= price(&winner.changes) - price(&rest) {
             needed.retain(|gene, _| rest.contains_key(gene));
         }
         if winner.gain - earned - price(&rest) >= winner.score {
-            doubtful.push(rest);
+            worth_trying.push(rest);
         }
     }
-    Ok(Doubts { needed, doubtful })
+    Ok(Removable { needed, worth_trying })
 }
 
 /// The winner's gain, and how much of it is lost without each change.
-fn losses(
+fn lost_without_each(
     trials: &mut Trials<'_>,
     scoring: &Scoring,
     winner: &Changes,
     seeds: &[Seed],
 ) -> Result<(f64, Vec<f64>), Stopped> {
-    // The prices of weaknesses measure harm, and not gain.
+    // Shares ignore the prices of weaknesses, which measure harm and not gain.
     let scoring = &Scoring { weaknesses: Vec::new(), ..scoring.clone() };
     let sample = Sample::new(seeds, &[]);
-    let gain = rate(trials, scoring, std::slice::from_ref(winner), sample)?[0].gain;
+    let gain = rate_one(trials, scoring, winner, sample)?.gain;
     let reduced = rate(trials, scoring, &without_each(winner), sample)?;
     Ok((gain, reduced.iter().map(|rest| gain - rest.gain).collect()))
 }
@@ -223,26 +226,26 @@ fn simplify(
     reduced: &[Rated],
     sample: Sample<'_>,
 ) -> Result<Option<Rated>, Stopped> {
-    let keeps_score = |simpler: &&Rated| {
+    let keeps_score = |simpler: &Rated| {
         simpler.score >= winner.score
             && !simpler.changes.is_empty()
             && space.is_valid(&simpler.changes)
     };
-    let mut promising: Vec<&Rated> = reduced.iter().filter(keeps_score).collect();
+    let mut promising: Vec<&Rated> =
+        reduced.iter().filter(|simpler| keeps_score(simpler)).collect();
     promising.sort_by(|first, second| first.order(second));
     if trials.plan.method.removes_at_once && promising.len() > 1 {
         let mut needed = winner.changes.clone();
         needed.retain(|gene, _| promising.iter().all(|simpler| simpler.changes.contains_key(gene)));
         if space.is_valid(&needed) {
-            let rated = rate(trials, scoring, &[needed], sample)?.remove(0);
-            if keeps_score(&&rated) && rated.violation <= winner.violation {
+            let rated = rate_one(trials, scoring, &needed, sample)?;
+            if keeps_score(&rated) && rated.violation <= winner.violation {
                 return Ok(Some(rated));
             }
         }
     }
     for candidate in promising {
-        let rated =
-            rate(trials, scoring, std::slice::from_ref(&candidate.changes), sample)?.remove(0);
+        let rated = rate_one(trials, scoring, &candidate.changes, sample)?;
         if rated.violation <= winner.violation {
             return Ok(Some(rated));
         }
@@ -258,7 +261,7 @@ pub(crate) fn shares(
     winner: &Changes,
     seeds: &[Seed],
 ) -> Result<Vec<f64>, Stopped> {
-    let (gain, losses) = losses(trials, scoring, winner, seeds)?;
+    let (gain, losses) = lost_without_each(trials, scoring, winner, seeds)?;
     // No change counts for more than the whole gain. Without it, its partner may do much harm,
     // which says nothing about the gain.
     let losses: Vec<f64> = losses.iter().map(|loss| loss.min(gain).max(0.0)).collect();

@@ -27,7 +27,9 @@ impl Run<'_> {
             if self.guard.wants_another() && self.effort.earlier_verdicts + 1 < VERDICTS_MAX {
                 self.replace_winner()?;
                 self.guard()?;
-                self.effort.earlier_verdicts += usize::from(!self.winner().is_empty());
+                if !self.winner().is_empty() {
+                    self.effort.earlier_verdicts += 1;
+                }
                 continue;
             }
             confirmation
@@ -65,7 +67,8 @@ impl Run<'_> {
         Ok(confirmation)
     }
 
-    /// The held-out cases that the gain on the validation seeds needs, as far as the time allows.
+    /// How many held-out cases it takes to confirm a gain like that on the validation seeds, or
+    /// fewer if the time limit demands it.
     pub(super) fn count_cases(&mut self, changes: &Changes, scoring: &Scoring) -> usize {
         let seeds = &self.plan.seeds;
         let batch = (Condition::Scenario, &seeds.validation[..]);
@@ -93,7 +96,8 @@ impl Run<'_> {
     /// long as its longest trial.
     fn run_held_out(&mut self, sample: Sample<'_>) -> Result<(), Stopped> {
         let winner = &self.winner().clone();
-        // The verdict may have few cases at the higher load, so the choice's size looks for collapses.
+        // The verdict may have few cases at the higher load. So more of them run at the cheaper
+        // size of the choice, to find collapses.
         let more = &sample.scenario[..self.plan.seeds.held_out_higher_load];
         self.trials.run(std::slice::from_ref(winner), &[(Condition::HigherLoad, more)])?;
         let gainful = self.gainful_cases()?;

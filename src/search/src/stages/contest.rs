@@ -10,34 +10,34 @@ use super::answer::study::Study;
 use super::{Phase, Run};
 use crate::plan::SearchError;
 use crate::plan::conditions::Condition;
+use crate::rating::Rated;
 
 impl Run<'_> {
     /// The name under which each finalist is chosen: the winner, and in a campaign with several
     /// objectives the best in each on the validation seeds.
     pub(crate) fn names(&self) -> Vec<Option<String>> {
-        let finalists = &self.finalists;
-        let seeds = &self.plan.seeds.validation[..];
-        let mut names = vec![None; finalists.len()];
+        let mut names = vec![None; self.finalists.len()];
         let (winner, others) = self.plan.names_of_choices();
         names[0] = Some(winner.to_owned());
-        for (at, name) in others.into_iter().enumerate() {
-            let loss = |place: &usize| {
-                self.trials
-                    .mean(&finalists[*place].changes, (Condition::Scenario, seeds))
-                    .map_or(f64::INFINITY, |figures| figures.loss(at))
-            };
-            let is_rejected = |place: &usize| {
-                self.guard
-                    .rejected
-                    .iter()
-                    .any(|rejected| rejected.changes == finalists[*place].changes)
-            };
-            let best = (0..finalists.len())
-                .filter(|place| !is_rejected(place))
-                .min_by(|first, second| loss(first).total_cmp(&loss(second)));
-            names[best.unwrap_or(0)].get_or_insert(name);
+        for (objective, name) in others.into_iter().enumerate() {
+            names[self.best_finalist_in(objective).unwrap_or(0)].get_or_insert(name);
         }
         names
+    }
+
+    /// The position of the finalist with the least loss in an objective, among those not rejected.
+    fn best_finalist_in(&self, objective: usize) -> Option<usize> {
+        let batch = (Condition::Scenario, &self.plan.seeds.validation[..]);
+        let loss = |finalist: &Rated| {
+            let figures = self.trials.mean(&finalist.changes, batch);
+            figures.map_or(f64::INFINITY, |figures| figures.loss(objective))
+        };
+        self.finalists
+            .iter()
+            .enumerate()
+            .filter(|(_, finalist)| !self.guard.has_rejected(&finalist.changes))
+            .min_by(|(_, first), (_, second)| loss(first).total_cmp(&loss(second)))
+            .map(|(position, _)| position)
     }
 
     /// Compares the finalists that have a name with a campaign's other contenders.
@@ -62,8 +62,9 @@ impl Run<'_> {
         let found = Vec::from_iter(candidates.iter().map(|entry| (&entry.tried, &entry.own)));
         let (trials, trials_saved) =
             self.course.steps.last().map_or((0, 0), |last| (last.trials, last.saved));
-        let skipped =
-            candidates.iter().map(|entry| campaign.settings.seeds.1.saturating_sub(entry.seeds));
+        let skipped = candidates
+            .iter()
+            .map(|entry| campaign.settings.most_seeds().saturating_sub(entry.seeds));
         let analyst =
             Analyst { campaign, evaluator: &evaluator, verdict: &verdict, trials, show: &|_| {} };
         result.study = Some(Study {

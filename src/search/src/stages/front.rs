@@ -54,16 +54,13 @@ fn validate(
 ) -> Result<Vec<Rated>, Stopped> {
     let found = trials.at(trials.plan.sizes.search, |trials| of_search(trials, search));
     let mut ranked = rank(trials, &search.scoring, &found, sample)?;
-    let batch = (Condition::Scenario, sample.scenario);
-    let losses =
-        |changes: &Changes| trials.mean(changes, batch).map(|figures| figures.all_losses());
-    let beats = |first: &Changes, second: &Changes| matches!((losses(first), losses(second)), (Ok(first), Ok(second)) if covers(&first, &second));
+    let beats = |first: &Changes, second: &Changes| is_no_worse(trials, first, second, sample);
     ranked.retain(|candidate| candidate.is_feasible() && !beats(BASELINE, &candidate.changes));
     if ranked.is_empty() || (winner.is_feasible() && !beats(BASELINE, &winner.changes)) {
         ranked.insert(0, winner);
     }
-    // Of two that can be ordered, the one with the better score stays: the other is worse, or its
-    // further changes are not worth their price.
+    // If one of two points dominates the other, only the one with the better score stays. The other
+    // is worse, or its further changes are not worth their price.
     let mut front: Vec<Rated> = Vec::new();
     for new in ranked {
         let is_ordered =
@@ -94,12 +91,25 @@ pub(crate) fn of_search(trials: &Trials<'_>, search: &Search<'_>) -> Vec<Changes
         }
     }
     front.retain(|(changes, _)| !changes.is_empty());
-    front.sort_by(|first, second| first.1[0].total_cmp(&second.1[0]));
+    front.sort_by(|(_, first), (_, second)| first[0].total_cmp(&second[0]));
     let count = front.len().min(POINTS_MAX);
-    (0..count).map(|at| front[at * (front.len() - 1) / (count - 1).max(1)].0.clone()).collect()
+    let mut thinned = Vec::new();
+    for point in 0..count {
+        let (changes, _) = front[point * (front.len() - 1) / (count - 1).max(1)];
+        thinned.push(changes.clone());
+    }
+    thinned
+}
+
+/// Whether the first candidate is no worse than the second in any objective; false if either fails.
+fn is_no_worse(trials: &Trials<'_>, first: &Changes, second: &Changes, sample: Sample<'_>) -> bool {
+    let batch = (Condition::Scenario, sample.scenario);
+    let Ok(first) = trials.mean(first, batch) else { return false };
+    let Ok(second) = trials.mean(second, batch) else { return false };
+    covers(&first.all_losses(), &second.all_losses())
 }
 
 /// Whether the first losses are no higher in any objective.
-fn covers(one: &[f64], other: &[f64]) -> bool {
-    one == other || dominance(one, other) == Dominance::First
+fn covers(first: &[f64], second: &[f64]) -> bool {
+    first == second || dominance(first, second) == Dominance::First
 }

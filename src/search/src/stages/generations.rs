@@ -10,14 +10,14 @@ use crate::rating::objective::{baseline_figures, objective};
 use crate::rating::scoring::Scoring;
 use crate::rating::trials::{BASELINE, Trials};
 
-/// The search of a phase. The baseline's first trials give the unit of all scores, and the objective
-/// if none is named.
+/// Starts the search of a phase. The baseline's first trials give the unit of all scores, and the
+/// objective if none is named.
 pub(super) fn begin<'a>(trials: &mut Trials<'a>, phase: usize) -> Result<Search<'a>, SearchError> {
     let plan = trials.plan;
     let seeds = plan.seeds.of_members();
     trials.enter(phase)?;
     trials.run(&[], &[(Condition::Scenario, seeds)])?;
-    plan.check_baseline(&trials.cells(BASELINE, seeds))?;
+    plan.check_baseline(&trials.measurements(BASELINE, seeds))?;
     if trials.criteria().objectives.is_empty() {
         let objective = objective(plan, &baseline_figures(trials, seeds)?);
         trials.set_objectives(vec![objective.unwrap_or_else(Objective::error_rate)]);
@@ -32,6 +32,7 @@ impl Run<'_> {
         if self.search.try_rules(&mut self.trials)? {
             self.record()?;
         }
+        // A campaign whose budget is spent still runs one generation in its last phase.
         let mut is_spent = false;
         self.effort.ended = loop {
             let phase = self.plan.phase_of(self.search.generation() as u64 + 1, is_spent);
@@ -41,7 +42,7 @@ impl Run<'_> {
             }
             let used = self.share_used();
             self.search.price_harm(&mut self.trials, used)?;
-            self.search.turn(&mut self.trials)?;
+            self.search.next_trade_off(&mut self.trials)?;
             self.run_generation()?;
             let end = self.search.end(&mut self.trials)?;
             match end.or(self.is_time_up(0).then_some(SearchEnd::Time)) {
@@ -50,8 +51,8 @@ impl Run<'_> {
             }
         };
         self.search.price_harm(&mut self.trials, 1.0)?;
-        self.search.balance(&mut self.trials)?;
-        self.leaders = vec![self.search.population[0].changes.clone()];
+        self.search.use_equal_weights(&mut self.trials)?;
+        self.leaders = vec![self.search.leader().clone()];
         Ok(())
     }
 

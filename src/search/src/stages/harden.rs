@@ -9,7 +9,7 @@ use crate::campaign::settings::FAULT_SEEDS;
 use crate::plan::SearchError;
 use crate::plan::method::Hardening;
 use crate::plan::seeds::Sample;
-use crate::rating::rate;
+use crate::rating::rate_one;
 use crate::stress::faults::Faults;
 
 /// The most weaknesses that the attack adds to the search.
@@ -37,9 +37,7 @@ impl Run<'_> {
             Vec::from_iter(faults.iter().map(|faults| (faults, &plan.seeds.search[..FAULT_SEEDS])));
         let until = self.trials.count() + plan.method.hardening_trials;
         let sample = Sample::new(self.search.active_seeds(), &[]);
-        let gain =
-            rate(&mut self.trials, &self.search.scoring, std::slice::from_ref(&leader), sample)?[0]
-                .gain;
+        let gain = rate_one(&mut self.trials, &self.search.scoring, &leader, sample)?.gain;
         self.search.scoring.add_weaknesses(found, gain, plan.method.weakness_price_max);
         match plan.method.hardening {
             Hardening::Price => {}
@@ -62,7 +60,7 @@ impl Run<'_> {
         until: u64,
     ) -> Result<(), SearchError> {
         loop {
-            let leader = &self.search.population[0].changes;
+            let leader = self.search.leader();
             let is_repaired = !leader.is_empty()
                 && excesses(&mut self.trials, leader, batches)?.iter().all(|excess| *excess == 0.0);
             if is_repaired || self.trials.count() >= until {

@@ -3,7 +3,7 @@
 //! | stage | module | seeds | job |
 //! |---|---|---|---|
 //! | evolve | `generations`, `evolve` | search | breeds and races candidates |
-//! | complete | `survivors` | validation | adds broad changes to the leader of a scaled model |
+//! | extend leader | `survivors` | validation | adds broad changes to the leader of a scaled model |
 //! | harden | `harden`, `attack` | search | attacks the leader, and answers its weaknesses |
 //! | choose or race | `choice`, `survivors` | validation | finds the winner and its fewest changes |
 //! | front | `front` | validation | the Pareto front |
@@ -49,7 +49,8 @@ use crate::rating::trials::Trials;
 
 /// With a time limit, the search leaves this many times the expected time of choice and verdict.
 const TIME_RESERVE: f64 = 1.5;
-/// On a scaled model the generations get this share of it at least. The verdict then takes fewer cases.
+/// On a scaled model, the generations get at least this share of a time limit. The verdict then
+/// takes fewer cases.
 const SEARCH_TIME_MIN: f64 = 0.2;
 
 /// What a search is doing.
@@ -103,7 +104,7 @@ pub(crate) struct Surroundings<'a> {
     pub(crate) began: Instant,
     /// The search ends early enough to be done after about this time.
     pub(crate) time: Option<Duration>,
-    /// If the trials so far do not tell how long the others take.
+    /// The measured time of a trial at each size, if later trials are larger than the first ones.
     pub(crate) pace: Option<Pace>,
 }
 
@@ -179,7 +180,7 @@ impl<'a> Run<'a> {
         for stage in stages {
             match stage {
                 Stage::Evolve => self.evolve()?,
-                Stage::Complete => self.complete()?,
+                Stage::ExtendLeader => self.extend_leader()?,
                 Stage::Harden => self.harden()?,
                 Stage::Choose => self.choose()?,
                 Stage::Race => self.race()?,
@@ -211,7 +212,7 @@ impl<'a> Run<'a> {
         self.plan.choice_trials() + self.plan.verdict_trials()
     }
 
-    /// The same with those that the generations have left.
+    /// About how many trials are left in all.
     fn trials_left(&self) -> u64 {
         self.plan.expected_trials().saturating_sub(self.trials.count()).max(self.later_trials())
     }
@@ -228,7 +229,7 @@ impl<'a> Run<'a> {
             return spent >= time.mul_f64(SEARCH_TIME_MIN)
                 && TIME_RESERVE * rest >= time.saturating_sub(spent).as_secs_f64();
         }
-        // They are expected to take as long as the trials so far.
+        // The remaining trials are expected to take as long each as those so far.
         spent + spent.mul_f64(TIME_RESERVE * trials as f64 / self.trials.count() as f64) >= time
     }
 

@@ -13,7 +13,7 @@ use crate::genes::space::Changes;
 use crate::plan::SearchError;
 use crate::plan::seeds::Sample;
 use crate::rating::scoring::Scoring;
-use crate::rating::{Rated, rank, rate};
+use crate::rating::{Rated, rank, rate_one};
 
 /// The least share of the baseline's loss that the replicas have to remove.
 const GAIN_MIN: f64 = 0.1;
@@ -94,8 +94,8 @@ impl Run<'_> {
         let mut candidates = vec![together, alone];
         candidates.dedup();
         candidates.retain(|changes| space.is_valid(changes));
-        let without = rate(&mut self.trials, scoring, std::slice::from_ref(first_answer), sample)?;
-        let needed = without[0].gain + without[0].gain.max(GAIN_MIN);
+        let without = rate_one(&mut self.trials, scoring, first_answer, sample)?;
+        let needed = without.gain + without.gain.max(GAIN_MIN);
         let mut ranked = rank(&mut self.trials, scoring, &candidates, sample)?;
         ranked.retain(|candidate| candidate.gain >= needed);
         Ok(ranked)
@@ -129,14 +129,14 @@ impl Run<'_> {
         let objection = setbacks.iter().find(|setback| !tolerance.allows(setback)).cloned();
         confirmation.conclude(setbacks, objection);
         let services = &plan.space.scenario.services;
-        let own = plan.inputs().scenario().services.iter().filter(|service| !service.external);
+        let internal = plan.inputs().scenario().services.iter().filter(|service| !service.external);
         Ok(confirmation.finding.is_confirmed().then(|| SecondReplicas {
             services: plan.space.genes[gene]
                 .services
                 .iter()
                 .map(|at| services[*at].name.clone())
                 .collect(),
-            pods_today: own.map(|service| service.replicas).sum(),
+            pods_today: internal.map(|service| service.replicas).sum(),
             seeds: seeds.len(),
             warnings: confirmation.warnings(),
             outcome: confirmation.outcomes[0].clone(),

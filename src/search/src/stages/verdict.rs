@@ -21,7 +21,7 @@ use crate::plan::seeds::Sample;
 
 /// While the answer is open, each other condition gets up to so many seeds.
 const OTHER_SEEDS_MAX: usize = 18;
-/// A smaller share is not worth a change, however sure it is.
+/// A gain below this share of the baseline's loss is not worth a change, however sure it is.
 const GAIN_MIN: f64 = 0.02;
 
 /// What the held-out seeds say about the winner.
@@ -110,7 +110,7 @@ pub struct Confirmation {
     pub(crate) seeds: Vec<Seed>,
 }
 
-/// A verdict that is to be reached.
+/// All that a verdict needs besides the stack: where, on which seeds and by what it is judged.
 pub(crate) struct Hearing<'a> {
     pub(crate) table: &'a Table<'a>,
     pub(crate) criteria: &'a Criteria,
@@ -146,31 +146,36 @@ impl Hearing<'_> {
         })
     }
 
+    /// The mean figures of both sides in one condition, and the limits that the stack exceeds there.
+    fn compare_in(
+        &self,
+        stack: &Configuration,
+        condition: Condition,
+        seeds: &[Seed],
+    ) -> Result<Comparison, SearchError> {
+        let criteria = self.criteria;
+        let mut before = self.figures(None, (condition, seeds))?;
+        let mut after = self.figures(Some(stack), (condition, seeds))?;
+        criteria.leave_out_unnoticed(&mut before, &mut after);
+        let baseline = criteria.over(&before);
+        let optimized = criteria.over(&after);
+        let is_violated = |limit: &Constraint| {
+            // A campaign's own limits hold in its scenarios, and excuse no errors elsewhere.
+            let guards_users = condition != Condition::Scenario
+                && matches!(limit, Constraint::ErrorRate | Constraint::FullResponses);
+            (guards_users || !criteria.trades(*limit))
+                && criteria.excess(*limit, &baseline, &optimized) > 0.0
+        };
+        let violated = Constraint::ALL.into_iter().filter(is_violated).collect();
+        Ok(Comparison { condition, seeds: seeds.len(), baseline, optimized, violated })
+    }
+
     /// What a stack gains, and which limits it exceeds.
     pub(crate) fn compare(&self, stack: &Configuration) -> Result<Confirmation, SearchError> {
         let criteria = self.criteria;
         let mut comparisons = Vec::new();
-        for batch @ (condition, seeds) in self.sample.batches() {
-            let mut before = self.figures(None, batch)?;
-            let mut after = self.figures(Some(stack), batch)?;
-            criteria.leave_out_unnoticed(&mut before, &mut after);
-            let baseline = criteria.over(&before);
-            let optimized = criteria.over(&after);
-            let is_violated = |limit: &Constraint| {
-                // A campaign's own limits hold in its scenarios, and excuse no errors elsewhere.
-                let guards_users = condition != Condition::Scenario
-                    && matches!(limit, Constraint::ErrorRate | Constraint::FullResponses);
-                (guards_users || !criteria.trades(*limit))
-                    && criteria.excess(*limit, &baseline, &optimized) > 0.0
-            };
-            let violated = Constraint::ALL.into_iter().filter(is_violated).collect();
-            comparisons.push(Comparison {
-                condition,
-                seeds: seeds.len(),
-                baseline,
-                optimized,
-                violated,
-            });
+        for (condition, seeds) in self.sample.batches() {
+            comparisons.push(self.compare_in(stack, condition, seeds)?);
         }
         let seeds = self.sample.scenario;
         let mut before = self.figures(None, (Condition::Scenario, seeds))?;
@@ -182,14 +187,14 @@ impl Hearing<'_> {
                 Some(outcome) => outcome.improvement,
                 None => improvement(Aggregate::Mean, &error_rates([&before, &after])),
             };
-        let cells = comparisons[0].optimized.beside(&comparisons[0].baseline);
-        let missed =
-            criteria.stated.iter().flat_map(|goals| goals.missed(&goals.evaluate(&cells), &cells));
+        let measurements = comparisons[0].optimized.beside(&comparisons[0].baseline);
+        let missed = criteria
+            .stated
+            .iter()
+            .flat_map(|goals| goals.missed(&goals.evaluate(&measurements), &measurements));
         let rng = &mut Rng::new(seeds[0].derive("evolve/verdict", 0), 0);
-        let has = |finding: &Finding| outcomes.iter().any(|outcome| outcome.finding == *finding);
-        let finding = [Finding::Confirmed, Finding::Worse, Finding::TooSmall].into_iter().find(has);
         Ok(Confirmation {
-            finding: finding.unwrap_or(Finding::Inconclusive),
+            finding: overall_finding(&outcomes),
             error_rate_improvement,
             missed: missed.collect(),
             setbacks: Vec::new(),
@@ -295,6 +300,13 @@ fn improvement(aggregate: Aggregate, pairs: &[(f64, f64)]) -> Option<Interval> {
     Question::gain(aggregate, pairs).alone().interval
 }
 
+/// A confirmed gain in any objective confirms the winner. A loss in another becomes a warning.
+fn overall_finding(outcomes: &[Outcome]) -> Finding {
+    [Finding::Confirmed, Finding::Worse, Finding::TooSmall]
+        .into_iter()
+        .find(|finding| outcomes.iter().any(|outcome| outcome.finding == *finding))
+        .unwrap_or(Finding::Inconclusive)
+}
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -32,7 +32,7 @@ pub const BASE_STACK: &str = "base.toml";
 pub(crate) const SCENARIO_SEARCH: &str = "search.toml";
 /// The state of a campaign of an earlier release.
 const FORMER_STATE: [&str; 2] = ["checkpoint.bin", "individuals.bin"];
-pub(crate) const CELLS: &str = "cells.bin";
+pub(crate) const TRIAL_LOG: &str = "cells.bin";
 const LOCK: &str = "lock";
 
 /// Why a search cannot start or continue.
@@ -231,7 +231,7 @@ impl Folder {
             }
             Err(error) => return Err(FileError::new("look into", path)(error).into()),
         };
-        let begun = has(CELLS);
+        let begun = has(TRIAL_LOG);
         match opening {
             Opening::New if begun => return Err(EvolveError::Occupied { folder }),
             _ if !empty && !begun && !taken_before => return Err(EvolveError::Foreign { folder }),

@@ -20,22 +20,22 @@ pub(crate) fn counter_cases(faults: &FaultSpace, space: &Space, changes: &Change
     for (&gene, &value) in changes {
         let gene = &space.genes[gene];
         let services = ranked(gene.services.iter().copied(), |at| rates[*at].iter().sum());
-        for case in gene.setting.counter_cases(gene.baseline, gene.values[value]) {
-            let places = match case {
+        for counter_case in gene.setting.counter_cases(gene.baseline, gene.values[value]) {
+            let places = match counter_case {
                 CounterCase::Surge => &Vec::from_iter(0..space.scenario.loads.len()),
                 _ => &services,
             };
-            let own = places.iter().filter_map(|place| site_of(case, *place));
+            let own = places.iter().filter_map(|place| site_of(counter_case, *place));
             sites.extend(own.filter(|site| faults.sites.contains(site)).take(SERVICES_MAX));
         }
     }
     sites.into_iter().flat_map(variants).collect()
 }
 
-/// The site of a case at a service or load. Every candidate runs without faults anyway, and a search
+/// The site of a counter-case at a service or load. Every candidate runs without faults anyway, and a search
 /// changes the settings of releases and drains only if its scenario has one.
-fn site_of(case: CounterCase, at: usize) -> Option<Site> {
-    Some(match case {
+fn site_of(counter_case: CounterCase, at: usize) -> Option<Site> {
+    Some(match counter_case {
         CounterCase::Stall => Site::ReplicaStalls(at),
         CounterCase::ServiceStall => Site::Stall(at),
         CounterCase::SlowStart => Site::SlowStart(at),

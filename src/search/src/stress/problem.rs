@@ -20,7 +20,8 @@ const FAULTS_MAX: usize = 8;
 const STRENGTH_MAX: f64 = 20.0;
 const DURATION_RANGE: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(600));
 /// The fewest and most faults that are tried by default; between them, two for each site.
-const TRIALS_RANGE: (usize, usize) = (100, 400);
+const TRIALS_MIN: usize = 100;
+const TRIALS_MAX: usize = 400;
 
 /// Why a stress search has no result.
 #[derive(Debug, Error)]
@@ -85,8 +86,7 @@ impl StressProblem {
         }
         let space =
             FaultSpace::new(inputs, budget).with_time_to_recover(TIME_TO_RECOVER + LATE_WINDOW);
-        let trials =
-            trials.unwrap_or((2 * space.sites.len()).clamp(TRIALS_RANGE.0, TRIALS_RANGE.1));
+        let trials = trials.unwrap_or((2 * space.sites.len()).clamp(TRIALS_MIN, TRIALS_MAX));
         Ok(StressProblem { stack: stack.to_owned(), trials, space })
     }
 

@@ -11,8 +11,8 @@ fn goals(constraints: Vec<Constraint>) -> Goals {
     Goals { targets: vec![Target::single(recovery)], constraints, horizon: 100.0 }
 }
 
-/// A cell that gives recovery, availability and one incident.
-fn cell(recovery: Option<f64>, availability: f64) -> Measured {
+/// A measurement that gives recovery, availability and one incident.
+fn measurement(recovery: Option<f64>, availability: f64) -> Measured {
     let value = |name: &str| match name {
         "service_recovery_p95" => recovery,
         "availability" => Some(availability),
@@ -42,17 +42,17 @@ fn nine_in_ten() -> Constraint {
 #[test]
 fn a_time_that_never_came_counts_as_the_whole_run_unless_there_was_no_occasion() {
     let goals = goals(Vec::new());
-    assert_eq!(goals.losses(&cell(None, 1.0)), Ok(vec![Some(100.0)]));
-    let Ok(mut quiet) = cell(None, 1.0) else { panic!("a cell") };
+    assert_eq!(goals.losses(&measurement(None, 1.0)), Ok(vec![Some(100.0)]));
+    let Ok(mut quiet) = measurement(None, 1.0) else { panic!("a measurement") };
     quiet[place("incidents").unwrap()] = Some(0.0);
     assert_eq!(goals.losses(&Ok(quiet.clone())), Ok(vec![None]));
-    let evaluate = goals.evaluate(&[Ok(quiet.clone()), cell(Some(4.0), 1.0)]);
+    let evaluate = goals.evaluate(&[Ok(quiet.clone()), measurement(Some(4.0), 1.0)]);
     assert_eq!(evaluate.objectives, [4.0]);
     assert_eq!(
         goals.evaluate(&[Ok(quiet)]).failure.as_deref(),
         Some("no seed gives service_recovery_p95")
     );
-    let nan = goals.evaluate(&[cell(Some(f64::NAN), 1.0)]);
+    let nan = goals.evaluate(&[measurement(Some(f64::NAN), 1.0)]);
     assert_eq!(nan.failure.as_deref(), Some("service_recovery_p95 is not a number"));
 }
 
@@ -74,7 +74,7 @@ fn bounds(probability: Option<f64>) -> Vec<Constraint> {
     ]
 }
 
-/// A cell followed by the baseline's.
+/// A measurement followed by the baseline's.
 fn beside(own: Measured, base: Measured) -> Measured {
     own.map(|values| [values, base.unwrap_or_else(|_| vec![None; DEFINITIONS.len()])].concat())
 }
@@ -86,8 +86,10 @@ fn a_bound_may_be_the_baselines_value_on_the_same_seed() {
     // candidate.
     let bad = |seed: usize| if seed == 5 { 30.0 } else { 0.0 };
     let apart = |more: f64| {
-        let cell = |seed| beside(cell(Some(bad(seed) + more), 0.95), cell(Some(bad(seed)), 0.96));
-        goals.evaluate(&(0..8).map(cell).collect::<Vec<Measured>>())
+        let of_seed = |seed| {
+            beside(measurement(Some(bad(seed) + more), 0.95), measurement(Some(bad(seed)), 0.96))
+        };
+        goals.evaluate(&(0..8).map(of_seed).collect::<Vec<Measured>>())
     };
     let worse = apart(0.75);
     let better = apart(-1.0);
@@ -103,22 +105,22 @@ fn a_bound_may_be_the_baselines_value_on_the_same_seed() {
     ];
     assert_eq!(goals.missed(&worse, &[]), missed);
     assert_eq!(goals.missed(&better, &[]), missed[1..]);
-    let cells: Vec<Measured> = (0..8)
+    let measurements: Vec<Measured> = (0..8)
         .map(|seed| {
             beside(
-                cell(Some(noise(seed) + if seed < 2 { 3.0 } else { 0.0 }), 1.0),
-                cell(Some(noise(seed)), 1.0),
+                measurement(Some(noise(seed) + if seed < 2 { 3.0 } else { 0.0 }), 1.0),
+                measurement(Some(noise(seed)), 1.0),
             )
         })
         .collect();
-    let told = goals.missed(&goals.evaluate(&cells), &cells).remove(0);
+    let told = goals.missed(&goals.evaluate(&measurements), &measurements).remove(0);
     assert!(
         told.starts_with("`service_recovery_p95 <= base + 0.5` missed by 0.2500 [-0.")
             && told.ends_with("] s"),
         "{told}"
     );
     let silent =
-        goals.evaluate(&[beside(cell(Some(9.0), 0.95), Err("too many events".to_owned()))]);
+        goals.evaluate(&[beside(measurement(Some(9.0), 0.95), Err("too many events".to_owned()))]);
     assert_eq!(
         silent.violations[..2],
         [0.0, 0.0],
@@ -130,7 +132,7 @@ fn a_bound_may_be_the_baselines_value_on_the_same_seed() {
         hms_evolve::run::Evaluation { violations: vec![f64::NAN, 0.0, 0.0], ..failed.clone() };
     let broken = hms_evolve::run::Evaluation { failure: None, ..broken };
     assert_eq!(goals.missed(&broken, &[]).len(), 1, "what is no number is not met");
-    let never = goals.evaluate(&[beside(cell(None, 0.95), cell(None, 0.95))]);
+    let never = goals.evaluate(&[beside(measurement(None, 0.95), measurement(None, 0.95))]);
     assert_eq!(
         never.violations[..2],
         [-1.0, 0.0],
@@ -143,15 +145,19 @@ fn a_bound_relative_to_the_baseline_may_have_to_hold_on_a_share_of_seeds() {
     let goals = goals(bounds(Some(0.7)));
     let is_met = |worse: usize| {
         let more = |seed: usize| if seed < worse { 3.0 } else { 0.0 };
-        let cell =
-            |seed| beside(cell(Some(noise(seed) + more(seed)), 1.0), cell(Some(noise(seed)), 1.0));
-        goals.evaluate(&(0..8).map(cell).collect::<Vec<Measured>>()).violation() <= 0.0
+        let of_seed = |seed| {
+            beside(
+                measurement(Some(noise(seed) + more(seed)), 1.0),
+                measurement(Some(noise(seed)), 1.0),
+            )
+        };
+        goals.evaluate(&(0..8).map(of_seed).collect::<Vec<Measured>>()).violation() <= 0.0
     };
     assert!(is_met(2) && !is_met(3), "six of eight are more than 70 %, five are not");
 }
 
 #[test]
-#[should_panic(expected = "cells come with those of the baseline")]
+#[should_panic(expected = "measurements come with those of the baseline")]
 fn results_without_the_baseline_do_not_count_as_met() {
-    goals(bounds(None)).evaluate(&[cell(Some(1.0), 1.0)]);
+    goals(bounds(None)).evaluate(&[measurement(Some(1.0), 1.0)]);
 }

@@ -60,7 +60,7 @@ impl Report<'_> {
 
 /// A table in Markdown.
 pub(super) fn table(head: Vec<String>, rows: impl Iterator<Item = Vec<String>>) -> String {
-    let line = |cells: Vec<String>| format!("| {} |\n", cells.join(" | "));
+    let line = |fields: Vec<String>| format!("| {} |\n", fields.join(" | "));
     let rule = format!("|{}\n", "---|".repeat(head.len()));
     line(head) + &rule + &String::from_iter(rows.map(line))
 }

@@ -35,11 +35,11 @@ impl Report<'_> {
             "**Inconclusive**: the winner is not significantly better than every reference method."
         });
         let row = |method: &Baseline| {
-            let mut cells = vec![method.name.to_owned(), method.trials.to_string()];
+            let mut fields = vec![method.name.to_owned(), method.trials.to_string()];
             for (at, improvement) in method.improvements.iter().enumerate() {
-                cells.extend([self.value(at, method.losses.get(at).copied()), gain(improvement)]);
+                fields.extend([self.value(at, method.losses.get(at).copied()), gain(improvement)]);
             }
-            cells
+            fields
         };
         let rows = Vec::from_iter(self.study.references().iter().map(row));
         self.table(
@@ -88,15 +88,15 @@ impl Report<'_> {
             lost.map_or("failed".to_owned(), |lost| format!("{:.2} %", 100.0 * lost))
         };
         let row = |scenario: &OtherScenario| {
-            let mut cells = vec![plain(&scenario.name), rate(scenario.baseline.lost)];
+            let mut fields = vec![plain(&scenario.name), rate(scenario.baseline.lost)];
             for other in &scenario.others {
-                let mut cell = rate(other.lost);
+                let mut field = rate(other.lost);
                 if other.state_lost > 0.0 {
-                    cell += &format!(", {} entries", four_digits_or_exponent(other.state_lost));
+                    field += &format!(", {} entries", four_digits_or_exponent(other.state_lost));
                 }
-                cells.push(if scenario.is_worse(other) { format!("**{cell}**") } else { cell });
+                fields.push(if scenario.is_worse(other) { format!("**{field}**") } else { field });
             }
-            cells
+            fields
         };
         let mut head = vec!["scenario".to_owned(), start(self.study).to_owned()];
         head.extend(first.others.iter().map(|other| plain(&other.name)));

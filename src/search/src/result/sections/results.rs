@@ -18,15 +18,15 @@ impl Report<'_> {
     pub(super) fn verdict(&mut self) {
         let Study { campaign, verdict, .. } = self.study;
         let row = |(place, contender): (usize, &Contender)| {
-            let missed = campaign.goals.missed(&contender.evaluation, &contender.cells);
-            let mut cells = vec![plain(&contender.name)];
+            let missed = campaign.goals.missed(&contender.evaluation, &contender.measurements);
+            let mut fields = vec![plain(&contender.name)];
             for (at, target) in campaign.goals.targets.iter().enumerate() {
                 let value = self.value(at, contender.evaluation.objectives.get(at).copied());
-                cells.push(format!("{value} {}", target.unit()));
-                cells.push(verdict.against(place, at).map_or_else(String::new, improvement));
+                fields.push(format!("{value} {}", target.unit()));
+                fields.push(verdict.against(place, at).map_or_else(String::new, improvement));
             }
-            cells.push(if missed.is_empty() { "met".to_owned() } else { missed.join(", ") });
-            cells
+            fields.push(if missed.is_empty() { "met".to_owned() } else { missed.join(", ") });
+            fields
         };
         let rows = Vec::from_iter(verdict.contenders.iter().enumerate().map(row));
         let mut head = vec!["configuration".to_owned()];
@@ -48,8 +48,9 @@ impl Report<'_> {
         let Study { campaign, verdict, .. } = self.study;
         self.paragraph("## Confidence and limits of the result");
         for (at, target) in campaign.goals.targets.iter().enumerate() {
-            let loss =
-                |side: &Contender, case: usize| campaign.goals.losses(&side.cells[case]).ok()?[at];
+            let loss = |side: &Contender, case: usize| {
+                campaign.goals.losses(&side.measurements[case]).ok()?[at]
+            };
             let losses = verdict.seeds.iter().enumerate().filter_map(|(case, seed)| {
                 Some((seed.0, loss(verdict.baseline(), case)?, loss(&verdict.contenders[0], case)?))
             });
@@ -107,7 +108,10 @@ impl Report<'_> {
         let settings = &campaign.settings;
         self.text += &format!(
             "- Seeds from {}: up to {} for the search, {} for validation, {} held out.\n",
-            settings.master_seed.0, settings.seeds.1, settings.validation, settings.held_out
+            settings.master_seed.0,
+            settings.most_seeds(),
+            settings.validation,
+            settings.held_out
         );
     }
 }

@@ -62,13 +62,15 @@ impl Analyst<'_> {
                     show(progress.trials)
                 })?;
             let configuration = found.unwrap_or_else(|| campaign.genes.base().clone());
-            let cells = &self.measure(std::slice::from_ref(&configuration), usize::MAX)?[0];
+            let measurements = &self.measure(std::slice::from_ref(&configuration), usize::MAX)?[0];
             all.push(Baseline {
                 name,
                 trials: progress.trials,
                 configuration,
-                losses: campaign.goals.evaluate(cells).objectives,
-                improvements: campaign.goals.gains(cells, &self.verdict.contenders[0].cells),
+                losses: campaign.goals.evaluate(measurements).objectives,
+                improvements: campaign
+                    .goals
+                    .gains(measurements, &self.verdict.contenders[0].measurements),
             });
         }
         Ok(all)
@@ -83,5 +85,5 @@ fn only_switches(campaign: &mut SearchCampaign, trials: u64) -> Vec<ChangeList> 
     let singles = space.genes.iter().enumerate().flat_map(|(at, gene)| {
         (0..gene.values.len()).map(move |value| ChangeList::from([(at, value)]))
     });
-    singles.take((trials / settings.seeds.0) as usize / scenarios.len()).collect()
+    singles.take((trials / settings.first_seeds()) as usize / scenarios.len()).collect()
 }

@@ -57,7 +57,8 @@ impl Analyst<'_> {
             first_seeds(&SeedPlan::new(settings.master_seed).search, settings.member_seeds());
         let before = self.evaluator.measure(&stacks, &search)?;
         let after = self.measure(&stacks, SEEDS_MIN.max(self.budget() / stacks.len()))?;
-        let loss = |cells| self.campaign.goals.evaluate(cells).objectives.first().copied();
+        let loss =
+            |measurements| self.campaign.goals.evaluate(measurements).objectives.first().copied();
         let mut losses =
             before.iter().zip(&after).map(|(before, after)| loss(before).zip(loss(after)));
         let base = losses.next().flatten();

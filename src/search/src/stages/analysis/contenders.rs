@@ -28,7 +28,7 @@ pub struct Contender {
     /// Its configuration.
     pub configuration: Configuration,
     /// Its results, seed by seed.
-    pub cells: Vec<Measured>,
+    pub measurements: Vec<Measured>,
     /// Losses and violations over all seeds.
     pub evaluation: Evaluation,
 }
@@ -104,13 +104,13 @@ pub(crate) fn compare_held_out(
     named.extend(campaign.presets.iter().map(|preset| (preset.name.clone(), preset.stack.clone())));
     let configurations: Vec<Configuration> =
         named.iter().map(|(_, configuration)| configuration.clone()).collect();
-    let cells = evaluator.measure(&configurations, seeds)?;
+    let measurements = evaluator.measure(&configurations, seeds)?;
     let contenders: Vec<Contender> = named
         .into_iter()
-        .zip(cells)
-        .map(|((name, configuration), cells)| {
-            let evaluation = campaign.goals.evaluate(&cells);
-            Contender { name, configuration, cells, evaluation }
+        .zip(measurements)
+        .map(|((name, configuration), measurements)| {
+            let evaluation = campaign.goals.evaluate(&measurements);
+            Contender { name, configuration, measurements, evaluation }
         })
         .collect();
     let goals = &campaign.goals;
@@ -121,7 +121,7 @@ pub(crate) fn compare_held_out(
             let [old, new] = [baseline, chosen].map(|place| &contenders[place]);
             let has_failed = old.evaluation.failure.is_some() || new.evaluation.failure.is_some();
             for (target, about) in goals.targets.iter().enumerate() {
-                let pairs = goals.pairs(&old.cells, &new.cells, target);
+                let pairs = goals.pairs(&old.measurements, &new.measurements, target);
                 questions
                     .push(Question::gain(about.aggregate, if has_failed { &[] } else { &pairs }));
                 places.push((chosen, baseline, target, pairs.len()));
@@ -194,7 +194,7 @@ mod tests {
         let contender = |(name, loss): (&str, f64)| Contender {
             name: name.to_owned(),
             configuration: Configuration::default(),
-            cells: Vec::new(),
+            measurements: Vec::new(),
             evaluation: Evaluation { objectives: vec![loss], ..Evaluation::default() },
         };
         let contenders =

@@ -129,10 +129,13 @@ pub fn compare_early_stopping(
     let evaluator = campaign.evaluator(&table)?;
     // All master seeds are checked before the first round, whose results would be lost otherwise.
     for &master_seed in master_seeds {
-        let seeds =
-            first_seeds(&SeedPlan::new(master_seed).search, campaign.settings.seeds.1 as usize);
-        let cells = evaluator.measure(std::slice::from_ref(campaign.genes.base()), &seeds)?;
-        campaign.baseline_failure(&cells[0], master_seed)?;
+        let seeds = first_seeds(
+            &SeedPlan::new(master_seed).search,
+            campaign.settings.most_seeds() as usize,
+        );
+        let measurements =
+            evaluator.measure(std::slice::from_ref(campaign.genes.base()), &seeds)?;
+        campaign.baseline_failure(&measurements[0], master_seed)?;
     }
     let rounds = master_seeds.iter().map(|seed| round(campaign, &evaluator, *seed, share, show));
     let measured: Result<Vec<_>, Stopped> = rounds.collect();
@@ -174,8 +177,8 @@ fn round(
         let show = |progress| show(master_seed, stops, progress);
         let (Progress { trials, generation }, winner) =
             control_search(campaign, &[], evaluator.table, &show)?;
-        let cells = evaluator.measure(winner.as_slice(), &seeds)?.pop().unwrap_or_default();
-        let evaluation = goals.evaluate(&cells);
+        let measurements = evaluator.measure(winner.as_slice(), &seeds)?.pop().unwrap_or_default();
+        let evaluation = goals.evaluate(&measurements);
         let loss = evaluation.objectives.first().copied();
         Ok((
             SearchOutcome {
@@ -184,7 +187,7 @@ fn round(
                 loss,
                 violation: evaluation.violation(),
             },
-            cells,
+            measurements,
         ))
     };
     let mut stopping = campaign.without_limits(evaluator.scenarios);

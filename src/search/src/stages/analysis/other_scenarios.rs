@@ -126,12 +126,14 @@ impl Analyst<'_> {
     ) -> Result<ScenarioResult, Stopped> {
         let table = self.evaluator.table;
         let setback = cases.judge(table, stack, SEEDS)?.setbacks().next();
-        let cells =
+        let measurements =
             &table.objectives(&[cases.baseline.with_stack(stack.clone())], &cases.seeds)?[0];
         // If there were no requests, none were lost.
-        let over =
-            |name| mean(cells.iter().map(|cell| cell.as_ref().ok()?[place(name)?])).unwrap_or(0.0);
-        let lost = cells.iter().all(Result::is_ok).then(|| over(CLIENTS));
+        let over = |name| {
+            mean(measurements.iter().map(|measurement| measurement.as_ref().ok()?[place(name)?]))
+                .unwrap_or(0.0)
+        };
+        let lost = measurements.iter().all(Result::is_ok).then(|| over(CLIENTS));
         Ok(ScenarioResult { name: name.to_owned(), lost, state_lost: over("state_lost"), setback })
     }
 }

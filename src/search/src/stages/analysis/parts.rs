@@ -55,10 +55,11 @@ impl Analyst<'_> {
         }
         faults.retain(|_, cases| (PAIRS_MIN..verdict.seeds.len()).contains(&cases.len()));
         for (name, cases) in faults {
-            let select =
-                |cells: &[Measured]| Vec::from_iter(cases.iter().map(|case| cells[*case].clone()));
+            let select = |measurements: &[Measured]| {
+                Vec::from_iter(cases.iter().map(|case| measurements[*case].clone()))
+            };
             let baseline = verdict.baseline();
-            let gains = goals.gains(&select(&baseline.cells), &select(&winner.cells));
+            let gains = goals.gains(&select(&baseline.measurements), &select(&winner.measurements));
             parts.push(Part { name, rival: baseline.name.clone(), seeds: cases.len(), gains });
         }
         Ok(parts)

@@ -91,15 +91,16 @@ pub fn pilot(
     let seeds = first_seeds(&SeedPlan::new(campaign.settings.master_seed).search, SEEDS);
     let configurations = mutants(campaign, MUTANTS);
     let began = WallInstant::now();
-    let cells = evaluator.measure(&configurations, &seeds)?;
-    if let Some(reason) = campaign.goals.evaluate(&cells[0]).failure {
+    let measurements = evaluator.measure(&configurations, &seeds)?;
+    if let Some(reason) = campaign.goals.evaluate(&measurements[0]).failure {
         return Err(EvolveError::PilotFails { campaign: campaign.path.clone(), reason });
     }
     let trials = cache.computed_and_known().0;
     let threads = table.runner().threads();
     let trial_seconds = began.elapsed().as_secs_f64() * threads as f64 / trials.max(1) as f64;
-    let advice =
-        (0..campaign.goals.targets.len()).map(|target| advise(campaign, &cells, target)).collect();
+    let advice = (0..campaign.goals.targets.len())
+        .map(|target| advise(campaign, &measurements, target))
+        .collect();
     Ok(Pilot { advice, trials, trial_seconds, threads })
 }
 
@@ -132,18 +133,18 @@ fn mutants(campaign: &SearchCampaign, count: usize) -> Vec<Configuration> {
     found
 }
 
-fn advise(campaign: &SearchCampaign, cells: &[Vec<Measured>], target: usize) -> Advice {
-    let pairs = |row: &[Measured]| campaign.goals.pairs(&cells[0], row, target);
+fn advise(campaign: &SearchCampaign, measurements: &[Vec<Measured>], target: usize) -> Advice {
+    let pairs = |row: &[Measured]| campaign.goals.pairs(&measurements[0], row, target);
     let variance = |pairs: &[(f64, f64)], value: fn(&(f64, f64)) -> f64| {
         let center = mean(pairs.iter().map(value)).unwrap_or(0.0);
         let squares = pairs.iter().map(|pair| (value(pair) - center) * (value(pair) - center));
         squares.sum::<f64>() / (pairs.len().max(2) - 1) as f64
     };
-    let base = pairs(&cells[0]);
+    let base = pairs(&measurements[0]);
     let mean = mean(base.iter().map(|pair| pair.0)).unwrap_or(0.0);
     let mut ratios = Vec::new();
     let mut differences = Vec::new();
-    for both in cells[1..].iter().map(|mutant| pairs(mutant)) {
+    for both in measurements[1..].iter().map(|mutant| pairs(mutant)) {
         let apart = variance(&both, |pair| pair.0 - pair.1);
         let alone = variance(&both, |pair| pair.0) + variance(&both, |pair| pair.1);
         ratios.extend((alone > 0.0).then(|| apart / alone));

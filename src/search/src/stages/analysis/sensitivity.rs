@@ -28,8 +28,10 @@ use super::Analyst;
 use crate::campaign::SearchCampaign;
 use crate::stages::evolve::course::Entry;
 
-/// Classes per gene, and per gene of a pair.
-const CLASSES: (usize, usize) = (6, 3);
+/// The classes into which the values of a gene are split.
+const CLASSES: usize = 6;
+/// The same for each gene of a pair.
+const CLASSES_IN_PAIR: usize = 3;
 /// Shuffles with which a share is compared.
 const SHUFFLES: usize = 39;
 /// Genes that are reported at most: the weakest of so many explain next to nothing.
@@ -114,7 +116,7 @@ fn read(genomes: &[Vec<Option<f64>>], losses: &[f64], master_seed: Seed) -> Sens
     let ranks = ranks(losses);
     let columns: Vec<Vec<Option<f64>>> =
         (0..width).map(|gene| genomes.iter().map(|genome| genome[gene]).collect()).collect();
-    let classed: Vec<Classes> = columns.iter().map(|column| classes(column, CLASSES.0)).collect();
+    let classed: Vec<Classes> = columns.iter().map(|column| classes(column, CLASSES)).collect();
     let total = squares(&centred(&ranks));
     let mut rest = centred(&ranks);
     let mut effects: Vec<Effect> = Vec::new();
@@ -170,10 +172,10 @@ fn together(
     let column = |read: fn(&(f64, f64, f64)) -> f64| {
         rows.iter().map(|row| Some(read(row))).collect::<Vec<Option<f64>>>()
     };
-    let left = classes(&column(|row| row.0), CLASSES.1);
-    let right = classes(&column(|row| row.1), CLASSES.1);
-    let both = left.of.iter().zip(&right.of).map(|(a, b)| a * CLASSES.1 + b).collect();
-    let both = Classes { of: both, off: CLASSES.1 * CLASSES.1 };
+    let left = classes(&column(|row| row.0), CLASSES_IN_PAIR);
+    let right = classes(&column(|row| row.1), CLASSES_IN_PAIR);
+    let both = left.of.iter().zip(&right.of).map(|(a, b)| a * CLASSES_IN_PAIR + b).collect();
+    let both = Classes { of: both, off: CLASSES_IN_PAIR * CLASSES_IN_PAIR };
     let ranks = ranks(&rows.iter().map(|row| row.2).collect::<Vec<f64>>());
     let total = squares(&centred(&ranks));
     let joint = |ranks: &[f64]| {

@@ -11,8 +11,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::goals::figures::Figures;
 
-/// The cases of a series, and the series that are drawn for the range of the gain.
-const SERIES: (usize, usize) = (10, 2_000);
+/// [`Family::range`] is taken over so many random samples of the held-out cases.
+const SAMPLES: usize = 2_000;
+/// The cases of each sample, drawn with replacement.
+const CASES_PER_SAMPLE: usize = 10;
 
 /// What depends on the assumptions.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -134,19 +136,26 @@ impl Family {
 }
 
 /// The error rates of two stacks on each seed.
-pub(crate) fn error_rates([one, other]: [&[Figures]; 2]) -> Vec<(f64, f64)> {
-    one.iter().zip(other).map(|(before, after)| (before.error_rate, after.error_rate)).collect()
+pub(crate) fn error_rates([baseline, candidate]: [&[Figures]; 2]) -> Vec<(f64, f64)> {
+    baseline
+        .iter()
+        .zip(candidate)
+        .map(|(before, after)| (before.error_rate, after.error_rate))
+        .collect()
 }
 
 /// The share by which the second error rates are lower in sum; `None` if the first are all 0.
 pub(crate) fn gain(pairs: &[(f64, f64)]) -> Option<f64> {
-    let before: f64 = pairs.iter().map(|pair| pair.0).sum();
-    (before > 0.0).then(|| 1.0 - pairs.iter().map(|pair| pair.1).sum::<f64>() / before)
+    let before: f64 = pairs.iter().map(|(before, _)| before).sum();
+    (before > 0.0).then(|| 1.0 - pairs.iter().map(|(_, after)| after).sum::<f64>() / before)
 }
 
 fn range(pairs: &[(f64, f64)], rng: &mut Rng) -> Option<[f64; 2]> {
-    let series = |_| gain(&[(); SERIES.0].map(|()| pairs[rng.below(pairs.len())]));
-    let mut gains: Vec<f64> = (0..SERIES.1).filter_map(series).collect();
+    let mut gains = Vec::new();
+    for _ in 0..SAMPLES {
+        let sample = Vec::from_iter((0..CASES_PER_SAMPLE).map(|_| pairs[rng.below(pairs.len())]));
+        gains.extend(gain(&sample));
+    }
     gains.sort_by(f64::total_cmp);
     Some([*gains.get(gains.len() / 10)?, gains[gains.len() * 9 / 10]])
 }
@@ -162,8 +171,8 @@ pub(crate) fn by_fault(scenario: &Scenario, seeds: &[Seed], pairs: &[(f64, f64)]
     let row = |(kind, pairs): (EpisodeKind, Vec<(f64, f64)>)| ByFault {
         fault: clause(kind).to_owned(),
         cases: pairs.len(),
-        baseline: pairs.iter().map(|pair| pair.0).sum::<f64>() / pairs.len() as f64,
-        optimized: pairs.iter().map(|pair| pair.1).sum::<f64>() / pairs.len() as f64,
+        baseline: pairs.iter().map(|(before, _)| before).sum::<f64>() / pairs.len() as f64,
+        optimized: pairs.iter().map(|(_, after)| after).sum::<f64>() / pairs.len() as f64,
     };
     kinds.into_iter().map(row).collect()
 }

@@ -127,7 +127,7 @@ impl SearchResult {
         self.confirmation.warnings()
     }
 
-    /// [`SearchResult::warnings`], and the worst case of the stress test.
+    /// [`SearchResult::warnings`], and the worst finding of the stress test.
     pub(crate) fn all_warnings(&self) -> Vec<String> {
         let mut warnings = self.warnings();
         warnings.extend(self.stress_warning().filter(|worst| !warnings.contains(worst)));
@@ -257,7 +257,9 @@ impl SearchResult {
                 before.time_to_suspect.zip(after.time_to_suspect),
             ),
         ] {
-            rows.extend(times.map(|both| [label.to_owned(), time_text(both.0), time_text(both.1)]));
+            if let Some((before, after)) = times {
+                rows.push([label.to_owned(), time_text(before), time_text(after)]);
+            }
         }
         for cost in [Constraint::FalseAlarms, Constraint::Recoveries, Constraint::Overhead] {
             let (label, text) = describe(cost);

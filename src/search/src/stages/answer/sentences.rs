@@ -69,51 +69,53 @@ impl Confirmation {
     pub(crate) fn headlines(&self) -> Vec<String> {
         let Comparison { baseline, optimized, .. } = self.in_scenario();
         let has_changes = self.finding != Finding::NothingFound;
-        let sentence = |name: &str, [before, after]: [String; 2], improvement| {
-            let after = format!(", {after} optimized{}", relative(improvement));
-            let assumed = match &self.family {
-                Some(family) if name != WRITES && !family.by_fault.is_empty() => {
-                    " in assumed incidents"
-                }
-                Some(_) if name != WRITES => " under assumed values",
-                Some(_) | None => "",
-            };
-            format!(
-                "{name}{assumed}: {before} with your settings{}.",
-                if has_changes { &after } else { "" }
-            )
-        };
-        let of_objective = |outcome: &Outcome| {
-            let texts =
-                [outcome.baseline, outcome.optimized].map(|value| outcome.objective.text(value));
-            // A number that is maximized, such as the goodput, rises when it improves.
-            let fall = |gain: Interval| {
-                if outcome.objective.value(1.0) < 0.0 {
-                    Interval { estimate: -gain.estimate, low: -gain.high, high: -gain.low }
-                } else {
-                    gain
-                }
-            };
-            let text = sentence(outcome.objective.label(), texts, outcome.improvement.map(fall));
-            // The change of a share that is maximized is that of its distance from 100 %.
-            if outcome.objective.value(0.0) > 0.0 {
-                text.replacen(" (", " (loss ", 1)
-            } else {
-                text
-            }
-        };
-        let mut headlines: Vec<String> = self.outcomes.iter().map(of_objective).collect();
+        let mut headlines =
+            Vec::from_iter(self.outcomes.iter().map(|outcome| self.headline_of(outcome)));
         if self.outcomes.iter().all(|outcome| outcome.objective != Objective::error_rate()) {
             let texts = [baseline.error_rate, optimized.error_rate].map(percent);
-            headlines.push(sentence("Error rate", texts, self.error_rate_improvement));
+            headlines.push(self.headline("Error rate", texts, self.error_rate_improvement));
         }
         let duplicates = baseline.duplicate_writes.zip(optimized.duplicate_writes);
         if let Some((before, after)) = duplicates.filter(|_| has_changes) {
-            headlines.push(sentence(WRITES, [before, after].map(percent), None));
+            headlines.push(self.headline(WRITES, [before, after].map(percent), None));
         }
         let family = self.family.as_ref().filter(|_| self.finding.is_confirmed());
         headlines.extend(family.and_then(|family| family.range_text()));
         headlines
+    }
+
+    /// The headline of one objective.
+    fn headline_of(&self, outcome: &Outcome) -> String {
+        let objective = &outcome.objective;
+        let texts = [outcome.baseline, outcome.optimized].map(|value| objective.text(value));
+        let mut fall = outcome.improvement;
+        // A number that is maximized, such as the goodput, rises when it improves.
+        if objective.value(1.0) < 0.0 {
+            fall = fall.map(|gain| Interval {
+                estimate: -gain.estimate,
+                low: -gain.high,
+                high: -gain.low,
+            });
+        }
+        let text = self.headline(objective.label(), texts, fall);
+        // The change of a share that is maximized is that of its distance from 100 %.
+        if objective.value(0.0) > 0.0 { text.replacen(" (", " (loss ", 1) } else { text }
+    }
+
+    /// A figure before and after the changes, with the share by which it falls.
+    fn headline(&self, name: &str, [before, after]: [String; 2], fall: Option<Interval>) -> String {
+        let assumed = match &self.family {
+            Some(family) if name != WRITES && !family.by_fault.is_empty() => {
+                " in assumed incidents"
+            }
+            Some(_) if name != WRITES => " under assumed values",
+            Some(_) | None => "",
+        };
+        let today = format!("{name}{assumed}: {before} with your settings");
+        if self.finding == Finding::NothingFound {
+            return format!("{today}.");
+        }
+        format!("{today}, {after} optimized{}.", relative(fall))
     }
 
     /// What the held-out seeds say, and what to do. The search has `tried` candidates, and

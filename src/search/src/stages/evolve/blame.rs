@@ -15,10 +15,13 @@ const FROM_DEPENDENCY: f64 = 0.4;
 /// How much failed calls count where a time of recovery is the objective.
 const CALLS_IN_RECOVERY: f64 = 0.1;
 
+/// A number for each way in which a call can fail.
+type BySymptom = [f64; Symptom::COUNT];
+
 /// What keeps a candidate from being better.
 pub(crate) struct Blame {
     /// For each service and symptom, its part in the failures.
-    calls: Vec<[f64; Symptom::COUNT]>,
+    calls: Vec<BySymptom>,
     /// How much failed calls matter to the objectives.
     weight_of_calls: f64,
     /// The same for each weakness of the healing.
@@ -26,36 +29,11 @@ pub(crate) struct Blame {
 }
 
 impl Blame {
-    /// Failed requests and failed attempts weigh the same: a client may give up at the frontend
-    /// because attempts hang further down.
+    /// From a candidate's readings, with the weights that the scoring gives the objectives.
     pub(crate) fn new(scenario: &Scenario, readings: &[&Reading], scoring: &Scoring) -> Blame {
-        let services = scenario.services.len();
-        let mut own = vec![[0.0; Symptom::COUNT]; services];
-        for count in [Reading::failed_requests, Reading::failed_attempts] {
-            let counts = || {
-                readings.iter().flat_map(|reading| (0..services).map(|at| (at, count(reading, at))))
-            };
-            let total: f64 = counts().flat_map(|(_, counts)| counts).sum();
-            for (service, counts) in counts().filter(|_| total > 0.0) {
-                add(&mut own[service], counts, 0.5 / total);
-            }
-        }
-        // A rare symptom can cost much, as a hang does that stalls its clients. So each counts with
-        // the square root of its share.
-        let mut totals = [0.0; Symptom::COUNT];
-        own.iter().for_each(|shares| add(&mut totals, *shares, 1.0));
-        let sum: f64 = totals.iter().map(|total| total.sqrt()).sum();
-        for (share, total) in own.iter_mut().flat_map(|shares| shares.iter_mut().zip(totals)) {
-            *share = if total > 0.0 { *share / total.sqrt() / sum } else { 0.0 };
-        }
-        let mut shares = own.clone();
-        for (share, service) in shares.iter_mut().zip(&scenario.services) {
-            let mut callees: Vec<usize> =
-                service.calls().map(|call| call.service.index()).collect();
-            callees.sort_unstable();
-            callees.dedup();
-            callees.into_iter().for_each(|callee| add(share, own[callee], FROM_DEPENDENCY));
-        }
+        let mut shares = shares_of_failures(scenario.services.len(), readings);
+        emphasize_rare_symptoms(&mut shares);
+        let shares = with_dependencies(scenario, &shares);
         let phases = phases(readings);
         let mut blame = Blame { calls: shares, weight_of_calls: 0.0, healing: Default::default() };
         for (objective, weight) in scoring.criteria.objectives.iter().zip(&scoring.weights) {
@@ -86,6 +64,54 @@ impl Blame {
             + healed.sum::<f64>()
             + BLAMELESS
     }
+}
+
+/// For each service and symptom, its share of all failures. Failed requests and failed attempts weigh
+/// the same: a client may give up at the frontend because attempts hang further down.
+fn shares_of_failures(services: usize, readings: &[&Reading]) -> Vec<BySymptom> {
+    let mut shares = vec![[0.0; Symptom::COUNT]; services];
+    for count in [Reading::failed_requests, Reading::failed_attempts] {
+        let mut failures = Vec::new();
+        for reading in readings {
+            failures.extend((0..services).map(|service| (service, count(reading, service))));
+        }
+        let total: f64 = failures.iter().flat_map(|(_, counts)| counts).sum();
+        if total > 0.0 {
+            for (service, counts) in failures {
+                add(&mut shares[service], counts, 0.5 / total);
+            }
+        }
+    }
+    shares
+}
+
+/// A rare symptom can cost much, as a hang does that stalls its clients. So each symptom counts with
+/// the square root of its share.
+fn emphasize_rare_symptoms(shares: &mut [BySymptom]) {
+    let mut totals = [0.0; Symptom::COUNT];
+    for of_service in shares.iter() {
+        add(&mut totals, *of_service, 1.0);
+    }
+    let sum: f64 = totals.iter().map(|total| total.sqrt()).sum();
+    for of_service in shares {
+        for (share, total) in of_service.iter_mut().zip(totals) {
+            *share = if total > 0.0 { *share / total.sqrt() / sum } else { 0.0 };
+        }
+    }
+}
+
+/// Adds to each service a part of the failures of the services that it calls.
+fn with_dependencies(scenario: &Scenario, direct: &[BySymptom]) -> Vec<BySymptom> {
+    let mut shares = direct.to_vec();
+    for (share, service) in shares.iter_mut().zip(&scenario.services) {
+        let mut callees: Vec<usize> = service.calls().map(|call| call.service.index()).collect();
+        callees.sort_unstable();
+        callees.dedup();
+        for callee in callees {
+            add(share, direct[callee], FROM_DEPENDENCY);
+        }
+    }
+    shares
 }
 
 /// The shares of detecting, deciding and starting in the time to restore service; equal ones if no

@@ -68,26 +68,19 @@ pub(crate) struct Member {
 impl Search<'_> {
     pub(super) fn record_step(&mut self, trials: &Trials<'_>) {
         let batch = (Condition::Scenario, self.member_seeds());
-        let leaders = || self.trade_offs.iter().map(|trade_off| &trade_off.leader);
-        let figures: Vec<_> = leaders().flat_map(|leader| trials.mean(leader, batch)).collect();
-        let least =
-            |at| figures.iter().map(|of_leader| of_leader.loss(at)).fold(f64::INFINITY, f64::min);
-        let members: BTreeSet<&Changes> =
-            self.population.iter().map(|member| &member.changes).chain(leaders()).collect();
-        let member = |changes: &Changes| Member {
-            changes: changes.clone(),
-            evaluation: trials.evaluation(changes, batch.1),
-        };
-        let best = Vec::from_iter((0..self.scoring.weights.len()).map(least));
-        let interval = |(at, least): (usize, &f64)| {
-            let has_it = |leader: &&Changes| {
-                trials.mean(leader, batch).is_ok_and(|figures| figures.loss(at) == *least)
-            };
-            Estimated::of(trials, leaders().find(has_it)?, batch.1, at)?.interval
-        };
+        let figures = Vec::from_iter(self.leaders().flat_map(|leader| trials.mean(leader, batch)));
+        let mut best = Vec::new();
+        for objective in 0..self.scoring.weights.len() {
+            let losses = figures.iter().map(|of_leader| of_leader.loss(objective));
+            best.push(losses.fold(f64::INFINITY, f64::min));
+        }
         let intervals = match self.steps.last() {
             Some(last) if last.best == best => last.intervals.clone(),
-            _ => best.iter().enumerate().map(interval).collect(),
+            _ => best
+                .iter()
+                .enumerate()
+                .map(|(objective, loss)| self.interval_of_leader(trials, objective, *loss))
+                .collect(),
         };
         self.steps.push(Step {
             phase: trials.phase,
@@ -99,7 +92,7 @@ impl Search<'_> {
             baseline: self.scoring.unit.all_losses(),
             preset: self.preset.clone(),
             leader: self.trade_offs[0].leader.clone(),
-            members: members.into_iter().map(member).collect(),
+            members: self.members(trials),
             loss: figures.iter().map(|of_leader| self.scoring.loss(of_leader)).fold(0.0, f64::max),
             learned: match &self.strategy {
                 Strategy::Dense(dense) => dense.algorithm.learned(),
@@ -108,22 +101,55 @@ impl Search<'_> {
         });
     }
 
+    /// The leader under each weighted sum of the objectives.
+    fn leaders(&self) -> impl Iterator<Item = &Changes> {
+        self.trade_offs.iter().map(|trade_off| &trade_off.leader)
+    }
+
+    /// The population and all leaders, each once.
+    fn members(&self, trials: &Trials<'_>) -> Vec<Member> {
+        let population = self.population.iter().map(|member| &member.changes);
+        BTreeSet::from_iter(population.chain(self.leaders()))
+            .into_iter()
+            .map(|changes| Member {
+                changes: changes.clone(),
+                evaluation: trials.evaluation(changes, self.member_seeds()),
+            })
+            .collect()
+    }
+
+    /// The interval of an objective for the first leader that has this `loss` in it.
+    fn interval_of_leader(
+        &self,
+        trials: &Trials<'_>,
+        objective: usize,
+        loss: f64,
+    ) -> Option<[f64; 2]> {
+        let seeds = self.member_seeds();
+        let leader = self.leaders().find(|leader| {
+            let figures = trials.mean(leader, (Condition::Scenario, seeds));
+            figures.is_ok_and(|figures| figures.loss(objective) == loss)
+        })?;
+        Estimated::of(trials, leader, seeds, objective)?.interval
+    }
+
     /// The earlier phases and this one. The start of a later phase is part of its first generation.
     pub(crate) fn course(&self, trials: &Trials<'_>) -> Course {
         let mut course = self.earlier.clone();
-        let before = course.candidates.len();
-        let first = course.steps.len();
-        for one in &self.history {
-            let (seeds, figures) = trials.overall(&one.changes);
-            let run = trials.seeds_run(&one.changes, self.seeds);
+        let earlier_candidates = course.candidates.len();
+        let earlier_steps = course.steps.len();
+        for tried in &self.history {
+            let (seeds, figures) = trials.overall(&tried.changes);
+            let run = trials.seeds_run(&tried.changes, self.seeds);
             let [own, baseline, leader] =
-                [&one.changes, BASELINE, &self.history[one.leader].changes]
+                [&tried.changes, BASELINE, &self.history[tried.leader].changes]
                     .map(|changes| trials.evaluation(changes, &run));
+            // Generations and positions count from the start of the first phase.
             let tried = Tried {
-                generation: first.max(first.saturating_sub(1) + one.generation),
-                parents: one.parents.map(|parent| Some(parent? + before as u64)),
-                leader: one.leader + before,
-                ..one.clone()
+                generation: earlier_steps.max(earlier_steps.saturating_sub(1) + tried.generation),
+                parents: tried.parents.map(|parent| Some(parent? + earlier_candidates as u64)),
+                leader: tried.leader + earlier_candidates,
+                ..tried.clone()
             };
             course.candidates.push(Entry {
                 tried,
@@ -135,8 +161,9 @@ impl Search<'_> {
                 leader,
             });
         }
-        let step = |step: &Step| Step { candidates: before + step.candidates, ..step.clone() };
-        course.steps.extend(self.steps[first.min(1)..].iter().map(step));
+        let step =
+            |step: &Step| Step { candidates: earlier_candidates + step.candidates, ..step.clone() };
+        course.steps.extend(self.steps[earlier_steps.min(1)..].iter().map(step));
         course
     }
 }

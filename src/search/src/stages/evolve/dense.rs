@@ -17,6 +17,8 @@ use crate::plan::SearchPlan;
 
 /// About how many trials a candidate takes in a race.
 const TRIALS_PER_CANDIDATE: u64 = 3;
+/// The coordinates of a slot: whether it is in use (from 0.5 up), its gene, and its value.
+const SLOT_LENGTH: usize = 3;
 
 /// One of the engine's algorithms for vectors.
 pub(super) struct Dense<'a> {
@@ -68,8 +70,8 @@ impl<'a> Dense<'a> {
         let founder = |number: usize| {
             let mut vector = record.blank();
             record.sample(&mut vector, rng);
-            let used = number % (vector.len() / 3);
-            for (at, slot) in vector.chunks_mut(3).enumerate() {
+            let used = number % (vector.len() / SLOT_LENGTH);
+            for (at, slot) in vector.chunks_mut(SLOT_LENGTH).enumerate() {
                 slot[0] = if at == used { 0.75 } else { 0.25 };
             }
             vector
@@ -82,7 +84,7 @@ impl<'a> Dense<'a> {
     /// The next candidate with its id, its origin and the name of its operator.
     pub(super) fn ask(&mut self) -> Option<(u64, Changes, Origin, String)> {
         let asked = self.algorithm.ask()?;
-        let used = asked.genome.chunks(3).filter(|slot| slot[0] >= 0.5);
+        let used = asked.genome.chunks(SLOT_LENGTH).filter(|slot| slot[0] >= 0.5);
         let mut changes = Changes::new();
         for (gene, value) in used.map(|slot| self.variation.change_at(slot[1], slot[2])) {
             changes.insert(gene, value);

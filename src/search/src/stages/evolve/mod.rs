@@ -2,6 +2,14 @@
 //!
 //! The population holds the leader, those that led before it, and an infeasible candidate that
 //! would lead. All of them have run the same seeds.
+//!
+//! One generation, [`Search::run_generation`], has four steps. `blame` finds where the leader
+//! fails. `starts`, `variation` and `offspring` make children that might cure that. `race` (over
+//! episodes with `screening`) drops most of them after a few seeds. If none of the rest beats the
+//! leader, the population runs more seeds.
+//!
+//! The constants of these modules are chosen by hand, unless one says otherwise. Run `hms bench
+//! search` before and after you change one; `docs/search-benchmark.md` has the figures to beat.
 
 pub(crate) mod algorithm;
 pub(crate) mod blame;
@@ -89,8 +97,9 @@ pub(crate) struct Search<'a> {
     strategy: Strategy<'a>,
     /// The candidates whose results the algorithm waits for, with their ids there.
     pending: Vec<(u64, Changes)>,
-    /// The weighted sums of the objectives, and the position of that in `scoring`.
+    /// The weighted sums of the objectives.
     trade_offs: Vec<TradeOff>,
+    /// The position of the sum whose weights `scoring` has now.
     trade_off: usize,
     /// Candidates that the next generation tries before any others.
     queued: Vec<Changes>,
@@ -197,9 +206,14 @@ impl<'a> Search<'a> {
         self.plan.seeds.of_members()
     }
 
-    /// Those that they have run by now.
+    /// The seeds that every member of the population has run by now.
     pub(crate) fn active_seeds(&self) -> &'a [Seed] {
         &self.seeds[..self.active]
+    }
+
+    /// The best candidate so far.
+    pub(crate) fn leader(&self) -> &Changes {
+        &self.population[0].changes
     }
 
     /// The generations that are complete, in all phases.
@@ -259,7 +273,8 @@ impl<'a> Search<'a> {
             .is_some_and(|(before, last)| before.candidates == last.candidates)
     }
 
-    /// `is_early`: less than half of the trials are used.
+    /// Whether the search has waited long enough for a new leader. It `is_early` while less than
+    /// half of its trials are used.
     fn has_converged(&self, is_early: bool) -> bool {
         let last = self.steps.last().expect("the baseline is the first step");
         let is_nearly_perfect = last.loss < NEARLY_PERFECT;
@@ -277,31 +292,16 @@ impl<'a> Search<'a> {
         let mut left = self.plan.settings.population;
         let mut has_new_leader = false;
         loop {
-            let mut offspring = self.ask(trials, left);
-            // A small population soon collapses into vectors that all stand for known candidates.
-            for _ in 0..self.plan.method.restarts {
-                if let Strategy::Dense(dense) = &mut self.strategy
-                    && offspring.is_empty()
-                {
-                    dense.restart(self.plan.settings.population);
-                    offspring = self.ask(trials, left);
-                }
-            }
+            let offspring = self.ask_with_restarts(trials, left);
             has_new_leader |= self.race(trials, &offspring)?;
             for (id, changes) in std::mem::take(&mut self.pending) {
                 self.tell(trials, id, &changes);
             }
-            let skipped =
-                |child| self.active - trials.seeds_run(child, &self.seeds[..self.active]).len();
-            self.saved +=
-                (offspring.iter().map(skipped).sum::<usize>() * self.plan.scenarios().len()) as u64;
+            self.saved += self.trials_skipped(trials, &offspring);
             left = left.saturating_sub(offspring.len());
-            // An algorithm may wait for results before it proposes more.
-            if left == 0
-                || offspring.is_empty()
-                || self.plan.method.restarts == 0
-                || self.strategy.guided().is_some()
-            {
+            // An algorithm for vectors may wait for results before it proposes the rest.
+            let asks_again = self.plan.method.restarts > 0 && self.strategy.guided().is_none();
+            if left == 0 || offspring.is_empty() || !asks_again {
                 break;
             }
         }
@@ -317,7 +317,32 @@ impl<'a> Search<'a> {
         Ok(())
     }
 
-    /// Queues what the plan makes of the leader. What was tried before is not handed out again.
+    /// Asks for `count` children, and restarts an algorithm for vectors that has no new one.
+    fn ask_with_restarts(&mut self, trials: &Trials<'_>, count: usize) -> Vec<Changes> {
+        let mut offspring = self.ask(trials, count);
+        // A small population soon collapses into vectors that all stand for known candidates.
+        for _ in 0..self.plan.method.restarts {
+            if let Strategy::Dense(dense) = &mut self.strategy
+                && offspring.is_empty()
+            {
+                dense.restart(self.plan.settings.population);
+                offspring = self.ask(trials, count);
+            }
+        }
+        offspring
+    }
+
+    /// The trials that the race has saved by dropping children before they ran all active seeds.
+    fn trials_skipped(&self, trials: &Trials<'_>, offspring: &[Changes]) -> u64 {
+        let mut seeds_skipped = 0;
+        for child in offspring {
+            seeds_skipped += self.active - trials.seeds_run(child, self.active_seeds()).len();
+        }
+        (seeds_skipped * self.plan.scenarios().len()) as u64
+    }
+
+    /// Queues the plan's [`Proposal`]s for the leader. Candidates that were tried before do not run
+    /// again.
     fn propose(&mut self, trials: &Trials<'_>) {
         let Strategy::Guided(guided) = &mut self.strategy else { return };
         let variation = guided.guide_mut();
@@ -353,7 +378,7 @@ impl<'a> Search<'a> {
             return Ok(());
         }
         self.active = seeds.len();
-        let leader = self.population[0].changes.clone();
+        let leader = self.leader().clone();
         self.rate_population(trials)?;
         let is_feasible = |member: &Rated| member.changes == leader && member.is_feasible();
         if self.population.iter().any(is_feasible) {
@@ -391,8 +416,8 @@ impl<'a> Search<'a> {
         self.plan.seeds.of_other_conditions()
     }
 
-    /// Ranks the population anew, after the scoring has got weaknesses of its leader. Most often one
-    /// change is to blame, and another value of it may not be.
+    /// Ranks the population anew after the leader's weaknesses got a price, and queues the leader
+    /// without each change and with milder values. Most often a single change is to blame.
     pub(crate) fn reconsider(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
         let leader = &self.population[0].changes;
         self.queued = [without_each(leader), other_values(self.space, leader)].concat();
@@ -400,15 +425,11 @@ impl<'a> Search<'a> {
         self.rate_population(trials)
     }
 
-    /// Gives harm its price after this share of the trials, and has the leader's neighbors tried.
+    /// Sets the price of harm for the share of the budget that is `used`. If the price changes, it
+    /// ranks the population anew and queues the leader's neighbors.
     pub(crate) fn price_harm(&mut self, trials: &mut Trials<'_>, used: f64) -> Result<(), Stopped> {
-        let price = self
-            .plan
-            .method
-            .harm_prices
-            .iter()
-            .rfind(|(from, _)| *from <= used)
-            .map_or(HARM_PRICE, |step| step.1);
+        let step = self.plan.method.harm_prices.iter().rfind(|step| step.from_share <= used);
+        let price = step.map_or(HARM_PRICE, |step| step.price);
         if price == self.scoring.harm_price {
             return Ok(());
         }

@@ -4,6 +4,7 @@ use hms_evolve::Rng;
 use hms_evolve::algorithms::guided::OPERATORS;
 use hms_evolve::algorithms::{Algorithm, Asked, Guided, Origin};
 use hms_evolve::scores::Measured;
+use hms_machine::Seed;
 
 use super::dense::Dense;
 use super::variation::Variation;
@@ -85,7 +86,8 @@ impl Search<'_> {
         self.history[first..].iter().map(|tried| tried.changes.clone()).collect()
     }
 
-    /// Has the guided strategy know a candidate by its position in the history, present or next.
+    /// Tells the guided strategy the position that a candidate has in the history, or is about to
+    /// get.
     fn name_in_history(&mut self, id: u64, changes: &Changes) {
         let position = self.positions.get(changes).copied().unwrap_or(self.history.len());
         if let Some(guided) = self.strategy.guided() {
@@ -93,6 +95,7 @@ impl Search<'_> {
         }
     }
 
+    /// Adds a candidate to the history, unless it is there.
     pub(super) fn remember(&mut self, changes: Changes, parents: [Option<u64>; 2], operator: &str) {
         if !self.positions.contains_key(&changes) {
             self.positions.insert(changes.clone(), self.history.len());
@@ -122,25 +125,38 @@ impl Search<'_> {
     /// A candidate's loss in each objective, with its prices and violations: the leader's, plus
     /// their difference on the seeds that the candidate has run. `None` if it has no result.
     fn estimate(&self, trials: &Trials<'_>, changes: &Changes) -> Option<Vec<f64>> {
-        let all = self.full_sample().scenario;
-        let own = trials.seeds_run(changes, all);
-        let losses = |changes: &Changes, seeds: &[_]| {
-            let batch = (Condition::Scenario, Some(seeds).filter(|seeds| !seeds.is_empty())?);
-            let before = trials.mean(BASELINE, batch).ok()?;
-            let after = trials.mean(changes, batch).ok()?;
-            let violation = self.scoring.criteria.violation_in_scenario(&before, &after);
-            let loss = |at| {
-                violation - self.scoring.only(at).score(&before, &after, self.space.size(changes))
-            };
-            Some(Vec::from_iter((0..self.scoring.weights.len()).map(loss)))
-        };
-        let leader = &self.population[0].changes;
-        let differences = losses(changes, &own)?.into_iter().zip(losses(leader, &own)?);
-        // A lead on a few seeds is mostly chance, so it counts for these seeds alone.
-        let share = own.len() as f64 / all.len() as f64;
-        let differences = differences.map(|(of_child, of_leader)| {
-            (of_child - of_leader).max(share * (of_child - of_leader))
-        });
-        Some(losses(leader, all)?.into_iter().zip(differences).map(|(a, b)| a + b).collect())
+        let all_seeds = self.active_seeds();
+        let seeds_run = trials.seeds_run(changes, all_seeds);
+        let of_child = self.priced_losses(trials, changes, &seeds_run)?;
+        let of_leader = self.priced_losses(trials, self.leader(), &seeds_run)?;
+        let share_run = seeds_run.len() as f64 / all_seeds.len() as f64;
+        let mut losses = self.priced_losses(trials, self.leader(), all_seeds)?;
+        for (objective, loss) in losses.iter_mut().enumerate() {
+            let difference = of_child[objective] - of_leader[objective];
+            // A lead on a few seeds is mostly chance, so it counts for these seeds alone. Falling
+            // behind counts in full.
+            *loss += difference.max(share_run * difference);
+        }
+        Some(losses)
+    }
+
+    /// For each objective, a candidate's violation less its score on seeds that it has run. `None`
+    /// without seeds, or if a trial has failed.
+    fn priced_losses(
+        &self,
+        trials: &Trials<'_>,
+        changes: &Changes,
+        seeds: &[Seed],
+    ) -> Option<Vec<f64>> {
+        if seeds.is_empty() {
+            return None;
+        }
+        let before = trials.mean(BASELINE, (Condition::Scenario, seeds)).ok()?;
+        let after = trials.mean(changes, (Condition::Scenario, seeds)).ok()?;
+        let violation = self.scoring.criteria.violation_in_scenario(&before, &after);
+        let size = self.space.size(changes);
+        let loss =
+            |objective| violation - self.scoring.only(objective).score(&before, &after, size);
+        Some((0..self.scoring.weights.len()).map(loss).collect())
     }
 }

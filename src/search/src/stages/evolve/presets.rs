@@ -21,13 +21,14 @@ impl Search<'_> {
         let evaluator = campaign.evaluator_in(trials.phase, trials.table)?;
         let mut field = Vec::from_iter(&campaign.presets);
         let mut known = 0;
-        for count in [campaign.settings.seeds.0 as usize, self.active] {
+        for count in [campaign.settings.first_seeds() as usize, self.active] {
             let stacks = Vec::from_iter(field.iter().map(|preset| preset.stack.clone()));
-            let cells = evaluator.measure(&stacks, &self.seeds[..count])?;
+            let by_preset = evaluator.measure(&stacks, &self.seeds[..count])?;
             trials.count_others(field.len() * (count - known) * campaign.scenarios.len());
             known = count;
-            let mut ranked =
-                Vec::from_iter(cells.iter().map(|cells| campaign.goals.evaluate(cells)).zip(field));
+            let evaluations =
+                by_preset.iter().map(|measurements| campaign.goals.evaluate(measurements));
+            let mut ranked = Vec::from_iter(evaluations.zip(field));
             ranked.retain(|(evaluation, _)| evaluation.failure.is_none());
             ranked.sort_by(|(first, _), (second, _)| {
                 let by_violation =
@@ -56,8 +57,8 @@ fn parts_of(space: &Space, preset: &Configuration) -> Vec<Changes> {
             value_of(preset, gene.setting.name).filter(|value| Some(*value) != gene.baseline);
         changes.extend(value.map(|value| (at, gene.nearest_to(value))));
     }
-    changes.sort_by(|first, second| {
-        space.genes[second.0].weight.total_cmp(&space.genes[first.0].weight)
+    changes.sort_by(|(first, _), (second, _)| {
+        space.genes[*second].weight.total_cmp(&space.genes[*first].weight)
     });
     let mut parts: BTreeMap<_, Changes> = BTreeMap::new();
     for &(gene, value) in &changes {

@@ -1,6 +1,8 @@
-//! The race of a generation. All children run one seed, and the best of those that beat their
-//! parent three. The best then challenge the leader one by one, on all seeds and in the other
-//! conditions.
+//! The race of a generation, which spends few trials on most children. By default:
+//!
+//! 1. All children run one seed.
+//! 2. The best of those that beat their parent run three seeds.
+//! 3. The best of these challenge the leader one by one, on all seeds and in the other conditions.
 
 use hms_evolve::proof::paired::t_above;
 use hms_machine::Seed;
@@ -14,12 +16,14 @@ use crate::plan::conditions::Condition;
 use crate::plan::method::{FirstRounds, Part};
 use crate::plan::seeds::Sample;
 use crate::rating::trials::Trials;
-use crate::rating::{Rated, rank, rate};
+use crate::rating::{Rated, rank, rate, rate_one};
 use crate::stages::attack::excesses;
 use crate::stress::faults::Faults;
 
 /// The seeds of the second round.
 const SECOND_SEEDS: usize = 3;
+/// Added to the weight of each seed, so that one on which nothing fails can be drawn too.
+const SEED_WEIGHT_MIN: f64 = 1e-4;
 
 impl Search<'_> {
     /// Races the offspring, and updates the population. Returns whether it has a new leader.
@@ -43,8 +47,8 @@ impl Search<'_> {
         Ok(false)
     }
 
-    /// Has those queued candidates challenge the leader that halve the excess of the `attacked` one
-    /// under these faults.
+    /// Lets a queued candidate challenge the leader if, under these faults, it has less than half
+    /// the excess of the `attacked` candidate.
     pub(crate) fn repair(
         &mut self,
         trials: &mut Trials<'_>,
@@ -80,7 +84,7 @@ impl Search<'_> {
         let (offspring, count) = match settings.stopping_rule {
             _ if has_tail => (offspring, self.active),
             StoppingRule::Never => (offspring, self.active),
-            StoppingRule::Halving => (offspring, settings.seeds.0 as usize),
+            StoppingRule::Halving => (offspring, settings.first_seeds() as usize),
             StoppingRule::Test(error) => {
                 (&self.not_surely_worse(trials, offspring, error)?[..], self.active)
             }
@@ -106,20 +110,22 @@ impl Search<'_> {
         offspring: &[Changes],
         error: f64,
     ) -> Result<Vec<Changes>, Stopped> {
-        let looks = std::iter::successors(Some(self.plan.settings.seeds.0 as usize), |count| {
-            Some(2 * count)
-        });
+        let looks =
+            std::iter::successors(Some(self.plan.settings.first_seeds() as usize), |count| {
+                Some(2 * count)
+            });
         let looks: Vec<usize> = looks.take_while(|count| *count < self.active).collect();
         let mut left = offspring.to_vec();
         for count in &looks {
             let batch = (Condition::Scenario, &self.seeds[..*count]);
             trials.run(&left, &[batch])?;
-            let leader =
-                trials.figures(&self.population[0].changes, batch).expect("the leader is feasible");
+            let leader = trials.figures(self.leader(), batch).expect("the leader is feasible");
             left.retain(|child| {
-                let Ok(own) = trials.figures(child, batch) else { return false };
-                let behind =
-                    own.iter().zip(&leader).map(|(child, leader)| self.scoring.gain(child, leader));
+                let Ok(figures) = trials.figures(child, batch) else { return false };
+                let behind = figures
+                    .iter()
+                    .zip(&leader)
+                    .map(|(child, leader)| self.scoring.gain(child, leader));
                 t_above(&Vec::from_iter(behind)) >= error / looks.len() as f64
             });
         }
@@ -129,24 +135,26 @@ impl Search<'_> {
     /// The search seeds in a random order. Those on which the leader fails most tend to come first,
     /// since no child can gain where nothing fails.
     fn order_seeds(&mut self, trials: &Trials<'_>) -> Vec<Seed> {
-        let seeds = self.full_sample().scenario;
-        let figures = trials.figures(&self.population[0].changes, (Condition::Scenario, seeds));
+        let seeds = self.active_seeds();
+        let figures = trials.figures(self.leader(), (Condition::Scenario, seeds));
         let figures = figures.expect("the leader is feasible");
         let is_focused = self.plan.method.has(Part::Focus);
-        let weight = |figures| if is_focused { self.scoring.loss(figures) + 1e-4 } else { 1.0 };
+        let weight =
+            |figures| if is_focused { self.scoring.loss(figures) + SEED_WEIGHT_MIN } else { 1.0 };
         let mut weights: Vec<f64> = figures.iter().map(weight).collect();
-        let draw = |_| {
+        let mut ordered = Vec::new();
+        for _ in 0..seeds.len() {
             let position = self.strategy.rng().weighted(&weights);
             weights[position] = 0.0;
-            seeds[position]
-        };
-        seeds.iter().map(draw).collect()
+            ordered.push(seeds[position]);
+        }
+        ordered
     }
 
     /// Runs a child against the leader on more and more seeds, and then in the other conditions
     /// unless it violates a constraint already. `None` if it falls behind.
     fn challenge(&self, trials: &mut Trials<'_>, child: Changes) -> Result<Option<Rated>, Stopped> {
-        let pair = [child, self.population[0].changes.clone()];
+        let pair = [child, self.leader().clone()];
         let mut last = None;
         for (scenario, others) in [
             (self.member_seeds().len(), 0),
@@ -158,7 +166,10 @@ impl Search<'_> {
             if rated[0].score <= rated[1].score {
                 return Ok(None);
             }
-            if !last.insert(rated.swap_remove(0)).is_feasible() {
+            let challenger = rated.swap_remove(0);
+            let is_feasible = challenger.is_feasible();
+            last = Some(challenger);
+            if !is_feasible {
                 break;
             }
         }
@@ -175,8 +186,7 @@ impl Search<'_> {
         places: usize,
     ) -> Result<Vec<Changes>, Stopped> {
         let parents = self.rate_parents(trials, ranked, sample)?;
-        let leader = std::slice::from_ref(&self.population[0].changes);
-        let leader = rate(trials, &self.scoring, leader, sample)?.remove(0);
+        let leader = rate_one(trials, &self.scoring, self.leader(), sample)?;
         let is_infeasible = |parent: &Rated| {
             self.population
                 .iter()
@@ -218,23 +228,24 @@ impl Search<'_> {
         Ok(())
     }
 
-    /// The first parent of each child, rated on the same sample as the child. A vector can be
-    /// far from its parents, so the leader stands for them.
+    /// The parent of each child, rated on the same sample as the child.
     fn rate_parents(
         &self,
         trials: &mut Trials<'_>,
         children: &[Rated],
         sample: Sample<'_>,
     ) -> Result<Vec<Rated>, Stopped> {
-        let parent_of = |child: &Rated| match (
-            &self.strategy,
-            self.history[self.positions[&child.changes]].parents[0],
-        ) {
-            (Strategy::Guided(_), Some(parent)) => self.history[parent as usize].changes.clone(),
-            _ => self.population[0].changes.clone(),
-        };
-        let parents: Vec<Changes> = children.iter().map(parent_of).collect();
+        let parents = Vec::from_iter(children.iter().map(|child| self.parent_of(child).clone()));
         rate(trials, &self.scoring, &parents, sample)
+    }
+
+    /// A child's first parent. A vector can be far from its parents, so the leader stands for them.
+    fn parent_of(&self, child: &Rated) -> &Changes {
+        let tried = &self.history[self.positions[&child.changes]];
+        match (&self.strategy, tried.parents[0]) {
+            (Strategy::Guided(_), Some(parent)) => &self.history[parent as usize].changes,
+            _ => self.leader(),
+        }
     }
 }
 

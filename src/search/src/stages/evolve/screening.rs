@@ -10,8 +10,8 @@ use crate::genes::space::Changes;
 use crate::plan::conditions::Condition;
 use crate::plan::method::Part;
 use crate::plan::seeds::Sample;
-use crate::rating::rate;
-use crate::rating::trials::{BASELINE, Case, Trials};
+use crate::rating::rate_one;
+use crate::rating::trials::{BASELINE, Trials, Variant};
 
 /// The episodes of the first and of the second round, for each unit of the settings' `scale`.
 const EPISODES: [usize; 2] = [2, 5];
@@ -45,7 +45,7 @@ impl Search<'_> {
         trials: &mut Trials<'_>,
         offspring: &[Changes],
     ) -> Result<Vec<Changes>, Stopped> {
-        let leader = self.population[0].changes.clone();
+        let leader = self.leader().clone();
         let episodes = self.episodes(trials, &leader);
         let changes: usize = self.space.genes.iter().map(|gene| gene.values.len()).sum();
         let [few, more] = if changes <= CHANGES_FEW {
@@ -55,9 +55,9 @@ impl Search<'_> {
         };
         let first = self.round(trials, &episodes, offspring, few)?;
         if let Some(guided) = self.strategy.guided() {
-            for one in first.iter().filter(|screened| screened.lead <= 0.0) {
-                for gene in differing(&one.child, &leader) {
-                    guided.guide_mut().missed(gene, one.has_acted);
+            for screened in first.iter().filter(|screened| screened.lead <= 0.0) {
+                for gene in differing(&screened.child, &leader) {
+                    guided.guide_mut().missed(gene, screened.has_acted);
                 }
             }
         }
@@ -67,8 +67,8 @@ impl Search<'_> {
     }
 
     fn episodes(&mut self, trials: &Trials<'_>, leader: &Changes) -> Vec<Episode> {
-        let seeds = self.full_sample().scenario;
-        let [baseline, own] = [BASELINE, leader].map(|side| {
+        let seeds = self.active_seeds();
+        let [baseline, of_leader] = [BASELINE, leader].map(|side| {
             trials.figures(side, (Condition::Scenario, seeds)).expect("both are feasible")
         });
         let episode = |(&seed, (baseline, of_leader))| Episode {
@@ -78,12 +78,12 @@ impl Search<'_> {
                 trials.reading(leader, seed).as_slice(),
                 &self.scoring,
             ),
-            // The worst episodes are often beyond any cure.
+            // The root damps the worst episodes, which are often beyond any cure.
             weight: (self.scoring.loss(of_leader) + LOSS_MIN).sqrt()
                 + self.scoring.harm(baseline, of_leader),
             luck: self.strategy.rng().open_uniform(),
         };
-        seeds.iter().zip(baseline.iter().zip(&own)).map(episode).collect()
+        seeds.iter().zip(baseline.iter().zip(&of_leader)).map(episode).collect()
     }
 
     /// Runs each child on `count` episodes of its own. The best comes first.
@@ -98,46 +98,56 @@ impl Search<'_> {
         let samples =
             Vec::from_iter(children.iter().map(|child| self.sample(episodes, child, count)));
         let both = || children.iter().zip(&samples);
-        let case = Case::from(Condition::Scenario);
-        trials.run_each(both().map(|(child, (seeds, _))| (child, case.clone(), &seeds[..])))?;
-        let overall = trials.mean(leader, (case.clone(), self.full_sample().scenario));
+        let variant = Variant::from(Condition::Scenario);
+        trials.run_each(both().map(|(child, (seeds, _))| (child, variant.clone(), &seeds[..])))?;
+        let overall = trials.mean(leader, (variant.clone(), self.active_seeds()));
         let price = self.scoring.price_of_change(&overall.expect("the leader is feasible"));
         let mut screened = Vec::new();
         for (child, (seeds, factor)) in both() {
-            let mean = |changes| trials.mean(changes, (case.clone(), &seeds[..]));
-            let [Ok(baseline), Ok(led), Ok(own)] = [BASELINE, leader, child].map(mean) else {
+            let mean = |changes| trials.mean(changes, (variant.clone(), &seeds[..]));
+            let [Ok(baseline), Ok(of_leader), Ok(of_child)] = [BASELINE, leader, child].map(mean)
+            else {
                 continue;
             };
             let score = |figures| self.scoring.score(&baseline, figures, 0.0);
             // A change that is idle in these episodes may cure others. So a child earns nothing by
             // dropping one, which is left to the choice.
             let growth = (self.space.size(child) - self.space.size(leader)).max(0.0);
-            let lead = factor * (score(&own) - score(&led)) - price * growth;
-            let lead = if own.collapses(&baseline) > 0 { f64::NEG_INFINITY } else { lead };
-            screened.push(Screened { child: child.clone(), lead, has_acted: own != led });
+            let lead = factor * (score(&of_child) - score(&of_leader)) - price * growth;
+            let lead = if of_child.collapses(&baseline) > 0 { f64::NEG_INFINITY } else { lead };
+            screened.push(Screened {
+                child: child.clone(),
+                lead,
+                has_acted: of_child != of_leader,
+            });
         }
         screened.sort_by(|first, second| second.lead.total_cmp(&first.lead));
         Ok(screened)
     }
 
-    /// A child's episodes (priority sampling), and the factor from a mean difference in them to
-    /// that over all, if differences go with the weights.
+    /// Draws `count` episodes for a child, preferring those in which it may gain most (priority
+    /// sampling). Also returns the factor that scales a mean lead in them to all episodes, assuming
+    /// that leads are proportional to the weights.
     fn sample(&self, episodes: &[Episode], child: &Changes, count: usize) -> (Vec<Seed>, f64) {
-        let leader = &self.population[0].changes;
-        let genes = || differing(child, leader).chain(differing(leader, child));
-        let weight = |episode: &Episode| {
-            let cures = genes().map(|gene| episode.blame.relevance(&self.space.genes[gene]));
-            let weight = episode.weight * cures.fold(f64::EPSILON, f64::max);
-            if self.plan.method.has(Part::Focus) { weight } else { 1.0 }
-        };
-        let mut all = Vec::from_iter(episodes.iter().map(|episode| (weight(episode), episode)));
-        all.sort_by(|first, second| {
-            (first.1.luck / first.0).total_cmp(&(second.1.luck / second.0))
-        });
-        let chosen = &all[..count.min(all.len())];
-        let mean =
-            |some: &[(f64, _)]| some.iter().map(|pair| pair.0).sum::<f64>() / some.len() as f64;
-        (chosen.iter().map(|(_, episode)| episode.seed).collect(), mean(&all) / mean(chosen))
+        let mut weighted = Vec::from_iter(
+            episodes.iter().map(|episode| (self.weight_for(child, episode), episode)),
+        );
+        let priority = |(weight, episode): &(f64, &Episode)| episode.luck / weight;
+        weighted.sort_by(|first, second| priority(first).total_cmp(&priority(second)));
+        let chosen = &weighted[..count.min(weighted.len())];
+        let seeds = chosen.iter().map(|(_, episode)| episode.seed).collect();
+        (seeds, mean_weight(&weighted) / mean_weight(chosen))
+    }
+
+    /// How much a child may gain in an episode: the weight of the leader's failures there, times the
+    /// highest relevance among the genes in which the two differ.
+    fn weight_for(&self, child: &Changes, episode: &Episode) -> f64 {
+        if !self.plan.method.has(Part::Focus) {
+            return 1.0;
+        }
+        let genes = differing(child, self.leader()).chain(differing(self.leader(), child));
+        let cures = genes.map(|gene| episode.blame.relevance(&self.space.genes[gene]));
+        episode.weight * cures.fold(f64::EPSILON, f64::max)
     }
 
     /// The first children that are ahead, and do not fail where the infeasible member of the
@@ -157,10 +167,10 @@ impl Search<'_> {
             if lead <= 0.0 || best.len() == places {
                 break;
             }
-            let one = [child.clone()];
+
             let sample = Sample { scenario: &[], others, only };
             if trials.collapses_in(&child, &hazards)? == 0
-                && rate(trials, &self.scoring, &one, sample)?[0].is_feasible()
+                && rate_one(trials, &self.scoring, &child, sample)?.is_feasible()
             {
                 best.push(child);
             }
@@ -169,7 +179,11 @@ impl Search<'_> {
     }
 }
 
-/// The genes that `one` changes, and `other` does not or otherwise.
-fn differing<'c>(one: &'c Changes, other: &'c Changes) -> impl Iterator<Item = usize> + 'c {
-    one.iter().filter(|(gene, value)| other.get(gene) != Some(value)).map(|(gene, _)| *gene)
+fn mean_weight(episodes: &[(f64, &Episode)]) -> f64 {
+    episodes.iter().map(|(weight, _)| weight).sum::<f64>() / episodes.len() as f64
+}
+
+/// The genes of `changes` that `other` leaves alone or gives another value.
+fn differing<'c>(changes: &'c Changes, other: &'c Changes) -> impl Iterator<Item = usize> + 'c {
+    changes.iter().filter(|(gene, value)| other.get(gene) != Some(value)).map(|(gene, _)| *gene)
 }

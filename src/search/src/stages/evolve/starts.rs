@@ -16,8 +16,8 @@ use crate::plan::conditions::Condition;
 use crate::plan::method::{Part, Proposal};
 use crate::rating::trials::{BASELINE, Trials};
 
-/// How many of each kind a generation tries. Together they are about one generation of 16, as which
-/// the search benchmark has measured them.
+/// How many starts of each kind a generation tries. Together they are about one generation of 16
+/// children, which is how the search benchmark has measured them.
 const REMEDIES: usize = 4;
 const GROUPS: usize = 3;
 const ENDS: usize = 8;
@@ -91,7 +91,7 @@ pub(super) fn known(
     for (mut steps, count) in sources {
         steps.retain(|step| step.iter().any(|change| !tried.contains(&change)));
         let mut ranked = Vec::from_iter(steps.into_iter().map(|step| (promise(&step), step)));
-        ranked.sort_by(|first, second| second.0.total_cmp(&first.0));
+        ranked.sort_by(|(first, _), (second, _)| second.total_cmp(first));
         for (_, step) in ranked.into_iter().take(count) {
             let mut child = leader.clone();
             for (gene, value) in step {
@@ -113,7 +113,7 @@ fn remedies_for_worst(trials: &Trials<'_>, leader: &Changes, seeds: &[Seed]) -> 
         let errors = trials.reading(leader, *seed).map(|reading| reading.error_rate());
         failures.extend(errors.filter(|errors| *errors > 0.0).zip(service));
     }
-    failures.sort_by(|first, second| second.0.total_cmp(&first.0));
+    failures.sort_by(|(first, _), (second, _)| second.total_cmp(first));
     let mut steps = BTreeSet::new();
     for (_, service) in failures.into_iter().take(WORST_EPISODES) {
         let name = &space.scenario.services[service.index()].name;

@@ -41,7 +41,7 @@ pub(super) fn all(objectives: usize) -> Vec<TradeOff> {
 
 impl Search<'_> {
     /// Turns to the sum that is due, but not to one for an objective that has no loss.
-    pub(crate) fn turn(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
+    pub(crate) fn next_trade_off(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
         let can_gain = |at: &usize| {
             let weights = &self.trade_offs[*at].weights;
             let main = weights.iter().position(|weight| *weight > 0.5);
@@ -52,7 +52,7 @@ impl Search<'_> {
     }
 
     /// Turns to equal weights, under which the winner is chosen.
-    pub(crate) fn balance(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
+    pub(crate) fn use_equal_weights(&mut self, trials: &mut Trials<'_>) -> Result<(), Stopped> {
         self.turn_to(trials, 0)
     }
 
@@ -75,34 +75,44 @@ impl Search<'_> {
     /// The candidate that is furthest ahead of the leader on the few seeds that it has run, but
     /// behind under the `earlier` weights. No algorithm would propose it again.
     fn overlooked(&self, trials: &Trials<'_>, earlier: &Scoring) -> Option<Changes> {
-        let all = self.full_sample().scenario;
-        let leader = &self.population[0].changes;
-        let lead = |changes: &Changes| {
-            let seeds = trials.seeds_run(changes, all);
-            let seeds = (1..all.len()).contains(&seeds.len()).then_some(&seeds[..])?;
-            let mean = |side| trials.mean(side, (Condition::Scenario, seeds)).ok();
-            let baseline = mean(BASELINE)?;
-            let own = mean(changes)?;
-            let other = mean(leader)?;
-            let [now, before] = [&self.scoring, earlier].map(|scoring| {
-                scoring.score(&baseline, &own, self.space.size(changes))
-                    - scoring.score(&baseline, &other, self.space.size(leader))
-            });
-            let is_feasible = self.scoring.criteria.violation(&baseline, &own) == 0.0;
-            (is_feasible && now > LEAD_MIN && before <= 0.0).then_some(now)
-        };
-        let leads =
-            self.history.iter().filter_map(|tried| Some((lead(&tried.changes)?, &tried.changes)));
+        let leads = self.history.iter().filter_map(|tried| {
+            let lead = self.overlooked_lead(trials, earlier, &tried.changes)?;
+            Some((lead, &tried.changes))
+        });
         leads
-            .max_by(|first, second| first.0.total_cmp(&second.0))
+            .max_by(|(first, _), (second, _)| first.total_cmp(second))
             .map(|(_, changes)| changes.clone())
+    }
+
+    /// A candidate's lead over the leader, if it was dropped early, is feasible, and leads only
+    /// under the present weights.
+    fn overlooked_lead(
+        &self,
+        trials: &Trials<'_>,
+        earlier: &Scoring,
+        changes: &Changes,
+    ) -> Option<f64> {
+        let seeds = trials.seeds_run(changes, self.active_seeds());
+        if seeds.is_empty() || seeds.len() == self.active {
+            return None;
+        }
+        let batch = (Condition::Scenario, &seeds[..]);
+        let baseline = trials.mean(BASELINE, batch).ok()?;
+        let candidate = trials.mean(changes, batch).ok()?;
+        let leader = trials.mean(self.leader(), batch).ok()?;
+        let [now, before] = [&self.scoring, earlier].map(|scoring| {
+            scoring.score(&baseline, &candidate, self.space.size(changes))
+                - scoring.score(&baseline, &leader, self.space.size(self.leader()))
+        });
+        let is_feasible = self.scoring.criteria.violation(&baseline, &candidate) == 0.0;
+        (is_feasible && now > LEAD_MIN && before <= 0.0).then_some(now)
     }
 
     /// Notes how the generation went for the present sum.
     pub(super) fn end_turn(&mut self, has_new_leader: bool) {
         let count = self.trade_offs.len();
-        let own = &mut self.trade_offs[self.trade_off];
-        own.misses = if has_new_leader { 0 } else { own.misses + 1 };
-        own.due = self.steps.len() + own.misses * count;
+        let trade_off = &mut self.trade_offs[self.trade_off];
+        trade_off.misses = if has_new_leader { 0 } else { trade_off.misses + 1 };
+        trade_off.due = self.steps.len() + trade_off.misses * count;
     }
 }

@@ -28,6 +28,8 @@ const SAME_SCOPE: f64 = 1.7;
 const OVERLAP: f64 = 3.0;
 /// A change without any effect counts as this many that did not help.
 const IDLE_MISS: f64 = 4.0;
+/// How often a new change comes with the settings that it usually goes with.
+const COMPANIONS_CHANCE: f64 = 0.8;
 
 /// The most of [`Variation::broad_changes`].
 const BROAD_MAX: usize = 12;
@@ -83,7 +85,8 @@ impl<'a> Variation<'a> {
         *idle = if has_acted { 0.5 * *idle } else { *idle + 1.0 };
     }
 
-    /// The change at these shares of the weights of all genes, and of that gene's values.
+    /// Decodes two coordinates from 0 to 1 into a gene and one of its values. Each gene and value
+    /// has a part of that range in proportion to its weight.
     pub(crate) fn change_at(&self, gene: f64, value: f64) -> (usize, usize) {
         let gene = weighted_position(&self.weights(&Changes::new()), gene);
         (gene, weighted_position(&self.value_weights[gene], value))
@@ -91,7 +94,7 @@ impl<'a> Variation<'a> {
 
     /// Adds the changes without which a gene does not act.
     pub(crate) fn enable(&self, changes: &mut Changes, gene: usize) {
-        self.complete(changes, gene, &self.space.genes[gene].needs);
+        self.set_beside(changes, gene, &self.space.genes[gene].needs);
     }
 
     /// Adds what a new change needs, and if asked what it often goes with.
@@ -99,17 +102,17 @@ impl<'a> Variation<'a> {
         self.enable(changes, gene);
         let setting = self.space.genes[gene].setting;
         if with_companions {
-            self.complete(changes, gene, setting.goes_with);
+            self.set_beside(changes, gene, setting.goes_with);
         }
         // A condition for a retry does nothing where a call has one attempt.
         let attempts = hms_stack::Value::Integer;
         if setting.is_retry_condition()
             && self.space.holds(changes, gene, Key::RetryAttempts.name(), attempts(1))
         {
-            self.complete(changes, gene, &[(Key::RetryAttempts.name(), attempts(3))]);
+            self.set_beside(changes, gene, &[(Key::RetryAttempts.name(), attempts(3))]);
         }
         if self.space.multiplies_attempts(changes) {
-            self.complete(changes, gene, &[(Key::RetryAttempts.name(), attempts(2))]);
+            self.set_beside(changes, gene, &[(Key::RetryAttempts.name(), attempts(2))]);
         }
     }
 
@@ -117,22 +120,9 @@ impl<'a> Variation<'a> {
     /// every service these gain most, so whether they are tried is not left to chance.
     pub(crate) fn broad_changes(&self, parent: &Changes) -> Vec<Changes> {
         let genes = &self.space.genes;
-        let is_broad = |at: &usize| {
-            let gene = &genes[*at];
-            // A timeout for fewer calls can be shorter.
-            let is_wider = |other: &Gene| {
-                other.covers(gene)
-                    && (!gene.setting.is(Key::Timeout)
-                        || (other.reads_only == gene.reads_only
-                            && other.values[0] == gene.values[0]))
-            };
-            let is_main = gene.setting.weight >= 1.0 || gene.setting.is_retry_condition();
-            is_main
-                && matches!(gene.scope, Some(Scope::Calls { .. }))
-                && !parent.contains_key(at)
-                && !genes.iter().any(is_wider)
-        };
-        let mut broad = Vec::from_iter((0..genes.len()).filter(is_broad));
+        let mut broad = Vec::from_iter(
+            (0..genes.len()).filter(|at| !parent.contains_key(at) && is_broad(&genes[*at], genes)),
+        );
         broad.sort_by_key(|at| std::cmp::Reverse(genes[*at].services.len()));
         let child = |gene: usize| {
             let value = match genes[gene].setting.values {
@@ -157,7 +147,8 @@ impl<'a> Variation<'a> {
         changes.retain(|other, _| !self.space.genes[gene].covers(&self.space.genes[*other]));
     }
 
-    /// [`Space::widened`], with the fewer attempts that retries in more places may need.
+    /// [`Space::widened`]. Where retries in more places would multiply, the child gets fewer
+    /// attempts.
     pub(crate) fn widened(&self, parent: &Changes) -> Vec<Changes> {
         let mut children = self.space.widened(parent);
         for child in &mut children {
@@ -169,7 +160,7 @@ impl<'a> Variation<'a> {
     }
 
     /// Adds the changes by which other settings get these values on the calls of `gene`.
-    fn complete(
+    fn set_beside(
         &self,
         changes: &mut Changes,
         gene: usize,
@@ -209,7 +200,7 @@ impl Guide for Variation<'_> {
         let gene = rng.weighted(&self.weights(changes));
         changes.insert(gene, rng.weighted(&self.value_weights[gene]));
         let has_companions = !self.space.genes[gene].setting.goes_with.is_empty();
-        self.accompany(changes, gene, has_companions && rng.chance(0.8));
+        self.accompany(changes, gene, has_companions && rng.chance(COMPANIONS_CHANCE));
     }
 
     fn relocate(&self, changes: &mut Changes, from: usize, rng: &mut Rng) {
@@ -247,10 +238,9 @@ impl Guide for Variation<'_> {
 pub(crate) fn with_wide_timeouts(space: &Space, parent: &Changes) -> Vec<Changes> {
     let timeouts = space.genes.iter().enumerate().filter(|(_, gene)| gene.setting.is(Key::Timeout));
     let widest = timeouts.max_by_key(|(_, gene)| (gene.services.len(), !gene.reads_only));
-    let steps = widest
-        .into_iter()
-        .flat_map(|(at, gene)| [1, 2].map(|thirds| (at, thirds * gene.values.len() / 3)));
-    let children = steps.map(|step| Changes::from_iter(parent.clone().into_iter().chain([step])));
+    let Some((position, gene)) = widest else { return Vec::new() };
+    let children =
+        (1..=2).map(|thirds| with_change(parent, position, thirds * gene.values.len() / 3));
     children.filter(|child| child.len() <= CHANGES_MAX).collect()
 }
 
@@ -260,9 +250,7 @@ pub(crate) fn other_values(space: &Space, parent: &Changes) -> Vec<Changes> {
     let milder = |(position, value): (&usize, &usize)| {
         let gene = &space.genes[*position];
         let baseline = gene.baseline.map_or(gene.values.len() - 1, |today| gene.nearest_to(today));
-        let mut child = parent.clone();
-        child.insert(*position, (value + baseline).div_ceil(2));
-        child
+        with_change(parent, *position, (value + baseline).div_ceil(2))
     };
     parent.iter().map(milder).collect()
 }
@@ -271,27 +259,28 @@ pub(crate) fn other_values(space: &Space, parent: &Changes) -> Vec<Changes> {
 /// one step, two, four and so on.
 pub(crate) fn milder(space: &Space, parent: &Changes, position: usize) -> Vec<Changes> {
     let gene = &space.genes[position];
-    let own = parent[&position];
+    let present = parent[&position];
     let mildest = gene.baseline.map_or(gene.values.len() - 1, |baseline| gene.nearest_to(baseline));
-    let distance = own.abs_diff(mildest);
+    let distance = present.abs_diff(mildest);
     let doubling = std::iter::successors(Some(1), |step| Some(2 * step));
     let steps =
         doubling.take_while(|step| *step < distance).chain((distance > 0).then_some(distance));
-    let child = |step: usize| {
-        let mut child = parent.clone();
-        child.insert(position, if mildest > own { own + step } else { own - step });
-        child
-    };
-    steps.map(child).collect()
+    let values = steps.map(|step| if mildest > present { present + step } else { present - step });
+    values.map(|value| with_change(parent, position, value)).collect()
 }
 
 /// For each change, the parent with the next lower and the next higher value.
 pub(crate) fn next_values(space: &Space, parent: &Changes) -> Vec<Changes> {
-    let steps = parent
-        .iter()
-        .flat_map(|(gene, value)| [(*gene, value.wrapping_sub(1)), (*gene, value + 1)]);
-    let steps = steps.filter(|(gene, value)| *value < space.genes[*gene].values.len());
-    steps.map(|step| parent.clone().into_iter().chain([step]).collect()).collect()
+    let mut children = Vec::new();
+    for (&gene, &value) in parent {
+        if value > 0 {
+            children.push(with_change(parent, gene, value - 1));
+        }
+        if value + 1 < space.genes[gene].values.len() {
+            children.push(with_change(parent, gene, value + 1));
+        }
+    }
+    children
 }
 
 /// How often each value of a gene is drawn. A timeout below the tail of the response times fails
@@ -308,4 +297,23 @@ fn value_weights(gene: &Gene, calm: Option<&Reading>) -> Vec<f64> {
         _ => 0.3,
     };
     gene.values.iter().map(weight).collect()
+}
+
+/// Whether a gene is a main setting of calls that none of the other `genes` sets more widely.
+fn is_broad(gene: &Gene, genes: &[Gene]) -> bool {
+    // A timeout for fewer calls can be shorter.
+    let is_wider = |other: &Gene| {
+        other.covers(gene)
+            && (!gene.setting.is(Key::Timeout)
+                || (other.reads_only == gene.reads_only && other.values[0] == gene.values[0]))
+    };
+    let is_main = gene.setting.weight >= 1.0 || gene.setting.is_retry_condition();
+    is_main && matches!(gene.scope, Some(Scope::Calls { .. })) && !genes.iter().any(is_wider)
+}
+
+/// The parent with one gene at this value.
+fn with_change(parent: &Changes, gene: usize, value: usize) -> Changes {
+    let mut child = parent.clone();
+    child.insert(gene, value);
+    child
 }

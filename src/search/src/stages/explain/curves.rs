@@ -50,11 +50,11 @@ pub(crate) fn measure(
     let calm = trials.readings(BASELINE, Condition::NoFaults).pop();
     let rule = plan.method.reference.map(|rule| (rule.label(), rule.changes(&plan.space, calm)));
     let rule = rule.filter(|(_, changes)| !changes.is_empty());
-    let variants =
-        Vec::from_iter(recommended.iter().map(|(gene, _)| variants(trials, winner, *gene)));
+    let curves =
+        Vec::from_iter(recommended.iter().map(|(gene, _)| along_range(trials, winner, *gene)));
     let mut all = vec![winner.clone()];
     all.extend(rule.iter().map(|(_, changes)| changes.clone()));
-    all.extend(variants.iter().flatten().map(|(_, changes)| changes.clone()));
+    all.extend(curves.iter().flatten().map(|(_, changes)| changes.clone()));
     let rated = rate(trials, scoring, &all, Sample::new(seeds, &[]))?;
     let objectives = |changes: &Changes| {
         let positions = 0..scoring.weights.len();
@@ -62,9 +62,7 @@ pub(crate) fn measure(
     };
     let point = |(value, changes): &(Option<Value>, Changes)| CurvePoint {
         value: *value,
-        is_feasible: rated
-            .iter()
-            .any(|variant| variant.changes == *changes && variant.is_feasible()),
+        is_feasible: rated.iter().any(|point| point.changes == *changes && point.is_feasible()),
         objectives: objectives(changes),
     };
     Ok(OnSearchSeeds {
@@ -72,22 +70,22 @@ pub(crate) fn measure(
         baseline: objectives(BASELINE),
         winner: objectives(winner),
         rule: rule.map(|(name, changes)| (name, objectives(&changes))),
-        curves: variants.iter().map(|curve| curve.iter().map(point).collect()).collect(),
+        curves: curves.iter().map(|curve| curve.iter().map(point).collect()).collect(),
     })
 }
 
 /// The winner with a gene at the baseline's value, at its own and the next ones, and at the ends of
 /// its range, as far as these are valid.
-fn variants(
+fn along_range(
     trials: &Trials<'_>,
     winner: &Changes,
     position: usize,
 ) -> Vec<(Option<Value>, Changes)> {
     let space = &trials.plan.space;
     let gene = &space.genes[position];
-    let own = winner[&position];
+    let chosen = winner[&position];
     let last = gene.values.len() - 1;
-    let values = BTreeSet::from([0, own.saturating_sub(1), own, last.min(own + 1), last]);
+    let values = BTreeSet::from([0, chosen.saturating_sub(1), chosen, last.min(chosen + 1), last]);
     let mut all = Vec::new();
     for value in values {
         let mut changes = winner.clone();

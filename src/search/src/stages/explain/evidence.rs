@@ -52,13 +52,14 @@ fn benefit(
     for kind in helped(trials, [&rest, winner], validation)? {
         let seeds = seeds_of(space, &kind, held_out);
         let size = trials.plan.sizes.verdict;
-        if let Some(one) = trials.at(size, |trials| helped(trials, [&rest, winner], &seeds))?.pop()
+        if let Some(measured) =
+            trials.at(size, |trials| helped(trials, [&rest, winner], &seeds))?.pop()
         {
-            let [without, with] = [one.baseline, one.optimized].map(percent);
+            let [without, with] = [measured.baseline, measured.optimized].map(percent);
             let others = if winner.len() > 1 { "with only the other changes" } else { "today" };
             return Ok(Some(format!(
                 "Helps most when {}: {with} errors, {without} {others}.",
-                one.fault
+                measured.fault
             )));
         }
     }
@@ -108,9 +109,9 @@ fn seeds_of(space: &Space, kind: &ByFault, seeds: &[Seed]) -> Vec<Seed> {
 
 /// Says so if the search could not go further, so that the best value may lie beyond.
 fn end_of_range(gene: &Gene, value: Value) -> Option<String> {
-    let own = number(value).filter(|_| !matches!(value, Value::Switch(_)))?;
+    let chosen = number(value).filter(|_| !matches!(value, Value::Switch(_)))?;
     let range = || gene.values.iter().copied().chain(gene.baseline).filter_map(number);
-    let end = match (range().any(|other| other < own), range().any(|other| other > own)) {
+    let end = match (range().any(|other| other < chosen), range().any(|other| other > chosen)) {
         (true, true) => return None,
         (false, true) => "lowest",
         (true, false) => "highest",
@@ -149,7 +150,7 @@ fn headroom(space: &Space, gene: &Gene, value: Value) -> Option<String> {
         let (limit, peak) = traced::limit_and_peak(gene.setting, value, service)?;
         Some((limit / peak, peak, &service.name))
     });
-    let (times, peak, name) = limits.min_by(|first, second| first.0.total_cmp(&second.0))?;
+    let (times, peak, name) = limits.min_by(|(first, ..), (second, ..)| first.total_cmp(second))?;
     Some(format!("Admits {times:.1} times the traced peak of {peak} requests at once at {name}."))
 }
 

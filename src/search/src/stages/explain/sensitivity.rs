@@ -27,16 +27,10 @@ pub(crate) fn to_measure(
     winner: &Changes,
     [validation, held_out]: [&[Seed]; 2],
 ) -> Result<Vec<Sensitivity>, Stopped> {
-    let pairs_on = |trials: &mut Trials<'_>, seeds: &[Seed]| {
-        let batch = (Condition::Scenario, seeds);
-        trials.run(std::slice::from_ref(winner), &[batch])?;
-        let [before, after] =
-            [BASELINE, winner].map(|side| trials.figures(side, batch).unwrap_or_default());
-        Ok(error_rates([&before, &after]))
-    };
     let seeds = [held_out, validation].concat();
-    let of_verdict = trials.at(plan.sizes.verdict, |trials| pairs_on(trials, held_out))?;
-    let of_choice = trials.at(plan.sizes.survivors, |trials| pairs_on(trials, validation))?;
+    let of_verdict = trials.at(plan.sizes.verdict, |trials| run_pairs(trials, winner, held_out))?;
+    let of_choice =
+        trials.at(plan.sizes.survivors, |trials| run_pairs(trials, winner, validation))?;
     let pairs = [&of_verdict[..], &of_choice].concat();
     if pairs.len() < seeds.len() {
         return Ok(Vec::new());
@@ -46,22 +40,22 @@ pub(crate) fn to_measure(
     let mut found = Vec::from_iter(of_episodes(plan, held_out, &of_verdict));
     let seeds = &seeds[..plan.seeds.sensitivity];
     // The gain in these few cases differs from the verdict's, so the ends are scaled to that.
-    let left = |pairs: &[(f64, f64)]| 1.0 - gain(pairs).unwrap_or(0.0);
-    let in_all = left(&of_verdict);
-    let in_few = left(&pairs_on(trials, seeds)?);
+    let in_all = share_left(&of_verdict);
+    let in_few = share_left(&run_pairs(trials, winner, seeds)?);
     let scaled = |gain: f64| if in_few > 0.0 { 1.0 - (1.0 - gain) * in_all / in_few } else { gain };
     for suspect in suspects(&drawn, &pairs) {
         let mut values = Vec::from_iter(drawn.iter().map(|all| &all[suspect]));
         values.sort_by(|first, second| first.position.total_cmp(&second.position));
         let [low, high] = [values[0], values[values.len() - 1]];
-        let mut gain_at = |end| gain_with(trials, plan, winner, end, seeds);
-        if let (Some(one), Some(other)) = (gain_at(low)?, gain_at(high)?) {
+        let at_low = gain_with(trials, plan, winner, low, seeds)?;
+        let at_high = gain_with(trials, plan, winner, high, seeds)?;
+        if let Some((at_low, at_high)) = at_low.zip(at_high) {
             found.push(describe(
                 plan,
                 &low.path,
                 &low.label,
                 [low.value.clone(), high.value.clone()],
-                [one, other].map(scaled),
+                [at_low, at_high].map(scaled),
             ));
         }
     }
@@ -72,7 +66,8 @@ pub(crate) fn to_measure(
     Ok(found)
 }
 
-/// The rate of the kind of episode without which the least of the gain would remain.
+/// Finds the kind of episode on which the gain depends most, and compares the gain without it to
+/// the gain at its assumed rate.
 fn of_episodes(plan: &SearchPlan, seeds: &[Seed], pairs: &[(f64, f64)]) -> Option<Sensitivity> {
     let scenario = plan.inputs().stated_scenario();
     let kinds = Vec::from_iter(seeds.iter().filter_map(|seed| Some(scenario.episode(*seed)?.kind)));
@@ -83,7 +78,7 @@ fn of_episodes(plan: &SearchPlan, seeds: &[Seed], pairs: &[(f64, f64)]) -> Optio
     let (least, kind) = EpisodeKind::ALL
         .iter()
         .filter_map(without)
-        .min_by(|first, second| first.0.total_cmp(&second.0))?;
+        .min_by(|(first, _), (second, _)| first.total_cmp(second))?;
     let path = format!("episodes.{}", kind.name());
     let label = format!("how often {}, relative to other faults", clause(kind));
     let rates = [0.0, scenario.episodes.as_ref()?.rate(kind)].map(|rate| rate.to_string());
@@ -92,7 +87,7 @@ fn of_episodes(plan: &SearchPlan, seeds: &[Seed], pairs: &[(f64, f64)]) -> Optio
 
 /// The positions of the values that vary most with what the winner leaves of the errors.
 fn suspects(drawn: &[Vec<Assumption>], pairs: &[(f64, f64)]) -> Vec<usize> {
-    let left = 1.0 - gain(pairs).unwrap_or(0.0);
+    let left = share_left(pairs);
     let strength = |at: usize| {
         let positions = || drawn.iter().map(|all| all[at].position);
         let mean = positions().sum::<f64>() / drawn.len() as f64;
@@ -103,7 +98,7 @@ fn suspects(drawn: &[Vec<Assumption>], pairs: &[(f64, f64)]) -> Vec<usize> {
         product.abs() / spread.sqrt().max(f64::EPSILON)
     };
     let mut all = Vec::from_iter((0..drawn[0].len()).map(|at| (strength(at), at)));
-    all.sort_by(|first, second| second.0.total_cmp(&first.0));
+    all.sort_by(|(first, _), (second, _)| second.total_cmp(first));
     all.into_iter().take(SUSPECTED_VALUES).map(|(_, at)| at).collect()
 }
 
@@ -139,4 +134,22 @@ fn describe(
         "Find out {label} ({place} of the scenario): errors change by about {low}, and by {high}."
     );
     Sensitivity { path: path.to_owned(), line, values, gains, text }
+}
+
+/// Runs the baseline and the winner, and returns their error rates on each seed; none if a trial fails.
+fn run_pairs(
+    trials: &mut Trials<'_>,
+    winner: &Changes,
+    seeds: &[Seed],
+) -> Result<Vec<(f64, f64)>, Stopped> {
+    let batch = (Condition::Scenario, seeds);
+    trials.run(std::slice::from_ref(winner), &[batch])?;
+    let before = trials.figures(BASELINE, batch).unwrap_or_default();
+    let after = trials.figures(winner, batch).unwrap_or_default();
+    Ok(error_rates([&before, &after]))
+}
+
+/// The share of the baseline's errors that the winner still has.
+fn share_left(pairs: &[(f64, f64)]) -> f64 {
+    1.0 - gain(pairs).unwrap_or(0.0)
 }

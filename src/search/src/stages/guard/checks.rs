@@ -8,22 +8,21 @@ use hms_study::outcomes::{
 };
 
 use super::Rejected;
-use crate::genes::space::Changes;
 use crate::plan::SearchError;
-use crate::plan::budget::CASES_MAX;
+use crate::plan::budget::STRESS_FINDINGS_MAX;
 use crate::plan::conditions::Condition;
 use crate::plan::criteria::Criteria;
-use crate::rating::trials::Case;
+use crate::rating::trials::{HarmedTrial, Variant};
 use crate::stages::Run;
-use crate::stages::attack::{StressCase, StressTest, find_weaknesses};
+use crate::stages::attack::{StressFinding, StressTest, find_weaknesses};
 use crate::stress::faults::Faults;
 
-/// The most collapses that are run again at the size of the verdict, and the most sites that get
-/// more cases because one of theirs shows harm.
+/// The most collapses that are run again at the size of the verdict.
 const REPLAYS_MAX: usize = 4;
+/// The most sites (a kind of episode at a service) that get more cases because one case shows harm.
 const SITES_MAX: usize = 3;
-/// The first cases of such a site, and the most. One case that rises by 20 points is no longer worse
-/// among them.
+/// The cases that such a site runs at first, and at most. Over the most cases, a single one whose
+/// error rate rises by 20 points no longer makes the mean count as worse.
 const SITE_CASES_FIRST: usize = 6;
 const SITE_CASES_MAX: usize = 54;
 /// While the answer is open, a fault of the stress test gets up to so many times its first seeds.
@@ -80,17 +79,19 @@ impl Run<'_> {
     pub(super) fn check_single_cases(&mut self) -> Result<(), Stopped> {
         let sizes = self.plan.sizes;
         let collapses = self.trials.harmed(self.winner(), Figure::Collapse);
-        for (_, case, seed) in collapses.into_iter().take(REPLAYS_MAX) {
-            let Some(cases) = self.trials.cases(&case, vec![seed], sizes.verdict) else { continue };
+        for HarmedTrial { variant, seed, .. } in collapses.into_iter().take(REPLAYS_MAX) {
+            let Some(cases) = self.trials.cases(&variant, vec![seed], sizes.verdict) else {
+                continue;
+            };
             let mut judged = self.judge(&cases, 1)?;
             judged.rises.retain(|(rise, _)| rise.figure == Figure::Collapse);
             self.note(&judged);
         }
         let scenario = self.plan.inputs().stated_scenario();
         let mut sites = Vec::new();
-        for (_, case, seed) in self.trials.harmed(self.winner(), Figure::Errors) {
+        for HarmedTrial { variant, seed, .. } in self.trials.harmed(self.winner(), Figure::Errors) {
             let episode =
-                scenario.episode(seed).filter(|_| case == Case::from(Condition::Scenario));
+                scenario.episode(seed).filter(|_| variant == Variant::from(Condition::Scenario));
             let Some(episode) = episode else { continue };
             let fault = Fault::Episode(episode.kind);
             let service = episode.service.map(|id| scenario.services[id.index()].name.as_str());
@@ -113,23 +114,24 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Counts the leader from before the hardening as rejected, if it gains clearly more than the
-    /// winner and its weaknesses show on new seeds.
+    /// Counts the leader from before the hardening as rejected, so that it can be offered as a
+    /// bolder answer. It must gain clearly more than the winner, and its weaknesses must show on
+    /// new seeds.
     pub(in crate::stages) fn recall_leader(&mut self) -> Result<(), Stopped> {
         let plan = self.plan;
         let weaknesses = &self.search.scoring.weaknesses;
-        let is_new = |leader: &&Changes| {
-            self.guard.rejected.iter().all(|rejected| rejected.changes != **leader)
-        };
-        let Some(leader) = self.leaders.first().filter(|_| !weaknesses.is_empty()).filter(is_new)
-        else {
+        let Some(leader) = self.leaders.first() else { return Ok(()) };
+        if weaknesses.is_empty() || self.guard.has_rejected(leader) {
             return Ok(());
-        };
+        }
         self.trials
             .run(std::slice::from_ref(leader), &[(Condition::Scenario, &plan.seeds.validation)])?;
+        if !self.is_bolder(leader) {
+            return Ok(());
+        }
         let seeds = plan.seeds.of_stress_test(0, STRESS_GROWTH * plan.seeds.stress);
         let mut setbacks = Vec::new();
-        for (faults, _) in weaknesses.iter().filter(|_| self.is_bolder(leader)) {
+        for (faults, _) in weaknesses {
             if let Some(cases) =
                 self.trials.cases(&faults.into(), seeds.clone(), plan.sizes.survivors)
             {
@@ -166,16 +168,23 @@ impl Run<'_> {
             let judged = self.judge(&cases, plan.seeds.stress)?;
             self.guard.object(&judged, self.guard.tolerance.elsewhere());
             let clause = plan.faults.clause(faults);
-            listed.push(StressCase::new(&judged, faults.clone(), clause, added.contains(faults)));
+            listed.push(StressFinding::new(
+                &judged,
+                faults.clone(),
+                clause,
+                added.contains(faults),
+            ));
         }
         listed.sort_by(|first, second| {
             second.is_worse.cmp(&first.is_worse).then(second.rise().total_cmp(&first.rise()))
         });
-        listed.truncate(CASES_MAX);
+        listed.truncate(STRESS_FINDINGS_MAX);
         let is_warning =
             |setback: &&Setback| plan.method.warns_of_stress || setback.severity == Severity::Harm;
-        let worst =
-            listed.first().filter(|case| case.is_worse).and_then(|case| case.setback.as_ref());
+        let worst = listed
+            .first()
+            .filter(|finding| finding.is_worse)
+            .and_then(|finding| finding.setback.as_ref());
         self.guard.setbacks.extend(worst.filter(is_warning).cloned());
         self.guard.stress = Some(StressTest { tried, cases: listed });
         Ok(())

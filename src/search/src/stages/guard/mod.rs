@@ -55,16 +55,22 @@ impl Guard {
         }
     }
 
-    /// Notes the setbacks in some cases that go beyond a tolerance.
+    /// Records each setback that the tolerance does not allow as an objection to the winner, and
+    /// its worst cases as a hazard that later winners must pass.
     pub(super) fn object(&mut self, judged: &Judged, tolerance: Tolerance) {
-        for (rise, setback) in judged.rises.iter().zip(judged.setbacks()) {
+        for ((rise, _), setback) in judged.rises.iter().zip(judged.setbacks()) {
             if !tolerance.allows(&setback) {
                 let limit =
                     if tolerance == Tolerance::Nothing { Severity::Worse } else { Severity::Harm };
-                self.hazards.push(Hazard::new(judged, &rise.0, limit));
+                self.hazards.push(Hazard::new(judged, rise, limit));
                 self.objections.push(setback);
             }
         }
+    }
+
+    /// Whether a candidate has been the winner, and has failed a check.
+    pub(super) fn has_rejected(&self, changes: &Changes) -> bool {
+        self.rejected.iter().any(|rejected| rejected.changes == *changes)
     }
 
     /// Whether the winner has to be replaced. What the user has picked is judged as it is.

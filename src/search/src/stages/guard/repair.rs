@@ -6,20 +6,20 @@ use hms_study::outcomes::{Cases, Figure, Judged, Rise, Severity, Stopped};
 use super::Rejected;
 use crate::genes::space::{Changes, without_each};
 use crate::plan::budget::FINALISTS;
-use crate::rating::{Rated, rank, rate};
+use crate::rating::{Rated, rank, rate_one};
 use crate::stages::choice::choose_among;
 use crate::stages::evolve::variation::milder;
 use crate::stages::{Phase, Run};
 
 /// The worst cases of a setback, on which candidates are tried.
 const CASES: usize = 6;
-/// A candidate passes them if its rise would be this share of the threshold. It is checked in full
-/// afterwards.
+/// A candidate passes these cases if its rise, scaled to all cases, is at most this share of the
+/// threshold. It is checked in full afterwards.
 const MARGIN: f64 = 0.5;
 /// After so many rejected winners, changes are only dropped. That ends with the baseline.
 const REPAIRS_MAX: usize = 4;
 /// The most other values, and the most other places, that are tried for a change.
-const VARIANTS_MAX: usize = 4;
+const ALTERNATIVES_MAX: usize = 4;
 
 /// A few cases in which a winner has failed.
 #[derive(Debug)]
@@ -33,7 +33,8 @@ pub(super) struct Hazard {
 }
 
 impl Hazard {
-    /// The rise has reached the threshold of `limit`, or else that of harm.
+    /// Keeps the worst cases of a `rise` that has reached the threshold of `limit`, or that of
+    /// harm.
     pub(super) fn new(judged: &Judged, rise: &Rise, limit: Severity) -> Hazard {
         let (cases, in_worst) = judged.worst_cases(rise, CASES);
         let size = rise.size(limit).max(rise.size(Severity::Harm));
@@ -72,14 +73,18 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Drops changes until the rest passes. Returns each rest that does, and with it the first
-    /// variants of the dropped change that do.
+    /// The candidates near a rejected winner that pass all hazards.
+    ///
+    /// It tries the winner without each change. If none of these passes, it goes on from the least
+    /// harmful one. If it `may_vary`, a change whose removal helps is also tried with milder values
+    /// and in fewer places.
     fn repairs_of(&mut self, rejected: &Changes, may_vary: bool) -> Result<Vec<Changes>, Stopped> {
         let space = &self.plan.space;
         let mut current = rejected.clone();
         let mut repairs = Vec::new();
         while repairs.is_empty() && !current.is_empty() {
-            let mut least = (f64::INFINITY, Changes::new());
+            let mut least_excess = f64::INFINITY;
+            let mut least_harmful = Changes::new();
             for (&gene, rest) in current.keys().zip(without_each(&current)) {
                 let excess =
                     if space.is_valid(&rest) { self.excess(&rest)? } else { f64::INFINITY };
@@ -87,19 +92,21 @@ impl Run<'_> {
                     repairs.push(rest.clone());
                 }
                 if excess == 0.0 && may_vary {
-                    for variants in [milder(space, &current, gene), space.narrowed(&current, gene)]
+                    for alternatives in
+                        [milder(space, &current, gene), space.narrowed(&current, gene)]
                     {
                         repairs.extend(self.first_that_pass(
-                            variants.into_iter().take(VARIANTS_MAX).collect(),
+                            alternatives.into_iter().take(ALTERNATIVES_MAX).collect(),
                             1,
                         )?);
                     }
                 }
-                if excess < least.0 {
-                    least = (excess, rest);
+                if excess < least_excess {
+                    least_excess = excess;
+                    least_harmful = rest;
                 }
             }
-            current = least.1;
+            current = least_harmful;
         }
         Ok(repairs)
     }
@@ -121,7 +128,7 @@ impl Run<'_> {
 
     /// How much of the known setbacks a candidate keeps; 0 if it passes all hazards.
     fn excess(&mut self, candidate: &Changes) -> Result<f64, Stopped> {
-        if self.guard.rejected.iter().any(|rejected| rejected.changes == *candidate) {
+        if self.guard.has_rejected(candidate) {
             return Ok(f64::MAX);
         }
         let stack = self.plan.space.apply(candidate);
@@ -150,6 +157,6 @@ impl Run<'_> {
                 return Ok(chosen);
             }
         }
-        Ok(rate(&mut self.trials, scoring, &[Changes::new()], sample)?.remove(0))
+        rate_one(&mut self.trials, scoring, &Changes::new(), sample)
     }
 }
