@@ -26,7 +26,8 @@ use super::{assignments, attempts, groups, traced};
 pub(crate) const CALLEES_NAMED: usize = 4;
 /// In a family of systems, the [`Space::size`] of a change, and of each route that it touches. So a
 /// change of ten routes counts as one.
-const SIZE_IN_FAMILY: (f64, f64) = (0.6, 0.04);
+const SIZE_OF_CHANGE: f64 = 0.6;
+const SIZE_OF_ROUTE: f64 = 0.04;
 /// With more services than this, the routes count as a share of that many. Such a system is
 /// configured from templates.
 const SERVICES_MAX: f64 = 20.0;
@@ -66,7 +67,8 @@ impl Space {
         settings: &[&'static Setting],
         allows_duplicates: bool,
     ) -> Space {
-        let (scenario, baseline) = (inputs.stated_scenario(), inputs.stack());
+        let scenario = inputs.stated_scenario();
+        let baseline = inputs.stack();
         let calls = calls_of(scenario);
         let mut space = Space {
             genes: Vec::new(),
@@ -136,7 +138,8 @@ impl Space {
                 !settings::adds_blockage(&self.scenario, &self.baseline, &changed)
             });
             if !values.is_empty() {
-                let (services, calls) = (BTreeSet::from([position]), BTreeSet::new());
+                let services = BTreeSet::from([position]);
+                let calls = BTreeSet::new();
                 self.genes.push(Gene {
                     weight: 1.0,
                     lowest_baseline: None,
@@ -313,8 +316,8 @@ impl Space {
                 continue;
             }
             let services = gene.services.iter().map(|at| &self.scenario.services[*at]);
-            let mut limits =
-                services.filter_map(|one| traced::limit_and_peak(gene.setting, *value, one));
+            let mut limits = services
+                .filter_map(|service| traced::limit_and_peak(gene.setting, *value, service));
             if limits.any(|(limit, peak)| limit < traced::HEADROOM * peak) {
                 return false;
             }
@@ -322,7 +325,7 @@ impl Space {
                 let seconds = limit.as_secs_f64() / traced::HEADROOM;
                 cut += self
                     .operations_of(gene)
-                    .map(|one| traced::slower_than(one, seconds))
+                    .map(|operation| traced::slower_than(operation, seconds))
                     .sum::<u64>();
             }
         }
@@ -423,16 +426,16 @@ impl Space {
         calls: &[Call],
         present: &[Option<Value>],
     ) -> Vec<(Scope, BTreeSet<usize>)> {
-        let mut by_edge: BTreeMap<(&str, usize), BTreeSet<usize>> = BTreeMap::new();
+        let mut by_caller_and_callee: BTreeMap<(&str, usize), BTreeSet<usize>> = BTreeMap::new();
         let mut by_callee: BTreeMap<usize, BTreeSet<usize>> = BTreeMap::new();
         for (position, call) in calls.iter().enumerate() {
-            by_edge.entry((&call.from, call.to)).or_default().insert(position);
+            by_caller_and_callee.entry((&call.from, call.to)).or_default().insert(position);
             by_callee.entry(call.to).or_default().insert(position);
         }
         let name = |service: usize| Some(self.scenario.services[service].name.clone());
         let mut scopes = Vec::new();
         if level == Level::Call {
-            for ((from, to), members) in by_edge {
+            for ((from, to), members) in by_caller_and_callee {
                 if common_value(&members, present).is_some() {
                     scopes.push((
                         Scope::Calls { from: Some(from.to_owned()), to: name(to), operation: None },
@@ -570,15 +573,15 @@ impl Space {
         let routes = |gene: &Gene| {
             if gene.scope.is_some() { gene.parts.len().max(gene.services.len()) } else { 1 }
         };
-        let each = SIZE_IN_FAMILY.1 * (SERVICES_MAX / self.scenario.services.len() as f64).min(1.0);
-        changes.keys().map(|at| SIZE_IN_FAMILY.0 + each * routes(&self.genes[*at]) as f64).sum()
+        let each = SIZE_OF_ROUTE * (SERVICES_MAX / self.scenario.services.len() as f64).min(1.0);
+        changes.keys().map(|at| SIZE_OF_CHANGE + each * routes(&self.genes[*at]) as f64).sum()
     }
 
     /// Whether a stack file with these changes would be accepted, and is safe for writes. Two changes
     /// can repeat a write together although neither does alone.
     pub(crate) fn is_valid(&self, changes: &Changes) -> bool {
         let stack = self.apply(changes);
-        self.scenarios().all(|one| settings::check(one, &stack).is_ok())
+        self.scenarios().all(|scenario| settings::check(scenario, &stack).is_ok())
             && self.is_safe(&stack, &Scope::ALL_CALLS)
             && self.spares_traces(&self.listed(changes))
             && !self.multiplies_attempts(changes)
@@ -600,10 +603,10 @@ impl Space {
 
     /// For each change, the candidate that makes it in as many places as can take its value.
     pub(crate) fn widened(&self, changes: &Changes) -> Vec<Changes> {
-        let widen = |(own, value): (&Gene, Value)| {
-            let wider = self.genes.iter().enumerate().filter(|(_, wide)| wide.covers(own));
+        let widen = |(narrow, value): (&Gene, Value)| {
+            let wider = self.genes.iter().enumerate().filter(|(_, wide)| wide.covers(narrow));
             let able = wider.filter_map(|(at, wide)| {
-                Some((at, wide.values.iter().position(|one| *one == value)?))
+                Some((at, wide.values.iter().position(|offered| *offered == value)?))
             });
             let (at, value) = able.max_by_key(|(at, _)| self.genes[*at].extent().len())?;
             let mut child = changes.clone();
@@ -624,7 +627,7 @@ impl Space {
         let child = |(at, part): (usize, &Gene)| {
             let mut child = changes.clone();
             child.remove(&gene);
-            child.insert(at, part.values.iter().position(|own| *own == value)?);
+            child.insert(at, part.values.iter().position(|offered| *offered == value)?);
             Some(child)
         };
         parts.into_iter().filter_map(child).collect()
@@ -632,9 +635,9 @@ impl Space {
 
     fn is_safe(&self, stack: &Configuration, scope: &Scope) -> bool {
         self.allows_duplicates
-            || self
-                .scenarios()
-                .all(|one| settings::repeated_writes(one, scope, &self.baseline, stack).is_empty())
+            || self.scenarios().all(|scenario| {
+                settings::repeated_writes(scenario, scope, &self.baseline, stack).is_empty()
+            })
     }
 
     fn scenarios(&self) -> impl Iterator<Item = &Arc<Scenario>> {
@@ -669,7 +672,8 @@ fn common_value(members: &BTreeSet<usize>, present: &[Option<Value>]) -> Option<
 }
 
 fn calls_of(scenario: &Scenario) -> Vec<Call> {
-    let (mut calls, writes) = (BTreeSet::new(), scenario.writes());
+    let mut calls = BTreeSet::new();
+    let writes = scenario.writes();
     let mut add = |from: &str, to: usize, operation: usize, policy: &CallPolicy| {
         let is_write =
             !policy.idempotent || writes.contains(&(ServiceId::from_index(to), operation));

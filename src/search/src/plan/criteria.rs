@@ -22,8 +22,8 @@ pub(crate) struct Criteria {
     pub(crate) objectives: Vec<Objective>,
     /// Whether a candidate may execute more writes twice than the baseline.
     pub(crate) allows_duplicates: bool,
-    /// The share of further replicas that has a lower price and does not count towards their limit: a
-    /// second one for each single one, where that is allowed.
+    /// If single replicas may get a second one: these added replicas as a share of today's. They
+    /// have a lower price, and do not count towards the limit on replicas.
     pub(crate) second_replicas: f64,
     /// Whether the baseline is HMS's own stack, whose healing the search may change.
     heals: bool,
@@ -49,14 +49,14 @@ impl Criteria {
     ) -> Self {
         let heals = inputs.stack().systems.is_empty();
         let horizon = inputs.scenario().run.duration.as_secs_f64();
-        let family = Some(inputs.stated_scenario().clone()).filter(|one| one.is_family());
+        let family = Some(inputs.stated_scenario().clone()).filter(|scenario| scenario.is_family());
         Criteria { objectives, allows_duplicates, heals, family, horizon, ..Criteria::default() }
     }
 
     pub(crate) fn of_campaign(campaign: &SearchCampaign) -> Self {
         let goals = &campaign.goals;
-        let written = goals.constraints.iter().filter(|one| !one.standing);
-        let written = written.map(|one| DEFINITIONS[one.objective].name.to_owned());
+        let written = goals.constraints.iter().filter(|constraint| !constraint.standing);
+        let written = written.map(|constraint| DEFINITIONS[constraint.objective].name.to_owned());
         Criteria {
             objectives: goals.targets.iter().cloned().map(Objective).collect(),
             allows_duplicates: campaign.space.allows_duplicates,
@@ -75,30 +75,36 @@ impl Criteria {
     pub(crate) fn figures(&self, readings: &[Reading]) -> Result<Figures, String> {
         let targets = self.objectives.iter().map(|objective| objective.0.clone()).collect();
         let goals = Goals { targets, constraints: Vec::new(), horizon: self.horizon };
-        let horizons: Vec<f64> = readings.iter().map(|one| one.seconds).collect();
+        let horizons: Vec<f64> = readings.iter().map(|reading| reading.seconds).collect();
         let combined = |units| {
-            let rows = readings.iter().map(|one| Ok(one.objectives.clone()));
+            let rows = readings.iter().map(|reading| Ok(reading.objectives.clone()));
             combine(rows.collect(), &horizons, self.combination, units)
         };
-        let cell = combined(&self.units);
-        let losses = goals.losses(&cell)?;
-        let cells = if self.stated.is_some() { vec![cell?.into()] } else { Vec::new() };
+        let measurement = combined(&self.units);
+        let losses = goals.losses(&measurement)?;
+        let measurements =
+            if self.stated.is_some() { vec![measurement?.into()] } else { Vec::new() };
         let figures = Figures::of(&combined(&[])?);
-        let cases = readings.iter().filter(|_| self.family.is_some());
-        let cases = cases.map(|reading| Arc::clone(&reading.impact)).collect();
-        let noticed = readings.iter().filter(|_| self.stated.is_none()).flat_map(Reading::noticed);
+        let mut cases = Vec::new();
+        if self.family.is_some() {
+            cases.extend(readings.iter().map(|reading| Arc::clone(&reading.impact)));
+        }
+        let mut noticed = Vec::new();
+        if self.stated.is_none() {
+            noticed.extend(readings.iter().flat_map(Reading::noticed));
+        }
         Ok(Figures {
-            noticed: noticed.collect(),
+            noticed,
             losses,
-            cells,
+            measurements,
             cases,
             healing: figures.healing.filter(|_| self.heals),
             ..figures
         })
     }
 
-    /// Takes the faults that users noticed on neither side out of the mean times to restore service
-    /// of two stacks on the same seeds.
+    /// Corrects the mean times to restore service of two stacks on the same seeds: a fault that
+    /// users noticed with neither stack does not count.
     pub(crate) fn leave_out_unnoticed(
         &self,
         before: &mut [Figures],
@@ -119,12 +125,13 @@ impl Criteria {
         noticed
     }
 
-    /// The figures over several seeds: means, but for the objectives that are tails.
+    /// The figures over several seeds. They are means, except for objectives that ask for a tail.
     pub(crate) fn over(&self, seeds: &[Figures]) -> Figures {
         let mut figures = Figures::mean(seeds);
         for (at, (loss, objective)) in figures.losses.iter_mut().zip(&self.objectives).enumerate() {
             if loss.is_some() && !objective.0.is_mean() {
-                let losses: Vec<f64> = seeds.iter().filter_map(|one| one.losses[at]).collect();
+                let losses: Vec<f64> =
+                    seeds.iter().filter_map(|of_seed| of_seed.losses[at]).collect();
                 *loss = Some(objective.0.aggregate.of(&losses));
             }
         }
@@ -134,8 +141,9 @@ impl Criteria {
     /// By how much a candidate misses each of a campaign's constraints; 0 if it does not.
     pub(crate) fn misses(&self, baseline: &Figures, candidate: &Figures) -> Vec<f64> {
         let Some(goals) = &self.stated else { return Vec::new() };
-        let margins =
-            Vec::from_iter(candidate.beside(baseline).iter().flat_map(|cell| goals.margins(cell)));
+        let margins = Vec::from_iter(
+            candidate.beside(baseline).iter().flat_map(|measurement| goals.margins(measurement)),
+        );
         (0..goals.constraints.len()).map(|at| goals.violation_over(at, &margins).max(0.0)).collect()
     }
 
@@ -150,18 +158,23 @@ impl Criteria {
 
     /// The value of each objective.
     pub(crate) fn values(&self, figures: &Figures) -> Vec<f64> {
-        self.objectives.iter().enumerate().map(|(at, one)| one.value(figures.loss(at))).collect()
+        self.objectives
+            .iter()
+            .enumerate()
+            .map(|(at, objective)| objective.value(figures.loss(at)))
+            .collect()
     }
 
     /// Whether a cost is an objective, or left to a campaign. It then has neither limit nor price,
     /// so that the front shows what it buys.
     pub(crate) fn trades(&self, cost: Constraint) -> bool {
         use Constraint::{Attempts, FalseAlarms, Overhead, Recoveries, Replicas, TailLatency};
-        let is_cost =
+        let is_tradable =
             matches!(cost, TailLatency | Attempts | Replicas | FalseAlarms | Recoveries | Overhead);
         let mut parts = self.objectives.iter().flat_map(|objective| &objective.0.parts);
-        (is_cost && parts.any(|(part, _)| DEFINITIONS[*part].name == cost.columns()[0]))
-            || self.lifted.iter().any(|name| cost.columns().contains(&name.as_str()))
+        let is_objective =
+            is_tradable && parts.any(|(part, _)| DEFINITIONS[*part].name == cost.columns()[0]);
+        is_objective || self.lifted.iter().any(|name| cost.columns().contains(&name.as_str()))
     }
 
     /// Whether the user has accepted that a figure rises in a condition. A campaign's own limits hold
@@ -192,7 +205,7 @@ impl Criteria {
         let is_lifted = |limit: Constraint| {
             self.trades(limit) || (limit == Constraint::DuplicateWrites && self.allows_duplicates)
         };
-        let binding = Constraint::ALL.into_iter().filter(|one| !is_lifted(*one));
+        let binding = Constraint::ALL.into_iter().filter(|limit| !is_lifted(*limit));
         let collapsed = candidate.collapses(baseline) as f64 / baseline.cases.len().max(1) as f64;
         binding.map(|limit| self.excess(limit, baseline, candidate)).sum::<f64>() + collapsed
     }

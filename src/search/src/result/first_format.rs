@@ -51,7 +51,7 @@ fn rest_of_line<'a>(report: &'a str, start: &str) -> Option<&'a str> {
     report.lines().find_map(|line| line.strip_prefix(start))
 }
 
-/// The cells of the table right below the line that begins with `start`, with its heading row.
+/// The fields of the table right below the line that begins with `start`, with its heading row.
 fn table<'a>(report: &'a str, start: &str) -> Vec<Vec<&'a str>> {
     let below = report
         .lines()
@@ -96,13 +96,15 @@ fn number(text: &str) -> Option<f64> {
     text.parse().ok().filter(|number: &f64| number.is_finite())
 }
 
-/// Parses a cell such as `+65.1 % [+57.8, +71.1]`, which for a contender is followed by
+/// Parses a field such as `+65.1 % [+57.8, +71.1]`, which for a contender is followed by
 /// `, p = 0.003 (better)` or `(not shown)`.
-fn gain(cell: &str) -> Option<Gain> {
-    let (share, rest) = cell.split_once(" % [")?;
+fn gain(field: &str) -> Option<Gain> {
+    let (share, rest) = field.split_once(" % [")?;
     let (interval, test) = rest.split_once(']')?;
     let (low, high) = interval.split_once(", ")?;
-    let (share, low, high) = (number(share)? / 100.0, number(low)? / 100.0, number(high)? / 100.0);
+    let share = number(share)? / 100.0;
+    let low = number(low)? / 100.0;
+    let high = number(high)? / 100.0;
     let shown = match test.strip_prefix(", p = ") {
         // That release also wrote `not shown` where the winner was significantly worse.
         Some(test) => {
@@ -121,14 +123,15 @@ fn best_preset(contenders: &[Rated], chosen: usize, objective: usize) -> Option<
         .iter()
         .enumerate()
         .skip(chosen)
-        .filter(|(_, one)| ![DEFAULT, BASE].contains(&one.name.as_str()));
-    let gains = presets.filter(|(_, one)| one.missed.is_empty()).filter_map(|(place, one)| {
-        // A preset without any loss has a value, and no gain can be a share of that.
-        let share = one.winner_gains[objective].map_or(f64::NEG_INFINITY, |gain| gain.share);
-        one.values[objective].map(|_| (place, share))
-    });
+        .filter(|(_, contender)| ![DEFAULT, BASE].contains(&contender.name.as_str()));
+    let gains =
+        presets.filter(|(_, preset)| preset.missed.is_empty()).filter_map(|(place, preset)| {
+            // A preset without any loss has a value, and no gain can be a share of that.
+            let share = preset.winner_gains[objective].map_or(f64::NEG_INFINITY, |gain| gain.share);
+            preset.values[objective].map(|_| (place, share))
+        });
     gains
-        .min_by(|one, other| one.1.total_cmp(&other.1))
+        .min_by(|(_, first), (_, second)| first.total_cmp(second))
         .map(|(place, _)| place)
         .filter(|_| chosen > 0)
 }

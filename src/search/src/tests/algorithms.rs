@@ -41,14 +41,15 @@ fn every_algorithm_completes_its_generations_and_only_the_default_is_guided() {
 fn a_result_comes_with_that_of_the_baseline_on_the_same_seed() {
     let bench = Bench::new(&CAMPAIGN.replace("overhead_cpu <= 0.5", "stack_messages <= base"));
     let campaign = bench.campaign();
-    let (cache, other) = (Cache::new(), hms_stack::Configuration::default());
+    let cache = Cache::new();
+    let other = hms_stack::Configuration::default();
     let mut slow = other.clone();
     slow.health.heartbeat = hms_machine::Duration::from_millis(400);
     let table = hms_study::outcomes::Table::new(&cache, 2, &|_| true).unwrap();
     let evaluator = campaign.evaluator(&table).unwrap();
-    let cells =
+    let measurements =
         evaluator.measure(&[other, slow], &[hms_machine::Seed(1), hms_machine::Seed(2)]).unwrap();
-    let violations = |place: usize| campaign.goals.evaluate(&cells[place]).violations[0];
+    let violations = |place: usize| campaign.goals.evaluate(&measurements[place]).violations[0];
     assert!(violations(0) == 0.0 && violations(1) < 0.0, "{} {}", violations(0), violations(1));
     assert_eq!(
         cache.computed_and_known(),

@@ -21,17 +21,19 @@ impl Search<'_> {
         let evaluator = campaign.evaluator_in(trials.phase, trials.table)?;
         let mut field = Vec::from_iter(&campaign.presets);
         let mut known = 0;
-        for count in [campaign.settings.seeds.0 as usize, self.active] {
+        for count in [campaign.settings.first_seeds() as usize, self.active] {
             let stacks = Vec::from_iter(field.iter().map(|preset| preset.stack.clone()));
-            let cells = evaluator.measure(&stacks, &self.seeds[..count])?;
+            let by_preset = evaluator.measure(&stacks, &self.seeds[..count])?;
             trials.count_others(field.len() * (count - known) * campaign.scenarios.len());
             known = count;
-            let mut ranked =
-                Vec::from_iter(cells.iter().map(|cells| campaign.goals.evaluate(cells)).zip(field));
-            ranked.retain(|(one, _)| one.failure.is_none());
-            ranked.sort_by(|(one, _), (other, _)| {
-                let by_violation = one.violation().max(0.0).total_cmp(&other.violation().max(0.0));
-                by_violation.then(one.objectives[0].total_cmp(&other.objectives[0]))
+            let evaluations =
+                by_preset.iter().map(|measurements| campaign.goals.evaluate(measurements));
+            let mut ranked = Vec::from_iter(evaluations.zip(field));
+            ranked.retain(|(evaluation, _)| evaluation.failure.is_none());
+            ranked.sort_by(|(first, _), (second, _)| {
+                let by_violation =
+                    first.violation().max(0.0).total_cmp(&second.violation().max(0.0));
+                by_violation.then(first.objectives[0].total_cmp(&second.objectives[0]))
             });
             self.preset =
                 ranked.first().map(|(best, preset)| (preset.name.clone(), best.objectives.clone()));
@@ -39,7 +41,9 @@ impl Search<'_> {
         }
         let space = self.space;
         let starts = field.iter().flat_map(|preset| parts_of(space, &preset.stack));
-        self.queue(starts.filter(|one| space.is_valid(one)).take(campaign.settings.population / 2));
+        self.queue(
+            starts.filter(|start| space.is_valid(start)).take(campaign.settings.population / 2),
+        );
         Ok(())
     }
 }
@@ -53,7 +57,9 @@ fn parts_of(space: &Space, preset: &Configuration) -> Vec<Changes> {
             value_of(preset, gene.setting.name).filter(|value| Some(*value) != gene.baseline);
         changes.extend(value.map(|value| (at, gene.nearest_to(value))));
     }
-    changes.sort_by(|one, other| space.genes[other.0].weight.total_cmp(&space.genes[one.0].weight));
+    changes.sort_by(|(first, _), (second, _)| {
+        space.genes[*second].weight.total_cmp(&space.genes[*first].weight)
+    });
     let mut parts: BTreeMap<_, Changes> = BTreeMap::new();
     for &(gene, value) in &changes {
         let component =

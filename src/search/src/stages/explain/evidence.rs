@@ -52,13 +52,14 @@ fn benefit(
     for kind in helped(trials, [&rest, winner], validation)? {
         let seeds = seeds_of(space, &kind, held_out);
         let size = trials.plan.sizes.verdict;
-        if let Some(one) = trials.at(size, |trials| helped(trials, [&rest, winner], &seeds))?.pop()
+        if let Some(measured) =
+            trials.at(size, |trials| helped(trials, [&rest, winner], &seeds))?.pop()
         {
-            let [without, with] = [one.baseline, one.optimized].map(percent);
+            let [without, with] = [measured.baseline, measured.optimized].map(percent);
             let others = if winner.len() > 1 { "with only the other changes" } else { "today" };
             return Ok(Some(format!(
                 "Helps most when {}: {with} errors, {without} {others}.",
-                one.fault
+                measured.fault
             )));
         }
     }
@@ -88,28 +89,29 @@ fn helped(
     [rest, winner]: [&Changes; 2],
     seeds: &[Seed],
 ) -> Result<Vec<ByFault>, Stopped> {
-    let fall = |one: &ByFault| (one.baseline - one.optimized) * one.cases as f64;
+    let fall = |kind: &ByFault| (kind.baseline - kind.optimized) * kind.cases as f64;
     let batch = (Condition::Scenario, seeds);
     trials.run(std::slice::from_ref(rest), &[batch])?;
-    let [without, with] = [rest, winner].map(|one| trials.figures(one, batch).unwrap_or_default());
+    let [without, with] =
+        [rest, winner].map(|side| trials.figures(side, batch).unwrap_or_default());
     let mut kinds = by_fault(&trials.plan.space.scenario, seeds, &error_rates([&without, &with]));
-    kinds.retain(|one| fall(one) > 0.0 && percent(one.baseline) != percent(one.optimized));
-    kinds.sort_by(|one, other| fall(other).total_cmp(&fall(one)));
+    kinds.retain(|kind| fall(kind) > 0.0 && percent(kind.baseline) != percent(kind.optimized));
+    kinds.sort_by(|first, second| fall(second).total_cmp(&fall(first)));
     Ok(kinds)
 }
 
 fn seeds_of(space: &Space, kind: &ByFault, seeds: &[Seed]) -> Vec<Seed> {
     let is_of_kind = |seed: &Seed| {
-        space.scenario.episode(*seed).is_some_and(|one| clause(one.kind) == kind.fault)
+        space.scenario.episode(*seed).is_some_and(|episode| clause(episode.kind) == kind.fault)
     };
     seeds.iter().copied().filter(is_of_kind).collect()
 }
 
 /// Says so if the search could not go further, so that the best value may lie beyond.
 fn end_of_range(gene: &Gene, value: Value) -> Option<String> {
-    let own = number(value).filter(|_| !matches!(value, Value::Switch(_)))?;
+    let chosen = number(value).filter(|_| !matches!(value, Value::Switch(_)))?;
     let range = || gene.values.iter().copied().chain(gene.baseline).filter_map(number);
-    let end = match (range().any(|other| other < own), range().any(|other| other > own)) {
+    let end = match (range().any(|other| other < chosen), range().any(|other| other > chosen)) {
         (true, true) => return None,
         (false, true) => "lowest",
         (true, false) => "highest",
@@ -132,7 +134,10 @@ fn cut_calls(space: &Space, gene: &Gene, value: Value) -> Option<String> {
     let slowest = all().flat_map(|traced| &traced.slowest).max()?;
     Some(format!(
         "Would have cut {} of {} traced calls; the slowest took {}.",
-        space.operations_of(gene).map(|one| traced::slower_than(one, limit)).sum::<u64>(),
+        space
+            .operations_of(gene)
+            .map(|operation| traced::slower_than(operation, limit))
+            .sum::<u64>(),
         all().map(|traced| traced.requests).sum::<u64>(),
         time_text(slowest.as_secs_f64()),
     ))
@@ -145,14 +150,14 @@ fn headroom(space: &Space, gene: &Gene, value: Value) -> Option<String> {
         let (limit, peak) = traced::limit_and_peak(gene.setting, value, service)?;
         Some((limit / peak, peak, &service.name))
     });
-    let (times, peak, name) = limits.min_by(|one, other| one.0.total_cmp(&other.0))?;
+    let (times, peak, name) = limits.min_by(|(first, ..), (second, ..)| first.total_cmp(second))?;
     Some(format!("Admits {times:.1} times the traced peak of {peak} requests at once at {name}."))
 }
 
 /// The call that the winner can repeat most often.
 fn attempts(space: &Space, winner: &Changes) -> Option<String> {
     let [before, after] =
-        [BASELINE, winner].map(|one| most_attempts(&space.scenario, &space.apply(one)));
+        [BASELINE, winner].map(|side| most_attempts(&space.scenario, &space.apply(side)));
     let (target, most) = after.into_iter().max_by_key(|(_, most)| *most)?;
     Some(format!(
         "With all changes, at most {most} attempts of one call reach {} (today {}).",
