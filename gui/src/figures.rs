@@ -30,7 +30,8 @@ pub fn with_unit(value: f64, symbol: &str) -> String {
     if !value.is_finite() {
         return NOTHING.to_owned();
     }
-    let mut units = DEFINITIONS.iter().map(|one| one.unit).filter(|unit| *unit != Unit::Count);
+    let mut units =
+        DEFINITIONS.iter().map(|definition| definition.unit).filter(|unit| *unit != Unit::Count);
     match units.find(|unit| unit.symbol() == symbol) {
         Some(unit) => figure(Some(value), unit),
         None => {

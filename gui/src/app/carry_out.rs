@@ -170,7 +170,7 @@ impl App {
                 self.compare_next = Some(question)
             }
             Command::Compare(question) => self.compare(question),
-            Command::MoreSeeds(one, other) => self.more_seeds(one, other),
+            Command::MoreSeeds(shown, other) => self.more_seeds(shown, other),
             Command::Query(query) => self.query(query),
             Command::StopQuery => {
                 self.view.querying.into_iter().for_each(|job| self.workers.stop(job))

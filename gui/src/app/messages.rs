@@ -72,7 +72,8 @@ impl App {
                 }
             }
             Report::Refused(job, why) => {
-                if [self.planning, view.optimizing.as_ref().map(|own| own.job)].contains(&Some(job))
+                if [self.planning, view.optimizing.as_ref().map(|progress| progress.job)]
+                    .contains(&Some(job))
                 {
                     view.refusal = Some(why);
                 }

@@ -83,7 +83,13 @@ impl App {
 
     /// Makes the inputs of a result the model, unless they are already.
     pub(super) fn adopt_inputs(&mut self, inputs: &Inputs, configuration: Option<String>) {
-        if self.view.drafts.inputs.as_ref().is_some_and(|own| own.run_id() == inputs.run_id()) {
+        if self
+            .view
+            .drafts
+            .inputs
+            .as_ref()
+            .is_some_and(|drafted| drafted.run_id() == inputs.run_id())
+        {
             return self.view.has_model = true;
         }
         self.forget_model();
@@ -117,10 +123,10 @@ impl App {
                 || path.ends_with(MANIFEST)
                 || holds_results(path)
         };
-        let (mut own, mut others): (Vec<_>, Vec<_>) = paths.into_iter().partition(is_own);
+        let (mut hms_files, mut others): (Vec<_>, Vec<_>) = paths.into_iter().partition(is_own);
         // A scenario brings its own stack, so one that comes with it is opened afterwards.
-        own.sort_by_cached_key(is_stack);
-        own.into_iter().for_each(|path| self.carry_out(Command::Open(path)));
+        hms_files.sort_by_cached_key(is_stack);
+        hms_files.into_iter().for_each(|path| self.carry_out(Command::Open(path)));
         if others.is_empty() {
             return;
         }

@@ -164,7 +164,7 @@ impl App {
         } else if running.is_some() {
             return self.view.say(true, RUNNING);
         } else {
-            let is_known = self.view.search.as_ref().is_some_and(|own| own.folder == *folder);
+            let is_known = self.view.search.as_ref().is_some_and(|shown| shown.folder == *folder);
             if self.view.page != Page::Inspect || !(is_known || self.options.panel.is_some()) {
                 self.go(Page::Optimize);
             }
@@ -263,7 +263,7 @@ impl App {
 
     pub(super) fn save_winner(&mut self, place: usize) {
         if let Some(winner) =
-            self.view.optimization.as_ref().and_then(|own| own.stacks().get(place))
+            self.view.optimization.as_ref().and_then(|search| search.stacks().get(place))
         {
             let bytes = Writing::Bytes(winner.text.clone().into_bytes());
             self.ask_place(&format!("{}.toml", winner.name), bytes);
@@ -276,8 +276,8 @@ impl App {
         let Some(optimization) = &self.view.optimization else { return };
         let Some(result) = optimization.confirmed() else { return };
         let last = self.view.exported.as_ref().map(|exported| exported.request.system);
-        let own = result.findings.systems.iter().find_map(|name| System::named(name));
-        let Some(system) = system.or(last).or(own) else { return };
+        let of_baseline = result.findings.systems.iter().find_map(|name| System::named(name));
+        let Some(system) = system.or(last).or(of_baseline) else { return };
         let folder = optimization.search.folder.clone();
         let request = ExportRequest { folder, system, files: self.view.patch_files.clone() };
         self.view.exported = Some(Exported { request: request.clone(), outcome: None });

@@ -263,17 +263,17 @@ impl App {
     }
 
     /// Runs scenario and stack of two runs from their beginning with more seeds.
-    pub(super) fn more_seeds(&mut self, one: RunId, other: RunId) {
+    pub(super) fn more_seeds(&mut self, shown: RunId, other: RunId) {
         if self.running.is_some() {
             return self.view.say(true, BUSY);
         }
         let runs = &self.view.runs;
         let find = |id: RunId| runs.iter().find(|run| run.id == id).map(Arc::clone);
-        let (Some(one), Some(other)) = (find(one), find(other)) else { return };
+        let (Some(shown), Some(other)) = (find(shown), find(other)) else { return };
         let known = runs.iter().map(|run| run.chronicle.inputs.seed().0).max().unwrap_or(0);
         // The side that is shown comes last, and its last run is shown then: the window ends up
         // with the same comparison.
-        let requests = [other, one].map(|run| {
+        let requests = [other, shown].map(|run| {
             let inputs = run.chronicle.inputs.with_seed(Seed(known.wrapping_add(1)));
             self.request(inputs, MORE_SEEDS, Some(run.configuration.clone()))
         });

@@ -121,9 +121,9 @@ fn file_menu(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         ("All commands", true, vec![Command::TogglePalette]),
         ("Quit", true, vec![Command::Quit]),
     ];
-    for (name, is_enabled, own) in entries {
+    for (name, is_enabled, on_click) in entries {
         if ui.add_enabled(is_enabled, Button::new(name)).clicked() {
-            commands.extend(own);
+            commands.extend(on_click);
         }
     }
 }
@@ -190,7 +190,8 @@ fn next_step(view: &View) -> Option<(&'static str, Option<Command>)> {
             None => return None,
         },
         Page::Export if view.exported.is_none() => {
-            let has_stack = view.optimization.as_ref().is_some_and(|own| !own.stacks().is_empty());
+            let has_stack =
+                view.optimization.as_ref().is_some_and(|search| !search.stacks().is_empty());
             ("Save stack file", when(has_stack, Command::SaveWinner(0)))
         }
         Page::Export => {

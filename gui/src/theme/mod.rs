@@ -56,13 +56,13 @@ pub fn text(visuals: &Visuals, color: Color32) -> Color32 {
 }
 
 /// Contrast of two opaque colours, 1 to 21 (WCAG 2.1, "contrast ratio").
-pub fn contrast(one: Color32, other: Color32) -> f32 {
+pub fn contrast(first: Color32, second: Color32) -> f32 {
     let luminance = |color: Color32| {
         let color = Rgba::from(color);
         0.2126 * color.r() + 0.7152 * color.g() + 0.0722 * color.b()
     };
-    let (one, other) = (luminance(one), luminance(other));
-    (one.max(other) + 0.05) / (one.min(other) + 0.05)
+    let (first, second) = (luminance(first), luminance(second));
+    (first.max(second) + 0.05) / (first.min(second) + 0.05)
 }
 
 /// Colours of curves; further curves differ in their lines.
@@ -222,10 +222,10 @@ mod tests {
 
     #[test]
     fn no_two_kinds_of_span_share_a_colour() {
-        for (place, one) in LOOKS.iter().enumerate() {
+        for (place, look) in LOOKS.iter().enumerate() {
             for other in &LOOKS[..place] {
                 // A proof is a mark and not a span: half as high as its lane.
-                assert!(span(*one) != span(*other) || *one == Look::Proof, "{one:?} {other:?}");
+                assert!(span(*look) != span(*other) || *look == Look::Proof, "{look:?} {other:?}");
             }
         }
     }

@@ -21,7 +21,7 @@ pub const MORE_SEEDS: u32 = 10;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Question {
     /// The run that is shown.
-    pub one: RunId,
+    pub shown: RunId,
     /// The other.
     pub other: RunId,
     /// Number of runs in the window: further replicates may have been added.
@@ -102,10 +102,10 @@ pub struct Held {
 /// The runs of one scenario and stack in a window: replicates, which differ only in their seeds.
 fn replicates<'a>(runs: &'a [Arc<RunView>], of: &RunView) -> Vec<&'a RunView> {
     let same = |run: &&RunView| {
-        let (one, other) = (&run.chronicle.inputs, &of.chronicle.inputs);
+        let (inputs, wanted) = (&run.chronicle.inputs, &of.chronicle.inputs);
         run.forked == of.forked
-            && one.scenario_text() == other.scenario_text()
-            && one.stack() == other.stack()
+            && inputs.scenario_text() == wanted.scenario_text()
+            && inputs.stack() == wanted.stack()
     };
     runs.iter().map(Arc::as_ref).filter(same).collect()
 }
@@ -113,21 +113,23 @@ fn replicates<'a>(runs: &'a [Arc<RunView>], of: &RunView) -> Vec<&'a RunView> {
 /// The sets that two runs belong to: their replicates, unless they are replicates of each other.
 pub fn sets<'a>(
     runs: &'a [Arc<RunView>],
-    one: &'a RunView,
+    shown: &'a RunView,
     other: &'a RunView,
 ) -> [Vec<&'a RunView>; 2] {
-    let sets = [replicates(runs, one), replicates(runs, other)];
-    if sets[0].iter().any(|run| run.id == other.id) { [vec![one], vec![other]] } else { sets }
+    let sets = [replicates(runs, shown), replicates(runs, other)];
+    if sets[0].iter().any(|run| run.id == other.id) { [vec![shown], vec![other]] } else { sets }
 }
 
 /// The run that another one is compared with, if the user has chosen none: the original of a fork,
 /// else the newest run that is not a replicate, else the newest other one.
-pub fn partner(runs: &[Arc<RunView>], one: &RunView) -> Option<RunId> {
-    let others = || runs.iter().rev().map(Arc::as_ref).filter(|run| run.id != one.id);
+pub fn partner(runs: &[Arc<RunView>], shown: &RunView) -> Option<RunId> {
+    let others = || runs.iter().rev().map(Arc::as_ref).filter(|run| run.id != shown.id);
     let original =
-        one.forked.map(|(original, _)| original).filter(|id| others().any(|run| run.id == *id));
-    let same = replicates(runs, one);
-    let foreign = || others().find(|run| same.iter().all(|own| own.id != run.id)).map(|run| run.id);
+        shown.forked.map(|(original, _)| original).filter(|id| others().any(|run| run.id == *id));
+    let same = replicates(runs, shown);
+    let foreign = || {
+        others().find(|run| same.iter().all(|replicate| replicate.id != run.id)).map(|run| run.id)
+    };
     original.or_else(foreign).or_else(|| others().next().map(|run| run.id))
 }
 
@@ -135,8 +137,8 @@ pub fn partner(runs: &[Arc<RunView>], one: &RunView) -> Option<RunId> {
 /// traces.
 pub fn hold(runs: &[Arc<RunView>], question: Question) -> Option<Held> {
     let find = |id: RunId| runs.iter().find(|run| run.id == id).map(Arc::as_ref);
-    let (one, other) = (find(question.one)?, find(question.other)?);
-    let sets = sets(runs, one, other);
+    let (shown, other) = (find(question.shown)?, find(question.other)?);
+    let sets = sets(runs, shown, other);
     let side = |runs: &[&RunView]| {
         Side::of_runs(
             "",
@@ -148,13 +150,13 @@ pub fn hold(runs: &[Arc<RunView>], question: Question) -> Option<Held> {
     let found = comparison::compare(&side(&sets[0])?, &side(&sets[1])?, &objectives);
     Some(Held {
         question,
-        parted: first_difference(&one.chronicle.trace, &other.chronicle.trace),
-        series: series(one, other),
+        parted: first_difference(&shown.chronicle.trace, &other.chronicle.trace),
+        series: series(shown, other),
         rows: rows(&sets, &objectives, found.as_ref()),
         paired_runs: found.as_ref().map_or(0, |found| found.pairs),
         left_out: found.as_ref().map_or((sets[0].len(), sets[1].len()), |found| found.left_out),
         scenarios: found.map_or_else(Vec::new, |found| found.scenarios),
-        differences: differing(one.chronicle.inputs.stack(), other.chronicle.inputs.stack()),
+        differences: differing(shown.chronicle.inputs.stack(), other.chronicle.inputs.stack()),
     })
 }
 
@@ -174,8 +176,12 @@ fn rows(
         compared: None,
     };
     let paired = |compared: &Compared| {
-        let (one, other) = compared.means.unzip();
-        Row { objective: compared.objective, means: [one, other], compared: Some(compared.clone()) }
+        let (first, second) = compared.means.unzip();
+        Row {
+            objective: compared.objective,
+            means: [first, second],
+            compared: Some(compared.clone()),
+        }
     };
     match found {
         Some(found) => found.objectives.iter().map(paired).collect(),
@@ -184,40 +190,40 @@ fn rows(
 }
 
 /// How far two runs are apart in each series, the most different first.
-fn series(one: &RunView, other: &RunView) -> Vec<Apart> {
+fn series(shown: &RunView, other: &RunView) -> Vec<Apart> {
     let of = |name: &str| other.chronicle.columns.iter().find(|column| column.name == name);
-    let both = one
+    let both = shown
         .chronicle
         .columns
         .iter()
         .filter_map(|column| Some((column.name, &column.values, &of(column.name)?.values)));
     let mut found: Vec<Apart> =
-        both.map(|(name, one, other)| Apart { name, share: apart(one, other) }).collect();
-    found.sort_by(|one, other| other.share.total_cmp(&one.share));
+        both.map(|(name, left, right)| Apart { name, share: apart(left, right) }).collect();
+    found.sort_by(|left, right| right.share.total_cmp(&left.share));
     found
 }
 
 /// Mean distance of two series as a share of the range of both. Where only one has a value, they
 /// are as far apart as possible.
-fn apart(one: &[f64], other: &[f64]) -> f64 {
-    let finite = || one.iter().chain(other).copied().filter(|value| value.is_finite());
+fn apart(left: &[f64], right: &[f64]) -> f64 {
+    let finite = || left.iter().chain(right).copied().filter(|value| value.is_finite());
     let range = finite().fold(f64::NEG_INFINITY, f64::max) - finite().fold(f64::INFINITY, f64::min);
-    let count = one.len().min(other.len());
+    let count = left.len().min(right.len());
     if count == 0 {
         return 0.0;
     }
-    let distance = |(one, other): (&f64, &f64)| match (one.is_finite(), other.is_finite()) {
-        (true, true) if range > 0.0 => (one - other).abs() / range,
+    let distance = |(left, right): (&f64, &f64)| match (left.is_finite(), right.is_finite()) {
+        (true, true) if range > 0.0 => (left - right).abs() / range,
         (true, true) | (false, false) => 0.0,
         (true, false) | (false, true) => 1.0,
     };
-    one.iter().zip(other).map(distance).sum::<f64>() / count as f64
+    left.iter().zip(right).map(distance).sum::<f64>() / count as f64
 }
 
 /// The first row in which two traces differ; none if they are the same.
 fn first_difference(left: &[TraceRow], right: &[TraceRow]) -> Option<usize> {
     let differs =
-        |(one, other): (&TraceRow, &TraceRow)| (one.at, one.kind) != (other.at, other.kind);
+        |(left, right): (&TraceRow, &TraceRow)| (left.at, left.kind) != (right.at, right.kind);
     let place = left.iter().zip(right).position(differs);
     place.or_else(|| (left.len() != right.len()).then(|| left.len().min(right.len())))
 }
@@ -241,11 +247,12 @@ mod tests {
         let runs: Vec<_> = (0..3)
             .flat_map(|seed| [run(2 * seed, "", seed), run(2 * seed + 1, slow, seed)])
             .collect();
-        let question = Question { one: RunId(0), other: RunId(1), runs: runs.len(), every: false };
+        let question =
+            Question { shown: RunId(0), other: RunId(1), runs: runs.len(), every: false };
         let held = hold(&runs, question).unwrap();
         assert_eq!((held.paired_runs, held.left_out, held.rows.len()), (3, (0, 0), JUDGED.len()));
         assert_eq!(
-            held.differences.iter().map(|one| one.name.as_str()).collect::<Vec<_>>(),
+            held.differences.iter().map(|difference| difference.name.as_str()).collect::<Vec<_>>(),
             ["health.heartbeat"]
         );
         let folder = tempfile::tempdir().unwrap();
@@ -280,8 +287,8 @@ mod tests {
     fn one_paired_run_has_no_verdict_but_says_what_differs_there() {
         let off = hms_trial::render_stack(&hms_study::presets::switched_off());
         let runs = [run(1, "", 1), run(2, &off, 1)];
-        let held =
-            hold(&runs, Question { one: RunId(1), other: RunId(2), runs: 2, every: true }).unwrap();
+        let held = hold(&runs, Question { shown: RunId(1), other: RunId(2), runs: 2, every: true })
+            .unwrap();
         assert_eq!(held.paired_runs, 1);
         let count = |verdict: &str| held.rows.iter().filter(|row| row.verdict() == verdict).count();
         assert!(
@@ -290,11 +297,11 @@ mod tests {
         );
         assert_eq!((count("not shown"), count("this is better")), (0, 0));
         assert!(
-            held.series.is_sorted_by(|one, other| one.share >= other.share)
+            held.series.is_sorted_by(|left, right| left.share >= right.share)
                 && held.series[0].share > 0.0
         );
         assert!(
-            hold(&runs, Question { one: RunId(1), other: RunId(1), runs: 2, every: true })
+            hold(&runs, Question { shown: RunId(1), other: RunId(1), runs: 2, every: true })
                 .unwrap()
                 .series[0]
                 .share
@@ -331,8 +338,8 @@ mod tests {
     #[test]
     fn sides_without_a_common_seed_have_means_and_no_verdict() {
         let runs = [run(1, "", 1), run(2, "version = 1\n[health]\nheartbeat = \"333ms\"\n", 2)];
-        let held =
-            hold(&runs, Question { one: RunId(1), other: RunId(2), runs: 2, every: true }).unwrap();
+        let held = hold(&runs, Question { shown: RunId(1), other: RunId(2), runs: 2, every: true })
+            .unwrap();
         assert_eq!(
             (held.paired_runs, held.left_out, held.rows.len()),
             (0, (1, 1), DEFINITIONS.len())
@@ -342,7 +349,7 @@ mod tests {
         assert!(availability.means.iter().all(Option::is_some) && availability.compared.is_none());
         assert!(held.parted.is_some());
         assert!(
-            hold(&runs, Question { one: RunId(1), other: RunId(9), runs: 2, every: true })
+            hold(&runs, Question { shown: RunId(1), other: RunId(9), runs: 2, every: true })
                 .is_none()
         );
     }

@@ -234,7 +234,8 @@ impl Drafts {
     /// The command for the same search, if both texts are saved in files or built in.
     pub fn evolve_line(&self, request: &Request) -> Option<String> {
         let example = EXAMPLES.iter().find(|example| example.text() == self.scenario.text);
-        let scenario = self.scenario.path.as_deref().or(example.map(|one| Path::new(one.name)))?;
+        let scenario =
+            self.scenario.path.as_deref().or(example.map(|example| Path::new(example.name)))?;
         // Settings that were taken from a result are in no file.
         let has_stack = self.stack.path.is_some()
             || self.built_in_stack().is_some()

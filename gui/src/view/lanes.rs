@@ -245,7 +245,7 @@ impl Lane {
         let place = self.marks.partition_point(|mark| mark.at < at);
         let near = self.marks[place.saturating_sub(1)..(place + 1).min(self.marks.len())]
             .iter()
-            .min_by(|one, other| (one.at - at).abs().total_cmp(&(other.at - at).abs()));
+            .min_by(|left, right| (left.at - at).abs().total_cmp(&(right.at - at).abs()));
         if let Some(mark) = near.filter(|mark| (mark.at - at).abs() <= reach) {
             return Some((mark.look, mark.row));
         }

@@ -30,9 +30,9 @@ impl QueryResult {
         series: Result<Vec<NamedSeries>, String>,
         known: Vec<Listed>,
     ) -> QueryResult {
-        let summarized = |one: &NamedSeries| {
-            let (times, values): (Vec<f64>, Vec<f64>) = one.points().unzip();
-            (one.name.clone(), Pyramid::new(times.into(), values))
+        let summarized = |named: &NamedSeries| {
+            let (times, values): (Vec<f64>, Vec<f64>) = named.points().unzip();
+            (named.name.clone(), Pyramid::new(times.into(), values))
         };
         let drawn = series.iter().flatten().take(DRAWN_MAX).map(summarized).collect();
         QueryResult { run, query, series, drawn, known }

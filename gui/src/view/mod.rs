@@ -239,7 +239,7 @@ impl View {
 
     /// Whether the Optimize page is about a campaign, and not about the model.
     pub fn shows_campaign(&self) -> bool {
-        self.study.is_some() || self.optimization.as_ref().is_some_and(|one| one.is_campaign)
+        self.study.is_some() || self.optimization.as_ref().is_some_and(|search| search.is_campaign)
     }
 
     /// Puts the shown search aside.
@@ -252,13 +252,15 @@ impl View {
 
     /// Whether the shown search is of other texts than the present ones. The seed does not count.
     pub fn is_optimization_stale(&self) -> bool {
-        let Some(search) = self.optimization.as_ref().filter(|one| !one.is_campaign) else {
+        let Some(search) = self.optimization.as_ref().filter(|search| !search.is_campaign) else {
             return false;
         };
-        !search.inputs.as_ref().zip(self.drafts.inputs.as_ref()).is_some_and(|(own, drafted)| {
-            (own.scenario_text(), own.stack_text())
-                == (drafted.scenario_text(), drafted.stack_text())
-        })
+        !search.inputs.as_ref().zip(self.drafts.inputs.as_ref()).is_some_and(
+            |(searched, drafted)| {
+                (searched.scenario_text(), searched.stack_text())
+                    == (drafted.scenario_text(), drafted.stack_text())
+            },
+        )
     }
 
     /// The shown run in one sentence.

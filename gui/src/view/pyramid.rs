@@ -26,12 +26,13 @@ impl Pyramid {
         assert_eq!(times.len(), values.len(), "a time for each value");
         // `min` and `max` of floats ignore NaN as long as the other side is a number.
         let pair = |pair: &[f64]| {
-            let (one, other) = (pair[0] as f32, pair[pair.len() - 1] as f32);
-            (one.min(other), one.max(other))
+            let (first, last) = (pair[0] as f32, pair[pair.len() - 1] as f32);
+            (first.min(last), first.max(last))
         };
         let joined = |pair: &[(f32, f32)]| {
-            let (one, other) = (pair[0], pair[pair.len() - 1]);
-            (one.0.min(other.0), one.1.max(other.1))
+            let (first_min, first_max) = pair[0];
+            let (last_min, last_max) = pair[pair.len() - 1];
+            (first_min.min(last_min), first_max.max(last_max))
         };
         let mut floors: Vec<Vec<(f32, f32)>> = Vec::new();
         if values.len() > 1 {

@@ -39,12 +39,12 @@ impl Typing {
         let edited = view.edited_field.as_ref().filter(|edited| edited.key == field.key);
         let refused = edited.and_then(|edited| edited.refused.as_ref());
         let problems = &view.drafts.scenario.problems;
-        let own = problems.iter().find(|problem| field.key.is_at(&problem.path)).map(describe);
+        let of_field = problems.iter().find(|problem| field.key.is_at(&problem.path)).map(describe);
         // A value can also be wrong for what stands elsewhere, such as too few replicas for a fault.
         let caused = || {
             view.drafts.first_mistake().filter(|_| edited.is_some_and(|edited| edited.was_correct))
         };
-        let mistake = refused.map(|(_, why)| why.clone()).or(own).or_else(caused);
+        let mistake = refused.map(|(_, why)| why.clone()).or(of_field).or_else(caused);
         // A shortcut does not take the keyboard from the field, and still needs its value.
         let is_left = !commands.is_empty();
         let size = vec2(ui.available_width(), ROW_HEIGHT);
@@ -99,8 +99,8 @@ impl Typing {
     }
 
     fn text_ui(&mut self, ui: &mut Ui, field: &Field, shown: &str) -> egui::Response {
-        let own = self.0.as_ref().filter(|(key, _)| *key == field.key);
-        let mut text = own.map_or(shown, |(_, typed)| typed).to_owned();
+        let typing = self.0.as_ref().filter(|(key, _)| *key == field.key);
+        let mut text = typing.map_or(shown, |(_, typed)| typed).to_owned();
         let width = if matches!(field.key, Key::Name(_)) { 1.7 * FIELD_WIDTH } else { FIELD_WIDTH };
         let edit = TextEdit::singleline(&mut text)
             .id_salt(format!("{:?}", field.key))

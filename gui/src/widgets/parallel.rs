@@ -141,9 +141,9 @@ pub fn parallel_ui(
             return None;
         }
         let axis = frame.axis_at(origin.x, axes.len());
-        let (one, other) =
+        let (start, end) =
             (axes[axis].value(frame.share(origin.y)), axes[axis].value(frame.share(pointer.y)));
-        return Some(Touched::Brushed { axis, low: one.min(other), high: one.max(other) });
+        return Some(Touched::Brushed { axis, low: start.min(end), high: start.max(end) });
     }
     if response.dragged()
         && let Some(origin) = ui.data(|data| data.get_temp::<Pos2>(begun))
@@ -162,7 +162,7 @@ fn nearest(frame: &Frame, shown: &Parallel<'_>, pointer: Pos2) -> Option<usize> 
     let away = |row: &usize| axis.share(*row).map(|share| (frame.y(share) - pointer.y).abs());
     let known =
         shown.brushed.iter().map(|row| *row as usize).filter_map(|row| Some((row, away(&row)?)));
-    known.min_by(|(_, one), (_, other)| one.total_cmp(other)).map(|(row, _)| row)
+    known.min_by(|(_, left), (_, right)| left.total_cmp(right)).map(|(row, _)| row)
 }
 
 fn draw(ui: &Ui, frame: &Frame, area: Rect, shown: &Parallel<'_>) {

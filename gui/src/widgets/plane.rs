@@ -122,8 +122,9 @@ pub fn plane_ui(
 }
 
 /// A frame between two corners.
-fn framed(one: [f64; 2], other: [f64; 2]) -> Touched {
-    let of = |pick: fn(f64, f64) -> f64| [pick(one[0], other[0]), pick(one[1], other[1])];
+fn framed(corner: [f64; 2], opposite: [f64; 2]) -> Touched {
+    let of =
+        |pick: fn(f64, f64) -> f64| [pick(corner[0], opposite[0]), pick(corner[1], opposite[1])];
     Touched::Framed(of(f64::min), of(f64::max))
 }
 

@@ -65,7 +65,8 @@ impl Series {
     /// A step for each `window`, or else at most about two points for each of `columns`.
     fn points(&self, run: &RunView, window: Option<f64>, columns: usize) -> Vec<[f64; 2]> {
         if let Some(length) = window {
-            let step = |one: Window| [one.from, one.to].map(|at| [at, (self.of_window)(&one)]);
+            let step =
+                |window: Window| [window.from, window.to].map(|at| [at, (self.of_window)(&window)]);
             return windows(&run.chronicle.picture.intervals, length).flat_map(step).collect();
         }
         let points = run.column(self.column).map(|all| all.visible(0.0, run.length(), columns));
@@ -78,8 +79,8 @@ impl Series {
         let warmup = run.chronicle.picture.warmup;
         if let Some(length) = window {
             let all = windows(&run.chronicle.picture.intervals, length);
-            let measured = all.filter(|one| one.to > warmup);
-            return measured.map(|one| (self.of_window)(&one)).fold(0.0, f64::max);
+            let measured = all.filter(|window| window.to > warmup);
+            return measured.map(|window| (self.of_window)(&window)).fold(0.0, f64::max);
         }
         let points = run.column(self.column).map(|all| all.visible(warmup, run.length(), 256));
         let measured = points.into_iter().flatten().filter(|[at, _]| *at > warmup);
@@ -87,9 +88,9 @@ impl Series {
     }
 
     fn chart(&self, run: &RunView, other: Option<&RunView>) -> Chart {
-        let curve = |one: &RunView, name| ChartCurve {
+        let curve = |drawn: &RunView, name| ChartCurve {
             name,
-            points: self.points(one, run.window, 2_000),
+            points: self.points(drawn, run.window, 2_000),
             dots: false,
             ..ChartCurve::default()
         };
@@ -141,7 +142,7 @@ pub fn time_charts(
         let highest = other
             .into_iter()
             .chain([run])
-            .map(|one| series.highest(one, run.window))
+            .map(|drawn| series.highest(drawn, run.window))
             .fold(0.0, f64::max);
         let top = if highest > 0.0 {
             round_up(highest, &[1.0, 1.2, 1.5, 2.0, 2.5, 3.0, 4.0, 5.0, 6.0, 8.0])
@@ -164,8 +165,8 @@ pub fn time_charts(
             colors.accent,
             1.8,
         )]);
-        for (place, (one, color, width)) in curves.enumerate() {
-            let points = series.points(one, run.window, (track.span() / 2.0) as usize);
+        for (place, (drawn, color, width)) in curves.enumerate() {
+            let points = series.points(drawn, run.window, (track.span() / 2.0) as usize);
             let to_screen = |[at, value]: [f64; 2]| {
                 pos2(
                     position_of(at, track, run),

@@ -121,7 +121,7 @@ pub fn look_near(desk: &Desk, near: &Path, built_in: Option<&Path>) {
         }
         presets::find_folder(root).ok()
     });
-    let own = fs::canonicalize(near)
+    let nearest = fs::canonicalize(near)
         .ok()
         .and_then(|near| near.ancestors().find(|path| path.is_dir()).map(Path::to_owned));
     let (mut found, mut folders) = (presets::ours().to_vec(), Vec::new());
@@ -142,9 +142,9 @@ pub fn look_near(desk: &Desk, near: &Path, built_in: Option<&Path>) {
         );
     }
     let (mut scenarios, mut campaigns) = (Vec::new(), Vec::new());
-    for path in own
+    for path in nearest
         .iter()
-        .filter(|own| !folders.contains(own))
+        .filter(|folder| !folders.contains(folder))
         .chain(&folders)
         .flat_map(|folder| toml_files(folder))
     {

@@ -43,7 +43,7 @@ fn one_paired_run_says_what_differs_in_it_and_the_series_that_differs_most_comes
     let first = &held.series[0];
     assert!(first.share > 0.0);
     bench.get_by_role_and_label(Role::Image, &first.name.replace('_', " "));
-    for same in held.series.iter().filter(|one| one.share == 0.0) {
+    for same in held.series.iter().filter(|apart| apart.share == 0.0) {
         assert!(
             bench.query_by_role_and_label(Role::Image, &same.name.replace('_', " ")).is_none(),
             "{}",
@@ -88,7 +88,7 @@ fn forks_of_one_instant_have_names_of_their_own_and_are_compared_with_their_orig
         bench.run_steps(4);
         until(&mut bench, "the comparison", |app| {
             let found =
-                app.view.comparison.as_ref().map(|held| (held.question.one, held.question.other));
+                app.view.comparison.as_ref().map(|held| (held.question.shown, held.question.other));
             found == app.view.shown.map(|shown| (shown, RunId(1)))
         });
     }

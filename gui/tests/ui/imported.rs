@@ -67,8 +67,10 @@ fn every_assumed_value_has_a_field_that_makes_it_a_known_one() {
         let assumed = |bench: &Bench| {
             let text = &bench.state().view.drafts.scenario.text;
             let mut fields = Fields::new(text, &model.inputs).unwrap();
-            let groups = selections.iter().flat_map(|one| fields.of(one.as_ref()));
-            Vec::from_iter(groups.flat_map(|one| one.fields).filter(|one| one.assumed.is_some()))
+            let groups = selections.iter().flat_map(|selection| fields.of(selection.as_ref()));
+            Vec::from_iter(
+                groups.flat_map(|group| group.fields).filter(|field| field.assumed.is_some()),
+            )
         };
         let before = assumed(&bench);
         for label in ["Workers per replica", "Health endpoint", "Success rate", "A replica hangs"] {

@@ -56,10 +56,14 @@ fn a_point_of_the_front_is_confirmed_without_a_change_and_then_run_and_exported(
     click(&mut bench, "Start optimization");
     bench.get_by_label("Where the time goes");
     let front = result(&bench).findings.front;
-    let point = front.iter().max_by_key(|one| (one.changes.len() > 1, !one.chosen)).unwrap();
+    let point = front.iter().max_by_key(|point| (point.changes.len() > 1, !point.chosen)).unwrap();
     press(&mut bench, Role::Button, &format!("Confirm point {}", point.point));
     let changes = result(&bench).findings.changes;
-    assert!(changes.iter().all(|one| point.changes.iter().any(|own| own.text == one.text)));
+    assert!(
+        changes
+            .iter()
+            .all(|change| point.changes.iter().any(|offered| offered.text == change.text))
+    );
     for left_out in [1, 0] {
         press(&mut bench, Role::CheckBox, &changes[1].text);
         assert_eq!(result(&bench).findings.changes.len(), changes.len() - left_out);

@@ -145,7 +145,10 @@ fn a_run_of_an_earlier_release_is_recomputed_beside_the_stored_one_and_can_be_fo
     let [stored, recomputed] = &view.runs.clone()[..] else { panic!("{:?}", view.messages) };
     assert_eq!(stored.chronicle.hash, "144c414235eb4652");
     assert!(recomputed.label.contains("(recomputed)") && recomputed.flow.get().is_some());
-    assert_eq!(view.moment.as_ref().map(|it| (it.run, it.now)), Some((recomputed.id, at(6_000))));
+    assert_eq!(
+        view.moment.as_ref().map(|moment| (moment.run, moment.now)),
+        Some((recomputed.id, at(6_000)))
+    );
     bench.state_mut().want(Command::Inject(NodeId(1), Injection::Slow));
     until(&mut bench, "the fork", |app| app.view.runs.len() == 3 && !app.is_busy());
     assert_eq!(bench.state().view.runs[2].forked.unwrap().0, recomputed.id);

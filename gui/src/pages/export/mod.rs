@@ -48,7 +48,7 @@ fn sentence(view: &View) -> String {
         return outcome
             .map_or(
                 "Save charts and tables here. There is no confirmed change to export yet.",
-                |own| &own.sentence,
+                |outcome| &outcome.sentence,
             )
             .to_owned();
     };

@@ -212,7 +212,7 @@ impl ModelPage {
             "Written to {}. Drop more files to add them.",
             imported.scenario.display()
         )));
-        for notes in imported.notes.chunk_by(|one, other| one.kind == other.kind) {
+        for notes in imported.notes.chunk_by(|note, next| note.kind == next.kind) {
             ui.collapsing(format!("{} ({})", heading(notes[0].kind), notes.len()), |ui| {
                 for (position, note) in notes.iter().enumerate() {
                     ui.push_id(position, |ui| note_ui(ui, note));

@@ -64,7 +64,8 @@ fn objectives_ui(ui: &mut Ui, request: &mut Request, view: &View) -> usize {
         ticked.push(chosen.unwrap_or_else(Objective::error_rate));
     }
     let main = Objective::main();
-    let others: Vec<_> = ticked.iter().filter(|one| !main.contains(one)).cloned().collect();
+    let others: Vec<_> =
+        ticked.iter().filter(|objective| !main.contains(objective)).cloned().collect();
     for objective in main.into_iter().chain(others) {
         let is_on = ticked.contains(&objective);
         let help = crate::figures::meaning(objective.column());
@@ -72,9 +73,10 @@ fn objectives_ui(ui: &mut Ui, request: &mut Request, view: &View) -> usize {
             if !is_on {
                 ticked.push(objective);
             } else if ticked.len() > 1 {
-                ticked.retain(|one| *one != objective);
+                ticked.retain(|other| *other != objective);
             }
-            request.objectives = ticked.iter().map(|one| one.key().to_owned()).collect();
+            request.objectives =
+                ticked.iter().map(|objective| objective.key().to_owned()).collect();
             request.algorithm.take_if(|name| !algorithms(ticked.len()).contains(&name.as_str()));
         }
     }
@@ -84,15 +86,17 @@ fn objectives_ui(ui: &mut Ui, request: &mut Request, view: &View) -> usize {
 fn genes_ui(ui: &mut Ui, request: &mut Request, plan: &Plan) {
     ui.heading("May change");
     for group in Group::ALL {
-        let is_there = plan.components.iter().any(|(own, _)| *own == group);
+        let is_there = plan.components.iter().any(|(offered, _)| *offered == group);
         if matches!(group, Group::Other | Group::Script) && !is_there {
             continue;
         }
         let is_on = plan.genes.contains(&group);
         let response = ui.add_enabled(is_there, |ui: &mut Ui| tick(ui, is_on, group.title()));
         if response.on_disabled_hover_text("Your stack has no such settings.").clicked() {
-            let stays = |own: &Group| if *own == group { !is_on } else { plan.genes.contains(own) };
-            let components = plan.components.iter().filter(|(own, _)| stays(own));
+            let stays = |offered: &Group| {
+                if *offered == group { !is_on } else { plan.genes.contains(offered) }
+            };
+            let components = plan.components.iter().filter(|(offered, _)| stays(offered));
             let genes: Vec<String> = components.map(|(_, name)| (*name).to_owned()).collect();
             // No genes would mean the default ones.
             if !genes.is_empty() {

@@ -50,7 +50,9 @@ impl OptimizePage {
             let warnings: Vec<&str> = warnings.chain(&refusal).map(String::as_str).collect();
             area = warn_if_stale(ui, area, view);
             area = warn(ui, area, &warnings);
-            if let Some(range) = optimization.outcome.as_ref().and_then(|one| one.range.as_ref()) {
+            if let Some(range) =
+                optimization.outcome.as_ref().and_then(|outcome| outcome.range.as_ref())
+            {
                 let height = region(ui, area, "range").label(range).rect.height();
                 area = split_top(area, height).1;
             }
@@ -182,10 +184,9 @@ fn next_steps_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     if ui.add(button("Change the model")).clicked() {
         commands.push(Command::Go(Page::Model));
     }
-    let has_faults = view
-        .drafts
-        .ready()
-        .is_some_and(|own| !own.scenario().faults.is_empty() || own.scenario().episodes.is_some());
+    let has_faults = view.drafts.ready().is_some_and(|inputs| {
+        !inputs.scenario().faults.is_empty() || inputs.scenario().episodes.is_some()
+    });
     let has_detector = view.plan.components.iter().any(|(group, _)| *group == Group::Detection);
     if has_faults
         && has_detector

@@ -114,7 +114,7 @@ fn distribution_ui(
         }
         line.push(pos2(scatter.plot.right(), level));
         // Steps that are smaller than the line is wide would only fray it.
-        line.dedup_by(|one, other| one.distance(*other) < 3.0);
+        line.dedup_by(|point, previous| point.distance(*previous) < 3.0);
         ui.painter().line(line, Stroke::new(2.0, color));
         let name = match censored[side] {
             0 => names[side].to_owned(),

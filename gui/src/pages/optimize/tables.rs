@@ -72,7 +72,7 @@ pub(super) fn ui(
     ScrollArea::vertical().id_salt(*front).auto_shrink(false).show(ui, |ui| {
         if let Some(table) = tables.iter().find(|table| table.title == *front) {
             table_ui(ui, table, outcome);
-        } else if let Some(advice) = outcome.advice.iter().find(|one| one.title == *front) {
+        } else if let Some(advice) = outcome.advice.iter().find(|advice| advice.title == *front) {
             advice_ui(ui, advice, commands);
         } else if let Some(result) = &search.result {
             ui.add_enabled_ui(view.optimizing.is_none(), |ui| {
@@ -129,9 +129,9 @@ fn changes_ui(
         }
         keys::frame(ui, &whole);
         if change_ui(ui, change, is_on, is_on && is_confirmed, place == *selected) && !is_last {
-            let others = findings.left_out.iter().filter(|one| one.text != change.text);
-            let without = others.chain(is_on.then_some(change)).map(|one| one.text.clone());
-            let point = findings.front.iter().find(|one| one.chosen).map(|one| one.point);
+            let others = findings.left_out.iter().filter(|other| other.text != change.text);
+            let without = others.chain(is_on.then_some(change)).map(|omitted| omitted.text.clone());
+            let point = findings.front.iter().find(|point| point.chosen).map(|point| point.point);
             commands.push(Command::Confirm(Pick { point, without: without.collect() }));
         }
     }

@@ -212,7 +212,8 @@ fn place_ui(ui: &mut Ui, place: Option<&Place>) {
 fn matrix_ui(ui: &mut Ui, review: &Review, selected: usize) -> Option<usize> {
     let columns = review.columns();
     let cells = Vec::from_iter(review.cells.iter().enumerate());
-    let mut rows = Vec::from_iter(cells.chunk_by(|one, next| one.1.service == next.1.service));
+    let mut rows =
+        Vec::from_iter(cells.chunk_by(|(_, cell), (_, next)| cell.service == next.service));
     let whole = rows.remove(0);
     let width = ui.available_width();
     let names = (0.2 * width).min(190.0);

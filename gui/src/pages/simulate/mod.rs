@@ -153,7 +153,10 @@ impl SimulatePage {
         let mut upper = region(ui, upper.with_max_y(upper.bottom() - 6.0), "fields");
         title(
             &mut upper,
-            &view.selection.as_ref().map_or_else(|| "This run".to_owned(), |one| one.title()),
+            &view
+                .selection
+                .as_ref()
+                .map_or_else(|| "This run".to_owned(), |selection| selection.title()),
             "",
         );
         ScrollArea::vertical().auto_shrink(false).show(&mut upper, |ui| match &view.selection {

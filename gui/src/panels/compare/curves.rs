@@ -28,8 +28,8 @@ impl ComparePanel {
         commands: &mut Vec<Command>,
     ) {
         let Some(series) = series else { return };
-        let name = |one: &Apart| one.name.replace('_', " ");
-        let known = self.column.and_then(|column| series.iter().find(|one| one.name == column));
+        let name = |apart: &Apart| apart.name.replace('_', " ");
+        let known = self.column.and_then(|column| series.iter().find(|apart| apart.name == column));
         ui.horizontal(|ui| {
             let label = ui.label("Series");
             let first = "those that differ most";
@@ -37,12 +37,12 @@ impl ComparePanel {
             let combo =
                 ComboBox::new("column", "").width(260.0).selected_text(shown).show_ui(ui, |ui| {
                     ui.selectable_value(&mut self.column, None, first);
-                    for one in series {
-                        let same = if one.share == 0.0 { " (the same)" } else { "" };
+                    for apart in series {
+                        let same = if apart.share == 0.0 { " (the same)" } else { "" };
                         ui.selectable_value(
                             &mut self.column,
-                            Some(one.name),
-                            format!("{}{same}", name(one)),
+                            Some(apart.name),
+                            format!("{}{same}", name(apart)),
                         );
                     }
                 });
@@ -52,19 +52,19 @@ impl ComparePanel {
                 .on_hover_text("In the order of how much the two runs differ in them.");
         });
         let height = ui.ctx().content_rect().height();
-        if let Some(one) = known {
-            return curve(ui, sides, one.name, (0.3 * height).max(200.0), view, commands);
+        if let Some(apart) = known {
+            return curve(ui, sides, apart.name, (0.3 * height).max(200.0), view, commands);
         }
         let differing: Vec<&Apart> =
-            series.iter().filter(|one| one.share > 0.0).take(MOST).collect();
+            series.iter().filter(|apart| apart.share > 0.0).take(MOST).collect();
         if differing.is_empty() {
             ui.weak("Every series is the same.");
         }
         let height = (0.2 * height).max(150.0);
         for row in differing.chunks(if ui.available_width() < WIDE { 1 } else { 2 }) {
             ui.columns(row.len(), |columns| {
-                for (ui, one) in columns.iter_mut().zip(row) {
-                    curve(ui, sides, one.name, height, view, commands);
+                for (ui, apart) in columns.iter_mut().zip(row) {
+                    curve(ui, sides, apart.name, height, view, commands);
                 }
             });
         }
@@ -80,8 +80,8 @@ fn curve(
     view: &View,
     commands: &mut Vec<Command>,
 ) {
-    let [one, _] = sides;
-    let Some(column) = one.chronicle.columns.iter().find(|column| column.name == name) else {
+    let [this_run, _] = sides;
+    let Some(column) = this_run.chronicle.columns.iter().find(|column| column.name == name) else {
         return;
     };
     let pixels = columns_of(ui);
@@ -94,13 +94,13 @@ fn curve(
             ..ChartCurve::default()
         })
     };
-    let bands = one
+    let bands = this_run
         .chronicle
         .picture
         .faults
         .iter()
         .take(200)
-        .map(|fault| (fault.start, fault.end.unwrap_or(one.length())));
+        .map(|fault| (fault.start, fault.end.unwrap_or(this_run.length())));
     let title = name.replace('_', " ");
     // Names of columns end with their unit, which stands behind in brackets here.
     let plain = title.strip_suffix(&format!(" {}", column.unit)).unwrap_or(&title);

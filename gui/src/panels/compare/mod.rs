@@ -38,48 +38,55 @@ pub(super) struct ComparePanel {
 
 impl ComparePanel {
     pub(super) fn ui(&mut self, ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
-        let Some(one) = view.run() else {
+        let Some(shown) = view.run() else {
             return absence(
                 ui,
                 "No run to compare. Run a scenario twice, with other stacks or seeds, or fork one \
                  in Time travel.",
             );
         };
-        let mut other = self.other(view, one);
+        let mut other = self.other(view, shown);
         ui.horizontal_wrapped(|ui| {
-            let label = ui.label(format!("{}. {} against", one.id.0, one.label));
+            let label = ui.label(format!("{}. {} against", shown.id.0, shown.label));
             let title = |run: &RunView| format!("{}. {}", run.id.0, run.label);
             let chosen = other.and_then(|id| view.runs.iter().find(|run| run.id == id));
             let combo = ComboBox::new("other run", "")
                 .width(320.0)
                 .selected_text(chosen.map_or_else(|| "none".to_owned(), |run| title(run)))
                 .show_ui(ui, |ui| {
-                    for run in view.runs.iter().filter(|run| run.id != one.id) {
+                    for run in view.runs.iter().filter(|run| run.id != shown.id) {
                         ui.selectable_value(&mut other, Some(run.id), title(run));
                     }
                 });
             combo.response.labelled_by(label.id);
         });
-        self.pair = Some((one.id, other));
+        self.pair = Some((shown.id, other));
         let Some(other) = other.and_then(|id| view.runs.iter().find(|run| run.id == id)) else {
             return absence(ui, "There is only this run. Run another one to compare it with.");
         };
         let question =
-            Question { one: one.id, other: other.id, runs: view.runs.len(), every: self.every };
+            Question { shown: shown.id, other: other.id, runs: view.runs.len(), every: self.every };
         if self.asked != Some(question) {
             self.asked = Some(question);
             commands.push(Command::Compare(question));
         }
         // Until the answer arrives, the answer to the same question with another set of objectives
         // stays.
-        let pair = |held: &&Held| (held.question.one, held.question.other) == (one.id, other.id);
+        let pair =
+            |held: &&Held| (held.question.shown, held.question.other) == (shown.id, other.id);
         let held = view.comparison.as_deref().filter(pair);
         ScrollArea::vertical().auto_shrink(false).show(ui, |ui| {
             if let Some(held) = held {
-                parted(ui, one, other, held.parted, commands);
+                parted(ui, shown, other, held.parted, commands);
                 paired_runs(ui, held, view, commands);
             }
-            self.curves(ui, [one, other], held.map(|held| held.series.as_slice()), view, commands);
+            self.curves(
+                ui,
+                [shown, other],
+                held.map(|held| held.series.as_slice()),
+                view,
+                commands,
+            );
             ui.horizontal_wrapped(|ui| {
                 ui.add(Checkbox::new(&mut self.every, "Every objective")).on_hover_text(
                     "Shows all objectives instead of the main ones; the correction for multiple \
@@ -87,10 +94,10 @@ impl ComparePanel {
                 );
                 if let Some(held) = held {
                     save_table(ui, "Save comparison", commands, || {
-                        objectives::sheet(one, other, &held.rows)
+                        objectives::sheet(shown, other, &held.rows)
                     });
                 }
-                if let Some(line) = command_line(one, other, held, self.every)
+                if let Some(line) = command_line(shown, other, held, self.every)
                     && ui.button("Copy command").on_hover_text(&line).clicked()
                 {
                     commands.push(Command::Copy(line));
@@ -109,17 +116,17 @@ impl ComparePanel {
     }
 
     /// The other run: the one that was chosen for this run, else its partner.
-    fn other(&self, view: &View, one: &RunView) -> Option<RunId> {
-        let known = |id: &RunId| *id != one.id && view.runs.iter().any(|run| run.id == *id);
-        let chosen = self.pair.filter(|(run, _)| *run == one.id).and_then(|(_, other)| other);
-        chosen.filter(known).or_else(|| partner(&view.runs, one))
+    fn other(&self, view: &View, shown: &RunView) -> Option<RunId> {
+        let known = |id: &RunId| *id != shown.id && view.runs.iter().any(|run| run.id == *id);
+        let chosen = self.pair.filter(|(run, _)| *run == shown.id).and_then(|(_, other)| other);
+        chosen.filter(known).or_else(|| partner(&view.runs, shown))
     }
 }
 
 /// The first difference between two runs: the first row of the trace that is not the same.
 fn parted(
     ui: &mut Ui,
-    one: &RunView,
+    shown: &RunView,
     other: &RunView,
     row: Option<usize>,
     commands: &mut Vec<Command>,
@@ -128,7 +135,7 @@ fn parted(
         ui.label("Their traces are the same, row by row.");
         return;
     };
-    let at = [one, other]
+    let at = [shown, other]
         .iter()
         .filter_map(|run| run.chronicle.trace.get(row))
         .map(|row| row.at)
@@ -142,7 +149,7 @@ fn parted(
         {
             commands.push(Command::Seek(at));
         }
-        for (place, run) in [one, other].into_iter().enumerate() {
+        for (place, run) in [shown, other].into_iter().enumerate() {
             let text = describe(run, row);
             let text = if text.is_empty() { "nothing more".to_owned() } else { text };
             marked(ui, theme::curve(place), format!("{}: {text}", run.id.0));
@@ -152,10 +159,10 @@ fn parted(
 
 /// The number of paired runs in the comparison, and how to get more.
 fn paired_runs(ui: &mut Ui, held: &Held, view: &View, commands: &mut Vec<Command>) {
-    let (one, other) = held.left_out;
+    let (only_this, only_other) = held.left_out;
     let mut text = match held.paired_runs {
         0 => format!(
-            "No scenario and seed in common ({one} and {other}): runs are paired by the name of \
+            "No scenario and seed in common ({only_this} and {only_other}): runs are paired by the name of \
              their scenario and their seed. Run both with the same seeds to compare them."
         ),
         1 => "One seed is not enough to generalize: the differences hold for this run only. Run \
@@ -163,9 +170,10 @@ fn paired_runs(ui: &mut Ui, held: &Held, view: &View, commands: &mut Vec<Command
             .to_owned(),
         paired_runs => format!("{paired_runs} paired runs"),
     };
-    if held.paired_runs > 0 && one + other > 0 {
-        text +=
-            &format!(" Left out: {one} that only this side has, {other} that only the other has.");
+    if held.paired_runs > 0 && only_this + only_other > 0 {
+        text += &format!(
+            " Left out: {only_this} that only this side has, {only_other} that only the other has."
+        );
     }
     ui.horizontal_wrapped(|ui| {
         ui.label(text);
@@ -177,7 +185,7 @@ fn paired_runs(ui: &mut Ui, held: &Held, view: &View, commands: &mut Vec<Command
             "Runs scenario and stack of both sides from the beginning, with the same new seeds.";
         let button = egui::Button::new(format!("Run {MORE_SEEDS} more seeds"));
         if ui.add_enabled(view.live.is_none(), button).on_hover_text(help).clicked() {
-            commands.push(Command::MoreSeeds(held.question.one, held.question.other));
+            commands.push(Command::MoreSeeds(held.question.shown, held.question.other));
         }
     });
     for name in &held.scenarios {
@@ -187,12 +195,12 @@ fn paired_runs(ui: &mut Ui, held: &Held, view: &View, commands: &mut Vec<Command
 
 /// The command line for the same comparison, if each side is in a folder.
 fn command_line(
-    one: &RunView,
+    shown: &RunView,
     other: &RunView,
     held: Option<&Held>,
     every: bool,
 ) -> Option<String> {
-    let (left, right) = (one.folder.as_deref()?, other.folder.as_deref()?);
+    let (left, right) = (shown.folder.as_deref()?, other.folder.as_deref()?);
     let single = held
         .is_some_and(|held| held.paired_runs <= 1 && held.left_out.0 <= 1 && held.left_out.1 <= 1);
     single.then(|| {
@@ -224,16 +232,21 @@ fn results(ui: &mut Ui, held: &Held, commands: &mut Vec<Command>) {
         .show(ui, |ui| {
             save_table(ui, "Save differing parameters", commands, || {
                 let column = |of: fn(&Difference) -> &String| {
-                    held.differences.iter().map(move |one| Some(of(one).clone()))
+                    held.differences.iter().map(move |difference| Some(of(difference).clone()))
                 };
                 Sheet::new("differing parameters")
-                    .texts("parameter", column(|one| &one.name))
-                    .texts("this", column(|one| &one.first))
-                    .texts("other", column(|one| &one.second))
+                    .texts("parameter", column(|difference| &difference.name))
+                    .texts("this", column(|difference| &difference.first))
+                    .texts("other", column(|difference| &difference.second))
             });
-            for one in &held.differences {
-                let of = |text: &str| with_measure(&one.name, text);
-                ui.label(format!("{}: {}, other {}", one.name, of(&one.first), of(&one.second)));
+            for difference in &held.differences {
+                let of = |text: &str| with_measure(&difference.name, text);
+                ui.label(format!(
+                    "{}: {}, other {}",
+                    difference.name,
+                    of(&difference.first),
+                    of(&difference.second)
+                ));
             }
         });
 }

@@ -106,18 +106,18 @@ pub(super) fn objectives(ui: &mut Ui, rows: &[Row], paired_runs: usize) {
 
 /// The number of paired runs in which each side is better.
 fn ahead(compared: &Compared) -> String {
-    let Compared { ahead: (one, other), alone, pairs, .. } = compared;
+    let Compared { ahead: (this, other), alone, pairs, .. } = compared;
     let alone = if *alone == (0, 0) {
         String::new()
     } else {
         format!("; in {} only this side gives a value, in {} only the other", alone.0, alone.1)
     };
-    format!("Of {pairs} paired runs this is better in {one}, the other in {other}{alone}.")
+    format!("Of {pairs} paired runs this is better in {this}, the other in {other}{alone}.")
 }
 
 /// The table for saving.
-pub(super) fn sheet(one: &RunView, other: &RunView, rows: &[Row]) -> Sheet {
-    let mut sheet = Sheet::new(format!("{} against {}", one.label, other.label))
+pub(super) fn sheet(shown: &RunView, other: &RunView, rows: &[Row]) -> Sheet {
+    let mut sheet = Sheet::new(format!("{} against {}", shown.label, other.label))
         .texts("objective", rows.iter().map(|row| Some(row.objective.name)))
         .texts("unit", rows.iter().map(|row| Some(row.objective.unit.symbol())));
     for (place, name) in ["this", "other"].into_iter().enumerate() {

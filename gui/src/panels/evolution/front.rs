@@ -296,7 +296,7 @@ fn nearest(places: impl Iterator<Item = [f64; 2]> + Clone, [x, y]: [f64; 2]) -> 
     let (across, up) = (width(0), width(1));
     let distance = |[px, py]: [f64; 2]| ((px - x) / across).powi(2) + ((py - y) / up).powi(2);
     let measured = places.map(distance).enumerate().filter(|(_, distance)| distance.is_finite());
-    measured.min_by(|(_, one), (_, other)| one.total_cmp(other)).map(|(row, _)| row)
+    measured.min_by(|(_, left), (_, right)| left.total_cmp(right)).map(|(row, _)| row)
 }
 
 #[cfg(test)]
@@ -313,8 +313,8 @@ mod tests {
 
     #[test]
     fn from_straight_ahead_depth_is_not_seen_and_from_above_height_is_not() {
-        let close = |one: [f64; 2], other: [f64; 2]| {
-            (one[0] - other[0]).abs() < 1e-9 && (one[1] - other[1]).abs() < 1e-9
+        let close = |actual: [f64; 2], expected: [f64; 2]| {
+            (actual[0] - expected[0]).abs() < 1e-9 && (actual[1] - expected[1]).abs() < 1e-9
         };
         let ahead = Eye { turn: 0.0, tilt: 0.0 };
         assert!(close(ahead.sees([0.2, 0.1, 0.7]), ahead.sees([0.2, 0.9, 0.7])));

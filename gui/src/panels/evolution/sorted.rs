@@ -53,9 +53,9 @@ fn sort(columns: &Columns, order: &Order, rows: &[u32]) -> Vec<u32> {
                 .filter(|value| value.is_finite())
                 .unwrap_or(f64::INFINITY)
         };
-        rows.sort_by(|one, other| value(one).total_cmp(&value(other)));
+        rows.sort_by(|left, right| value(left).total_cmp(&value(right)));
     } else if let Some(texts) = columns.text(name) {
-        rows.sort_by(|one, other| texts[*one as usize].cmp(&texts[*other as usize]));
+        rows.sort_by(|left, right| texts[*left as usize].cmp(&texts[*right as usize]));
         if order.falling {
             rows.reverse();
         }

@@ -32,15 +32,16 @@ pub(super) fn node_ui(
     };
     let truth = &state.truth;
     ui.strong(format!("{}: {}", run.node_name(node), theme::node_name(truth.nodes[node.index()])));
-    for one in state.affected.iter().filter(|one| one.node == node).take(4) {
-        let of = one
+    for affected in state.affected.iter().filter(|affected| affected.node == node).take(4) {
+        let of = affected
             .agent
             .map_or_else(String::new, |agent| format!("{}, ", run.chronicle.agent_name(agent)));
-        let fault = one.fault.and_then(|fault| run.chronicle.schedule.faults.get(fault.index()));
+        let fault =
+            affected.fault.and_then(|fault| run.chronicle.schedule.faults.get(fault.index()));
         let fault = fault.map_or_else(String::new, |fault| format!(": {}", fault.name));
         let color =
-            theme::text(ui.visuals(), theme::condition(one.condition).unwrap_or(theme::BAD));
-        ui.colored_label(color, format!("In truth {of}{}{fault}", one.condition.name()));
+            theme::text(ui.visuals(), theme::condition(affected.condition).unwrap_or(theme::BAD));
+        ui.colored_label(color, format!("In truth {of}{}{fault}", affected.condition.name()));
     }
     let moment = view.moment.as_ref().filter(|moment| moment.run == run.id);
     let known = moment.and_then(|moment| {

@@ -38,7 +38,7 @@ impl ReadingsPart {
         if !self.shown {
             return false;
         }
-        let names: Vec<String> = moment.readings.iter().map(|one| name(run, one)).collect();
+        let names: Vec<String> = moment.readings.iter().map(|reading| name(run, reading)).collect();
         let place = self
             .chosen
             .as_ref()

@@ -189,12 +189,12 @@ impl<'a> Fields<'a> {
         let places = self.places(Section::Slo);
         let mut fields = Vec::new();
         for key in SLO_TARGETS {
-            let mut own = places.clone();
-            own.retain(|place| self.item(*place, key).is_some());
-            if own.is_empty() {
-                own.push(Place::of(Section::Slo, places.len()));
+            let mut with_target = places.clone();
+            with_target.retain(|place| self.item(*place, key).is_some());
+            if with_target.is_empty() {
+                with_target.push(Place::of(Section::Slo, places.len()));
             }
-            for place in own {
+            for place in with_target {
                 let Some(mut field) = self.stated(place, key, Some(NONE.into())) else { continue };
                 let subject = self.text(place, "service").or_else(|| self.text(place, "load"));
                 field.label.extend(subject.map(|name| format!(" of {name}")));
@@ -211,7 +211,8 @@ impl<'a> Fields<'a> {
 
     fn of_service(&mut self, name: &str) -> Option<Vec<Group>> {
         let place = self.place_of(Section::Service, name)?;
-        let service = self.inputs.scenario().services.iter().find(|one| one.name == name)?;
+        let service =
+            self.inputs.scenario().services.iter().find(|service| service.name == name)?;
         let mut main = vec![Field {
             key: Key::Name(name.to_owned()),
             label: "Name".to_owned(),
@@ -297,7 +298,7 @@ impl<'a> Fields<'a> {
     /// Whether the user's system has one such limit for all calls to a service, as Istio does.
     fn is_bulkhead_per_callee(&self) -> bool {
         let all = settings_of(self.inputs.stack());
-        all.iter().any(|one| one.name == BULKHEAD.1 && one.level == Level::Callee)
+        all.iter().any(|setting| setting.name == BULKHEAD.1 && setting.level == Level::Callee)
     }
 
     /// The settings of all calls to a service, as far as the user's system has them and they can act.
@@ -309,15 +310,18 @@ impl<'a> Fields<'a> {
             let component = name.split('.').next().unwrap_or_default();
             let is_on = self.effective(&scope, &format!("{component}.enabled"))
                 == Some(Value::Switch(true));
-            (is_on || of_system.iter().any(|one| one.name == *name))
+            (is_on || of_system.iter().any(|offered| offered.name == *name))
                 && settings::can_act(self.inputs.stated_scenario(), stack, &scope, name)
         };
-        all.iter().filter(can_act).filter_map(|one| self.of_override(&scope, *one)).collect()
+        all.iter()
+            .filter(can_act)
+            .filter_map(|setting| self.of_override(&scope, *setting))
+            .collect()
     }
 
     fn of_load(&mut self, name: &str) -> Option<Vec<Group>> {
         let place = self.place_of(Section::Load, name)?;
-        let load = self.inputs.stated_scenario().loads.iter().find(|one| one.name == name)?;
+        let load = self.inputs.stated_scenario().loads.iter().find(|load| load.name == name)?;
         let mut fields = Vec::new();
         for (key, default) in [
             ("arrivals", None),
@@ -360,7 +364,7 @@ impl<'a> Fields<'a> {
     /// and sets all.
     fn of_application(&mut self, from: &str, to: &str) -> Option<Vec<Field>> {
         let service = self.place_of(Section::Service, from)?;
-        let callee = self.inputs.scenario().services.iter().position(|one| one.name == to)?;
+        let callee = self.inputs.scenario().services.iter().position(|callee| callee.name == to)?;
         let mut calls = Vec::new();
         for caller in self.operations(service).into_iter().chain([service]) {
             let count = self.item(caller, "call").map_or(0, edit::length);
@@ -395,7 +399,7 @@ impl<'a> Fields<'a> {
     fn place_of(&mut self, section: Section, name: &str) -> Option<Place> {
         let loads = &self.inputs.scenario().loads;
         self.places(section).into_iter().find(|place| match self.text(*place, "name") {
-            Some(own) => own == name,
+            Some(stated) => stated == name,
             None => loads.get(place.index).is_some_and(|load| load.name == name),
         })
     }
@@ -440,7 +444,7 @@ impl<'a> Fields<'a> {
         let outer = self.item(place, &path[0]);
         let mut item = outer.and_then(|outer| path[1..].iter().try_fold(outer, Item::get));
         let comment =
-            item.into_iter().chain(outer).find_map(|one| values::assumption(one.as_value()?));
+            item.into_iter().chain(outer).find_map(|item| values::assumption(item.as_value()?));
         let is_assumed = item.map_or(is_default_assumed, Item::is_array);
         if let Some(table) = item.and_then(Item::as_table_like) {
             let middle = ["median", "mean"].into_iter().find(|key| table.contains_key(key))?;

@@ -58,21 +58,21 @@ fn merge_tables(old: &Table, edited: &mut Table, new: &Table) -> Vec<String> {
         let after = new.get(key);
         let within = |path: String| format!("{key}.{path}");
         match (edited.get_mut(key), after) {
-            (Some(Item::Table(own)), Some(Item::Table(after))) => {
+            (Some(Item::Table(current)), Some(Item::Table(after))) => {
                 let before = before.and_then(Item::as_table).cloned().unwrap_or_default();
-                conflicts.extend(merge_tables(&before, own, after).into_iter().map(within));
+                conflicts.extend(merge_tables(&before, current, after).into_iter().map(within));
             }
-            (Some(Item::ArrayOfTables(own)), Some(Item::ArrayOfTables(after))) => {
+            (Some(Item::ArrayOfTables(current)), Some(Item::ArrayOfTables(after))) => {
                 let before = before.and_then(Item::as_array_of_tables).cloned().unwrap_or_default();
-                conflicts.extend(merge_lists(&before, own, after).into_iter().map(within));
+                conflicts.extend(merge_lists(&before, current, after).into_iter().map(within));
             }
-            (own, _) if !is_same(own.as_deref(), before) => {
-                if !is_same(before, after) && !is_same(own.as_deref(), after) {
+            (current, _) if !is_same(current.as_deref(), before) => {
+                if !is_same(before, after) && !is_same(current.as_deref(), after) {
                     conflicts.push(key.to_owned());
                 }
             }
             _ if before.map(Item::to_string) == after.map(Item::to_string) => {}
-            (Some(own), Some(after)) => *own = after.clone(),
+            (Some(current), Some(after)) => *current = after.clone(),
             (None, Some(after)) => drop(edited.insert(key, after.clone())),
             (_, None) => drop(edited.remove(key)),
         }
@@ -87,16 +87,16 @@ fn merge_lists(
 ) -> Vec<String> {
     let mut conflicts = Vec::new();
     let [old_names, own_names, new_names] = [old, &*edited, new].map(identities);
-    let find = |names: &[String], name: &String| names.iter().position(|one| one == name);
+    let find = |names: &[String], name: &String| names.iter().position(|known| known == name);
     let mut added: Vec<usize> =
         (0..own_names.len()).filter(|at| !old_names.contains(&own_names[*at])).collect();
     for (name, after) in new_names.iter().zip(new) {
         let before = find(&old_names, name).and_then(|at| old.get(at));
-        let own = find(&own_names, name).or_else(|| renamed(before?, edited, &added));
-        added.retain(|at| Some(*at) != own);
-        match (own.and_then(|at| edited.get_mut(at)), before) {
-            (Some(own), _) => {
-                let paths = merge_tables(before.unwrap_or(&Table::new()), own, after);
+        let position = find(&own_names, name).or_else(|| renamed(before?, edited, &added));
+        added.retain(|at| Some(*at) != position);
+        match (position.and_then(|at| edited.get_mut(at)), before) {
+            (Some(table), _) => {
+                let paths = merge_tables(before.unwrap_or(&Table::new()), table, after);
                 conflicts.extend(paths.into_iter().map(|path| format!("{name}.{path}")));
             }
             (None, None) => edited.push(after.clone()),
@@ -105,7 +105,7 @@ fn merge_lists(
         }
     }
     for (_, before) in old_names.iter().zip(old).filter(|(name, _)| !new_names.contains(name)) {
-        edited.retain(|own| !is_same_table(own, before));
+        edited.retain(|table| !is_same_table(table, before));
     }
     conflicts
 }
@@ -128,9 +128,9 @@ fn identities(list: &ArrayOfTables) -> Vec<String> {
 /// figures, or else most of its values.
 fn renamed(before: &Table, edited: &ArrayOfTables, added: &[usize]) -> Option<usize> {
     let likeness = |at: &usize| {
-        let own = edited.get(*at)?;
+        let table = edited.get(*at)?;
         let is_kept =
-            |key: &str| before.contains_key(key) && is_same(own.get(key), before.get(key));
+            |key: &str| before.contains_key(key) && is_same(table.get(key), before.get(key));
         let kept = before.iter().filter(|(key, _)| is_kept(key)).count();
         (is_kept("traced") || 2 * kept > before.len()).then_some((kept, *at))
     };
@@ -138,24 +138,24 @@ fn renamed(before: &Table, edited: &ArrayOfTables, added: &[usize]) -> Option<us
 }
 
 /// To confirm an assumed value is an edit, too.
-fn is_same(one: Option<&Item>, other: Option<&Item>) -> bool {
-    match (one, other) {
+fn is_same(left: Option<&Item>, right: Option<&Item>) -> bool {
+    match (left, right) {
         (None, None) => true,
-        (Some(Item::Value(one)), Some(Item::Value(other))) => {
-            literal(one) == literal(other)
-                && assumption(one).is_some() == assumption(other).is_some()
+        (Some(Item::Value(left)), Some(Item::Value(right))) => {
+            literal(left) == literal(right)
+                && assumption(left).is_some() == assumption(right).is_some()
         }
-        (Some(Item::Table(one)), Some(Item::Table(other))) => is_same_table(one, other),
-        (Some(Item::ArrayOfTables(one)), Some(Item::ArrayOfTables(other))) => {
-            one.len() == other.len()
-                && one.iter().zip(other).all(|(one, other)| is_same_table(one, other))
+        (Some(Item::Table(left)), Some(Item::Table(right))) => is_same_table(left, right),
+        (Some(Item::ArrayOfTables(left)), Some(Item::ArrayOfTables(right))) => {
+            left.len() == right.len()
+                && left.iter().zip(right).all(|(left, right)| is_same_table(left, right))
         }
         _ => false,
     }
 }
 
-fn is_same_table(one: &Table, other: &Table) -> bool {
-    one.len() == other.len() && one.iter().all(|(key, item)| is_same(Some(item), other.get(key)))
+fn is_same_table(left: &Table, right: &Table) -> bool {
+    left.len() == right.len() && left.iter().all(|(key, item)| is_same(Some(item), right.get(key)))
 }
 
 #[cfg(test)]

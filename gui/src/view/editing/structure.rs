@@ -250,11 +250,11 @@ pub(super) fn rename(
     if new.is_empty() || services.iter().chain(&names(scenario, "load")).any(|name| name == new) {
         return Err("Expected a name that no other service or load has.".to_owned());
     }
-    let own = services
+    let service_table = services
         .iter()
         .position(|name| name == old)
         .and_then(|index| at(list(scenario, "service"), index));
-    if let Some(name) = own.and_then(|table| table.get_mut("name")?.as_value_mut()) {
+    if let Some(name) = service_table.and_then(|table| table.get_mut("name")?.as_value_mut()) {
         replace(name, new.into());
     }
     References { keys: &["service"], old, new: Some(new) }.visit_document_mut(scenario);

@@ -52,8 +52,9 @@ pub(super) fn text(key: &str, value: &Value) -> Option<String> {
             })
         }
         Value::Array(all) => {
-            let all: Vec<String> = all.iter().map(|one| text(key, one)).collect::<Option<_>>()?;
-            let are_words = all.iter().all(|one| one.starts_with(char::is_alphabetic));
+            let all: Vec<String> =
+                all.iter().map(|element| text(key, element)).collect::<Option<_>>()?;
+            let are_words = all.iter().all(|text| text.starts_with(char::is_alphabetic));
             Some(all.join(if are_words { OR } else { TO }))
         }
         Value::InlineTable(_) => None,
@@ -63,8 +64,8 @@ pub(super) fn text(key: &str, value: &Value) -> Option<String> {
 /// The inverse of [`text`]. Whether the value fits its key is for the scenario's reader to say.
 fn parse(key: &str, typed: &str) -> Value {
     let typed = typed.trim();
-    if let Some(separator) = [TO, OR].into_iter().find(|one| typed.contains(one)) {
-        return typed.split(separator).map(|one| parse(key, one)).collect();
+    if let Some(separator) = [TO, OR].into_iter().find(|separator| typed.contains(separator)) {
+        return typed.split(separator).map(|part| parse(key, part)).collect();
     }
     match words(key).iter().position(|word| *word == typed) {
         Some(position) => (position == 0).into(),

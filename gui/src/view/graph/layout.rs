@@ -58,12 +58,12 @@ impl Layout {
                 }
             }
         }
-        let count = vertices.iter().map(|one| one.spot.layer + 1).max().unwrap_or(0);
+        let count = vertices.iter().map(|vertex| vertex.spot.layer + 1).max().unwrap_or(0);
         let mut layers = vec![Vec::new(); count];
-        for (index, one) in vertices.iter().enumerate() {
-            layers[one.spot.layer].push(index);
+        for (index, vertex) in vertices.iter().enumerate() {
+            layers[vertex.spot.layer].push(index);
         }
-        let height = |layer: &Vec<usize>| layer.iter().map(|one| vertices[*one].height).sum();
+        let height = |layer: &Vec<usize>| layer.iter().map(|index| vertices[*index].height).sum();
         let rows = layers.iter().map(height).fold(1.0, f32::max);
         for sweep in 0..=2 * SWEEPS {
             let is_rightwards = sweep % 2 == 0;
@@ -72,7 +72,7 @@ impl Layout {
                 arrange(&mut vertices, &mut layers[layer], is_rightwards, rows);
             }
         }
-        let spots_of = |some: &[Vertex]| some.iter().map(|one| one.spot).collect();
+        let spots_of = |some: &[Vertex]| some.iter().map(|vertex| vertex.spot).collect();
         Layout {
             spots: spots_of(&vertices[..nodes]),
             via: crossings.into_iter().map(|range| spots_of(&vertices[range])).collect(),
@@ -117,16 +117,19 @@ fn layers_of(nodes: usize, edges: &[(usize, usize)]) -> Vec<usize> {
 /// that row as the others allow (pool adjacent violators).
 fn arrange(vertices: &mut [Vertex], layer: &mut [usize], is_rightwards: bool, rows: f32) {
     let wanted = |index: usize| {
-        let one = &vertices[index];
-        let (near, far) =
-            if is_rightwards { (&one.left, &one.right) } else { (&one.right, &one.left) };
+        let vertex = &vertices[index];
+        let (near, far) = if is_rightwards {
+            (&vertex.left, &vertex.right)
+        } else {
+            (&vertex.right, &vertex.left)
+        };
         let neighbours = if near.is_empty() { far } else { near };
         let sum: f32 = neighbours.iter().map(|other| vertices[*other].spot.row).sum();
         // Before the first sweep nothing has a row yet.
         if sum == 0.0 { rows / 2.0 } else { sum / neighbours.len() as f32 }
     };
     let mut order: Vec<(f32, usize)> = layer.iter().map(|index| (wanted(*index), *index)).collect();
-    order.sort_by(|one, other| one.0.total_cmp(&other.0));
+    order.sort_by(|(left, _), (right, _)| left.total_cmp(right));
     // A block is a run of vertices that touch: the sum of the shifts that they want, and their number.
     let mut blocks: Vec<(f32, usize)> = Vec::new();
     let (mut packed, mut total) = (Vec::new(), 0.0);
@@ -184,10 +187,10 @@ mod tests {
         for (from, to) in edges {
             assert!(layout.spots[from].layer < layout.spots[to].layer);
         }
-        for (index, one) in layout.spots.iter().enumerate() {
-            assert!(one.row >= 0.499 && one.row <= layout.rows - 0.499, "{one:?}");
-            let mut beside = layout.spots[..index].iter().filter(|other| other.layer == one.layer);
-            assert!(beside.all(|other| (other.row - one.row).abs() > 0.999), "{one:?}");
+        for (index, spot) in layout.spots.iter().enumerate() {
+            assert!(spot.row >= 0.499 && spot.row <= layout.rows - 0.499, "{spot:?}");
+            let mut beside = layout.spots[..index].iter().filter(|other| other.layer == spot.layer);
+            assert!(beside.all(|other| (other.row - spot.row).abs() > 0.999), "{spot:?}");
         }
     }
 

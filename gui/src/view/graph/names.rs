@@ -56,7 +56,8 @@ pub fn shortened(names: &[&str], letters: usize) -> Vec<String> {
     let mut taken: BTreeSet<String> = alike.keys().cloned().collect();
     for group in alike.values().filter(|group| group.len() > 1) {
         let first = names[group[0]];
-        let is_common = |at: &usize| group.iter().all(|one| names[*one].starts_with(&first[..*at]));
+        let is_common =
+            |at: &usize| group.iter().all(|index| names[*index].starts_with(&first[..*at]));
         let common = first.char_indices().map(|(at, _)| at).rfind(is_common).unwrap_or(0);
         // The word in which they begin to differ is easier to know by its beginning.
         let word = first[..common].rfind(SEPARATORS).map_or(0, |at| at + 1);
@@ -117,7 +118,7 @@ mod tests {
             for letters in LETTERS_MIN..45 {
                 let labels: BTreeSet<String> = shortened(&names, letters).into_iter().collect();
                 assert_eq!(labels.len(), 30, "{labels:?}");
-                assert!(labels.iter().all(|one| one.chars().count() <= letters), "{labels:?}");
+                assert!(labels.iter().all(|label| label.chars().count() <= letters), "{labels:?}");
             }
         }
     }

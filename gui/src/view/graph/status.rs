@@ -118,7 +118,7 @@ impl Status {
         let graph = &run.graph;
         let mut status = Status::of_model(graph, run.chronicle.inputs.scenario());
         for (service, replicas) in replicas(run, truth, affected).into_iter().enumerate() {
-            let ready = replicas.iter().filter(|one| **one == Replica::Ready).count();
+            let ready = replicas.iter().filter(|replica| **replica == Replica::Ready).count();
             let details =
                 vec![format!("{ready} of {} healthy", counted(replicas.len(), "replica"))];
             status.nodes[service] = NodeStatus { replicas, details, ..NodeStatus::default() };
@@ -169,16 +169,19 @@ impl Status {
             // A service whose dependency fails is not the cause.
             shown.health = health(calls.failed, calls.ended).min(Health::Degraded);
             if calls.failed > 0
-                && shown.replicas.iter().all(|one| matches!(one, Replica::Down | Replica::Starting))
+                && shown
+                    .replicas
+                    .iter()
+                    .all(|replica| matches!(replica, Replica::Down | Replica::Starting))
             {
                 (shown.health, shown.note) = (Health::Failing, "down".to_owned());
                 continue;
             }
             let Some((reason, failures)) = counts.failure else { continue };
             shown.details.push(format!("{} attempts failed here: {}", failures, words(reason)));
-            let own = health(failures, calls.attempts.max(failures));
-            shown.health = shown.health.max(own);
-            if own == Health::Failing {
+            let local_health = health(failures, calls.attempts.max(failures));
+            shown.health = shown.health.max(local_health);
+            if local_health == Health::Failing {
                 words(reason).clone_into(&mut shown.note);
             }
         }
@@ -204,7 +207,7 @@ fn joined<'a>(rows: impl Iterator<Item = &'a TrafficRow>) -> TrafficRow {
                 (Some((reason, count)), Some((same, more))) if reason == same => {
                     Some((reason, count + more))
                 }
-                (one, other) => one.into_iter().chain(other).max_by_key(|(_, count)| *count),
+                (known, added) => known.into_iter().chain(added).max_by_key(|(_, count)| *count),
             };
         }
     }
@@ -265,14 +268,14 @@ fn replicas(run: &RunView, truth: &Truth, affected: &[Affected]) -> Vec<Vec<Repl
     let places = &run.chronicle.places;
     let mut of_nodes = vec![Replica::Ready; truth.nodes.len()];
     let mut of_agents = vec![Replica::Ready; places.agents.len()];
-    for one in affected {
-        let state = match one.condition {
+    for victim in affected {
+        let state = match victim.condition {
             Condition::Degraded | Condition::Overloaded | Condition::Slow => Replica::Unhealthy,
             Condition::CutOff | Condition::Stuck | Condition::Halted => Replica::Down,
         };
-        let known = match one.agent {
+        let known = match victim.agent {
             Some(agent) => &mut of_agents[agent.index()],
-            None => &mut of_nodes[one.node.index()],
+            None => &mut of_nodes[victim.node.index()],
         };
         *known = state.min(*known);
     }
@@ -314,10 +317,11 @@ fn open_breakers(run: &RunView, truth: &Truth) -> BTreeSet<(CallSource, ServiceI
             open.insert((CallSource::Load(load as u32), *service));
         }
     }
-    for (agent, node, _) in truth.processes.iter().filter(|one| one.2 == ProcessState::Ready) {
+    let ready = truth.processes.iter().filter(|(_, _, state)| *state == ProcessState::Ready);
+    for (agent, node, _) in ready {
         let caller = CallSource::Service(run.chronicle.places.agents[agent.index()].service);
-        let own = of_nodes.range((*node, ServiceId(0))..=(*node, ServiceId(u32::MAX)));
-        open.extend(own.map(|(_, service)| (caller, *service)));
+        let on_node = of_nodes.range((*node, ServiceId(0))..=(*node, ServiceId(u32::MAX)));
+        open.extend(on_node.map(|(_, service)| (caller, *service)));
     }
     open
 }

@@ -71,7 +71,8 @@ pub struct Outcome {
 impl Outcome {
     pub(super) fn of(result: &StoredResult, search: &Search) -> Outcome {
         let is_confirmed = result.verdict.finding.is_confirmed();
-        let stacks = search.winners.iter().filter(|one| is_confirmed && one.name == RECOMMENDED);
+        let stacks =
+            search.winners.iter().filter(|winner| is_confirmed && winner.name == RECOMMENDED);
         let mut tables = vec![gains_and_costs(result, search), stress_test(result)];
         let family = result.findings.family.as_ref();
         tables.extend(family.filter(|family| !family.by_fault.is_empty()).map(by_fault));
@@ -94,8 +95,8 @@ impl Outcome {
     /// The verdict of a campaign whose folder has only `verdict.json`, or its report.
     pub(super) fn of_summary(search: &Search) -> Option<Outcome> {
         let mut stacks = search.winners.clone();
-        stacks.sort_by_key(|one| one.name != RECOMMENDED);
-        stacks.dedup_by(|one, other| one.stack.is_some() && one.stack == other.stack);
+        stacks.sort_by_key(|winner| winner.name != RECOMMENDED);
+        stacks.dedup_by(|next, previous| next.stack.is_some() && next.stack == previous.stack);
         let mut outcome = Outcome { stacks, ..Outcome::default() };
         let Some(summary) = &search.summary else {
             outcome.sentence = "This search has ended, but its folder has no verdict.".to_owned();
@@ -112,12 +113,13 @@ impl Outcome {
             outcome.sentence = format!("Recommended: {name}, since {reason}.");
             outcome.warnings.clone_from(&advice.warnings);
         }
-        outcome
-            .warnings
-            .extend(winner.missed.iter().map(|one| format!("The winner misses {one}.")));
+        outcome.warnings.extend(
+            winner.missed.iter().map(|constraint| format!("The winner misses {constraint}.")),
+        );
         let baseline = summary.baseline_place().map(|place| &summary.contenders[place]);
-        let mut gains = baseline.iter().flat_map(|one| &one.winner_gains).flatten();
-        outcome.is_good = winner.missed.is_empty() && gains.any(|one| one.shown && one.share > 0.0);
+        let mut gains = baseline.iter().flat_map(|rated| &rated.winner_gains).flatten();
+        outcome.is_good =
+            winner.missed.is_empty() && gains.any(|gain| gain.shown && gain.share > 0.0);
         outcome.tables = vec![contenders(summary, search), ablation(summary, search)];
         Some(outcome)
     }
@@ -131,12 +133,13 @@ fn sentence(result: &StoredResult) -> Option<String> {
     let (noun, ending) = if count == 1 { ("change", "s") } else { ("changes", "") };
     let mut gains = Vec::new();
     let mut rest = String::new();
-    for one in &findings.objectives {
-        let name = label(one.objective.column());
-        let [before, after] = [one.baseline, one.optimized].map(|value| one.objective.text(value));
-        let verb = if one.optimized < one.baseline { "cut" } else { "raise" };
+    for measured in &findings.objectives {
+        let name = label(measured.objective.column());
+        let [before, after] =
+            [measured.baseline, measured.optimized].map(|value| measured.objective.text(value));
+        let verb = if measured.optimized < measured.baseline { "cut" } else { "raise" };
         let change = format!("{verb}{ending} the {name} from {before} to {after}");
-        match one.finding {
+        match measured.finding {
             Finding::Confirmed | Finding::ConfirmedWithWarnings => gains.push(change),
             Finding::Worse => rest += &format!(", but {change}"),
             Finding::Inconclusive | Finding::TooSmall | Finding::NothingFound => {
@@ -190,17 +193,17 @@ fn gain_text(Gain { share, low, high, shown }: Gain) -> String {
 fn gains_and_costs(result: &StoredResult, search: &Search) -> Table {
     let objectives = &result.findings.objectives;
     let mut lines = Vec::new();
-    for one in objectives {
-        let shown = one.finding != Finding::Inconclusive;
-        let interval = one.improvement.filter(|_| one.baseline != one.optimized);
+    for measured in objectives {
+        let shown = measured.finding != Finding::Inconclusive;
+        let interval = measured.improvement.filter(|_| measured.baseline != measured.optimized);
         let gain =
             interval.map(|of| Gain { share: of.estimate, low: of.low, high: of.high, shown });
-        let (name, text) = axis(search, one.objective.column());
-        lines.push(Line::measured(name, [one.baseline, one.optimized].map(text), gain));
+        let (name, text) = axis(search, measured.objective.column());
+        lines.push(Line::measured(name, [measured.baseline, measured.optimized].map(text), gain));
     }
     let comparison = result.in_scenario();
     let mut add = |column: &str, of: fn(&Figures) -> Option<f64>| {
-        if objectives.iter().all(|one| one.objective.column() != column)
+        if objectives.iter().all(|measured| measured.objective.column() != column)
             && let Some(values) = of(&comparison.baseline).zip(of(&comparison.optimized))
             && values != (0.0, 0.0)
         {
@@ -225,9 +228,9 @@ fn gains_and_costs(result: &StoredResult, search: &Search) -> Table {
 }
 
 fn by_fault(family: &Family) -> Table {
-    let lines = family.by_fault.iter().map(|one| {
-        let name = format!("error rate when {} ({})", one.fault, counted(one.cases, "case"));
-        Line::of(&name, [one.baseline, one.optimized], percent)
+    let lines = family.by_fault.iter().map(|rates| {
+        let name = format!("error rate when {} ({})", rates.fault, counted(rates.cases, "case"));
+        Line::of(&name, [rates.baseline, rates.optimized], percent)
     });
     Table { title: "By fault", lines: lines.collect() }
 }
@@ -254,11 +257,12 @@ fn second_answer(result: &StoredResult) -> Option<Advice> {
 }
 
 fn advice(family: &Family) -> Vec<Advice> {
-    let to_measure = family.to_measure.iter().map(|one| (one.text.clone(), owner(&one.path)));
+    let to_measure =
+        family.to_measure.iter().map(|assumed| (assumed.text.clone(), owner(&assumed.path)));
     let weak_points = family
         .weak_points
         .iter()
-        .map(|one| (one.text.clone(), Some(Selection::Service(one.service.clone()))));
+        .map(|weak| (weak.text.clone(), Some(Selection::Service(weak.service.clone()))));
     let mut all = vec![
         Advice {
             title: "To measure",
@@ -295,9 +299,9 @@ fn stress_test(result: &StoredResult) -> Table {
         }
     };
     let mut lines = Vec::new();
-    for one in &result.findings.conditions[1..] {
-        let rates = [one.baseline.error_rate, one.optimized.error_rate];
-        lines.push(line(one.condition.phrase(), rates, !one.violated.is_empty()));
+    for comparison in &result.findings.conditions[1..] {
+        let rates = [comparison.baseline.error_rate, comparison.optimized.error_rate];
+        lines.push(line(comparison.condition.phrase(), rates, !comparison.violated.is_empty()));
     }
     if let Some(stress) = &result.findings.stress {
         for case in &stress.cases {
@@ -319,11 +323,11 @@ fn contenders(summary: &Summary, search: &Search) -> Table {
     let mut lines = Vec::new();
     for (_, other) in others {
         for (place, objective) in summary.objectives.iter().enumerate() {
-            let value = |one: &Rated| match one.values.get(place) {
+            let value = |rated: &Rated| match rated.values.get(place) {
                 Some(Some(value)) => value_text(search, &objective.name, *value),
                 Some(None) | None => NOTHING.to_owned(),
             };
-            let missed = other.missed.iter().map(|one| format!("; it misses {one}"));
+            let missed = other.missed.iter().map(|constraint| format!("; it misses {constraint}"));
             let name = format!("{} against {}", label(&objective.name), other.name);
             let values = [value(other), value(&summary.contenders[0])];
             let gain = other.winner_gains.get(place).copied().flatten();
@@ -342,10 +346,10 @@ fn ablation(summary: &Summary, search: &Search) -> Table {
         });
         let together = if step.parameters.len() > 1 { "together: " } else { "" };
         let gain = format!("{together}{}", gains.collect::<Vec<_>>().join("; "));
-        for one in &step.parameters {
-            let values = [one.from.clone(), with_measure(&one.name, &one.to)];
+        for parameter in &step.parameters {
+            let values = [parameter.from.clone(), with_measure(&parameter.name, &parameter.to)];
             lines.push(Line {
-                name: one.name.clone(),
+                name: parameter.name.clone(),
                 values,
                 gain: gain.clone(),
                 is_better: None,

@@ -63,8 +63,10 @@ fn stack(before: &Configuration, after: &Configuration) -> Option<String> {
         _ if heals(before) && !heals(after) => Some("without healing".to_owned()),
         count if count > NAMED => Some(format!("with {count} other parameters")),
         _ => {
-            let named: Vec<String> =
-                found.iter().map(|one| format!("{} = {}", one.name, one.second)).collect();
+            let named: Vec<String> = found
+                .iter()
+                .map(|difference| format!("{} = {}", difference.name, difference.second))
+                .collect();
             Some(format!("with {}", named.join(", ")))
         }
     }

@@ -25,7 +25,10 @@ pub struct Window {
 
 /// The length of a window in seconds; `None` if single intervals have enough requests.
 pub(super) fn length(intervals: &[Interval]) -> Option<f64> {
-    let requests: f64 = intervals.iter().map(|one| one.succeeded + one.degraded + one.failed).sum();
+    let requests: f64 = intervals
+        .iter()
+        .map(|interval| interval.succeeded + interval.degraded + interval.failed)
+        .sum();
     let needed = (REQUESTS * intervals.len() as f64 / requests).round() as usize;
     let joined = needed.min(intervals.len() / WINDOWS_MIN);
     if requests == 0.0 || joined < 2 {
@@ -37,15 +40,18 @@ pub(super) fn length(intervals: &[Interval]) -> Option<f64> {
 
 /// The windows of this length in seconds.
 pub fn windows(intervals: &[Interval], length: f64) -> impl Iterator<Item = Window> {
-    let slot = move |one: &Interval| (one.from.midpoint(one.to) / length) as usize;
-    intervals.chunk_by(move |one, next| slot(one) == slot(next)).map(|all| {
+    let slot = move |interval: &Interval| (interval.from.midpoint(interval.to) / length) as usize;
+    intervals.chunk_by(move |interval, next| slot(interval) == slot(next)).map(|all| {
         let from = all[0].from;
         let to = all[all.len() - 1].to;
         Window {
             from,
             to,
-            failure_rate: all.iter().map(|one| one.failed).sum::<f64>() / (to - from),
-            slowest: all.iter().filter_map(|one| one.latency_p99).fold(f64::NAN, f64::max),
+            failure_rate: all.iter().map(|interval| interval.failed).sum::<f64>() / (to - from),
+            slowest: all
+                .iter()
+                .filter_map(|interval| interval.latency_p99)
+                .fold(f64::NAN, f64::max),
         }
     })
 }
@@ -73,7 +79,7 @@ mod tests {
         assert_eq!([0.0, 2.0, 40.0].map(|failed| length(&minute(failed))), [None, Some(5.0), None]);
         let all: Vec<Window> = windows(&minute(2.0), 5.0).collect();
         assert_eq!(all[1], Window { from: 5.0, to: 10.0, failure_rate: 1.2, slowest: 9.0 });
-        assert!(all.iter().all(|one| one.slowest.is_finite()));
-        assert_eq!(all.iter().map(|one| 5.0 * one.failure_rate).sum::<f64>(), 60.0);
+        assert!(all.iter().all(|window| window.slowest.is_finite()));
+        assert_eq!(all.iter().map(|window| 5.0 * window.failure_rate).sum::<f64>(), 60.0);
     }
 }

@@ -194,10 +194,10 @@ pub fn add_call(text: &str, place: Place) -> Option<String> {
     let mut document: DocumentMut = text.parse().ok()?;
     let services = names(&document, "service");
     let service = table(&mut document, Place { operation: None, ..place })?;
-    let own = service.get("name").and_then(Item::as_str).map(str::to_owned);
+    let caller = service.get("name").and_then(Item::as_str).map(str::to_owned);
     let table = table(&mut document, place)?;
     let other =
-        services.iter().rfind(|name| Some(*name) != own.as_ref()).cloned().unwrap_or_default();
+        services.iter().rfind(|name| Some(*name) != caller.as_ref()).cloned().unwrap_or_default();
     let list = table.entry("call").or_insert_with(|| Item::Value(Value::Array(Array::new())));
     push(list, vec![("service", other.into())])?;
     Some(document.to_string())

@@ -295,7 +295,7 @@ pub(super) fn definition(place: Place, kind: Option<&str>) -> &'static Value {
         (Section::Fault, None) => {
             let mut kinds = definitions["fault"]["oneOf"].as_array().into_iter().flatten();
             kinds
-                .find(|one| one["properties"]["kind"]["const"].as_str() == kind)
+                .find(|schema| schema["properties"]["kind"]["const"].as_str() == kind)
                 .unwrap_or(&NOTHING)
         }
         (section, None) => &definitions[section.key()],
@@ -305,7 +305,10 @@ pub(super) fn definition(place: Place, kind: Option<&str>) -> &'static Value {
 /// Every kind of fault.
 fn kinds() -> Vec<String> {
     let kinds = SCHEMA["definitions"]["fault"]["oneOf"].as_array().into_iter().flatten();
-    kinds.filter_map(|one| one["properties"]["kind"]["const"].as_str()).map(str::to_owned).collect()
+    kinds
+        .filter_map(|schema| schema["properties"]["kind"]["const"].as_str())
+        .map(str::to_owned)
+        .collect()
 }
 
 /// The definition that a schema refers to, or itself.

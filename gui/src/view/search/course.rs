@@ -79,7 +79,7 @@ pub(super) fn turns(history: &Columns, generations: &Columns) -> Vec<Turn> {
                 .map(|row| Turn { generation: numbers[row], what: "other conditions".to_owned() }),
         );
     }
-    found.sort_by(|one, other| one.generation.total_cmp(&other.generation));
+    found.sort_by(|left, right| left.generation.total_cmp(&right.generation));
     found
 }
 
@@ -120,7 +120,8 @@ pub(super) fn best_in(history: &Columns, objectives: &[&str], target: &str) -> V
     let measured_again = |row: usize| again.get(row).is_some_and(|again| *again > 0.0);
     // A loss under other conditions, or on other seeds, cannot be compared.
     let phase = history.number("phase").unwrap_or_default();
-    let changed = |row: usize| row > 0 && phase.get(row).is_some_and(|own| *own != phase[row - 1]);
+    let changed =
+        |row: usize| row > 0 && phase.get(row).is_some_and(|current| *current != phase[row - 1]);
     let mut best: Option<usize> = None;
     let mut found = Vec::new();
     for (generation, rows) in generations(history) {

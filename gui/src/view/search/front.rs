@@ -36,9 +36,10 @@ pub fn front(columns: &Columns, objectives: &[&str], [across, up]: [&str; 2]) ->
     let sign = |name: &str| if is_maximised(name) { -1.0 } else { 1.0 };
     let loss = |row: usize| (sign(across) * xs[row], sign(up) * ys[row]);
     let mut rows: Vec<usize> = (0..columns.rows).filter(takes_part).collect();
-    rows.sort_by(|one, other| {
-        let (one, other) = (loss(*one), loss(*other));
-        one.0.total_cmp(&other.0).then(one.1.total_cmp(&other.1))
+    rows.sort_by(|left, right| {
+        let (left_x, left_y) = loss(*left);
+        let (right_x, right_y) = loss(*right);
+        left_x.total_cmp(&right_x).then(left_y.total_cmp(&right_y))
     });
     let mut least = f64::INFINITY;
     rows.retain(|row| {
@@ -46,7 +47,7 @@ pub fn front(columns: &Columns, objectives: &[&str], [across, up]: [&str; 2]) ->
         least = least.min(loss(*row).1);
         better
     });
-    rows.sort_by(|one, other| xs[*one].total_cmp(&xs[*other]));
+    rows.sort_by(|left, right| xs[*left].total_cmp(&xs[*right]));
     rows
 }
 

@@ -281,10 +281,10 @@ fn add_parameters(columns: &mut Columns, base: &Configuration) {
         |changes: &String| parameters(with_overrides(base, changes).as_ref().unwrap_or(base));
     let stacks: Vec<_> = columns.text("overrides").unwrap_or_default().iter().map(stack).collect();
     let mut added = Vec::new();
-    for (place, (tunable, own)) in parameters(base).into_iter().enumerate() {
+    for (place, (tunable, base_value)) in parameters(base).into_iter().enumerate() {
         let values = stacks.iter().map(|stack| stack[place].1);
-        let changed = values.clone().filter(|value| *value != own).count();
-        if changed > 0 && number(own).is_some() && columns.number(tunable.name).is_none() {
+        let changed = values.clone().filter(|value| *value != base_value).count();
+        if changed > 0 && number(base_value).is_some() && columns.number(tunable.name).is_none() {
             added.push((changed, (tunable.name.to_owned(), values.filter_map(number).collect())));
         }
     }

@@ -53,7 +53,9 @@ pub(super) fn winners(folder: &Path) -> Vec<Winner> {
     };
     let mut found: Vec<Winner> = entries.filter_map(winner).collect();
     let rank = |name: &str| (name != KNEE, name == RECOMMENDED);
-    found.sort_by(|one, other| (rank(&one.name), &one.name).cmp(&(rank(&other.name), &other.name)));
+    found.sort_by(|left, right| {
+        (rank(&left.name), &left.name).cmp(&(rank(&right.name), &right.name))
+    });
     found
 }
 
@@ -75,7 +77,7 @@ mod tests {
         }
         let found = winners(folder.path());
         assert_eq!(
-            found.iter().map(|one| one.name.as_str()).collect::<Vec<_>>(),
+            found.iter().map(|winner| winner.name.as_str()).collect::<Vec<_>>(),
             ["knee", "best-goodput", "recommended"]
         );
         assert_eq!(

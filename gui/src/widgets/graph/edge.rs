@@ -56,7 +56,7 @@ pub(super) fn nearest(lines: &[Line], point: Pos2, reach: f32) -> Option<usize> 
     let distances =
         lines.iter().map(|line| line.points.windows(2).map(to_piece).fold(f32::INFINITY, f32::min));
     let near = distances.enumerate().filter(|(_, distance)| *distance <= reach);
-    near.min_by(|one, other| one.1.total_cmp(&other.1)).map(|(index, _)| index)
+    near.min_by(|(_, left), (_, right)| left.total_cmp(right)).map(|(index, _)| index)
 }
 
 pub(super) fn draw(

@@ -133,53 +133,54 @@ impl Camera {
         let colors = Colors::of(&ui);
 
         let lines: Vec<Line> =
-            graph.edges.iter().map(|one| Line::new(&frame, graph, one)).collect();
+            graph.edges.iter().map(|edge| Line::new(&frame, graph, edge)).collect();
         let hovered =
             background.hover_pos().and_then(|pointer| edge::nearest(&lines, pointer, REACH));
-        let mut clicked =
-            background.clicked().then(|| hovered.map(|one| graph.select_edge(&graph.edges[one])));
+        let mut clicked = background
+            .clicked()
+            .then(|| hovered.map(|index| graph.select_edge(&graph.edges[index])));
         let mut order: Vec<usize> = (0..lines.len()).collect();
         let (of_nodes, of_edges) = picture.emphases();
         order.sort_by_key(|index| (status.edges[*index].health, of_edges[*index]));
         for index in order {
-            let (own, shown) = (graph.select_edge(&graph.edges[index]), &status.edges[index]);
+            let (call, shown) = (graph.select_edge(&graph.edges[index]), &status.edges[index]);
             // The middle of a call is a button, for the keyboard and for screen readers.
             let handle = Rect::from_center_size(lines[index].middle, Vec2::splat(REACH));
             let handle =
                 ui.interact(handle, ui.make_persistent_id(("call", index)), Sense::click());
             handle.widget_info(|| {
-                WidgetInfo::labeled(Role::Button, true, format!("Call {}", own.title()))
+                WidgetInfo::labeled(Role::Button, true, format!("Call {}", call.title()))
             });
             let is_hovered = hovered == Some(index) || handle.hovered();
-            let is_marked = selection == Some(&own) || is_hovered || handle.has_focus();
+            let is_marked = selection == Some(&call) || is_hovered || handle.has_focus();
             let emphasis = if is_marked { Emphasis::Marked } else { of_edges[index] };
             edge::draw(ui.painter(), colors, &lines[index], shown, emphasis, frame.node.y);
             if is_hovered {
                 let under = if handle.hovered() { &handle } else { &background };
-                tooltip(under, &own, &shown.details);
+                tooltip(under, &call, &shown.details);
             }
             if handle.clicked() {
-                clicked = Some(Some(own));
+                clicked = Some(Some(call));
             }
         }
         let labels = node::labels(ui.painter(), graph, frame.node);
-        for (index, one) in graph.nodes.iter().enumerate() {
-            let (own, shown, rect) =
-                (graph.select_node(index), &status.nodes[index], frame.rect(one.spot));
+        for (index, graph_node) in graph.nodes.iter().enumerate() {
+            let (part, shown, rect) =
+                (graph.select_node(index), &status.nodes[index], frame.rect(graph_node.spot));
             let response =
                 ui.interact(rect, ui.make_persistent_id(("node", index)), Sense::click());
-            let kind = if matches!(own, Selection::Load(_)) { "Clients" } else { "Service" };
+            let kind = if matches!(part, Selection::Load(_)) { "Clients" } else { "Service" };
             response.widget_info(|| {
-                WidgetInfo::labeled(Role::Button, true, format!("{kind} {}", one.name))
+                WidgetInfo::labeled(Role::Button, true, format!("{kind} {}", graph_node.name))
             });
-            let is_marked = selection == Some(&own) || response.hovered() || response.has_focus();
+            let is_marked = selection == Some(&part) || response.hovered() || response.has_focus();
             if area.intersects(rect) {
                 let emphasis = if is_marked { Emphasis::Marked } else { of_nodes[index] };
                 node::draw(ui.painter(), colors, rect, &labels[index], shown, emphasis);
             }
-            tooltip(&response, &own, &shown.details);
+            tooltip(&response, &part, &shown.details);
             if response.clicked() {
-                clicked = Some(Some(own));
+                clicked = Some(Some(part));
             }
         }
         edge::draw_labels(ui.painter(), colors, &lines, &status.edges, &frame);
@@ -245,18 +246,24 @@ pub fn thumbnail(ui: &Ui, area: Rect, graph: &Graph, status: &Status) {
     let pitch = (area.size() / extent(graph)).min(vec2(90.0, 44.0));
     let mut frame = Frame::new(graph, area.center(), pitch);
     frame.node = frame.node.min(vec2(0.5 * pitch.x, 20.0));
-    for (one, shown) in graph.edges.iter().zip(&status.edges) {
+    for (edge, shown) in graph.edges.iter().zip(&status.edges) {
         edge::draw(
             ui.painter(),
             colors,
-            &Line::new(&frame, graph, one),
+            &Line::new(&frame, graph, edge),
             shown,
             Emphasis::Plain,
             frame.node.y,
         );
     }
-    for one in &graph.nodes {
+    for node in &graph.nodes {
         let stroke = egui::Stroke::new(1.0, colors.quiet);
-        ui.painter().rect(frame.rect(one.spot), 4.0, colors.card, stroke, egui::StrokeKind::Inside);
+        ui.painter().rect(
+            frame.rect(node.spot),
+            4.0,
+            colors.card,
+            stroke,
+            egui::StrokeKind::Inside,
+        );
     }
 }

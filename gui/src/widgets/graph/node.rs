@@ -87,7 +87,7 @@ fn padding(node: Vec2) -> f32 {
 
 /// The [`fitting_names`], which are kept while names and size stay the same.
 pub(super) fn labels(painter: &Painter, graph: &Graph, node: Vec2) -> Arc<[String]> {
-    let names: Vec<&String> = graph.nodes.iter().map(|one| &one.name).collect();
+    let names: Vec<&String> = graph.nodes.iter().map(|node| &node.name).collect();
     let state = egui::util::hash((names, node.x.to_bits(), node.y.to_bits()));
     let slot = Id::unique("names of the graph");
     let known = painter.ctx().data(|data| data.get_temp::<(u64, Arc<[String]>)>(slot));
@@ -106,10 +106,10 @@ fn fitting_names(painter: &Painter, graph: &Graph, node: Vec2) -> Vec<String> {
     let width = |text: &str| {
         painter.layout_no_wrap(text.to_owned(), font.clone(), egui::Color32::PLACEHOLDER).size().x
     };
-    if node.y < ONE_LINE || graph.nodes.iter().all(|one| width(&one.name) <= room) {
-        return graph.nodes.iter().map(|one| one.name.clone()).collect();
+    if node.y < ONE_LINE || graph.nodes.iter().all(|graph_node| width(&graph_node.name) <= room) {
+        return graph.nodes.iter().map(|graph_node| graph_node.name.clone()).collect();
     }
-    let stems: Vec<&str> = graph.nodes.iter().map(|one| one.stem.as_str()).collect();
+    let stems: Vec<&str> = graph.nodes.iter().map(|graph_node| graph_node.stem.as_str()).collect();
     // Letters differ in width, so this begins with as many as fit if they are narrow.
     let mut letters = (room / width("r")) as usize;
     loop {

@@ -72,9 +72,10 @@ pub(super) fn draw(
     (agents, wrong): (&[(AgentId, ProcessState)], &[&Affected]),
 ) {
     let state = picture.truth.nodes[seat.node.index()];
-    let own = worst(wrong, None);
-    let degraded =
-        own.filter(|_| state == NodeState::Up).and_then(|one| theme::condition(one.condition));
+    let of_host = worst(wrong, None);
+    let degraded = of_host
+        .filter(|_| state == NodeState::Up)
+        .and_then(|affected| theme::condition(affected.condition));
     let color = degraded.unwrap_or(theme::node(state));
     let rect = seat.rect;
     let colors = Colors::of(ui);
@@ -106,16 +107,16 @@ pub(super) fn draw(
     }
     let clipped = painter.with_clip_rect(rect.shrink(1.0));
     // What is wrong with the host, or else with a process on it.
-    let on_it = wrong.iter().copied().max_by_key(|one| one.condition);
+    let of_any = wrong.iter().copied().max_by_key(|affected| affected.condition);
     let mut bottom = 4.0;
-    if let Some(one) = own.or(on_it).filter(|_| has_room_for_status(rect)) {
+    if let Some(affected) = of_host.or(of_any).filter(|_| has_room_for_status(rect)) {
         bottom += LINE;
         let at = rect.left_bottom() + vec2(7.0, -4.0);
         // The ground has a colour already: that of the text would hardly stand out from it.
         clipped.text(
             at,
             Align2::LEFT_BOTTOM,
-            picture.describe_condition(one),
+            picture.describe_condition(affected),
             FontId::proportional(10.0),
             ui.visuals().strong_text_color(),
         );
@@ -223,9 +224,11 @@ pub(super) fn hover(response: &Response, picture: &Picture<'_>, seats: &[Seat]) 
         picture.topology.name(seat.node),
         theme::node_name(truth.nodes[seat.node.index()])
     )];
-    let here = || picture.affected.iter().filter(|one| one.node == seat.node);
+    let here = || picture.affected.iter().filter(|affected| affected.node == seat.node);
     lines.extend(
-        here().filter(|one| one.agent.is_none()).map(|one| picture.describe_condition(one)),
+        here()
+            .filter(|affected| affected.agent.is_none())
+            .map(|affected| picture.describe_condition(affected)),
     );
     let by = truth.suspicions.iter().filter(|(_, of, _)| *of == seat.node).count();
     if by > 0 {
@@ -240,8 +243,8 @@ pub(super) fn hover(response: &Response, picture: &Picture<'_>, seats: &[Seat]) 
     );
     for (agent, _, state) in truth.processes.iter().filter(|(_, node, _)| *node == seat.node) {
         let wrong: Vec<String> = here()
-            .filter(|one| one.agent == Some(*agent))
-            .map(|one| picture.describe_condition(one))
+            .filter(|affected| affected.agent == Some(*agent))
+            .map(|affected| picture.describe_condition(affected))
             .collect();
         let state = if wrong.is_empty() {
             theme::process_name(*state).to_owned()

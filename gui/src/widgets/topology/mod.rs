@@ -103,7 +103,10 @@ impl<'a> Picture<'a> {
 /// The worst condition of a host or ingress node itself, of all that is wrong `here`, or of a
 /// process on it.
 fn worst<'a>(here: &[&'a Affected], agent: Option<AgentId>) -> Option<&'a Affected> {
-    here.iter().copied().filter(|one| one.agent == agent).max_by_key(|one| one.condition)
+    here.iter()
+        .copied()
+        .filter(|affected| affected.agent == agent)
+        .max_by_key(|affected| affected.condition)
 }
 
 /// A host's box.
@@ -197,7 +200,7 @@ fn grid(area: Rect, count: usize, aspect: f32) -> Vec<Rect> {
         let (width, height) = (area.width() / columns as f32, area.height() / rows as f32);
         (width / aspect).min(height)
     };
-    let columns = (1..=count).max_by(|one, other| fit(*one).total_cmp(&fit(*other))).unwrap_or(1);
+    let columns = (1..=count).max_by(|left, right| fit(*left).total_cmp(&fit(*right))).unwrap_or(1);
     let rows = count.div_ceil(columns);
     let size = vec2(area.width() / columns as f32, area.height() / rows as f32);
     let cell = |place: usize| {
@@ -263,8 +266,8 @@ pub fn topology_ui(ui: &mut Ui, size: Vec2, picture: &Picture<'_>) -> Option<Nod
         }
     }
     let mut wrong = vec![Vec::new(); picture.topology.nodes()];
-    for one in picture.affected {
-        wrong[one.node.index()].push(one);
+    for affected in picture.affected {
+        wrong[affected.node.index()].push(affected);
     }
     let sides = Sides::of(picture);
     for (from, to) in cuts(picture.cuts).filter(|(from, to)| !sides.separate(*from, *to)) {
@@ -447,12 +450,13 @@ fn summary(picture: &Picture<'_>) -> String {
         picture.truth.faults.len(),
         picture.flights.len()
     );
-    for one in picture.affected.iter().take(8) {
-        let of = one.agent.map_or_else(String::new, |agent| format!(", {}", picture.agent(agent)));
+    for affected in picture.affected.iter().take(8) {
+        let of =
+            affected.agent.map_or_else(String::new, |agent| format!(", {}", picture.agent(agent)));
         text += &format!(
             "; {}{of} {}",
-            picture.topology.name(one.node),
-            picture.describe_condition(one)
+            picture.topology.name(affected.node),
+            picture.describe_condition(affected)
         );
     }
     text

@@ -37,9 +37,9 @@ impl Sides {
     }
 
     /// Whether two nodes are on different sides.
-    pub(super) fn separate(&self, one: NodeId, other: NodeId) -> bool {
+    pub(super) fn separate(&self, left: NodeId, right: NodeId) -> bool {
         let differ = |sides: &Vec<Option<usize>>| {
-            sides[one.index()].zip(sides[other.index()]).is_some_and(|(one, other)| one != other)
+            sides[left.index()].zip(sides[right.index()]).is_some_and(|(left, right)| left != right)
         };
         self.partitions.iter().any(differ)
     }

@@ -113,8 +113,11 @@ impl FiguresView {
                 chronicle.objectives.iter().find(|objective| objective.definition.name == *name)
             };
             let slos = chronicle.inputs.scenario().slos.iter().zip(&chronicle.slos);
-            let own = slos.map(|(slo, value)| Tile::of_slo(slo, *value));
-            tiles(ui, &own.chain(TILES.iter().filter_map(known).map(Tile::of)).collect::<Vec<_>>());
+            let slo_tiles = slos.map(|(slo, value)| Tile::of_slo(slo, *value));
+            tiles(
+                ui,
+                &slo_tiles.chain(TILES.iter().filter_map(known).map(Tile::of)).collect::<Vec<_>>(),
+            );
             exports(ui, run, commands);
             ui.separator();
             self.distributions(ui, run, commands);
