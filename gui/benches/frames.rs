@@ -133,7 +133,8 @@ fn steps() {
             let mut app = App::new(Options::default());
             app.want(Command::Edit(Draft::Scenario, scenario.clone()));
             app.view.drafts.model = Some(Arc::new(Model::of(chronicle.inputs.clone())));
-            (app.view.runs, app.view.page) = (runs.to_vec(), page);
+            app.view.runs = runs.to_vec();
+            app.view.page = page;
             app.want(Command::Show(runs[0].id));
             app.want(Command::Overlay(Some(runs[1].id)));
             app.want(Command::Select(Some(Selection::Service("service-3".to_owned()))));
@@ -197,11 +198,13 @@ fn inputs(scenario: &str, detail: Detail) -> Inputs {
 /// again and again.
 fn enlarged(chronicle: &Chronicle) -> Chronicle {
     let mut large = chronicle.clone();
-    let (end, agents) = (chronicle.end().as_nanos(), chronicle.places.agents.len());
+    let end = chronicle.end().as_nanos();
+    let agents = chronicle.places.agents.len();
     let rows = (0..EVENTS).map(|place| {
         let agent = AgentId::from_index(place / 4 % agents);
         let node = chronicle.places.agents[agent.index()].node;
-        let (rung, cause) = (Rung::Restart, Cause::Crash);
+        let rung = Rung::Restart;
+        let cause = Cause::Crash;
         let kind = match place % 4 {
             0 => {
                 TraceKind::AgentDown { agent, node, exit: hms_machine::Exit::Abnormal, fault: None }
@@ -346,9 +349,11 @@ fn open() {
         .expect("the temporary folder takes results");
     drop(outcome);
     for _ in 0..3 {
-        let (began, cpu) = (WallInstant::now(), ProcessTime::now());
+        let began = WallInstant::now();
+        let cpu = ProcessTime::now();
         let chronicle = Chronicle::read(&folder).expect("what was written can be read");
-        let (read, read_cpu) = (began.elapsed().as_secs_f64(), cpu.elapsed().as_secs_f64());
+        let read = began.elapsed().as_secs_f64();
+        let read_cpu = cpu.elapsed().as_secs_f64();
         let run = RunView::new(RunId(1), Origin::default(), chronicle);
         println!(
             "opening {rows} rows: read {read:.2} s ({read_cpu:.2} s of CPU time), with every \
@@ -373,7 +378,8 @@ fn scrub() {
         command_line: None,
         configuration: None,
     };
-    let (mut workers, began) = (Workers::default(), WallInstant::now());
+    let mut workers = Workers::default();
+    let began = WallInstant::now();
     workers.start(move |desk| run(desk, &request));
     let mut next = || workers.wait(Duration::from_secs(3_600)).expect("the worker answers");
     let (hour, travel) = loop {
@@ -386,12 +392,14 @@ fn scrub() {
         hour.chronicle.events,
         began.elapsed().as_secs_f64()
     );
-    let (mut walls, mut times) = (Vec::new(), Vec::new());
+    let mut walls = Vec::new();
+    let mut times = Vec::new();
     for place in 0..100_u64 {
         let instant = Instant::from_nanos(
             (place * 7_919 % 100) * hour.chronicle.end().as_nanos() / 100 + 12_345_678,
         );
-        let (began, cpu) = (WallInstant::now(), ProcessTime::now());
+        let began = WallInstant::now();
+        let cpu = ProcessTime::now();
         assert!(
             travel.ask(Ask::Seek(instant, Some(NodeId(3)))),
             "the thread with the instants lives"

@@ -31,7 +31,8 @@ impl App {
                 }
                 let request = self.request(inputs, 1, recent.configuration);
                 if self.start_runs(vec![request], self.view.speed).is_some() && is_start {
-                    (self.view.page, self.view.shown) = (Page::Simulate, None);
+                    self.view.page = Page::Simulate;
+                    self.view.shown = None;
                 }
             }
             Some(Err(error)) => {

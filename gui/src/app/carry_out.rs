@@ -23,7 +23,8 @@ impl App {
             }
             Command::Quit => self.quit(context),
             Command::Leave(leaves) => {
-                (self.view.losses, self.leaves) = (None, leaves);
+                self.view.losses = None;
+                self.leaves = leaves;
                 if leaves {
                     context.send_viewport_cmd(egui::ViewportCommand::Close);
                 }

@@ -60,7 +60,8 @@ impl App {
         // A run that was requested before the check is not started later, when the user does not
         // expect it any more.
         if result.is_err() {
-            (self.options.run, self.options.measure) = (false, None);
+            self.options.run = false;
+            self.options.measure = None;
         }
         let drafts = &mut self.view.drafts;
         drafts.scenario.problems.clear();
@@ -102,7 +103,9 @@ impl App {
         if self.checking.is_some() || drafts.checked == Some(drafts.revision) {
             return;
         }
-        let (revision, seed, full) = (drafts.revision, drafts.seed, drafts.full);
+        let revision = drafts.revision;
+        let seed = drafts.seed;
+        let full = drafts.full;
         let texts = Texts {
             scenario: drafts.scenario.text.clone(),
             files: drafts.files.clone(),

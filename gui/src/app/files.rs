@@ -98,8 +98,8 @@ impl App {
             self.open_scenario(Some(path), &text);
         } else {
             let drafts = &mut self.view.drafts;
-            (drafts.stack, drafts.stack_name) =
-                (DraftText::opened(Some(path.to_owned()), text), None);
+            drafts.stack = DraftText::opened(Some(path.to_owned()), text);
+            drafts.stack_name = None;
             self.stack_replaced();
         }
         if self.view.page != Page::Inspect {
@@ -109,7 +109,8 @@ impl App {
 
     /// Reads the presets near a file, and finds scenarios.
     pub(super) fn look_near(&mut self, near: &Path) {
-        let (near, built_in) = (near.to_owned(), self.options.built_in.clone());
+        let near = near.to_owned();
+        let built_in = self.options.built_in.clone();
         self.listing = self.workers.start(move |desk| look_near(desk, &near, built_in.as_deref()));
     }
 
@@ -140,7 +141,8 @@ impl App {
             };
             match read_text(&stack) {
                 Ok(text) => {
-                    (drafts.stack, drafts.stack_name) = (DraftText::opened(Some(stack), text), None)
+                    drafts.stack = DraftText::opened(Some(stack), text);
+                    drafts.stack_name = None;
                 }
                 Err(error) => self.view.say(
                     true,
@@ -372,7 +374,8 @@ pub(super) fn file_name(title: &str) -> String {
 pub(super) fn save_picture(image: &egui::ColorImage, path: &Path, close: Option<egui::Context>) {
     let pixels: Vec<u8> =
         image.pixels.iter().flat_map(|pixel| [pixel.r(), pixel.g(), pixel.b()]).collect();
-    let (width, height) = (image.width() as u32, image.height() as u32);
+    let width = image.width() as u32;
+    let height = image.height() as u32;
     let written = plots::encode_png(&pixels, width, height);
     if let Err(error) = fs::write(path, written) {
         eprintln!("hms-gui: cannot write {}: {error}", path.display());

@@ -179,7 +179,8 @@ impl App {
 impl App {
     /// Pauses a run at the instant of a screenshot; returns whether it is paused there.
     fn hold(&mut self) -> bool {
-        let (Some(at), Some(live)) = (self.options.watch, &self.view.live) else { return false };
+        let Some(at) = self.options.watch else { return false };
+        let Some(live) = &self.view.live else { return false };
         if live.paused {
             return true;
         }

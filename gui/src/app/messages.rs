@@ -58,8 +58,9 @@ impl App {
             }
             Report::Near { job, presets, scenarios, campaigns } => {
                 if job == self.listing {
-                    (view.presets, view.scenarios, view.campaigns) =
-                        (presets, scenarios, campaigns);
+                    view.presets = presets;
+                    view.scenarios = scenarios;
+                    view.campaigns = campaigns;
                 }
             }
             Report::Queried(result) => view.query_result = Some(result),

@@ -209,13 +209,15 @@ impl App {
         let Kept { tree, dark, scenario, stack, stack_name, has_model, patch_files, seed, recent } =
             kept;
         let mut view = View::default();
-        (view.drafts.scenario, view.drafts.stack, view.drafts.seed) =
-            (scenario.into(), stack.into(), seed);
+        view.drafts.scenario = scenario.into();
+        view.drafts.stack = stack.into();
+        view.drafts.seed = seed;
         view.drafts.stack_name = stack_name;
         // Earlier versions did not store whether there is a model.
         view.has_model =
             has_model || view.drafts.is_edited() || view.drafts.scenario.path.is_some();
-        (view.patch_files, view.recent) = (patch_files, recent);
+        view.patch_files = patch_files;
+        view.recent = recent;
         // Fast enough to get to the instant, and slow enough to be paused there.
         view.speed = options.watch.filter(|_| options.screenshot.is_some()).map(|_| APPROACH);
         let mut app = App {

@@ -64,8 +64,11 @@ impl App {
         view.has_model = true;
         view.drafts.undo = Default::default();
         view.drafts.files.clear();
-        (view.drafts.inputs, view.drafts.model) = (None, None);
-        (view.selection, view.edited_field, view.imported) = (None, None, None);
+        view.drafts.inputs = None;
+        view.drafts.model = None;
+        view.selection = None;
+        view.edited_field = None;
+        view.imported = None;
         view.close_optimization();
         (view.study, view.request, view.plan, view.refusal, self.planned) = Default::default();
         view.patch_files.clear();
@@ -202,9 +205,11 @@ impl App {
 
     fn set_texts(&mut self, texts: Texts) {
         let drafts = &mut self.view.drafts;
-        (drafts.scenario.text, drafts.stack.text) = (texts.scenario, texts.stack);
+        drafts.scenario.text = texts.scenario;
+        drafts.stack.text = texts.stack;
         drafts.touch();
-        (self.view.has_model, self.view.edited_field) = (true, None);
+        self.view.has_model = true;
+        self.view.edited_field = None;
     }
 
     /// Replaces one text, as a step that can be undone.
@@ -228,7 +233,8 @@ impl App {
     }
 
     pub(super) fn undo(&mut self, is_redo: bool) {
-        let (present, undo) = (self.texts(), &mut self.view.drafts.undo);
+        let present = self.texts();
+        let undo = &mut self.view.drafts.undo;
         if let Some(texts) = if is_redo { undo.redo(present) } else { undo.undo(present) } {
             self.set_texts(texts);
         }

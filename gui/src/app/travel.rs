@@ -21,7 +21,8 @@ impl App {
             return;
         }
         view.shown = Some(id);
-        (view.incident, view.moment) = (None, None);
+        view.incident = None;
+        view.moment = None;
         view.instant =
             view.instant.min(view.run().map_or(Instant::ZERO, |run| run.chronicle.end()));
         if view.node.is_some_and(|node| {
@@ -38,7 +39,9 @@ impl App {
         let view = &mut self.view;
         view.runs.retain(|run| run.id != id);
         if view.shown == Some(id) {
-            (view.shown, view.incident, view.moment) = (None, None, None);
+            view.shown = None;
+            view.incident = None;
+            view.moment = None;
             if let Some(last) = view.runs.last().map(|run| run.id) {
                 self.show(last);
             }
@@ -62,7 +65,8 @@ impl App {
             // those on the way.
             return;
         }
-        let (instant, node) = (view.instant, view.node);
+        let instant = view.instant;
+        let node = view.node;
         if self.is_before_snapshots() {
             self.view.moment = None;
         } else if let Some(id) = self.view.shown {
@@ -153,7 +157,8 @@ impl App {
     /// Starts a fork of the shown run; gives its name, unless the run's instants are missing, which
     /// the user is told.
     pub(super) fn branch(&mut self, at: Instant, fork: Fork, speed: Option<f64>) -> Option<RunId> {
-        let (id, job) = (self.new_run(1), self.workers.job());
+        let id = self.new_run(1);
+        let job = self.workers.job();
         let number = job.job;
         self.workers.set_speed(number, speed);
         let branch = Box::new(Branch { id, at, fork, job });

@@ -86,7 +86,8 @@ impl App {
 
     fn request_of_draft(&mut self, inputs: Inputs, replicates: u32) -> Request {
         let drafts = &self.view.drafts;
-        let (command_line, configuration) = (drafts.command_line(), drafts.configuration());
+        let command_line = drafts.command_line();
+        let configuration = drafts.configuration();
         Request { command_line, ..self.request(inputs, replicates, Some(configuration)) }
     }
 
@@ -152,7 +153,8 @@ impl App {
                 },
             )
         };
-        let (behind, shown) = (id_of(behind), id_of(shown));
+        let behind = id_of(behind);
+        let shown = id_of(shown);
         let Some(last) = requests.last().map(|request| request.first) else {
             self.present(shown, purpose(shown, behind));
             return true;
@@ -269,7 +271,8 @@ impl App {
         }
         let runs = &self.view.runs;
         let find = |id: RunId| runs.iter().find(|run| run.id == id).map(Arc::clone);
-        let (Some(shown), Some(other)) = (find(shown), find(other)) else { return };
+        let Some(shown) = find(shown) else { return };
+        let Some(other) = find(other) else { return };
         let known = runs.iter().map(|run| run.chronicle.inputs.seed().0).max().unwrap_or(0);
         // The side that is shown comes last, and its last run is shown then: the window ends up
         // with the same comparison.

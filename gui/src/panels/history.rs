@@ -90,7 +90,8 @@ impl HistoryPanel {
                     .selectable_label(self.source == source && !self.within_run, source.name())
                     .clicked()
                 {
-                    (self.source, self.within_run) = (source, false);
+                    self.source = source;
+                    self.within_run = false;
                 }
             }
             ui.selectable_value(&mut self.within_run, true, "Rollouts of the run");

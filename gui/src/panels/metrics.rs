@@ -65,7 +65,8 @@ impl MetricsPanel {
         ui.horizontal_wrapped(|ui| {
             for (title, query) in EXAMPLES {
                 if ui.selectable_label(self.query == query, title).on_hover_text(query).clicked() {
-                    (self.query, asked) = (query.to_owned(), true);
+                    self.query = query.to_owned();
+                    asked = true;
                 }
             }
             let Some(result) = result else { return };
@@ -132,7 +133,8 @@ fn result_ui(
         }
         save_table(ui, "Save series", commands, || sheet(series));
     });
-    let (end, columns) = (run.chronicle.end().as_secs_f64(), columns_of(ui));
+    let end = run.chronicle.end().as_secs_f64();
+    let columns = columns_of(ui);
     let curves = result.drawn.iter().map(|(name, points)| ChartCurve {
         name: name.clone(),
         points: points.visible(0.0, end, columns),

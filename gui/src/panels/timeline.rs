@@ -152,10 +152,8 @@ impl TimelinePanel {
         let Some(episode) = incident.and_then(|place| run.chronicle.episodes.get(place)) else {
             return window;
         };
-        let (from, until) = (
-            episode.start.as_secs_f64(),
-            end_of(episode).map_or(run.length(), |end| end.as_secs_f64()),
-        );
+        let from = episode.start.as_secs_f64();
+        let until = end_of(episode).map_or(run.length(), |end| end.as_secs_f64());
         let air = ((until - from) * 0.25).max(0.5);
         Window { from: from - air, until: until + air }.moved(0.0, run.length())
     }

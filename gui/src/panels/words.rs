@@ -9,7 +9,8 @@ use crate::view::run::RunView;
 /// A row of the trace in words.
 pub(super) fn describe(run: &RunView, row: usize) -> String {
     let Some(row) = run.chronicle.trace.get(row) else { return String::new() };
-    let (agent, node) = (|agent| run.chronicle.agent_name(agent), |node| run.node_name(node));
+    let agent = |agent| run.chronicle.agent_name(agent);
+    let node = |node| run.node_name(node);
     match row.kind {
         TraceKind::FaultBegan(fault) | TraceKind::FaultEnded(fault) => {
             let verb = if matches!(row.kind, TraceKind::FaultBegan(_)) { "begins" } else { "ends" };
@@ -53,7 +54,8 @@ pub(super) fn describe(run: &RunView, row: usize) -> String {
 
 /// A node's report, in words.
 fn describe_record(run: &RunView, by: NodeId, record: Record, justified: bool) -> String {
-    let (agent, node) = (|agent| run.chronicle.agent_name(agent), |node| run.node_name(node));
+    let agent = |agent| run.chronicle.agent_name(agent);
+    let node = |node| run.node_name(node);
     let me = node(by);
     match record {
         Record::Suspected(peer) => {

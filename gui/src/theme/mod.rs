@@ -61,7 +61,8 @@ pub fn contrast(first: Color32, second: Color32) -> f32 {
         let color = Rgba::from(color);
         0.2126 * color.r() + 0.7152 * color.g() + 0.0722 * color.b()
     };
-    let (first, second) = (luminance(first), luminance(second));
+    let first = luminance(first);
+    let second = luminance(second);
     (first.max(second) + 0.05) / (first.min(second) + 0.05)
 }
 

@@ -102,7 +102,8 @@ pub struct Held {
 /// The runs of one scenario and stack in a window: replicates, which differ only in their seeds.
 fn replicates<'a>(runs: &'a [Arc<RunView>], of: &RunView) -> Vec<&'a RunView> {
     let same = |run: &&RunView| {
-        let (inputs, wanted) = (&run.chronicle.inputs, &of.chronicle.inputs);
+        let inputs = &run.chronicle.inputs;
+        let wanted = &of.chronicle.inputs;
         run.forked == of.forked
             && inputs.scenario_text() == wanted.scenario_text()
             && inputs.stack() == wanted.stack()
@@ -137,7 +138,8 @@ pub fn partner(runs: &[Arc<RunView>], shown: &RunView) -> Option<RunId> {
 /// traces.
 pub fn hold(runs: &[Arc<RunView>], question: Question) -> Option<Held> {
     let find = |id: RunId| runs.iter().find(|run| run.id == id).map(Arc::as_ref);
-    let (shown, other) = (find(question.shown)?, find(question.other)?);
+    let shown = find(question.shown)?;
+    let other = find(question.other)?;
     let sets = sets(runs, shown, other);
     let side = |runs: &[&RunView]| {
         Side::of_runs(

@@ -100,7 +100,8 @@ fn steps(sorted: &[f64]) -> Vec<[f64; 2]> {
 }
 
 fn histogram(sorted: &[f64], bins: usize) -> Vec<Bin> {
-    let (Some(low), Some(high)) = (sorted.first(), sorted.last()) else { return Vec::new() };
+    let Some(low) = sorted.first() else { return Vec::new() };
+    let Some(high) = sorted.last() else { return Vec::new() };
     let width = if high > low { (high - low) / bins as f64 } else { (high.abs() * 0.1).max(1e-6) };
     let bin = |bin: usize| Bin {
         low: low + bin as f64 * width,

@@ -36,7 +36,8 @@ pub fn of_runs(runs: &[&RunView]) -> Vec<Change> {
             Some((id, at)) => format!("run {}, fork of run {} at {}", run.id.0, id.0, clock(at)),
             None => format!("run {}, after run {}", run.id.0, before.id.0),
         };
-        let (old, new) = (&before.chronicle.inputs, &run.chronicle.inputs);
+        let old = &before.chronicle.inputs;
+        let new = &run.chronicle.inputs;
         let mut note = |what: &str, before: String, after: String| {
             if before != after {
                 found.push(Change { place: title.clone(), what: what.to_owned(), before, after });
@@ -99,8 +100,8 @@ pub fn of_generations(search: &Search) -> Vec<Change> {
             .flatten()
             .filter(|(name, _)| !now.iter().any(|(known, _)| known == name));
         for (name, _) in now.iter().chain(gone) {
-            let (before, after) =
-                (old.map_or_else(|| base(name), |old| value(old, name)), value(&now, name));
+            let before = old.map_or_else(|| base(name), |old| value(old, name));
+            let after = value(&now, name);
             if before != after {
                 found.push(Change {
                     place: format!("generation {generation}"),

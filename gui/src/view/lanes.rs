@@ -197,10 +197,8 @@ impl Lane {
     pub fn seen(&self, from: f64, until: f64, pixels: usize) -> Seen<'_> {
         let first = self.spans.partition_point(|span| span.until < from);
         let last = self.spans.partition_point(|span| span.from <= until);
-        let (early, late) = (
-            self.marks.partition_point(|mark| mark.at < from),
-            self.marks.partition_point(|mark| mark.at <= until),
-        );
+        let early = self.marks.partition_point(|mark| mark.at < from);
+        let late = self.marks.partition_point(|mark| mark.at <= until);
         let few = A_PIXEL * pixels.max(1);
         let cell = self.length / self.cells as f64;
         // At this zoom a cell is wider than a pixel, so the index has no details: the spans
@@ -215,7 +213,8 @@ impl Lane {
 
     /// Each column ends where the next begins, so every running sum is looked up once.
     fn columns(&self, from: f64, until: f64, pixels: usize) -> Vec<Column> {
-        let (step, cell) = ((until - from) / pixels as f64, self.length / self.cells as f64);
+        let step = (until - from) / pixels as f64;
+        let cell = self.length / self.cells as f64;
         let edge = |column: usize| {
             let cell = (from + step * column as f64) / self.length.max(1e-9) * self.cells as f64;
             cell.clamp(0.0, self.cells as f64)
@@ -261,7 +260,8 @@ fn running_sums<'a>(spans: impl Iterator<Item = &'a Span>, cells: usize, width: 
         let first = ((span.from / width) as usize).min(cells - 1);
         let last = ((span.until / width) as usize).min(cells - 1);
         for (cell, time) in inside.iter_mut().enumerate().take(last + 1).skip(first) {
-            let (low, high) = (cell as f64 * width, (cell + 1) as f64 * width);
+            let low = cell as f64 * width;
+            let high = (cell + 1) as f64 * width;
             *time += (span.until.min(high) - span.from.max(low)).max(0.0);
         }
     }

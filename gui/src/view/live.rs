@@ -105,7 +105,8 @@ impl Live {
         }
         let hosts = self.topology.hosts();
         self.affected = affected(&self.schedule, &self.places, &self.truth, hosts);
-        (self.now, self.events) = (recording.now(), recording.events());
+        self.now = recording.now();
+        self.events = recording.events();
         self.cuts = if self.truth.faults.is_empty() { Vec::new() } else { cuts(recording.world()) };
         self.flights = flights(recording.world(), FLIGHTS_MAX);
         let fresh = recording.series().get(self.requests.len() * self.every..).unwrap_or_default();

@@ -26,7 +26,8 @@ impl Pyramid {
         assert_eq!(times.len(), values.len(), "a time for each value");
         // `min` and `max` of floats ignore NaN as long as the other side is a number.
         let pair = |pair: &[f64]| {
-            let (first, last) = (pair[0] as f32, pair[pair.len() - 1] as f32);
+            let first = pair[0] as f32;
+            let last = pair[pair.len() - 1] as f32;
             (first.min(last), first.max(last))
         };
         let joined = |pair: &[(f32, f32)]| {

@@ -51,7 +51,8 @@ pub fn chart_ui(
         plot = plot.include_y(0.0);
     }
     // No curve has this colour.
-    let (cursor, present) = (shown.cursor, ui.visuals().strong_text_color());
+    let cursor = shown.cursor;
+    let present = ui.visuals().strong_text_color();
     let plot = with_range(plot, chart.curves.iter().filter(|curve| !hidden.contains(&curve.name)));
     let response = with_grid(plot).show(ui, |plot| {
         for (from, until) in &chart.bands {
@@ -67,7 +68,8 @@ pub fn chart_ui(
             chart.curves.iter().enumerate().filter(|(_, curve)| !hidden.contains(&curve.name))
         {
             let points: PlotPoints<'_> = curve.points.clone().into();
-            let (name, color) = (curve.name.clone(), colors[place]);
+            let name = curve.name.clone();
+            let color = colors[place];
             if curve.dots {
                 plot.points(Points::new(name, points).color(color).radius(3.0));
             } else {

@@ -155,7 +155,8 @@ fn by_keys(ui: &Ui, response: &Response, window: Window, shown: &Shown<'_>, done
         ui.scroll_with_delta(vec2(0.0, -3.0 * LANE * down as f32));
     }
     let pressed = |key| ui.input_mut(|input| input.consume_key(Modifiers::NONE, key));
-    let (closer, farther) = (pressed(Key::Plus) || pressed(Key::Equals), pressed(Key::Minus));
+    let closer = pressed(Key::Plus) || pressed(Key::Equals);
+    let farther = pressed(Key::Minus);
     if closer || farther {
         done.window = Some(window.zoomed(
             if closer { 0.5 } else { 2.0 },
@@ -193,7 +194,8 @@ impl Scale {
 fn draw(ui: &Ui, scale: &Scale, area: Rect, shown: &Shown<'_>) {
     let painter = ui.painter_at(area);
     let visible = ui.clip_rect();
-    let (plot, font) = (scale.plot, FontId::proportional(11.0));
+    let plot = scale.plot;
+    let font = FontId::proportional(11.0);
     let mut mesh = Mesh::default();
     let mut high = Mesh::default();
     let mut labels = Vec::new();
@@ -249,10 +251,8 @@ fn draw(ui: &Ui, scale: &Scale, area: Rect, shown: &Shown<'_>) {
     axis(ui, &painter, scale, &font);
     if let Some((from, until)) = shown.focus {
         let shade = ui.visuals().extreme_bg_color.gamma_multiply(0.55);
-        let (left, right) = (
-            scale.x(from).clamp(plot.left(), plot.right()),
-            scale.x(until).clamp(plot.left(), plot.right()),
-        );
+        let left = scale.x(from).clamp(plot.left(), plot.right());
+        let right = scale.x(until).clamp(plot.left(), plot.right());
         inside.rect_filled(Rect::from_min_max(plot.min, pos2(left, plot.bottom())), 0.0, shade);
         inside.rect_filled(Rect::from_min_max(pos2(right, plot.top()), plot.max), 0.0, shade);
     }
@@ -279,8 +279,8 @@ fn close(
     marks: &[Mark],
 ) {
     for span in spans {
-        let (left, right) =
-            (scale.x(span.from).max(row.left()), scale.x(span.until).min(row.right()));
+        let left = scale.x(span.from).max(row.left());
+        let right = scale.x(span.until).min(row.right());
         rectangle(
             mesh,
             Rect::from_min_max(pos2(left, row.top()), pos2(right.max(left + 1.0), row.bottom())),
@@ -320,8 +320,8 @@ const NAMED: f32 = 46.0;
 /// Collects the names of faults that are written on spans, with their places.
 fn named(labels: &mut Vec<(Rect, String)>, scale: &Scale, row: Rect, lane: &Lane, spans: &[Span]) {
     for span in spans {
-        let (left, right) =
-            (scale.x(span.from).max(row.left()), scale.x(span.until).min(row.right()));
+        let left = scale.x(span.from).max(row.left());
+        let right = scale.x(span.until).min(row.right());
         if right - left >= NAMED
             && let Some(name) = lane.name_of(span)
         {
@@ -345,7 +345,8 @@ fn far(mesh: &mut Mesh, high: &mut Mesh, row: Rect, columns: &[Column]) {
             .iter()
             .position(|column| !alike(column))
             .map_or(columns.len(), |length| start + length);
-        let (left, right) = (row.left() + start as f32 * width, row.left() + end as f32 * width);
+        let left = row.left() + start as f32 * width;
+        let right = row.left() + end as f32 * width;
         let mut bottom = row.bottom();
         for (look, height) in LOOKS.into_iter().zip(tall).filter(|(_, height)| *height > 0) {
             let top = (bottom - f32::from(height)).max(row.top());

@@ -141,8 +141,8 @@ pub fn parallel_ui(
             return None;
         }
         let axis = frame.axis_at(origin.x, axes.len());
-        let (start, end) =
-            (axes[axis].value(frame.share(origin.y)), axes[axis].value(frame.share(pointer.y)));
+        let start = axes[axis].value(frame.share(origin.y));
+        let end = axes[axis].value(frame.share(pointer.y));
         return Some(Touched::Brushed { axis, low: start.min(end), high: start.max(end) });
     }
     if response.dragged()
@@ -186,7 +186,8 @@ fn draw(ui: &Ui, frame: &Frame, area: Rect, shown: &Parallel<'_>) {
         painter.add(Shape::line(line(row), Stroke::new(3.0, theme::curve(CHOSEN))));
     }
     let font = FontId::proportional(11.0);
-    let (strong, weak) = (ui.visuals().text_color(), ui.visuals().weak_text_color());
+    let strong = ui.visuals().text_color();
+    let weak = ui.visuals().weak_text_color();
     for (place, axis) in shown.axes.iter().enumerate() {
         let x = frame.x(place);
         painter.line_segment(
@@ -231,7 +232,8 @@ fn draw(ui: &Ui, frame: &Frame, area: Rect, shown: &Parallel<'_>) {
         );
         for brush in shown.brushes.iter().filter(|brush| brush.name == axis.name) {
             let share = |value: f64| ((value - axis.low) / (axis.high - axis.low)).clamp(0.0, 1.0);
-            let (top, bottom) = (frame.y(share(brush.high)), frame.y(share(brush.low)));
+            let top = frame.y(share(brush.high));
+            let bottom = frame.y(share(brush.low));
             painter.rect_filled(
                 Rect::from_min_max(pos2(x - 5.0, top), pos2(x + 5.0, bottom)),
                 2.0,

@@ -33,7 +33,9 @@ pub fn position_of(seconds: f64, track: Rangef, run: &RunView) -> f32 {
 
 /// Draws the bar.
 pub fn time_bar(ui: &mut Ui, area: Rect, run: &RunView, view: &View, commands: &mut Vec<Command>) {
-    let (colors, track, middle) = (Colors::of(ui), track_of(area), area.center().y);
+    let colors = Colors::of(ui);
+    let track = track_of(area);
+    let middle = area.center().y;
     play_button(ui, pos2(area.left() + 14.0, middle), view.player.plays, commands);
 
     let rect = Rect::from_x_y_ranges(track.expand(6.0), area.y_range());
@@ -48,7 +50,8 @@ pub fn time_bar(ui: &mut Ui, area: Rect, run: &RunView, view: &View, commands: &
         let seconds = (now + f64::from(steps) * run.length() / 100.0).max(0.0);
         commands.push(Command::Seek(Instant::ZERO + Duration::from_secs_f64(seconds)));
     }
-    let (painter, at) = (ui.painter(), position_of(now, track, run));
+    let painter = ui.painter();
+    let at = position_of(now, track, run);
     let stretch = |from: f32, until: f32, height: f32| {
         Rect::from_x_y_ranges(from..=until, Rangef::point(middle).expand(height / 2.0))
     };

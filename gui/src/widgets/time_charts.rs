@@ -115,7 +115,8 @@ pub fn time_charts(
     view: &View,
     commands: &mut Vec<Command>,
 ) {
-    let (colors, track) = (Colors::of(ui), track_of(area));
+    let colors = Colors::of(ui);
+    let track = track_of(area);
     let other = view.overlaid().map(|other| &**other);
     let painter = ui.painter().clone();
     draw_bands(
@@ -212,7 +213,8 @@ pub fn time_charts(
 }
 
 fn draw_bands(painter: &Painter, colors: &Colors, run: &RunView, area: Rect) {
-    let (bands, track) = (&run.story.bands, area.x_range());
+    let bands = &run.story.bands;
+    let track = area.x_range();
     let warm = position_of(run.chronicle.picture.warmup, track, run);
     painter.rect_filled(area.with_max_x(warm), 0.0, colors.ground);
     if warm - track.min > 56.0

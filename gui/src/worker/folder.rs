@@ -124,7 +124,8 @@ pub fn look_near(desk: &Desk, near: &Path, built_in: Option<&Path>) {
     let nearest = fs::canonicalize(near)
         .ok()
         .and_then(|near| near.ancestors().find(|path| path.is_dir()).map(Path::to_owned));
-    let (mut found, mut folders) = (presets::ours().to_vec(), Vec::new());
+    let mut found = presets::ours().to_vec();
+    let mut folders = Vec::new();
     if let Some(stacks) = stacks {
         match presets::load_folder(&stacks) {
             Ok(more) => found.extend(more),
@@ -141,7 +142,8 @@ pub fn look_near(desk: &Desk, near: &Path, built_in: Option<&Path>) {
             .map(|name| stacks.with_file_name(name)),
         );
     }
-    let (mut scenarios, mut campaigns) = (Vec::new(), Vec::new());
+    let mut scenarios = Vec::new();
+    let mut campaigns = Vec::new();
     for path in nearest
         .iter()
         .filter(|folder| !folders.contains(folder))

@@ -86,7 +86,8 @@ impl Travel {
 }
 
 fn serve(desk: &Desk, run: &Arc<RunView>, mut session: Session, asks: &Receiver<Ask>) {
-    let (mut metrics, mut next) = (None, None);
+    let mut metrics = None;
+    let mut next = None;
     while let Some(mut ask) = next.take().or_else(|| asks.recv().ok()) {
         // While the user drags a slider, only its last position matters.
         while let Ask::Seek(..) = ask {

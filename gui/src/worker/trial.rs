@@ -61,7 +61,8 @@ pub fn run(desk: &Desk, request: &Request) {
         let seed = Seed(request.inputs.seed().0.wrapping_add(u64::from(replicate)));
         let mut recording = Recording::new(request.inputs.with_seed(seed));
         let mut watcher = Watcher::new(desk, &recording);
-        (watcher.live.run, watcher.live.runs) = (replicate + 1, request.replicates);
+        watcher.live.run = replicate + 1;
+        watcher.live.runs = request.replicates;
         match watcher.run(&mut recording) {
             Ok(wall) => {
                 let id = RunId(request.first.0 + u64::from(replicate));
@@ -143,8 +144,10 @@ impl<'a> Watcher<'a> {
     /// Runs to the end; returns the time that was spent running.
     fn run(&mut self, recording: &mut Recording) -> Result<Duration, RunError> {
         let control = &self.desk.control;
-        let (mut spent, mut shown) = (Wall::ZERO, WallInstant::now());
-        let (mut piece, first_events) = (self.live.end.as_nanos() / 1_000 + 1, recording.events());
+        let mut spent = Wall::ZERO;
+        let mut shown = WallInstant::now();
+        let mut piece = self.live.end.as_nanos() / 1_000 + 1;
+        let first_events = recording.events();
         self.show(recording, Wall::ZERO, 0);
         loop {
             if control.waits() && !control.stops() {

@@ -87,7 +87,8 @@ pub(crate) fn press(bench: &mut Bench, role: Role, label: &str) {
 /// An app as a new user meets it, which writes into a folder of its own.
 pub(crate) fn new_user() -> (tempfile::TempDir, Bench) {
     let (guard, path) = folder();
-    let (results, exports) = (Some(path.join("results")), Some(path));
+    let results = Some(path.join("results"));
+    let exports = Some(path);
     (guard, window(App::new(Options { results, exports, ..Options::default() })))
 }
 

@@ -10,7 +10,8 @@ use crate::bench::{SCENARIO, bench_with, click, folder, until};
 
 #[test]
 fn built_in_files_are_offered_anywhere_and_edits_of_them_are_saved_elsewhere() {
-    let ((_user_folder, user_folder), (_unpacked, unpacked)) = (folder(), folder());
+    let (_user_folder, user_folder) = folder();
+    let (_unpacked, unpacked) = folder();
     fs::write(user_folder.join("mine.toml"), SCENARIO).unwrap();
     fs::write(user_folder.join("foreign.toml"), "[package]\n").unwrap();
     let mut bench = bench_with(

@@ -43,7 +43,8 @@ fn saved() -> Bench {
 #[test]
 fn a_scenario_and_a_stack_become_drafts() {
     let (_guard, path) = folder();
-    let (scenario, stack) = (path.join("other.toml"), path.join("stack.toml"));
+    let scenario = path.join("other.toml");
+    let stack = path.join("stack.toml");
     std::fs::write(&scenario, SCENARIO.replace("small", "other")).unwrap();
     std::fs::write(&stack, "version = 1\n[health]\nheartbeat = \"250ms\"\n").unwrap();
     let mut bench = saved();
@@ -78,7 +79,8 @@ fn the_parameters_of_a_script_are_in_the_form() {
 #[test]
 fn a_folder_of_results_is_opened_and_a_foreign_one_is_refused() {
     let (_guard, path) = folder();
-    let (search, foreign) = (path.join("search"), path.join("foreign"));
+    let search = path.join("search");
+    let foreign = path.join("foreign");
     for place in [&search, &foreign] {
         std::fs::create_dir(place).unwrap();
     }

@@ -86,7 +86,8 @@ fn an_injected_fault_is_part_of_the_model_and_ends_in_a_sentence() {
     }
     let view = &bench.state().view;
     assert!(view.drafts.scenario.text.contains("name = \"database is unreachable\""));
-    let (sentence, failed) = (view.sentence().unwrap(), view.run().unwrap().failed_requests());
+    let sentence = view.sentence().unwrap();
+    let failed = view.run().unwrap().failed_requests();
     assert!(sentence.starts_with("database was unreachable for 15 s, "), "{sentence}");
     assert!(
         failed > 600 && sentence.ends_with(&format!("; {failed} requests failed.")),

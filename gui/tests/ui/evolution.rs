@@ -31,7 +31,8 @@ fn drag(bench: &mut Bench, drawing: &str, from: egui::Vec2, to: egui::Vec2) {
     bench.get_by_role_and_label(Role::Image, drawing).scroll_to_me();
     bench.run_steps(40);
     let area = bench.get_by_role_and_label(Role::Image, drawing).rect();
-    let (from, to) = (area.min + from * area.size(), area.min + to * area.size());
+    let from = area.min + from * area.size();
+    let to = area.min + to * area.size();
     bench.hover_at(from);
     bench.step();
     bench.drag_at(from);
@@ -100,7 +101,8 @@ fn finalists_on_unseen_seeds_take_the_place_of_the_candidates() {
 fn a_candidate_is_taken_into_launch_as_a_whole_without_leftovers() {
     let (_guard, mut bench) = searched(Panel::Evolution);
     let search = search(&bench);
-    let (rows, generations) = (search.history.rows, search.generations.rows);
+    let rows = search.history.rows;
+    let generations = search.generations.rows;
     bench.get_by_label_contains(&format!(
         "{generations} generations, {rows} candidates, {} finalist",
         search.front.rows

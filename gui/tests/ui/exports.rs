@@ -64,12 +64,10 @@ fn files(folder: &Path, ending: &str) -> Vec<Vec<u8>> {
 
 /// Whether these files are what their endings say.
 fn check(folder: &Path, pngs: usize, svgs: usize, tables: usize) {
-    let (png, svg, csv, parquet) = (
-        files(folder, "png"),
-        files(folder, "svg"),
-        files(folder, "csv"),
-        files(folder, "parquet"),
-    );
+    let png = files(folder, "png");
+    let svg = files(folder, "svg");
+    let csv = files(folder, "csv");
+    let parquet = files(folder, "parquet");
     assert_eq!((png.len(), svg.len(), csv.len(), parquet.len()), (pngs, svgs, tables, tables));
     assert!(png.iter().all(|bytes| bytes.starts_with(b"\x89PNG")));
     assert!(svg.iter().all(|bytes| String::from_utf8_lossy(bytes).contains("<svg")));

@@ -57,7 +57,8 @@ fn beginnings() -> TempDir {
 /// The files of a finished search, by their names in its folder.
 fn searched() -> Vec<(PathBuf, Vec<u8>)> {
     let folder = beginnings();
-    let (campaign, out) = (folder.path().join("search.toml"), folder.path().join("found"));
+    let campaign = folder.path().join("search.toml");
+    let out = folder.path().join("found");
     let plan = hms_search::load(&campaign).unwrap_or_else(|error| panic!("{error}"));
     let mut problem = SearchPlan::of_campaign(&plan, false).expect("a step of the test");
     problem.analysis = Some(Baselines::Nothing);
@@ -90,7 +91,8 @@ pub(crate) fn sweep() -> TempDir {
     let folder = beginnings();
     let campaign =
         campaign::load(&folder.path().join("sweep.toml")).unwrap_or_else(|error| panic!("{error}"));
-    let (out, build) = (folder.path().join("sweep"), Build::default());
+    let out = folder.path().join("sweep");
+    let build = Build::default();
     let mut sweep = Sweep::open(&campaign, &out, &build, campaign::Opening::Resume)
         .unwrap_or_else(|error| panic!("{error}"));
     let missing = sweep.missing();

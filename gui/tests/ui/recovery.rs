@@ -30,8 +30,8 @@ fn look(bench: &mut Bench) {
     bench.get_by_label(">= 99.9900 %: missed");
     bench.get_by_label(">= 1.00 %: met");
     let run = bench.state().view.run().expect("a run is shown");
-    let (failed, rows) =
-        (run.failed_requests(), run.losses.as_ref().expect("reasons were counted"));
+    let failed = run.failed_requests();
+    let rows = run.losses.as_ref().expect("reasons were counted");
     let first = rows.iter().find(|row| row.subject == Subject::Failed).expect("requests were lost");
     assert!(failed >= first.count);
     let reason = first.reason.clone();

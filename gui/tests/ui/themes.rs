@@ -16,7 +16,8 @@ const SIZES: [(f32, f32); 3] = [(1280.0, 720.0), (1600.0, 1000.0), (2560.0, 1440
 /// does.
 fn measured(picture: &RgbaImage, ground: egui::Color32) -> (f64, f64) {
     let [red, green, blue, _] = ground.to_array();
-    let (mut near, mut far) = (0_u32, 0_u32);
+    let mut near = 0_u32;
+    let mut far = 0_u32;
     // Iterators would take minutes here, because tests are not optimized.
     let mut pixels = picture.as_raw().as_slice();
     while let [r, g, b, _, rest @ ..] = pixels {

@@ -53,7 +53,8 @@ fn display_with(more: &[&str]) -> Option<Display> {
 fn w3_the_program_runs_a_scenario_and_its_window_shows_the_result() {
     let display = display().expect("Xvfb starts");
     let (_guard, path) = folder();
-    let (scenario, picture) = (path.join("small.toml"), path.join("window.png"));
+    let scenario = path.join("small.toml");
+    let picture = path.join("window.png");
     std::fs::write(&scenario, SCENARIO).unwrap();
     let mut program = Command::new(env!("CARGO_BIN_EXE_hms-gui"))
         .arg(&scenario)

@@ -221,7 +221,8 @@ impl ModelPage {
         }
         self.import.take_if(|request| request.paths != imported.request.paths);
         let request = self.import.get_or_insert_with(|| imported.request.clone());
-        let (mut traced, mut clients) = (100.0 * request.sampling, request.clients.unwrap_or(0));
+        let mut traced = 100.0 * request.sampling;
+        let mut clients = request.clients.unwrap_or(0);
         let mut row = |label: &str, help: &str, value: DragValue<'_>| {
             ui.horizontal(|ui| {
                 let label = ui.weak(label).on_hover_text(help);

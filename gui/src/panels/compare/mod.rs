@@ -200,7 +200,8 @@ fn command_line(
     held: Option<&Held>,
     every: bool,
 ) -> Option<String> {
-    let (left, right) = (shown.folder.as_deref()?, other.folder.as_deref()?);
+    let left = shown.folder.as_deref()?;
+    let right = other.folder.as_deref()?;
     let single = held
         .is_some_and(|held| held.paired_runs <= 1 && held.left_out.0 <= 1 && held.left_out.1 <= 1);
     single.then(|| {

@@ -105,8 +105,10 @@ impl EvolutionPanel {
                 sheet(columns, rows.iter().map(|row| *row as usize))
             });
         });
-        let (mut chosen, mut clicked) = (self.chosen, None);
-        let (values, height) = (&self.values, height(ui, TABLE));
+        let mut chosen = self.chosen;
+        let mut clicked = None;
+        let values = &self.values;
+        let height = height(ui, TABLE);
         egui::ScrollArea::horizontal().id_salt("candidates across").show(ui, |ui| {
             table(ui, "candidates")
                 .max_scroll_height(height)
@@ -290,9 +292,13 @@ fn difference_sheet(rows: &[Differing], preset: &str) -> Sheet {
 
 fn genealogy(ui: &mut Ui, search: &Search, row: usize, chosen: &mut Option<usize>) {
     let history: &Columns = &search.history;
-    let (Some(ids), Some(operators), Some(generations)) =
-        (history.number("id"), history.text("operator"), history.number("generation"))
-    else {
+    let Some(ids) = history.number("id") else {
+        return;
+    };
+    let Some(operators) = history.text("operator") else {
+        return;
+    };
+    let Some(generations) = history.number("generation") else {
         return;
     };
     ui.horizontal_wrapped(|ui| {

@@ -38,9 +38,13 @@ impl Default for Eye {
 impl Eye {
     /// Where a point of the unit cube (across, depth, up) is seen, by parallel projection.
     fn sees(self, [across, depth, up]: [f64; 3]) -> [f64; 2] {
-        let (x, y, z) = (across - 0.5, depth - 0.5, up - 0.5);
-        let (turn, tilt) = (self.turn.to_radians(), self.tilt.to_radians());
-        let (right, away) = (x * turn.cos() + y * turn.sin(), y * turn.cos() - x * turn.sin());
+        let x = across - 0.5;
+        let y = depth - 0.5;
+        let z = up - 0.5;
+        let turn = self.turn.to_radians();
+        let tilt = self.tilt.to_radians();
+        let right = x * turn.cos() + y * turn.sin();
+        let away = y * turn.cos() - x * turn.sin();
         [right, z * tilt.cos() + away * tilt.sin()]
     }
 }
@@ -73,8 +77,10 @@ impl EvolutionPanel {
             return absence(ui, "This search has measured nothing yet.");
         }
         let columns = search.candidates(self.finalists);
-        let (across, up) = (objectives[self.axes.0], objectives[self.axes.1]);
-        let (Some(xs), Some(ys)) = (columns.number(across), columns.number(up)) else { return };
+        let across = objectives[self.axes.0];
+        let up = objectives[self.axes.1];
+        let Some(xs) = columns.number(across) else { return };
+        let Some(ys) = columns.number(up) else { return };
         let depth = self.depth.map(|depth| objectives[depth]);
         let zs = depth.and_then(|name| columns.number(name));
         let line = if depth.is_none() {
@@ -293,7 +299,8 @@ fn nearest(places: impl Iterator<Item = [f64; 2]> + Clone, [x, y]: [f64; 2]) -> 
         (finite().fold(f64::NEG_INFINITY, f64::max) - finite().fold(f64::INFINITY, f64::min))
             .max(1e-12)
     };
-    let (across, up) = (width(0), width(1));
+    let across = width(0);
+    let up = width(1);
     let distance = |[px, py]: [f64; 2]| ((px - x) / across).powi(2) + ((py - y) / up).powi(2);
     let measured = places.map(distance).enumerate().filter(|(_, distance)| distance.is_finite());
     measured.min_by(|(_, left), (_, right)| left.total_cmp(right)).map(|(row, _)| row)

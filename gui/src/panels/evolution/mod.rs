@@ -203,8 +203,9 @@ mod tests {
         let mut panel = EvolutionPanel::default();
         panel.turn_to(&search("one", 5));
         let brush = Brush { name: "health.heartbeat".to_owned(), low: 0.0, high: 1.0 };
-        (panel.chosen, panel.brushes, panel.parameters) =
-            (Some(4), vec![brush], Some(vec!["health.heartbeat".to_owned()]));
+        panel.chosen = Some(4);
+        panel.brushes = vec![brush];
+        panel.parameters = Some(vec!["health.heartbeat".to_owned()]);
         panel.turn_to(&search("one", 9));
         assert_eq!((panel.chosen, panel.brushes.len()), (Some(4), 1), "it goes on");
         panel.turn_to(&search("one", 3));

@@ -91,7 +91,8 @@ pub(super) fn inject(
     start: Instant,
 ) -> String {
     let name = free_name(&fault.name(target), ' ', &names(scenario, "fault"));
-    let (service, replica) = (("service", Value::from(target)), ("replica", Value::from("random")));
+    let service = ("service", Value::from(target));
+    let replica = ("replica", Value::from("random"));
     let (kind, strength, target) = match fault {
         Fault::Down => ("replica_down", None, vec![service, replica]),
         Fault::Hang => ("hang", None, vec![service, replica]),

@@ -225,7 +225,8 @@ mod tests {
     fn a_configuration_is_written_by_how_it_differs_from_the_default() {
         assert_eq!(text_of(&Configuration::default()), "");
         let mut stack = Configuration::default();
-        (stack.health.heartbeat, stack.breaker.enabled) = (Duration::from_millis(250), false);
+        stack.health.heartbeat = Duration::from_millis(250);
+        stack.breaker.enabled = false;
         let text = text_of(&stack);
         assert_eq!(parse_stack(&text), Ok(stack), "{text}");
         assert!(text.lines().count() < 10, "{text}");

@@ -45,7 +45,8 @@ impl Layout {
             layers_of(nodes, edges).into_iter().map(|layer| vertex(layer, 1.0)).collect();
         let mut crossings = Vec::new();
         for &(from, to) in edges {
-            let (first, last) = (vertices[from].spot.layer, vertices[to].spot.layer);
+            let first = vertices[from].spot.layer;
+            let last = vertices[to].spot.layer;
             let added = vertices.len();
             vertices.extend((first + 1..last).map(|layer| vertex(layer, CROSSING)));
             crossings.push(added..vertices.len());
@@ -85,13 +86,16 @@ impl Layout {
 /// The length of the longest path to each node, without the edges that close a cycle. Windows are
 /// wide, so a node whose layer is full goes to the next one.
 fn layers_of(nodes: usize, edges: &[(usize, usize)]) -> Vec<usize> {
-    let (mut callees, mut waiting) = (vec![Vec::new(); nodes], vec![0_usize; nodes]);
+    let mut callees = vec![Vec::new(); nodes];
+    let mut waiting = vec![0_usize; nodes];
     for &(from, to) in edges {
         callees[from].push(to);
         waiting[to] += 1;
     }
-    let (mut layers, mut is_placed) = (vec![0; nodes], vec![false; nodes]);
-    let (mut filled, room) = (vec![0; nodes], (2 * nodes.isqrt()).max(8));
+    let mut layers = vec![0; nodes];
+    let mut is_placed = vec![false; nodes];
+    let mut filled = vec![0; nodes];
+    let room = (2 * nodes.isqrt()).max(8);
     let mut ready: Vec<usize> = (0..nodes).filter(|node| waiting[*node] == 0).collect();
     loop {
         // In a cycle no node is ready, so one that is called from outside goes first.
@@ -132,7 +136,8 @@ fn arrange(vertices: &mut [Vertex], layer: &mut [usize], is_rightwards: bool, ro
     order.sort_by(|(left, _), (right, _)| left.total_cmp(right));
     // A block is a run of vertices that touch: the sum of the shifts that they want, and their number.
     let mut blocks: Vec<(f32, usize)> = Vec::new();
-    let (mut packed, mut total) = (Vec::new(), 0.0);
+    let mut packed = Vec::new();
+    let mut total = 0.0;
     for (row, index) in &order {
         let middle = total + vertices[*index].height / 2.0;
         packed.push(middle);

@@ -78,7 +78,8 @@ pub struct Graph {
 impl Graph {
     /// Lays out the services and loads of a scenario.
     pub fn of(scenario: &Scenario) -> Graph {
-        let (mut named, mut calls) = (Vec::new(), BTreeSet::new());
+        let mut named = Vec::new();
+        let mut calls = BTreeSet::new();
         for (index, service) in scenario.services.iter().enumerate() {
             named.push((&service.name, CallSource::Service(ServiceId::from_index(index))));
             calls.extend(service.calls().map(|call| (index, call.service.index())));

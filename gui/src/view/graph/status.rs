@@ -161,7 +161,8 @@ impl Status {
             }
         }
         for (service, counts) in &row.services {
-            let (shown, calls) = (&mut self.nodes[service.index()], received[service.index()]);
+            let shown = &mut self.nodes[service.index()];
+            let calls = received[service.index()];
             if let Some(p99) = counts.latency_p99 {
                 shown.note = format!("p99 {}", time_text(p99.as_secs_f64()));
                 shown.details.push(format!("{}, as its callers see it", shown.note));
@@ -174,7 +175,8 @@ impl Status {
                     .iter()
                     .all(|replica| matches!(replica, Replica::Down | Replica::Starting))
             {
-                (shown.health, shown.note) = (Health::Failing, "down".to_owned());
+                shown.health = Health::Failing;
+                shown.note = "down".to_owned();
                 continue;
             }
             let Some((reason, failures)) = counts.failure else { continue };

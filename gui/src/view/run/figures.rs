@@ -68,7 +68,8 @@ pub(super) fn figures(chronicle: &Chronicle) -> [Figure; 4] {
     }
     for (slo, value) in chronicle.inputs.scenario().slos.iter().zip(&chronicle.slos) {
         let Some(value) = *value else { continue };
-        let (limit, is_met) = (slo.goal.limit(), slo.goal.kept(value));
+        let limit = slo.goal.limit();
+        let is_met = slo.goal.kept(value);
         match slo.goal {
             SloGoal::SuccessRate { of: SloScope::All, .. } => {
                 errors.judge(&format!("SLO {}", percent(1.0 - limit)), is_met);

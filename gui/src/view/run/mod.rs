@@ -174,7 +174,8 @@ impl RunView {
     /// Prepares a run; takes time in proportion to its trace.
     pub fn new(id: RunId, origin: Origin, chronicle: Chronicle) -> RunView {
         let scenario = chronicle.inputs.scenario();
-        let (hosts, ingress_nodes) = (scenario.cluster.hosts.len(), scenario.loads.len());
+        let hosts = scenario.cluster.hosts.len();
+        let ingress_nodes = scenario.loads.len();
         // Each index reads the whole trace and needs none of the others, so they are built in
         // parallel.
         let (truth, mut lanes, chains) = std::thread::scope(|scope| {

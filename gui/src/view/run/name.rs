@@ -16,10 +16,8 @@ pub(super) fn label(inputs: &Inputs, origin: &Origin) -> String {
     let name = format!("{} seed {}", inputs.scenario().name, inputs.seed().0);
     match &origin.forked {
         Some((_, at)) => {
-            let (seconds, changes) = (
-                (at.as_secs_f64() * 1e3).round() / 1e3,
-                origin.changes.as_deref().unwrap_or_default(),
-            );
+            let seconds = (at.as_secs_f64() * 1e3).round() / 1e3;
+            let changes = origin.changes.as_deref().unwrap_or_default();
             format!("{name}, from {seconds} s {changes}").trim_end().to_owned()
         }
         None => match (stack(&Configuration::default(), inputs.stack()), &origin.configuration) {
@@ -37,7 +35,8 @@ pub(super) fn configuration(inputs: &Inputs, origin: &Origin) -> String {
 
 /// What the future of a fork has otherwise than that of its original.
 pub fn changes(before: &Inputs, after: &Inputs) -> String {
-    let (old, new) = (&before.scenario().faults, &after.scenario().faults);
+    let old = &before.scenario().faults;
+    let new = &after.scenario().faults;
     let gone = old
         .iter()
         .filter(|fault| !new.contains(fault))

@@ -62,7 +62,8 @@ pub(super) fn courses(
 /// Where seeds were added, and where conditions changed.
 pub(super) fn turns(history: &Columns, generations: &Columns) -> Vec<Turn> {
     let mut found = Vec::new();
-    let (numbers, seeds) = (generations.number("generation"), generations.number("seeds"));
+    let numbers = generations.number("generation");
+    let seeds = generations.number("seeds");
     if let (Some(numbers), Some(seeds)) = (numbers, seeds) {
         let grown = (1..generations.rows).filter(|row| seeds[*row] > seeds[row - 1]);
         found.extend(
@@ -101,8 +102,10 @@ pub(super) fn generations(history: &Columns) -> Vec<(f64, Vec<usize>)> {
 /// have been good by chance on fewer seeds. Generations before the first such candidate are left
 /// out.
 pub(super) fn best_in(history: &Columns, objectives: &[&str], target: &str) -> Vec<(f64, usize)> {
-    let (Some(values), Some(dismissed)) = (history.number(target), history.number("dismissed"))
-    else {
+    let Some(values) = history.number(target) else {
+        return Vec::new();
+    };
+    let Some(dismissed) = history.number("dismissed") else {
         return Vec::new();
     };
     let constraints: Vec<&[f64]> = objectives

@@ -55,7 +55,8 @@ mod tests {
             ("health.heartbeat".to_owned(), "0.25".to_owned()),
             ("gone.parameter".to_owned(), "1".to_owned()),
         ];
-        let (default, mut other) = (Configuration::default(), Configuration::default());
+        let default = Configuration::default();
+        let mut other = Configuration::default();
         other.health.heartbeat = hms_machine::Duration::from_millis(250);
         let rows = differences(&parameters, &[&default, &other]);
         assert_eq!(rows.len(), 1);

@@ -111,10 +111,8 @@ impl Search {
     pub fn of(folder: PathBuf, generations: Columns, history: Columns, front: Columns) -> Search {
         let ranges = [ranges(&history), ranges(&front)];
         let objectives = columns::objectives(&history);
-        let (courses, turns) = (
-            course::courses(&history, &generations, &objectives),
-            course::turns(&history, &generations),
-        );
+        let courses = course::courses(&history, &generations, &objectives);
+        let turns = course::turns(&history, &generations);
         let operators = operators::operators(&history);
         let base = Some(Configuration::default());
         Search {

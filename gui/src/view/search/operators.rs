@@ -21,8 +21,10 @@ pub struct OperatorRates {
 
 /// Results of each operator, in the order of their first appearance.
 pub(super) fn operators(history: &Columns) -> Vec<OperatorRates> {
-    let (Some(names), Some(dismissed)) = (history.text("operator"), history.number("dismissed"))
-    else {
+    let Some(names) = history.text("operator") else {
+        return Vec::new();
+    };
+    let Some(dismissed) = history.number("dismissed") else {
         return Vec::new();
     };
     let mut rates: Vec<OperatorRates> = Vec::new();

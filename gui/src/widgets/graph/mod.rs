@@ -143,7 +143,8 @@ impl Camera {
         let (of_nodes, of_edges) = picture.emphases();
         order.sort_by_key(|index| (status.edges[*index].health, of_edges[*index]));
         for index in order {
-            let (call, shown) = (graph.select_edge(&graph.edges[index]), &status.edges[index]);
+            let call = graph.select_edge(&graph.edges[index]);
+            let shown = &status.edges[index];
             // The middle of a call is a button, for the keyboard and for screen readers.
             let handle = Rect::from_center_size(lines[index].middle, Vec2::splat(REACH));
             let handle =
@@ -165,8 +166,9 @@ impl Camera {
         }
         let labels = node::labels(ui.painter(), graph, frame.node);
         for (index, graph_node) in graph.nodes.iter().enumerate() {
-            let (part, shown, rect) =
-                (graph.select_node(index), &status.nodes[index], frame.rect(graph_node.spot));
+            let part = graph.select_node(index);
+            let shown = &status.nodes[index];
+            let rect = frame.rect(graph_node.spot);
             let response =
                 ui.interact(rect, ui.make_persistent_id(("node", index)), Sense::click());
             let kind = if matches!(part, Selection::Load(_)) { "Clients" } else { "Service" };

@@ -160,8 +160,8 @@ fn draw_agent(
     (agent, state, condition): (AgentId, ProcessState, Option<Condition>),
     cell: Rect,
 ) {
-    let (center, radius) =
-        (cell.center(), (cell.width().min(cell.height()) / 2.0).clamp(2.0, 10.0));
+    let center = cell.center();
+    let radius = (cell.width().min(cell.height()) / 2.0).clamp(2.0, 10.0);
     let degraded = condition.filter(|_| state == ProcessState::Ready);
     let color = degraded.and_then(theme::condition).unwrap_or(theme::process(state));
     match state {
@@ -172,7 +172,8 @@ fn draw_agent(
             painter.circle_stroke(center, radius, Stroke::new(2.0, color));
         }
         ProcessState::Down => {
-            let (across, stroke) = (vec2(radius, radius), Stroke::new(2.0, color));
+            let across = vec2(radius, radius);
+            let stroke = Stroke::new(2.0, color);
             painter.line_segment([center - across, center + across], stroke);
             painter.line_segment(
                 [center + vec2(-radius, radius), center + vec2(radius, -radius)],

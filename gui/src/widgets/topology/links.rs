@@ -34,7 +34,8 @@ pub(super) fn bend(from: Pos2, to: Pos2, most: f32) -> Vec<Pos2> {
 
 /// An arrow along such a line.
 pub(super) fn arrow(painter: &Painter, line: Vec<Pos2>, stroke: Stroke) {
-    let (before, end) = (line[PIECES - 1], line[PIECES]);
+    let before = line[PIECES - 1];
+    let end = line[PIECES];
     let way = (end - before).normalized();
     for side in [vec2(-way.y, way.x), vec2(way.y, -way.x)] {
         painter.line_segment([end, end - way * 8.0 + side * 4.0], stroke);
@@ -58,8 +59,10 @@ mod tests {
 
     #[test]
     fn a_line_passes_a_host_that_stands_between_and_the_way_back_is_another_line() {
-        let (from, to) = (pos2(0.0, 100.0), pos2(400.0, 100.0));
-        let (there, back) = (bend(from, to, 60.0), bend(to, from, 60.0));
+        let from = pos2(0.0, 100.0);
+        let to = pos2(400.0, 100.0);
+        let there = bend(from, to, 60.0);
+        let back = bend(to, from, 60.0);
         let middle = |line: &[Pos2]| line[PIECES / 2];
         assert!((middle(&there).x - 200.0).abs() < 1.0 && middle(&there).y < 60.0, "{there:?}");
         assert!(middle(&back).y > 140.0, "{back:?}");

@@ -197,7 +197,8 @@ fn grid(area: Rect, count: usize, aspect: f32) -> Vec<Rect> {
     }
     let fit = |columns: usize| {
         let rows = count.div_ceil(columns);
-        let (width, height) = (area.width() / columns as f32, area.height() / rows as f32);
+        let width = area.width() / columns as f32;
+        let height = area.height() / rows as f32;
         (width / aspect).min(height)
     };
     let columns = (1..=count).max_by(|left, right| fit(*left).total_cmp(&fit(*right))).unwrap_or(1);
@@ -393,7 +394,8 @@ fn draw_ingress(
 /// A message in transit: a dot for messages between stacks, a diamond for requests, a ring for
 /// replies, a square for state.
 fn draw_flight(painter: &egui::Painter, from: Pos2, to: Pos2, flight: &Flight) {
-    let (at, color) = (from.lerp(to, flight.share), theme::carries(flight.carries));
+    let at = from.lerp(to, flight.share);
+    let color = theme::carries(flight.carries);
     painter.line_segment([from, at], Stroke::new(0.7, color.gamma_multiply(0.35)));
     match flight.carries {
         Carries::Stack => {
@@ -428,7 +430,8 @@ pub fn messages_legend(ui: &mut Ui) {
 
 /// The host to which arrows lead from the chosen one.
 fn stepped(picture: &Picture<'_>, [across, down]: [i32; 2]) -> Option<NodeId> {
-    let (hosts, by) = (picture.topology.hosts(), across + down);
+    let hosts = picture.topology.hosts();
+    let by = across + down;
     if by == 0 || hosts == 0 {
         return None;
     }

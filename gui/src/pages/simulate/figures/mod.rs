@@ -234,7 +234,8 @@ fn cumulative(times: Times, kinds: &[&KindTimes], run: &RunView) -> Chart {
         }
     }
     if let Some(promised) = times.promised() {
-        let (name, limit) = (format!("target {}", promised.text()), promised.limit());
+        let name = format!("target {}", promised.text());
+        let limit = promised.limit();
         curves.push(ChartCurve {
             name,
             points: vec![[limit, 0.0], [limit, 1.0]],

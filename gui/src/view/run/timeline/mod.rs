@@ -115,8 +115,9 @@ struct Tracks<'a> {
 /// Builds the lanes of a run. Each row is read once.
 pub(super) fn lanes(chronicle: &Chronicle) -> Vec<Lane> {
     let scenario = chronicle.inputs.scenario();
-    let (hosts, agents, services) =
-        (scenario.cluster.hosts.len(), chronicle.places.agents.len(), scenario.services.len());
+    let hosts = scenario.cluster.hosts.len();
+    let agents = chronicle.places.agents.len();
+    let services = scenario.services.len();
     let length = chronicle.end().as_secs_f64();
     let mut tracks = Tracks {
         chronicle,
