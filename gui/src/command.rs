@@ -18,6 +18,7 @@ use crate::view::graph::Selection;
 use crate::view::injection::Injection;
 use crate::view::page::{Page, Tab};
 use crate::view::panel::Panel;
+use crate::view::search::Pool;
 
 /// A command. Panels collect commands while a frame is drawn; the app carries them out afterwards.
 #[derive(Clone, Debug, PartialEq)]
@@ -84,8 +85,8 @@ pub enum Command {
     StopOptimizing,
     /// Run a candidate of the search, and show it beside the baseline.
     RunCandidate {
-        /// Whether it is in the table of the finalists.
-        is_finalist: bool,
+        /// The table that it is in.
+        pool: Pool,
         /// Its row.
         row: usize,
     },

@@ -36,13 +36,10 @@ impl App {
                 }
             }
             Some(Err(error)) => {
-                self.view.say(
-                    true,
-                    format!(
-                        "This version of hms no longer accepts the inputs of {}: {error}",
-                        recent.title
-                    ),
-                );
+                self.view.show_error(format!(
+                    "This version of hms no longer accepts the inputs of {}: {error}",
+                    recent.title
+                ));
             }
             None => {}
         }

@@ -19,7 +19,7 @@ impl App {
         match command {
             Command::Copy(text) => {
                 context.copy_text(text);
-                self.view.say(false, "Copied.");
+                self.view.show_info("Copied.");
             }
             Command::Quit => self.quit(context),
             Command::Leave(leaves) => {
@@ -64,8 +64,8 @@ impl App {
             Command::Drop(paths) => self.drop_files(paths),
             Command::Select(selection) => self.view.selection = selection,
             Command::Change(edit) => self.change_model(edit),
-            Command::Undo => self.undo(false),
-            Command::Redo => self.undo(true),
+            Command::Undo => self.undo(),
+            Command::Redo => self.redo(),
             Command::UseStack(name) => self.use_stack(name),
             Command::DiscardAll(then) => {
                 self.replacing = None;
@@ -94,7 +94,7 @@ impl App {
             Command::StopOptimizing => {
                 self.view.optimizing.iter().for_each(|progress| self.workers.stop(progress.job))
             }
-            Command::RunCandidate { is_finalist, row } => self.run_candidate(is_finalist, row),
+            Command::RunCandidate { pool, row } => self.run_candidate(pool, row),
             Command::RunWinner(place) => self.run_winner(place),
             Command::SaveWinner(place) => self.save_winner(place),
             Command::ExportTo(None) => self.view.exported = None,
@@ -119,10 +119,8 @@ impl App {
             Command::Pick(kind) => pick(&mut self.workers, kind),
             Command::Open(path) => self.open(&path),
             Command::Save(draft) => self.save_draft(draft),
-            Command::Edit(draft, text) => self.edit(draft, text, true),
-            Command::Discard(draft) => {
-                self.edit(draft, self.view.drafts.text(draft).saved.clone(), false)
-            }
+            Command::Edit(draft, text) => self.edit_by_typing(draft, text),
+            Command::Discard(draft) => self.edit(draft, self.view.drafts.text(draft).saved.clone()),
             Command::Set(name, value) => self.set(name, value),
             Command::Adopt(stack) => self.adopt(&stack),
             Command::Seed(seed) => {
@@ -205,7 +203,7 @@ impl App {
             Command::ResetLayout => self.tree = layout(),
             Command::ToggleTheme => self.dark = !self.dark,
             Command::TogglePalette => self.palette.toggle(),
-            Command::ShowError(text) => self.view.say(true, text),
+            Command::ShowError(text) => self.view.show_error(text),
             Command::Dismiss(place) => {
                 self.view.messages.remove(place);
             }

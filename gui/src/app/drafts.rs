@@ -24,10 +24,9 @@ impl App {
             Some(text) => {
                 // Shown at once; the check of the text gives the same result.
                 field.value = value;
-                self.edit(Draft::Stack, text, false);
+                self.edit(Draft::Stack, text);
             }
-            None => self.view.say(
-                true,
+            None => self.view.show_error(
                 "The text of the stack is not valid TOML: fix it first, then use the form.",
             ),
         }
@@ -37,8 +36,7 @@ impl App {
     pub(super) fn adopt(&mut self, stack: &Configuration) {
         let draft = &self.view.drafts.stack;
         if draft.is_edited() && self.adopted.as_ref() != Some(&draft.text) {
-            self.view.say(
-                true,
+            self.view.show_error(
                 "The edits of the stack are not in any file: save or discard them \
                     before another stack is drafted.",
             );
@@ -48,8 +46,7 @@ impl App {
             self.view.drafts.stack = DraftText { text, ..DraftText::default() };
             self.view.drafts.stack_name = Some("candidate".to_owned());
             self.stack_replaced();
-            self.view.say(
-                false,
+            self.view.show_info(
                 "The drafted stack is this configuration and nothing else: run it, or save it.",
             );
             self.view.page = Page::Model;
@@ -92,7 +89,7 @@ impl App {
             }
             Err(error @ InputError::Read { .. }) => {
                 drafts.inputs = None;
-                self.view.say(true, error.to_string());
+                self.view.show_error(error.to_string());
             }
         }
     }

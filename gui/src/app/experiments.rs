@@ -11,7 +11,7 @@ use crate::command::ExperimentAction;
 use crate::view::experiment::{CampaignFiles, Compared, Results, Work, median_run, name_of};
 use crate::view::page::{Page, Tab};
 use crate::view::recent::{Recent, remember};
-use crate::worker::{News, experiment};
+use crate::worker::{IfLong, News, experiment};
 
 const RUNNING: &str = "An experiment is running: wait for it, or stop it.";
 /// The folder, among the results, of the campaigns that the form has run.
@@ -46,25 +46,25 @@ impl App {
                     }),
                 };
                 match file {
-                    Ok(file) => self.start_experiment(Work::Campaign(file), false),
-                    Err(why) => self.view.say(true, why),
+                    Ok(file) => self.start_experiment(Work::Campaign(file), IfLong::AskFirst),
+                    Err(why) => self.view.show_error(why),
                 }
             }
             ExperimentAction::Continue => {
                 if let Some(sweep) = state.sweep().cloned() {
-                    self.start_experiment(Work::Rest(sweep), false);
+                    self.start_experiment(Work::Rest(sweep), IfLong::AskFirst);
                 }
             }
             ExperimentAction::Agree(agrees) => {
                 if let Some((work, _)) = state.waiting.take().filter(|_| agrees) {
-                    self.start_experiment(work, true);
+                    self.start_experiment(work, IfLong::RunAnyway);
                 }
             }
             ExperimentAction::Stop => state.job.into_iter().for_each(|job| self.workers.stop(job)),
             ExperimentAction::New => state.forget_model(),
             ExperimentAction::Save => match self.campaign_of_form() {
                 Ok(files) => self.ask_place(&files.name.clone(), Writing::Campaign(files)),
-                Err(why) => self.view.say(true, why),
+                Err(why) => self.view.show_error(why),
             },
             ExperimentAction::OpenRun(configuration, objective) => {
                 let Some(sweep) = state.sweep().cloned() else { return };
@@ -89,17 +89,16 @@ impl App {
         CampaignFiles::of(design, &state.measured, model)
     }
 
-    fn start_experiment(&mut self, work: Work, has_agreed: bool) {
+    fn start_experiment(&mut self, work: Work, if_long: IfLong) {
         let parent = self.results_folder();
         let state = &mut self.view.experiments;
         if state.job.is_some() {
-            return self.view.say(true, RUNNING);
+            return self.view.show_error(RUNNING);
         }
 
         state.progress = [0, 0];
         state.waiting = None;
-        state.job =
-            Some(self.workers.start(move |desk| experiment(desk, &work, &parent, has_agreed)));
+        state.job = Some(self.workers.start(move |desk| experiment(desk, &work, &parent, if_long)));
         self.view.messages.clear();
     }
 
@@ -107,7 +106,7 @@ impl App {
     pub(super) fn open_experiment(&mut self, path: &Path) {
         let state = &mut self.view.experiments;
         if state.job.is_some() {
-            return self.view.say(true, RUNNING);
+            return self.view.show_error(RUNNING);
         }
         state.forget_model();
         state.opened = Some(path.to_owned());
@@ -127,18 +126,15 @@ impl App {
             News::Invalid(InputError::Wrong { problems, .. })
                 if state.opened.is_none() && !problems.is_empty() =>
             {
-                self.view.say(
-                    true,
-                    format!(
-                        "Check Vary and Compare: {}.",
-                        crate::view::draft::describe(&problems[0])
-                    ),
-                );
+                self.view.show_error(format!(
+                    "Check Vary and Compare: {}.",
+                    crate::view::draft::describe(&problems[0])
+                ));
             }
-            News::Invalid(error) => self.view.say(true, error.to_string()),
+            News::Invalid(error) => self.view.show_error(error.to_string()),
             News::Progress(progress) => state.progress = progress,
             News::Read(_) if state.job.is_some_and(|running| running != job) => {
-                self.view.say(true, RUNNING)
+                self.view.show_error(RUNNING)
             }
             News::Read(results) => self.show_results(results),
         }

@@ -43,7 +43,7 @@ impl App {
     /// Opens a results folder, a scenario, or a stack; the content shows which it is.
     pub(super) fn open(&mut self, path: &Path) {
         if path.is_dir() || path.file_name().is_some_and(|name| name == MANIFEST) {
-            self.view.say(false, format!("Opening {}…", path.display()));
+            self.view.show_info(format!("Opening {}…", path.display()));
             let id = self.new_run(1);
             let path = path.to_owned();
             self.workers.start(move |desk| open(desk, id, &path));
@@ -52,9 +52,11 @@ impl App {
         let text = match read_text(path) {
             Ok(text) => text,
             Err(error) => {
-                return self
-                    .view
-                    .say(true, format!("Cannot open {}: {}.", path.display(), error.source));
+                return self.view.show_error(format!(
+                    "Cannot open {}: {}.",
+                    path.display(),
+                    error.source
+                ));
             }
         };
         let document = text.parse::<toml_edit::DocumentMut>().ok();
@@ -75,19 +77,16 @@ impl App {
             if FileKind::of(&text) == FileKind::Stack { Draft::Stack } else { Draft::Scenario };
         if !is_model_file(&text, draft) {
             let name = path.display();
-            return self.view.say(true, format!("{name} is no scenario, stack or campaign of HMS, so the model stays as it is. For the files of your system, use File, “Import files”."));
+            return self.view.show_error(format!("{name} is no scenario, stack or campaign of HMS, so the model stays as it is. For the files of your system, use File, “Import files”."));
         }
         let known = self.view.drafts.text(draft);
         if known.is_edited() {
             let name = known.name();
-            self.view.say(
-                true,
-                format!(
-                    "The edits of {name} are not in any file: save or discard them before {} \
+            self.view.show_error(format!(
+                "The edits of {name} are not in any file: save or discard them before {} \
                     is opened.",
-                    path.display()
-                ),
-            );
+                path.display()
+            ));
             return;
         }
         if draft == Draft::Scenario {
@@ -124,7 +123,7 @@ impl App {
             .ok()
             .and_then(|document| Some(document.get("stack")?.as_str()?.to_owned()));
         if drafts.stack.is_edited() {
-            return self.view.say(false, "The settings have unsaved edits, so they stay.");
+            return self.view.show_info("The settings have unsaved edits, so they stay.");
         }
         // As for the command, a scenario that names no stack has the default one.
         drafts.use_built_in_stack(hms_study::presets::DEFAULT);
@@ -133,10 +132,10 @@ impl App {
                 Ok(StackSource::File(stack)) => stack,
                 Ok(StackSource::BuiltIn(name)) => return drafts.use_built_in_stack(name),
                 Err(problem) => {
-                    return self.view.say(
-                        true,
-                        format!("The scenario's stack cannot be read: {}.", problem.message),
-                    );
+                    return self.view.show_error(format!(
+                        "The scenario's stack cannot be read: {}.",
+                        problem.message
+                    ));
                 }
             };
             match read_text(&stack) {
@@ -144,14 +143,11 @@ impl App {
                     drafts.stack = DraftText::opened(Some(stack), text);
                     drafts.stack_name = None;
                 }
-                Err(error) => self.view.say(
-                    true,
-                    format!(
-                        "The scenario asks for the stack {}, which cannot be read: {}.",
-                        stack.display(),
-                        error.source
-                    ),
-                ),
+                Err(error) => self.view.show_error(format!(
+                    "The scenario asks for the stack {}, which cannot be read: {}.",
+                    stack.display(),
+                    error.source
+                )),
             }
         }
     }
@@ -180,12 +176,12 @@ impl App {
                 } else {
                     ""
                 };
-                self.view.say(false, format!("Saved {}.{rest}", path.display()));
+                self.view.show_info(format!("Saved {}.{rest}", path.display()));
             }
-            Err(error) => self.view.say(
-                true,
-                format!("Cannot write {}: {error}. The edits are still here.", path.display()),
-            ),
+            Err(error) => self.view.show_error(format!(
+                "Cannot write {}: {error}. The edits are still here.",
+                path.display()
+            )),
         }
     }
 
@@ -210,17 +206,16 @@ impl App {
             return false;
         }
         scenario["stack"] = toml_edit::value(name);
-        self.edit(Draft::Scenario, scenario.to_string(), false);
+        self.edit(Draft::Scenario, scenario.to_string());
         true
     }
 
     pub(super) fn keep(&mut self) {
         let Some(run) = self.view.run().map(Arc::clone) else {
-            return self.view.say(true, "There is no run to keep.");
+            return self.view.show_error("There is no run to keep.");
         };
         if run.forked.is_some() {
-            return self.view.say(
-                true,
+            return self.view.show_error(
                 "A fork cannot be kept as results: results hold the inputs of one run, and a fork \
                  also needs its original.",
             );
@@ -238,11 +233,10 @@ impl App {
             (Some(folder), _) => Writing::Table { folder, table, format },
             (None, Some(frame)) => match export::write_table(frame, format, &mut bytes) {
                 Ok(()) => Writing::Bytes(bytes),
-                Err(error) => return self.view.say(true, error.to_string()),
+                Err(error) => return self.view.show_error(error.to_string()),
             },
             (None, None) => {
-                return self.view.say(
-                    true,
+                return self.view.show_error(
                     "That table comes from a results folder: keep the run as one first.",
                 );
             }
@@ -271,7 +265,7 @@ impl App {
     pub(super) fn write(&mut self, writing: Writing, path: PathBuf) {
         match writing {
             Writing::Draft(_) if self.is_built_in(&path) => {
-                self.view.say(true, "Built-in files are not changed: choose another folder.")
+                self.view.show_error("Built-in files are not changed: choose another folder.")
             }
             Writing::Draft(draft) => {
                 if draft == Draft::Stack {
@@ -299,8 +293,7 @@ impl App {
                     && !self.view.drafts.stack.is_edited()
                     && self.name_stack_in_scenario()
                 {
-                    self.view.say(
-                        false,
+                    self.view.show_info(
                         "The settings are saved, and the scenario now names them: save it too.",
                     );
                 }
@@ -322,16 +315,16 @@ impl App {
                     let mut bytes = Vec::new();
                     match export::export_file(&file, format, &mut bytes) {
                         Ok(_) => write_file(desk, &path, &bytes),
-                        Err(error) => desk.say(true, error.to_string()),
+                        Err(error) => desk.show_error(error.to_string()),
                     }
                 });
             }
             Writing::Campaign(files) => match files.write(&path) {
-                Ok(campaign) => self.view.say(
-                    false,
-                    format!("Saved {} with the files that it names.", campaign.display()),
-                ),
-                Err(why) => self.view.say(true, why),
+                Ok(campaign) => self.view.show_info(format!(
+                    "Saved {} with the files that it names.",
+                    campaign.display()
+                )),
+                Err(why) => self.view.show_error(why),
             },
             Writing::Window => self.screenshot = Some(path),
             Writing::Run(run) => {

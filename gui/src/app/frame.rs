@@ -78,15 +78,17 @@ impl App {
     /// dismisses it or goes to another page.
     fn messages_ui(&mut self, context: &egui::Context, commands: &mut Vec<Command>) {
         let now = context.input(|input| input.time);
-        if self.message_since.0 != self.view.said {
-            self.message_since = (self.view.said, now);
+        if self.message_since.0 != self.view.message_count {
+            self.message_since = (self.view.message_count, now);
         }
         let left = self.message_since.1 + MESSAGE_SECONDS - now;
         let all = &self.view.messages;
         let newest_first = all.iter().enumerate().rev();
         let shown = Vec::from_iter(
             newest_first
-                .filter(|(place, message)| message.wrong || (left > 0.0 && place + 1 == all.len()))
+                .filter(|(place, message)| {
+                    message.is_error || (left > 0.0 && place + 1 == all.len())
+                })
                 .take(3),
         );
         if shown.is_empty() {
@@ -95,16 +97,16 @@ impl App {
         if left > 0.0 {
             context.request_repaint_after(std::time::Duration::from_secs_f64(left + 0.5));
         }
-        let area = egui::Area::new(egui::Id::unique("messages").with(self.view.said))
+        let area = egui::Area::new(egui::Id::unique("messages").with(self.view.message_count))
             .order(egui::Order::Foreground);
-        let has_error = shown.iter().any(|(_, message)| message.wrong);
+        let has_error = shown.iter().any(|(_, message)| message.is_error);
         area.anchor(egui::Align2::CENTER_BOTTOM, [0.0, -56.0]).interactable(has_error).show(
             context,
             |ui| {
                 ui.set_max_width(640.0);
                 for (place, message) in shown {
                     let color =
-                        if message.wrong { Colors::of(ui).bad } else { Colors::of(ui).accent };
+                        if message.is_error { Colors::of(ui).bad } else { Colors::of(ui).accent };
                     Frame::popup(ui.style())
                         .inner_margin(10)
                         .stroke(egui::Stroke::new(1.5, color))
@@ -113,7 +115,7 @@ impl App {
                                 .id_salt(place)
                                 .max_height(150.0)
                                 .show(ui, |ui| ui.label(&message.text));
-                            if message.wrong && ui.small_button("Dismiss").clicked() {
+                            if message.is_error && ui.small_button("Dismiss").clicked() {
                                 commands.push(Command::Dismiss(place));
                             }
                         });

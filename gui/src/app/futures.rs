@@ -55,13 +55,12 @@ impl App {
             if let Some(job) = self.running {
                 self.workers.set_speed(job, None);
             }
-            return self.view.say(
-                false,
+            return self.view.show_info(
                 "The run finishes first, so that the two can be compared; then the fork starts.",
             );
         }
         let Some(run) = self.view.run() else {
-            return self.view.say(true, "There is no run to fork: run a scenario first.");
+            return self.view.show_error("There is no run to fork: run a scenario first.");
         };
         if self.travels.contains_key(&run.id) {
             return self.fork_for(change);

@@ -108,13 +108,14 @@ impl App {
                 }
             }
             Report::Kept(id, folder) => {
-                view.say(false, format!("Kept in {}.", folder.display()));
+                view.show_info(format!("Kept in {}.", folder.display()));
                 if view.runs.iter().any(|run| run.id == id) {
                     // Once the folder has been read, what it holds takes the place of this run.
                     self.workers.start(move |desk| open(desk, id, &folder));
                 }
             }
-            Report::Say { wrong, text } => view.say(wrong, text),
+            Report::Error(text) => view.show_error(text),
+            Report::Info(text) => view.show_info(text),
             Report::Done(job) => self.end(job),
         }
     }
@@ -212,7 +213,7 @@ impl App {
         chosen.into_iter().for_each(|instant| self.seek(instant));
         if self.view.page == Page::Inspect {
             let sentence = self.view.sentence().unwrap_or_default().to_owned();
-            self.view.say(false, format!("{}: {sentence}", run.label));
+            self.view.show_info(format!("{}: {sentence}", run.label));
         }
     }
 }
@@ -242,7 +243,7 @@ mod tests {
             app.view
                 .messages
                 .iter()
-                .any(|message| message.wrong && message.text.contains("no/such/folder"))
+                .any(|message| message.is_error && message.text.contains("no/such/folder"))
         );
         assert_eq!(app.view.runs.len(), 1);
     }
@@ -276,7 +277,7 @@ mod tests {
             app.view
                 .messages
                 .iter()
-                .any(|message| message.wrong && message.text.contains("the shelf fell down"))
+                .any(|message| message.is_error && message.text.contains("the shelf fell down"))
         );
         assert_eq!(app.view.drafts.stack.text, "# mine");
         app.carry_out(Command::Edit(Draft::Stack, String::new()));

@@ -58,7 +58,7 @@ impl App {
         if let Some(progress) = self.view.optimizing.take() {
             self.workers.stop(progress.job);
             self.view
-                .say(false, "The optimization of the last model was stopped. Its trials are kept.");
+                .show_info("The optimization of the last model was stopped. Its trials are kept.");
         }
         let view = &mut self.view;
         view.has_model = true;
@@ -194,7 +194,7 @@ impl App {
                 [] => String::new(),
                 all => format!(", also where the import has new values: {}", all.join(", ")),
             };
-            self.view.say(false, format!("Your edits are kept{conflicts}. Undo takes them out."));
+            self.view.show_info(format!("Your edits are kept{conflicts}. Undo takes them out."));
         }
     }
 
@@ -213,9 +213,21 @@ impl App {
     }
 
     /// Replaces one text, as a step that can be undone.
-    pub(super) fn edit(&mut self, draft: Draft, text: String, is_typed: bool) {
+    pub(super) fn edit(&mut self, draft: Draft, text: String) {
+        let before = self.texts();
+        self.view.drafts.undo.record(before, None);
+        self.set_text(draft, text);
+    }
+
+    /// Replaces one text after a keystroke. Consecutive keystrokes in it are undone together.
+    pub(super) fn edit_by_typing(&mut self, draft: Draft, text: String) {
+        let before = self.texts();
+        self.view.drafts.undo.record(before, Some(draft));
+        self.set_text(draft, text);
+    }
+
+    fn set_text(&mut self, draft: Draft, text: String) {
         let mut texts = self.texts();
-        self.view.drafts.undo.record(texts.clone(), is_typed.then_some(draft));
         match draft {
             Draft::Scenario => texts.scenario = text,
             Draft::Stack => texts.stack = text,
@@ -232,10 +244,16 @@ impl App {
         self.set_texts(saved);
     }
 
-    pub(super) fn undo(&mut self, is_redo: bool) {
+    pub(super) fn undo(&mut self) {
         let present = self.texts();
-        let undo = &mut self.view.drafts.undo;
-        if let Some(texts) = if is_redo { undo.redo(present) } else { undo.undo(present) } {
+        if let Some(texts) = self.view.drafts.undo.undo(present) {
+            self.set_texts(texts);
+        }
+    }
+
+    pub(super) fn redo(&mut self) {
+        let present = self.texts();
+        if let Some(texts) = self.view.drafts.undo.redo(present) {
             self.set_texts(texts);
         }
     }
@@ -245,7 +263,7 @@ impl App {
         if drafts.stack.is_edited() {
             return self
                 .view
-                .say(true, "Your settings have edits: save or discard them first (File).");
+                .show_error("Your settings have edits: save or discard them first (File).");
         }
         match (name, drafts.scenario.path.clone()) {
             (Some(name), _) => drafts.use_built_in_stack(name),
@@ -275,7 +293,7 @@ impl App {
                 return self.view.edited_field =
                     Some(EditedField { key: key.clone(), was_correct, refused });
             }
-            (Err(why), _) => return self.view.say(true, why),
+            (Err(why), _) => return self.view.show_error(why),
         };
         if edited.texts != before {
             self.view.drafts.undo.record(before, None);

@@ -62,7 +62,7 @@ impl App {
     fn search_from_remedies(&mut self, model: &Inputs) {
         let view = &mut self.view;
         if view.optimizing.is_some() {
-            return view.say(true, super::steps::RUNNING);
+            return view.show_error(super::steps::RUNNING);
         }
         let mut request = view.request.clone();
         let adds_replicas = view
@@ -73,7 +73,7 @@ impl App {
         request.genes = Vec::from_iter(adds_replicas.then(|| "all".to_owned()));
         let plan = match SearchPlan::new(model, &view.drafts.configuration(), &request) {
             Ok(plan) => plan,
-            Err(error) => return view.say(true, error.to_string()),
+            Err(error) => return view.show_error(error.to_string()),
         };
         let changes = Vec::from_iter(view.risks.remedies().map(|remedy| plan.changes_like(remedy)));
         let lost = changes.iter().filter(|changes| changes.is_empty()).count();
@@ -85,7 +85,7 @@ impl App {
         view.close_optimization();
         self.go(Page::Optimize);
         if lost > 0 {
-            self.view.say(true, format!("The search cannot change the settings of {lost} of the remedies, so it starts without those."));
+            self.view.show_error(format!("The search cannot change the settings of {lost} of the remedies, so it starts without those."));
         }
     }
 

@@ -18,7 +18,7 @@ use crate::view::exchange::{ExportRequest, Exported};
 use crate::view::optimization::{Optimization, Progress};
 use crate::view::page::{Page, Tab};
 use crate::view::recent::{Recent, remember};
-use crate::view::search::Search;
+use crate::view::search::{Pool, Search};
 use crate::worker::{Task, export, optimize, plan};
 
 pub(super) const RUNNING: &str = "An optimization is running: wait for it, or stop it.";
@@ -29,7 +29,7 @@ impl App {
         let view = &mut self.view;
         view.page = page;
         view.has_model |= page != Page::Start;
-        view.messages.retain(|message| message.wrong);
+        view.messages.retain(|message| message.is_error);
         match page {
             Page::Start | Page::Model | Page::Optimize | Page::Experiments | Page::Inspect => {}
             Page::Simulate => self.simulate = Some(Purpose::Draft),
@@ -89,7 +89,7 @@ impl App {
     /// Shows a campaign, with what its folder holds already.
     pub(super) fn open_campaign(&mut self, study: Study) {
         if self.view.optimizing.is_some() {
-            return self.view.say(true, RUNNING);
+            return self.view.show_error(RUNNING);
         }
         self.view.close_optimization();
         if Search::is_in(&study.folder) {
@@ -129,7 +129,7 @@ impl App {
                 },
                 self.results_folder(),
             ),
-            (None, None) => return self.view.say(true, MISTAKES),
+            (None, None) => return self.view.show_error(MISTAKES),
         };
         self.start_task(task);
     }
@@ -137,7 +137,7 @@ impl App {
     pub(super) fn start_task(&mut self, task: Task) {
         let view = &mut self.view;
         if view.optimizing.is_some() {
-            return view.say(true, RUNNING);
+            return view.show_error(RUNNING);
         }
         if !matches!(
             task,
@@ -162,7 +162,7 @@ impl App {
                 return;
             }
         } else if running.is_some() {
-            return self.view.say(true, RUNNING);
+            return self.view.show_error(RUNNING);
         } else {
             let is_known = self.view.search.as_ref().is_some_and(|shown| shown.folder == *folder);
             if self.view.page != Page::Inspect || !(is_known || self.options.panel.is_some()) {
@@ -189,12 +189,15 @@ impl App {
         self.view.optimization = Some(optimization);
     }
 
-    pub(super) fn run_candidate(&mut self, is_finalist: bool, row: usize) {
+    pub(super) fn run_candidate(&mut self, pool: Pool, row: usize) {
         let Some(search) = &self.view.search else { return };
-        let kind = if is_finalist { "finalist" } else { "candidate" };
-        match search.stack(is_finalist, row) {
+        let kind = match pool {
+            Pool::Finalists => "finalist",
+            Pool::All => "candidate",
+        };
+        match search.stack(pool, row) {
             Ok(stack) => self.run_beside_baseline(stack, format!("{kind} {row}")),
-            Err(why) => self.view.say(true, why),
+            Err(why) => self.view.show_error(why),
         }
     }
 
@@ -204,7 +207,7 @@ impl App {
         let name = if search.result.is_some() { "optimized" } else { &winner.name };
         match winner.stack.clone() {
             Some(stack) => self.run_beside_baseline(stack, name.to_owned()),
-            None => self.view.say(true, "This version of hms does not accept its stack."),
+            None => self.view.show_error("This version of hms does not accept its stack."),
         }
     }
 
@@ -213,14 +216,14 @@ impl App {
         let Some(optimization) = self.view.optimization.clone() else { return };
         let Some(inputs) = optimization.inputs.as_ref().or(self.view.drafts.ready()).cloned()
         else {
-            return self.view.say(true, MISTAKES);
+            return self.view.show_error(MISTAKES);
         };
         if let Err(error) = check_overrides(inputs.stated_scenario(), &stack, None) {
-            return self.view.say(true, error.to_string());
+            return self.view.show_error(error.to_string());
         }
         if optimization.inputs.is_none() {
             self.view
-                .say(false, "The folder of the search has no scenario, so this runs the model's.");
+                .show_info("The folder of the search has no scenario, so this runs the model's.");
         }
         let baseline = match (&optimization.result, &optimization.search.base) {
             (Some(result), _) => (inputs.clone(), result.findings.baseline.clone()),
@@ -256,8 +259,9 @@ impl App {
         if shown.any(|charts| other.objectives.iter().any(|known| known.column == charts.column)) {
             self.view.other_search = Some(other);
         } else {
-            self.view
-                .say(true, "That search improves something else, so the two cannot share a chart.");
+            self.view.show_error(
+                "That search improves something else, so the two cannot share a chart.",
+            );
         }
     }
 

@@ -76,12 +76,11 @@ impl App {
 
     pub(super) fn step(&mut self, by: i64) {
         if self.is_before_snapshots() {
-            return self.view.say(true, BEFORE_FORK);
+            return self.view.show_error(BEFORE_FORK);
         }
         let node = self.view.node;
         if !self.view.shown.is_some_and(|id| self.ask(id, Ask::Step(by, node))) {
-            self.view.say(
-                true,
+            self.view.show_error(
                 "Events can be stepped once the run's instants are restored: \
                 press Restore in Time travel.",
             );
@@ -95,15 +94,13 @@ impl App {
         }
         let id = run.id;
         if run.forked.is_some() {
-            return self.view.say(
-                true,
+            return self.view.show_error(
                 "A fork cannot be made again from its inputs alone: fork \
                 once more from its original.",
             );
         }
         if run.chronicle.inputs.is_live() {
-            return self.view.say(
-                true,
+            return self.view.show_error(
                 "A live run cannot be replayed, so it has no time travel and no forks.",
             );
         }
@@ -118,8 +115,7 @@ impl App {
         self.view.runs.push(run);
         self.view.runs.sort_by_key(|run| run.id);
         self.show(id);
-        self.view.say(
-            false,
+        self.view.show_info(
             "These figures are recomputed from the stored inputs with the current model, which \
              does not reproduce the stored run. That run stays open.",
         );
@@ -129,15 +125,14 @@ impl App {
         if self.view.run().is_some_and(|run| run.chronicle.inputs.is_live()) {
             return self
                 .view
-                .say(true, "A live run cannot be replayed, so it has no metrics to query.");
+                .show_error("A live run cannot be replayed, so it has no metrics to query.");
         }
         let job = self.workers.job();
         if let Some(earlier) = self.view.querying.replace(job.job) {
             self.workers.stop(earlier);
         }
         if !self.view.shown.is_some_and(|id| self.ask(id, Ask::Query(query, job))) {
-            self.view.say(
-                true,
+            self.view.show_error(
                 "Metrics can be queried once the run's instants are restored: \
                 press Restore in Time travel.",
             );
@@ -146,10 +141,10 @@ impl App {
 
     pub(super) fn fork(&mut self, fork: Fork) {
         if self.running.is_some() {
-            return self.view.say(true, BUSY);
+            return self.view.show_error(BUSY);
         }
         if self.is_before_snapshots() {
-            return self.view.say(true, BEFORE_FORK);
+            return self.view.show_error(BEFORE_FORK);
         }
         self.branch(self.view.instant, fork, self.view.speed);
     }
@@ -166,8 +161,7 @@ impl App {
             self.running = Some(number);
             return Some(id);
         }
-        self.view.say(
-            true,
+        self.view.show_error(
             "The run's instants have to be restored before it can be forked: \
             press Restore in Time travel.",
         );

@@ -61,7 +61,7 @@ impl App {
         speed: Option<f64>,
     ) -> Option<RunId> {
         if self.running.is_some() {
-            self.view.say(true, BUSY);
+            self.view.show_error(BUSY);
             return None;
         }
         let last = requests.last().map(|request| request.first);
@@ -97,7 +97,7 @@ impl App {
         if drafts.checked != Some(drafts.revision) {
             return self.options.run = true;
         }
-        let Some(inputs) = drafts.ready().cloned() else { return self.view.say(true, MISTAKES) };
+        let Some(inputs) = drafts.ready().cloned() else { return self.view.show_error(MISTAKES) };
         let request = self.request_of_draft(inputs, drafts.replicates);
         let has_started = self.start_runs(vec![request], self.view.speed).is_some();
         if has_started
@@ -115,7 +115,7 @@ impl App {
         let Some(inputs) = self.view.drafts.ready().cloned() else {
             if purpose != Purpose::Draft {
                 let mistake = self.view.drafts.first_mistake().unwrap_or_default();
-                self.view.say(true, format!("The model has a mistake: {mistake}."));
+                self.view.show_error(format!("The model has a mistake: {mistake}."));
             }
             return;
         };
@@ -187,7 +187,7 @@ impl App {
     /// `hms run --stack off` does.
     pub(super) fn run_without_healing(&mut self) {
         let Some(run) = self.view.run().map(Arc::clone) else {
-            return self.view.say(true, "There is no run to compare with: run a scenario first.");
+            return self.view.show_error("There is no run to compare with: run a scenario first.");
         };
         let off = run.chronicle.inputs.with_stack(switched_off());
         if let Some(shown) = self.view.run_of(&off).map(|run| run.id) {
@@ -260,14 +260,14 @@ impl App {
                     self.workers.start(move |desk| measure(desk, &inputs, seeds, command_line));
                 self.view.jobs.push((job, format!("scorecard over {seeds} seeds")));
             }
-            None => self.view.say(true, MISTAKES),
+            None => self.view.show_error(MISTAKES),
         }
     }
 
     /// Runs scenario and stack of two runs from their beginning with more seeds.
     pub(super) fn more_seeds(&mut self, shown: RunId, other: RunId) {
         if self.running.is_some() {
-            return self.view.say(true, BUSY);
+            return self.view.show_error(BUSY);
         }
         let runs = &self.view.runs;
         let find = |id: RunId| runs.iter().find(|run| run.id == id).map(Arc::clone);

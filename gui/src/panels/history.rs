@@ -12,7 +12,7 @@ use super::rollouts::RolloutsPart;
 use crate::command::Command;
 use crate::view::View;
 use crate::view::history::{Change, against, course, of_generations, of_runs};
-use crate::view::search::{Search, title};
+use crate::view::search::{Pool, Search, title};
 use crate::widgets::chart::{Shown, chart_ui};
 use crate::widgets::table::{heading, save_table, table};
 
@@ -185,7 +185,7 @@ impl HistoryPanel {
     /// A parameter of the best candidate over the generations.
     fn course(&mut self, ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         let Some(search) = &view.search else { return };
-        let names = search.varying(false);
+        let names = search.varying(Pool::All);
         if names.is_empty() {
             return;
         }

@@ -6,7 +6,7 @@ use hms_stack::Configuration;
 
 use super::form::{Form, stored_value, with_measure};
 use super::run::RunView;
-use super::search::{Search, best_of_generations};
+use super::search::{Pool, Search, best_of_generations};
 use crate::figures::{NOTHING, clock};
 
 /// A value that changed.
@@ -93,7 +93,7 @@ pub fn of_generations(search: &Search) -> Vec<Change> {
         if last.as_ref().is_some_and(|(known, _)| *known == row) {
             continue;
         }
-        let now = search.parameters(false, row);
+        let now = search.parameters(Pool::All, row);
         let old = last.as_ref().map(|(_, parameters)| parameters);
         let gone = old
             .into_iter()

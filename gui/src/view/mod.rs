@@ -149,8 +149,8 @@ pub struct View {
     pub losses: Option<Vec<String>>,
     /// Messages, newest last.
     pub messages: VecDeque<Message>,
-    /// How many there have been.
-    pub said: u64,
+    /// The number of messages since the start, dropped ones included.
+    pub message_count: u64,
     /// Jobs in progress, by name.
     pub jobs: Vec<(u64, String)>,
 }
@@ -204,7 +204,7 @@ pub struct Scorecard {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
     /// Whether something went wrong.
-    pub wrong: bool,
+    pub is_error: bool,
     /// What happened, and what to do.
     pub text: String,
 }
@@ -270,10 +270,19 @@ impl View {
         Some(finding.map_or(&run.story.sentence, |(_, sentence)| sentence))
     }
 
-    /// Adds a message.
-    pub fn say(&mut self, wrong: bool, text: impl Into<String>) {
-        self.messages.push_back(Message { wrong, text: wording::in_app(&text.into()) });
-        self.said += 1;
+    /// Tells the user what went wrong. The message stays until it is dismissed.
+    pub fn show_error(&mut self, text: impl Into<String>) {
+        self.add_message(Message { is_error: true, text: wording::in_app(&text.into()) });
+    }
+
+    /// Tells the user what happened. The message disappears after a few seconds.
+    pub fn show_info(&mut self, text: impl Into<String>) {
+        self.add_message(Message { is_error: false, text: wording::in_app(&text.into()) });
+    }
+
+    fn add_message(&mut self, message: Message) {
+        self.messages.push_back(message);
+        self.message_count += 1;
         if self.messages.len() > MESSAGES_MAX {
             self.messages.pop_front();
         }

@@ -83,8 +83,7 @@ fn wait<T>(desk: &Desk, answer: impl Future<Output = Option<T>>) -> Option<T> {
     let began = Instant::now();
     let chosen = pollster::block_on(answer);
     if chosen.is_none() && nobody_saw_it(began.elapsed()) {
-        desk.say(
-            true,
+        desk.show_error(
             "No dialog for files could be opened (on Debian: apt-get install \
              xdg-desktop-portal-gtk, or zenity). Files and folders can be dropped on the window, \
              or named on the command line; with --exports DIR what is saved goes there.",
@@ -110,7 +109,7 @@ mod tests {
             workers.start(move |desk| {
                 wait(desk, async { answer() });
             });
-            matches!(workers.wait(Duration::from_secs(20)), Some(Report::Say { wrong: true, .. }))
+            matches!(workers.wait(Duration::from_secs(20)), Some(Report::Error(_)))
         };
         assert!(told(&|| None), "it never came");
         assert!(!told(&|| Some(FileHandle::from(PathBuf::from("a.toml")))), "a file was chosen");

@@ -21,7 +21,7 @@ pub fn import(desk: &Desk, request: ImportRequest, folder: &Path) {
     if let Err(error) = fs::create_dir_all(folder) {
         let fix = "Start the app in a folder that you can write to.";
         return desk
-            .say(true, format!("Cannot write the model to {}: {error}. {fix}", folder.display()));
+            .show_error(format!("Cannot write the model to {}: {error}. {fix}", folder.display()));
     }
     let options = import::Options {
         out: free_file(folder, &request.paths),
@@ -41,7 +41,7 @@ pub fn import(desk: &Desk, request: ImportRequest, folder: &Path) {
             desk.report(Report::Imported(Box::new(imported)));
         }
         Err(import::Error::Interrupted) => {}
-        Err(error) => desk.say(true, error.to_string()),
+        Err(error) => desk.show_error(error.to_string()),
     }
 }
 
@@ -124,7 +124,7 @@ pub fn fix(desk: &Desk, model: &Inputs, risks: &Review, chosen: &[usize], files:
     let fix = match review::fix(model, risks, chosen, &counter(desk), stop) {
         Ok(fix) => fix,
         Err(review::Error::Interrupted) => return,
-        Err(error) => return desk.say(true, error.to_string()),
+        Err(error) => return desk.show_error(error.to_string()),
     };
     let exported = fix.recommendation.as_ref().and_then(|confirmed| {
         let request =

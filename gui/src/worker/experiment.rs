@@ -18,21 +18,30 @@ use hms_study::outcomes::Size;
 use super::{Desk, Report};
 use crate::view::experiment::{Results, Work};
 
-/// The user is asked first from this estimate on. It is half of an hour, as it comes from a few moments
-/// of a few runs.
+/// The user is asked before an experiment with at least this estimate. It is only half an hour,
+/// because the estimate is rough: it comes from short parts of a few runs.
 const LONG_SECONDS: f64 = 1_800.0;
 /// A sweep commits its runs this often.
 const REFRESH: Duration = Duration::from_millis(500);
 
-/// What a job says of an experiment.
+/// What to do with an experiment that would take long.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum IfLong {
+    /// Only report the estimate, as [`News::Long`].
+    AskFirst,
+    /// Run it: the user has seen the estimate and agreed.
+    RunAnyway,
+}
+
+/// What a job reports about an experiment.
 pub enum News {
-    /// It has not begun, since it would take so many seconds.
+    /// It has not begun because it would take long: the work, and the estimate in seconds.
     Long(Work, f64),
     /// Its campaign has a mistake.
     Invalid(InputError),
     /// The campaign in this file begins.
     Began(PathBuf),
-    /// So many of its runs or searches have ended, of so many.
+    /// The number of its runs or searches that have ended, and their total.
     Progress([usize; 2]),
     /// Its folder was read.
     Read(Results),
@@ -42,7 +51,7 @@ pub enum News {
 pub(super) fn read(desk: &Desk, folder: &Path) {
     match results(folder) {
         Ok(results) => tell(desk, News::Read(results)),
-        Err(error) => desk.say(true, error.to_string()),
+        Err(error) => desk.show_error(error.to_string()),
     }
 }
 
@@ -61,16 +70,15 @@ fn results(folder: &Path) -> Result<Results, Box<dyn Error>> {
     Ok(Results::Algorithms { folder: folder.to_owned(), headline, charts })
 }
 
-/// Runs an experiment in a folder within `parent`. Unless the user `has_agreed`, a long one only
-/// reports its time.
-pub fn experiment(desk: &Desk, work: &Work, parent: &Path, has_agreed: bool) {
-    let job = Job { desk, work, parent, has_agreed };
+/// Runs an experiment in a folder within `parent`.
+pub fn experiment(desk: &Desk, work: &Work, parent: &Path, if_long: IfLong) {
+    let job = Job { desk, work, parent, if_long };
     if let Err(error) = job.run()
         && !desk.control.stops()
     {
         match error.downcast::<InputError>() {
             Ok(mistake) => tell(desk, News::Invalid(*mistake)),
-            Err(error) => desk.say(true, error.to_string()),
+            Err(error) => desk.show_error(error.to_string()),
         }
     }
 }
@@ -79,7 +87,7 @@ struct Job<'a> {
     desk: &'a Desk,
     work: &'a Work,
     parent: &'a Path,
-    has_agreed: bool,
+    if_long: IfLong,
 }
 
 impl Job<'_> {
@@ -93,13 +101,13 @@ impl Job<'_> {
         }
     }
 
-    /// Whether so many runs like these can begin, or need the user's consent first. Reports either.
+    /// Whether `runs` runs like the `samples` can begin without asking the user. Reports the answer.
     fn may_begin(&self, runs: usize, samples: &[&Inputs]) -> bool {
-        if !self.has_agreed {
+        if self.if_long == IfLong::AskFirst {
             let each = samples.iter().map(|inputs| Size::Whole.seconds_of_run(inputs)).sum::<f64>()
                 / samples.len() as f64;
-            let seconds = each
-                * runs.div_ceil(std::thread::available_parallelism().map_or(1, usize::from)) as f64;
+            let cores = std::thread::available_parallelism().map_or(1, usize::from);
+            let seconds = each * runs.div_ceil(cores) as f64;
             if seconds >= LONG_SECONDS {
                 tell(self.desk, News::Long(self.work.clone(), seconds));
                 return false;
@@ -137,7 +145,7 @@ impl Job<'_> {
                 Ok(outcome) => {
                     read(self.desk, &folder);
                     if let Some((_, reason)) = outcome.overview.failures.first() {
-                        self.desk.say(true, format!("A run has failed: {reason}"));
+                        self.desk.show_error(format!("A run has failed: {reason}"));
                     }
                     break;
                 }
@@ -166,9 +174,9 @@ impl Job<'_> {
                 );
                 let cost = cpu_time::ThreadTime::now();
                 // The sweep itself reports a damaged folder.
-                results(folder)
-                    .into_iter()
-                    .for_each(|results| tell(self.desk, News::Read(results)));
+                if let Ok(results) = results(folder) {
+                    tell(self.desk, News::Read(results));
+                }
                 // Looking takes at most a tenth of one core.
                 *next_look = began + REFRESH.max(10 * cost.elapsed());
             }

@@ -49,17 +49,14 @@ pub fn open(desk: &Desk, id: RunId, path: &Path) {
              start the optimization to continue it.",
             folder.display()
         );
-        return desk.say(true, text);
+        return desk.show_error(text);
     }
     if !holds_results(folder) {
-        return desk.say(
-            true,
-            format!(
-                "{} has no {MANIFEST}: it is not a results folder. Choose one that `hms run`, \
+        return desk.show_error(format!(
+            "{} has no {MANIFEST}: it is not a results folder. Choose one that `hms run`, \
                  `hms sweep` or `hms evolve` has made.",
-                folder.display()
-            ),
-        );
+            folder.display()
+        ));
     }
     match Chronicle::read(folder) {
         Ok(chronicle) => {
@@ -71,7 +68,7 @@ pub fn open(desk: &Desk, id: RunId, path: &Path) {
                 travel: None,
             });
         }
-        Err(error) => desk.say(true, error.to_string()),
+        Err(error) => desk.show_error(error.to_string()),
     }
 }
 
@@ -83,7 +80,7 @@ pub fn keep(desk: &Desk, run: &Arc<RunView>, folder: &Path) {
     let ran = hms_lab::run::run(&run.chronicle.inputs, &options, &|_| {}, &|| desk.control.stops());
     match ran.and_then(|outcome| Ok(outcome.folder?)) {
         Ok(folder) => desk.report(Report::Kept(run.id, folder)),
-        Err(error) => desk.say(true, error.to_string()),
+        Err(error) => desk.show_error(error.to_string()),
     }
 }
 
@@ -95,7 +92,7 @@ pub fn write_table(desk: &Desk, folder: &Path, table: Table, format: export::For
         export::export(&results, table, format, &mut bytes).map_err(|error| error.to_string())
     }) {
         Ok(_) => write_file(desk, path, &bytes),
-        Err(error) => desk.say(true, error),
+        Err(error) => desk.show_error(error),
     }
 }
 
@@ -104,7 +101,7 @@ pub fn write_sheet(desk: &Desk, sheet: &Sheet, format: export::Format, path: &Pa
     let mut bytes = Vec::new();
     match sheet.write(format, &mut bytes) {
         Ok(()) => write_file(desk, path, &bytes),
-        Err(error) => desk.say(true, error.to_string()),
+        Err(error) => desk.show_error(error.to_string()),
     }
 }
 
@@ -114,10 +111,10 @@ pub fn look_near(desk: &Desk, near: &Path, built_in: Option<&Path>) {
     let stacks = presets::find_folder(near).ok().or_else(|| {
         let root = built_in?;
         if let Err(error) = hms_inputs::built_in::unpack(root) {
-            desk.say(
-                true,
-                format!("Cannot unpack the built-in files into {}: {error}.", root.display()),
-            );
+            desk.show_error(format!(
+                "Cannot unpack the built-in files into {}: {error}.",
+                root.display()
+            ));
         }
         presets::find_folder(root).ok()
     });
@@ -129,7 +126,7 @@ pub fn look_near(desk: &Desk, near: &Path, built_in: Option<&Path>) {
     if let Some(stacks) = stacks {
         match presets::load_folder(&stacks) {
             Ok(more) => found.extend(more),
-            Err(error) => desk.say(true, format!("The presets cannot be read: {error}")),
+            Err(error) => desk.show_error(format!("The presets cannot be read: {error}")),
         }
         folders.extend(
             [
@@ -171,9 +168,9 @@ fn toml_files(folder: &Path) -> Vec<PathBuf> {
 /// Writes a file and reports it.
 pub fn write_file(desk: &Desk, path: &Path, bytes: &[u8]) {
     match replace(path, bytes) {
-        Ok(()) => desk.say(false, format!("Wrote {}.", path.display())),
+        Ok(()) => desk.show_info(format!("Wrote {}.", path.display())),
         Err(error) => desk
-            .say(true, format!("Cannot write {}: {error}. Choose another place.", path.display())),
+            .show_error(format!("Cannot write {}: {error}. Choose another place.", path.display())),
     }
 }
 
@@ -210,6 +207,7 @@ pub fn measure(desk: &Desk, inputs: &Inputs, seeds: u64, command_line: Option<St
             seeds,
             rows,
         })),
-        Err(error) => desk.say(!desk.control.stops(), error.to_string()),
+        Err(error) if desk.control.stops() => desk.show_info(error.to_string()),
+        Err(error) => desk.show_error(error.to_string()),
     }
 }

@@ -19,7 +19,7 @@ pub(super) fn run_query(
     let metrics = match kept.take().map_or_else(|| read(desk, session), Ok) {
         Ok(metrics) => kept.insert(metrics),
         Err(_) if desk.control.stops() => return,
-        Err(error) => return desk.say(true, format!("The metrics cannot be read: {error}.")),
+        Err(error) => return desk.show_error(format!("The metrics cannot be read: {error}.")),
     };
     let series = metrics.query(&query, metrics.end()).map_err(|error| error.to_string());
     desk.report(Report::Queried(Box::new(QueryResult::new(run, query, series, metrics.list()))));

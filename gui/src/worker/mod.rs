@@ -23,7 +23,7 @@ use std::time::Duration;
 
 pub use dialog::{pick, save_as};
 pub use exchange::{export, fix, import, review};
-pub use experiment::{News, experiment};
+pub use experiment::{IfLong, News, experiment};
 pub use folder::{
     holds_results, keep, look_near, measure, open, replace, write_file, write_sheet, write_table,
 };
@@ -115,13 +115,10 @@ pub enum Report {
     Place(u64, PathBuf),
     /// A run was written to a folder.
     Kept(RunId, PathBuf),
-    /// A message for the user.
-    Say {
-        /// Whether something went wrong.
-        wrong: bool,
-        /// What happened, and what to do.
-        text: String,
-    },
+    /// Something went wrong: what happened, and what to do.
+    Error(String),
+    /// Any other message for the user.
+    Info(String),
     /// A job has ended, successfully or not.
     Done(u64),
 }
@@ -180,9 +177,14 @@ impl Desk {
         }
     }
 
-    /// Sends a message.
-    pub fn say(&self, wrong: bool, text: impl Into<String>) {
-        self.report(Report::Say { wrong, text: text.into() });
+    /// Tells the user what went wrong.
+    pub fn show_error(&self, text: impl Into<String>) {
+        self.report(Report::Error(text.into()));
+    }
+
+    /// Tells the user what happened.
+    pub fn show_info(&self, text: impl Into<String>) {
+        self.report(Report::Info(text.into()));
     }
 }
 
@@ -252,23 +254,19 @@ impl Workers {
             move || {
                 // Unfinished data of a job are dropped with it; nothing of it is shared.
                 if let Err(panic) = catch_unwind(AssertUnwindSafe(|| work(&desk))) {
-                    desk.say(
-                        true,
-                        format!(
-                            "A worker failed: {}. The rest of the app still works; this is a bug \
+                    desk.show_error(format!(
+                        "A worker failed: {}. The rest of the app still works; this is a bug \
                              in hms.",
-                            panic_message(&*panic)
-                        ),
-                    );
+                        panic_message(&*panic)
+                    ));
                 }
                 desk.report(Report::Done(desk.job));
             }
         };
         if let Err(error) = thread::Builder::new().name(format!("job {job}")).spawn(body) {
-            desk.say(
-                true,
-                format!("No thread could be started: {error}. Close other programs and try again."),
-            );
+            desk.show_error(format!(
+                "No thread could be started: {error}. Close other programs and try again."
+            ));
             desk.report(Report::Done(job));
         }
         job
@@ -335,14 +333,12 @@ mod tests {
     fn a_worker_that_panics_is_a_message_and_the_others_go_on() {
         let mut workers = Workers::default();
         let job = workers.start(|_| panic!("the shelf fell down"));
-        let Some(Report::Say { wrong: true, text }) = workers.wait(SOON) else {
-            panic!("no message")
-        };
+        let Some(Report::Error(text)) = workers.wait(SOON) else { panic!("no message") };
         assert!(text.contains("the shelf fell down"), "{text}");
         let Some(Report::Done(done)) = workers.wait(SOON) else { panic!("it never ended") };
         assert_eq!(done, job);
-        workers.start(|desk| desk.say(false, "still here"));
-        assert!(matches!(workers.wait(SOON), Some(Report::Say { wrong: false, .. })));
+        workers.start(|desk| desk.show_info("still here"));
+        assert!(matches!(workers.wait(SOON), Some(Report::Info(_))));
     }
 
     #[test]
@@ -352,12 +348,12 @@ mod tests {
             while !desk.control.stops() {
                 std::thread::yield_now();
             }
-            desk.say(false, format!("{:?} {}", desk.control.speed(), desk.control.waits()));
+            desk.show_info(format!("{:?} {}", desk.control.speed(), desk.control.waits()));
         });
         workers.set_speed(job, Some(2.5));
         workers.pause(job, true);
         workers.stop(job);
-        let Some(Report::Say { text, .. }) = workers.wait(SOON) else { panic!("nothing said") };
+        let Some(Report::Info(text)) = workers.wait(SOON) else { panic!("nothing said") };
         assert_eq!(text, "Some(2.5) true");
     }
 }

@@ -88,7 +88,7 @@ pub(super) fn read(desk: &Desk, folder: &Path, inputs: Option<&Inputs>) {
     if Search::is_in(folder) {
         match Optimization::read(folder, inputs) {
             Ok(read) => desk.report(Report::Optimized(desk.job, Arc::new(read))),
-            Err(error) => desk.say(true, error.to_string()),
+            Err(error) => desk.show_error(error.to_string()),
         }
     }
 }
@@ -96,17 +96,14 @@ pub(super) fn read(desk: &Desk, folder: &Path, inputs: Option<&Inputs>) {
 /// Reads a search to compare the shown one with.
 pub fn read_other(desk: &Desk, folder: &Path) {
     if !Search::is_in(folder) {
-        return desk.say(
-            true,
-            format!(
-                "{} holds no search. Choose a folder that Optimize has written.",
-                folder.display()
-            ),
-        );
+        return desk.show_error(format!(
+            "{} holds no search. Choose a folder that Optimize has written.",
+            folder.display()
+        ));
     }
     match Optimization::read(folder, None) {
         Ok(other) => desk.report(Report::OtherSearch(Arc::new(other))),
-        Err(error) => desk.say(true, error.to_string()),
+        Err(error) => desk.show_error(error.to_string()),
     }
 }
 
@@ -122,12 +119,12 @@ pub fn optimize(desk: &Desk, task: Task) {
                 .and_then(|plan| Ok(SearchPlan::of_campaign(&plan, true)?));
             match problem {
                 Ok(problem) => watch.search(&problem, &study.folder, start),
-                Err(error) => return desk.say(true, error.to_string()),
+                Err(error) => return desk.show_error(error.to_string()),
             }
         }
         Task::Continue(launch, folder) => match launch.plan() {
 Ok(plan) if plan.is_in(&folder) => watch.search(&plan, &folder, Start::Resume),
-Ok(_) => return desk.say(true, "Another version of hms began this search, so it cannot continue. Press “Search again”."),
+Ok(_) => return desk.show_error("Another version of hms began this search, so it cannot continue. Press “Search again”."),
 Err(error) => return refuse(desk, &error),
 },
 Task::Model(launch, results) => { let problem = match launch.plan() {
@@ -149,7 +146,7 @@ Task::Model(launch, results) => { let problem = match launch.plan() {
     };
     match ended {
         Err(scenario::Error::Search(why @ SearchError::NothingFails { .. })) => refuse(desk, &why),
-        Err(error) if !desk.control.stops() => desk.say(true, error.to_string()),
+        Err(error) if !desk.control.stops() => desk.show_error(error.to_string()),
         Ok(()) | Err(_) => {}
     }
 }

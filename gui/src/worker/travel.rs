@@ -55,14 +55,11 @@ impl Travel {
         let body = move || {
             let work = std::panic::AssertUnwindSafe(|| serve(&desk, &run, session, &receiver));
             if let Err(panic) = std::panic::catch_unwind(work) {
-                desk.say(
-                    true,
-                    format!(
-                        "Going to an instant failed: {}. This is a bug in hms; the run itself is \
+                desk.show_error(format!(
+                    "Going to an instant failed: {}. This is a bug in hms; the run itself is \
                          unharmed.",
-                        super::panic_message(&*panic)
-                    ),
-                );
+                    super::panic_message(&*panic)
+                ));
             }
         };
         std::thread::Builder::new()
@@ -116,7 +113,7 @@ fn serve(desk: &Desk, run: &Arc<RunView>, mut session: Session, asks: &Receiver<
             Ok((node, led)) => {
                 desk.report(Report::Moment(Box::new(moment(run, &session, node, led, began))))
             }
-            Err(error) => desk.say(true, error.to_string()),
+            Err(error) => desk.show_error(error.to_string()),
         }
     }
 }
@@ -126,11 +123,11 @@ fn branch_off(run: &RunView, session: &mut Session, branch: Branch) {
     let Branch { id, at, fork, job } = branch;
     let recording = match session.fork(&run.chronicle, at, &fork) {
         Ok(recording) => recording,
-        Err(error) => return job.say(true, error.to_string()),
+        Err(error) => return job.show_error(error.to_string()),
     };
     let delayed = fork.delayed_settings(run.chronicle.inputs.stack());
     if !delayed.is_empty() {
-        job.say(true, delayed_message(&delayed));
+        job.show_error(delayed_message(&delayed));
     }
     let origin = Origin {
         forked: Some((run.id, at)),
@@ -142,17 +139,14 @@ fn branch_off(run: &RunView, session: &mut Session, branch: Branch) {
     let spawned = std::thread::Builder::new().name("fork".to_owned()).spawn(move || {
         let work = std::panic::AssertUnwindSafe(|| run_fork(&job, id, origin, recording));
         if let Err(panic) = std::panic::catch_unwind(work) {
-            job.say(
-                true,
-                format!(
-                    "A fork failed: {}. The rest of the app still works; this is a bug in hms.",
-                    super::panic_message(&*panic)
-                ),
-            );
+            job.show_error(format!(
+                "A fork failed: {}. The rest of the app still works; this is a bug in hms.",
+                super::panic_message(&*panic)
+            ));
         }
     });
     if let Err(error) = spawned {
-        desk.say(true, format!("No thread could be started: {error}."));
+        desk.show_error(format!("No thread could be started: {error}."));
     }
 }
 
@@ -253,7 +247,7 @@ pub fn restore(desk: &Desk, run: &Arc<RunView>, spare: RunId) {
             }
         }
         Err(RunError::Interrupted { .. }) => {}
-        Err(error) => desk.say(true, error.to_string()),
+        Err(error) => desk.show_error(error.to_string()),
     }
 }
 
@@ -343,9 +337,7 @@ target = { node = 1 }
         while !failed || !open.is_empty() {
             match workers.wait(std::time::Duration::from_secs(60)) {
                 Some(Report::Done(job)) => open.retain(|known| *known != job),
-                Some(Report::Say { wrong: true, text }) => {
-                    failed |= text.contains("Going to an instant failed")
-                }
+                Some(Report::Error(text)) => failed |= text.contains("Going to an instant failed"),
                 Some(_) => {}
                 None => panic!("still open: {open:?}"),
             }

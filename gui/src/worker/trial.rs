@@ -79,8 +79,7 @@ pub fn run(desk: &Desk, request: &Request) {
                 finish(desk, id, origin, recording, request.replicates <= TRAVELS_MAX);
             }
             Err(error) => {
-                return desk
-                    .say(!matches!(error, RunError::Interrupted { .. }), error_message(&error));
+                return report_early_end(desk, &error);
             }
         }
     }
@@ -90,9 +89,7 @@ pub fn run(desk: &Desk, request: &Request) {
 pub(super) fn run_fork(desk: &Desk, id: RunId, origin: Origin, mut recording: Recording) {
     match Watcher::new(desk, &recording).run(&mut recording) {
         Ok(wall) => finish(desk, id, Origin { wall: Some(wall), ..origin }, recording, true),
-        Err(error) => {
-            desk.say(!matches!(error, RunError::Interrupted { .. }), error_message(&error))
-        }
+        Err(error) => report_early_end(desk, &error),
     }
 }
 
@@ -102,6 +99,15 @@ fn finish(desk: &Desk, id: RunId, origin: Origin, recording: Recording, travels:
     let travel =
         if travels { Travel::start(desk, std::sync::Arc::clone(&run), session) } else { None };
     desk.report(Report::Ran { run, travel });
+}
+
+/// Tells the user why a run did not finish. Stopping it on purpose is not an error.
+fn report_early_end(desk: &Desk, error: &RunError) {
+    if matches!(error, RunError::Interrupted { .. }) {
+        desk.show_info(error_message(error));
+    } else {
+        desk.show_error(error_message(error));
+    }
 }
 
 fn error_message(error: &RunError) -> String {

@@ -8,7 +8,7 @@ use crate::bench::{Bench, SCENARIO, bench, click, folder, model_tab, new_user, s
 fn shows_error(bench: &mut crate::bench::Bench, about: &str) {
     let about = about.to_owned();
     until(bench, &format!("a message about {about}"), move |app| {
-        app.view.messages.iter().any(|message| message.wrong && message.text.contains(&about))
+        app.view.messages.iter().any(|message| message.is_error && message.text.contains(&about))
     });
 }
 

@@ -94,6 +94,6 @@ fn a_folder_of_results_is_opened_and_a_foreign_one_is_refused() {
             .view
             .messages
             .iter()
-            .any(|message| message.wrong && message.text.contains("foreign"))
+            .any(|message| message.is_error && message.text.contains("foreign"))
     );
 }

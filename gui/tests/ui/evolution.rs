@@ -7,7 +7,7 @@ use egui_kittest::kittest::{NodeT, Queryable};
 use hms_gui::app::Options;
 use hms_gui::command::{Command, Draft};
 use hms_gui::panels::Panel;
-use hms_gui::view::search::Search;
+use hms_gui::view::search::{Pool, Search};
 
 use crate::bench::{Bench, SCENARIO, bench_with, click, folder, searched, settle, until};
 
@@ -126,7 +126,7 @@ fn a_candidate_is_taken_into_launch_as_a_whole_without_leftovers() {
     let drafts = &bench.state().view.drafts;
     assert_eq!(
         drafts.inputs.as_ref().unwrap().stack().clone(),
-        search.stack(false, chosen).unwrap()
+        search.stack(Pool::All, chosen).unwrap()
     );
     assert!(!drafts.stack.text.contains("breaker"), "{}", drafts.stack.text);
 }
@@ -135,11 +135,11 @@ fn a_candidate_is_taken_into_launch_as_a_whole_without_leftovers() {
 fn edits_of_the_stack_are_not_lost_to_a_candidate_and_another_candidate_may_follow() {
     let (_guard, mut bench) = searched(Panel::Evolution);
     let search = search(&bench);
-    let stack = |row| Command::Adopt(Box::new(search.stack(false, row).unwrap()));
+    let stack = |row| Command::Adopt(Box::new(search.stack(Pool::All, row).unwrap()));
     bench.state_mut().want(stack(0));
     bench.state_mut().want(stack(1));
     assert!(
-        bench.state().view.messages.iter().all(|message| !message.wrong),
+        bench.state().view.messages.iter().all(|message| !message.is_error),
         "{:?}",
         bench.state().view.messages
     );
@@ -274,7 +274,7 @@ fn a_folder_that_holds_a_search_is_not_written_over() {
         app.view
             .messages
             .iter()
-            .any(|message| message.wrong && message.text.contains("holds no search"))
+            .any(|message| message.is_error && message.text.contains("holds no search"))
     });
     assert_eq!(std::fs::read_to_string(folder.join("mine.txt")).unwrap(), "not a search");
 }
@@ -289,7 +289,10 @@ fn a_campaign_that_is_wrong_is_reported_and_the_app_lives_on() {
     bench.state_mut().want(Command::Open(path.join("campaign.toml")));
     bench.state_mut().want(Command::Optimize);
     until(&mut bench, "the mistake", |app| {
-        app.view.messages.iter().any(|message| message.wrong && message.text.contains("gone.toml"))
+        app.view
+            .messages
+            .iter()
+            .any(|message| message.is_error && message.text.contains("gone.toml"))
     });
     drop(guard);
 }

@@ -49,7 +49,7 @@ fn written(bench: &mut Bench) {
     let before = bench.state().view.messages.len();
     until(bench, "the file", |app| app.view.messages.len() > before && !app.is_busy());
     let message = bench.state().view.messages.back().expect("a step of the test");
-    assert!(!message.wrong && message.text.starts_with("Wrote"), "{message:?}");
+    assert!(!message.is_error && message.text.starts_with("Wrote"), "{message:?}");
 }
 
 fn files(folder: &Path, ending: &str) -> Vec<Vec<u8>> {

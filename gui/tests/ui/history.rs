@@ -4,6 +4,7 @@ use egui_kittest::kittest::Queryable;
 use hms_gui::command::{Command, Draft};
 use hms_gui::panels::Panel;
 use hms_gui::view::history::of_generations;
+use hms_gui::view::search::Pool;
 use hms_machine::format::counted;
 
 use crate::bench::{bench, ran, searched, until};
@@ -63,7 +64,7 @@ fn the_best_of_each_generation_is_described_by_how_it_differs() {
     bench.get_by_label("From generation to generation").click();
     bench.run_steps(4);
     let search = std::sync::Arc::clone(bench.state().view.search.as_ref().unwrap());
-    let varying = search.varying(false);
+    let varying = search.varying(Pool::All);
     let first = varying.iter().find(|name| !name.ends_with(".enabled")).unwrap();
     bench.get_by_label(&format!("{first} of the best candidate"));
     // What the best candidates have in common with the baseline is no change.

@@ -8,6 +8,7 @@ use egui_kittest::kittest::Queryable;
 use hms_gui::app::{App, Options};
 use hms_gui::command::Command;
 use hms_gui::view::optimization::Optimization;
+use hms_gui::view::search::Pool;
 use hms_search::RESULT_FILE;
 use hms_search::folder::{StoredResult, with_overrides};
 
@@ -82,7 +83,7 @@ fn a_point_of_the_front_is_confirmed_without_a_change_and_then_run_and_exported(
     assert!(saved.unwrap() == stack);
 
     let search = view.search.as_ref().unwrap();
-    assert!(!search.varying(false).is_empty(), "settings can be axes");
+    assert!(!search.varying(Pool::All).is_empty(), "settings can be axes");
     let is_green = || Optimization::read(&search.folder, None).unwrap().outcome.unwrap().is_good;
     assert!(is_green());
     let file = search.folder.join(RESULT_FILE);

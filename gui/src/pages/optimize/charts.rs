@@ -13,7 +13,7 @@ use crate::view::View;
 use crate::view::optimization::{Click, Dot, ObjectiveCharts, Optimization, Plane, axis, label};
 use crate::view::panel::Panel;
 use crate::view::recent::Source;
-use crate::view::search::Search;
+use crate::view::search::{Pool, Search};
 use crate::widgets::card::{note, small, title};
 use crate::widgets::estimates;
 use crate::widgets::save::save_by_menu;
@@ -143,7 +143,7 @@ pub(super) fn front_ui(
     let mut offer = |response: &Response, dot: &Dot| {
         if response.clicked() {
             commands.push(match dot.click.clone() {
-                Click::Run(row) => Command::RunCandidate { is_finalist: true, row },
+                Click::Run(row) => Command::RunCandidate { pool: Pool::Finalists, row },
                 Click::Confirm(pick) => Command::Confirm(pick),
             });
         }

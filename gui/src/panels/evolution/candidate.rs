@@ -48,7 +48,7 @@ impl EvolutionPanel {
     ) {
         self.table(ui, search, commands);
         ui.separator();
-        let columns = search.candidates(self.finalists);
+        let columns = search.candidates(self.pool());
         let Some(row) = self.chosen.filter(|row| *row < columns.rows) else {
             ui.weak("Click a point, a line or a row to see its configuration.");
             return;
@@ -65,7 +65,7 @@ impl EvolutionPanel {
                         .on_hover_text(help(columns, name));
                 }
             }
-            let run = Command::RunCandidate { is_finalist: self.finalists, row };
+            let run = Command::RunCandidate { pool: self.pool(), row };
             actions(ui, &described.stack, run, commands);
         });
         if let Some(changes) = columns.text("text") {
@@ -82,7 +82,7 @@ impl EvolutionPanel {
 
     /// The candidates within all brushes, one a row. A click on a heading sorts them.
     fn table(&mut self, ui: &mut Ui, search: &Search, commands: &mut Vec<Command>) {
-        let columns = search.candidates(self.finalists);
+        let columns = search.candidates(self.pool());
         let Some((key, rows)) = &self.brushed else { return };
         let order = self.sorted.order.clone();
         let rows = self.sorted.rows(columns, key, rows);
@@ -178,12 +178,12 @@ impl EvolutionPanel {
         if let Some(known) = self.described.take().filter(|known| known.key == key) {
             return known;
         }
-        let parameters = search.parameters(self.finalists, row);
+        let parameters = search.parameters(self.pool(), row);
         let rows = view.presets.first().map_or_else(Vec::new, |default| {
             let other = view.presets.get(self.preset).unwrap_or(default);
             differences(&parameters, &[&default.stack, &other.stack])
         });
-        Described { key, stack: search.stack(self.finalists, row), rows }
+        Described { key, stack: search.stack(self.pool(), row), rows }
     }
 
     fn differences(

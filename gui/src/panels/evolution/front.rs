@@ -76,7 +76,7 @@ impl EvolutionPanel {
         if objectives.is_empty() {
             return absence(ui, "This search has measured nothing yet.");
         }
-        let columns = search.candidates(self.finalists);
+        let columns = search.candidates(self.pool());
         let across = objectives[self.axes.0];
         let up = objectives[self.axes.1];
         let Some(xs) = columns.number(across) else { return };
@@ -88,9 +88,9 @@ impl EvolutionPanel {
         } else {
             Vec::new()
         };
-        let finalists = self.finalists;
+        let pool = self.pool();
         let scaled = |name: &str, value: f64| {
-            let (low, high) = search.range(finalists, name).unwrap_or((0.0, 1.0));
+            let (low, high) = search.range(pool, name).unwrap_or((0.0, 1.0));
             if high > low { (value - low) / (high - low) } else { 0.5 }
         };
         let eye = self.eye;
@@ -175,7 +175,7 @@ impl EvolutionPanel {
             axes: self.axes,
         };
         if self.line.as_ref().is_none_or(|(known, _)| *known != key) {
-            self.line = Some((key, front(search.candidates(self.finalists), objectives, axes)));
+            self.line = Some((key, front(search.candidates(self.pool()), objectives, axes)));
         }
         self.line.as_ref().map_or_else(Vec::new, |(_, rows)| rows.clone())
     }
@@ -216,7 +216,7 @@ impl EvolutionPanel {
 
     /// Objectives and parameters as parallel axes. Dragging along an axis brushes it.
     pub(super) fn parallel(&mut self, ui: &mut Ui, search: &Search, commands: &mut Vec<Command>) {
-        let varying = search.varying(self.finalists);
+        let varying = search.varying(self.pool());
         // The lines of switches cross each other in every search; finer parameters show more.
         let fine = |name: &&&str| !name.ends_with(".enabled");
         let first = || {
@@ -250,14 +250,14 @@ impl EvolutionPanel {
                 line or a point to choose its candidate.",
             );
         });
-        let columns = search.candidates(self.finalists);
+        let columns = search.candidates(self.pool());
         let names = search.measures();
         let names = names.into_iter().chain(
             varying.iter().copied().filter(|name| parameters.iter().any(|known| known == name)),
         );
         let axes: Vec<Axis<'_>> = names
             .filter_map(|name| {
-                Some(Axis::new(name, columns.number(name)?, search.range(self.finalists, name)))
+                Some(Axis::new(name, columns.number(name)?, search.range(self.pool(), name)))
             })
             .collect();
         if axes.len() < 2 {
@@ -266,7 +266,7 @@ impl EvolutionPanel {
         let ranges: Vec<(&str, f64, f64)> = axes
             .iter()
             .filter_map(|axis| {
-                search.range(self.finalists, axis.name).map(|(low, high)| (axis.name, low, high))
+                search.range(self.pool(), axis.name).map(|(low, high)| (axis.name, low, high))
             })
             .collect();
         let rows = self.brushed.as_ref().map_or(&[][..], |(_, rows)| rows);

@@ -17,7 +17,7 @@ use super::absence;
 use crate::command::{Command, Kind};
 use crate::view::View;
 use crate::view::page::Page;
-use crate::view::search::{Brush, Search};
+use crate::view::search::{Brush, Pool, Search};
 use crate::widgets::choose::choose_ui;
 
 /// State of the panel.
@@ -122,6 +122,10 @@ impl EvolutionPanel {
         });
     }
 
+    fn pool(&self) -> Pool {
+        if self.finalists { Pool::Finalists } else { Pool::All }
+    }
+
     /// Rows, axes and brushes belong to one search, and another search starts without them. A
     /// search that continues keeps them; one that was started again keeps its axes and brushes.
     fn turn_to(&mut self, search: &Search) {
@@ -155,8 +159,7 @@ impl EvolutionPanel {
             brushes: self.brushes.clone(),
         };
         if self.brushed.as_ref().is_none_or(|(known, _)| *known != key) {
-            let rows =
-                crate::view::search::brushed(search.candidates(self.finalists), &self.brushes);
+            let rows = crate::view::search::brushed(search.candidates(self.pool()), &self.brushes);
             if self.brushed.as_ref().is_some_and(|(known, _)| known.finalists != key.finalists) {
                 self.chosen = None;
             }

@@ -35,6 +35,15 @@ pub const POINTS_MAX: usize = 2_000;
 /// File names of a search's tables.
 const TABLES: [&str; 3] = ["generations.parquet", "history.parquet", "front.parquet"];
 
+/// Which candidates of a search are meant.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Pool {
+    /// Every candidate that was measured.
+    All,
+    /// The finalists. Until the search has any, this means all candidates.
+    Finalists,
+}
+
 /// The present results of a search.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Search {
@@ -134,25 +143,24 @@ impl Search {
         self.front.rows > 0
     }
 
-    /// Whether the finalists are shown, if they are requested.
-    fn shows_front(&self, finalists: bool) -> bool {
-        finalists && self.front.rows > 0
+    /// Whether the finalists are asked for, and there are any.
+    fn shows_front(&self, pool: Pool) -> bool {
+        pool == Pool::Finalists && self.front.rows > 0
     }
 
     /// Least and greatest value of a column; none without a number in it.
-    pub fn range(&self, finalists: bool, name: &str) -> Option<(f64, f64)> {
-        let place =
-            self.candidates(finalists).numbers.iter().position(|(known, _)| known == name)?;
-        self.ranges[usize::from(self.shows_front(finalists))].get(place).copied().flatten()
+    pub fn range(&self, pool: Pool, name: &str) -> Option<(f64, f64)> {
+        let place = self.candidates(pool).numbers.iter().position(|(known, _)| known == name)?;
+        self.ranges[usize::from(self.shows_front(pool))].get(place).copied().flatten()
     }
 
     /// Parameters that are numbers and differ between candidates, in order.
-    pub fn varying(&self, finalists: bool) -> Vec<&str> {
+    pub fn varying(&self, pool: Pool) -> Vec<&str> {
         let columns = self
-            .candidates(finalists)
+            .candidates(pool)
             .numbers
             .iter()
-            .zip(&self.ranges[usize::from(self.shows_front(finalists))]);
+            .zip(&self.ranges[usize::from(self.shows_front(pool))]);
         let varies = |range: &Option<(f64, f64)>| range.is_some_and(|(low, high)| high > low);
         columns
             .filter(|((name, _), range)| is_parameter(name) && varies(range))
@@ -162,8 +170,8 @@ impl Search {
 
     /// The shown candidates: the finalists if they are requested and there are any, else every
     /// candidate.
-    pub fn candidates(&self, finalists: bool) -> &Columns {
-        if self.shows_front(finalists) { &self.front } else { &self.history }
+    pub fn candidates(&self, pool: Pool) -> &Columns {
+        if self.shows_front(pool) { &self.front } else { &self.history }
     }
 
     /// Names of the objectives and constraints, in order.
@@ -205,8 +213,8 @@ impl Search {
 
     /// The parameters of a candidate: name and value as a stack file has them; those that do not
     /// matter are left out.
-    pub fn parameters(&self, finalists: bool, row: usize) -> Vec<(String, String)> {
-        let columns = self.candidates(finalists);
+    pub fn parameters(&self, pool: Pool, row: usize) -> Vec<(String, String)> {
+        let columns = self.candidates(pool);
         let numbers = columns.numbers.iter().filter(|(name, _)| is_parameter(name)).filter_map(
             |(name, values)| {
                 let value = *values.get(row)?;
@@ -227,20 +235,20 @@ impl Search {
     ///
     /// # Errors
     /// Why it is not known.
-    pub fn stack(&self, finalists: bool, row: usize) -> Result<Configuration, String> {
+    pub fn stack(&self, pool: Pool, row: usize) -> Result<Configuration, String> {
         let base = self.base.clone().ok_or(
             "What the search does not change is not known: its campaign names a stack that \
                 is not in its folder.",
         )?;
         // A candidate of a plain scenario's search is a list of overrides.
-        if let Some(overrides) = self.candidates(finalists).text("overrides") {
+        if let Some(overrides) = self.candidates(pool).text("overrides") {
             let stack = overrides.get(row).and_then(|changes| with_overrides(&base, changes));
             return stack
                 .ok_or_else(|| "Its changes are not valid in this version of hms.".to_owned());
         }
         let known = parameters(&base);
         let mut values: Vec<(&str, Value)> = Vec::new();
-        for (name, text) in self.parameters(finalists, row) {
+        for (name, text) in self.parameters(pool, row) {
             let tunable =
                 known.iter().map(|(tunable, _)| tunable).find(|tunable| tunable.name == name);
             let value =
@@ -335,7 +343,7 @@ mod tests {
     #[test]
     fn objectives_are_distinguished_from_parameters_and_bookkeeping() {
         assert_eq!(search().objectives(), ["detection_p99", "availability >= 0.99"]);
-        let parameters = search().parameters(false, 2);
+        let parameters = search().parameters(Pool::All, 2);
         assert_eq!(parameters[0], ("health.window".to_owned(), "200".to_owned()));
         assert_eq!(parameters[1], ("health.detector".to_owned(), "phi_normal".to_owned()));
     }
@@ -343,7 +351,7 @@ mod tests {
     #[test]
     fn a_candidate_is_a_whole_configuration_without_leftovers_of_another() {
         let mut search = search();
-        let stack = search.stack(false, 0).unwrap();
+        let stack = search.stack(Pool::All, 0).unwrap();
         let expected = [
             ("health.heartbeat", Value::Duration(hms_machine::Duration::from_millis(500))),
             ("health.window", Value::Integer(200)),
@@ -351,14 +359,14 @@ mod tests {
         ];
         assert_eq!(stack, with_values(&Configuration::default(), &expected));
         search.base = None;
-        assert!(search.stack(false, 0).unwrap_err().contains("not in its folder"));
+        assert!(search.stack(Pool::All, 0).unwrap_err().contains("not in its folder"));
     }
 
     #[test]
     fn what_differs_between_candidates_is_offered_as_an_axis() {
-        assert_eq!(search().varying(false), ["health.heartbeat"]);
-        assert_eq!(search().range(false, "health.heartbeat"), Some((0.5, 1.0)));
-        assert_eq!(search().range(false, "health.no"), None);
+        assert_eq!(search().varying(Pool::All), ["health.heartbeat"]);
+        assert_eq!(search().range(Pool::All, "health.heartbeat"), Some((0.5, 1.0)));
+        assert_eq!(search().range(Pool::All, "health.no"), None);
     }
 
     #[test]

@@ -69,7 +69,7 @@ impl Tracks<'_> {
     }
 
     /// A node reports that an agent has more requests than it can work off, or that this is over.
-    pub(super) fn overload(&mut self, agent: AgentId, overloaded: bool, at: f64, row: u32) {
+    pub(super) fn set_overloaded(&mut self, agent: AgentId, overloaded: bool, at: f64, row: u32) {
         if std::mem::replace(&mut self.overloaded[agent.index()], overloaded) != overloaded {
             self.show_agent(agent, None, at, row);
         }

@@ -18,7 +18,7 @@ pub(super) struct Leaders {
 
 impl Leaders {
     /// A node begins to lead, or does not lead any more.
-    pub(super) fn change(
+    pub(super) fn set_leading(
         &mut self,
         chronicle: &Chronicle,
         node: NodeId,

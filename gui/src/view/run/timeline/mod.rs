@@ -76,8 +76,13 @@ struct Several {
 }
 
 impl Several {
-    fn change(&mut self, more: bool, look: Look, at: f64, row: u32) {
-        self.count = if more { self.count + 1 } else { self.count.saturating_sub(1) };
+    fn enter(&mut self, look: Look, at: f64, row: u32) {
+        self.count += 1;
+        self.track.set(Some(look), at, row);
+    }
+
+    fn leave(&mut self, look: Look, at: f64, row: u32) {
+        self.count = self.count.saturating_sub(1);
         self.track.set((self.count > 0).then_some(look), at, row);
     }
 }
@@ -230,7 +235,11 @@ impl Tracks<'_> {
                 if began && episode.end == Some(episode.start) {
                     lane.track.mark(Look::Fault, at, place);
                 } else if began || lane.count > 0 {
-                    lane.change(began, Look::Fault, at, place);
+                    if began {
+                        lane.enter(Look::Fault, at, place);
+                    } else {
+                        lane.leave(Look::Fault, at, place);
+                    }
                 }
             }
             TraceKind::NodeDown(node) => self.node(node, NodeState::Down, at, place),
@@ -276,7 +285,7 @@ impl Tracks<'_> {
                 self.suspected.iter().filter(|(by, _)| *by == node).map(|(_, of)| *of).collect();
             self.suspected.retain(|(by, _)| *by != node);
             for of in gone {
-                self.beliefs[of.index()].change(false, Look::Belief, at, row);
+                self.beliefs[of.index()].leave(Look::Belief, at, row);
             }
             let closed: Vec<u32> = self
                 .open
@@ -286,12 +295,11 @@ impl Tracks<'_> {
                 .collect();
             self.open.retain(|(by, ..)| *by != node);
             for service in closed {
-                self.breakers[service as usize].change(false, Look::Bad, at, row);
+                self.breakers[service as usize].leave(Look::Bad, at, row);
             }
             let before = self.ejected.len();
             self.ejected.retain(|(by, _)| *by != node);
-            (self.ejected.len()..before)
-                .for_each(|_| self.outliers.change(false, Look::Belief, at, row));
+            (self.ejected.len()..before).for_each(|_| self.outliers.leave(Look::Belief, at, row));
         }
     }
 
@@ -312,7 +320,7 @@ impl Tracks<'_> {
 
     /// A node does not lead any more, so what it has reported as the leader ends.
     fn end_leadership(&mut self, node: NodeId, at: f64, row: u32) {
-        self.leaders.change(self.chronicle, node, false, at, row);
+        self.leaders.set_leading(self.chronicle, node, false, at, row);
         let ended: Vec<_> = self.opinions.extract_if(.., |(_, by)| *by == node).collect();
         for (of, _) in ended {
             self.show_level(of, None, at, row);
@@ -334,22 +342,22 @@ impl Tracks<'_> {
                 if peer.index() < self.beliefs.len() && !self.suspected.contains(&(node, peer)) =>
             {
                 self.suspected.push((node, peer));
-                self.beliefs[peer.index()].change(true, Look::Belief, at, row);
+                self.beliefs[peer.index()].enter(Look::Belief, at, row);
             }
             Record::Trusted(peer) if self.suspected.contains(&(node, peer)) => {
                 self.suspected.retain(|pair| *pair != (node, peer));
-                self.beliefs[peer.index()].change(false, Look::Belief, at, row);
+                self.beliefs[peer.index()].leave(Look::Belief, at, row);
             }
             Record::AgentFailed { agent, cause } | Record::AgentDegraded { agent, cause } => {
                 self.agents[agent.index()].mark(Look::Belief, at, row);
-                self.overload(agent, cause == Cause::Queue, at, row);
+                self.set_overloaded(agent, cause == Cause::Queue, at, row);
             }
-            Record::AgentHealthy(agent) => self.overload(agent, false, at, row),
+            Record::AgentHealthy(agent) => self.set_overloaded(agent, false, at, row),
             Record::Ejected(agent) => {
                 self.agents[agent.index()].mark(Look::Belief, at, row);
                 if !self.ejected.contains(&(node, agent)) {
                     self.ejected.push((node, agent));
-                    self.outliers.change(true, Look::Belief, at, row);
+                    self.outliers.enter(Look::Belief, at, row);
                 }
             }
             Record::NodeDegraded { node: of, .. } => {
@@ -366,7 +374,9 @@ impl Tracks<'_> {
             Record::RecoveryFailed { agent, .. } => {
                 self.agents[agent.index()].mark(Look::Bad, at, row)
             }
-            Record::LeadershipTaken => self.leaders.change(self.chronicle, node, true, at, row),
+            Record::LeadershipTaken => {
+                self.leaders.set_leading(self.chronicle, node, true, at, row)
+            }
             Record::LeadershipLost => self.end_leadership(node, at, row),
             Record::Breaker { service, agent, state } => {
                 let key = (node, service.0, agent);
@@ -377,7 +387,11 @@ impl Tracks<'_> {
                     if is {
                         self.open.push(key);
                     }
-                    self.breakers[service.index()].change(is, Look::Bad, at, row);
+                    if is {
+                        self.breakers[service.index()].enter(Look::Bad, at, row);
+                    } else {
+                        self.breakers[service.index()].leave(Look::Bad, at, row);
+                    }
                 }
             }
             Record::Whole { of, level } => {
@@ -390,7 +404,7 @@ impl Tracks<'_> {
             Record::Readmitted(agent) => {
                 if let Some(place) = self.ejected.iter().position(|known| *known == (node, agent)) {
                     self.ejected.swap_remove(place);
-                    self.outliers.change(false, Look::Belief, at, row);
+                    self.outliers.leave(Look::Belief, at, row);
                 }
             }
             Record::Suspected(_)
