@@ -8,7 +8,7 @@ use super::App;
 use super::files::{Writing, file_name, save_picture};
 use crate::command::Command;
 use crate::panels::{Panel, focus, layout};
-use crate::view::compare::{Question, hold};
+use crate::view::compare::{Question, compare_runs};
 use crate::view::examples::BLANK;
 use crate::view::page::{Page, Tab};
 use crate::worker::{Report, Task, pick};
@@ -22,10 +22,10 @@ impl App {
                 self.view.show_info("Copied.");
             }
             Command::Quit => self.quit(context),
-            Command::Leave(leaves) => {
+            Command::Leave(may_quit) => {
                 self.view.losses = None;
-                self.leaves = leaves;
-                if leaves {
+                self.may_quit = may_quit;
+                if may_quit {
                     context.send_viewport_cmd(egui::ViewportCommand::Close);
                 }
             }
@@ -121,8 +121,8 @@ impl App {
             Command::Save(draft) => self.save_draft(draft),
             Command::Edit(draft, text) => self.edit_by_typing(draft, text),
             Command::Discard(draft) => self.edit(draft, self.view.drafts.text(draft).saved.clone()),
-            Command::Set(name, value) => self.set(name, value),
-            Command::Adopt(stack) => self.adopt(&stack),
+            Command::Set(name, value) => self.set_parameter(name, value),
+            Command::Adopt(stack) => self.adopt_stack(&stack),
             Command::Seed(seed) => {
                 self.view.drafts.seed = seed;
                 self.view.drafts.touch();
@@ -175,30 +175,30 @@ impl App {
                 self.view.querying.into_iter().for_each(|job| self.workers.stop(job))
             }
             Command::Measure(seeds) => self.measure(seeds),
-            Command::Keep => self.keep(),
+            Command::Keep => self.keep_run(),
             Command::ExportPicture(kind, format) => self.export_picture(kind, format),
             Command::ExportChart(chart, format) => {
                 let name = format!("{}.{}", file_name(&chart.title), format.name());
                 let draw = move || plots::draw_chart(&chart, format, plots::Tone::Light);
-                self.ask_place(&name, Writing::Picture(Box::new(draw)));
+                self.ask_where_to_write(&name, Writing::Picture(Box::new(draw)));
             }
             Command::ExportBars(bars, format) => {
                 let name = format!("{}.{}", file_name(&bars.title), format.name());
                 let draw = move || plots::draw_bars(&bars, format, plots::Tone::Light);
-                self.ask_place(&name, Writing::Picture(Box::new(draw)));
+                self.ask_where_to_write(&name, Writing::Picture(Box::new(draw)));
             }
-            Command::ExportFile(name, file, format) => self.ask_place(
+            Command::ExportFile(name, file, format) => self.ask_where_to_write(
                 &format!("{}.{}", file_name(name), format.name()),
                 Writing::File(file, format),
             ),
             Command::ExportTable(table, format) => self.export_table(table, format),
             Command::ExportSheet(sheet, format) => {
-                self.ask_place(
+                self.ask_where_to_write(
                     &format!("{}.{}", file_name(&sheet.name), format.name()),
                     Writing::Sheet(sheet, format),
                 );
             }
-            Command::PickScreenshot => self.ask_place("hms.png", Writing::Window),
+            Command::PickScreenshot => self.ask_where_to_write("hms.png", Writing::Window),
             Command::Focus(panel) => self.focus(panel),
             Command::ResetLayout => self.tree = layout(),
             Command::ToggleTheme => self.dark = !self.dark,
@@ -234,8 +234,8 @@ impl App {
     fn compare(&mut self, question: Question) {
         let runs = self.view.runs.clone();
         self.comparing = Some(self.workers.start(move |desk| {
-            if let Some(held) = hold(&runs, question) {
-                desk.report(Report::Compared(Box::new(held)));
+            if let Some(answer) = compare_runs(&runs, question) {
+                desk.report(Report::Compared(Box::new(answer)));
             }
         }));
     }

@@ -14,7 +14,7 @@ use crate::view::page::Page;
 use crate::worker::check;
 
 impl App {
-    pub(super) fn set(&mut self, name: &str, value: Value) {
+    pub(super) fn set_parameter(&mut self, name: &str, value: Value) {
         let drafts = &mut self.view.drafts;
         let Some(field) = drafts.form.fields.iter_mut().find(|field| field.tunable.name == name)
         else {
@@ -33,7 +33,7 @@ impl App {
     }
 
     /// Drafts a whole configuration, so that nothing of the present draft is mixed into it.
-    pub(super) fn adopt(&mut self, stack: &Configuration) {
+    pub(super) fn adopt_stack(&mut self, stack: &Configuration) {
         let draft = &self.view.drafts.stack;
         if draft.is_edited() && self.adopted.as_ref() != Some(&draft.text) {
             self.view.show_error(
@@ -53,7 +53,7 @@ impl App {
         }
     }
 
-    pub(super) fn checked(&mut self, result: Result<Model, InputError>) {
+    pub(super) fn apply_check(&mut self, result: Result<Model, InputError>) {
         // A run that was requested before the check is not started later, when the user does not
         // expect it any more.
         if result.is_err() {

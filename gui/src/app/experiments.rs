@@ -63,7 +63,7 @@ impl App {
             ExperimentAction::Stop => state.job.into_iter().for_each(|job| self.workers.stop(job)),
             ExperimentAction::New => state.forget_model(),
             ExperimentAction::Save => match self.campaign_of_form() {
-                Ok(files) => self.ask_place(&files.name.clone(), Writing::Campaign(files)),
+                Ok(files) => self.ask_where_to_write(&files.name.clone(), Writing::Campaign(files)),
                 Err(why) => self.view.show_error(why),
             },
             ExperimentAction::OpenRun(configuration, objective) => {
@@ -114,7 +114,7 @@ impl App {
         self.go(Page::Experiments);
     }
 
-    pub(super) fn hear_of_experiment(&mut self, job: u64, news: News) {
+    pub(super) fn apply_experiment_news(&mut self, job: u64, news: News) {
         let state = &mut self.view.experiments;
         match news {
             News::Long(work, seconds) => state.waiting = Some((work, seconds)),

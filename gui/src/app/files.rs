@@ -44,7 +44,7 @@ impl App {
     pub(super) fn open(&mut self, path: &Path) {
         if path.is_dir() || path.file_name().is_some_and(|name| name == MANIFEST) {
             self.view.show_info(format!("Opening {}…", path.display()));
-            let id = self.new_run(1);
+            let id = self.reserve_run_ids(1);
             let path = path.to_owned();
             self.workers.start(move |desk| open(desk, id, &path));
             return;
@@ -165,7 +165,7 @@ impl App {
             self.view.drafts.text(draft).path.clone().filter(|path| !self.is_built_in(path))
         else {
             let name = if draft == Draft::Scenario { "scenario.toml" } else { "stack.toml" };
-            return self.ask_place(name, Writing::Draft(draft));
+            return self.ask_where_to_write(name, Writing::Draft(draft));
         };
         let text = self.view.drafts.text_mut(draft);
         match replace(&path, text.text.as_bytes()) {
@@ -210,7 +210,7 @@ impl App {
         true
     }
 
-    pub(super) fn keep(&mut self) {
+    pub(super) fn keep_run(&mut self) {
         let Some(run) = self.view.run().map(Arc::clone) else {
             return self.view.show_error("There is no run to keep.");
         };
@@ -222,7 +222,7 @@ impl App {
         }
         let name =
             format!("{}-{}", run.chronicle.inputs.scenario().name, run.chronicle.inputs.seed().0);
-        self.ask_place(&name, Writing::Run(run));
+        self.ask_where_to_write(&name, Writing::Run(run));
     }
 
     /// Saves a table of the shown run, as `hms export` does.
@@ -241,7 +241,7 @@ impl App {
                 );
             }
         };
-        self.ask_place(&format!("{}.{}", table.name(), format.name()), writing);
+        self.ask_where_to_write(&format!("{}.{}", table.name(), format.name()), writing);
     }
 
     pub(super) fn export_picture(&mut self, kind: plots::Kind, format: plots::Format) {
@@ -249,10 +249,10 @@ impl App {
         let name =
             format!("{}-{}.{}", run.chronicle.inputs.scenario().name, kind.name(), format.name());
         let draw = move || plots::draw(kind, format, plots::Tone::Light, &run.chronicle.picture);
-        self.ask_place(&name, Writing::Picture(Box::new(draw)));
+        self.ask_where_to_write(&name, Writing::Picture(Box::new(draw)));
     }
 
-    pub(super) fn ask_place(&mut self, name: &str, writing: Writing) {
+    pub(super) fn ask_where_to_write(&mut self, name: &str, writing: Writing) {
         if let Some(folder) = &self.options.exports {
             let path = folder.join(name);
             return self.write(writing, path);

@@ -1,6 +1,6 @@
 //! One frame: receive the workers' reports, draw, carry out commands.
 
-use egui::{CentralPanel, ComboBox, Frame, Margin, Panel as Edge, Ui};
+use egui::{CentralPanel, ComboBox, Frame, Margin, Panel, Ui};
 
 use super::{AUTO_SAVE, App};
 use crate::command::Command;
@@ -12,7 +12,7 @@ use crate::widgets::time_bar;
 use crate::{palette, theme};
 
 /// Frames after the last job until a screenshot is taken: layout and fonts are stable by then.
-const SETTLED: u32 = 12;
+const SETTLING_FRAMES: u32 = 12;
 /// Good news goes after so many seconds.
 const MESSAGE_SECONDS: f64 = 6.0;
 
@@ -24,9 +24,9 @@ impl App {
         if !theme::apply(&context, self.dark) {
             return;
         }
-        self.handle_messages();
+        self.apply_reports();
         self.play(&context);
-        self.watch_for_the_end(&context);
+        self.intercept_close(&context);
         self.advance_steps();
         self.check_drafts();
         let mut commands = palette::pressed(ui, &self.view);
@@ -37,15 +37,15 @@ impl App {
             commands.push(Command::Drop(dropped));
         }
         let colors = Colors::of(ui);
-        let edge =
+        let bar_frame =
             Frame::new().fill(colors.card).inner_margin(Margin::symmetric(theme::MARGIN as i8, 0));
-        Edge::top("bar")
-            .frame(edge)
+        Panel::top("bar")
+            .frame(bar_frame)
             .exact_size(bar::HEIGHT)
             .show(ui, |ui| bar::bar_ui(ui, &self.view, &mut commands));
 
         if self.view.page == Page::Inspect {
-            self.inspect_ui(ui, edge, &mut commands);
+            self.inspect_ui(ui, bar_frame, &mut commands);
         } else {
             let page = CentralPanel::default().frame(Frame::new().fill(colors.ground));
             page.show(ui, |ui| self.pages.ui(ui, &self.view, &mut commands));
@@ -125,11 +125,11 @@ impl App {
     }
 
     /// The expert panels, between their menus and the time bar.
-    fn inspect_ui(&mut self, ui: &mut Ui, edge: Frame, commands: &mut Vec<Command>) {
-        let menus = edge.inner_margin(Margin::symmetric(theme::MARGIN as i8, 4));
-        Edge::top("menus").frame(menus).show(ui, |ui| menus_ui(ui, self, commands));
+    fn inspect_ui(&mut self, ui: &mut Ui, bar_frame: Frame, commands: &mut Vec<Command>) {
+        let menus = bar_frame.inner_margin(Margin::symmetric(theme::MARGIN as i8, 4));
+        Panel::top("menus").frame(menus).show(ui, |ui| menus_ui(ui, self, commands));
         if let Some(run) = self.view.run() {
-            Edge::bottom("time bar").frame(edge).exact_size(time_bar::HEIGHT + 6.0).show(
+            Panel::bottom("time bar").frame(bar_frame).exact_size(time_bar::HEIGHT + 6.0).show(
                 ui,
                 |ui| {
                     time_bar::time_bar(ui, ui.max_rect(), run, &self.view, commands);
@@ -137,7 +137,7 @@ impl App {
             );
         }
         make_room(&mut self.tree);
-        CentralPanel::default().frame(Frame::new().fill(edge.fill)).show(ui, |ui| {
+        CentralPanel::default().frame(Frame::new().fill(bar_frame.fill)).show(ui, |ui| {
             let mut desktop = Desktop { view: &self.view, panels: &mut self.panels, commands };
             self.tree.ui(&mut desktop, ui);
         });
@@ -157,10 +157,10 @@ impl App {
         }
         let Some(path) = self.options.screenshot.clone() else { return };
         context.request_repaint();
-        let held = self.hold();
+        let is_paused = self.pause_at_watched_instant();
         if self.options.run
             || self.options.measure.is_some()
-            || (self.is_busy() && !held)
+            || (self.is_busy() && !is_paused)
             || self.view.drafts.checked.is_none()
         {
             self.quiet_frames = 0;
@@ -172,7 +172,7 @@ impl App {
         {
             self.carry_out(Command::SelectIncident(Some(incident)));
         }
-        if self.quiet_frames == SETTLED {
+        if self.quiet_frames == SETTLING_FRAMES {
             self.carry_out_in(Command::Screenshot(path), context);
         }
     }
@@ -180,7 +180,7 @@ impl App {
 
 impl App {
     /// Pauses a run at the instant of a screenshot; returns whether it is paused there.
-    fn hold(&mut self) -> bool {
+    fn pause_at_watched_instant(&mut self) -> bool {
         let Some(at) = self.options.watch else { return false };
         let Some(live) = &self.view.live else { return false };
         if live.paused {

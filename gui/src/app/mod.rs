@@ -1,17 +1,17 @@
 //! The window: it draws the panels, receives reports from workers, and carries out the user's
 //! commands.
 
-mod advance;
-mod again;
 mod carry_out;
+mod confirmations;
 mod drafts;
 mod experiments;
-mod farewell;
 mod files;
 mod frame;
-mod futures;
-mod messages;
 mod model;
+mod pending_fork;
+mod playback;
+mod recent_runs;
+mod reports;
 mod risks;
 mod steps;
 mod travel;
@@ -122,7 +122,7 @@ struct Checking {
 }
 
 /// Simulated seconds per second of a run until the instant at which it will be paused.
-const APPROACH: f64 = 20.0;
+const WATCH_SPEED: f64 = 20.0;
 
 /// Unsaved edits are stored this often, in case the window is killed.
 const AUTO_SAVE: std::time::Duration = std::time::Duration::from_secs(5);
@@ -151,7 +151,7 @@ pub struct App {
     running: Option<u64>,
     restoring: Option<(RunId, u64)>,
     /// A fork that waits for the end of a run, or for the instants of one.
-    pending_fork: Option<futures::PendingFork>,
+    pending_fork: Option<pending_fork::PendingFork>,
     /// A run in progress, and what it is to show.
     awaited: Option<(RunId, trials::Purpose)>,
     /// The run of the draft is to be shown, as soon as the draft is checked.
@@ -173,7 +173,7 @@ pub struct App {
     /// The number of the last message, and when it was first drawn, in the window's seconds.
     message_since: (u64, f64),
     /// Whether the user has agreed to lose what is not kept.
-    leaves: bool,
+    may_quit: bool,
     /// The latest job that lists nearby files. An earlier one may end after it.
     listing: u64,
     /// The comparison of two runs in progress, and the next request.
@@ -219,7 +219,7 @@ impl App {
         view.patch_files = patch_files;
         view.recent = recent;
         // Fast enough to get to the instant, and slow enough to be paused there.
-        view.speed = options.watch.filter(|_| options.screenshot.is_some()).map(|_| APPROACH);
+        view.speed = options.watch.filter(|_| options.screenshot.is_some()).map(|_| WATCH_SPEED);
         let mut app = App {
             view,
             tree: crate::panels::restored(tree),
@@ -247,7 +247,7 @@ impl App {
             exporting: None,
             search_jobs: Vec::new(),
             message_since: (0, 0.0),
-            leaves: false,
+            may_quit: false,
             listing: 0,
             comparing: None,
             compare_next: None,

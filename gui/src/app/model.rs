@@ -121,12 +121,13 @@ impl App {
         {
             return self.act_on_experiment(ExperimentAction::Compare(paths));
         }
-        let is_own = |path: &PathBuf| {
+        let is_hms_file = |path: &PathBuf| {
             path.extension().is_some_and(|ending| ending == "toml")
                 || path.ends_with(MANIFEST)
                 || holds_results(path)
         };
-        let (mut hms_files, mut others): (Vec<_>, Vec<_>) = paths.into_iter().partition(is_own);
+        let (mut hms_files, mut others): (Vec<_>, Vec<_>) =
+            paths.into_iter().partition(is_hms_file);
         // A scenario brings its own stack, so one that comes with it is opened afterwards.
         hms_files.sort_by_cached_key(is_stack);
         hms_files.into_iter().for_each(|path| self.carry_out(Command::Open(path)));
@@ -167,7 +168,7 @@ impl App {
         }
     }
 
-    pub(super) fn imported(&mut self, imported: Imported) {
+    pub(super) fn apply_import(&mut self, imported: Imported) {
         if self.import_request.as_ref() != Some(&imported.request) {
             return;
         }

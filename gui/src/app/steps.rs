@@ -154,7 +154,7 @@ impl App {
     }
 
     /// A job has read the folder of a search: one that runs here, or one that the user has opened.
-    pub(super) fn optimized(&mut self, job: u64, optimization: Arc<Optimization>) {
+    pub(super) fn show_optimization(&mut self, job: u64, optimization: Arc<Optimization>) {
         let running = self.view.optimizing.as_ref().map(|progress| progress.job);
         let folder = &optimization.search.folder;
         if self.search_jobs.contains(&job) {
@@ -270,7 +270,7 @@ impl App {
             self.view.optimization.as_ref().and_then(|search| search.stacks().get(place))
         {
             let bytes = Writing::Bytes(winner.text.clone().into_bytes());
-            self.ask_place(&format!("{}.toml", winner.name), bytes);
+            self.ask_where_to_write(&format!("{}.toml", winner.name), bytes);
         }
     }
 
@@ -292,7 +292,10 @@ impl App {
     pub(super) fn save_patch(&mut self, exported: Option<Exported>) {
         let Some(exported) = exported else { return };
         if let Some(patch) = exported.patch() {
-            self.ask_place(exported.file_name(), Writing::Bytes(patch.text.clone().into_bytes()));
+            self.ask_where_to_write(
+                exported.file_name(),
+                Writing::Bytes(patch.text.clone().into_bytes()),
+            );
         }
     }
 }

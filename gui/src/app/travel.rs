@@ -104,7 +104,7 @@ impl App {
                 "A live run cannot be replayed, so it has no time travel and no forks.",
             );
         }
-        let spare = self.new_run(1);
+        let spare = self.reserve_run_ids(1);
         self.view.restoring = Some(0.0);
         self.restoring = Some((id, self.workers.start(move |desk| restore(desk, &run, spare))));
     }
@@ -152,7 +152,7 @@ impl App {
     /// Starts a fork of the shown run; gives its name, unless the run's instants are missing, which
     /// the user is told.
     pub(super) fn branch(&mut self, at: Instant, fork: Fork, speed: Option<f64>) -> Option<RunId> {
-        let id = self.new_run(1);
+        let id = self.reserve_run_ids(1);
         let job = self.workers.job();
         let number = job.job;
         self.workers.set_speed(number, speed);

@@ -48,7 +48,7 @@ pub(super) const MISTAKES: &str =
     "There are mistakes in the scenario or the stack: fix them first.";
 
 impl App {
-    pub(super) fn new_run(&mut self, count: u64) -> RunId {
+    pub(super) fn reserve_run_ids(&mut self, count: u64) -> RunId {
         let id = RunId(self.next_run);
         self.next_run += count;
         id
@@ -80,7 +80,7 @@ impl App {
         replicates: u32,
         configuration: Option<String>,
     ) -> Request {
-        let first = self.new_run(u64::from(replicates));
+        let first = self.reserve_run_ids(u64::from(replicates));
         Request { inputs, replicates, first, command_line: None, configuration }
     }
 

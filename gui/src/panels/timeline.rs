@@ -260,7 +260,7 @@ fn incidents(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command
                         commands.push(Command::SelectIncident((!chosen).then_some(place)));
                     }
                 });
-                let cells = [
+                let texts = [
                     clock(episode.start),
                     time(episode.time_to_detect),
                     if episode.is_censored {
@@ -270,7 +270,7 @@ fn incidents(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command
                     },
                     episode.rungs.clone().unwrap_or_else(|| NOTHING.to_owned()),
                 ];
-                for text in cells {
+                for text in texts {
                     row.col(|ui| {
                         ui.label(text);
                     });

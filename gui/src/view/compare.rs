@@ -80,7 +80,7 @@ pub struct Apart {
 
 /// The result of a comparison.
 #[derive(Clone, Debug)]
-pub struct Held {
+pub struct Answer {
     /// The request.
     pub question: Question,
     /// The first row of the trace in which the two runs differ.
@@ -136,7 +136,7 @@ pub fn partner(runs: &[Arc<RunView>], shown: &RunView) -> Option<RunId> {
 
 /// Compares runs of a window; none if one of them was removed. Takes time in proportion to the
 /// traces.
-pub fn hold(runs: &[Arc<RunView>], question: Question) -> Option<Held> {
+pub fn compare_runs(runs: &[Arc<RunView>], question: Question) -> Option<Answer> {
     let find = |id: RunId| runs.iter().find(|run| run.id == id).map(Arc::as_ref);
     let shown = find(question.shown)?;
     let other = find(question.other)?;
@@ -150,7 +150,7 @@ pub fn hold(runs: &[Arc<RunView>], question: Question) -> Option<Held> {
     let asked = if question.every { Objectives::All } else { Objectives::Default };
     let objectives = asked.definitions();
     let found = comparison::compare(&side(&sets[0])?, &side(&sets[1])?, &objectives);
-    Some(Held {
+    Some(Answer {
         question,
         parted: first_difference(&shown.chronicle.trace, &other.chronicle.trace),
         series: series(shown, other),
@@ -251,10 +251,17 @@ mod tests {
             .collect();
         let question =
             Question { shown: RunId(0), other: RunId(1), runs: runs.len(), every: false };
-        let held = hold(&runs, question).unwrap();
-        assert_eq!((held.paired_runs, held.left_out, held.rows.len()), (3, (0, 0), JUDGED.len()));
+        let answer = compare_runs(&runs, question).unwrap();
         assert_eq!(
-            held.differences.iter().map(|difference| difference.name.as_str()).collect::<Vec<_>>(),
+            (answer.paired_runs, answer.left_out, answer.rows.len()),
+            (3, (0, 0), JUDGED.len())
+        );
+        assert_eq!(
+            answer
+                .differences
+                .iter()
+                .map(|difference| difference.name.as_str())
+                .collect::<Vec<_>>(),
             ["health.heartbeat"]
         );
         let folder = tempfile::tempdir().unwrap();
@@ -276,7 +283,7 @@ mod tests {
         let (even, odd): (Vec<_>, Vec<_>) = runs.iter().partition(|run| run.id.0 % 2 == 0);
         let asked: Vec<_> = JUDGED.iter().filter_map(|name| objective(name)).collect();
         let command = comparison::compare(&stored(&even), &stored(&odd), &asked).unwrap();
-        for (row, expected) in held.rows.iter().zip(&command.objectives) {
+        for (row, expected) in answer.rows.iter().zip(&command.objectives) {
             let here = row.compared.as_ref().unwrap();
             assert_eq!(
                 (here.p_corrected, here.difference, here.better),
@@ -289,23 +296,30 @@ mod tests {
     fn one_paired_run_has_no_verdict_but_says_what_differs_there() {
         let off = hms_trial::render_stack(&hms_study::presets::switched_off());
         let runs = [run(1, "", 1), run(2, &off, 1)];
-        let held = hold(&runs, Question { shown: RunId(1), other: RunId(2), runs: 2, every: true })
-            .unwrap();
-        assert_eq!(held.paired_runs, 1);
-        let count = |verdict: &str| held.rows.iter().filter(|row| row.verdict() == verdict).count();
+        let answer = compare_runs(
+            &runs,
+            Question { shown: RunId(1), other: RunId(2), runs: 2, every: true },
+        )
+        .unwrap();
+        assert_eq!(answer.paired_runs, 1);
+        let count =
+            |verdict: &str| answer.rows.iter().filter(|row| row.verdict() == verdict).count();
         assert!(
             count("differs in this world: this is better") > 0,
             "without healing a replica stays down"
         );
         assert_eq!((count("not shown"), count("this is better")), (0, 0));
         assert!(
-            held.series.is_sorted_by(|left, right| left.share >= right.share)
-                && held.series[0].share > 0.0
+            answer.series.is_sorted_by(|left, right| left.share >= right.share)
+                && answer.series[0].share > 0.0
         );
         assert!(
-            hold(&runs, Question { shown: RunId(1), other: RunId(1), runs: 2, every: true })
-                .unwrap()
-                .series[0]
+            compare_runs(
+                &runs,
+                Question { shown: RunId(1), other: RunId(1), runs: 2, every: true }
+            )
+            .unwrap()
+            .series[0]
                 .share
                 == 0.0
         );
@@ -340,19 +354,25 @@ mod tests {
     #[test]
     fn sides_without_a_common_seed_have_means_and_no_verdict() {
         let runs = [run(1, "", 1), run(2, "version = 1\n[health]\nheartbeat = \"333ms\"\n", 2)];
-        let held = hold(&runs, Question { shown: RunId(1), other: RunId(2), runs: 2, every: true })
-            .unwrap();
+        let answer = compare_runs(
+            &runs,
+            Question { shown: RunId(1), other: RunId(2), runs: 2, every: true },
+        )
+        .unwrap();
         assert_eq!(
-            (held.paired_runs, held.left_out, held.rows.len()),
+            (answer.paired_runs, answer.left_out, answer.rows.len()),
             (0, (1, 1), DEFINITIONS.len())
         );
         let availability =
-            held.rows.iter().find(|row| row.objective.name == "availability").unwrap();
+            answer.rows.iter().find(|row| row.objective.name == "availability").unwrap();
         assert!(availability.means.iter().all(Option::is_some) && availability.compared.is_none());
-        assert!(held.parted.is_some());
+        assert!(answer.parted.is_some());
         assert!(
-            hold(&runs, Question { shown: RunId(1), other: RunId(9), runs: 2, every: true })
-                .is_none()
+            compare_runs(
+                &runs,
+                Question { shown: RunId(1), other: RunId(9), runs: 2, every: true }
+            )
+            .is_none()
         );
     }
 }

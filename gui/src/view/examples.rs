@@ -117,8 +117,8 @@ impl Example {
         let inputs =
             Inputs::from_edited(self.text(), "", Path::new(""), Seed(1), Default::default());
         let mut model = Model::of(inputs.ok()?);
-        for (edge, status) in model.graph.edges.iter().zip(&mut model.status.edges) {
-            if model.graph.nodes[edge.to].name == self.trouble {
+        for (call, status) in model.graph.calls.iter().zip(&mut model.status.calls) {
+            if model.graph.nodes[call.to].name == self.trouble {
                 status.health = Health::Failing;
             }
         }
@@ -134,7 +134,7 @@ mod tests {
     fn every_example_is_a_scenario_with_the_service_that_its_card_marks() {
         for example in EXAMPLES {
             let model = example.model().unwrap_or_else(|| panic!("{}", example.title));
-            let is_marked = model.status.edges.iter().any(|edge| edge.health == Health::Failing);
+            let is_marked = model.status.calls.iter().any(|call| call.health == Health::Failing);
             assert!(is_marked, "{}", example.title);
         }
     }

@@ -3,7 +3,7 @@
 //!
 //! There is one lane per host and agent. A lane holds *spans* (it was in a state from here to
 //! there) and *marks* (something happened). Zoomed out, a column of pixels stands for many spans:
-//! it shows the share of its time spent in each state, from running sums over fine cells of time.
+//! it shows the share of its time spent in each state, from running sums over fine bins of time.
 //! Zoomed in, spans and marks are found by bisection and drawn one by one.
 
 use hms_machine::Instant;
@@ -104,12 +104,12 @@ pub struct Lane {
     pub subject: Subject,
     spans: Vec<Span>,
     marks: Vec<Mark>,
-    /// Cells into which the run is divided, and its length in seconds.
-    cells: usize,
+    /// Bins into which the run is divided, and its length in seconds.
+    bins: usize,
     length: f64,
-    /// Per look that occurs: time spent in it up to the end of each cell.
+    /// Per look that occurs: time spent in it up to the end of each bin.
     sums: Vec<(Look, Vec<f32>)>,
-    /// Marks up to the end of each cell.
+    /// Marks up to the end of each bin.
     counts: Vec<u32>,
     /// Names of faults, by the row of the trace with which a span begins, in the order of the rows.
     names: Vec<(u32, String)>,
@@ -124,11 +124,11 @@ pub struct Column {
     pub marks: u32,
 }
 
-/// Cells of a lane at most: 16,384 running sums a look take 64 KiB.
-const CELLS_MAX: usize = 1 << 14;
+/// The most bins of a lane. With 16,384, the running sums of one look take 64 KiB.
+const BINS_MAX: usize = 1 << 14;
 
 /// If a view shows more spans or marks per pixel than this, it shows shares.
-const A_PIXEL: usize = 2;
+const EVENTS_PER_PIXEL_MAX: usize = 2;
 
 /// The visible part of a lane.
 #[derive(Clone, Debug, PartialEq)]
@@ -148,25 +148,25 @@ impl Lane {
         spans: Vec<Span>,
         marks: Vec<Mark>,
     ) -> Lane {
-        let cells = spans.len().max(marks.len()).next_power_of_two().clamp(16, CELLS_MAX);
-        let width = length.max(1e-9) / cells as f64;
+        let bins = spans.len().max(marks.len()).next_power_of_two().clamp(16, BINS_MAX);
+        let width = length.max(1e-9) / bins as f64;
         let mut sums: Vec<(Look, Vec<f32>)> = Vec::new();
         for look in LOOKS {
-            let mine = || spans.iter().filter(|span| span.look == look);
-            if mine().next().is_some() {
-                sums.push((look, running_sums(mine(), cells, width)));
+            let with_look = || spans.iter().filter(|span| span.look == look);
+            if with_look().next().is_some() {
+                sums.push((look, running_sums(with_look(), bins, width)));
             }
         }
-        let mut counts = vec![0_u32; cells];
+        let mut counts = vec![0_u32; bins];
         for mark in &marks {
-            counts[((mark.at / width) as usize).min(cells - 1)] += 1;
+            counts[((mark.at / width) as usize).min(bins - 1)] += 1;
         }
         let mut total = 0;
         counts.iter_mut().for_each(|count| {
             total += *count;
             *count = total;
         });
-        Lane { name, subject, spans, marks, cells, length, sums, counts, names: Vec::new() }
+        Lane { name, subject, spans, marks, bins, length, sums, counts, names: Vec::new() }
     }
 
     /// The lane with names for some of its spans, by the rows of the trace with which they begin.
@@ -190,7 +190,7 @@ impl Lane {
         size_of_val(&self.spans[..])
             + size_of_val(&self.marks[..])
             + self.counts.len() * 4
-            + self.sums.len() * self.cells * 4
+            + self.sums.len() * self.bins * 4
     }
 
     /// What a view from `from` to `until` (seconds), `pixels` wide, sees.
@@ -199,12 +199,12 @@ impl Lane {
         let last = self.spans.partition_point(|span| span.from <= until);
         let early = self.marks.partition_point(|mark| mark.at < from);
         let late = self.marks.partition_point(|mark| mark.at <= until);
-        let few = A_PIXEL * pixels.max(1);
-        let cell = self.length / self.cells as f64;
-        // At this zoom a cell is wider than a pixel, so the index has no details: the spans
+        let few = EVENTS_PER_PIXEL_MAX * pixels.max(1);
+        let bin_seconds = self.length / self.bins as f64;
+        // At this zoom a bin is wider than a pixel, so the index has no details: the spans
         // themselves are drawn, however many there are in the short visible time.
         if (last.saturating_sub(first) <= few && late - early <= few)
-            || (until - from) / (pixels.max(1) as f64) < cell
+            || (until - from) / (pixels.max(1) as f64) < bin_seconds
         {
             return Seen::Close(&self.spans[first.min(last)..last], &self.marks[early..late]);
         }
@@ -214,27 +214,27 @@ impl Lane {
     /// Each column ends where the next begins, so every running sum is looked up once.
     fn columns(&self, from: f64, until: f64, pixels: usize) -> Vec<Column> {
         let step = (until - from) / pixels as f64;
-        let cell = self.length / self.cells as f64;
-        let edge = |column: usize| {
-            let cell = (from + step * column as f64) / self.length.max(1e-9) * self.cells as f64;
-            cell.clamp(0.0, self.cells as f64)
+        let bin_seconds = self.length / self.bins as f64;
+        let bin_at = |column: usize| {
+            let bin = (from + step * column as f64) / self.length.max(1e-9) * self.bins as f64;
+            bin.clamp(0.0, self.bins as f64)
         };
         let mut columns = vec![Column::default(); pixels];
         for (look, sums) in &self.sums {
-            let mut before = sum_at(sums, edge(0));
+            let mut before = sum_at(sums, bin_at(0));
             for (place, column) in columns.iter_mut().enumerate() {
-                let width = (edge(place + 1) - edge(place)) * cell;
-                let after = sum_at(sums, edge(place + 1));
+                let width = (bin_at(place + 1) - bin_at(place)) * bin_seconds;
+                let after = sum_at(sums, bin_at(place + 1));
                 column.shares[*look as usize] =
                     if width > 0.0 { ((after - before) / width) as f32 } else { 0.0 };
                 before = after;
             }
         }
-        let count = |cell: f64| {
-            if cell < 1.0 { 0 } else { self.counts[(cell as usize).min(self.cells) - 1] }
+        let count = |bin: f64| {
+            if bin < 1.0 { 0 } else { self.counts[(bin as usize).min(self.bins) - 1] }
         };
         for (place, column) in columns.iter_mut().enumerate() {
-            column.marks = count(edge(place + 1)) - count(edge(place));
+            column.marks = count(bin_at(place + 1)) - count(bin_at(place));
         }
         columns
     }
@@ -253,15 +253,15 @@ impl Lane {
     }
 }
 
-/// Time spent in `spans` up to the end of each cell.
-fn running_sums<'a>(spans: impl Iterator<Item = &'a Span>, cells: usize, width: f64) -> Vec<f32> {
-    let mut inside = vec![0.0_f64; cells];
+/// Time spent in `spans` up to the end of each bin.
+fn running_sums<'a>(spans: impl Iterator<Item = &'a Span>, bins: usize, width: f64) -> Vec<f32> {
+    let mut inside = vec![0.0_f64; bins];
     for span in spans {
-        let first = ((span.from / width) as usize).min(cells - 1);
-        let last = ((span.until / width) as usize).min(cells - 1);
-        for (cell, time) in inside.iter_mut().enumerate().take(last + 1).skip(first) {
-            let low = cell as f64 * width;
-            let high = (cell + 1) as f64 * width;
+        let first = ((span.from / width) as usize).min(bins - 1);
+        let last = ((span.until / width) as usize).min(bins - 1);
+        for (bin, time) in inside.iter_mut().enumerate().take(last + 1).skip(first) {
+            let low = bin as f64 * width;
+            let high = (bin + 1) as f64 * width;
             *time += (span.until.min(high) - span.from.max(low)).max(0.0);
         }
     }
@@ -275,12 +275,12 @@ fn running_sums<'a>(spans: impl Iterator<Item = &'a Span>, cells: usize, width: 
         .collect()
 }
 
-/// A running sum at a place between cells.
-fn sum_at(sums: &[f32], cell: f64) -> f64 {
-    let whole = cell as usize;
+/// A running sum at a place between bins.
+fn sum_at(sums: &[f32], bin: f64) -> f64 {
+    let whole = bin as usize;
     let before = if whole == 0 { 0.0 } else { f64::from(sums[whole.min(sums.len()) - 1]) };
     let within = sums.get(whole).map_or(0.0, |sum| f64::from(*sum) - before);
-    before + within * (cell - whole as f64)
+    before + within * (bin - whole as f64)
 }
 
 /// Seconds of an instant.

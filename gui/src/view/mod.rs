@@ -131,7 +131,7 @@ pub struct View {
     /// The scorecard that was measured last.
     pub scorecard: Option<Scorecard>,
     /// The last comparison of two runs.
-    pub comparison: Option<Box<compare::Held>>,
+    pub comparison: Option<Box<compare::Answer>>,
     /// The page Experiments.
     pub experiments: experiment::Experiments,
     /// The optimization campaign that was opened last.

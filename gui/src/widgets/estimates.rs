@@ -23,9 +23,9 @@ pub fn draw(ui: &Ui, chart: &Chart, up_text: &dyn Fn(f64) -> String) -> Scatter 
         )
     };
     if let Some(map) = &chart.map {
-        let rows = (Axis::cells(map.rows.len()), &(|row: f64| map.rows[row as usize].clone()) as _);
-        let scatter = Scatter::draw(ui, (Axis::cells(chart.ticks.len()), &across_text), rows);
-        draw_cells(ui, &scatter, map, up_text);
+        let rows = (Axis::tiles(map.rows.len()), &(|row: f64| map.rows[row as usize].clone()) as _);
+        let scatter = Scatter::draw(ui, (Axis::tiles(chart.ticks.len()), &across_text), rows);
+        draw_heat_map(ui, &scatter, map, up_text);
         return scatter;
     }
     let [across, up] = axes(chart);
@@ -116,21 +116,21 @@ fn axes(chart: &Chart) -> [Axis; 2] {
     [across, up]
 }
 
-fn draw_cells(ui: &Ui, scatter: &Scatter, map: &HeatMap, text: &dyn Fn(f64) -> String) {
+fn draw_heat_map(ui: &Ui, scatter: &Scatter, map: &HeatMap, text: &dyn Fn(f64) -> String) {
     let mut mesh = Mesh::default();
     let below_texts = ui.painter().add(Shape::Noop);
     for (row, values) in map.values.iter().enumerate() {
         for (column, value) in values.iter().enumerate().filter(|(_, value)| value.is_finite()) {
-            let cell = Rect::from_points(
+            let tile = Rect::from_points(
                 &[-0.5, 0.5]
                     .map(|side| scatter.position([column as f64 + side, row as f64 + side])),
             );
             let [red, green, blue] = map.color(*value);
-            mesh.add_colored_rect(cell, Color32::from_rgb(red, green, blue));
-            if cell.width() > 48.0 && cell.height() > 15.0 {
+            mesh.add_colored_rect(tile, Color32::from_rgb(red, green, blue));
+            if tile.width() > 48.0 && tile.height() > 15.0 {
                 let ink = if green < 130 { Color32::WHITE } else { Color32::BLACK };
                 ui.painter().text(
-                    cell.center(),
+                    tile.center(),
                     Align2::CENTER_CENTER,
                     text(*value),
                     regular(Size::Small),

@@ -44,8 +44,8 @@ impl Axis {
         Axis { low: -0.3, high: count as f64 - 0.7, is_logarithmic: false, ticks }
     }
 
-    /// The same with room for a whole cell around each.
-    pub fn cells(count: usize) -> Axis {
+    /// The same with room for a whole tile around each.
+    pub fn tiles(count: usize) -> Axis {
         Axis { low: -0.5, high: count as f64 - 0.5, ..Axis::positions(count) }
     }
 

@@ -34,7 +34,7 @@ pub use travel::{Ask, Branch, Travel, restore};
 pub use trial::{Request, TRAVELS_MAX, check, run};
 
 use crate::command::Command;
-use crate::view::compare::Held;
+use crate::view::compare::Answer;
 use crate::view::draft::Model;
 use crate::view::exchange::{ExportRequest, Imported};
 use crate::view::live::Live;
@@ -88,7 +88,7 @@ pub enum Report {
         campaigns: Vec<PathBuf>,
     },
     /// Two runs were compared.
-    Compared(Box<Held>),
+    Compared(Box<Answer>),
     /// A query of metrics was answered.
     Queried(Box<QueryResult>),
     /// The scorecard was measured.

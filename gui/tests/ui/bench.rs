@@ -140,7 +140,7 @@ pub(crate) fn until(bench: &mut Bench, what: &str, mut done: impl FnMut(&App) ->
     while !done(bench.state()) {
         assert!(
             began.elapsed() < PATIENCE,
-            "waited in vain for {what}: {:?}",
+            "timed out waiting for {what}: {:?}",
             bench.state().view.messages
         );
         bench.step();

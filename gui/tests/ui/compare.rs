@@ -39,11 +39,11 @@ fn one_paired_run_says_what_differs_in_it_and_the_series_that_differs_most_comes
         bench.query_by_label("not significant").is_none() && bench.query_by_label("p").is_none(),
         "one world has no p-values"
     );
-    let held = bench.state().view.comparison.as_ref().unwrap();
-    let first = &held.series[0];
+    let answer = bench.state().view.comparison.as_ref().unwrap();
+    let first = &answer.series[0];
     assert!(first.share > 0.0);
     bench.get_by_role_and_label(Role::Image, &first.name.replace('_', " "));
-    for same in held.series.iter().filter(|apart| apart.share == 0.0) {
+    for same in answer.series.iter().filter(|apart| apart.share == 0.0) {
         assert!(
             bench.query_by_role_and_label(Role::Image, &same.name.replace('_', " ")).is_none(),
             "{}",
@@ -61,7 +61,7 @@ fn more_seeds_make_a_verdict_of_what_differed_in_one_paired_run() {
     until(&mut bench, "the runs", |app| app.view.runs.len() == runs && !app.is_busy());
     let paired_runs = 1 + MORE_SEEDS as usize;
     until(&mut bench, "the comparison", |app| {
-        app.view.comparison.as_ref().is_some_and(|held| held.paired_runs == paired_runs)
+        app.view.comparison.as_ref().is_some_and(|answer| answer.paired_runs == paired_runs)
     });
     bench.get_by_label(&format!("{paired_runs} paired runs"));
     // A replica that died stays down without healing, on every seed.
@@ -87,8 +87,11 @@ fn forks_of_one_instant_have_names_of_their_own_and_are_compared_with_their_orig
         bench.state_mut().want(Command::Focus(Panel::Compare));
         bench.run_steps(4);
         until(&mut bench, "the comparison", |app| {
-            let found =
-                app.view.comparison.as_ref().map(|held| (held.question.shown, held.question.other));
+            let found = app
+                .view
+                .comparison
+                .as_ref()
+                .map(|answer| (answer.question.shown, answer.question.other));
             found == app.view.shown.map(|shown| (shown, RunId(1)))
         });
     }

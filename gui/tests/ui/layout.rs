@@ -74,7 +74,7 @@ fn a_panel_that_was_split_off_stands_beside_the_others_and_is_put_back() {
     assert_eq!(bench.get_all_by_label(NO_RUN).count(), 1, "time travel says so");
     let tab = bench.get_by_label("Timeline").rect();
     let front = bench.get_by_label(COMPARE).rect();
-    // The right edge of the panel in front.
+    // The right border of the panel in front.
     drag(&mut bench, tab.left_center() + vec2(12.0, 0.0), pos2(1_270.0, front.bottom() + 120.0));
     let both = |bench: &Bench| {
         (bench.get_all_by_label(NO_RUN).count(), bench.query_by_label(COMPARE).is_some())

@@ -177,7 +177,7 @@ fn a_fork_lives_another_future_and_compare_says_where_they_part() {
     bench.get_by_label_contains("Warning: the scenarios called small differ.");
     bench.get_by_label("Every objective").click_accesskit();
     until(&mut bench, "the rest", |app| {
-        app.view.comparison.as_ref().is_some_and(|held| held.question.every)
+        app.view.comparison.as_ref().is_some_and(|answer| answer.question.every)
     });
 }
 

@@ -8,7 +8,7 @@ use hms_gui::panels::Panel;
 
 use crate::bench::{Bench, bench_with, model_tab, ran, searched, until};
 
-/// Mesa's software driver for Vulkan made the stored pictures. Others round edges differently.
+/// Mesa's software driver for Vulkan made the stored pictures. Others smooth outlines differently.
 fn assert_reference_renderer() {
     let adapter = create_render_state(default_wgpu_setup(), Default::default()).adapter.get_info();
     assert!(

@@ -14,7 +14,7 @@ use crate::command::{Command, ExperimentAction};
 use crate::figures::NOTHING;
 use crate::theme::{Colors, GAP, Size, bold, regular};
 use crate::view::View;
-use crate::view::experiment::{Experiments, Plotted, cells, name_of};
+use crate::view::experiment::{Experiments, Plotted, name_of, row_values};
 use crate::view::optimization::rough_time;
 use crate::widgets::card::{button, card, columns, note, primary, region, split_left};
 use crate::widgets::estimates;
@@ -170,8 +170,10 @@ impl ExperimentsPage {
                 Stroke::new(1.5, Colors::of(ui).text),
             );
         }
-        let mean =
-            interval(objective, cells(sweep, objective, configuration, ["mean", "low", "high"]));
+        let mean = interval(
+            objective,
+            row_values(sweep, objective, configuration, ["mean", "low", "high"]),
+        );
         let help =
             format!("{}\n{mean}\nClick to open its median run.", name_of(sweep, configuration));
         if scatter
@@ -220,8 +222,8 @@ impl ExperimentsPage {
             body.rows(24.0, sweep.campaign.configurations.len(), |mut row| {
                 let configuration = row.index();
                 let [runs, mean @ ..] =
-                    cells(sweep, objective, configuration, ["count", "mean", "low", "high"]);
-                let difference = cells(
+                    row_values(sweep, objective, configuration, ["count", "mean", "low", "high"]);
+                let difference = row_values(
                     sweep,
                     objective,
                     configuration,

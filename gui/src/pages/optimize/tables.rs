@@ -82,16 +82,17 @@ pub(super) fn ui(
     });
 }
 
-/// Adds a row below a line, and returns a `Ui` for each cell. `widths` are shares of the row.
+/// Adds a row below a line, and returns a `Ui` for each column. `widths` are shares of the row.
 fn row<const N: usize>(ui: &mut Ui, widths: [f32; N]) -> [Ui; N] {
     ui.spacing_mut().item_spacing.y = 0.0;
     let (rect, _) = ui.allocate_exact_size(vec2(ui.available_width(), ROW), Sense::hover());
     ui.painter().hline(rect.x_range(), rect.top(), Stroke::new(1.0, Colors::of(ui).line));
     let mut left = rect.left();
     widths.map(|share| {
-        let cell = Rect::from_x_y_ranges(left..=left + share * rect.width() - 8.0, rect.y_range());
+        let column =
+            Rect::from_x_y_ranges(left..=left + share * rect.width() - 8.0, rect.y_range());
         left += share * rect.width();
-        ui.new_child(UiBuilder::new().max_rect(cell).layout(Layout::left_to_right(Align::Center)))
+        ui.new_child(UiBuilder::new().max_rect(column).layout(Layout::left_to_right(Align::Center)))
     })
 }
 

@@ -14,7 +14,7 @@ use super::words::describe;
 use crate::command::Command;
 use crate::figures::clock;
 use crate::theme;
-use crate::view::compare::{Held, MORE_SEEDS, Question, partner};
+use crate::view::compare::{Answer, MORE_SEEDS, Question, partner};
 use crate::view::draft::quoted;
 use crate::view::form::with_measure;
 use crate::view::run::RunView;
@@ -72,18 +72,19 @@ impl ComparePanel {
         }
         // Until the answer arrives, the answer to the same question with another set of objectives
         // stays.
-        let pair =
-            |held: &&Held| (held.question.shown, held.question.other) == (shown.id, other.id);
-        let held = view.comparison.as_deref().filter(pair);
+        let pair = |answer: &&Answer| {
+            (answer.question.shown, answer.question.other) == (shown.id, other.id)
+        };
+        let answer = view.comparison.as_deref().filter(pair);
         ScrollArea::vertical().auto_shrink(false).show(ui, |ui| {
-            if let Some(held) = held {
-                parted(ui, shown, other, held.parted, commands);
-                paired_runs(ui, held, view, commands);
+            if let Some(answer) = answer {
+                parted(ui, shown, other, answer.parted, commands);
+                paired_runs(ui, answer, view, commands);
             }
             self.curves(
                 ui,
                 [shown, other],
-                held.map(|held| held.series.as_slice()),
+                answer.map(|answer| answer.series.as_slice()),
                 view,
                 commands,
             );
@@ -92,19 +93,19 @@ impl ComparePanel {
                     "Shows all objectives instead of the main ones; the correction for multiple \
                      comparisons is then stricter.",
                 );
-                if let Some(held) = held {
+                if let Some(answer) = answer {
                     save_table(ui, "Save comparison", commands, || {
-                        objectives::sheet(shown, other, &held.rows)
+                        objectives::sheet(shown, other, &answer.rows)
                     });
                 }
-                if let Some(line) = command_line(shown, other, held, self.every)
+                if let Some(line) = command_line(shown, other, answer, self.every)
                     && ui.button("Copy command").on_hover_text(&line).clicked()
                 {
                     commands.push(Command::Copy(line));
                 }
             });
-            match held {
-                Some(held) => results(ui, held, commands),
+            match answer {
+                Some(answer) => results(ui, answer, commands),
                 None => {
                     ui.horizontal(|ui| {
                         ui.spinner();
@@ -158,9 +159,9 @@ fn parted(
 }
 
 /// The number of paired runs in the comparison, and how to get more.
-fn paired_runs(ui: &mut Ui, held: &Held, view: &View, commands: &mut Vec<Command>) {
-    let (only_this, only_other) = held.left_out;
-    let mut text = match held.paired_runs {
+fn paired_runs(ui: &mut Ui, answer: &Answer, view: &View, commands: &mut Vec<Command>) {
+    let (only_this, only_other) = answer.left_out;
+    let mut text = match answer.paired_runs {
         0 => format!(
             "No scenario and seed in common ({only_this} and {only_other}): runs are paired by the name of \
              their scenario and their seed. Run both with the same seeds to compare them."
@@ -170,14 +171,14 @@ fn paired_runs(ui: &mut Ui, held: &Held, view: &View, commands: &mut Vec<Command
             .to_owned(),
         paired_runs => format!("{paired_runs} paired runs"),
     };
-    if held.paired_runs > 0 && only_this + only_other > 0 {
+    if answer.paired_runs > 0 && only_this + only_other > 0 {
         text += &format!(
             " Left out: {only_this} that only this side has, {only_other} that only the other has."
         );
     }
     ui.horizontal_wrapped(|ui| {
         ui.label(text);
-        if held.differences.is_empty() && held.scenarios.is_empty() {
+        if answer.differences.is_empty() && answer.scenarios.is_empty() {
             // Both sides would be the same run with every further seed.
             return;
         }
@@ -185,10 +186,10 @@ fn paired_runs(ui: &mut Ui, held: &Held, view: &View, commands: &mut Vec<Command
             "Runs scenario and stack of both sides from the beginning, with the same new seeds.";
         let button = egui::Button::new(format!("Run {MORE_SEEDS} more seeds"));
         if ui.add_enabled(view.live.is_none(), button).on_hover_text(help).clicked() {
-            commands.push(Command::MoreSeeds(held.question.shown, held.question.other));
+            commands.push(Command::MoreSeeds(answer.question.shown, answer.question.other));
         }
     });
-    for name in &held.scenarios {
+    for name in &answer.scenarios {
         marked(ui, theme::BAD, format!("Warning: the scenarios called {name} differ."));
     }
 }
@@ -197,13 +198,14 @@ fn paired_runs(ui: &mut Ui, held: &Held, view: &View, commands: &mut Vec<Command
 fn command_line(
     shown: &RunView,
     other: &RunView,
-    held: Option<&Held>,
+    answer: Option<&Answer>,
     every: bool,
 ) -> Option<String> {
     let left = shown.folder.as_deref()?;
     let right = other.folder.as_deref()?;
-    let single = held
-        .is_some_and(|held| held.paired_runs <= 1 && held.left_out.0 <= 1 && held.left_out.1 <= 1);
+    let single = answer.is_some_and(|answer| {
+        answer.paired_runs <= 1 && answer.left_out.0 <= 1 && answer.left_out.1 <= 1
+    });
     single.then(|| {
         format!(
             "hms compare {} {}{}",
@@ -215,32 +217,32 @@ fn command_line(
 }
 
 /// The result of a comparison: objectives, and differences of the stacks.
-fn results(ui: &mut Ui, held: &Held, commands: &mut Vec<Command>) {
-    objectives::objectives(ui, &held.rows, held.paired_runs);
-    if held.paired_runs > 1 {
+fn results(ui: &mut Ui, answer: &Answer, commands: &mut Vec<Command>) {
+    objectives::objectives(ui, &answer.rows, answer.paired_runs);
+    if answer.paired_runs > 1 {
         ui.weak(format!(
             "Difference: other minus this, with the 95 % interval of its test. p: sign-flip \
              test, corrected over {} objectives (Holm); significant up to {LEVEL}.",
-            held.rows.len()
+            answer.rows.len()
         ));
     }
-    if held.differences.is_empty() {
+    if answer.differences.is_empty() {
         ui.weak("Their stacks are the same.");
         return;
     }
-    CollapsingHeader::new(format!("Their stacks differ in {}", held.differences.len()))
+    CollapsingHeader::new(format!("Their stacks differ in {}", answer.differences.len()))
         .id_salt("differing")
         .show(ui, |ui| {
             save_table(ui, "Save differing parameters", commands, || {
                 let column = |of: fn(&Difference) -> &String| {
-                    held.differences.iter().map(move |difference| Some(of(difference).clone()))
+                    answer.differences.iter().map(move |difference| Some(of(difference).clone()))
                 };
                 Sheet::new("differing parameters")
                     .texts("parameter", column(|difference| &difference.name))
                     .texts("this", column(|difference| &difference.first))
                     .texts("other", column(|difference| &difference.second))
             });
-            for difference in &held.differences {
+            for difference in &answer.differences {
                 let of = |text: &str| with_measure(&difference.name, text);
                 ui.label(format!(
                     "{}: {}, other {}",

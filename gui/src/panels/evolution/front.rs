@@ -123,8 +123,9 @@ impl EvolutionPanel {
             curve(CHOSEN, chosen.map(place).into_iter().collect(), true),
         ];
         if let Some(name) = depth {
-            let edges = [(across, [1.0, 0.0, 0.0]), (name, [0.0, 1.0, 0.0]), (up, [0.0, 0.0, 1.0])];
-            curves.extend(edges.map(|(name, end)| {
+            let axis_ends =
+                [(across, [1.0, 0.0, 0.0]), (name, [0.0, 1.0, 0.0]), (up, [0.0, 0.0, 1.0])];
+            curves.extend(axis_ends.map(|(name, end)| {
                 curve(
                     &format!("towards more {name}"),
                     vec![eye.sees([0.0; 3]), eye.sees(end)],

@@ -122,9 +122,9 @@ fn every_service_of_every_example_can_be_renamed_faulted_extended_and_removed() 
         let after = |edit: Edit| checked(&edit.apply(&texts).unwrap().texts);
         for name in services.iter().map(|service| service.name.clone()) {
             let renamed = after(Edit::Set(Key::Name(name.clone()), "other".to_owned()));
-            assert_eq!(Graph::of(renamed.scenario()).edges, graph.edges);
+            assert_eq!(Graph::of(renamed.scenario()).calls, graph.calls);
             let extended = Graph::of(after(Edit::AddService(Some(name.clone()))).scenario());
-            assert_eq!(extended.edges.len(), graph.edges.len() + 1);
+            assert_eq!(extended.calls.len(), graph.calls.len() + 1);
             after(Edit::AddLoad(name.clone()));
             let removed = after(Edit::Remove(Selection::Service(name.clone())));
             assert_eq!(removed.scenario().services.len(), services.len() - 1);

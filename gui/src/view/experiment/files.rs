@@ -66,7 +66,7 @@ impl CampaignFiles {
             for varied in design.varied.iter().chain(second) {
                 campaign["axes"][&varied.path] = value(varied.list()?);
             }
-            campaign["case"] = made.add_cases(&design.compared)?.into();
+            campaign["case"] = made.add_variants(&design.compared)?.into();
         }
         made.files.push((CAMPAIGN.to_owned(), campaign.to_string()));
         Ok(made)
@@ -97,8 +97,8 @@ impl CampaignFiles {
         name
     }
 
-    fn add_cases(&mut self, compared: &Compared) -> Result<ArrayOfTables, String> {
-        let mut cases = ArrayOfTables::new();
+    fn add_variants(&mut self, compared: &Compared) -> Result<ArrayOfTables, String> {
+        let mut variants = ArrayOfTables::new();
         if let Compared::Detectors(names) = compared {
             for (name, mode, detector) in
                 DETECTORS.into_iter().filter(|(name, ..)| names.iter().any(|ticked| ticked == name))
@@ -107,11 +107,11 @@ impl CampaignFiles {
                     ("stack.health.mode", mode),
                     ("stack.health.detector", detector),
                 ]);
-                cases.push(Table::from_iter([("name", value(name)), ("set", value(set))]));
+                variants.push(Table::from_iter([("name", value(name)), ("set", value(set))]));
             }
         }
         if let Compared::Stacks(sources) = compared {
-            cases.push(Table::from_iter([("name", "your settings")]));
+            variants.push(Table::from_iter([("name", "your settings")]));
             let stem = |source: &str| {
                 Path::new(source).file_stem().unwrap_or_default().to_string_lossy().into_owned()
             };
@@ -120,10 +120,11 @@ impl CampaignFiles {
                     sources.iter().filter(|other| stem(other) == stem(source)).count() == 1;
                 let name =
                     if is_unique { stem(source) } else { format!("{} {number}", stem(source)) };
-                cases.push(Table::from_iter([("name", name), ("stack", self.add_stack(source)?)]));
+                variants
+                    .push(Table::from_iter([("name", name), ("stack", self.add_stack(source)?)]));
             }
         }
-        Ok(cases)
+        Ok(variants)
     }
 
     /// A script runs on top of the model's settings.

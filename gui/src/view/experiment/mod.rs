@@ -176,7 +176,7 @@ pub fn name_of(sweep: &Snapshot, configuration: usize) -> String {
 }
 
 /// Some columns of the table of configurations, in the row of one objective and configuration.
-pub fn cells<const N: usize>(
+pub fn row_values<const N: usize>(
     sweep: &Snapshot,
     objective: &Objective,
     configuration: usize,
@@ -210,7 +210,7 @@ pub fn median_run(sweep: &Snapshot, configuration: usize, objective: &Objective)
 /// The configurations with the lowest and the highest mean.
 fn sentence(sweep: &Snapshot, objective: &Objective) -> Option<String> {
     let all = (0..sweep.campaign.configurations.len())
-        .map(|place| (place, cells(sweep, objective, place, ["mean", "low", "high"])));
+        .map(|place| (place, row_values(sweep, objective, place, ["mean", "low", "high"])));
     let mut all = Vec::from_iter(all.filter(|(_, [mean, ..])| mean.is_finite()));
     all.sort_by(|(_, first), (_, second)| first[0].total_cmp(&second[0]));
     let (lowest, [least, _, above_least]) = *all.first()?;
@@ -227,7 +227,7 @@ fn sentence(sweep: &Snapshot, objective: &Objective) -> Option<String> {
         Objective::named("restore_censored").filter(|_| objective.column().starts_with("restore_"));
     if censored.is_some_and(|censored| {
         censored != *objective
-            && all.iter().any(|(place, _)| cells(sweep, &censored, *place, ["mean"])[0] > 0.0)
+            && all.iter().any(|(place, _)| row_values(sweep, &censored, *place, ["mean"])[0] > 0.0)
     }) {
         doubt = " Some runs ended before that, so their times are too short.";
     }

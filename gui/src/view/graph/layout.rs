@@ -3,7 +3,7 @@
 
 /// Rounds of ordering, and of moving nodes towards their neighbours.
 const SWEEPS: usize = 8;
-/// The height that an edge takes in a layer that it crosses, in rows.
+/// The height that a call takes in a layer that it crosses, in rows.
 const CROSSING: f32 = 0.16;
 
 /// A place in the layout.
@@ -18,13 +18,13 @@ pub struct Spot {
 pub(super) struct Layout {
     /// For each node.
     pub(super) spots: Vec<Spot>,
-    /// For each edge, where it crosses layers.
+    /// For each call, where it crosses layers.
     pub(super) via: Vec<Vec<Spot>>,
     pub(super) layers: usize,
     pub(super) rows: f32,
 }
 
-/// A node, or the crossing of a layer by an edge.
+/// A node, or the crossing of a layer by a call.
 struct Vertex {
     spot: Spot,
     height: f32,
@@ -33,8 +33,8 @@ struct Vertex {
 }
 
 impl Layout {
-    /// An edge that closes a cycle has no influence, and crosses no layer.
-    pub(super) fn new(nodes: usize, edges: &[(usize, usize)]) -> Layout {
+    /// A call that closes a cycle has no influence, and crosses no layer.
+    pub(super) fn new(nodes: usize, calls: &[(usize, usize)]) -> Layout {
         let vertex = |layer, height| Vertex {
             spot: Spot { layer, row: 0.0 },
             height,
@@ -42,9 +42,9 @@ impl Layout {
             right: Vec::new(),
         };
         let mut vertices: Vec<Vertex> =
-            layers_of(nodes, edges).into_iter().map(|layer| vertex(layer, 1.0)).collect();
+            layers_of(nodes, calls).into_iter().map(|layer| vertex(layer, 1.0)).collect();
         let mut crossings = Vec::new();
-        for &(from, to) in edges {
+        for &(from, to) in calls {
             let first = vertices[from].spot.layer;
             let last = vertices[to].spot.layer;
             let added = vertices.len();
@@ -83,12 +83,12 @@ impl Layout {
     }
 }
 
-/// The length of the longest path to each node, without the edges that close a cycle. Windows are
+/// The length of the longest path to each node, without the calls that close a cycle. Windows are
 /// wide, so a node whose layer is full goes to the next one.
-fn layers_of(nodes: usize, edges: &[(usize, usize)]) -> Vec<usize> {
+fn layers_of(nodes: usize, calls: &[(usize, usize)]) -> Vec<usize> {
     let mut callees = vec![Vec::new(); nodes];
     let mut waiting = vec![0_usize; nodes];
-    for &(from, to) in edges {
+    for &(from, to) in calls {
         callees[from].push(to);
         waiting[to] += 1;
     }
@@ -181,15 +181,15 @@ mod tests {
 
     #[test]
     fn fifty_nodes_do_not_overlap_and_every_call_goes_to_the_right() {
-        let edges: Vec<_> = (1..50).flat_map(|to| [((to - 1) / 3, to), (to / 7, to)]).collect();
-        let layout = Layout::new(50, &edges);
+        let calls: Vec<_> = (1..50).flat_map(|to| [((to - 1) / 3, to), (to / 7, to)]).collect();
+        let layout = Layout::new(50, &calls);
         assert!(
             layout.rows < 21.0 && layout.layers <= 8,
             "{} rows, {} layers",
             layout.rows,
             layout.layers
         );
-        for (from, to) in edges {
+        for (from, to) in calls {
             assert!(layout.spots[from].layer < layout.spots[to].layer);
         }
         for (index, spot) in layout.spots.iter().enumerate() {

@@ -53,7 +53,7 @@ pub struct Node {
 
 /// All calls from one node to another.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Edge {
+pub struct Call {
     /// Position of the caller among the nodes.
     pub from: usize,
     /// Position of the callee.
@@ -67,8 +67,8 @@ pub struct Edge {
 pub struct Graph {
     /// The services in the order of their ids, then the loads.
     pub nodes: Vec<Node>,
-    /// The edges, in order of caller and callee.
-    pub edges: Vec<Edge>,
+    /// The calls, in order of caller and callee.
+    pub calls: Vec<Call>,
     /// The number of layers.
     pub layers: usize,
     /// The height, in rows.
@@ -78,42 +78,37 @@ pub struct Graph {
 impl Graph {
     /// Lays out the services and loads of a scenario.
     pub fn of(scenario: &Scenario) -> Graph {
-        let mut named = Vec::new();
+        let mut names = Vec::new();
+        let mut sources = Vec::new();
         let mut calls = BTreeSet::new();
         for (index, service) in scenario.services.iter().enumerate() {
-            named.push((&service.name, CallSource::Service(ServiceId::from_index(index))));
+            names.push(service.name.as_str());
+            sources.push(CallSource::Service(ServiceId::from_index(index)));
             calls.extend(service.calls().map(|call| (index, call.service.index())));
         }
         for (index, load) in scenario.loads.iter().enumerate() {
-            calls.insert((named.len(), load.service.index()));
-            named.push((&load.name, CallSource::Load(index as u32)));
+            calls.insert((names.len(), load.service.index()));
+            names.push(load.name.as_str());
+            sources.push(CallSource::Load(index as u32));
         }
         let calls: Vec<(usize, usize)> =
             calls.into_iter().filter(|(from, to)| from != to).collect();
-        let Layout { spots, via, layers, rows } = Layout::new(named.len(), &calls);
-        let stems = names::stems(&named.iter().map(|one| one.0.as_str()).collect::<Vec<_>>());
-        let node = |(((name, source), stem), spot): (((&String, _), &str), _)| Node {
-            name: name.clone(),
-            stem: stem.to_owned(),
-            source,
-            spot,
-        };
-        Graph {
-            nodes: named.into_iter().zip(stems).zip(spots).map(node).collect(),
-            edges: calls
-                .into_iter()
-                .zip(via)
-                .map(|((from, to), via)| Edge { from, to, via })
-                .collect(),
-            layers,
-            rows,
-        }
+        let Layout { spots, via, layers, rows } = Layout::new(names.len(), &calls);
+        let stems = names::stems(&names);
+        let nodes = (0..names.len()).map(|index| Node {
+            name: names[index].to_owned(),
+            stem: stems[index].to_owned(),
+            source: sources[index],
+            spot: spots[index],
+        });
+        let calls = calls.into_iter().zip(via).map(|((from, to), via)| Call { from, to, via });
+        Graph { nodes: nodes.collect(), calls: calls.collect(), layers, rows }
     }
 
     /// Whether it has what is selected.
     pub fn has(&self, selection: &Selection) -> bool {
         (0..self.nodes.len()).any(|node| self.select_node(node) == *selection)
-            || self.edges.iter().any(|edge| self.select_edge(edge) == *selection)
+            || self.calls.iter().any(|call| self.select_call(call) == *selection)
     }
 
     /// What a click on a node selects.
@@ -125,9 +120,9 @@ impl Graph {
         }
     }
 
-    /// What a click on an edge selects.
-    pub fn select_edge(&self, edge: &Edge) -> Selection {
+    /// What a click on a call selects.
+    pub fn select_call(&self, call: &Call) -> Selection {
         let name = |node: usize| self.nodes[node].name.clone();
-        Selection::Call { from: name(edge.from), to: name(edge.to) }
+        Selection::Call { from: name(call.from), to: name(call.to) }
     }
 }

@@ -1,4 +1,4 @@
-//! What the service graph shows on its nodes and edges: of a model, or of a run at an instant.
+//! What the service graph shows on its nodes and calls: of a model, or of a run at an instant.
 
 use std::collections::BTreeSet;
 
@@ -58,10 +58,10 @@ pub struct NodeStatus {
     pub details: Vec<String>,
 }
 
-/// What an edge shows.
+/// What a call shows.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct EdgeStatus {
-    /// Its attempts as a share of the most that any edge has in the run; `None` if unknown.
+pub struct CallStatus {
+    /// Its attempts as a share of the most that any call has in the run; `None` if unknown.
     pub traffic: Option<f32>,
     /// Its color.
     pub health: Health,
@@ -71,13 +71,13 @@ pub struct EdgeStatus {
     pub details: Vec<String>,
 }
 
-/// The status of all nodes and edges of a graph, in their order.
+/// The status of all nodes and calls of a graph, in their order.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Status {
     /// Of the nodes.
     pub nodes: Vec<NodeStatus>,
-    /// Of the edges.
-    pub edges: Vec<EdgeStatus>,
+    /// Of the calls.
+    pub calls: Vec<CallStatus>,
 }
 
 impl Status {
@@ -109,7 +109,7 @@ impl Status {
         };
         Status {
             nodes: graph.nodes.iter().map(node).collect(),
-            edges: vec![EdgeStatus::default(); graph.edges.len()],
+            calls: vec![CallStatus::default(); graph.calls.len()],
         }
     }
 
@@ -136,8 +136,8 @@ impl Status {
             status.add_traffic(graph, &row, seconds, count * flow.attempts_max);
         }
         let open = open_breakers(run, truth);
-        for (edge, shown) in graph.edges.iter().zip(&mut status.edges) {
-            if open.contains(&(graph.nodes[edge.from].source, ServiceId::from_index(edge.to))) {
+        for (call, shown) in graph.calls.iter().zip(&mut status.calls) {
+            if open.contains(&(graph.nodes[call.from].source, ServiceId::from_index(call.to))) {
                 shown.label = Some("breaker open".to_owned());
                 shown.health = shown.health.max(Health::Degraded);
             }
@@ -147,17 +147,17 @@ impl Status {
 
     fn add_traffic(&mut self, graph: &Graph, row: &TrafficRow, seconds: f64, attempts_max: u64) {
         let mut received = vec![CallCounts::default(); graph.nodes.len()];
-        for (edge, shown) in graph.edges.iter().zip(&mut self.edges) {
-            let caller = graph.nodes[edge.from].source;
-            let key = (caller, ServiceId::from_index(edge.to));
+        for (call, shown) in graph.calls.iter().zip(&mut self.calls) {
+            let caller = graph.nodes[call.from].source;
+            let key = (caller, ServiceId::from_index(call.to));
             let counts = row.calls.get(&key).copied().unwrap_or_default();
-            *shown = edge_status(counts, seconds, attempts_max);
-            let sum = &mut received[edge.to];
+            *shown = call_status(counts, seconds, attempts_max);
+            let sum = &mut received[call.to];
             sum.attempts += counts.attempts;
             sum.ended += counts.ended;
             sum.failed += counts.failed;
             if let CallSource::Load(_) = caller {
-                self.nodes[edge.from].note = rate(counts.calls as f64 / seconds);
+                self.nodes[call.from].note = rate(counts.calls as f64 / seconds);
             }
         }
         for (service, counts) in &row.services {
@@ -249,7 +249,7 @@ fn words(reason: Reason) -> &'static str {
     }
 }
 
-fn edge_status(counts: CallCounts, seconds: f64, attempts_max: u64) -> EdgeStatus {
+fn call_status(counts: CallCounts, seconds: f64, attempts_max: u64) -> CallStatus {
     let per_call = counts.attempts_of_ended as f64 / counts.ended.max(1) as f64;
     let attempts = format!("{per_call:.1} attempts per call");
     let failed = counts.failed as f64 / counts.ended.max(1) as f64;
@@ -257,7 +257,7 @@ fn edge_status(counts: CallCounts, seconds: f64, attempts_max: u64) -> EdgeStatu
     if counts.ended > 0 {
         details.extend([attempts.clone(), format!("{} of the calls fail", percent(failed))]);
     }
-    EdgeStatus {
+    CallStatus {
         traffic: Some(counts.attempts as f32 / attempts_max.max(1) as f32),
         health: health(counts.failed, counts.ended),
         label: (per_call >= ATTEMPTS_SHOWN).then_some(attempts),

@@ -304,9 +304,13 @@ fn stress_test(result: &StoredResult) -> Table {
         lines.push(line(comparison.condition.phrase(), rates, !comparison.violated.is_empty()));
     }
     if let Some(stress) = &result.findings.stress {
-        for case in &stress.cases {
-            let rates = [case.baseline, case.baseline + case.rise()];
-            lines.push(line(&format!("when {}", case.faults), rates, case.is_worse));
+        for counter_case in &stress.cases {
+            let rates = [counter_case.baseline, counter_case.baseline + counter_case.rise()];
+            lines.push(line(
+                &format!("when {}", counter_case.faults),
+                rates,
+                counter_case.is_worse,
+            ));
         }
         if stress.cases.is_empty() {
             let name = format!("no harm found among {} other faults", stress.tried);

@@ -3,13 +3,13 @@
 //! The width of a call shows its traffic, and its color the errors. Text never shrinks: where nodes
 //! have little room, they show less.
 
-mod edge;
+mod call;
 mod node;
 
 use egui::accesskit::Role;
 use egui::{Align, Layout, Pos2, Rect, Response, Sense, Ui, UiBuilder, Vec2, WidgetInfo, vec2};
 
-use self::edge::Line;
+use self::call::Line;
 use super::keys;
 use crate::theme::Colors;
 use crate::view::graph::status::Status;
@@ -26,7 +26,7 @@ const ZOOM_RANGE: (f32, f32) = (0.3, 12.0);
 
 /// What is drawn.
 pub struct Picture<'a> {
-    /// Nodes and edges.
+    /// Nodes and calls.
     pub graph: &'a Graph,
     /// What they show.
     pub status: &'a Status,
@@ -51,18 +51,18 @@ impl Picture<'_> {
     fn emphases(&self) -> (Vec<Emphasis>, Vec<Emphasis>) {
         let graph = self.graph;
         let mut nodes = vec![Emphasis::Plain; graph.nodes.len()];
-        let mut edges = vec![Emphasis::Plain; graph.edges.len()];
+        let mut calls = vec![Emphasis::Plain; graph.calls.len()];
         let is_selected = |node: &usize| self.selection == Some(&graph.select_node(*node));
-        let Some(selected) = (0..nodes.len()).find(is_selected) else { return (nodes, edges) };
-        for (edge, emphasis) in graph.edges.iter().zip(&mut edges) {
+        let Some(selected) = (0..nodes.len()).find(is_selected) else { return (nodes, calls) };
+        for (call, emphasis) in graph.calls.iter().zip(&mut calls) {
             *emphasis = Emphasis::Faded;
-            if edge.from == selected || edge.to == selected {
+            if call.from == selected || call.to == selected {
                 *emphasis = Emphasis::Related;
-                nodes[edge.from] = Emphasis::Related;
-                nodes[edge.to] = Emphasis::Related;
+                nodes[call.from] = Emphasis::Related;
+                nodes[call.to] = Emphasis::Related;
             }
         }
-        (nodes, edges)
+        (nodes, calls)
     }
 }
 
@@ -133,35 +133,35 @@ impl Camera {
         let colors = Colors::of(&ui);
 
         let lines: Vec<Line> =
-            graph.edges.iter().map(|edge| Line::new(&frame, graph, edge)).collect();
+            graph.calls.iter().map(|call| Line::new(&frame, graph, call)).collect();
         let hovered =
-            background.hover_pos().and_then(|pointer| edge::nearest(&lines, pointer, REACH));
+            background.hover_pos().and_then(|pointer| call::nearest(&lines, pointer, REACH));
         let mut clicked = background
             .clicked()
-            .then(|| hovered.map(|index| graph.select_edge(&graph.edges[index])));
+            .then(|| hovered.map(|index| graph.select_call(&graph.calls[index])));
         let mut order: Vec<usize> = (0..lines.len()).collect();
-        let (of_nodes, of_edges) = picture.emphases();
-        order.sort_by_key(|index| (status.edges[*index].health, of_edges[*index]));
+        let (of_nodes, of_calls) = picture.emphases();
+        order.sort_by_key(|index| (status.calls[*index].health, of_calls[*index]));
         for index in order {
-            let call = graph.select_edge(&graph.edges[index]);
-            let shown = &status.edges[index];
+            let part = graph.select_call(&graph.calls[index]);
+            let shown = &status.calls[index];
             // The middle of a call is a button, for the keyboard and for screen readers.
             let handle = Rect::from_center_size(lines[index].middle, Vec2::splat(REACH));
             let handle =
                 ui.interact(handle, ui.make_persistent_id(("call", index)), Sense::click());
             handle.widget_info(|| {
-                WidgetInfo::labeled(Role::Button, true, format!("Call {}", call.title()))
+                WidgetInfo::labeled(Role::Button, true, format!("Call {}", part.title()))
             });
             let is_hovered = hovered == Some(index) || handle.hovered();
-            let is_marked = selection == Some(&call) || is_hovered || handle.has_focus();
-            let emphasis = if is_marked { Emphasis::Marked } else { of_edges[index] };
-            edge::draw(ui.painter(), colors, &lines[index], shown, emphasis, frame.node.y);
+            let is_marked = selection == Some(&part) || is_hovered || handle.has_focus();
+            let emphasis = if is_marked { Emphasis::Marked } else { of_calls[index] };
+            call::draw(ui.painter(), colors, &lines[index], shown, emphasis, frame.node.y);
             if is_hovered {
                 let under = if handle.hovered() { &handle } else { &background };
-                tooltip(under, &call, &shown.details);
+                tooltip(under, &part, &shown.details);
             }
             if handle.clicked() {
-                clicked = Some(Some(call));
+                clicked = Some(Some(part));
             }
         }
         let labels = node::labels(ui.painter(), graph, frame.node);
@@ -185,7 +185,7 @@ impl Camera {
                 clicked = Some(Some(part));
             }
         }
-        edge::draw_labels(ui.painter(), colors, &lines, &status.edges, &frame);
+        call::draw_labels(ui.painter(), colors, &lines, &status.calls, &frame);
         self.buttons(&mut ui, area);
         clicked
     }
@@ -248,11 +248,11 @@ pub fn thumbnail(ui: &Ui, area: Rect, graph: &Graph, status: &Status) {
     let pitch = (area.size() / extent(graph)).min(vec2(90.0, 44.0));
     let mut frame = Frame::new(graph, area.center(), pitch);
     frame.node = frame.node.min(vec2(0.5 * pitch.x, 20.0));
-    for (edge, shown) in graph.edges.iter().zip(&status.edges) {
-        edge::draw(
+    for (call, shown) in graph.calls.iter().zip(&status.calls) {
+        call::draw(
             ui.painter(),
             colors,
-            &Line::new(&frame, graph, edge),
+            &Line::new(&frame, graph, call),
             shown,
             Emphasis::Plain,
             frame.node.y,

@@ -128,11 +128,11 @@ pub(super) fn draw(
         (room.height() / rows as f32).min(22.0),
     );
     let has_names = size.x >= NAMED.x && size.y >= NAMED.y;
-    let cells = grid(room, if has_names { 0 } else { agents.len() }, 1.0);
+    let slots = grid(room, if has_names { 0 } else { agents.len() }, 1.0);
     for (position, (agent, state)) in agents.iter().enumerate() {
         let condition = worst(wrong, Some(*agent)).map(|affected| affected.condition);
         let left = room.min + size * vec2((position / rows) as f32, (position % rows) as f32 + 0.5);
-        let mark = cells
+        let mark = slots
             .get(position)
             .copied()
             .unwrap_or(Rect::from_center_size(left + vec2(9.0, 0.0), Vec2::splat(10.0)));
@@ -158,10 +158,10 @@ fn draw_agent(
     painter: &Painter,
     picture: &Picture<'_>,
     (agent, state, condition): (AgentId, ProcessState, Option<Condition>),
-    cell: Rect,
+    slot: Rect,
 ) {
-    let center = cell.center();
-    let radius = (cell.width().min(cell.height()) / 2.0).clamp(2.0, 10.0);
+    let center = slot.center();
+    let radius = (slot.width().min(slot.height()) / 2.0).clamp(2.0, 10.0);
     let degraded = condition.filter(|_| state == ProcessState::Ready);
     let color = degraded.and_then(theme::condition).unwrap_or(theme::process(state));
     match state {

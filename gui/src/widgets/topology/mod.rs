@@ -190,7 +190,7 @@ fn inner(rect: Rect) -> Rect {
     Rect::from_min_max(rect.min + vec2(0.0, HEADING - 2.0), rect.max)
 }
 
-/// `count` cells in `area`, each about `aspect` times as wide as high.
+/// `count` slots in `area`, each about `aspect` times as wide as high.
 fn grid(area: Rect, count: usize, aspect: f32) -> Vec<Rect> {
     if count == 0 {
         return Vec::new();
@@ -204,12 +204,12 @@ fn grid(area: Rect, count: usize, aspect: f32) -> Vec<Rect> {
     let columns = (1..=count).max_by(|left, right| fit(*left).total_cmp(&fit(*right))).unwrap_or(1);
     let rows = count.div_ceil(columns);
     let size = vec2(area.width() / columns as f32, area.height() / rows as f32);
-    let cell = |place: usize| {
+    let slot = |place: usize| {
         let corner =
             area.min + vec2((place % columns) as f32 * size.x, (place / columns) as f32 * size.y);
         Rect::from_min_size(corner, size).shrink(GAP / 2.0)
     };
-    (0..count).map(cell).collect()
+    (0..count).map(slot).collect()
 }
 
 /// Draws the cluster; returns the host that was clicked.
@@ -515,16 +515,16 @@ mod tests {
     }
 
     #[test]
-    fn cells_of_a_grid_lie_inside_and_do_not_overlap() {
+    fn slots_of_a_grid_lie_inside_and_do_not_overlap() {
         let area = Rect::from_min_size(pos2(10.0, 20.0), vec2(300.0, 200.0));
         for count in [1, 2, 7, 100] {
-            let cells = grid(area, count, 1.5);
-            assert_eq!(cells.len(), count);
-            for (place, cell) in cells.iter().enumerate() {
-                assert!(area.contains_rect(*cell), "{cell:?}");
+            let slots = grid(area, count, 1.5);
+            assert_eq!(slots.len(), count);
+            for (place, slot) in slots.iter().enumerate() {
+                assert!(area.contains_rect(*slot), "{slot:?}");
                 assert!(
-                    cells[..place].iter().all(|other| !other.intersects(*cell)),
-                    "{count} {cell:?}"
+                    slots[..place].iter().all(|other| !other.intersects(*slot)),
+                    "{count} {slot:?}"
                 );
             }
         }

@@ -62,7 +62,7 @@ pub(super) fn losses(ui: &mut Ui, run: &RunView, commands: &mut Vec<Command>) {
         })
         .body(|body| {
             body.rows(18.0, rows.len().min(SHOWN), |mut row| {
-                for text in cells(&rows[row.index()]) {
+                for text in row_texts(&rows[row.index()]) {
                     row.col(|ui| {
                         ui.label(text);
                     });
@@ -75,7 +75,7 @@ pub(super) fn losses(ui: &mut Ui, run: &RunView, commands: &mut Vec<Command>) {
 }
 
 /// A row as it is shown, in the order of the headings.
-fn cells(row: &NamedReason) -> [String; 7] {
+fn row_texts(row: &NamedReason) -> [String; 7] {
     let or_nothing = |text: &Option<String>| text.clone().unwrap_or_else(|| NOTHING.to_owned());
     [
         row.count.to_string(),
@@ -128,9 +128,9 @@ mod tests {
             seconds: None,
         };
         assert_eq!(
-            cells(&row),
+            row_texts(&row),
             ["3", "users", "api", "timeout (fallback response)", NOTHING, NOTHING, NOTHING]
         );
-        assert_eq!(cells(&NamedReason { subject: Subject::Failed, ..row })[3], "timeout");
+        assert_eq!(row_texts(&NamedReason { subject: Subject::Failed, ..row })[3], "timeout");
     }
 }

@@ -212,7 +212,7 @@ fn cumulative(times: Times, kinds: &[&KindTimes], run: &RunView) -> Chart {
         ..ChartCurve::default()
     };
     let mut curves: Vec<ChartCurve> = kinds.iter().map(curve).collect();
-    // Around a few incidents, a band reaches from the lowest to the highest edge and only hides the
+    // Around a few incidents, a band reaches from the bottom to the top and only hides the
     // curves.
     if let Some(all) = kinds.first()
         && let Some(band) = times.of(all).band().filter(|band| *band < BAND_MAX)
@@ -293,7 +293,7 @@ fn histogram(times: Times, kinds: &[&KindTimes], run: &RunView) -> Chart {
 }
 
 fn by_kind(ui: &mut Ui, run: &RunView) {
-    let cell = |distribution: &Distribution, share| {
+    let quantile_text = |distribution: &Distribution, share| {
         distribution.quantile(share).map_or_else(|| NOTHING.to_owned(), seconds)
     };
     table(ui, "kinds")
@@ -324,18 +324,18 @@ fn by_kind(ui: &mut Ui, run: &RunView) {
         .body(|body| {
             body.rows(18.0, run.kinds.len(), |mut row| {
                 let kind = &run.kinds[row.index()];
-                let cells = [
+                let texts = [
                     kind.kind.clone(),
                     kind.incidents.to_string(),
-                    cell(&kind.restore, 0.95),
-                    cell(&kind.outage, 0.95),
-                    cell(&kind.notice, 0.5),
-                    cell(&kind.notice, 0.99),
-                    cell(&kind.service, 0.5),
-                    cell(&kind.service, 0.95),
-                    cell(&kind.recovery, 0.95),
+                    quantile_text(&kind.restore, 0.95),
+                    quantile_text(&kind.outage, 0.95),
+                    quantile_text(&kind.notice, 0.5),
+                    quantile_text(&kind.notice, 0.99),
+                    quantile_text(&kind.service, 0.5),
+                    quantile_text(&kind.service, 0.95),
+                    quantile_text(&kind.recovery, 0.95),
                 ];
-                for text in cells {
+                for text in texts {
                     row.col(|ui| {
                         ui.label(text);
                     });

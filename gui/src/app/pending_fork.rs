@@ -40,11 +40,11 @@ impl App {
     /// Injects a fault at the instant that the user looks at.
     pub(super) fn inject(&mut self, node: NodeId, injection: Injection) {
         let at = self.view.live.as_ref().map_or(self.view.instant, |live| live.now);
-        self.change(Change { node, injection, at });
+        self.fork_when_ready(Change { node, injection, at });
     }
 
     /// Makes a fork as soon as that is possible.
-    fn change(&mut self, change: Change) {
+    fn fork_when_ready(&mut self, change: Change) {
         if self.running.is_some() {
             let Some(seed) = self.view.live.as_ref().map(|live| live.seed) else { return };
             self.pending_fork = Some(PendingFork {
@@ -86,7 +86,7 @@ impl App {
             let Some(id) = run.map(|run| run.id) else { return };
             self.carry_out(Command::Show(id));
         }
-        self.change(pending_fork.change);
+        self.fork_when_ready(pending_fork.change);
     }
 
     fn fork_for(&mut self, Change { node, injection, at }: Change) {

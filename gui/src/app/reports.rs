@@ -11,20 +11,20 @@ use crate::worker::{Report, Travel, open};
 
 impl App {
     /// Applies all reports.
-    pub(super) fn handle_messages(&mut self) {
+    pub(super) fn apply_reports(&mut self) {
         for report in self.workers.reports() {
-            self.take_in(report);
+            self.apply_report(report);
         }
     }
 
-    fn take_in(&mut self, report: Report) {
+    fn apply_report(&mut self, report: Report) {
         let view = &mut self.view;
         match report {
             Report::Checked { revision, result } => {
                 self.checking = None;
                 if revision == view.drafts.revision {
                     view.drafts.checked = Some(revision);
-                    self.checked(*result);
+                    self.apply_check(*result);
                 }
             }
             Report::Live(live) => {
@@ -32,7 +32,7 @@ impl App {
                     view.live = Some(*live);
                 }
             }
-            Report::Ran { run, travel } => self.ran(run, travel),
+            Report::Ran { run, travel } => self.add_run(run, travel),
             Report::Restoring(run, share) => {
                 if self.restoring.is_some_and(|(known, _)| known == run) {
                     view.restoring = Some(share);
@@ -48,8 +48,8 @@ impl App {
                     self.start_pending_fork();
                 }
             }
-            Report::Moment(moment) => self.arrive(*moment),
-            Report::Experiment(job, news) => self.hear_of_experiment(job, news),
+            Report::Moment(moment) => self.show_moment(*moment),
+            Report::Experiment(job, news) => self.apply_experiment_news(job, news),
             Report::OtherSearch(other) => self.overlay_search(other),
             Report::Fixed(job, fixed) => {
                 if view.risks.job == Some(job) {
@@ -64,9 +64,9 @@ impl App {
                 }
             }
             Report::Queried(result) => view.query_result = Some(result),
-            Report::Compared(held) => view.comparison = Some(held),
+            Report::Compared(answer) => view.comparison = Some(answer),
             Report::Measured(scorecard) => view.scorecard = Some(scorecard),
-            Report::Imported(imported) => self.imported(*imported),
+            Report::Imported(imported) => self.apply_import(*imported),
             Report::Planned(job, plan) => {
                 if self.planning == Some(job) {
                     view.plan = plan;
@@ -86,7 +86,7 @@ impl App {
                     *known = progress;
                 }
             }
-            Report::Optimized(job, optimization) => self.optimized(job, optimization),
+            Report::Optimized(job, optimization) => self.show_optimization(job, optimization),
             Report::Reviewing(job, share) if view.risks.job == Some(job) => {
                 view.risks.share = share
             }
@@ -116,12 +116,12 @@ impl App {
             }
             Report::Error(text) => view.show_error(text),
             Report::Info(text) => view.show_info(text),
-            Report::Done(job) => self.end(job),
+            Report::Done(job) => self.end_job(job),
         }
     }
 
     /// A job has ended, successfully or not: nothing waits for it any more.
-    fn end(&mut self, job: u64) {
+    fn end_job(&mut self, job: u64) {
         if self.view.importing == Some(job) {
             self.end_import();
         }
@@ -161,7 +161,7 @@ impl App {
         }
     }
 
-    fn arrive(&mut self, moment: Moment) {
+    fn show_moment(&mut self, moment: Moment) {
         let view = &mut self.view;
         let Some(run) = view.run().filter(|run| run.id == moment.run) else { return };
         match moment.led {
@@ -173,7 +173,7 @@ impl App {
         view.moment = Some(moment);
     }
 
-    fn ran(&mut self, run: Arc<RunView>, travel: Option<Travel>) {
+    fn add_run(&mut self, run: Arc<RunView>, travel: Option<Travel>) {
         let id = run.id;
         if let Some(travel) = travel {
             self.travels.insert(id, travel);
@@ -234,9 +234,9 @@ mod tests {
     fn a_run_that_was_kept_stays_if_its_folder_cannot_be_read() {
         let mut app = App::new(Options::default());
         app.view.runs.push(Arc::new(RunView::new(RunId(1), Origin::default(), chronicle("", 1))));
-        app.take_in(Report::Kept(RunId(1), "no/such/folder".into()));
+        app.apply_report(Report::Kept(RunId(1), "no/such/folder".into()));
         while app.is_busy() {
-            app.handle_messages();
+            app.apply_reports();
             std::thread::yield_now();
         }
         assert!(
@@ -253,9 +253,9 @@ mod tests {
         let mut app = App::new(Options::default());
         let revision = app.view.drafts.revision;
         app.checking = Some(Checking { revision, job: 99 });
-        app.take_in(Report::Done(98));
+        app.apply_report(Report::Done(98));
         assert!(app.checking.is_some());
-        app.take_in(Report::Done(99));
+        app.apply_report(Report::Done(99));
         app.check_drafts();
         assert!(app.checking.is_none(), "the text that failed is not tried for ever");
         assert!(!app.view.drafts.is_ready());
@@ -270,7 +270,7 @@ mod tests {
         app.carry_out(Command::Edit(Draft::Stack, "# mine".to_owned()));
         app.running = Some(app.workers.start(|_| panic!("the shelf fell down")));
         while app.running.is_some() {
-            app.handle_messages();
+            app.apply_reports();
             std::thread::yield_now();
         }
         assert!(
@@ -283,7 +283,7 @@ mod tests {
         app.carry_out(Command::Edit(Draft::Stack, String::new()));
         while !app.view.drafts.is_ready() {
             app.check_drafts();
-            app.handle_messages();
+            app.apply_reports();
         }
         app.carry_out(Command::Run);
         app.advance_steps();
@@ -295,7 +295,7 @@ mod tests {
         let mut app = App::new(Options::default());
         app.writings.insert(5, Writing::Bytes(vec![1]));
         app.writings.insert(6, Writing::Bytes(vec![2]));
-        app.take_in(Report::Done(5));
+        app.apply_report(Report::Done(5));
         assert_eq!(app.writings.keys().collect::<Vec<_>>(), [&6]);
     }
 
@@ -310,13 +310,13 @@ mod tests {
             let mut app = App::new(Options::default());
             // The job reads the presets at first.
             while app.is_busy() {
-                app.handle_messages();
+                app.apply_reports();
             }
             app.view.shown = Some(RunId(1));
             app.travels.insert(RunId(1), Travel::gone());
             let name = format!("{ask:?}");
             app.carry_out(ask);
-            app.handle_messages();
+            app.apply_reports();
             assert!(app.travels.is_empty(), "{name}");
             assert_eq!((app.running, app.is_busy()), (None, false), "{name}");
         }

@@ -4,8 +4,8 @@ use egui::{Painter, Pos2, Rect, Shape, Stroke, pos2, vec2};
 
 use super::{Emphasis, Frame};
 use crate::theme::Colors;
-use crate::view::graph::status::{EdgeStatus, Health};
-use crate::view::graph::{Edge, Graph};
+use crate::view::graph::status::{CallStatus, Health};
+use crate::view::graph::{Call, Graph};
 use crate::widgets::card::pill;
 
 /// Pieces of the curve between two layers.
@@ -22,13 +22,13 @@ pub(super) struct Line {
 }
 
 impl Line {
-    pub(super) fn new(frame: &Frame, graph: &Graph, edge: &Edge) -> Line {
-        let mut points = vec![frame.rect(graph.nodes[edge.from].spot).right_center()];
-        for crossing in edge.via.iter().map(|spot| frame.rect(*spot)) {
+    pub(super) fn new(frame: &Frame, graph: &Graph, call: &Call) -> Line {
+        let mut points = vec![frame.rect(graph.nodes[call.from].spot).right_center()];
+        for crossing in call.via.iter().map(|spot| frame.rect(*spot)) {
             curve_to(&mut points, crossing.left_center());
             points.push(crossing.right_center());
         }
-        let end = frame.rect(graph.nodes[edge.to].spot).left_center();
+        let end = frame.rect(graph.nodes[call.to].spot).left_center();
         let middle = points[points.len() - 1].lerp(end, 0.5);
         curve_to(&mut points, end);
         Line { points, middle }
@@ -63,7 +63,7 @@ pub(super) fn draw(
     painter: &Painter,
     colors: &Colors,
     line: &Line,
-    status: &EdgeStatus,
+    status: &CallStatus,
     emphasis: Emphasis,
     node_height: f32,
 ) {
@@ -91,16 +91,16 @@ pub(super) fn draw_labels(
     painter: &Painter,
     colors: &Colors,
     lines: &[Line],
-    edges: &[EdgeStatus],
+    calls: &[CallStatus],
     frame: &Frame,
 ) {
     let mut labelled: Vec<_> =
-        lines.iter().zip(edges).filter(|(_, edge)| edge.label.is_some()).collect();
-    labelled.sort_by_key(|(_, edge)| std::cmp::Reverse(edge.health));
+        lines.iter().zip(calls).filter(|(_, call)| call.label.is_some()).collect();
+    labelled.sort_by_key(|(_, call)| std::cmp::Reverse(call.health));
     let gap = frame.pitch.x - frame.node.x;
     let mut taken: Vec<Rect> = Vec::new();
-    for (line, edge) in labelled {
-        let whole = edge.label.as_deref().unwrap_or_default();
+    for (line, call) in labelled {
+        let whole = call.label.as_deref().unwrap_or_default();
         // Between nodes that stand close, a label has room only above them, or in short.
         let is_above = frame.pitch.y - frame.node.y > 40.0 && gap < 140.0;
         let short = whole.replace(" attempts per call", "×").replace("breaker ", "");
@@ -109,7 +109,7 @@ pub(super) fn draw_labels(
         let center = line.middle - vec2(0.0, lift);
         let rect = Rect::from_center_size(center, vec2(7.0 * text.len() as f32 + 14.0, 20.0));
         if taken.iter().all(|other| !other.intersects(rect)) {
-            let color = if edge.health == Health::Failing { colors.bad } else { colors.warn };
+            let color = if call.health == Health::Failing { colors.bad } else { colors.warn };
             pill(painter, colors, center, text, color);
             taken.push(rect);
         }

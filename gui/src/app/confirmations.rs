@@ -37,13 +37,13 @@ impl App {
 
     /// Ends the app, or asks whether to.
     pub(super) fn quit(&mut self, context: &Context) {
-        let losses = if self.leaves || self.options.screenshot.is_some() {
+        let losses = if self.may_quit || self.options.screenshot.is_some() {
             Vec::new()
         } else {
             self.losses()
         };
         if losses.is_empty() {
-            self.leaves = true;
+            self.may_quit = true;
             context.send_viewport_cmd(ViewportCommand::Close);
         } else {
             self.view.losses = Some(losses);
@@ -51,8 +51,8 @@ impl App {
     }
 
     /// Asks when the window is closed by other means than a command.
-    pub(super) fn watch_for_the_end(&mut self, context: &Context) {
-        if self.leaves || !context.input(|input| input.viewport().close_requested()) {
+    pub(super) fn intercept_close(&mut self, context: &Context) {
+        if self.may_quit || !context.input(|input| input.viewport().close_requested()) {
             return;
         }
         self.quit(context);
