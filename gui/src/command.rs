@@ -32,7 +32,7 @@ pub enum Command {
     DrawSystem,
     /// Make a model of traces and settings.
     Import(ImportRequest),
-    /// Stop that.
+    /// Stop the import.
     CancelImport,
     /// Make the inputs of the shown run the model.
     AdoptRun,
@@ -67,7 +67,7 @@ pub enum Command {
     Experiment(ExperimentAction),
     /// Review the model with the settings in these files; without any, as it is.
     Review(Vec<PathBuf>),
-    /// Stop that.
+    /// Stop the review.
     CancelReview,
     /// Change what the search of the model is asked for.
     Ask(Request),
@@ -81,7 +81,7 @@ pub enum Command {
     Confirm(Pick),
     /// Put the shown search aside, and state the cost of one for the present model.
     NewOptimization,
-    /// Stop that search; its trials are kept.
+    /// Stop the search; its trials are kept.
     StopOptimizing,
     /// Run a candidate of the search, and show it beside the baseline.
     RunCandidate {
@@ -135,14 +135,14 @@ pub enum Command {
     Speed(Option<f64>),
     /// Let the selected instant of the shown run move on by itself, or stop it.
     Play(bool),
-    /// Speed of that: simulated seconds per second.
+    /// Speed of the playback: simulated seconds per second.
     PlaySpeed(f64),
     /// Inject a fault into a host at the selected instant, or at the present one of a run in
     /// progress; the run continues from there as a fork.
     Inject(NodeId, Injection),
     /// Run scenario and seed of the shown run with the stack `off`, and compare the two.
     WithoutHealing,
-    /// Have a recent run again, by its position in the list.
+    /// Open or repeat a recent run, by its position in the list.
     RunAgain(usize),
     /// Show this run in every panel.
     Show(RunId),
@@ -217,7 +217,7 @@ pub enum Command {
 /// What a user does with remedies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RemedyAction {
-    /// Tick or untick that of the finding at this position.
+    /// Tick or untick the remedy of the finding at this position.
     Toggle(usize),
     /// Judge the ticked ones together.
     Confirm,
@@ -244,7 +244,7 @@ pub enum ExperimentAction {
     Run,
     /// Run what the shown sweep lacks.
     Continue,
-    /// Run what has waited because it takes long, or drop it.
+    /// Answer whether to run an experiment that would take long.
     Agree(bool),
     /// Stop; finished runs are kept.
     Stop,

@@ -105,7 +105,8 @@ pub fn meaning_of_time(column: &str) -> String {
 }
 
 /// Why service can count as restored before the repair is complete.
-pub const SERVED: &str = "Requests that are sent from then on succeed: another replica takes them, or they wait or retry until the replica works.";
+pub const SERVED: &str = "Requests that are sent from then on succeed: another replica takes \
+    them, or they wait or retry until the replica works.";
 #[cfg(test)]
 mod tests {
     use super::*;

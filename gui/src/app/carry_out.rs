@@ -40,7 +40,8 @@ impl App {
     /// Carries out commands that need no window.
     pub(super) fn carry_out(&mut self, command: Command) {
         if self.would_lose_edits(&command) {
-            return self.replacing = Some(command);
+            self.replacing = Some(command);
+            return;
         }
         match command {
             Command::Go(page) => {
@@ -54,7 +55,9 @@ impl App {
             Command::DrawSystem => self.begin_with(BLANK, Page::Model),
             Command::Import(request) => self.import(request),
             Command::CancelImport => {
-                self.view.importing.into_iter().for_each(|job| self.workers.stop(job))
+                if let Some(job) = self.view.importing {
+                    self.workers.stop(job);
+                }
             }
             Command::AdoptRun => {
                 if let Some(run) = self.view.run().cloned() {
@@ -70,10 +73,15 @@ impl App {
             Command::DiscardAll(then) => {
                 self.replacing = None;
                 self.discard_all();
-                then.into_iter().for_each(|command| self.carry_out(*command));
+                if let Some(command) = then {
+                    self.carry_out(*command);
+                }
             }
             Command::KeepEdits => self.replacing = None,
-            Command::Overlay(run) => (self.view.overlay, self.view.finding) = (run, None),
+            Command::Overlay(run) => {
+                self.view.overlay = run;
+                self.view.finding = None;
+            }
             Command::NewOptimization => {
                 self.view.study = None;
                 self.view.start.clear();
@@ -89,10 +97,14 @@ impl App {
             }
             Command::PauseOptimizing(wait) => {
                 self.view.is_paused = wait;
-                self.view.optimizing.iter().for_each(|search| self.workers.pause(search.job, wait));
+                if let Some(search) = &self.view.optimizing {
+                    self.workers.pause(search.job, wait);
+                }
             }
             Command::StopOptimizing => {
-                self.view.optimizing.iter().for_each(|progress| self.workers.stop(progress.job))
+                if let Some(progress) = &self.view.optimizing {
+                    self.workers.stop(progress.job);
+                }
             }
             Command::RunCandidate { pool, row } => self.run_candidate(pool, row),
             Command::RunWinner(place) => self.run_winner(place),
@@ -113,7 +125,9 @@ impl App {
             Command::Experiment(action) => self.act_on_experiment(action),
             Command::Review(files) => self.reset_review(files),
             Command::CancelReview => {
-                self.view.risks.job.into_iter().for_each(|job| self.workers.stop(job))
+                if let Some(job) = self.view.risks.job {
+                    self.workers.stop(job);
+                }
             }
             Command::SavePatch => self.save_patch(self.view.exported.clone()),
             Command::Pick(kind) => pick(&mut self.workers, kind),
@@ -136,13 +150,21 @@ impl App {
             Command::Run => self.run(),
             Command::RunWhenChecked => self.options.run = true,
             Command::Pause(wait) => {
-                self.running.into_iter().for_each(|job| self.workers.pause(job, wait))
+                if let Some(job) = self.running {
+                    self.workers.pause(job, wait);
+                }
             }
-            Command::Cancel => self.running.into_iter().for_each(|job| self.workers.stop(job)),
+            Command::Cancel => {
+                if let Some(job) = self.running {
+                    self.workers.stop(job);
+                }
+            }
             Command::Speed(speed) => {
                 self.view.speed = speed;
 
-                self.running.into_iter().for_each(|job| self.workers.set_speed(job, speed));
+                if let Some(job) = self.running {
+                    self.workers.set_speed(job, speed);
+                }
             }
             Command::Play(plays) => self.set_playing(plays),
             Command::PlaySpeed(speed) => self.view.player.speed = speed,
@@ -172,7 +194,9 @@ impl App {
             Command::MoreSeeds(shown, other) => self.more_seeds(shown, other),
             Command::Query(query) => self.query(query),
             Command::StopQuery => {
-                self.view.querying.into_iter().for_each(|job| self.workers.stop(job))
+                if let Some(job) = self.view.querying {
+                    self.workers.stop(job);
+                }
             }
             Command::Measure(seeds) => self.measure(seeds),
             Command::Keep => self.keep_run(),

@@ -60,7 +60,11 @@ impl App {
                     self.start_experiment(work, IfLong::RunAnyway);
                 }
             }
-            ExperimentAction::Stop => state.job.into_iter().for_each(|job| self.workers.stop(job)),
+            ExperimentAction::Stop => {
+                if let Some(job) = state.job {
+                    self.workers.stop(job);
+                }
+            }
             ExperimentAction::New => state.forget_model(),
             ExperimentAction::Save => match self.campaign_of_form() {
                 Ok(files) => self.ask_where_to_write(&files.name.clone(), Writing::Campaign(files)),

@@ -77,7 +77,10 @@ impl App {
             if FileKind::of(&text) == FileKind::Stack { Draft::Stack } else { Draft::Scenario };
         if !is_model_file(&text, draft) {
             let name = path.display();
-            return self.view.show_error(format!("{name} is no scenario, stack or campaign of HMS, so the model stays as it is. For the files of your system, use File, “Import files”."));
+            return self.view.show_error(format!(
+                "{name} is no scenario, stack or campaign of HMS, so the model stays as \
+                 it is. For the files of your system, use File, “Import files”."
+            ));
         }
         let known = self.view.drafts.text(draft);
         if known.is_edited() {

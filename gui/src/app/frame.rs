@@ -7,13 +7,14 @@ use crate::command::Command;
 use crate::pages::bar;
 use crate::panels::{Desktop, make_room};
 use crate::theme::Colors;
+use crate::view::Message;
 use crate::view::page::Page;
 use crate::widgets::time_bar;
 use crate::{palette, theme};
 
 /// Frames after the last job until a screenshot is taken: layout and fonts are stable by then.
 const SETTLING_FRAMES: u32 = 12;
-/// Good news goes after so many seconds.
+/// How long a message that is not an error stays on screen.
 const MESSAGE_SECONDS: f64 = 6.0;
 
 impl App {
@@ -55,7 +56,7 @@ impl App {
         self.palette.ui(ui, &self.view, &mut commands);
         self.quit_dialog_ui(&context, &mut commands);
         let now = context.input(|input| input.time);
-        // Their effects are drawn, and the work that they leave is started, in the next frame.
+        // The next frame draws the effects of the commands, and starts the work that they ask for.
         if !commands.is_empty() {
             context.request_repaint();
             self.saves_at = Some(now + AUTO_SAVE.as_secs_f64() + 1.0);
@@ -78,10 +79,11 @@ impl App {
     /// dismisses it or goes to another page.
     fn messages_ui(&mut self, context: &egui::Context, commands: &mut Vec<Command>) {
         let now = context.input(|input| input.time);
-        if self.message_since.0 != self.view.message_count {
-            self.message_since = (self.view.message_count, now);
+        if self.messages_seen != self.view.message_count {
+            self.messages_seen = self.view.message_count;
+            self.message_since = now;
         }
-        let left = self.message_since.1 + MESSAGE_SECONDS - now;
+        let left = self.message_since + MESSAGE_SECONDS - now;
         let all = &self.view.messages;
         let newest_first = all.iter().enumerate().rev();
         let shown = Vec::from_iter(
@@ -105,20 +107,7 @@ impl App {
             |ui| {
                 ui.set_max_width(640.0);
                 for (place, message) in shown {
-                    let color =
-                        if message.is_error { Colors::of(ui).bad } else { Colors::of(ui).accent };
-                    Frame::popup(ui.style())
-                        .inner_margin(10)
-                        .stroke(egui::Stroke::new(1.5, color))
-                        .show(ui, |ui| {
-                            egui::ScrollArea::vertical()
-                                .id_salt(place)
-                                .max_height(150.0)
-                                .show(ui, |ui| ui.label(&message.text));
-                            if message.is_error && ui.small_button("Dismiss").clicked() {
-                                commands.push(Command::Dismiss(place));
-                            }
-                        });
+                    message_ui(ui, place, message, commands);
                 }
             },
         );
@@ -176,9 +165,7 @@ impl App {
             self.carry_out_in(Command::Screenshot(path), context);
         }
     }
-}
 
-impl App {
     /// Pauses a run at the instant of a screenshot; returns whether it is paused there.
     fn pause_at_watched_instant(&mut self) -> bool {
         let Some(at) = self.options.watch else { return false };
@@ -191,6 +178,20 @@ impl App {
         }
         false
     }
+}
+
+fn message_ui(ui: &mut Ui, place: usize, message: &Message, commands: &mut Vec<Command>) {
+    let color = if message.is_error { Colors::of(ui).bad } else { Colors::of(ui).accent };
+    let frame = Frame::popup(ui.style()).inner_margin(10).stroke(egui::Stroke::new(1.5, color));
+    frame.show(ui, |ui| {
+        egui::ScrollArea::vertical()
+            .id_salt(place)
+            .max_height(150.0)
+            .show(ui, |ui| ui.label(&message.text));
+        if message.is_error && ui.small_button("Dismiss").clicked() {
+            commands.push(Command::Dismiss(place));
+        }
+    });
 }
 
 fn menus_ui(ui: &mut Ui, app: &App, commands: &mut Vec<Command>) {
@@ -211,7 +212,7 @@ fn menus_ui(ui: &mut Ui, app: &App, commands: &mut Vec<Command>) {
         if ui.button("Commands").on_hover_text("All commands: Ctrl+K").clicked() {
             commands.push(Command::TogglePalette);
         }
-        runs(ui, app, commands);
+        run_menu_ui(ui, app, commands);
         if let Some(live) = &app.view.live {
             ui.label(format!(
                 "{} seed {}: {:.0} %",
@@ -224,7 +225,7 @@ fn menus_ui(ui: &mut Ui, app: &App, commands: &mut Vec<Command>) {
 }
 
 /// The runs of this window. One of them is selected for all panels.
-fn runs(ui: &mut Ui, app: &App, commands: &mut Vec<Command>) {
+fn run_menu_ui(ui: &mut Ui, app: &App, commands: &mut Vec<Command>) {
     let view = &app.view;
     if view.runs.is_empty() {
         return;

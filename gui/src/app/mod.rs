@@ -1,5 +1,9 @@
 //! The window: it draws the panels, receives reports from workers, and carries out the user's
 //! commands.
+//!
+//! Start at [`App::frame`]. It applies the workers' reports to the view (`reports.rs`), draws the
+//! view, and carries out the commands that drawing has collected (`carry_out.rs`). The other
+//! modules hold the handlers of reports and commands, by subject.
 
 mod carry_out;
 mod confirmations;
@@ -137,20 +141,23 @@ pub struct App {
     panels: Panels,
     palette: Palette,
     workers: Workers,
+    /// The threads that hold the snapshots of runs, for time travel and forks.
     travels: BTreeMap<RunId, Travel>,
-    /// Name of the next run.
+    /// The id of the next run.
     next_run: u64,
-    /// Names of runs that are added to a comparison: none but the last comes to the front.
+    /// Ids of runs that are added to a comparison: none but the last comes to the front.
     replicates: Range<u64>,
-    /// Runs that a click in a search or sweep gives again. They are neither recent work nor a loss.
+    /// Runs that were opened from a search or sweep. A click there repeats them, so they are not
+    /// listed as recent, and quitting does not warn about them.
     derived: BTreeSet<u64>,
     /// The text of a stack that was taken from a search. As long as it is not edited, another may
     /// take its place.
     adopted: Option<String>,
-    /// Jobs by purpose, as far as that matters.
+    /// The job of the runs in progress.
     running: Option<u64>,
+    /// The run whose snapshots are being made, and the job that makes them.
     restoring: Option<(RunId, u64)>,
-    /// A fork that waits for the end of a run, or for the instants of one.
+    /// A fork that waits for the end of a run, or for its snapshots.
     pending_fork: Option<pending_fork::PendingFork>,
     /// A run in progress, and what it is to show.
     awaited: Option<(RunId, trials::Purpose)>,
@@ -170,8 +177,10 @@ pub struct App {
     exporting: Option<u64>,
     /// Searches that have not ended yet, those that were stopped included.
     search_jobs: Vec<u64>,
-    /// The number of the last message, and when it was first drawn, in the window's seconds.
-    message_since: (u64, f64),
+    /// The view's count of messages at the last frame.
+    messages_seen: u64,
+    /// When the newest message was first drawn, in the window's seconds.
+    message_since: f64,
     /// Whether the user has agreed to lose what is not kept.
     may_quit: bool,
     /// The latest job that lists nearby files. An earlier one may end after it.
@@ -246,7 +255,8 @@ impl App {
             planning: None,
             exporting: None,
             search_jobs: Vec::new(),
-            message_since: (0, 0.0),
+            messages_seen: 0,
+            message_since: 0.0,
             may_quit: false,
             listing: 0,
             comparing: None,

@@ -70,7 +70,11 @@ impl App {
         view.edited_field = None;
         view.imported = None;
         view.close_optimization();
-        (view.study, view.request, view.plan, view.refusal, self.planned) = Default::default();
+        view.study = None;
+        view.request = Default::default();
+        view.plan = Default::default();
+        view.refusal = None;
+        self.planned = None;
         view.patch_files.clear();
         view.start.clear();
         view.experiments.forget_model();
@@ -93,7 +97,8 @@ impl App {
             .as_ref()
             .is_some_and(|drafted| drafted.run_id() == inputs.run_id())
         {
-            return self.view.has_model = true;
+            self.view.has_model = true;
+            return;
         }
         self.forget_model();
         let drafts = &mut self.view.drafts;
@@ -108,29 +113,19 @@ impl App {
     /// Opens the files of HMS among some paths. The others are imported, or else patched or
     /// reviewed if the export or the risks are shown.
     pub(super) fn drop_files(&mut self, paths: Vec<PathBuf>) {
-        let is_stack = |path: &PathBuf| {
-            read_text(path).is_ok_and(|text| FileKind::of(&text) == FileKind::Stack)
-        };
-        let can_be_compared = |path: &PathBuf| {
-            path.extension()
-                .is_some_and(|ending| ending == "rhai" || (ending == "toml" && is_stack(path)))
-        };
         if self.view.page == Page::Experiments
             && self.view.experiments.opened.is_none()
-            && paths.iter().all(can_be_compared)
+            && paths.iter().all(|path| can_be_compared(path))
         {
             return self.act_on_experiment(ExperimentAction::Compare(paths));
         }
-        let is_hms_file = |path: &PathBuf| {
-            path.extension().is_some_and(|ending| ending == "toml")
-                || path.ends_with(MANIFEST)
-                || holds_results(path)
-        };
         let (mut hms_files, mut others): (Vec<_>, Vec<_>) =
-            paths.into_iter().partition(is_hms_file);
+            paths.into_iter().partition(|path| is_hms_file(path));
         // A scenario brings its own stack, so one that comes with it is opened afterwards.
-        hms_files.sort_by_cached_key(is_stack);
-        hms_files.into_iter().for_each(|path| self.carry_out(Command::Open(path)));
+        hms_files.sort_by_cached_key(|path| is_stack(path));
+        for path in hms_files {
+            self.carry_out(Command::Open(path));
+        }
         if others.is_empty() {
             return;
         }
@@ -140,7 +135,7 @@ impl App {
         if self.view.page == Page::Simulate && self.view.tab == Tab::Risks {
             return self.reset_review(others);
         }
-        // On the model of an import, more files add to it.
+        // Files that are dropped on an imported model are added to its import.
         let earlier = self.import_request.clone().filter(|_| self.view.page == Page::Model);
         let earlier =
             earlier.filter(|_| self.view.importing.is_some() || self.view.imported.is_some());
@@ -151,7 +146,9 @@ impl App {
     }
 
     pub(super) fn import(&mut self, request: ImportRequest) {
-        self.view.importing.into_iter().for_each(|job| self.workers.stop(job));
+        if let Some(job) = self.view.importing {
+            self.workers.stop(job);
+        }
         self.import_request = Some(request.clone());
         let folder = self.results_folder();
         self.view.importing = Some(self.workers.start(move |desk| import(desk, request, &folder)));
@@ -180,7 +177,10 @@ impl App {
         self.open(&imported.scenario);
         let view = &mut self.view;
         if view.drafts.scenario.path.as_ref() != Some(&imported.scenario) {
-            return edited.into_iter().for_each(|texts| self.set_texts(texts));
+            if let Some(texts) = edited {
+                self.set_texts(texts);
+            }
+            return;
         }
         let absolute = |path: &PathBuf| std::path::absolute(path).unwrap_or_else(|_| path.clone());
         view.patch_files = imported.settings_files.iter().map(absolute).collect();
@@ -273,7 +273,7 @@ impl App {
         self.stack_replaced();
     }
 
-    /// The texts of the last stack must not come back under the name and file of the new one.
+    /// Keeps Undo from bringing back the previous stack's text under the new one's name and file.
     pub(super) fn stack_replaced(&mut self) {
         let present = self.texts();
         self.view.drafts.undo.replace_stack(&present);
@@ -282,8 +282,11 @@ impl App {
 
     pub(super) fn change_model(&mut self, edit: Edit) {
         let before = self.texts();
-        // Another try in the same field is still the cause of what is wrong.
-        let is_retried = matches!((&edit, &self.view.edited_field), (Edit::Set(key, _), Some(last)) if last.key == *key && last.was_correct);
+        // If this field broke a correct model, it is still to blame when the user tries again.
+        let is_retried = match (&edit, &self.view.edited_field) {
+            (Edit::Set(key, _), Some(last)) => last.key == *key && last.was_correct,
+            _ => false,
+        };
         let was_correct = self.view.drafts.inputs.is_some() || is_retried;
         let unchanged =
             self.view.drafts.ready().and_then(|inputs| self.view.run_of(inputs)).map(|run| run.id);
@@ -291,8 +294,9 @@ impl App {
             (Ok(edited), _) => edited,
             (Err(why), Edit::Set(key, typed)) => {
                 let refused = Some((typed.clone(), why));
-                return self.view.edited_field =
+                self.view.edited_field =
                     Some(EditedField { key: key.clone(), was_correct, refused });
+                return;
             }
             (Err(why), _) => return self.view.show_error(why),
         };
@@ -320,4 +324,20 @@ impl App {
             Edit::RemoveFault(_) | Edit::Override(_) => {}
         }
     }
+}
+
+fn is_stack(path: &Path) -> bool {
+    read_text(path).is_ok_and(|text| FileKind::of(&text) == FileKind::Stack)
+}
+
+/// Whether an experiment can compare this file with others: it is a script or a stack.
+fn can_be_compared(path: &Path) -> bool {
+    path.extension().is_some_and(|ending| ending == "rhai" || (ending == "toml" && is_stack(path)))
+}
+
+/// Whether a path is opened as an input or result of HMS, and not imported.
+fn is_hms_file(path: &Path) -> bool {
+    path.extension().is_some_and(|ending| ending == "toml")
+        || path.ends_with(MANIFEST)
+        || holds_results(path)
 }

@@ -1,7 +1,7 @@
 //! Forks that a single click makes: a host that is broken, slowed down or cut off.
 //!
-//! A run in progress cannot be changed, and one that was opened has no instants to fork at. A
-//! pending fork waits until both are there.
+//! A run in progress cannot be changed, and one that was opened has no snapshots to fork from. A
+//! pending fork waits until the run has ended and has snapshots.
 
 use hms_inspect::session::Fork;
 use hms_machine::{Instant, NodeId};
@@ -30,7 +30,7 @@ pub(super) struct PendingFork {
 }
 
 impl PendingFork {
-    /// Whether it waits for the end of a run, and not for the instants of one.
+    /// Whether it waits for the end of a run, and not for its snapshots.
     pub(super) fn waits_for_a_run(&self) -> bool {
         self.run.is_some()
     }
@@ -72,7 +72,7 @@ impl App {
         }
     }
 
-    /// A run has ended, or its instants can be gone to: a fork that waited for that starts.
+    /// A run has ended, or its snapshots are ready: a fork that waited for that starts.
     pub(super) fn start_pending_fork(&mut self) {
         let Some(pending_fork) = self.pending_fork.take() else { return };
         if let Some((seed, before)) = pending_fork.run {

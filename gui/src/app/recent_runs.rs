@@ -1,4 +1,4 @@
-//! Recent runs: remembered when they end, and had again on request.
+//! Recent runs: remembered when they end, and opened or repeated on request.
 
 use std::sync::Arc;
 

@@ -73,9 +73,8 @@ impl App {
                 }
             }
             Report::Refused(job, why) => {
-                if [self.planning, view.optimizing.as_ref().map(|progress| progress.job)]
-                    .contains(&Some(job))
-                {
+                let searching = view.optimizing.as_ref().map(|progress| progress.job);
+                if self.planning == Some(job) || searching == Some(job) {
                     view.refusal = Some(why);
                 }
             }
@@ -188,9 +187,11 @@ impl App {
         self.view.runs.push(Arc::clone(&run));
         self.view.runs.sort_by_key(|run| run.id);
         // The first of two runs that are shown together waits for the second.
-        if matches!(self.awaited, Some((last, Purpose::Beside { .. } | Purpose::Fault { .. })) if last != id)
-            && self.running.is_some()
-        {
+        let awaits_second = match self.awaited {
+            Some((last, Purpose::Beside { .. } | Purpose::Fault { .. })) => last != id,
+            _ => false,
+        };
+        if awaits_second && self.running.is_some() {
             return;
         }
         let is_opened = run.wall.is_none();
@@ -210,7 +211,9 @@ impl App {
             awaited.is_none() && self.view.page == Page::Inspect && instant.as_nanos() > 0
         });
         self.present(id, awaited.map_or(Purpose::Draft, |(_, purpose)| purpose));
-        chosen.into_iter().for_each(|instant| self.seek(instant));
+        if let Some(instant) = chosen {
+            self.seek(instant);
+        }
         if self.view.page == Page::Inspect {
             let sentence = self.view.sentence().unwrap_or_default().to_owned();
             self.view.show_info(format!("{}: {sentence}", run.label));

@@ -85,13 +85,18 @@ impl App {
         view.close_optimization();
         self.go(Page::Optimize);
         if lost > 0 {
-            self.view.show_error(format!("The search cannot change the settings of {lost} of the remedies, so it starts without those."));
+            self.view.show_error(format!(
+                "The search cannot change the settings of {lost} of the remedies, so it \
+                 starts without those."
+            ));
         }
     }
 
     /// Forgets the last review, and asks for one with these files.
     pub(super) fn reset_review(&mut self, with: Vec<PathBuf>) {
-        self.view.risks.job.into_iter().for_each(|job| self.workers.stop(job));
+        if let Some(job) = self.view.risks.job {
+            self.workers.stop(job);
+        }
         self.view.risks = Risks { with, ..Risks::default() };
     }
 

@@ -68,7 +68,8 @@ impl App {
         let shows_cost = view.page == Page::Experiments
             || (view.page == Page::Optimize && !view.shows_campaign());
         if shows_cost && self.planned.as_ref() != Some(&asked) {
-            if self.planned.replace(asked).is_none_or(|(known, _)| known != inputs.run_id()) {
+            let previous = self.planned.replace(asked);
+            if previous.is_none_or(|(run_id, _)| run_id != inputs.run_id()) {
                 view.plan.trial_time = None;
             }
             view.refusal = None;
@@ -77,7 +78,9 @@ impl App {
             let request = view.request.clone();
             let job =
                 self.workers.start(move |desk| plan(desk, &inputs, &baseline, &request, time));
-            self.planning.replace(job).into_iter().for_each(|earlier| self.workers.stop(earlier));
+            if let Some(earlier) = self.planning.replace(job) {
+                self.workers.stop(earlier);
+            }
         }
     }
 
@@ -249,7 +252,9 @@ impl App {
         let first = self.next_run;
         if self.run_pair(after, (before, search.baseline().to_owned()), purpose) {
             self.derived.extend(first..self.next_run);
-            self.view.shown.take_if(|_| self.running.is_some());
+            if self.running.is_some() {
+                self.view.shown = None;
+            }
             self.show_tab(Tab::OneFault);
         }
     }
@@ -286,7 +291,9 @@ impl App {
         let request = ExportRequest { folder, system, files: self.view.patch_files.clone() };
         self.view.exported = Some(Exported { request: request.clone(), outcome: None });
         let job = self.workers.start(move |desk| export(desk, request));
-        self.exporting.replace(job).into_iter().for_each(|earlier| self.workers.stop(earlier));
+        if let Some(earlier) = self.exporting.replace(job) {
+            self.workers.stop(earlier);
+        }
     }
 
     pub(super) fn save_patch(&mut self, exported: Option<Exported>) {

@@ -149,8 +149,7 @@ impl App {
         self.branch(self.view.instant, fork, self.view.speed);
     }
 
-    /// Starts a fork of the shown run; gives its name, unless the run's instants are missing, which
-    /// the user is told.
+    /// Starts a fork of the shown run and returns its id. Shows an error if there are no snapshots.
     pub(super) fn branch(&mut self, at: Instant, fork: Fork, speed: Option<f64>) -> Option<RunId> {
         let id = self.reserve_run_ids(1);
         let job = self.workers.job();

@@ -37,7 +37,7 @@ pub(super) enum Purpose {
     Fault {
         shown: RunId,
         behind: RunId,
-        /// Among the faults that count.
+        /// The fault's position among the judged faults of the run.
         position: Option<usize>,
     },
 }
@@ -54,7 +54,7 @@ impl App {
         id
     }
 
-    /// Starts runs, one after the other; returns the name of the last, unless a run is under way.
+    /// Starts runs, one after the other; returns the id of the last, unless a run is under way.
     pub(super) fn start_runs(
         &mut self,
         requests: Vec<Request>,
@@ -73,7 +73,7 @@ impl App {
         last
     }
 
-    /// The request for one or more runs, with their names.
+    /// The request for one or more runs, with new ids.
     pub(super) fn request(
         &mut self,
         inputs: Inputs,
@@ -95,7 +95,8 @@ impl App {
     pub(super) fn run(&mut self) {
         let drafts = &self.view.drafts;
         if drafts.checked != Some(drafts.revision) {
-            return self.options.run = true;
+            self.options.run = true;
+            return;
         }
         let Some(inputs) = drafts.ready().cloned() else { return self.view.show_error(MISTAKES) };
         let request = self.request_of_draft(inputs, drafts.replicates);
@@ -143,18 +144,8 @@ impl App {
         purpose: impl Fn(RunId, RunId) -> Purpose,
     ) -> bool {
         let mut requests = Vec::new();
-        let mut id_of = |(inputs, name): (Inputs, String)| {
-            let is_same = |request: &&Request| request.inputs.run_id() == inputs.run_id();
-            let known = self.view.run_of(&inputs).map(|run| run.id);
-            known.or(requests.iter().find(is_same).map(|request| request.first)).unwrap_or_else(
-                || {
-                    requests.push(self.request(inputs, 1, Some(name)));
-                    requests[requests.len() - 1].first
-                },
-            )
-        };
-        let behind = id_of(behind);
-        let shown = id_of(shown);
+        let behind = self.find_or_request(behind, &mut requests);
+        let shown = self.find_or_request(shown, &mut requests);
         let Some(last) = requests.last().map(|request| request.first) else {
             self.present(shown, purpose(shown, behind));
             return true;
@@ -164,6 +155,26 @@ impl App {
             self.awaited = Some((last, purpose(shown, behind)));
         }
         has_started
+    }
+
+    /// The id of the run of these inputs. Adds a request, unless the run exists or is requested.
+    fn find_or_request(
+        &mut self,
+        (inputs, name): (Inputs, String),
+        requests: &mut Vec<Request>,
+    ) -> RunId {
+        if let Some(run) = self.view.run_of(&inputs) {
+            return run.id;
+        }
+        if let Some(same) =
+            requests.iter().find(|request| request.inputs.run_id() == inputs.run_id())
+        {
+            return same.first;
+        }
+        let request = self.request(inputs, 1, Some(name));
+        let id = request.first;
+        requests.push(request);
+        id
     }
 
     /// Runs the draft with the next seed. Other settings that are shown beside it, such as the
@@ -212,12 +223,8 @@ impl App {
         self.show(id);
         self.view.overlay = behind;
         let Some(run) = self.view.run().map(Arc::clone) else { return };
-        let episode = |run: &RunView| {
-            let inputs = &run.chronicle.inputs;
-            inputs.scenario().episode(inputs.seed()).map(|episode| episode.text)
-        };
         // The curves of another episode would stand under the wrong faults.
-        if self.view.overlaid().is_some_and(|other| episode(other) != episode(&run)) {
+        if self.view.overlaid().is_some_and(|other| episode_text(other) != episode_text(&run)) {
             self.view.overlay = None;
         }
         let other = self.view.overlaid().map(Arc::clone);
@@ -228,15 +235,11 @@ impl App {
                 run.injection_sentence(fault, other.as_deref())
             }
             Purpose::Draft | Purpose::Beside { .. } | Purpose::Fault { .. } => {
-                let has_other_settings = |other: &Arc<RunView>| {
-                    let [own, other] = [&run, other].map(|one| &one.chronicle.inputs);
-                    (own.seed(), own.scenario_text()) == (other.seed(), other.scenario_text())
-                };
-                // A run that was seen before tells its own story again.
+                // Going back to an earlier run shows its own sentence, and no comparison.
                 let is_compared =
                     purpose != Purpose::Draft || other.as_ref().is_some_and(|other| other.id < id);
                 other
-                    .filter(|other| is_compared && has_other_settings(other))
+                    .filter(|other| is_compared && is_same_case(&run, other))
                     .and_then(|other| run.comparison_sentence(&other))
             }
         };
@@ -283,4 +286,16 @@ impl App {
         self.replicates = requests[0].first.0..self.next_run - 1;
         self.start_runs(requests.into(), None);
     }
+}
+
+fn episode_text(run: &RunView) -> Option<String> {
+    let inputs = &run.chronicle.inputs;
+    inputs.scenario().episode(inputs.seed()).map(|episode| episode.text)
+}
+
+/// Whether two runs have the same scenario and seed, so that only their settings can differ.
+fn is_same_case(run: &RunView, other: &RunView) -> bool {
+    let inputs = &run.chronicle.inputs;
+    let other = &other.chronicle.inputs;
+    inputs.seed() == other.seed() && inputs.scenario_text() == other.scenario_text()
 }

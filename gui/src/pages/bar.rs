@@ -98,32 +98,28 @@ fn file_menu(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     let presets = Vec::from_iter(view.presets.iter().filter_map(|preset| preset.path.as_deref()));
     choose_ui(ui, "Stacks", "Choose a stack", &presets, commands);
     let entries = [
-        ("Import files…", true, vec![Command::Pick(Kind::Import)]),
-        ("Open a scenario…", true, vec![Command::Pick(Kind::Scenario)]),
-        ("Open settings…", true, vec![Command::Pick(Kind::Stack)]),
-        ("Open a campaign…", true, vec![Command::Pick(Kind::Campaign)]),
-        ("Open results…", true, vec![Command::Pick(Kind::Results)]),
-        ("Save the scenario", view.has_model, vec![Command::Save(Draft::Scenario)]),
-        ("Save the settings", view.has_model, vec![Command::Save(Draft::Stack)]),
+        ("Import files…", true, Command::Pick(Kind::Import)),
+        ("Open a scenario…", true, Command::Pick(Kind::Scenario)),
+        ("Open settings…", true, Command::Pick(Kind::Stack)),
+        ("Open a campaign…", true, Command::Pick(Kind::Campaign)),
+        ("Open results…", true, Command::Pick(Kind::Results)),
+        ("Save the scenario", view.has_model, Command::Save(Draft::Scenario)),
+        ("Save the settings", view.has_model, Command::Save(Draft::Stack)),
         (
             "Discard edits of the scenario",
             drafts.scenario.is_edited(),
-            vec![Command::Discard(Draft::Scenario)],
+            Command::Discard(Draft::Scenario),
         ),
-        (
-            "Discard edits of the settings",
-            drafts.stack.is_edited(),
-            vec![Command::Discard(Draft::Stack)],
-        ),
-        ("Discard all edits", drafts.is_edited(), vec![Command::DiscardAll(None)]),
-        ("Keep run as results", view.run().is_some(), vec![Command::Keep]),
-        ("Light or dark", true, vec![Command::ToggleTheme]),
-        ("All commands", true, vec![Command::TogglePalette]),
-        ("Quit", true, vec![Command::Quit]),
+        ("Discard edits of the settings", drafts.stack.is_edited(), Command::Discard(Draft::Stack)),
+        ("Discard all edits", drafts.is_edited(), Command::DiscardAll(None)),
+        ("Keep run as results", view.run().is_some(), Command::Keep),
+        ("Light or dark", true, Command::ToggleTheme),
+        ("All commands", true, Command::TogglePalette),
+        ("Quit", true, Command::Quit),
     ];
-    for (name, is_enabled, on_click) in entries {
+    for (name, is_enabled, command) in entries {
         if ui.add_enabled(is_enabled, Button::new(name)).clicked() {
-            commands.extend(on_click);
+            commands.push(command);
         }
     }
 }

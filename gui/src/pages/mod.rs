@@ -1,5 +1,5 @@
-//! The start page, the four steps and Experiments. Like a panel, each is a struct with its own state, and a
-//! method that draws it from the view into the whole window.
+//! The start page, the four steps and Experiments. Like a panel, each is a struct with its own
+//! state, and a method that draws it from the view into the whole window.
 
 pub mod bar;
 mod experiments;
@@ -72,10 +72,12 @@ fn warn(ui: &mut Ui, area: Rect, warnings: &[&str]) -> Rect {
 fn warn_if_stale(ui: &mut Ui, area: Rect, view: &View) -> Rect {
     let warning = match view.optimization.as_ref().map(|search| &search.inputs) {
         Some(None) if !view.shows_campaign() => {
-            "An earlier version began this search. To repeat it, open its scenario and start the optimization again."
+            "An earlier version began this search. To repeat it, open its scenario \
+             and start the optimization again."
         }
         _ if view.is_optimization_stale() => {
-            "This result is not of the present model: it was made before your edits, or for another one."
+            "This result is not of the present model: it was made before your edits, \
+             or for another one."
         }
         _ => return area,
     };

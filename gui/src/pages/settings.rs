@@ -80,7 +80,10 @@ impl Settings {
         }
         if known.groups.iter().any(|group| group.assumed() > 0) {
             ui.add_space(3.0);
-            ui.label(small("Dashed values are assumed, and each seed draws from the ranges. Enter what you know."));
+            ui.label(small(
+                "Dashed values are assumed, and each seed draws from the ranges. Enter \
+                 what you know.",
+            ));
         }
     }
 

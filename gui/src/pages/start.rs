@@ -44,7 +44,8 @@ impl StartPage {
         ui.label(
             RichText::new("Find the settings that keep your system up").font(bold(Size::Display)),
         );
-        let pitch = "Simulate faults, evolve failure detection, recovery, timeouts and retries, and export the result.";
+        let pitch = "Simulate faults, evolve failure detection, recovery, timeouts and \
+            retries, and export the result.";
         ui.label(RichText::new(pitch).font(regular(Size::Title)).weak());
         ui.add_space(MARGIN);
         own_system_ui(ui, commands);

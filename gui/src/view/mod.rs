@@ -100,7 +100,7 @@ pub struct View {
     pub exported: Option<Exported>,
     /// The run that charts draw behind the shown one.
     pub overlay: Option<RunId>,
-    /// What the action that made a run has found, in place of the run's own sentence.
+    /// A headline that replaces a run's own: the effect of an injected fault, or a comparison.
     pub finding: Option<(RunId, String)>,
     /// Runs that have ended or were opened, oldest first.
     pub runs: Vec<Arc<RunView>>,
@@ -255,12 +255,10 @@ impl View {
         let Some(search) = self.optimization.as_ref().filter(|search| !search.is_campaign) else {
             return false;
         };
-        !search.inputs.as_ref().zip(self.drafts.inputs.as_ref()).is_some_and(
-            |(searched, drafted)| {
-                (searched.scenario_text(), searched.stack_text())
-                    == (drafted.scenario_text(), drafted.stack_text())
-            },
-        )
+        let Some(searched) = &search.inputs else { return true };
+        let Some(drafted) = &self.drafts.inputs else { return true };
+        searched.scenario_text() != drafted.scenario_text()
+            || searched.stack_text() != drafted.stack_text()
     }
 
     /// The shown run in one sentence.

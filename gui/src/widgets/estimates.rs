@@ -160,13 +160,17 @@ fn draw_curve(ui: &Ui, scatter: &Scatter, curve: &ChartCurve, color: Color32) {
     (2..band.vertices.len() as u32).for_each(|last| band.add_triangle(last - 2, last - 1, last));
     painter.add(band);
     if curve.dots {
-        line.into_iter().for_each(|dot| _ = painter.circle_filled(dot, 5.0, color));
+        for dot in line {
+            painter.circle_filled(dot, 5.0, color);
+        }
     } else if curve.role.is_dashed() {
         painter.extend(Shape::dashed_line(&line, Stroke::new(1.3, color), 6.0, 4.0));
     } else {
         let has_room = 8.0 * (line.len() as f32) < scatter.plot.width();
         if curve.marked && has_room {
-            line.iter().for_each(|dot| _ = painter.circle_filled(*dot, 3.8, color));
+            for dot in &line {
+                painter.circle_filled(*dot, 3.8, color);
+            }
         }
         painter.line(line, Stroke::new(2.2, color));
     }

@@ -123,11 +123,17 @@ pub fn optimize(desk: &Desk, task: Task) {
             }
         }
         Task::Continue(launch, folder) => match launch.plan() {
-Ok(plan) if plan.is_in(&folder) => watch.search(&plan, &folder, Start::Resume),
-Ok(_) => return desk.show_error("Another version of hms began this search, so it cannot continue. Press “Search again”."),
-Err(error) => return refuse(desk, &error),
-},
-Task::Model(launch, results) => { let problem = match launch.plan() {
+            Ok(plan) if plan.is_in(&folder) => watch.search(&plan, &folder, Start::Resume),
+            Ok(_) => {
+                return desk.show_error(
+                    "Another version of hms began this search, so it cannot continue. Press \
+                     “Search again”.",
+                );
+            }
+            Err(error) => return refuse(desk, &error),
+        },
+        Task::Model(launch, results) => {
+            let problem = match launch.plan() {
                 Ok(problem) => problem,
                 Err(error) => return refuse(desk, &error),
             };

@@ -18,14 +18,14 @@ use crate::view::draft::Model;
 use crate::view::live::Live;
 use crate::view::run::{Origin, RunView};
 
-/// The inputs.
+/// What to run.
 #[derive(Clone, Debug)]
 pub struct Request {
     /// Inputs with the first seed.
     pub inputs: Inputs,
     /// Runs, with consecutive seeds.
     pub replicates: u32,
-    /// Name of the first run; the others follow.
+    /// The id of the first run; the others follow.
     pub first: RunId,
     /// The command for the first run, without its seed.
     pub command_line: Option<String>,
@@ -93,11 +93,14 @@ pub(super) fn run_fork(desk: &Desk, id: RunId, origin: Origin, mut recording: Re
     }
 }
 
-fn finish(desk: &Desk, id: RunId, origin: Origin, recording: Recording, travels: bool) {
+fn finish(desk: &Desk, id: RunId, origin: Origin, recording: Recording, keeps_snapshots: bool) {
     let (chronicle, session) = recording.finish();
     let run = std::sync::Arc::new(RunView::new(id, origin, chronicle));
-    let travel =
-        if travels { Travel::start(desk, std::sync::Arc::clone(&run), session) } else { None };
+    let travel = if keeps_snapshots {
+        Travel::start(desk, std::sync::Arc::clone(&run), session)
+    } else {
+        None
+    };
     desk.report(Report::Ran { run, travel });
 }
 
@@ -152,7 +155,7 @@ impl<'a> Watcher<'a> {
         let control = &self.desk.control;
         let mut spent = Wall::ZERO;
         let mut shown = WallInstant::now();
-        let mut piece = self.live.end.as_nanos() / 1_000 + 1;
+        let mut piece_nanos = self.live.end.as_nanos() / 1_000 + 1;
         let first_events = recording.events();
         self.show(recording, Wall::ZERO, 0);
         loop {
@@ -169,7 +172,7 @@ impl<'a> Watcher<'a> {
             let length = self
                 .live
                 .speed
-                .map_or(piece, |speed| (speed * PIECE.as_secs_f64() * 1e9) as u64 + 1);
+                .map_or(piece_nanos, |speed| (speed * PIECE.as_secs_f64() * 1e9) as u64 + 1);
             let began = WallInstant::now();
             let until = recording.now() + Duration::from_nanos(length);
             let done = recording.advance(until, &mut || !control.stops())?;
@@ -178,8 +181,9 @@ impl<'a> Watcher<'a> {
             if self.live.speed.is_some() {
                 thread::sleep(PIECE.saturating_sub(took));
             } else {
+                // Aim at `PIECE` of wall time, but at no more than about a fiftieth of the run.
                 let factor = (PIECE.as_secs_f64() / took.as_secs_f64().max(1e-6)).clamp(0.5, 2.0);
-                piece = ((piece as f64 * factor) as u64)
+                piece_nanos = ((piece_nanos as f64 * factor) as u64)
                     .clamp(1_000, self.live.end.as_nanos() / 50 + 1_000);
             }
             if done || shown.elapsed() >= SHOW_EVERY {

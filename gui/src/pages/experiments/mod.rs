@@ -75,7 +75,10 @@ impl ExperimentsPage {
         } else if let Some((sweep, objective)) = state.sweep().zip(self.table.clone()) {
             self.table_ui(&mut card(ui, main, "table"), sweep, &objective, commands);
         } else if state.charts.is_empty() {
-            notice(ui, main).weak("The charts appear here. Everything that is compared meets the same seeds, and so the same faults and requests.");
+            notice(ui, main).weak(
+                "The charts appear here. Everything that is compared meets the same \
+                 seeds, and so the same faults and requests.",
+            );
         } else {
             self.charts_ui(&mut region(ui, main, "charts"), state, commands);
         }
@@ -206,7 +209,8 @@ impl ExperimentsPage {
             ("mean", "With its 95 % interval."),
             (
                 "difference from the first",
-                "The first of its scenario, on the same seeds, with its 95 % interval; bold if that excludes 0.",
+                "The first of its scenario, on the same seeds, with its 95 % interval; \
+                 bold if that excludes 0.",
             ),
         ];
         let table = table(ui, "means")

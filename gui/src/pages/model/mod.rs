@@ -159,8 +159,11 @@ impl ModelPage {
                     commands.push(Command::Change(Edit::AddLoad(name.clone())));
                 }
             }
-            // Clients always call a service, so their call goes only with them.
-            let is_of_clients = matches!(selection, Selection::Call { from, .. } if model.graph.has(&Selection::Load(from.clone())));
+            // Clients always call a service, so their call cannot be removed on its own.
+            let is_of_clients = match selection {
+                Selection::Call { from, .. } => model.graph.has(&Selection::Load(from.clone())),
+                Selection::Service(_) | Selection::Load(_) => false,
+            };
             if !is_of_clients && ui.add(button("Remove")).clicked() {
                 commands.push(Command::Change(Edit::Remove(selection.clone())));
             }
@@ -174,30 +177,7 @@ impl ModelPage {
     fn system_ui(&mut self, ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         title(ui, "The whole system", "");
         ui.label(small("Click a service or a call to edit it, or to inject a fault."));
-        ui.horizontal(|ui| {
-            let help = "The timeouts, retries and health checks that you run today. The optimizer starts from them.";
-            let label = ui.weak("Settings").on_hover_text(help);
-            ui.with_layout(Layout::right_to_left(Align::Center), |ui| {
-                ui.spacing_mut().item_spacing.x = 0.0;
-                let combo = ComboBox::new("stack", "").selected_text(view.drafts.configuration()).height(420.0);
-                let combo = combo.width(180.0).show_ui(ui, |ui| {
-                    let is_named = view.drafts.inputs.as_ref().is_some_and(|inputs| inputs.stack_of_scenario().is_some());
-                    if is_named && ui.selectable_label(false, "those of the scenario").clicked() {
-                        commands.push(Command::UseStack(None));
-                    }
-                    for name in stack_names() {
-                        if ui.selectable_label(view.drafts.stack_name.as_deref() == Some(name), name).clicked() {
-                            commands.push(Command::UseStack(Some(name)));
-                        }
-                    }
-                });
-                let is_assumed = |line: &str| line.starts_with("extends") && line.contains("# assumed");
-                if view.drafts.stack.text.lines().any(is_assumed) {
-                    mark_assumed(ui, combo.response.rect);
-                }
-                combo.response.labelled_by(label.id);
-            });
-        });
+        ui.horizontal(|ui| stack_menu_ui(ui, view, commands));
         self.settings.fields_ui(ui, view, commands);
         self.settings.faults_ui(ui, view, commands);
         if let Some(imported) = &view.imported {
@@ -223,30 +203,73 @@ impl ModelPage {
         let request = self.import.get_or_insert_with(|| imported.request.clone());
         let mut traced = 100.0 * request.sampling;
         let mut clients = request.clients.unwrap_or(0);
-        let mut row = |label: &str, help: &str, value: DragValue<'_>| {
-            ui.horizontal(|ui| {
-                let label = ui.weak(label).on_hover_text(help);
-                let right = Layout::right_to_left(Align::Center);
-                ui.with_layout(right, |ui| ui.add(value).labelled_by(label.id).changed()).inner
-            })
-            .inner
-        };
-        let help = "The sampling ratio of your traces. It corrects the request rate, and keeps your edits.";
-        if row(
+        let help = "The sampling ratio of your traces. It corrects the request rate, and \
+            keeps your edits.";
+        if option_ui(
+            ui,
             "Requests that were traced",
             help,
             DragValue::new(&mut traced).range(0.001..=100.0).suffix(" %"),
         ) {
             request.sampling = traced / 100.0;
         }
-        let help = "For a load test whose users each wait for a response. 0: requests arrive however slow the system is.";
-        if row("Users of a closed load", help, DragValue::new(&mut clients).range(0..=1_000_000)) {
+        let help = "For a load test whose users each wait for a response. 0: requests \
+            arrive however slow the system is.";
+        if option_ui(
+            ui,
+            "Users of a closed load",
+            help,
+            DragValue::new(&mut clients).range(0..=1_000_000),
+        ) {
             request.clients = (clients > 0).then_some(clients);
         }
         if *request != imported.request && ui.add(button("Import again")).clicked() {
             commands.push(Command::Import(request.clone()));
         }
     }
+}
+
+/// The menu that chooses the model's settings, with its label.
+fn stack_menu_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+    let help = "The timeouts, retries and health checks that you run today. The \
+        optimizer starts from them.";
+    let label = ui.weak("Settings").on_hover_text(help);
+    ui.with_layout(Layout::right_to_left(Align::Center), |ui| {
+        ui.spacing_mut().item_spacing.x = 0.0;
+        let combo =
+            ComboBox::new("stack", "").selected_text(view.drafts.configuration()).height(420.0);
+        let combo = combo.width(180.0).show_ui(ui, |ui| {
+            stack_choices_ui(ui, view, commands);
+        });
+        let is_assumed = |line: &str| line.starts_with("extends") && line.contains("# assumed");
+        if view.drafts.stack.text.lines().any(is_assumed) {
+            mark_assumed(ui, combo.response.rect);
+        }
+        combo.response.labelled_by(label.id);
+    });
+}
+
+fn stack_choices_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
+    let is_named =
+        view.drafts.inputs.as_ref().is_some_and(|inputs| inputs.stack_of_scenario().is_some());
+    if is_named && ui.selectable_label(false, "those of the scenario").clicked() {
+        commands.push(Command::UseStack(None));
+    }
+    for name in stack_names() {
+        if ui.selectable_label(view.drafts.stack_name.as_deref() == Some(name), name).clicked() {
+            commands.push(Command::UseStack(Some(name)));
+        }
+    }
+}
+
+/// An option of the import. Returns whether its value has changed.
+fn option_ui(ui: &mut Ui, label: &str, help: &str, value: DragValue<'_>) -> bool {
+    ui.horizontal(|ui| {
+        let label = ui.weak(label).on_hover_text(help);
+        let right = Layout::right_to_left(Align::Center);
+        ui.with_layout(right, |ui| ui.add(value).labelled_by(label.id).changed()).inner
+    })
+    .inner
 }
 
 fn sentence(view: &View) -> String {

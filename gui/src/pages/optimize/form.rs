@@ -42,7 +42,9 @@ pub(super) fn ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         if !view.start.is_empty() {
             ui.add_space(GAP / 2.0);
             ui.heading("Tries first");
-            view.start.iter().for_each(|change| _ = ui.label(small(&change.text)));
+            for change in &view.start {
+                ui.label(small(&change.text));
+            }
             if ui.link("Start without them").clicked() {
                 commands.push(Command::NewOptimization);
             }
@@ -51,7 +53,7 @@ pub(super) fn ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     region(ui, foot, "foot").vertical_centered_justified(|ui| foot_ui(ui, view, commands));
 }
 
-/// Returns how many are ticked. The last one stays.
+/// Returns how many objectives are ticked. The only ticked one cannot be unticked.
 fn objectives_ui(ui: &mut Ui, request: &mut Request, view: &View) -> usize {
     ui.heading("Improve");
     let named = request.objectives.iter().filter_map(|name| Objective::named(name));
@@ -98,7 +100,7 @@ fn genes_ui(ui: &mut Ui, request: &mut Request, plan: &Plan) {
             };
             let components = plan.components.iter().filter(|(offered, _)| stays(offered));
             let genes: Vec<String> = components.map(|(_, name)| (*name).to_owned()).collect();
-            // No genes would mean the default ones.
+            // An empty list would mean the default genes, so the last group stays ticked.
             if !genes.is_empty() {
                 request.genes = genes;
             }
@@ -133,7 +135,7 @@ fn number_ui(ui: &mut Ui, name: &str, old: u64) -> Option<u64> {
     (value != old).then_some(value)
 }
 
-/// The file of a campaign states what the form would.
+/// Replaces the form for a campaign, whose file makes these choices.
 fn campaign_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     ui.heading("Campaign");
     let folder = view.search.as_ref().map(|search| &search.folder);
@@ -143,7 +145,9 @@ fn campaign_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     if let Some(search) = &view.search {
         ui.add_space(GAP / 2.0);
         ui.heading("Objectives and constraints");
-        search.objectives().into_iter().for_each(|name| _ = ui.label(label(name)));
+        for name in search.objectives() {
+            ui.label(label(name));
+        }
     }
     ui.add_space(GAP / 2.0);
     if ui.link("Optimize the model instead").clicked() {

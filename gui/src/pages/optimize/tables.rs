@@ -106,7 +106,9 @@ fn changes_ui(
     let findings = &result.findings;
     let is_confirmed = result.verdict.finding.is_confirmed();
     if !is_confirmed && findings.left_out.is_empty() {
-        findings.next_steps.iter().for_each(|step| _ = ui.label(in_app(step)));
+        for step in &findings.next_steps {
+            ui.label(in_app(step));
+        }
         ui.horizontal(|ui| {
             super::next_steps_ui(ui, view, commands);
         });

@@ -216,56 +216,78 @@ fn matrix_ui(ui: &mut Ui, review: &Review, selected: usize) -> Option<usize> {
         Vec::from_iter(cells.chunk_by(|(_, cell), (_, next)| cell.service == next.service));
     let whole = rows.remove(0);
     let width = ui.available_width();
-    let names = (0.2 * width).min(190.0);
-    let pitch = (width - names + SPACE) / columns.len().max(whole.len()) as f32;
+    let names_width = (0.2 * width).min(190.0);
+    let pitch = (width - names_width + SPACE) / columns.len().max(whole.len()) as f32;
     let free = ui.available_height() - 2.0 * (HEADING_HEIGHT + SPACE);
     let height = (free / (rows.len() + 1) as f32 - SPACE).floor().clamp(32.0, 60.0);
-    let slot = |row: Rect, column: usize| {
+    let matrix = Matrix { width, names_width, pitch, row_height: height, selected };
+    ui.spacing_mut().item_spacing.y = SPACE;
+    ui.spacing_mut().button_padding.x = 0.0;
+    let of_whole = Vec::from_iter(whole.iter().map(|(_, cell)| cell.fault));
+    matrix.headings_ui(ui, &of_whole);
+    let mut clicked = matrix.row_ui(ui, whole, &of_whole);
+    matrix.headings_ui(ui, &columns);
+    ScrollArea::vertical().auto_shrink(false).show_rows(ui, height, rows.len(), |ui, visible| {
+        for cells in &rows[visible] {
+            clicked = matrix.row_ui(ui, cells, &columns).or(clicked);
+        }
+    });
+    clicked
+}
+
+/// The sizes and the selection that all rows of the matrix share.
+struct Matrix {
+    width: f32,
+    /// The width of the first column, which names the services.
+    names_width: f32,
+    /// The distance from one column to the next.
+    pitch: f32,
+    row_height: f32,
+    /// The selected cell, by its position in the review.
+    selected: usize,
+}
+
+impl Matrix {
+    fn slot(&self, row: Rect, column: usize) -> Rect {
         Rect::from_min_size(
-            row.min + vec2(names + pitch * column as f32, 0.0),
-            vec2(pitch - SPACE, row.height()),
+            row.min + vec2(self.names_width + self.pitch * column as f32, 0.0),
+            vec2(self.pitch - SPACE, row.height()),
         )
-    };
-    let headings_ui = |ui: &mut Ui, faults: &[Fault]| {
-        let (_, row) = ui.allocate_space(vec2(width, HEADING_HEIGHT));
+    }
+
+    fn headings_ui(&self, ui: &mut Ui, faults: &[Fault]) {
+        let (_, row) = ui.allocate_space(vec2(self.width, HEADING_HEIGHT));
         for (column, fault) in faults.iter().enumerate() {
-            let mut at = slot(row, column).center_bottom();
-            // A column is as wide as one word.
+            let mut at = self.slot(row, column).center_bottom();
+            // A column has room for one word, so the words are stacked from the bottom up.
             for word in fault.title().rsplit(' ') {
                 let color = Colors::of(ui).weak;
-                at.y = ui
-                    .painter()
-                    .text(at, Align2::CENTER_BOTTOM, word, bold(Size::Small), color)
-                    .top();
+                let drawn =
+                    ui.painter().text(at, Align2::CENTER_BOTTOM, word, bold(Size::Small), color);
+                at.y = drawn.top();
             }
         }
-    };
-    let mut clicked = None;
-    let mut row_ui = |ui: &mut Ui, cells: &[(usize, &Cell)], faults: &[Fault]| {
-        let (_, row) = ui.allocate_space(vec2(width, height));
-        let name = cells[0].1.service.as_deref().unwrap_or("whole system");
-        region(ui, row.with_max_x(row.left() + names - SPACE), name)
+    }
+
+    /// Draws the cells of one service. Returns the position in the review of a clicked one.
+    fn row_ui(&self, ui: &mut Ui, cells: &[(usize, &Cell)], faults: &[Fault]) -> Option<usize> {
+        let (_, row) = ui.allocate_space(vec2(self.width, self.row_height));
+        let (_, first) = cells[0];
+        let name = first.service.as_deref().unwrap_or("whole system");
+        region(ui, row.with_max_x(row.left() + self.names_width - SPACE), name)
             .with_layout(Layout::left_to_right(Align::Center), |ui| {
                 ui.add(Label::new(RichText::new(name).font(bold(Size::Body))).truncate())
             });
+        let mut clicked = None;
         for (column, fault) in faults.iter().enumerate() {
             if let Some((index, cell)) = cells.iter().find(|(_, cell)| cell.fault == *fault)
-                && cell_ui(ui, slot(row, column), cell, *index == selected)
+                && cell_ui(ui, self.slot(row, column), cell, *index == self.selected)
             {
                 clicked = Some(*index);
             }
         }
-    };
-    ui.spacing_mut().item_spacing.y = SPACE;
-    ui.spacing_mut().button_padding.x = 0.0;
-    let of_whole = Vec::from_iter(whole.iter().map(|(_, cell)| cell.fault));
-    headings_ui(ui, &of_whole);
-    row_ui(ui, whole, &of_whole);
-    headings_ui(ui, &columns);
-    ScrollArea::vertical().auto_shrink(false).show_rows(ui, height, rows.len(), |ui, visible| {
-        rows[visible].iter().for_each(|cells| row_ui(ui, cells, &columns));
-    });
-    clicked
+        clicked
+    }
 }
 
 /// Returns whether it was clicked.

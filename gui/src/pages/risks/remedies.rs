@@ -10,7 +10,8 @@ use crate::view::wording::in_app;
 use crate::widgets::card::{BUTTON_HEIGHT, button, primary, region, small, split_top, title};
 
 pub(super) fn buttons_ui(ui: &mut Ui, commands: &mut Vec<Command>) {
-    let help = "Tries them together on fresh cases, looks for harm under all other faults, and writes the patch.";
+    let help = "Tries them together on fresh cases, looks for harm under all other \
+        faults, and writes the patch.";
     if ui.add(primary("Confirm remedies")).on_hover_text(help).clicked() {
         commands.push(Command::Remedies(RemedyAction::Confirm));
     }
@@ -55,22 +56,35 @@ pub(super) fn fixed_ui(ui: &mut Ui, fixed: &Fixed, commands: &mut Vec<Command>) 
 fn result_ui(ui: &mut Ui, Fixed { fix, exported }: &Fixed) {
     let colors = Colors::of(ui);
     title(ui, "Remedies", "");
-    fix.review.changes.iter().for_each(|change| _ = ui.label(&change.text));
+    for change in &fix.review.changes {
+        ui.label(&change.text);
+    }
     ui.separator();
     title(ui, "What they do together", "");
-    fix.gains.iter().for_each(|gain| _ = ui.label(gain));
+    for gain in &fix.gains {
+        ui.label(gain);
+    }
     for harm in
         fix.review.findings.iter().filter(|finding| finding.kind == hms_lab::review::Kind::New)
     {
         ui.colored_label(colors.bad, format!("{} {}", harm.title(), harm.cost));
-        harm.setting.iter().for_each(|cause| _ = ui.label(small(cause)));
+        if let Some(cause) = &harm.setting {
+            ui.label(small(cause));
+        }
     }
-    fix.review.not_judged.iter().for_each(|remark| _ = ui.colored_label(colors.warn, &remark.text));
+    for remark in &fix.review.not_judged {
+        ui.colored_label(colors.warn, &remark.text);
+    }
     ui.separator();
     match exported.as_ref().and_then(|exported| exported.outcome.as_ref()) {
         Some(Ok(patch)) => crate::pages::export::verdict_ui(ui, patch),
         Some(Err(why)) => _ = ui.colored_label(colors.bad, in_app(why)),
-        None if fix.recommendation.is_some() => _ = ui.weak("These settings are HMS's own, so there is no patch. Add them to the model, and save its settings."),
+        None if fix.recommendation.is_some() => {
+            _ = ui.weak(
+                "These settings are HMS's own, so there is no patch. Add them to the \
+                 model, and save its settings.",
+            )
+        }
         None => _ = ui.weak("Go back and tick fewer remedies, or let a search find milder values."),
     }
 }

@@ -166,7 +166,9 @@ fn list_ui(
         view.optimization.as_deref().filter(is_of_run).and_then(Optimization::confirmed)
     {
         title(ui, "What was changed", "");
-        result.findings.changes.iter().for_each(|change| _ = ui.label(small(&change.text)));
+        for change in &result.findings.changes {
+            ui.label(small(&change.text));
+        }
         ui.separator();
     }
     let has_aftermath =

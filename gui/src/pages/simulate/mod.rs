@@ -142,7 +142,9 @@ impl SimulatePage {
         }
         let Some(model) = view.drafts.model.as_ref().filter(|_| view.shows_run_of_draft()) else {
             title(ui, "Another scenario", "");
-            run.chronicle.why.iter().for_each(|why| _ = ui.label(format!("Why: {why}")));
+            if let Some(why) = &run.chronicle.why {
+                ui.label(format!("Why: {why}"));
+            }
             ui.weak("This run is not of the model. Use it as the model to edit or optimize it.");
             return;
         };
@@ -231,7 +233,9 @@ fn more_runs_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
 }
 
 fn run_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) {
-    run.chronicle.why.iter().for_each(|why| _ = ui.label(format!("Why: {why}")));
+    if let Some(why) = &run.chronicle.why {
+        ui.label(format!("Why: {why}"));
+    }
     match episode_sentence(&run.chronicle.inputs) {
         Some(episode) => ui.label(episode),
         None => ui.label(small(
@@ -254,7 +258,10 @@ fn run_ui(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command>) 
         });
     });
     if run.has_closed_load() {
-        ui.label(small("The error rate also counts the requests that waiting users could not send. The charts do not."));
+        ui.label(small(
+            "The error rate also counts the requests that waiting users could not \
+             send. The charts do not.",
+        ));
     }
     if let Some(reason) =
         run.losses.iter().flatten().find(|row| row.subject == hms_trial::Subject::Failed)

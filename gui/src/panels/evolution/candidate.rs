@@ -292,15 +292,9 @@ fn difference_sheet(rows: &[Differing], preset: &str) -> Sheet {
 
 fn genealogy(ui: &mut Ui, search: &Search, row: usize, chosen: &mut Option<usize>) {
     let history: &Columns = &search.history;
-    let Some(ids) = history.number("id") else {
-        return;
-    };
-    let Some(operators) = history.text("operator") else {
-        return;
-    };
-    let Some(generations) = history.number("generation") else {
-        return;
-    };
+    let Some(ids) = history.number("id") else { return };
+    let Some(operators) = history.text("operator") else { return };
+    let Some(generations) = history.number("generation") else { return };
     ui.horizontal_wrapped(|ui| {
         ui.weak("Descent:");
         for ancestor in search.ancestors(row, 24) {

@@ -55,7 +55,14 @@ pub(super) struct Key {
     search: usize,
     rows: usize,
     finalists: bool,
-    axes: (usize, usize),
+    axes: Axes,
+}
+
+/// The objectives on the axes of the front, by position.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Axes {
+    across: usize,
+    up: usize,
 }
 
 impl EvolutionPanel {
@@ -63,10 +70,10 @@ impl EvolutionPanel {
     pub(super) fn front_controls(&mut self, ui: &mut Ui, search: &Search) {
         let objectives = search.measures();
         let Some(last) = objectives.len().checked_sub(1) else { return };
-        self.axes = (
-            self.axes.0.min(last),
-            if self.axes == (0, 0) { last.min(1) } else { self.axes.1.min(last) },
-        );
+        self.axes = Axes {
+            across: self.axes.across.min(last),
+            up: if self.axes == Axes::default() { last.min(1) } else { self.axes.up.min(last) },
+        };
         self.depth = self.depth.filter(|depth| *depth <= last);
         self.controls(ui, &objectives);
     }
@@ -77,8 +84,8 @@ impl EvolutionPanel {
             return absence(ui, "This search has measured nothing yet.");
         }
         let columns = search.candidates(self.pool());
-        let across = objectives[self.axes.0];
-        let up = objectives[self.axes.1];
+        let across = objectives[self.axes.across];
+        let up = objectives[self.axes.up];
         let Some(xs) = columns.number(across) else { return };
         let Some(ys) = columns.number(up) else { return };
         let depth = self.depth.map(|depth| objectives[depth]);
@@ -183,7 +190,7 @@ impl EvolutionPanel {
 
     fn controls(&mut self, ui: &mut Ui, objectives: &[&str]) {
         ui.horizontal_wrapped(|ui| {
-            for (title, axis) in [("Across", &mut self.axes.0), ("Up", &mut self.axes.1)] {
+            for (title, axis) in [("Across", &mut self.axes.across), ("Up", &mut self.axes.up)] {
                 let label = ui.label(title);
                 let combo = ComboBox::new(title, "").selected_text(objectives[*axis]);
                 let combo = combo.show_ui(ui, |ui| {

@@ -29,7 +29,7 @@ pub(super) struct EvolutionPanel {
     /// their number.
     kept: bool,
     /// Which objectives are across and up.
-    axes: (usize, usize),
+    axes: front::Axes,
     /// Which objective is in depth; none: the front is drawn in two dimensions.
     depth: Option<usize>,
     /// The viewpoint for three objectives.

@@ -16,40 +16,62 @@ use super::{Field, Group, Input, Key, overrides};
 use crate::view::graph::Selection;
 use crate::view::scenario_form::{Place, Section, choices, definition, edit, help};
 
-/// A setting of the stack: label, name in an override, and the switch that a value turns on.
-type Setting = (&'static str, &'static str, Option<&'static str>);
+/// A setting of the stack that has a field.
+#[derive(Clone, Copy)]
+struct Setting {
+    label: &'static str,
+    /// Its name in an override.
+    name: &'static str,
+    /// The switch that is turned on when the user enters a value.
+    switch: Option<&'static str>,
+}
+
+impl Setting {
+    const fn new(label: &'static str, name: &'static str) -> Setting {
+        Setting { label, name, switch: None }
+    }
+
+    const fn enabling(self, switch: &'static str) -> Setting {
+        Setting { switch: Some(switch), ..self }
+    }
+}
 
 const OF_CALLS: [Setting; 6] = [
-    ("Timeout per attempt", "timeout", None),
-    ("Attempts", "retry.attempts", None),
-    ("Retry on errors", "retry.errors", None),
-    ("Retry budget", "retry_budget.share", Some("retry_budget.enabled")),
-    ("Circuit breaker", "breaker.enabled", None),
-    ("Eject after errors in a row", "outlier.consecutive", Some("outlier.enabled")),
+    Setting::new("Timeout per attempt", "timeout"),
+    Setting::new("Attempts", "retry.attempts"),
+    Setting::new("Retry on errors", "retry.errors"),
+    Setting::new("Retry budget", "retry_budget.share").enabling("retry_budget.enabled"),
+    Setting::new("Circuit breaker", "breaker.enabled"),
+    Setting::new("Eject after errors in a row", "outlier.consecutive").enabling("outlier.enabled"),
 ];
-const BULKHEAD: Setting = ("Concurrent requests", "bulkhead.caller", Some("bulkhead.enabled"));
+const BULKHEAD: Setting =
+    Setting::new("Concurrent requests", "bulkhead.caller").enabling("bulkhead.enabled");
 const CONNECTIONS: [Setting; 3] = [
-    ("Connections", "connections.per_service", Some("connections.enabled")),
-    ("Connections per replica", "connections.per_replica", Some("connections.enabled")),
-    ("Pending requests", "connections.queue", Some("connections.enabled")),
+    Setting::new("Connections", "connections.per_service").enabling("connections.enabled"),
+    Setting::new("Connections per replica", "connections.per_replica")
+        .enabling("connections.enabled"),
+    Setting::new("Pending requests", "connections.queue").enabling("connections.enabled"),
 ];
 const KUBELET_PROBES: [Setting; 8] = [
-    ("Readiness period (s)", "probes.readiness_period_seconds", Some("probes.readiness")),
-    ("Readiness timeout (s)", "probes.readiness_timeout_seconds", None),
-    ("Readiness failures", "probes.readiness_failure_threshold", None),
-    ("Readiness delay (s)", "probes.readiness_initial_delay_seconds", None),
-    ("Liveness period (s)", "probes.liveness_period_seconds", Some("probes.liveness")),
-    ("Liveness timeout (s)", "probes.liveness_timeout_seconds", None),
-    ("Liveness failures", "probes.liveness_failure_threshold", None),
-    ("Liveness delay (s)", "probes.liveness_initial_delay_seconds", None),
+    Setting::new("Readiness period (s)", "probes.readiness_period_seconds")
+        .enabling("probes.readiness"),
+    Setting::new("Readiness timeout (s)", "probes.readiness_timeout_seconds"),
+    Setting::new("Readiness failures", "probes.readiness_failure_threshold"),
+    Setting::new("Readiness delay (s)", "probes.readiness_initial_delay_seconds"),
+    Setting::new("Liveness period (s)", "probes.liveness_period_seconds")
+        .enabling("probes.liveness"),
+    Setting::new("Liveness timeout (s)", "probes.liveness_timeout_seconds"),
+    Setting::new("Liveness failures", "probes.liveness_failure_threshold"),
+    Setting::new("Liveness delay (s)", "probes.liveness_initial_delay_seconds"),
 ];
 const OWN_PROBES: [Setting; 2] = [
-    ("Liveness period", "supervisor.probe_every", None),
-    ("Liveness failures", "supervisor.probe_failures", None),
+    Setting::new("Liveness period", "supervisor.probe_every"),
+    Setting::new("Liveness failures", "supervisor.probe_failures"),
 ];
 const PROXY_CHECKS: [Setting; 2] = [
-    ("Proxy's check interval", "active_check.interval", Some("active_check.enabled")),
-    ("Proxy's check failures", "active_check.fall", None),
+    Setting::new("Proxy's check interval", "active_check.interval")
+        .enabling("active_check.enabled"),
+    Setting::new("Proxy's check failures", "active_check.fall"),
 ];
 
 /// How the text of an imported scenario begins.
@@ -59,6 +81,9 @@ const ASSUMED_DEFAULTS: [&str; 4] = ["queue", "startup", "abandoned", "health"];
 
 /// The label of a key of the scenario.
 fn label(key: &str) -> &str {
+    if let Some(kind) = EpisodeKind::ALL.into_iter().find(|kind| kind.name() == key) {
+        return episode_label(kind);
+    }
     match key {
         "replicas" => "Replicas",
         "workers" => "Workers per replica",
@@ -89,23 +114,28 @@ fn label(key: &str) -> &str {
         "latency" => "Latency",
         "answered" => "Success rate",
         "outage" => "Longest outage",
-        "down" => "A replica is down",
-        "hang" => "A replica hangs",
-        "gray" => "A replica returns errors",
-        "slow_replica" => "A replica is slow",
-        "slow_service" => "A service is slow",
-        "errors" => "Some calls fail",
-        "stuck" => "Some calls get stuck",
-        "surge" => "The load surges",
-        "pair" => "Two faults overlap",
-        "release" => "A service is updated",
-        "stall" => "A replica stalls",
-        "service_stall" => "A service stalls",
-        "slow_start" => "A start is slow",
-        "slow_check" => "Health checks are slow",
-        "fail_fast" => "A replica fails at once",
-        "drain" => "Nodes are drained",
         other => other,
+    }
+}
+
+fn episode_label(kind: EpisodeKind) -> &'static str {
+    match kind {
+        EpisodeKind::Down => "A replica is down",
+        EpisodeKind::Hang => "A replica hangs",
+        EpisodeKind::Gray => "A replica returns errors",
+        EpisodeKind::SlowReplica => "A replica is slow",
+        EpisodeKind::SlowService => "A service is slow",
+        EpisodeKind::Errors => "Some calls fail",
+        EpisodeKind::Stuck => "Some calls get stuck",
+        EpisodeKind::Surge => "The load surges",
+        EpisodeKind::Pair => "Two faults overlap",
+        EpisodeKind::Release => "A service is updated",
+        EpisodeKind::Stall => "A replica stalls",
+        EpisodeKind::ServiceStall => "A service stalls",
+        EpisodeKind::SlowStart => "A start is slow",
+        EpisodeKind::SlowCheck => "Health checks are slow",
+        EpisodeKind::FailFast => "A replica fails at once",
+        EpisodeKind::Drain => "Nodes are drained",
     }
 }
 
@@ -223,7 +253,7 @@ impl<'a> Fields<'a> {
         }];
         if self.inputs.stack().overrides.of_service(name).contains_key("replicas") {
             let scope = Scope::Service(name.to_owned());
-            main.extend(self.of_override(&scope, ("Replicas", "replicas", None)));
+            main.extend(self.of_override(&scope, Setting::new("Replicas", "replicas")));
         } else {
             main.extend(self.stated(place, "replicas", Some(service.replicas.to_string())));
         }
@@ -298,7 +328,7 @@ impl<'a> Fields<'a> {
     /// Whether the user's system has one such limit for all calls to a service, as Istio does.
     fn is_bulkhead_per_callee(&self) -> bool {
         let all = settings_of(self.inputs.stack());
-        all.iter().any(|setting| setting.name == BULKHEAD.1 && setting.level == Level::Callee)
+        all.iter().any(|setting| setting.name == BULKHEAD.name && setting.level == Level::Callee)
     }
 
     /// The settings of all calls to a service, as far as the user's system has them and they can act.
@@ -306,7 +336,7 @@ impl<'a> Fields<'a> {
         let scope = Scope::Calls { from: None, to: Some(service.name.clone()), operation: None };
         let stack = self.inputs.stack();
         let of_system = settings_of(stack);
-        let can_act = |(_, name, _): &&Setting| {
+        let can_act = |Setting { name, .. }: &&Setting| {
             let component = name.split('.').next().unwrap_or_default();
             let is_on = self.effective(&scope, &format!("{component}.enabled"))
                 == Some(Value::Switch(true));
@@ -470,7 +500,11 @@ impl<'a> Fields<'a> {
         settings::effective(self.inputs.stated_scenario(), self.inputs.stack(), scope, name)
     }
 
-    fn of_override(&self, scope: &Scope, (label, name, switch): Setting) -> Option<Field> {
+    fn of_override(
+        &self,
+        scope: &Scope,
+        Setting { label, name, switch }: Setting,
+    ) -> Option<Field> {
         let value = self.effective(scope, name)?;
         let tunable = settings::tunable(name)?;
         let is_off = switch.is_some_and(|switch| {

@@ -117,6 +117,19 @@ fn layers_of(nodes: usize, calls: &[(usize, usize)]) -> Vec<usize> {
     }
 }
 
+/// Vertices of a layer that touch, and so move together.
+struct Block {
+    /// The sum of the distances from their tightly packed rows to their wanted rows.
+    shift_sum: f32,
+    count: usize,
+}
+
+impl Block {
+    fn shift(&self) -> f32 {
+        self.shift_sum / self.count as f32
+    }
+}
+
 /// Orders a layer by the mean rows of the neighbours on one side, and puts each vertex as near to
 /// that row as the others allow (pool adjacent violators).
 fn arrange(vertices: &mut [Vertex], layer: &mut [usize], is_rightwards: bool, rows: f32) {
@@ -134,28 +147,28 @@ fn arrange(vertices: &mut [Vertex], layer: &mut [usize], is_rightwards: bool, ro
     };
     let mut order: Vec<(f32, usize)> = layer.iter().map(|index| (wanted(*index), *index)).collect();
     order.sort_by(|(left, _), (right, _)| left.total_cmp(right));
-    // A block is a run of vertices that touch: the sum of the shifts that they want, and their number.
-    let mut blocks: Vec<(f32, usize)> = Vec::new();
+    let mut blocks: Vec<Block> = Vec::new();
     let mut packed = Vec::new();
     let mut total = 0.0;
     for (row, index) in &order {
         let middle = total + vertices[*index].height / 2.0;
         packed.push(middle);
         total += vertices[*index].height;
-        let mut block = (row - middle, 1);
-        let shift = |(sum, count): (f32, usize)| sum / count as f32;
-        while let Some(above) = blocks.pop_if(|above| shift(*above) > shift(block)) {
-            block = (block.0 + above.0, block.1 + above.1);
+        let mut block = Block { shift_sum: row - middle, count: 1 };
+        while let Some(above) = blocks.pop_if(|above| above.shift() > block.shift()) {
+            block.shift_sum += above.shift_sum;
+            block.count += above.count;
         }
         blocks.push(block);
     }
     let slack = (rows - total).max(0.0);
-    let shifts = blocks.into_iter().flat_map(|(sum, count)| {
-        std::iter::repeat_n((sum / count as f32).clamp(0.0, slack), count)
-    });
+    let shifts = blocks
+        .into_iter()
+        .flat_map(|block| std::iter::repeat_n(block.shift().clamp(0.0, slack), block.count));
     for (position, shift) in shifts.enumerate() {
-        layer[position] = order[position].1;
-        vertices[layer[position]].spot.row = packed[position] + shift;
+        let (_, index) = order[position];
+        layer[position] = index;
+        vertices[index].spot.row = packed[position] + shift;
     }
 }
 

@@ -76,7 +76,7 @@ impl Outcome {
         let mut tables = vec![gains_and_costs(result, search), stress_test(result)];
         let family = result.findings.family.as_ref();
         tables.extend(family.filter(|family| !family.by_fault.is_empty()).map(by_fault));
-        let with_presets = search.summary.as_ref().filter(|all| all.contenders.len() > 2);
+        let with_presets = search.summary.as_ref().filter(|summary| summary.contenders.len() > 2);
         tables.extend(with_presets.map(|summary| contenders(summary, search)));
         Outcome {
             sentence: sentence(result).unwrap_or_else(|| result.verdict.conclusion.clone()),
@@ -181,7 +181,8 @@ impl Line {
 fn gain_text(Gain { share, low, high, shown }: Gain) -> String {
     let (shares, word) =
         if share < 0.0 { ([-share, -high, -low], "worse") } else { ([share, low, high], "better") };
-    // Cutting off never promises that all errors are gone; adding zero takes the sign off zero.
+    // Truncate, since rounding up to 100 % would claim that all errors are gone. Adding zero turns
+    // -0 into 0.
     let [share, low, high] = shares.map(|share| (1e3 * share).trunc() / 10.0 + 0.0);
     if [share, low, high] == [0.0; 3] {
         return "no difference".to_owned();
@@ -211,19 +212,19 @@ fn gains_and_costs(result: &StoredResult, search: &Search) -> Table {
             lines.push(Line::of(&name, values.into(), text));
         }
     };
-    add("client_loss", |all| Some(all.error_rate));
-    add("duplicate_writes", |all| all.duplicate_writes);
-    add("restore_mean", |all| all.healing?.time_to_restore);
-    add("detection_mean", |all| all.healing?.time_to_detect);
-    add("suspicion_mean", |all| all.healing?.time_to_suspect);
-    add("false_alarms", |all| Some(all.healing?.false_alarms));
-    add("restarts", |all| Some(all.healing?.recoveries));
-    add("needless_recoveries", |all| all.healing?.needless_recoveries);
-    add("latency_all_p99", |all| Some(all.latency_p99));
-    add("attempts_per_request", |all| Some(all.attempts_per_request));
-    add("wasted_work", |all| Some(all.wasted_work));
-    add("overhead_cpu", |all| Some(all.healing?.overhead));
-    add("replica_seconds", |all| Some(all.replica_seconds));
+    add("client_loss", |figures| Some(figures.error_rate));
+    add("duplicate_writes", |figures| figures.duplicate_writes);
+    add("restore_mean", |figures| figures.healing?.time_to_restore);
+    add("detection_mean", |figures| figures.healing?.time_to_detect);
+    add("suspicion_mean", |figures| figures.healing?.time_to_suspect);
+    add("false_alarms", |figures| Some(figures.healing?.false_alarms));
+    add("restarts", |figures| Some(figures.healing?.recoveries));
+    add("needless_recoveries", |figures| figures.healing?.needless_recoveries);
+    add("latency_all_p99", |figures| Some(figures.latency_p99));
+    add("attempts_per_request", |figures| Some(figures.attempts_per_request));
+    add("wasted_work", |figures| Some(figures.wasted_work));
+    add("overhead_cpu", |figures| Some(figures.healing?.overhead));
+    add("replica_seconds", |figures| Some(figures.replica_seconds));
     Table { title: "Gains and costs", lines }
 }
 
@@ -294,7 +295,11 @@ fn stress_test(result: &StoredResult) -> Table {
     let line = |condition: &str, rates, is_worse: bool| {
         let line = Line::of(&format!("error rate {condition}"), rates, percent);
         Line {
-            is_better: if is_worse { Some(false) } else { line.is_better.filter(|is| *is) },
+            is_better: if is_worse {
+                Some(false)
+            } else {
+                line.is_better.filter(|is_better| *is_better)
+            },
             ..line
         }
     };
@@ -361,7 +366,10 @@ fn ablation(summary: &Summary, search: &Search) -> Table {
         }
     }
     let winner = search.winners.first().and_then(|winner| winner.stack.as_ref());
-    if let (true, Some(base), Some(winner)) = (lines.is_empty(), &search.base, winner) {
+    if lines.is_empty()
+        && let Some(base) = &search.base
+        && let Some(winner) = winner
+    {
         let fields = Form::of(base).fields.into_iter().zip(Form::of(winner).fields);
         // Other parameters differ only if their defaults have changed since.
         let is_gene = |name| search.history.notes.contains_key(name);

@@ -62,9 +62,9 @@ pub(super) fn courses(
 /// Where seeds were added, and where conditions changed.
 pub(super) fn turns(history: &Columns, generations: &Columns) -> Vec<Turn> {
     let mut found = Vec::new();
-    let numbers = generations.number("generation");
-    let seeds = generations.number("seeds");
-    if let (Some(numbers), Some(seeds)) = (numbers, seeds) {
+    if let Some(numbers) = generations.number("generation")
+        && let Some(seeds) = generations.number("seeds")
+    {
         let grown = (1..generations.rows).filter(|row| seeds[*row] > seeds[row - 1]);
         found.extend(
             grown.map(|row| Turn {
@@ -73,7 +73,9 @@ pub(super) fn turns(history: &Columns, generations: &Columns) -> Vec<Turn> {
             }),
         );
     }
-    if let (Some(numbers), Some(phases)) = (history.number("generation"), history.number("phase")) {
+    if let Some(numbers) = history.number("generation")
+        && let Some(phases) = history.number("phase")
+    {
         let changed = (1..history.rows).filter(|row| phases[*row] > phases[row - 1]);
         found.extend(
             changed
@@ -102,12 +104,8 @@ pub(super) fn generations(history: &Columns) -> Vec<(f64, Vec<usize>)> {
 /// have been good by chance on fewer seeds. Generations before the first such candidate are left
 /// out.
 pub(super) fn best_in(history: &Columns, objectives: &[&str], target: &str) -> Vec<(f64, usize)> {
-    let Some(values) = history.number(target) else {
-        return Vec::new();
-    };
-    let Some(dismissed) = history.number("dismissed") else {
-        return Vec::new();
-    };
+    let Some(values) = history.number(target) else { return Vec::new() };
+    let Some(dismissed) = history.number("dismissed") else { return Vec::new() };
     let constraints: Vec<&[f64]> = objectives
         .iter()
         .filter(|name| is_constraint(name))

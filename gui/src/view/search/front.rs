@@ -7,12 +7,8 @@ use super::columns::{is_constraint, is_maximised};
 /// Rows on the front of `across` and `up`, from left to right. Only candidates that ran on all
 /// seeds of the end and meet all constraints take part: losses on other seeds cannot be compared.
 pub fn front(columns: &Columns, objectives: &[&str], [across, up]: [&str; 2]) -> Vec<usize> {
-    let Some(xs) = columns.number(across) else {
-        return Vec::new();
-    };
-    let Some(ys) = columns.number(up) else {
-        return Vec::new();
-    };
+    let Some(xs) = columns.number(across) else { return Vec::new() };
+    let Some(ys) = columns.number(up) else { return Vec::new() };
     let constraints: Vec<&[f64]> = objectives
         .iter()
         .filter(|name| is_constraint(name))

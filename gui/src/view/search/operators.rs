@@ -21,12 +21,8 @@ pub struct OperatorRates {
 
 /// Results of each operator, in the order of their first appearance.
 pub(super) fn operators(history: &Columns) -> Vec<OperatorRates> {
-    let Some(names) = history.text("operator") else {
-        return Vec::new();
-    };
-    let Some(dismissed) = history.number("dismissed") else {
-        return Vec::new();
-    };
+    let Some(names) = history.text("operator") else { return Vec::new() };
+    let Some(dismissed) = history.number("dismissed") else { return Vec::new() };
     let mut rates: Vec<OperatorRates> = Vec::new();
     for (generation, rows) in generations(history) {
         for row in &rows {

@@ -10,8 +10,12 @@ use crate::widgets::card::pill;
 
 /// Pieces of the curve between two layers.
 const PIECES: usize = 20;
-/// The widths of a call without traffic, of one with unknown traffic, and of the busiest one.
-const WIDTHS: [f32; 3] = [1.0, 2.0, 11.0];
+/// The width of a call without traffic.
+const WIDTH_IDLE: f32 = 1.0;
+/// The width of a call whose traffic is unknown.
+const WIDTH_UNKNOWN: f32 = 2.0;
+/// The width of the busiest call.
+const WIDTH_BUSIEST: f32 = 11.0;
 
 /// The curve of a call on screen.
 pub(super) struct Line {
@@ -67,9 +71,10 @@ pub(super) fn draw(
     emphasis: Emphasis,
     node_height: f32,
 ) {
-    let [least, unknown, most] = WIDTHS;
-    let most = most.min(node_height / 4.0).max(unknown);
-    let width = status.traffic.map_or(unknown, |share| least + (most - least) * share.sqrt());
+    let widest = WIDTH_BUSIEST.min(node_height / 4.0).max(WIDTH_UNKNOWN);
+    let width = status
+        .traffic
+        .map_or(WIDTH_UNKNOWN, |share| WIDTH_IDLE + (widest - WIDTH_IDLE) * share.sqrt());
     let color = match status.health {
         Health::Good if emphasis >= Emphasis::Related => colors.accent,
         Health::Good if emphasis == Emphasis::Faded => colors.line,

@@ -22,7 +22,8 @@ const NODE_MAX: Vec2 = vec2(156.0, 62.0);
 const PITCH_MIN: Vec2 = vec2(90.0, 18.0);
 /// A click selects a call this many points away.
 const REACH: f32 = 7.0;
-const ZOOM_RANGE: (f32, f32) = (0.3, 12.0);
+const ZOOM_MIN: f32 = 0.3;
+const ZOOM_MAX: f32 = 12.0;
 
 /// What is drawn.
 pub struct Picture<'a> {
@@ -47,7 +48,7 @@ enum Emphasis {
 }
 
 impl Picture<'_> {
-    /// What the selection of a node makes of each node, and of each call.
+    /// The emphasis of each node and of each call, given the selected node.
     fn emphases(&self) -> (Vec<Emphasis>, Vec<Emphasis>) {
         let graph = self.graph;
         let mut nodes = vec![Emphasis::Plain; graph.nodes.len()];
@@ -207,7 +208,7 @@ impl Camera {
 
     /// Zooms, and leaves in place what is `anchor` away from the middle of the area.
     fn zoom_by(&mut self, factor: f32, anchor: Vec2) {
-        let zoom = (self.zoom * factor).clamp(ZOOM_RANGE.0, ZOOM_RANGE.1);
+        let zoom = (self.zoom * factor).clamp(ZOOM_MIN, ZOOM_MAX);
         self.pan = anchor + (self.pan - anchor) * zoom / self.zoom;
         self.zoom = zoom;
     }

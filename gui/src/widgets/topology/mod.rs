@@ -272,7 +272,9 @@ pub fn topology_ui(ui: &mut Ui, size: Vec2, picture: &Picture<'_>) -> Option<Nod
     }
     let sides = Sides::of(picture);
     for (from, to) in cuts(picture.cuts).filter(|(from, to)| !sides.separate(*from, *to)) {
-        if let (Some(from), Some(to)) = (center(from), center(to)) {
+        if let Some(from) = center(from)
+            && let Some(to) = center(to)
+        {
             painter.extend(Shape::dashed_line(
                 &bend(from, to, most),
                 Stroke::new(1.0, theme::BAD.gamma_multiply(0.6)),
@@ -294,7 +296,9 @@ pub fn topology_ui(ui: &mut Ui, size: Vec2, picture: &Picture<'_>) -> Option<Nod
         draw_ingress(ui, &painter, picture, seat, worst(&wrong[seat.node.index()], None));
     }
     for flight in picture.flights {
-        if let (Some(from), Some(to)) = (center(flight.from), center(flight.to)) {
+        if let Some(from) = center(flight.from)
+            && let Some(to) = center(flight.to)
+        {
             draw_flight(&painter, from, to, flight);
         }
     }
@@ -306,13 +310,17 @@ pub fn topology_ui(ui: &mut Ui, size: Vec2, picture: &Picture<'_>) -> Option<Nod
     for (by, of, justified) in
         suspicions.iter().step_by(suspicions.len().div_ceil(ARROWS_MAX).max(1))
     {
-        if let (Some(from), Some(to)) = (center(*by), center(*of)) {
+        if let Some(from) = center(*by)
+            && let Some(to) = center(*of)
+        {
             let color = if *justified { theme::BELIEF } else { theme::STILL };
             arrow(&painter, bend(from, to, most), Stroke::new(1.2, color));
         }
     }
     for (from, to) in moves(picture.truth) {
-        if let (Some(from), Some(to)) = (center(from), center(to)) {
+        if let Some(from) = center(from)
+            && let Some(to) = center(to)
+        {
             let below_names = vec2(0.0, 0.7 * most);
             arrow(
                 &painter,
@@ -511,7 +519,10 @@ mod tests {
         let strip = Rect::from_min_size(pos2(0.0, 100.0), vec2(400.0, INGRESS_HEIGHT));
         let seats = ingress_seats(&topology, strip);
         assert_eq!(seats.len(), topology.nodes() - topology.hosts());
-        assert!(seats.iter().all(|seat| strip.contains_rect(seat.rect) && seat.node.index() >= topology.hosts()), "{seats:?}");
+        for seat in &seats {
+            assert!(strip.contains_rect(seat.rect), "{seat:?}");
+            assert!(seat.node.index() >= topology.hosts(), "{seat:?}");
+        }
     }
 
     #[test]

@@ -234,12 +234,10 @@ impl Tracks<'_> {
                 let began = matches!(row.kind, TraceKind::FaultBegan(_));
                 if began && episode.end == Some(episode.start) {
                     lane.track.mark(Look::Fault, at, place);
-                } else if began || lane.count > 0 {
-                    if began {
-                        lane.enter(Look::Fault, at, place);
-                    } else {
-                        lane.leave(Look::Fault, at, place);
-                    }
+                } else if began {
+                    lane.enter(Look::Fault, at, place);
+                } else if lane.count > 0 {
+                    lane.leave(Look::Fault, at, place);
                 }
             }
             TraceKind::NodeDown(node) => self.node(node, NodeState::Down, at, place),
@@ -299,7 +297,9 @@ impl Tracks<'_> {
             }
             let before = self.ejected.len();
             self.ejected.retain(|(by, _)| *by != node);
-            (self.ejected.len()..before).for_each(|_| self.outliers.leave(Look::Belief, at, row));
+            for _ in self.ejected.len()..before {
+                self.outliers.leave(Look::Belief, at, row);
+            }
         }
     }
 
