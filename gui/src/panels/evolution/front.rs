@@ -224,7 +224,8 @@ impl EvolutionPanel {
 
     /// Objectives and parameters as parallel axes. Dragging along an axis brushes it.
     pub(super) fn parallel(&mut self, ui: &mut Ui, search: &Search, commands: &mut Vec<Command>) {
-        let varying = search.varying(self.pool());
+        let pool = self.pool();
+        let varying = search.varying(pool);
         // The lines of switches cross each other in every search; finer parameters show more.
         let fine = |name: &&&str| !name.ends_with(".enabled");
         let first = || {
@@ -258,14 +259,14 @@ impl EvolutionPanel {
                 line or a point to choose its candidate.",
             );
         });
-        let columns = search.candidates(self.pool());
+        let columns = search.candidates(pool);
         let names = search.measures();
         let names = names.into_iter().chain(
             varying.iter().copied().filter(|name| parameters.iter().any(|known| known == name)),
         );
         let axes: Vec<Axis<'_>> = names
             .filter_map(|name| {
-                Some(Axis::new(name, columns.number(name)?, search.range(self.pool(), name)))
+                Some(Axis::new(name, columns.number(name)?, search.range(pool, name)))
             })
             .collect();
         if axes.len() < 2 {
@@ -274,7 +275,7 @@ impl EvolutionPanel {
         let ranges: Vec<(&str, f64, f64)> = axes
             .iter()
             .filter_map(|axis| {
-                search.range(self.pool(), axis.name).map(|(low, high)| (axis.name, low, high))
+                search.range(pool, axis.name).map(|(low, high)| (axis.name, low, high))
             })
             .collect();
         let rows = self.brushed.as_ref().map_or(&[][..], |(_, rows)| rows);
