@@ -30,7 +30,8 @@ pub fn with_unit(value: f64, symbol: &str) -> String {
     if !value.is_finite() {
         return NOTHING.to_owned();
     }
-    let mut units = DEFINITIONS.iter().map(|one| one.unit).filter(|unit| *unit != Unit::Count);
+    let mut units =
+        DEFINITIONS.iter().map(|definition| definition.unit).filter(|unit| *unit != Unit::Count);
     match units.find(|unit| unit.symbol() == symbol) {
         Some(unit) => figure(Some(value), unit),
         None => {
@@ -104,7 +105,8 @@ pub fn meaning_of_time(column: &str) -> String {
 }
 
 /// Why service can count as restored before the repair is complete.
-pub const SERVED: &str = "Requests that are sent from then on succeed: another replica takes them, or they wait or retry until the replica works.";
+pub const SERVED: &str = "Requests that are sent from then on succeed: another replica takes \
+    them, or they wait or retry until the replica works.";
 #[cfg(test)]
 mod tests {
     use super::*;

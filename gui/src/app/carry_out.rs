@@ -8,7 +8,7 @@ use super::App;
 use super::files::{Writing, file_name, save_picture};
 use crate::command::Command;
 use crate::panels::{Panel, focus, layout};
-use crate::view::compare::{Question, hold};
+use crate::view::compare::{Question, compare_runs};
 use crate::view::examples::BLANK;
 use crate::view::page::{Page, Tab};
 use crate::worker::{Report, Task, pick};
@@ -19,12 +19,13 @@ impl App {
         match command {
             Command::Copy(text) => {
                 context.copy_text(text);
-                self.view.say(false, "Copied.");
+                self.view.show_info("Copied.");
             }
             Command::Quit => self.quit(context),
-            Command::Leave(leaves) => {
-                (self.view.losses, self.leaves) = (None, leaves);
-                if leaves {
+            Command::Leave(may_quit) => {
+                self.view.losses = None;
+                self.may_quit = may_quit;
+                if may_quit {
                     context.send_viewport_cmd(egui::ViewportCommand::Close);
                 }
             }
@@ -39,7 +40,8 @@ impl App {
     /// Carries out commands that need no window.
     pub(super) fn carry_out(&mut self, command: Command) {
         if self.would_lose_edits(&command) {
-            return self.replacing = Some(command);
+            self.replacing = Some(command);
+            return;
         }
         match command {
             Command::Go(page) => {
@@ -53,7 +55,9 @@ impl App {
             Command::DrawSystem => self.begin_with(BLANK, Page::Model),
             Command::Import(request) => self.import(request),
             Command::CancelImport => {
-                self.view.importing.into_iter().for_each(|job| self.workers.stop(job))
+                if let Some(job) = self.view.importing {
+                    self.workers.stop(job);
+                }
             }
             Command::AdoptRun => {
                 if let Some(run) = self.view.run().cloned() {
@@ -63,16 +67,21 @@ impl App {
             Command::Drop(paths) => self.drop_files(paths),
             Command::Select(selection) => self.view.selection = selection,
             Command::Change(edit) => self.change_model(edit),
-            Command::Undo => self.undo(false),
-            Command::Redo => self.undo(true),
+            Command::Undo => self.undo(),
+            Command::Redo => self.redo(),
             Command::UseStack(name) => self.use_stack(name),
             Command::DiscardAll(then) => {
                 self.replacing = None;
                 self.discard_all();
-                then.into_iter().for_each(|command| self.carry_out(*command));
+                if let Some(command) = then {
+                    self.carry_out(*command);
+                }
             }
             Command::KeepEdits => self.replacing = None,
-            Command::Overlay(run) => (self.view.overlay, self.view.finding) = (run, None),
+            Command::Overlay(run) => {
+                self.view.overlay = run;
+                self.view.finding = None;
+            }
             Command::NewOptimization => {
                 self.view.study = None;
                 self.view.start.clear();
@@ -88,12 +97,16 @@ impl App {
             }
             Command::PauseOptimizing(wait) => {
                 self.view.is_paused = wait;
-                self.view.optimizing.iter().for_each(|search| self.workers.pause(search.job, wait));
+                if let Some(search) = &self.view.optimizing {
+                    self.workers.pause(search.job, wait);
+                }
             }
             Command::StopOptimizing => {
-                self.view.optimizing.iter().for_each(|progress| self.workers.stop(progress.job))
+                if let Some(progress) = &self.view.optimizing {
+                    self.workers.stop(progress.job);
+                }
             }
-            Command::RunCandidate { is_finalist, row } => self.run_candidate(is_finalist, row),
+            Command::RunCandidate { pool, row } => self.run_candidate(pool, row),
             Command::RunWinner(place) => self.run_winner(place),
             Command::SaveWinner(place) => self.save_winner(place),
             Command::ExportTo(None) => self.view.exported = None,
@@ -112,18 +125,18 @@ impl App {
             Command::Experiment(action) => self.act_on_experiment(action),
             Command::Review(files) => self.reset_review(files),
             Command::CancelReview => {
-                self.view.risks.job.into_iter().for_each(|job| self.workers.stop(job))
+                if let Some(job) = self.view.risks.job {
+                    self.workers.stop(job);
+                }
             }
             Command::SavePatch => self.save_patch(self.view.exported.clone()),
             Command::Pick(kind) => pick(&mut self.workers, kind),
             Command::Open(path) => self.open(&path),
             Command::Save(draft) => self.save_draft(draft),
-            Command::Edit(draft, text) => self.edit(draft, text, true),
-            Command::Discard(draft) => {
-                self.edit(draft, self.view.drafts.text(draft).saved.clone(), false)
-            }
-            Command::Set(name, value) => self.set(name, value),
-            Command::Adopt(stack) => self.adopt(&stack),
+            Command::Edit(draft, text) => self.edit_by_typing(draft, text),
+            Command::Discard(draft) => self.edit(draft, self.view.drafts.text(draft).saved.clone()),
+            Command::Set(name, value) => self.set_parameter(name, value),
+            Command::Adopt(stack) => self.adopt_stack(&stack),
             Command::Seed(seed) => {
                 self.view.drafts.seed = seed;
                 self.view.drafts.touch();
@@ -137,13 +150,21 @@ impl App {
             Command::Run => self.run(),
             Command::RunWhenChecked => self.options.run = true,
             Command::Pause(wait) => {
-                self.running.into_iter().for_each(|job| self.workers.pause(job, wait))
+                if let Some(job) = self.running {
+                    self.workers.pause(job, wait);
+                }
             }
-            Command::Cancel => self.running.into_iter().for_each(|job| self.workers.stop(job)),
+            Command::Cancel => {
+                if let Some(job) = self.running {
+                    self.workers.stop(job);
+                }
+            }
             Command::Speed(speed) => {
                 self.view.speed = speed;
 
-                self.running.into_iter().for_each(|job| self.workers.set_speed(job, speed));
+                if let Some(job) = self.running {
+                    self.workers.set_speed(job, speed);
+                }
             }
             Command::Play(plays) => self.set_playing(plays),
             Command::PlaySpeed(speed) => self.view.player.speed = speed,
@@ -170,41 +191,43 @@ impl App {
                 self.compare_next = Some(question)
             }
             Command::Compare(question) => self.compare(question),
-            Command::MoreSeeds(one, other) => self.more_seeds(one, other),
+            Command::MoreSeeds(shown, other) => self.more_seeds(shown, other),
             Command::Query(query) => self.query(query),
             Command::StopQuery => {
-                self.view.querying.into_iter().for_each(|job| self.workers.stop(job))
+                if let Some(job) = self.view.querying {
+                    self.workers.stop(job);
+                }
             }
             Command::Measure(seeds) => self.measure(seeds),
-            Command::Keep => self.keep(),
+            Command::Keep => self.keep_run(),
             Command::ExportPicture(kind, format) => self.export_picture(kind, format),
             Command::ExportChart(chart, format) => {
                 let name = format!("{}.{}", file_name(&chart.title), format.name());
                 let draw = move || plots::draw_chart(&chart, format, plots::Tone::Light);
-                self.ask_place(&name, Writing::Picture(Box::new(draw)));
+                self.ask_where_to_write(&name, Writing::Picture(Box::new(draw)));
             }
             Command::ExportBars(bars, format) => {
                 let name = format!("{}.{}", file_name(&bars.title), format.name());
                 let draw = move || plots::draw_bars(&bars, format, plots::Tone::Light);
-                self.ask_place(&name, Writing::Picture(Box::new(draw)));
+                self.ask_where_to_write(&name, Writing::Picture(Box::new(draw)));
             }
-            Command::ExportFile(name, file, format) => self.ask_place(
+            Command::ExportFile(name, file, format) => self.ask_where_to_write(
                 &format!("{}.{}", file_name(name), format.name()),
                 Writing::File(file, format),
             ),
             Command::ExportTable(table, format) => self.export_table(table, format),
             Command::ExportSheet(sheet, format) => {
-                self.ask_place(
+                self.ask_where_to_write(
                     &format!("{}.{}", file_name(&sheet.name), format.name()),
                     Writing::Sheet(sheet, format),
                 );
             }
-            Command::PickScreenshot => self.ask_place("hms.png", Writing::Window),
+            Command::PickScreenshot => self.ask_where_to_write("hms.png", Writing::Window),
             Command::Focus(panel) => self.focus(panel),
             Command::ResetLayout => self.tree = layout(),
             Command::ToggleTheme => self.dark = !self.dark,
             Command::TogglePalette => self.palette.toggle(),
-            Command::ShowError(text) => self.view.say(true, text),
+            Command::ShowError(text) => self.view.show_error(text),
             Command::Dismiss(place) => {
                 self.view.messages.remove(place);
             }
@@ -235,8 +258,8 @@ impl App {
     fn compare(&mut self, question: Question) {
         let runs = self.view.runs.clone();
         self.comparing = Some(self.workers.start(move |desk| {
-            if let Some(held) = hold(&runs, question) {
-                desk.report(Report::Compared(Box::new(held)));
+            if let Some(answer) = compare_runs(&runs, question) {
+                desk.report(Report::Compared(Box::new(answer)));
             }
         }));
     }

@@ -14,7 +14,7 @@ use crate::view::page::Page;
 use crate::worker::check;
 
 impl App {
-    pub(super) fn set(&mut self, name: &str, value: Value) {
+    pub(super) fn set_parameter(&mut self, name: &str, value: Value) {
         let drafts = &mut self.view.drafts;
         let Some(field) = drafts.form.fields.iter_mut().find(|field| field.tunable.name == name)
         else {
@@ -24,21 +24,19 @@ impl App {
             Some(text) => {
                 // Shown at once; the check of the text gives the same result.
                 field.value = value;
-                self.edit(Draft::Stack, text, false);
+                self.edit(Draft::Stack, text);
             }
-            None => self.view.say(
-                true,
+            None => self.view.show_error(
                 "The text of the stack is not valid TOML: fix it first, then use the form.",
             ),
         }
     }
 
     /// Drafts a whole configuration, so that nothing of the present draft is mixed into it.
-    pub(super) fn adopt(&mut self, stack: &Configuration) {
+    pub(super) fn adopt_stack(&mut self, stack: &Configuration) {
         let draft = &self.view.drafts.stack;
         if draft.is_edited() && self.adopted.as_ref() != Some(&draft.text) {
-            self.view.say(
-                true,
+            self.view.show_error(
                 "The edits of the stack are not in any file: save or discard them \
                     before another stack is drafted.",
             );
@@ -48,19 +46,19 @@ impl App {
             self.view.drafts.stack = DraftText { text, ..DraftText::default() };
             self.view.drafts.stack_name = Some("candidate".to_owned());
             self.stack_replaced();
-            self.view.say(
-                false,
+            self.view.show_info(
                 "The drafted stack is this configuration and nothing else: run it, or save it.",
             );
             self.view.page = Page::Model;
         }
     }
 
-    pub(super) fn checked(&mut self, result: Result<Model, InputError>) {
+    pub(super) fn apply_check(&mut self, result: Result<Model, InputError>) {
         // A run that was requested before the check is not started later, when the user does not
         // expect it any more.
         if result.is_err() {
-            (self.options.run, self.options.measure) = (false, None);
+            self.options.run = false;
+            self.options.measure = None;
         }
         let drafts = &mut self.view.drafts;
         drafts.scenario.problems.clear();
@@ -91,7 +89,7 @@ impl App {
             }
             Err(error @ InputError::Read { .. }) => {
                 drafts.inputs = None;
-                self.view.say(true, error.to_string());
+                self.view.show_error(error.to_string());
             }
         }
     }
@@ -102,7 +100,9 @@ impl App {
         if self.checking.is_some() || drafts.checked == Some(drafts.revision) {
             return;
         }
-        let (revision, seed, full) = (drafts.revision, drafts.seed, drafts.full);
+        let revision = drafts.revision;
+        let seed = drafts.seed;
+        let full = drafts.full;
         let texts = Texts {
             scenario: drafts.scenario.text.clone(),
             files: drafts.files.clone(),

@@ -43,8 +43,8 @@ impl App {
     /// Opens a results folder, a scenario, or a stack; the content shows which it is.
     pub(super) fn open(&mut self, path: &Path) {
         if path.is_dir() || path.file_name().is_some_and(|name| name == MANIFEST) {
-            self.view.say(false, format!("Opening {}…", path.display()));
-            let id = self.new_run(1);
+            self.view.show_info(format!("Opening {}…", path.display()));
+            let id = self.reserve_run_ids(1);
             let path = path.to_owned();
             self.workers.start(move |desk| open(desk, id, &path));
             return;
@@ -52,9 +52,11 @@ impl App {
         let text = match read_text(path) {
             Ok(text) => text,
             Err(error) => {
-                return self
-                    .view
-                    .say(true, format!("Cannot open {}: {}.", path.display(), error.source));
+                return self.view.show_error(format!(
+                    "Cannot open {}: {}.",
+                    path.display(),
+                    error.source
+                ));
             }
         };
         let document = text.parse::<toml_edit::DocumentMut>().ok();
@@ -75,19 +77,19 @@ impl App {
             if FileKind::of(&text) == FileKind::Stack { Draft::Stack } else { Draft::Scenario };
         if !is_model_file(&text, draft) {
             let name = path.display();
-            return self.view.say(true, format!("{name} is no scenario, stack or campaign of HMS, so the model stays as it is. For the files of your system, use File, “Import files”."));
+            return self.view.show_error(format!(
+                "{name} is no scenario, stack or campaign of HMS, so the model stays as \
+                 it is. For the files of your system, use File, “Import files”."
+            ));
         }
         let known = self.view.drafts.text(draft);
         if known.is_edited() {
             let name = known.name();
-            self.view.say(
-                true,
-                format!(
-                    "The edits of {name} are not in any file: save or discard them before {} \
+            self.view.show_error(format!(
+                "The edits of {name} are not in any file: save or discard them before {} \
                     is opened.",
-                    path.display()
-                ),
-            );
+                path.display()
+            ));
             return;
         }
         if draft == Draft::Scenario {
@@ -98,8 +100,8 @@ impl App {
             self.open_scenario(Some(path), &text);
         } else {
             let drafts = &mut self.view.drafts;
-            (drafts.stack, drafts.stack_name) =
-                (DraftText::opened(Some(path.to_owned()), text), None);
+            drafts.stack = DraftText::opened(Some(path.to_owned()), text);
+            drafts.stack_name = None;
             self.stack_replaced();
         }
         if self.view.page != Page::Inspect {
@@ -109,7 +111,8 @@ impl App {
 
     /// Reads the presets near a file, and finds scenarios.
     pub(super) fn look_near(&mut self, near: &Path) {
-        let (near, built_in) = (near.to_owned(), self.options.built_in.clone());
+        let near = near.to_owned();
+        let built_in = self.options.built_in.clone();
         self.listing = self.workers.start(move |desk| look_near(desk, &near, built_in.as_deref()));
     }
 
@@ -123,7 +126,7 @@ impl App {
             .ok()
             .and_then(|document| Some(document.get("stack")?.as_str()?.to_owned()));
         if drafts.stack.is_edited() {
-            return self.view.say(false, "The settings have unsaved edits, so they stay.");
+            return self.view.show_info("The settings have unsaved edits, so they stay.");
         }
         // As for the command, a scenario that names no stack has the default one.
         drafts.use_built_in_stack(hms_study::presets::DEFAULT);
@@ -132,24 +135,22 @@ impl App {
                 Ok(StackSource::File(stack)) => stack,
                 Ok(StackSource::BuiltIn(name)) => return drafts.use_built_in_stack(name),
                 Err(problem) => {
-                    return self.view.say(
-                        true,
-                        format!("The scenario's stack cannot be read: {}.", problem.message),
-                    );
+                    return self.view.show_error(format!(
+                        "The scenario's stack cannot be read: {}.",
+                        problem.message
+                    ));
                 }
             };
             match read_text(&stack) {
                 Ok(text) => {
-                    (drafts.stack, drafts.stack_name) = (DraftText::opened(Some(stack), text), None)
+                    drafts.stack = DraftText::opened(Some(stack), text);
+                    drafts.stack_name = None;
                 }
-                Err(error) => self.view.say(
-                    true,
-                    format!(
-                        "The scenario asks for the stack {}, which cannot be read: {}.",
-                        stack.display(),
-                        error.source
-                    ),
-                ),
+                Err(error) => self.view.show_error(format!(
+                    "The scenario asks for the stack {}, which cannot be read: {}.",
+                    stack.display(),
+                    error.source
+                )),
             }
         }
     }
@@ -167,7 +168,7 @@ impl App {
             self.view.drafts.text(draft).path.clone().filter(|path| !self.is_built_in(path))
         else {
             let name = if draft == Draft::Scenario { "scenario.toml" } else { "stack.toml" };
-            return self.ask_place(name, Writing::Draft(draft));
+            return self.ask_where_to_write(name, Writing::Draft(draft));
         };
         let text = self.view.drafts.text_mut(draft);
         match replace(&path, text.text.as_bytes()) {
@@ -178,12 +179,12 @@ impl App {
                 } else {
                     ""
                 };
-                self.view.say(false, format!("Saved {}.{rest}", path.display()));
+                self.view.show_info(format!("Saved {}.{rest}", path.display()));
             }
-            Err(error) => self.view.say(
-                true,
-                format!("Cannot write {}: {error}. The edits are still here.", path.display()),
-            ),
+            Err(error) => self.view.show_error(format!(
+                "Cannot write {}: {error}. The edits are still here.",
+                path.display()
+            )),
         }
     }
 
@@ -208,24 +209,23 @@ impl App {
             return false;
         }
         scenario["stack"] = toml_edit::value(name);
-        self.edit(Draft::Scenario, scenario.to_string(), false);
+        self.edit(Draft::Scenario, scenario.to_string());
         true
     }
 
-    pub(super) fn keep(&mut self) {
+    pub(super) fn keep_run(&mut self) {
         let Some(run) = self.view.run().map(Arc::clone) else {
-            return self.view.say(true, "There is no run to keep.");
+            return self.view.show_error("There is no run to keep.");
         };
         if run.forked.is_some() {
-            return self.view.say(
-                true,
+            return self.view.show_error(
                 "A fork cannot be kept as results: results hold the inputs of one run, and a fork \
                  also needs its original.",
             );
         }
         let name =
             format!("{}-{}", run.chronicle.inputs.scenario().name, run.chronicle.inputs.seed().0);
-        self.ask_place(&name, Writing::Run(run));
+        self.ask_where_to_write(&name, Writing::Run(run));
     }
 
     /// Saves a table of the shown run, as `hms export` does.
@@ -236,16 +236,15 @@ impl App {
             (Some(folder), _) => Writing::Table { folder, table, format },
             (None, Some(frame)) => match export::write_table(frame, format, &mut bytes) {
                 Ok(()) => Writing::Bytes(bytes),
-                Err(error) => return self.view.say(true, error.to_string()),
+                Err(error) => return self.view.show_error(error.to_string()),
             },
             (None, None) => {
-                return self.view.say(
-                    true,
+                return self.view.show_error(
                     "That table comes from a results folder: keep the run as one first.",
                 );
             }
         };
-        self.ask_place(&format!("{}.{}", table.name(), format.name()), writing);
+        self.ask_where_to_write(&format!("{}.{}", table.name(), format.name()), writing);
     }
 
     pub(super) fn export_picture(&mut self, kind: plots::Kind, format: plots::Format) {
@@ -253,10 +252,10 @@ impl App {
         let name =
             format!("{}-{}.{}", run.chronicle.inputs.scenario().name, kind.name(), format.name());
         let draw = move || plots::draw(kind, format, plots::Tone::Light, &run.chronicle.picture);
-        self.ask_place(&name, Writing::Picture(Box::new(draw)));
+        self.ask_where_to_write(&name, Writing::Picture(Box::new(draw)));
     }
 
-    pub(super) fn ask_place(&mut self, name: &str, writing: Writing) {
+    pub(super) fn ask_where_to_write(&mut self, name: &str, writing: Writing) {
         if let Some(folder) = &self.options.exports {
             let path = folder.join(name);
             return self.write(writing, path);
@@ -269,7 +268,7 @@ impl App {
     pub(super) fn write(&mut self, writing: Writing, path: PathBuf) {
         match writing {
             Writing::Draft(_) if self.is_built_in(&path) => {
-                self.view.say(true, "Built-in files are not changed: choose another folder.")
+                self.view.show_error("Built-in files are not changed: choose another folder.")
             }
             Writing::Draft(draft) => {
                 if draft == Draft::Stack {
@@ -297,8 +296,7 @@ impl App {
                     && !self.view.drafts.stack.is_edited()
                     && self.name_stack_in_scenario()
                 {
-                    self.view.say(
-                        false,
+                    self.view.show_info(
                         "The settings are saved, and the scenario now names them: save it too.",
                     );
                 }
@@ -320,16 +318,16 @@ impl App {
                     let mut bytes = Vec::new();
                     match export::export_file(&file, format, &mut bytes) {
                         Ok(_) => write_file(desk, &path, &bytes),
-                        Err(error) => desk.say(true, error.to_string()),
+                        Err(error) => desk.show_error(error.to_string()),
                     }
                 });
             }
             Writing::Campaign(files) => match files.write(&path) {
-                Ok(campaign) => self.view.say(
-                    false,
-                    format!("Saved {} with the files that it names.", campaign.display()),
-                ),
-                Err(why) => self.view.say(true, why),
+                Ok(campaign) => self.view.show_info(format!(
+                    "Saved {} with the files that it names.",
+                    campaign.display()
+                )),
+                Err(why) => self.view.show_error(why),
             },
             Writing::Window => self.screenshot = Some(path),
             Writing::Run(run) => {
@@ -372,7 +370,8 @@ pub(super) fn file_name(title: &str) -> String {
 pub(super) fn save_picture(image: &egui::ColorImage, path: &Path, close: Option<egui::Context>) {
     let pixels: Vec<u8> =
         image.pixels.iter().flat_map(|pixel| [pixel.r(), pixel.g(), pixel.b()]).collect();
-    let (width, height) = (image.width() as u32, image.height() as u32);
+    let width = image.width() as u32;
+    let height = image.height() as u32;
     let written = plots::encode_png(&pixels, width, height);
     if let Err(error) = fs::write(path, written) {
         eprintln!("hms-gui: cannot write {}: {error}", path.display());

@@ -1,19 +1,20 @@
 //! One frame: receive the workers' reports, draw, carry out commands.
 
-use egui::{CentralPanel, ComboBox, Frame, Margin, Panel as Edge, Ui};
+use egui::{CentralPanel, ComboBox, Frame, Margin, Panel, Ui};
 
 use super::{AUTO_SAVE, App};
 use crate::command::Command;
 use crate::pages::bar;
 use crate::panels::{Desktop, make_room};
 use crate::theme::Colors;
+use crate::view::Message;
 use crate::view::page::Page;
 use crate::widgets::time_bar;
 use crate::{palette, theme};
 
 /// Frames after the last job until a screenshot is taken: layout and fonts are stable by then.
-const SETTLED: u32 = 12;
-/// Good news goes after so many seconds.
+const SETTLING_FRAMES: u32 = 12;
+/// How long a message that is not an error stays on screen.
 const MESSAGE_SECONDS: f64 = 6.0;
 
 impl App {
@@ -24,9 +25,9 @@ impl App {
         if !theme::apply(&context, self.dark) {
             return;
         }
-        self.handle_messages();
+        self.apply_reports();
         self.play(&context);
-        self.watch_for_the_end(&context);
+        self.intercept_close(&context);
         self.advance_steps();
         self.check_drafts();
         let mut commands = palette::pressed(ui, &self.view);
@@ -37,15 +38,15 @@ impl App {
             commands.push(Command::Drop(dropped));
         }
         let colors = Colors::of(ui);
-        let edge =
+        let bar_frame =
             Frame::new().fill(colors.card).inner_margin(Margin::symmetric(theme::MARGIN as i8, 0));
-        Edge::top("bar")
-            .frame(edge)
+        Panel::top("bar")
+            .frame(bar_frame)
             .exact_size(bar::HEIGHT)
             .show(ui, |ui| bar::bar_ui(ui, &self.view, &mut commands));
 
         if self.view.page == Page::Inspect {
-            self.inspect_ui(ui, edge, &mut commands);
+            self.inspect_ui(ui, bar_frame, &mut commands);
         } else {
             let page = CentralPanel::default().frame(Frame::new().fill(colors.ground));
             page.show(ui, |ui| self.pages.ui(ui, &self.view, &mut commands));
@@ -55,7 +56,7 @@ impl App {
         self.palette.ui(ui, &self.view, &mut commands);
         self.quit_dialog_ui(&context, &mut commands);
         let now = context.input(|input| input.time);
-        // Their effects are drawn, and the work that they leave is started, in the next frame.
+        // The next frame draws the effects of the commands, and starts the work that they ask for.
         if !commands.is_empty() {
             context.request_repaint();
             self.saves_at = Some(now + AUTO_SAVE.as_secs_f64() + 1.0);
@@ -78,15 +79,18 @@ impl App {
     /// dismisses it or goes to another page.
     fn messages_ui(&mut self, context: &egui::Context, commands: &mut Vec<Command>) {
         let now = context.input(|input| input.time);
-        if self.message_since.0 != self.view.said {
-            self.message_since = (self.view.said, now);
+        if self.messages_seen != self.view.message_count {
+            self.messages_seen = self.view.message_count;
+            self.message_since = now;
         }
-        let left = self.message_since.1 + MESSAGE_SECONDS - now;
+        let left = self.message_since + MESSAGE_SECONDS - now;
         let all = &self.view.messages;
         let newest_first = all.iter().enumerate().rev();
         let shown = Vec::from_iter(
             newest_first
-                .filter(|(place, message)| message.wrong || (left > 0.0 && place + 1 == all.len()))
+                .filter(|(place, message)| {
+                    message.is_error || (left > 0.0 && place + 1 == all.len())
+                })
                 .take(3),
         );
         if shown.is_empty() {
@@ -95,39 +99,26 @@ impl App {
         if left > 0.0 {
             context.request_repaint_after(std::time::Duration::from_secs_f64(left + 0.5));
         }
-        let area = egui::Area::new(egui::Id::unique("messages").with(self.view.said))
+        let area = egui::Area::new(egui::Id::unique("messages").with(self.view.message_count))
             .order(egui::Order::Foreground);
-        let has_error = shown.iter().any(|(_, message)| message.wrong);
+        let has_error = shown.iter().any(|(_, message)| message.is_error);
         area.anchor(egui::Align2::CENTER_BOTTOM, [0.0, -56.0]).interactable(has_error).show(
             context,
             |ui| {
                 ui.set_max_width(640.0);
                 for (place, message) in shown {
-                    let color =
-                        if message.wrong { Colors::of(ui).bad } else { Colors::of(ui).accent };
-                    Frame::popup(ui.style())
-                        .inner_margin(10)
-                        .stroke(egui::Stroke::new(1.5, color))
-                        .show(ui, |ui| {
-                            egui::ScrollArea::vertical()
-                                .id_salt(place)
-                                .max_height(150.0)
-                                .show(ui, |ui| ui.label(&message.text));
-                            if message.wrong && ui.small_button("Dismiss").clicked() {
-                                commands.push(Command::Dismiss(place));
-                            }
-                        });
+                    message_ui(ui, place, message, commands);
                 }
             },
         );
     }
 
     /// The expert panels, between their menus and the time bar.
-    fn inspect_ui(&mut self, ui: &mut Ui, edge: Frame, commands: &mut Vec<Command>) {
-        let menus = edge.inner_margin(Margin::symmetric(theme::MARGIN as i8, 4));
-        Edge::top("menus").frame(menus).show(ui, |ui| menus_ui(ui, self, commands));
+    fn inspect_ui(&mut self, ui: &mut Ui, bar_frame: Frame, commands: &mut Vec<Command>) {
+        let menus = bar_frame.inner_margin(Margin::symmetric(theme::MARGIN as i8, 4));
+        Panel::top("menus").frame(menus).show(ui, |ui| menus_ui(ui, self, commands));
         if let Some(run) = self.view.run() {
-            Edge::bottom("time bar").frame(edge).exact_size(time_bar::HEIGHT + 6.0).show(
+            Panel::bottom("time bar").frame(bar_frame).exact_size(time_bar::HEIGHT + 6.0).show(
                 ui,
                 |ui| {
                     time_bar::time_bar(ui, ui.max_rect(), run, &self.view, commands);
@@ -135,7 +126,7 @@ impl App {
             );
         }
         make_room(&mut self.tree);
-        CentralPanel::default().frame(Frame::new().fill(edge.fill)).show(ui, |ui| {
+        CentralPanel::default().frame(Frame::new().fill(bar_frame.fill)).show(ui, |ui| {
             let mut desktop = Desktop { view: &self.view, panels: &mut self.panels, commands };
             self.tree.ui(&mut desktop, ui);
         });
@@ -155,10 +146,10 @@ impl App {
         }
         let Some(path) = self.options.screenshot.clone() else { return };
         context.request_repaint();
-        let held = self.hold();
+        let is_paused = self.pause_at_watched_instant();
         if self.options.run
             || self.options.measure.is_some()
-            || (self.is_busy() && !held)
+            || (self.is_busy() && !is_paused)
             || self.view.drafts.checked.is_none()
         {
             self.quiet_frames = 0;
@@ -170,16 +161,15 @@ impl App {
         {
             self.carry_out(Command::SelectIncident(Some(incident)));
         }
-        if self.quiet_frames == SETTLED {
+        if self.quiet_frames == SETTLING_FRAMES {
             self.carry_out_in(Command::Screenshot(path), context);
         }
     }
-}
 
-impl App {
     /// Pauses a run at the instant of a screenshot; returns whether it is paused there.
-    fn hold(&mut self) -> bool {
-        let (Some(at), Some(live)) = (self.options.watch, &self.view.live) else { return false };
+    fn pause_at_watched_instant(&mut self) -> bool {
+        let Some(at) = self.options.watch else { return false };
+        let Some(live) = &self.view.live else { return false };
         if live.paused {
             return true;
         }
@@ -188,6 +178,20 @@ impl App {
         }
         false
     }
+}
+
+fn message_ui(ui: &mut Ui, place: usize, message: &Message, commands: &mut Vec<Command>) {
+    let color = if message.is_error { Colors::of(ui).bad } else { Colors::of(ui).accent };
+    let frame = Frame::popup(ui.style()).inner_margin(10).stroke(egui::Stroke::new(1.5, color));
+    frame.show(ui, |ui| {
+        egui::ScrollArea::vertical()
+            .id_salt(place)
+            .max_height(150.0)
+            .show(ui, |ui| ui.label(&message.text));
+        if message.is_error && ui.small_button("Dismiss").clicked() {
+            commands.push(Command::Dismiss(place));
+        }
+    });
 }
 
 fn menus_ui(ui: &mut Ui, app: &App, commands: &mut Vec<Command>) {
@@ -208,7 +212,7 @@ fn menus_ui(ui: &mut Ui, app: &App, commands: &mut Vec<Command>) {
         if ui.button("Commands").on_hover_text("All commands: Ctrl+K").clicked() {
             commands.push(Command::TogglePalette);
         }
-        runs(ui, app, commands);
+        run_menu_ui(ui, app, commands);
         if let Some(live) = &app.view.live {
             ui.label(format!(
                 "{} seed {}: {:.0} %",
@@ -221,7 +225,7 @@ fn menus_ui(ui: &mut Ui, app: &App, commands: &mut Vec<Command>) {
 }
 
 /// The runs of this window. One of them is selected for all panels.
-fn runs(ui: &mut Ui, app: &App, commands: &mut Vec<Command>) {
+fn run_menu_ui(ui: &mut Ui, app: &App, commands: &mut Vec<Command>) {
     let view = &app.view;
     if view.runs.is_empty() {
         return;

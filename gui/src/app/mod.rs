@@ -1,17 +1,21 @@
 //! The window: it draws the panels, receives reports from workers, and carries out the user's
 //! commands.
+//!
+//! Start at [`App::frame`]. It applies the workers' reports to the view (`reports.rs`), draws the
+//! view, and carries out the commands that drawing has collected (`carry_out.rs`). The other
+//! modules hold the handlers of reports and commands, by subject.
 
-mod advance;
-mod again;
 mod carry_out;
+mod confirmations;
 mod drafts;
 mod experiments;
-mod farewell;
 mod files;
 mod frame;
-mod futures;
-mod messages;
 mod model;
+mod pending_fork;
+mod playback;
+mod recent_runs;
+mod reports;
 mod risks;
 mod steps;
 mod travel;
@@ -122,7 +126,7 @@ struct Checking {
 }
 
 /// Simulated seconds per second of a run until the instant at which it will be paused.
-const APPROACH: f64 = 20.0;
+const WATCH_SPEED: f64 = 20.0;
 
 /// Unsaved edits are stored this often, in case the window is killed.
 const AUTO_SAVE: std::time::Duration = std::time::Duration::from_secs(5);
@@ -137,21 +141,24 @@ pub struct App {
     panels: Panels,
     palette: Palette,
     workers: Workers,
+    /// The threads that hold the snapshots of runs, for time travel and forks.
     travels: BTreeMap<RunId, Travel>,
-    /// Name of the next run.
+    /// The id of the next run.
     next_run: u64,
-    /// Names of runs that are added to a comparison: none but the last comes to the front.
+    /// Ids of runs that are added to a comparison: none but the last comes to the front.
     replicates: Range<u64>,
-    /// Runs that a click in a search or sweep gives again. They are neither recent work nor a loss.
+    /// Runs that were opened from a search or sweep. A click there repeats them, so they are not
+    /// listed as recent, and quitting does not warn about them.
     derived: BTreeSet<u64>,
     /// The text of a stack that was taken from a search. As long as it is not edited, another may
     /// take its place.
     adopted: Option<String>,
-    /// Jobs by purpose, as far as that matters.
+    /// The job of the runs in progress.
     running: Option<u64>,
+    /// The run whose snapshots are being made, and the job that makes them.
     restoring: Option<(RunId, u64)>,
-    /// A fork that waits for the end of a run, or for the instants of one.
-    pending_fork: Option<futures::PendingFork>,
+    /// A fork that waits for the end of a run, or for its snapshots.
+    pending_fork: Option<pending_fork::PendingFork>,
     /// A run in progress, and what it is to show.
     awaited: Option<(RunId, trials::Purpose)>,
     /// The run of the draft is to be shown, as soon as the draft is checked.
@@ -170,10 +177,12 @@ pub struct App {
     exporting: Option<u64>,
     /// Searches that have not ended yet, those that were stopped included.
     search_jobs: Vec<u64>,
-    /// The number of the last message, and when it was first drawn, in the window's seconds.
-    message_since: (u64, f64),
+    /// The view's count of messages at the last frame.
+    messages_seen: u64,
+    /// When the newest message was first drawn, in the window's seconds.
+    message_since: f64,
     /// Whether the user has agreed to lose what is not kept.
-    leaves: bool,
+    may_quit: bool,
     /// The latest job that lists nearby files. An earlier one may end after it.
     listing: u64,
     /// The comparison of two runs in progress, and the next request.
@@ -209,15 +218,17 @@ impl App {
         let Kept { tree, dark, scenario, stack, stack_name, has_model, patch_files, seed, recent } =
             kept;
         let mut view = View::default();
-        (view.drafts.scenario, view.drafts.stack, view.drafts.seed) =
-            (scenario.into(), stack.into(), seed);
+        view.drafts.scenario = scenario.into();
+        view.drafts.stack = stack.into();
+        view.drafts.seed = seed;
         view.drafts.stack_name = stack_name;
         // Earlier versions did not store whether there is a model.
         view.has_model =
             has_model || view.drafts.is_edited() || view.drafts.scenario.path.is_some();
-        (view.patch_files, view.recent) = (patch_files, recent);
+        view.patch_files = patch_files;
+        view.recent = recent;
         // Fast enough to get to the instant, and slow enough to be paused there.
-        view.speed = options.watch.filter(|_| options.screenshot.is_some()).map(|_| APPROACH);
+        view.speed = options.watch.filter(|_| options.screenshot.is_some()).map(|_| WATCH_SPEED);
         let mut app = App {
             view,
             tree: crate::panels::restored(tree),
@@ -244,8 +255,9 @@ impl App {
             planning: None,
             exporting: None,
             search_jobs: Vec::new(),
-            message_since: (0, 0.0),
-            leaves: false,
+            messages_seen: 0,
+            message_since: 0.0,
+            may_quit: false,
             listing: 0,
             comparing: None,
             compare_next: None,

@@ -18,7 +18,7 @@ use crate::view::exchange::{ExportRequest, Exported};
 use crate::view::optimization::{Optimization, Progress};
 use crate::view::page::{Page, Tab};
 use crate::view::recent::{Recent, remember};
-use crate::view::search::Search;
+use crate::view::search::{Pool, Search};
 use crate::worker::{Task, export, optimize, plan};
 
 pub(super) const RUNNING: &str = "An optimization is running: wait for it, or stop it.";
@@ -29,7 +29,7 @@ impl App {
         let view = &mut self.view;
         view.page = page;
         view.has_model |= page != Page::Start;
-        view.messages.retain(|message| message.wrong);
+        view.messages.retain(|message| message.is_error);
         match page {
             Page::Start | Page::Model | Page::Optimize | Page::Experiments | Page::Inspect => {}
             Page::Simulate => self.simulate = Some(Purpose::Draft),
@@ -68,7 +68,8 @@ impl App {
         let shows_cost = view.page == Page::Experiments
             || (view.page == Page::Optimize && !view.shows_campaign());
         if shows_cost && self.planned.as_ref() != Some(&asked) {
-            if self.planned.replace(asked).is_none_or(|(known, _)| known != inputs.run_id()) {
+            let previous = self.planned.replace(asked);
+            if previous.is_none_or(|(run_id, _)| run_id != inputs.run_id()) {
                 view.plan.trial_time = None;
             }
             view.refusal = None;
@@ -77,7 +78,9 @@ impl App {
             let request = view.request.clone();
             let job =
                 self.workers.start(move |desk| plan(desk, &inputs, &baseline, &request, time));
-            self.planning.replace(job).into_iter().for_each(|earlier| self.workers.stop(earlier));
+            if let Some(earlier) = self.planning.replace(job) {
+                self.workers.stop(earlier);
+            }
         }
     }
 
@@ -89,7 +92,7 @@ impl App {
     /// Shows a campaign, with what its folder holds already.
     pub(super) fn open_campaign(&mut self, study: Study) {
         if self.view.optimizing.is_some() {
-            return self.view.say(true, RUNNING);
+            return self.view.show_error(RUNNING);
         }
         self.view.close_optimization();
         if Search::is_in(&study.folder) {
@@ -129,7 +132,7 @@ impl App {
                 },
                 self.results_folder(),
             ),
-            (None, None) => return self.view.say(true, MISTAKES),
+            (None, None) => return self.view.show_error(MISTAKES),
         };
         self.start_task(task);
     }
@@ -137,7 +140,7 @@ impl App {
     pub(super) fn start_task(&mut self, task: Task) {
         let view = &mut self.view;
         if view.optimizing.is_some() {
-            return view.say(true, RUNNING);
+            return view.show_error(RUNNING);
         }
         if !matches!(
             task,
@@ -154,7 +157,7 @@ impl App {
     }
 
     /// A job has read the folder of a search: one that runs here, or one that the user has opened.
-    pub(super) fn optimized(&mut self, job: u64, optimization: Arc<Optimization>) {
+    pub(super) fn show_optimization(&mut self, job: u64, optimization: Arc<Optimization>) {
         let running = self.view.optimizing.as_ref().map(|progress| progress.job);
         let folder = &optimization.search.folder;
         if self.search_jobs.contains(&job) {
@@ -162,9 +165,9 @@ impl App {
                 return;
             }
         } else if running.is_some() {
-            return self.view.say(true, RUNNING);
+            return self.view.show_error(RUNNING);
         } else {
-            let is_known = self.view.search.as_ref().is_some_and(|own| own.folder == *folder);
+            let is_known = self.view.search.as_ref().is_some_and(|shown| shown.folder == *folder);
             if self.view.page != Page::Inspect || !(is_known || self.options.panel.is_some()) {
                 self.go(Page::Optimize);
             }
@@ -189,12 +192,15 @@ impl App {
         self.view.optimization = Some(optimization);
     }
 
-    pub(super) fn run_candidate(&mut self, is_finalist: bool, row: usize) {
+    pub(super) fn run_candidate(&mut self, pool: Pool, row: usize) {
         let Some(search) = &self.view.search else { return };
-        let kind = if is_finalist { "finalist" } else { "candidate" };
-        match search.stack(is_finalist, row) {
+        let kind = match pool {
+            Pool::Finalists => "finalist",
+            Pool::All => "candidate",
+        };
+        match search.stack(pool, row) {
             Ok(stack) => self.run_beside_baseline(stack, format!("{kind} {row}")),
-            Err(why) => self.view.say(true, why),
+            Err(why) => self.view.show_error(why),
         }
     }
 
@@ -204,7 +210,7 @@ impl App {
         let name = if search.result.is_some() { "optimized" } else { &winner.name };
         match winner.stack.clone() {
             Some(stack) => self.run_beside_baseline(stack, name.to_owned()),
-            None => self.view.say(true, "This version of hms does not accept its stack."),
+            None => self.view.show_error("This version of hms does not accept its stack."),
         }
     }
 
@@ -213,14 +219,14 @@ impl App {
         let Some(optimization) = self.view.optimization.clone() else { return };
         let Some(inputs) = optimization.inputs.as_ref().or(self.view.drafts.ready()).cloned()
         else {
-            return self.view.say(true, MISTAKES);
+            return self.view.show_error(MISTAKES);
         };
         if let Err(error) = check_overrides(inputs.stated_scenario(), &stack, None) {
-            return self.view.say(true, error.to_string());
+            return self.view.show_error(error.to_string());
         }
         if optimization.inputs.is_none() {
             self.view
-                .say(false, "The folder of the search has no scenario, so this runs the model's.");
+                .show_info("The folder of the search has no scenario, so this runs the model's.");
         }
         let baseline = match (&optimization.result, &optimization.search.base) {
             (Some(result), _) => (inputs.clone(), result.findings.baseline.clone()),
@@ -246,7 +252,9 @@ impl App {
         let first = self.next_run;
         if self.run_pair(after, (before, search.baseline().to_owned()), purpose) {
             self.derived.extend(first..self.next_run);
-            self.view.shown.take_if(|_| self.running.is_some());
+            if self.running.is_some() {
+                self.view.shown = None;
+            }
             self.show_tab(Tab::OneFault);
         }
     }
@@ -256,17 +264,18 @@ impl App {
         if shown.any(|charts| other.objectives.iter().any(|known| known.column == charts.column)) {
             self.view.other_search = Some(other);
         } else {
-            self.view
-                .say(true, "That search improves something else, so the two cannot share a chart.");
+            self.view.show_error(
+                "That search improves something else, so the two cannot share a chart.",
+            );
         }
     }
 
     pub(super) fn save_winner(&mut self, place: usize) {
         if let Some(winner) =
-            self.view.optimization.as_ref().and_then(|own| own.stacks().get(place))
+            self.view.optimization.as_ref().and_then(|search| search.stacks().get(place))
         {
             let bytes = Writing::Bytes(winner.text.clone().into_bytes());
-            self.ask_place(&format!("{}.toml", winner.name), bytes);
+            self.ask_where_to_write(&format!("{}.toml", winner.name), bytes);
         }
     }
 
@@ -276,19 +285,24 @@ impl App {
         let Some(optimization) = &self.view.optimization else { return };
         let Some(result) = optimization.confirmed() else { return };
         let last = self.view.exported.as_ref().map(|exported| exported.request.system);
-        let own = result.findings.systems.iter().find_map(|name| System::named(name));
-        let Some(system) = system.or(last).or(own) else { return };
+        let of_baseline = result.findings.systems.iter().find_map(|name| System::named(name));
+        let Some(system) = system.or(last).or(of_baseline) else { return };
         let folder = optimization.search.folder.clone();
         let request = ExportRequest { folder, system, files: self.view.patch_files.clone() };
         self.view.exported = Some(Exported { request: request.clone(), outcome: None });
         let job = self.workers.start(move |desk| export(desk, request));
-        self.exporting.replace(job).into_iter().for_each(|earlier| self.workers.stop(earlier));
+        if let Some(earlier) = self.exporting.replace(job) {
+            self.workers.stop(earlier);
+        }
     }
 
     pub(super) fn save_patch(&mut self, exported: Option<Exported>) {
         let Some(exported) = exported else { return };
         if let Some(patch) = exported.patch() {
-            self.ask_place(exported.file_name(), Writing::Bytes(patch.text.clone().into_bytes()));
+            self.ask_where_to_write(
+                exported.file_name(),
+                Writing::Bytes(patch.text.clone().into_bytes()),
+            );
         }
     }
 }

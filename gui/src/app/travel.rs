@@ -21,7 +21,8 @@ impl App {
             return;
         }
         view.shown = Some(id);
-        (view.incident, view.moment) = (None, None);
+        view.incident = None;
+        view.moment = None;
         view.instant =
             view.instant.min(view.run().map_or(Instant::ZERO, |run| run.chronicle.end()));
         if view.node.is_some_and(|node| {
@@ -38,7 +39,9 @@ impl App {
         let view = &mut self.view;
         view.runs.retain(|run| run.id != id);
         if view.shown == Some(id) {
-            (view.shown, view.incident, view.moment) = (None, None, None);
+            view.shown = None;
+            view.incident = None;
+            view.moment = None;
             if let Some(last) = view.runs.last().map(|run| run.id) {
                 self.show(last);
             }
@@ -62,7 +65,8 @@ impl App {
             // those on the way.
             return;
         }
-        let (instant, node) = (view.instant, view.node);
+        let instant = view.instant;
+        let node = view.node;
         if self.is_before_snapshots() {
             self.view.moment = None;
         } else if let Some(id) = self.view.shown {
@@ -72,12 +76,11 @@ impl App {
 
     pub(super) fn step(&mut self, by: i64) {
         if self.is_before_snapshots() {
-            return self.view.say(true, BEFORE_FORK);
+            return self.view.show_error(BEFORE_FORK);
         }
         let node = self.view.node;
         if !self.view.shown.is_some_and(|id| self.ask(id, Ask::Step(by, node))) {
-            self.view.say(
-                true,
+            self.view.show_error(
                 "Events can be stepped once the run's instants are restored: \
                 press Restore in Time travel.",
             );
@@ -91,19 +94,17 @@ impl App {
         }
         let id = run.id;
         if run.forked.is_some() {
-            return self.view.say(
-                true,
+            return self.view.show_error(
                 "A fork cannot be made again from its inputs alone: fork \
                 once more from its original.",
             );
         }
         if run.chronicle.inputs.is_live() {
-            return self.view.say(
-                true,
+            return self.view.show_error(
                 "A live run cannot be replayed, so it has no time travel and no forks.",
             );
         }
-        let spare = self.new_run(1);
+        let spare = self.reserve_run_ids(1);
         self.view.restoring = Some(0.0);
         self.restoring = Some((id, self.workers.start(move |desk| restore(desk, &run, spare))));
     }
@@ -114,8 +115,7 @@ impl App {
         self.view.runs.push(run);
         self.view.runs.sort_by_key(|run| run.id);
         self.show(id);
-        self.view.say(
-            false,
+        self.view.show_info(
             "These figures are recomputed from the stored inputs with the current model, which \
              does not reproduce the stored run. That run stays open.",
         );
@@ -125,15 +125,14 @@ impl App {
         if self.view.run().is_some_and(|run| run.chronicle.inputs.is_live()) {
             return self
                 .view
-                .say(true, "A live run cannot be replayed, so it has no metrics to query.");
+                .show_error("A live run cannot be replayed, so it has no metrics to query.");
         }
         let job = self.workers.job();
         if let Some(earlier) = self.view.querying.replace(job.job) {
             self.workers.stop(earlier);
         }
         if !self.view.shown.is_some_and(|id| self.ask(id, Ask::Query(query, job))) {
-            self.view.say(
-                true,
+            self.view.show_error(
                 "Metrics can be queried once the run's instants are restored: \
                 press Restore in Time travel.",
             );
@@ -142,18 +141,18 @@ impl App {
 
     pub(super) fn fork(&mut self, fork: Fork) {
         if self.running.is_some() {
-            return self.view.say(true, BUSY);
+            return self.view.show_error(BUSY);
         }
         if self.is_before_snapshots() {
-            return self.view.say(true, BEFORE_FORK);
+            return self.view.show_error(BEFORE_FORK);
         }
         self.branch(self.view.instant, fork, self.view.speed);
     }
 
-    /// Starts a fork of the shown run; gives its name, unless the run's instants are missing, which
-    /// the user is told.
+    /// Starts a fork of the shown run and returns its id. Shows an error if there are no snapshots.
     pub(super) fn branch(&mut self, at: Instant, fork: Fork, speed: Option<f64>) -> Option<RunId> {
-        let (id, job) = (self.new_run(1), self.workers.job());
+        let id = self.reserve_run_ids(1);
+        let job = self.workers.job();
         let number = job.job;
         self.workers.set_speed(number, speed);
         let branch = Box::new(Branch { id, at, fork, job });
@@ -161,8 +160,7 @@ impl App {
             self.running = Some(number);
             return Some(id);
         }
-        self.view.say(
-            true,
+        self.view.show_error(
             "The run's instants have to be restored before it can be forked: \
             press Restore in Time travel.",
         );

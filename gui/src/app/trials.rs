@@ -37,7 +37,7 @@ pub(super) enum Purpose {
     Fault {
         shown: RunId,
         behind: RunId,
-        /// Among the faults that count.
+        /// The fault's position among the judged faults of the run.
         position: Option<usize>,
     },
 }
@@ -48,20 +48,20 @@ pub(super) const MISTAKES: &str =
     "There are mistakes in the scenario or the stack: fix them first.";
 
 impl App {
-    pub(super) fn new_run(&mut self, count: u64) -> RunId {
+    pub(super) fn reserve_run_ids(&mut self, count: u64) -> RunId {
         let id = RunId(self.next_run);
         self.next_run += count;
         id
     }
 
-    /// Starts runs, one after the other; returns the name of the last, unless a run is under way.
+    /// Starts runs, one after the other; returns the id of the last, unless a run is under way.
     pub(super) fn start_runs(
         &mut self,
         requests: Vec<Request>,
         speed: Option<f64>,
     ) -> Option<RunId> {
         if self.running.is_some() {
-            self.view.say(true, BUSY);
+            self.view.show_error(BUSY);
             return None;
         }
         let last = requests.last().map(|request| request.first);
@@ -73,20 +73,21 @@ impl App {
         last
     }
 
-    /// The request for one or more runs, with their names.
+    /// The request for one or more runs, with new ids.
     pub(super) fn request(
         &mut self,
         inputs: Inputs,
         replicates: u32,
         configuration: Option<String>,
     ) -> Request {
-        let first = self.new_run(u64::from(replicates));
+        let first = self.reserve_run_ids(u64::from(replicates));
         Request { inputs, replicates, first, command_line: None, configuration }
     }
 
     fn request_of_draft(&mut self, inputs: Inputs, replicates: u32) -> Request {
         let drafts = &self.view.drafts;
-        let (command_line, configuration) = (drafts.command_line(), drafts.configuration());
+        let command_line = drafts.command_line();
+        let configuration = drafts.configuration();
         Request { command_line, ..self.request(inputs, replicates, Some(configuration)) }
     }
 
@@ -94,9 +95,10 @@ impl App {
     pub(super) fn run(&mut self) {
         let drafts = &self.view.drafts;
         if drafts.checked != Some(drafts.revision) {
-            return self.options.run = true;
+            self.options.run = true;
+            return;
         }
-        let Some(inputs) = drafts.ready().cloned() else { return self.view.say(true, MISTAKES) };
+        let Some(inputs) = drafts.ready().cloned() else { return self.view.show_error(MISTAKES) };
         let request = self.request_of_draft(inputs, drafts.replicates);
         let has_started = self.start_runs(vec![request], self.view.speed).is_some();
         if has_started
@@ -114,7 +116,7 @@ impl App {
         let Some(inputs) = self.view.drafts.ready().cloned() else {
             if purpose != Purpose::Draft {
                 let mistake = self.view.drafts.first_mistake().unwrap_or_default();
-                self.view.say(true, format!("The model has a mistake: {mistake}."));
+                self.view.show_error(format!("The model has a mistake: {mistake}."));
             }
             return;
         };
@@ -142,17 +144,8 @@ impl App {
         purpose: impl Fn(RunId, RunId) -> Purpose,
     ) -> bool {
         let mut requests = Vec::new();
-        let mut id_of = |(inputs, name): (Inputs, String)| {
-            let is_same = |request: &&Request| request.inputs.run_id() == inputs.run_id();
-            let known = self.view.run_of(&inputs).map(|run| run.id);
-            known.or(requests.iter().find(is_same).map(|request| request.first)).unwrap_or_else(
-                || {
-                    requests.push(self.request(inputs, 1, Some(name)));
-                    requests[requests.len() - 1].first
-                },
-            )
-        };
-        let (behind, shown) = (id_of(behind), id_of(shown));
+        let behind = self.find_or_request(behind, &mut requests);
+        let shown = self.find_or_request(shown, &mut requests);
         let Some(last) = requests.last().map(|request| request.first) else {
             self.present(shown, purpose(shown, behind));
             return true;
@@ -162,6 +155,26 @@ impl App {
             self.awaited = Some((last, purpose(shown, behind)));
         }
         has_started
+    }
+
+    /// The id of the run of these inputs. Adds a request, unless the run exists or is requested.
+    fn find_or_request(
+        &mut self,
+        (inputs, name): (Inputs, String),
+        requests: &mut Vec<Request>,
+    ) -> RunId {
+        if let Some(run) = self.view.run_of(&inputs) {
+            return run.id;
+        }
+        if let Some(same) =
+            requests.iter().find(|request| request.inputs.run_id() == inputs.run_id())
+        {
+            return same.first;
+        }
+        let request = self.request(inputs, 1, Some(name));
+        let id = request.first;
+        requests.push(request);
+        id
     }
 
     /// Runs the draft with the next seed. Other settings that are shown beside it, such as the
@@ -185,7 +198,7 @@ impl App {
     /// `hms run --stack off` does.
     pub(super) fn run_without_healing(&mut self) {
         let Some(run) = self.view.run().map(Arc::clone) else {
-            return self.view.say(true, "There is no run to compare with: run a scenario first.");
+            return self.view.show_error("There is no run to compare with: run a scenario first.");
         };
         let off = run.chronicle.inputs.with_stack(switched_off());
         if let Some(shown) = self.view.run_of(&off).map(|run| run.id) {
@@ -210,12 +223,8 @@ impl App {
         self.show(id);
         self.view.overlay = behind;
         let Some(run) = self.view.run().map(Arc::clone) else { return };
-        let episode = |run: &RunView| {
-            let inputs = &run.chronicle.inputs;
-            inputs.scenario().episode(inputs.seed()).map(|episode| episode.text)
-        };
         // The curves of another episode would stand under the wrong faults.
-        if self.view.overlaid().is_some_and(|other| episode(other) != episode(&run)) {
+        if self.view.overlaid().is_some_and(|other| episode_text(other) != episode_text(&run)) {
             self.view.overlay = None;
         }
         let other = self.view.overlaid().map(Arc::clone);
@@ -226,15 +235,11 @@ impl App {
                 run.injection_sentence(fault, other.as_deref())
             }
             Purpose::Draft | Purpose::Beside { .. } | Purpose::Fault { .. } => {
-                let has_other_settings = |other: &Arc<RunView>| {
-                    let [own, other] = [&run, other].map(|one| &one.chronicle.inputs);
-                    (own.seed(), own.scenario_text()) == (other.seed(), other.scenario_text())
-                };
-                // A run that was seen before tells its own story again.
+                // Going back to an earlier run shows its own sentence, and no comparison.
                 let is_compared =
                     purpose != Purpose::Draft || other.as_ref().is_some_and(|other| other.id < id);
                 other
-                    .filter(|other| is_compared && has_other_settings(other))
+                    .filter(|other| is_compared && is_same_case(&run, other))
                     .and_then(|other| run.comparison_sentence(&other))
             }
         };
@@ -258,26 +263,39 @@ impl App {
                     self.workers.start(move |desk| measure(desk, &inputs, seeds, command_line));
                 self.view.jobs.push((job, format!("scorecard over {seeds} seeds")));
             }
-            None => self.view.say(true, MISTAKES),
+            None => self.view.show_error(MISTAKES),
         }
     }
 
     /// Runs scenario and stack of two runs from their beginning with more seeds.
-    pub(super) fn more_seeds(&mut self, one: RunId, other: RunId) {
+    pub(super) fn more_seeds(&mut self, shown: RunId, other: RunId) {
         if self.running.is_some() {
-            return self.view.say(true, BUSY);
+            return self.view.show_error(BUSY);
         }
         let runs = &self.view.runs;
         let find = |id: RunId| runs.iter().find(|run| run.id == id).map(Arc::clone);
-        let (Some(one), Some(other)) = (find(one), find(other)) else { return };
+        let Some(shown) = find(shown) else { return };
+        let Some(other) = find(other) else { return };
         let known = runs.iter().map(|run| run.chronicle.inputs.seed().0).max().unwrap_or(0);
         // The side that is shown comes last, and its last run is shown then: the window ends up
         // with the same comparison.
-        let requests = [other, one].map(|run| {
+        let requests = [other, shown].map(|run| {
             let inputs = run.chronicle.inputs.with_seed(Seed(known.wrapping_add(1)));
             self.request(inputs, MORE_SEEDS, Some(run.configuration.clone()))
         });
         self.replicates = requests[0].first.0..self.next_run - 1;
         self.start_runs(requests.into(), None);
     }
+}
+
+fn episode_text(run: &RunView) -> Option<String> {
+    let inputs = &run.chronicle.inputs;
+    inputs.scenario().episode(inputs.seed()).map(|episode| episode.text)
+}
+
+/// Whether two runs have the same scenario and seed, so that only their settings can differ.
+fn is_same_case(run: &RunView, other: &RunView) -> bool {
+    let inputs = &run.chronicle.inputs;
+    let other = &other.chronicle.inputs;
+    inputs.seed() == other.seed() && inputs.scenario_text() == other.scenario_text()
 }

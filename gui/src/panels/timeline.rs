@@ -152,10 +152,8 @@ impl TimelinePanel {
         let Some(episode) = incident.and_then(|place| run.chronicle.episodes.get(place)) else {
             return window;
         };
-        let (from, until) = (
-            episode.start.as_secs_f64(),
-            end_of(episode).map_or(run.length(), |end| end.as_secs_f64()),
-        );
+        let from = episode.start.as_secs_f64();
+        let until = end_of(episode).map_or(run.length(), |end| end.as_secs_f64());
         let air = ((until - from) * 0.25).max(0.5);
         Window { from: from - air, until: until + air }.moved(0.0, run.length())
     }
@@ -262,7 +260,7 @@ fn incidents(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command
                         commands.push(Command::SelectIncident((!chosen).then_some(place)));
                     }
                 });
-                let cells = [
+                let texts = [
                     clock(episode.start),
                     time(episode.time_to_detect),
                     if episode.is_censored {
@@ -272,7 +270,7 @@ fn incidents(ui: &mut Ui, run: &RunView, view: &View, commands: &mut Vec<Command
                     },
                     episode.rungs.clone().unwrap_or_else(|| NOTHING.to_owned()),
                 ];
-                for text in cells {
+                for text in texts {
                     row.col(|ui| {
                         ui.label(text);
                     });

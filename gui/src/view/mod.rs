@@ -100,7 +100,7 @@ pub struct View {
     pub exported: Option<Exported>,
     /// The run that charts draw behind the shown one.
     pub overlay: Option<RunId>,
-    /// What the action that made a run has found, in place of the run's own sentence.
+    /// A headline that replaces a run's own: the effect of an injected fault, or a comparison.
     pub finding: Option<(RunId, String)>,
     /// Runs that have ended or were opened, oldest first.
     pub runs: Vec<Arc<RunView>>,
@@ -131,7 +131,7 @@ pub struct View {
     /// The scorecard that was measured last.
     pub scorecard: Option<Scorecard>,
     /// The last comparison of two runs.
-    pub comparison: Option<Box<compare::Held>>,
+    pub comparison: Option<Box<compare::Answer>>,
     /// The page Experiments.
     pub experiments: experiment::Experiments,
     /// The optimization campaign that was opened last.
@@ -149,8 +149,8 @@ pub struct View {
     pub losses: Option<Vec<String>>,
     /// Messages, newest last.
     pub messages: VecDeque<Message>,
-    /// How many there have been.
-    pub said: u64,
+    /// The number of messages since the start, dropped ones included.
+    pub message_count: u64,
     /// Jobs in progress, by name.
     pub jobs: Vec<(u64, String)>,
 }
@@ -204,7 +204,7 @@ pub struct Scorecard {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
     /// Whether something went wrong.
-    pub wrong: bool,
+    pub is_error: bool,
     /// What happened, and what to do.
     pub text: String,
 }
@@ -239,7 +239,7 @@ impl View {
 
     /// Whether the Optimize page is about a campaign, and not about the model.
     pub fn shows_campaign(&self) -> bool {
-        self.study.is_some() || self.optimization.as_ref().is_some_and(|one| one.is_campaign)
+        self.study.is_some() || self.optimization.as_ref().is_some_and(|search| search.is_campaign)
     }
 
     /// Puts the shown search aside.
@@ -252,13 +252,13 @@ impl View {
 
     /// Whether the shown search is of other texts than the present ones. The seed does not count.
     pub fn is_optimization_stale(&self) -> bool {
-        let Some(search) = self.optimization.as_ref().filter(|one| !one.is_campaign) else {
+        let Some(search) = self.optimization.as_ref().filter(|search| !search.is_campaign) else {
             return false;
         };
-        !search.inputs.as_ref().zip(self.drafts.inputs.as_ref()).is_some_and(|(own, drafted)| {
-            (own.scenario_text(), own.stack_text())
-                == (drafted.scenario_text(), drafted.stack_text())
-        })
+        let Some(searched) = &search.inputs else { return true };
+        let Some(drafted) = &self.drafts.inputs else { return true };
+        searched.scenario_text() != drafted.scenario_text()
+            || searched.stack_text() != drafted.stack_text()
     }
 
     /// The shown run in one sentence.
@@ -268,10 +268,19 @@ impl View {
         Some(finding.map_or(&run.story.sentence, |(_, sentence)| sentence))
     }
 
-    /// Adds a message.
-    pub fn say(&mut self, wrong: bool, text: impl Into<String>) {
-        self.messages.push_back(Message { wrong, text: wording::in_app(&text.into()) });
-        self.said += 1;
+    /// Tells the user what went wrong. The message stays until it is dismissed.
+    pub fn show_error(&mut self, text: impl Into<String>) {
+        self.add_message(Message { is_error: true, text: wording::in_app(&text.into()) });
+    }
+
+    /// Tells the user what happened. The message disappears after a few seconds.
+    pub fn show_info(&mut self, text: impl Into<String>) {
+        self.add_message(Message { is_error: false, text: wording::in_app(&text.into()) });
+    }
+
+    fn add_message(&mut self, message: Message) {
+        self.messages.push_back(message);
+        self.message_count += 1;
         if self.messages.len() > MESSAGES_MAX {
             self.messages.pop_front();
         }

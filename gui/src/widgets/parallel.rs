@@ -141,9 +141,9 @@ pub fn parallel_ui(
             return None;
         }
         let axis = frame.axis_at(origin.x, axes.len());
-        let (one, other) =
-            (axes[axis].value(frame.share(origin.y)), axes[axis].value(frame.share(pointer.y)));
-        return Some(Touched::Brushed { axis, low: one.min(other), high: one.max(other) });
+        let start = axes[axis].value(frame.share(origin.y));
+        let end = axes[axis].value(frame.share(pointer.y));
+        return Some(Touched::Brushed { axis, low: start.min(end), high: start.max(end) });
     }
     if response.dragged()
         && let Some(origin) = ui.data(|data| data.get_temp::<Pos2>(begun))
@@ -162,7 +162,7 @@ fn nearest(frame: &Frame, shown: &Parallel<'_>, pointer: Pos2) -> Option<usize> 
     let away = |row: &usize| axis.share(*row).map(|share| (frame.y(share) - pointer.y).abs());
     let known =
         shown.brushed.iter().map(|row| *row as usize).filter_map(|row| Some((row, away(&row)?)));
-    known.min_by(|(_, one), (_, other)| one.total_cmp(other)).map(|(row, _)| row)
+    known.min_by(|(_, left), (_, right)| left.total_cmp(right)).map(|(row, _)| row)
 }
 
 fn draw(ui: &Ui, frame: &Frame, area: Rect, shown: &Parallel<'_>) {
@@ -186,7 +186,8 @@ fn draw(ui: &Ui, frame: &Frame, area: Rect, shown: &Parallel<'_>) {
         painter.add(Shape::line(line(row), Stroke::new(3.0, theme::curve(CHOSEN))));
     }
     let font = FontId::proportional(11.0);
-    let (strong, weak) = (ui.visuals().text_color(), ui.visuals().weak_text_color());
+    let strong = ui.visuals().text_color();
+    let weak = ui.visuals().weak_text_color();
     for (place, axis) in shown.axes.iter().enumerate() {
         let x = frame.x(place);
         painter.line_segment(
@@ -231,7 +232,8 @@ fn draw(ui: &Ui, frame: &Frame, area: Rect, shown: &Parallel<'_>) {
         );
         for brush in shown.brushes.iter().filter(|brush| brush.name == axis.name) {
             let share = |value: f64| ((value - axis.low) / (axis.high - axis.low)).clamp(0.0, 1.0);
-            let (top, bottom) = (frame.y(share(brush.high)), frame.y(share(brush.low)));
+            let top = frame.y(share(brush.high));
+            let bottom = frame.y(share(brush.low));
             painter.rect_filled(
                 Rect::from_min_max(pos2(x - 5.0, top), pos2(x + 5.0, bottom)),
                 2.0,

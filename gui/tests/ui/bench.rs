@@ -87,7 +87,8 @@ pub(crate) fn press(bench: &mut Bench, role: Role, label: &str) {
 /// An app as a new user meets it, which writes into a folder of its own.
 pub(crate) fn new_user() -> (tempfile::TempDir, Bench) {
     let (guard, path) = folder();
-    let (results, exports) = (Some(path.join("results")), Some(path));
+    let results = Some(path.join("results"));
+    let exports = Some(path);
     (guard, window(App::new(Options { results, exports, ..Options::default() })))
 }
 
@@ -139,7 +140,7 @@ pub(crate) fn until(bench: &mut Bench, what: &str, mut done: impl FnMut(&App) ->
     while !done(bench.state()) {
         assert!(
             began.elapsed() < PATIENCE,
-            "waited in vain for {what}: {:?}",
+            "timed out waiting for {what}: {:?}",
             bench.state().view.messages
         );
         bench.step();

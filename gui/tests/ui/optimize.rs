@@ -8,6 +8,7 @@ use egui_kittest::kittest::Queryable;
 use hms_gui::app::{App, Options};
 use hms_gui::command::Command;
 use hms_gui::view::optimization::Optimization;
+use hms_gui::view::search::Pool;
 use hms_search::RESULT_FILE;
 use hms_search::folder::{StoredResult, with_overrides};
 
@@ -56,10 +57,14 @@ fn a_point_of_the_front_is_confirmed_without_a_change_and_then_run_and_exported(
     click(&mut bench, "Start optimization");
     bench.get_by_label("Where the time goes");
     let front = result(&bench).findings.front;
-    let point = front.iter().max_by_key(|one| (one.changes.len() > 1, !one.chosen)).unwrap();
+    let point = front.iter().max_by_key(|point| (point.changes.len() > 1, !point.chosen)).unwrap();
     press(&mut bench, Role::Button, &format!("Confirm point {}", point.point));
     let changes = result(&bench).findings.changes;
-    assert!(changes.iter().all(|one| point.changes.iter().any(|own| own.text == one.text)));
+    assert!(
+        changes
+            .iter()
+            .all(|change| point.changes.iter().any(|offered| offered.text == change.text))
+    );
     for left_out in [1, 0] {
         press(&mut bench, Role::CheckBox, &changes[1].text);
         assert_eq!(result(&bench).findings.changes.len(), changes.len() - left_out);
@@ -78,7 +83,7 @@ fn a_point_of_the_front_is_confirmed_without_a_change_and_then_run_and_exported(
     assert!(saved.unwrap() == stack);
 
     let search = view.search.as_ref().unwrap();
-    assert!(!search.varying(false).is_empty(), "settings can be axes");
+    assert!(!search.varying(Pool::All).is_empty(), "settings can be axes");
     let is_green = || Optimization::read(&search.folder, None).unwrap().outcome.unwrap().is_good;
     assert!(is_green());
     let file = search.folder.join(RESULT_FILE);

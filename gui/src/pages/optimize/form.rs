@@ -42,7 +42,9 @@ pub(super) fn ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
         if !view.start.is_empty() {
             ui.add_space(GAP / 2.0);
             ui.heading("Tries first");
-            view.start.iter().for_each(|change| _ = ui.label(small(&change.text)));
+            for change in &view.start {
+                ui.label(small(&change.text));
+            }
             if ui.link("Start without them").clicked() {
                 commands.push(Command::NewOptimization);
             }
@@ -51,7 +53,7 @@ pub(super) fn ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     region(ui, foot, "foot").vertical_centered_justified(|ui| foot_ui(ui, view, commands));
 }
 
-/// Returns how many are ticked. The last one stays.
+/// Returns how many objectives are ticked. The only ticked one cannot be unticked.
 fn objectives_ui(ui: &mut Ui, request: &mut Request, view: &View) -> usize {
     ui.heading("Improve");
     let named = request.objectives.iter().filter_map(|name| Objective::named(name));
@@ -64,7 +66,8 @@ fn objectives_ui(ui: &mut Ui, request: &mut Request, view: &View) -> usize {
         ticked.push(chosen.unwrap_or_else(Objective::error_rate));
     }
     let main = Objective::main();
-    let others: Vec<_> = ticked.iter().filter(|one| !main.contains(one)).cloned().collect();
+    let others: Vec<_> =
+        ticked.iter().filter(|objective| !main.contains(objective)).cloned().collect();
     for objective in main.into_iter().chain(others) {
         let is_on = ticked.contains(&objective);
         let help = crate::figures::meaning(objective.column());
@@ -72,9 +75,10 @@ fn objectives_ui(ui: &mut Ui, request: &mut Request, view: &View) -> usize {
             if !is_on {
                 ticked.push(objective);
             } else if ticked.len() > 1 {
-                ticked.retain(|one| *one != objective);
+                ticked.retain(|other| *other != objective);
             }
-            request.objectives = ticked.iter().map(|one| one.key().to_owned()).collect();
+            request.objectives =
+                ticked.iter().map(|objective| objective.key().to_owned()).collect();
             request.algorithm.take_if(|name| !algorithms(ticked.len()).contains(&name.as_str()));
         }
     }
@@ -84,17 +88,19 @@ fn objectives_ui(ui: &mut Ui, request: &mut Request, view: &View) -> usize {
 fn genes_ui(ui: &mut Ui, request: &mut Request, plan: &Plan) {
     ui.heading("May change");
     for group in Group::ALL {
-        let is_there = plan.components.iter().any(|(own, _)| *own == group);
+        let is_there = plan.components.iter().any(|(offered, _)| *offered == group);
         if matches!(group, Group::Other | Group::Script) && !is_there {
             continue;
         }
         let is_on = plan.genes.contains(&group);
         let response = ui.add_enabled(is_there, |ui: &mut Ui| tick(ui, is_on, group.title()));
         if response.on_disabled_hover_text("Your stack has no such settings.").clicked() {
-            let stays = |own: &Group| if *own == group { !is_on } else { plan.genes.contains(own) };
-            let components = plan.components.iter().filter(|(own, _)| stays(own));
+            let stays = |offered: &Group| {
+                if *offered == group { !is_on } else { plan.genes.contains(offered) }
+            };
+            let components = plan.components.iter().filter(|(offered, _)| stays(offered));
             let genes: Vec<String> = components.map(|(_, name)| (*name).to_owned()).collect();
-            // No genes would mean the default ones.
+            // An empty list would mean the default genes, so the last group stays ticked.
             if !genes.is_empty() {
                 request.genes = genes;
             }
@@ -129,7 +135,7 @@ fn number_ui(ui: &mut Ui, name: &str, old: u64) -> Option<u64> {
     (value != old).then_some(value)
 }
 
-/// The file of a campaign states what the form would.
+/// Replaces the form for a campaign, whose file makes these choices.
 fn campaign_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     ui.heading("Campaign");
     let folder = view.search.as_ref().map(|search| &search.folder);
@@ -139,7 +145,9 @@ fn campaign_ui(ui: &mut Ui, view: &View, commands: &mut Vec<Command>) {
     if let Some(search) = &view.search {
         ui.add_space(GAP / 2.0);
         ui.heading("Objectives and constraints");
-        search.objectives().into_iter().for_each(|name| _ = ui.label(label(name)));
+        for name in search.objectives() {
+            ui.label(label(name));
+        }
     }
     ui.add_space(GAP / 2.0);
     if ui.link("Optimize the model instead").clicked() {

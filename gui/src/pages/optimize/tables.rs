@@ -72,7 +72,7 @@ pub(super) fn ui(
     ScrollArea::vertical().id_salt(*front).auto_shrink(false).show(ui, |ui| {
         if let Some(table) = tables.iter().find(|table| table.title == *front) {
             table_ui(ui, table, outcome);
-        } else if let Some(advice) = outcome.advice.iter().find(|one| one.title == *front) {
+        } else if let Some(advice) = outcome.advice.iter().find(|advice| advice.title == *front) {
             advice_ui(ui, advice, commands);
         } else if let Some(result) = &search.result {
             ui.add_enabled_ui(view.optimizing.is_none(), |ui| {
@@ -82,16 +82,17 @@ pub(super) fn ui(
     });
 }
 
-/// Adds a row below a line, and returns a `Ui` for each cell. `widths` are shares of the row.
+/// Adds a row below a line, and returns a `Ui` for each column. `widths` are shares of the row.
 fn row<const N: usize>(ui: &mut Ui, widths: [f32; N]) -> [Ui; N] {
     ui.spacing_mut().item_spacing.y = 0.0;
     let (rect, _) = ui.allocate_exact_size(vec2(ui.available_width(), ROW), Sense::hover());
     ui.painter().hline(rect.x_range(), rect.top(), Stroke::new(1.0, Colors::of(ui).line));
     let mut left = rect.left();
     widths.map(|share| {
-        let cell = Rect::from_x_y_ranges(left..=left + share * rect.width() - 8.0, rect.y_range());
+        let column =
+            Rect::from_x_y_ranges(left..=left + share * rect.width() - 8.0, rect.y_range());
         left += share * rect.width();
-        ui.new_child(UiBuilder::new().max_rect(cell).layout(Layout::left_to_right(Align::Center)))
+        ui.new_child(UiBuilder::new().max_rect(column).layout(Layout::left_to_right(Align::Center)))
     })
 }
 
@@ -105,7 +106,9 @@ fn changes_ui(
     let findings = &result.findings;
     let is_confirmed = result.verdict.finding.is_confirmed();
     if !is_confirmed && findings.left_out.is_empty() {
-        findings.next_steps.iter().for_each(|step| _ = ui.label(in_app(step)));
+        for step in &findings.next_steps {
+            ui.label(in_app(step));
+        }
         ui.horizontal(|ui| {
             super::next_steps_ui(ui, view, commands);
         });
@@ -129,9 +132,9 @@ fn changes_ui(
         }
         keys::frame(ui, &whole);
         if change_ui(ui, change, is_on, is_on && is_confirmed, place == *selected) && !is_last {
-            let others = findings.left_out.iter().filter(|one| one.text != change.text);
-            let without = others.chain(is_on.then_some(change)).map(|one| one.text.clone());
-            let point = findings.front.iter().find(|one| one.chosen).map(|one| one.point);
+            let others = findings.left_out.iter().filter(|other| other.text != change.text);
+            let without = others.chain(is_on.then_some(change)).map(|omitted| omitted.text.clone());
+            let point = findings.front.iter().find(|point| point.chosen).map(|point| point.point);
             commands.push(Command::Confirm(Pick { point, without: without.collect() }));
         }
     }

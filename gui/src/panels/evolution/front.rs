@@ -38,9 +38,13 @@ impl Default for Eye {
 impl Eye {
     /// Where a point of the unit cube (across, depth, up) is seen, by parallel projection.
     fn sees(self, [across, depth, up]: [f64; 3]) -> [f64; 2] {
-        let (x, y, z) = (across - 0.5, depth - 0.5, up - 0.5);
-        let (turn, tilt) = (self.turn.to_radians(), self.tilt.to_radians());
-        let (right, away) = (x * turn.cos() + y * turn.sin(), y * turn.cos() - x * turn.sin());
+        let x = across - 0.5;
+        let y = depth - 0.5;
+        let z = up - 0.5;
+        let turn = self.turn.to_radians();
+        let tilt = self.tilt.to_radians();
+        let right = x * turn.cos() + y * turn.sin();
+        let away = y * turn.cos() - x * turn.sin();
         [right, z * tilt.cos() + away * tilt.sin()]
     }
 }
@@ -51,7 +55,14 @@ pub(super) struct Key {
     search: usize,
     rows: usize,
     finalists: bool,
-    axes: (usize, usize),
+    axes: Axes,
+}
+
+/// The objectives on the axes of the front, by position.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Axes {
+    across: usize,
+    up: usize,
 }
 
 impl EvolutionPanel {
@@ -59,10 +70,10 @@ impl EvolutionPanel {
     pub(super) fn front_controls(&mut self, ui: &mut Ui, search: &Search) {
         let objectives = search.measures();
         let Some(last) = objectives.len().checked_sub(1) else { return };
-        self.axes = (
-            self.axes.0.min(last),
-            if self.axes == (0, 0) { last.min(1) } else { self.axes.1.min(last) },
-        );
+        self.axes = Axes {
+            across: self.axes.across.min(last),
+            up: if self.axes == Axes::default() { last.min(1) } else { self.axes.up.min(last) },
+        };
         self.depth = self.depth.filter(|depth| *depth <= last);
         self.controls(ui, &objectives);
     }
@@ -72,9 +83,11 @@ impl EvolutionPanel {
         if objectives.is_empty() {
             return absence(ui, "This search has measured nothing yet.");
         }
-        let columns = search.candidates(self.finalists);
-        let (across, up) = (objectives[self.axes.0], objectives[self.axes.1]);
-        let (Some(xs), Some(ys)) = (columns.number(across), columns.number(up)) else { return };
+        let columns = search.candidates(self.pool());
+        let across = objectives[self.axes.across];
+        let up = objectives[self.axes.up];
+        let Some(xs) = columns.number(across) else { return };
+        let Some(ys) = columns.number(up) else { return };
         let depth = self.depth.map(|depth| objectives[depth]);
         let zs = depth.and_then(|name| columns.number(name));
         let line = if depth.is_none() {
@@ -82,9 +95,9 @@ impl EvolutionPanel {
         } else {
             Vec::new()
         };
-        let finalists = self.finalists;
+        let pool = self.pool();
         let scaled = |name: &str, value: f64| {
-            let (low, high) = search.range(finalists, name).unwrap_or((0.0, 1.0));
+            let (low, high) = search.range(pool, name).unwrap_or((0.0, 1.0));
             if high > low { (value - low) / (high - low) } else { 0.5 }
         };
         let eye = self.eye;
@@ -117,8 +130,9 @@ impl EvolutionPanel {
             curve(CHOSEN, chosen.map(place).into_iter().collect(), true),
         ];
         if let Some(name) = depth {
-            let edges = [(across, [1.0, 0.0, 0.0]), (name, [0.0, 1.0, 0.0]), (up, [0.0, 0.0, 1.0])];
-            curves.extend(edges.map(|(name, end)| {
+            let axis_ends =
+                [(across, [1.0, 0.0, 0.0]), (name, [0.0, 1.0, 0.0]), (up, [0.0, 0.0, 1.0])];
+            curves.extend(axis_ends.map(|(name, end)| {
                 curve(
                     &format!("towards more {name}"),
                     vec![eye.sees([0.0; 3]), eye.sees(end)],
@@ -169,14 +183,14 @@ impl EvolutionPanel {
             axes: self.axes,
         };
         if self.line.as_ref().is_none_or(|(known, _)| *known != key) {
-            self.line = Some((key, front(search.candidates(self.finalists), objectives, axes)));
+            self.line = Some((key, front(search.candidates(self.pool()), objectives, axes)));
         }
         self.line.as_ref().map_or_else(Vec::new, |(_, rows)| rows.clone())
     }
 
     fn controls(&mut self, ui: &mut Ui, objectives: &[&str]) {
         ui.horizontal_wrapped(|ui| {
-            for (title, axis) in [("Across", &mut self.axes.0), ("Up", &mut self.axes.1)] {
+            for (title, axis) in [("Across", &mut self.axes.across), ("Up", &mut self.axes.up)] {
                 let label = ui.label(title);
                 let combo = ComboBox::new(title, "").selected_text(objectives[*axis]);
                 let combo = combo.show_ui(ui, |ui| {
@@ -210,7 +224,8 @@ impl EvolutionPanel {
 
     /// Objectives and parameters as parallel axes. Dragging along an axis brushes it.
     pub(super) fn parallel(&mut self, ui: &mut Ui, search: &Search, commands: &mut Vec<Command>) {
-        let varying = search.varying(self.finalists);
+        let pool = self.pool();
+        let varying = search.varying(pool);
         // The lines of switches cross each other in every search; finer parameters show more.
         let fine = |name: &&&str| !name.ends_with(".enabled");
         let first = || {
@@ -244,14 +259,14 @@ impl EvolutionPanel {
                 line or a point to choose its candidate.",
             );
         });
-        let columns = search.candidates(self.finalists);
+        let columns = search.candidates(pool);
         let names = search.measures();
         let names = names.into_iter().chain(
             varying.iter().copied().filter(|name| parameters.iter().any(|known| known == name)),
         );
         let axes: Vec<Axis<'_>> = names
             .filter_map(|name| {
-                Some(Axis::new(name, columns.number(name)?, search.range(self.finalists, name)))
+                Some(Axis::new(name, columns.number(name)?, search.range(pool, name)))
             })
             .collect();
         if axes.len() < 2 {
@@ -260,7 +275,7 @@ impl EvolutionPanel {
         let ranges: Vec<(&str, f64, f64)> = axes
             .iter()
             .filter_map(|axis| {
-                search.range(self.finalists, axis.name).map(|(low, high)| (axis.name, low, high))
+                search.range(pool, axis.name).map(|(low, high)| (axis.name, low, high))
             })
             .collect();
         let rows = self.brushed.as_ref().map_or(&[][..], |(_, rows)| rows);
@@ -293,10 +308,11 @@ fn nearest(places: impl Iterator<Item = [f64; 2]> + Clone, [x, y]: [f64; 2]) -> 
         (finite().fold(f64::NEG_INFINITY, f64::max) - finite().fold(f64::INFINITY, f64::min))
             .max(1e-12)
     };
-    let (across, up) = (width(0), width(1));
+    let across = width(0);
+    let up = width(1);
     let distance = |[px, py]: [f64; 2]| ((px - x) / across).powi(2) + ((py - y) / up).powi(2);
     let measured = places.map(distance).enumerate().filter(|(_, distance)| distance.is_finite());
-    measured.min_by(|(_, one), (_, other)| one.total_cmp(other)).map(|(row, _)| row)
+    measured.min_by(|(_, left), (_, right)| left.total_cmp(right)).map(|(row, _)| row)
 }
 
 #[cfg(test)]
@@ -313,8 +329,8 @@ mod tests {
 
     #[test]
     fn from_straight_ahead_depth_is_not_seen_and_from_above_height_is_not() {
-        let close = |one: [f64; 2], other: [f64; 2]| {
-            (one[0] - other[0]).abs() < 1e-9 && (one[1] - other[1]).abs() < 1e-9
+        let close = |actual: [f64; 2], expected: [f64; 2]| {
+            (actual[0] - expected[0]).abs() < 1e-9 && (actual[1] - expected[1]).abs() < 1e-9
         };
         let ahead = Eye { turn: 0.0, tilt: 0.0 };
         assert!(close(ahead.sees([0.2, 0.1, 0.7]), ahead.sees([0.2, 0.9, 0.7])));

@@ -17,7 +17,7 @@ use super::absence;
 use crate::command::{Command, Kind};
 use crate::view::View;
 use crate::view::page::Page;
-use crate::view::search::{Brush, Search};
+use crate::view::search::{Brush, Pool, Search};
 use crate::widgets::choose::choose_ui;
 
 /// State of the panel.
@@ -29,7 +29,7 @@ pub(super) struct EvolutionPanel {
     /// their number.
     kept: bool,
     /// Which objectives are across and up.
-    axes: (usize, usize),
+    axes: front::Axes,
     /// Which objective is in depth; none: the front is drawn in two dimensions.
     depth: Option<usize>,
     /// The viewpoint for three objectives.
@@ -122,6 +122,10 @@ impl EvolutionPanel {
         });
     }
 
+    fn pool(&self) -> Pool {
+        if self.finalists { Pool::Finalists } else { Pool::All }
+    }
+
     /// Rows, axes and brushes belong to one search, and another search starts without them. A
     /// search that continues keeps them; one that was started again keeps its axes and brushes.
     fn turn_to(&mut self, search: &Search) {
@@ -155,8 +159,7 @@ impl EvolutionPanel {
             brushes: self.brushes.clone(),
         };
         if self.brushed.as_ref().is_none_or(|(known, _)| *known != key) {
-            let rows =
-                crate::view::search::brushed(search.candidates(self.finalists), &self.brushes);
+            let rows = crate::view::search::brushed(search.candidates(self.pool()), &self.brushes);
             if self.brushed.as_ref().is_some_and(|(known, _)| known.finalists != key.finalists) {
                 self.chosen = None;
             }
@@ -203,8 +206,9 @@ mod tests {
         let mut panel = EvolutionPanel::default();
         panel.turn_to(&search("one", 5));
         let brush = Brush { name: "health.heartbeat".to_owned(), low: 0.0, high: 1.0 };
-        (panel.chosen, panel.brushes, panel.parameters) =
-            (Some(4), vec![brush], Some(vec!["health.heartbeat".to_owned()]));
+        panel.chosen = Some(4);
+        panel.brushes = vec![brush];
+        panel.parameters = Some(vec!["health.heartbeat".to_owned()]);
         panel.turn_to(&search("one", 9));
         assert_eq!((panel.chosen, panel.brushes.len()), (Some(4), 1), "it goes on");
         panel.turn_to(&search("one", 3));

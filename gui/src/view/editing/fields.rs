@@ -16,40 +16,62 @@ use super::{Field, Group, Input, Key, overrides};
 use crate::view::graph::Selection;
 use crate::view::scenario_form::{Place, Section, choices, definition, edit, help};
 
-/// A setting of the stack: label, name in an override, and the switch that a value turns on.
-type Setting = (&'static str, &'static str, Option<&'static str>);
+/// A setting of the stack that has a field.
+#[derive(Clone, Copy)]
+struct Setting {
+    label: &'static str,
+    /// Its name in an override.
+    name: &'static str,
+    /// The switch that is turned on when the user enters a value.
+    switch: Option<&'static str>,
+}
+
+impl Setting {
+    const fn new(label: &'static str, name: &'static str) -> Setting {
+        Setting { label, name, switch: None }
+    }
+
+    const fn enabling(self, switch: &'static str) -> Setting {
+        Setting { switch: Some(switch), ..self }
+    }
+}
 
 const OF_CALLS: [Setting; 6] = [
-    ("Timeout per attempt", "timeout", None),
-    ("Attempts", "retry.attempts", None),
-    ("Retry on errors", "retry.errors", None),
-    ("Retry budget", "retry_budget.share", Some("retry_budget.enabled")),
-    ("Circuit breaker", "breaker.enabled", None),
-    ("Eject after errors in a row", "outlier.consecutive", Some("outlier.enabled")),
+    Setting::new("Timeout per attempt", "timeout"),
+    Setting::new("Attempts", "retry.attempts"),
+    Setting::new("Retry on errors", "retry.errors"),
+    Setting::new("Retry budget", "retry_budget.share").enabling("retry_budget.enabled"),
+    Setting::new("Circuit breaker", "breaker.enabled"),
+    Setting::new("Eject after errors in a row", "outlier.consecutive").enabling("outlier.enabled"),
 ];
-const BULKHEAD: Setting = ("Concurrent requests", "bulkhead.caller", Some("bulkhead.enabled"));
+const BULKHEAD: Setting =
+    Setting::new("Concurrent requests", "bulkhead.caller").enabling("bulkhead.enabled");
 const CONNECTIONS: [Setting; 3] = [
-    ("Connections", "connections.per_service", Some("connections.enabled")),
-    ("Connections per replica", "connections.per_replica", Some("connections.enabled")),
-    ("Pending requests", "connections.queue", Some("connections.enabled")),
+    Setting::new("Connections", "connections.per_service").enabling("connections.enabled"),
+    Setting::new("Connections per replica", "connections.per_replica")
+        .enabling("connections.enabled"),
+    Setting::new("Pending requests", "connections.queue").enabling("connections.enabled"),
 ];
 const KUBELET_PROBES: [Setting; 8] = [
-    ("Readiness period (s)", "probes.readiness_period_seconds", Some("probes.readiness")),
-    ("Readiness timeout (s)", "probes.readiness_timeout_seconds", None),
-    ("Readiness failures", "probes.readiness_failure_threshold", None),
-    ("Readiness delay (s)", "probes.readiness_initial_delay_seconds", None),
-    ("Liveness period (s)", "probes.liveness_period_seconds", Some("probes.liveness")),
-    ("Liveness timeout (s)", "probes.liveness_timeout_seconds", None),
-    ("Liveness failures", "probes.liveness_failure_threshold", None),
-    ("Liveness delay (s)", "probes.liveness_initial_delay_seconds", None),
+    Setting::new("Readiness period (s)", "probes.readiness_period_seconds")
+        .enabling("probes.readiness"),
+    Setting::new("Readiness timeout (s)", "probes.readiness_timeout_seconds"),
+    Setting::new("Readiness failures", "probes.readiness_failure_threshold"),
+    Setting::new("Readiness delay (s)", "probes.readiness_initial_delay_seconds"),
+    Setting::new("Liveness period (s)", "probes.liveness_period_seconds")
+        .enabling("probes.liveness"),
+    Setting::new("Liveness timeout (s)", "probes.liveness_timeout_seconds"),
+    Setting::new("Liveness failures", "probes.liveness_failure_threshold"),
+    Setting::new("Liveness delay (s)", "probes.liveness_initial_delay_seconds"),
 ];
 const OWN_PROBES: [Setting; 2] = [
-    ("Liveness period", "supervisor.probe_every", None),
-    ("Liveness failures", "supervisor.probe_failures", None),
+    Setting::new("Liveness period", "supervisor.probe_every"),
+    Setting::new("Liveness failures", "supervisor.probe_failures"),
 ];
 const PROXY_CHECKS: [Setting; 2] = [
-    ("Proxy's check interval", "active_check.interval", Some("active_check.enabled")),
-    ("Proxy's check failures", "active_check.fall", None),
+    Setting::new("Proxy's check interval", "active_check.interval")
+        .enabling("active_check.enabled"),
+    Setting::new("Proxy's check failures", "active_check.fall"),
 ];
 
 /// How the text of an imported scenario begins.
@@ -59,6 +81,9 @@ const ASSUMED_DEFAULTS: [&str; 4] = ["queue", "startup", "abandoned", "health"];
 
 /// The label of a key of the scenario.
 fn label(key: &str) -> &str {
+    if let Some(kind) = EpisodeKind::ALL.into_iter().find(|kind| kind.name() == key) {
+        return episode_label(kind);
+    }
     match key {
         "replicas" => "Replicas",
         "workers" => "Workers per replica",
@@ -89,23 +114,28 @@ fn label(key: &str) -> &str {
         "latency" => "Latency",
         "answered" => "Success rate",
         "outage" => "Longest outage",
-        "down" => "A replica is down",
-        "hang" => "A replica hangs",
-        "gray" => "A replica returns errors",
-        "slow_replica" => "A replica is slow",
-        "slow_service" => "A service is slow",
-        "errors" => "Some calls fail",
-        "stuck" => "Some calls get stuck",
-        "surge" => "The load surges",
-        "pair" => "Two faults overlap",
-        "release" => "A service is updated",
-        "stall" => "A replica stalls",
-        "service_stall" => "A service stalls",
-        "slow_start" => "A start is slow",
-        "slow_check" => "Health checks are slow",
-        "fail_fast" => "A replica fails at once",
-        "drain" => "Nodes are drained",
         other => other,
+    }
+}
+
+fn episode_label(kind: EpisodeKind) -> &'static str {
+    match kind {
+        EpisodeKind::Down => "A replica is down",
+        EpisodeKind::Hang => "A replica hangs",
+        EpisodeKind::Gray => "A replica returns errors",
+        EpisodeKind::SlowReplica => "A replica is slow",
+        EpisodeKind::SlowService => "A service is slow",
+        EpisodeKind::Errors => "Some calls fail",
+        EpisodeKind::Stuck => "Some calls get stuck",
+        EpisodeKind::Surge => "The load surges",
+        EpisodeKind::Pair => "Two faults overlap",
+        EpisodeKind::Release => "A service is updated",
+        EpisodeKind::Stall => "A replica stalls",
+        EpisodeKind::ServiceStall => "A service stalls",
+        EpisodeKind::SlowStart => "A start is slow",
+        EpisodeKind::SlowCheck => "Health checks are slow",
+        EpisodeKind::FailFast => "A replica fails at once",
+        EpisodeKind::Drain => "Nodes are drained",
     }
 }
 
@@ -189,12 +219,12 @@ impl<'a> Fields<'a> {
         let places = self.places(Section::Slo);
         let mut fields = Vec::new();
         for key in SLO_TARGETS {
-            let mut own = places.clone();
-            own.retain(|place| self.item(*place, key).is_some());
-            if own.is_empty() {
-                own.push(Place::of(Section::Slo, places.len()));
+            let mut with_target = places.clone();
+            with_target.retain(|place| self.item(*place, key).is_some());
+            if with_target.is_empty() {
+                with_target.push(Place::of(Section::Slo, places.len()));
             }
-            for place in own {
+            for place in with_target {
                 let Some(mut field) = self.stated(place, key, Some(NONE.into())) else { continue };
                 let subject = self.text(place, "service").or_else(|| self.text(place, "load"));
                 field.label.extend(subject.map(|name| format!(" of {name}")));
@@ -211,7 +241,8 @@ impl<'a> Fields<'a> {
 
     fn of_service(&mut self, name: &str) -> Option<Vec<Group>> {
         let place = self.place_of(Section::Service, name)?;
-        let service = self.inputs.scenario().services.iter().find(|one| one.name == name)?;
+        let service =
+            self.inputs.scenario().services.iter().find(|service| service.name == name)?;
         let mut main = vec![Field {
             key: Key::Name(name.to_owned()),
             label: "Name".to_owned(),
@@ -222,7 +253,7 @@ impl<'a> Fields<'a> {
         }];
         if self.inputs.stack().overrides.of_service(name).contains_key("replicas") {
             let scope = Scope::Service(name.to_owned());
-            main.extend(self.of_override(&scope, ("Replicas", "replicas", None)));
+            main.extend(self.of_override(&scope, Setting::new("Replicas", "replicas")));
         } else {
             main.extend(self.stated(place, "replicas", Some(service.replicas.to_string())));
         }
@@ -297,7 +328,7 @@ impl<'a> Fields<'a> {
     /// Whether the user's system has one such limit for all calls to a service, as Istio does.
     fn is_bulkhead_per_callee(&self) -> bool {
         let all = settings_of(self.inputs.stack());
-        all.iter().any(|one| one.name == BULKHEAD.1 && one.level == Level::Callee)
+        all.iter().any(|setting| setting.name == BULKHEAD.name && setting.level == Level::Callee)
     }
 
     /// The settings of all calls to a service, as far as the user's system has them and they can act.
@@ -305,19 +336,22 @@ impl<'a> Fields<'a> {
         let scope = Scope::Calls { from: None, to: Some(service.name.clone()), operation: None };
         let stack = self.inputs.stack();
         let of_system = settings_of(stack);
-        let can_act = |(_, name, _): &&Setting| {
+        let can_act = |Setting { name, .. }: &&Setting| {
             let component = name.split('.').next().unwrap_or_default();
             let is_on = self.effective(&scope, &format!("{component}.enabled"))
                 == Some(Value::Switch(true));
-            (is_on || of_system.iter().any(|one| one.name == *name))
+            (is_on || of_system.iter().any(|offered| offered.name == *name))
                 && settings::can_act(self.inputs.stated_scenario(), stack, &scope, name)
         };
-        all.iter().filter(can_act).filter_map(|one| self.of_override(&scope, *one)).collect()
+        all.iter()
+            .filter(can_act)
+            .filter_map(|setting| self.of_override(&scope, *setting))
+            .collect()
     }
 
     fn of_load(&mut self, name: &str) -> Option<Vec<Group>> {
         let place = self.place_of(Section::Load, name)?;
-        let load = self.inputs.stated_scenario().loads.iter().find(|one| one.name == name)?;
+        let load = self.inputs.stated_scenario().loads.iter().find(|load| load.name == name)?;
         let mut fields = Vec::new();
         for (key, default) in [
             ("arrivals", None),
@@ -360,7 +394,7 @@ impl<'a> Fields<'a> {
     /// and sets all.
     fn of_application(&mut self, from: &str, to: &str) -> Option<Vec<Field>> {
         let service = self.place_of(Section::Service, from)?;
-        let callee = self.inputs.scenario().services.iter().position(|one| one.name == to)?;
+        let callee = self.inputs.scenario().services.iter().position(|callee| callee.name == to)?;
         let mut calls = Vec::new();
         for caller in self.operations(service).into_iter().chain([service]) {
             let count = self.item(caller, "call").map_or(0, edit::length);
@@ -395,7 +429,7 @@ impl<'a> Fields<'a> {
     fn place_of(&mut self, section: Section, name: &str) -> Option<Place> {
         let loads = &self.inputs.scenario().loads;
         self.places(section).into_iter().find(|place| match self.text(*place, "name") {
-            Some(own) => own == name,
+            Some(stated) => stated == name,
             None => loads.get(place.index).is_some_and(|load| load.name == name),
         })
     }
@@ -440,7 +474,7 @@ impl<'a> Fields<'a> {
         let outer = self.item(place, &path[0]);
         let mut item = outer.and_then(|outer| path[1..].iter().try_fold(outer, Item::get));
         let comment =
-            item.into_iter().chain(outer).find_map(|one| values::assumption(one.as_value()?));
+            item.into_iter().chain(outer).find_map(|item| values::assumption(item.as_value()?));
         let is_assumed = item.map_or(is_default_assumed, Item::is_array);
         if let Some(table) = item.and_then(Item::as_table_like) {
             let middle = ["median", "mean"].into_iter().find(|key| table.contains_key(key))?;
@@ -466,7 +500,11 @@ impl<'a> Fields<'a> {
         settings::effective(self.inputs.stated_scenario(), self.inputs.stack(), scope, name)
     }
 
-    fn of_override(&self, scope: &Scope, (label, name, switch): Setting) -> Option<Field> {
+    fn of_override(
+        &self,
+        scope: &Scope,
+        Setting { label, name, switch }: Setting,
+    ) -> Option<Field> {
         let value = self.effective(scope, name)?;
         let tunable = settings::tunable(name)?;
         let is_off = switch.is_some_and(|switch| {

@@ -3,7 +3,7 @@
 
 /// Rounds of ordering, and of moving nodes towards their neighbours.
 const SWEEPS: usize = 8;
-/// The height that an edge takes in a layer that it crosses, in rows.
+/// The height that a call takes in a layer that it crosses, in rows.
 const CROSSING: f32 = 0.16;
 
 /// A place in the layout.
@@ -18,13 +18,13 @@ pub struct Spot {
 pub(super) struct Layout {
     /// For each node.
     pub(super) spots: Vec<Spot>,
-    /// For each edge, where it crosses layers.
+    /// For each call, where it crosses layers.
     pub(super) via: Vec<Vec<Spot>>,
     pub(super) layers: usize,
     pub(super) rows: f32,
 }
 
-/// A node, or the crossing of a layer by an edge.
+/// A node, or the crossing of a layer by a call.
 struct Vertex {
     spot: Spot,
     height: f32,
@@ -33,8 +33,8 @@ struct Vertex {
 }
 
 impl Layout {
-    /// An edge that closes a cycle has no influence, and crosses no layer.
-    pub(super) fn new(nodes: usize, edges: &[(usize, usize)]) -> Layout {
+    /// A call that closes a cycle has no influence, and crosses no layer.
+    pub(super) fn new(nodes: usize, calls: &[(usize, usize)]) -> Layout {
         let vertex = |layer, height| Vertex {
             spot: Spot { layer, row: 0.0 },
             height,
@@ -42,10 +42,11 @@ impl Layout {
             right: Vec::new(),
         };
         let mut vertices: Vec<Vertex> =
-            layers_of(nodes, edges).into_iter().map(|layer| vertex(layer, 1.0)).collect();
+            layers_of(nodes, calls).into_iter().map(|layer| vertex(layer, 1.0)).collect();
         let mut crossings = Vec::new();
-        for &(from, to) in edges {
-            let (first, last) = (vertices[from].spot.layer, vertices[to].spot.layer);
+        for &(from, to) in calls {
+            let first = vertices[from].spot.layer;
+            let last = vertices[to].spot.layer;
             let added = vertices.len();
             vertices.extend((first + 1..last).map(|layer| vertex(layer, CROSSING)));
             crossings.push(added..vertices.len());
@@ -58,12 +59,12 @@ impl Layout {
                 }
             }
         }
-        let count = vertices.iter().map(|one| one.spot.layer + 1).max().unwrap_or(0);
+        let count = vertices.iter().map(|vertex| vertex.spot.layer + 1).max().unwrap_or(0);
         let mut layers = vec![Vec::new(); count];
-        for (index, one) in vertices.iter().enumerate() {
-            layers[one.spot.layer].push(index);
+        for (index, vertex) in vertices.iter().enumerate() {
+            layers[vertex.spot.layer].push(index);
         }
-        let height = |layer: &Vec<usize>| layer.iter().map(|one| vertices[*one].height).sum();
+        let height = |layer: &Vec<usize>| layer.iter().map(|index| vertices[*index].height).sum();
         let rows = layers.iter().map(height).fold(1.0, f32::max);
         for sweep in 0..=2 * SWEEPS {
             let is_rightwards = sweep % 2 == 0;
@@ -72,7 +73,7 @@ impl Layout {
                 arrange(&mut vertices, &mut layers[layer], is_rightwards, rows);
             }
         }
-        let spots_of = |some: &[Vertex]| some.iter().map(|one| one.spot).collect();
+        let spots_of = |some: &[Vertex]| some.iter().map(|vertex| vertex.spot).collect();
         Layout {
             spots: spots_of(&vertices[..nodes]),
             via: crossings.into_iter().map(|range| spots_of(&vertices[range])).collect(),
@@ -82,16 +83,19 @@ impl Layout {
     }
 }
 
-/// The length of the longest path to each node, without the edges that close a cycle. Windows are
+/// The length of the longest path to each node, without the calls that close a cycle. Windows are
 /// wide, so a node whose layer is full goes to the next one.
-fn layers_of(nodes: usize, edges: &[(usize, usize)]) -> Vec<usize> {
-    let (mut callees, mut waiting) = (vec![Vec::new(); nodes], vec![0_usize; nodes]);
-    for &(from, to) in edges {
+fn layers_of(nodes: usize, calls: &[(usize, usize)]) -> Vec<usize> {
+    let mut callees = vec![Vec::new(); nodes];
+    let mut waiting = vec![0_usize; nodes];
+    for &(from, to) in calls {
         callees[from].push(to);
         waiting[to] += 1;
     }
-    let (mut layers, mut is_placed) = (vec![0; nodes], vec![false; nodes]);
-    let (mut filled, room) = (vec![0; nodes], (2 * nodes.isqrt()).max(8));
+    let mut layers = vec![0; nodes];
+    let mut is_placed = vec![false; nodes];
+    let mut filled = vec![0; nodes];
+    let room = (2 * nodes.isqrt()).max(8);
     let mut ready: Vec<usize> = (0..nodes).filter(|node| waiting[*node] == 0).collect();
     loop {
         // In a cycle no node is ready, so one that is called from outside goes first.
@@ -113,41 +117,58 @@ fn layers_of(nodes: usize, edges: &[(usize, usize)]) -> Vec<usize> {
     }
 }
 
+/// Vertices of a layer that touch, and so move together.
+struct Block {
+    /// The sum of the distances from their tightly packed rows to their wanted rows.
+    shift_sum: f32,
+    count: usize,
+}
+
+impl Block {
+    fn shift(&self) -> f32 {
+        self.shift_sum / self.count as f32
+    }
+}
+
 /// Orders a layer by the mean rows of the neighbours on one side, and puts each vertex as near to
 /// that row as the others allow (pool adjacent violators).
 fn arrange(vertices: &mut [Vertex], layer: &mut [usize], is_rightwards: bool, rows: f32) {
     let wanted = |index: usize| {
-        let one = &vertices[index];
-        let (near, far) =
-            if is_rightwards { (&one.left, &one.right) } else { (&one.right, &one.left) };
+        let vertex = &vertices[index];
+        let (near, far) = if is_rightwards {
+            (&vertex.left, &vertex.right)
+        } else {
+            (&vertex.right, &vertex.left)
+        };
         let neighbours = if near.is_empty() { far } else { near };
         let sum: f32 = neighbours.iter().map(|other| vertices[*other].spot.row).sum();
         // Before the first sweep nothing has a row yet.
         if sum == 0.0 { rows / 2.0 } else { sum / neighbours.len() as f32 }
     };
     let mut order: Vec<(f32, usize)> = layer.iter().map(|index| (wanted(*index), *index)).collect();
-    order.sort_by(|one, other| one.0.total_cmp(&other.0));
-    // A block is a run of vertices that touch: the sum of the shifts that they want, and their number.
-    let mut blocks: Vec<(f32, usize)> = Vec::new();
-    let (mut packed, mut total) = (Vec::new(), 0.0);
+    order.sort_by(|(left, _), (right, _)| left.total_cmp(right));
+    let mut blocks: Vec<Block> = Vec::new();
+    let mut packed = Vec::new();
+    let mut total = 0.0;
     for (row, index) in &order {
         let middle = total + vertices[*index].height / 2.0;
         packed.push(middle);
         total += vertices[*index].height;
-        let mut block = (row - middle, 1);
-        let shift = |(sum, count): (f32, usize)| sum / count as f32;
-        while let Some(above) = blocks.pop_if(|above| shift(*above) > shift(block)) {
-            block = (block.0 + above.0, block.1 + above.1);
+        let mut block = Block { shift_sum: row - middle, count: 1 };
+        while let Some(above) = blocks.pop_if(|above| above.shift() > block.shift()) {
+            block.shift_sum += above.shift_sum;
+            block.count += above.count;
         }
         blocks.push(block);
     }
     let slack = (rows - total).max(0.0);
-    let shifts = blocks.into_iter().flat_map(|(sum, count)| {
-        std::iter::repeat_n((sum / count as f32).clamp(0.0, slack), count)
-    });
+    let shifts = blocks
+        .into_iter()
+        .flat_map(|block| std::iter::repeat_n(block.shift().clamp(0.0, slack), block.count));
     for (position, shift) in shifts.enumerate() {
-        layer[position] = order[position].1;
-        vertices[layer[position]].spot.row = packed[position] + shift;
+        let (_, index) = order[position];
+        layer[position] = index;
+        vertices[index].spot.row = packed[position] + shift;
     }
 }
 
@@ -173,21 +194,21 @@ mod tests {
 
     #[test]
     fn fifty_nodes_do_not_overlap_and_every_call_goes_to_the_right() {
-        let edges: Vec<_> = (1..50).flat_map(|to| [((to - 1) / 3, to), (to / 7, to)]).collect();
-        let layout = Layout::new(50, &edges);
+        let calls: Vec<_> = (1..50).flat_map(|to| [((to - 1) / 3, to), (to / 7, to)]).collect();
+        let layout = Layout::new(50, &calls);
         assert!(
             layout.rows < 21.0 && layout.layers <= 8,
             "{} rows, {} layers",
             layout.rows,
             layout.layers
         );
-        for (from, to) in edges {
+        for (from, to) in calls {
             assert!(layout.spots[from].layer < layout.spots[to].layer);
         }
-        for (index, one) in layout.spots.iter().enumerate() {
-            assert!(one.row >= 0.499 && one.row <= layout.rows - 0.499, "{one:?}");
-            let mut beside = layout.spots[..index].iter().filter(|other| other.layer == one.layer);
-            assert!(beside.all(|other| (other.row - one.row).abs() > 0.999), "{one:?}");
+        for (index, spot) in layout.spots.iter().enumerate() {
+            assert!(spot.row >= 0.499 && spot.row <= layout.rows - 0.499, "{spot:?}");
+            let mut beside = layout.spots[..index].iter().filter(|other| other.layer == spot.layer);
+            assert!(beside.all(|other| (other.row - spot.row).abs() > 0.999), "{spot:?}");
         }
     }
 

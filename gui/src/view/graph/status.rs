@@ -1,4 +1,4 @@
-//! What the service graph shows on its nodes and edges: of a model, or of a run at an instant.
+//! What the service graph shows on its nodes and calls: of a model, or of a run at an instant.
 
 use std::collections::BTreeSet;
 
@@ -58,10 +58,10 @@ pub struct NodeStatus {
     pub details: Vec<String>,
 }
 
-/// What an edge shows.
+/// What a call shows.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct EdgeStatus {
-    /// Its attempts as a share of the most that any edge has in the run; `None` if unknown.
+pub struct CallStatus {
+    /// Its attempts as a share of the most that any call has in the run; `None` if unknown.
     pub traffic: Option<f32>,
     /// Its color.
     pub health: Health,
@@ -71,13 +71,13 @@ pub struct EdgeStatus {
     pub details: Vec<String>,
 }
 
-/// The status of all nodes and edges of a graph, in their order.
+/// The status of all nodes and calls of a graph, in their order.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Status {
     /// Of the nodes.
     pub nodes: Vec<NodeStatus>,
-    /// Of the edges.
-    pub edges: Vec<EdgeStatus>,
+    /// Of the calls.
+    pub calls: Vec<CallStatus>,
 }
 
 impl Status {
@@ -109,7 +109,7 @@ impl Status {
         };
         Status {
             nodes: graph.nodes.iter().map(node).collect(),
-            edges: vec![EdgeStatus::default(); graph.edges.len()],
+            calls: vec![CallStatus::default(); graph.calls.len()],
         }
     }
 
@@ -118,7 +118,7 @@ impl Status {
         let graph = &run.graph;
         let mut status = Status::of_model(graph, run.chronicle.inputs.scenario());
         for (service, replicas) in replicas(run, truth, affected).into_iter().enumerate() {
-            let ready = replicas.iter().filter(|one| **one == Replica::Ready).count();
+            let ready = replicas.iter().filter(|replica| **replica == Replica::Ready).count();
             let details =
                 vec![format!("{ready} of {} healthy", counted(replicas.len(), "replica"))];
             status.nodes[service] = NodeStatus { replicas, details, ..NodeStatus::default() };
@@ -136,8 +136,8 @@ impl Status {
             status.add_traffic(graph, &row, seconds, count * flow.attempts_max);
         }
         let open = open_breakers(run, truth);
-        for (edge, shown) in graph.edges.iter().zip(&mut status.edges) {
-            if open.contains(&(graph.nodes[edge.from].source, ServiceId::from_index(edge.to))) {
+        for (call, shown) in graph.calls.iter().zip(&mut status.calls) {
+            if open.contains(&(graph.nodes[call.from].source, ServiceId::from_index(call.to))) {
                 shown.label = Some("breaker open".to_owned());
                 shown.health = shown.health.max(Health::Degraded);
             }
@@ -147,21 +147,22 @@ impl Status {
 
     fn add_traffic(&mut self, graph: &Graph, row: &TrafficRow, seconds: f64, attempts_max: u64) {
         let mut received = vec![CallCounts::default(); graph.nodes.len()];
-        for (edge, shown) in graph.edges.iter().zip(&mut self.edges) {
-            let caller = graph.nodes[edge.from].source;
-            let key = (caller, ServiceId::from_index(edge.to));
+        for (call, shown) in graph.calls.iter().zip(&mut self.calls) {
+            let caller = graph.nodes[call.from].source;
+            let key = (caller, ServiceId::from_index(call.to));
             let counts = row.calls.get(&key).copied().unwrap_or_default();
-            *shown = edge_status(counts, seconds, attempts_max);
-            let sum = &mut received[edge.to];
+            *shown = call_status(counts, seconds, attempts_max);
+            let sum = &mut received[call.to];
             sum.attempts += counts.attempts;
             sum.ended += counts.ended;
             sum.failed += counts.failed;
             if let CallSource::Load(_) = caller {
-                self.nodes[edge.from].note = rate(counts.calls as f64 / seconds);
+                self.nodes[call.from].note = rate(counts.calls as f64 / seconds);
             }
         }
         for (service, counts) in &row.services {
-            let (shown, calls) = (&mut self.nodes[service.index()], received[service.index()]);
+            let shown = &mut self.nodes[service.index()];
+            let calls = received[service.index()];
             if let Some(p99) = counts.latency_p99 {
                 shown.note = format!("p99 {}", time_text(p99.as_secs_f64()));
                 shown.details.push(format!("{}, as its callers see it", shown.note));
@@ -169,16 +170,20 @@ impl Status {
             // A service whose dependency fails is not the cause.
             shown.health = health(calls.failed, calls.ended).min(Health::Degraded);
             if calls.failed > 0
-                && shown.replicas.iter().all(|one| matches!(one, Replica::Down | Replica::Starting))
+                && shown
+                    .replicas
+                    .iter()
+                    .all(|replica| matches!(replica, Replica::Down | Replica::Starting))
             {
-                (shown.health, shown.note) = (Health::Failing, "down".to_owned());
+                shown.health = Health::Failing;
+                shown.note = "down".to_owned();
                 continue;
             }
             let Some((reason, failures)) = counts.failure else { continue };
             shown.details.push(format!("{} attempts failed here: {}", failures, words(reason)));
-            let own = health(failures, calls.attempts.max(failures));
-            shown.health = shown.health.max(own);
-            if own == Health::Failing {
+            let local_health = health(failures, calls.attempts.max(failures));
+            shown.health = shown.health.max(local_health);
+            if local_health == Health::Failing {
                 words(reason).clone_into(&mut shown.note);
             }
         }
@@ -204,7 +209,7 @@ fn joined<'a>(rows: impl Iterator<Item = &'a TrafficRow>) -> TrafficRow {
                 (Some((reason, count)), Some((same, more))) if reason == same => {
                     Some((reason, count + more))
                 }
-                (one, other) => one.into_iter().chain(other).max_by_key(|(_, count)| *count),
+                (known, added) => known.into_iter().chain(added).max_by_key(|(_, count)| *count),
             };
         }
     }
@@ -244,7 +249,7 @@ fn words(reason: Reason) -> &'static str {
     }
 }
 
-fn edge_status(counts: CallCounts, seconds: f64, attempts_max: u64) -> EdgeStatus {
+fn call_status(counts: CallCounts, seconds: f64, attempts_max: u64) -> CallStatus {
     let per_call = counts.attempts_of_ended as f64 / counts.ended.max(1) as f64;
     let attempts = format!("{per_call:.1} attempts per call");
     let failed = counts.failed as f64 / counts.ended.max(1) as f64;
@@ -252,7 +257,7 @@ fn edge_status(counts: CallCounts, seconds: f64, attempts_max: u64) -> EdgeStatu
     if counts.ended > 0 {
         details.extend([attempts.clone(), format!("{} of the calls fail", percent(failed))]);
     }
-    EdgeStatus {
+    CallStatus {
         traffic: Some(counts.attempts as f32 / attempts_max.max(1) as f32),
         health: health(counts.failed, counts.ended),
         label: (per_call >= ATTEMPTS_SHOWN).then_some(attempts),
@@ -265,14 +270,14 @@ fn replicas(run: &RunView, truth: &Truth, affected: &[Affected]) -> Vec<Vec<Repl
     let places = &run.chronicle.places;
     let mut of_nodes = vec![Replica::Ready; truth.nodes.len()];
     let mut of_agents = vec![Replica::Ready; places.agents.len()];
-    for one in affected {
-        let state = match one.condition {
+    for victim in affected {
+        let state = match victim.condition {
             Condition::Degraded | Condition::Overloaded | Condition::Slow => Replica::Unhealthy,
             Condition::CutOff | Condition::Stuck | Condition::Halted => Replica::Down,
         };
-        let known = match one.agent {
+        let known = match victim.agent {
             Some(agent) => &mut of_agents[agent.index()],
-            None => &mut of_nodes[one.node.index()],
+            None => &mut of_nodes[victim.node.index()],
         };
         *known = state.min(*known);
     }
@@ -314,10 +319,11 @@ fn open_breakers(run: &RunView, truth: &Truth) -> BTreeSet<(CallSource, ServiceI
             open.insert((CallSource::Load(load as u32), *service));
         }
     }
-    for (agent, node, _) in truth.processes.iter().filter(|one| one.2 == ProcessState::Ready) {
+    let ready = truth.processes.iter().filter(|(_, _, state)| *state == ProcessState::Ready);
+    for (agent, node, _) in ready {
         let caller = CallSource::Service(run.chronicle.places.agents[agent.index()].service);
-        let own = of_nodes.range((*node, ServiceId(0))..=(*node, ServiceId(u32::MAX)));
-        open.extend(own.map(|(_, service)| (caller, *service)));
+        let on_node = of_nodes.range((*node, ServiceId(0))..=(*node, ServiceId(u32::MAX)));
+        open.extend(on_node.map(|(_, service)| (caller, *service)));
     }
     open
 }

@@ -62,8 +62,9 @@ pub(super) fn courses(
 /// Where seeds were added, and where conditions changed.
 pub(super) fn turns(history: &Columns, generations: &Columns) -> Vec<Turn> {
     let mut found = Vec::new();
-    let (numbers, seeds) = (generations.number("generation"), generations.number("seeds"));
-    if let (Some(numbers), Some(seeds)) = (numbers, seeds) {
+    if let Some(numbers) = generations.number("generation")
+        && let Some(seeds) = generations.number("seeds")
+    {
         let grown = (1..generations.rows).filter(|row| seeds[*row] > seeds[row - 1]);
         found.extend(
             grown.map(|row| Turn {
@@ -72,14 +73,16 @@ pub(super) fn turns(history: &Columns, generations: &Columns) -> Vec<Turn> {
             }),
         );
     }
-    if let (Some(numbers), Some(phases)) = (history.number("generation"), history.number("phase")) {
+    if let Some(numbers) = history.number("generation")
+        && let Some(phases) = history.number("phase")
+    {
         let changed = (1..history.rows).filter(|row| phases[*row] > phases[row - 1]);
         found.extend(
             changed
                 .map(|row| Turn { generation: numbers[row], what: "other conditions".to_owned() }),
         );
     }
-    found.sort_by(|one, other| one.generation.total_cmp(&other.generation));
+    found.sort_by(|left, right| left.generation.total_cmp(&right.generation));
     found
 }
 
@@ -101,10 +104,8 @@ pub(super) fn generations(history: &Columns) -> Vec<(f64, Vec<usize>)> {
 /// have been good by chance on fewer seeds. Generations before the first such candidate are left
 /// out.
 pub(super) fn best_in(history: &Columns, objectives: &[&str], target: &str) -> Vec<(f64, usize)> {
-    let (Some(values), Some(dismissed)) = (history.number(target), history.number("dismissed"))
-    else {
-        return Vec::new();
-    };
+    let Some(values) = history.number(target) else { return Vec::new() };
+    let Some(dismissed) = history.number("dismissed") else { return Vec::new() };
     let constraints: Vec<&[f64]> = objectives
         .iter()
         .filter(|name| is_constraint(name))
@@ -120,7 +121,8 @@ pub(super) fn best_in(history: &Columns, objectives: &[&str], target: &str) -> V
     let measured_again = |row: usize| again.get(row).is_some_and(|again| *again > 0.0);
     // A loss under other conditions, or on other seeds, cannot be compared.
     let phase = history.number("phase").unwrap_or_default();
-    let changed = |row: usize| row > 0 && phase.get(row).is_some_and(|own| *own != phase[row - 1]);
+    let changed =
+        |row: usize| row > 0 && phase.get(row).is_some_and(|current| *current != phase[row - 1]);
     let mut best: Option<usize> = None;
     let mut found = Vec::new();
     for (generation, rows) in generations(history) {

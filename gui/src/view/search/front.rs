@@ -7,9 +7,8 @@ use super::columns::{is_constraint, is_maximised};
 /// Rows on the front of `across` and `up`, from left to right. Only candidates that ran on all
 /// seeds of the end and meet all constraints take part: losses on other seeds cannot be compared.
 pub fn front(columns: &Columns, objectives: &[&str], [across, up]: [&str; 2]) -> Vec<usize> {
-    let (Some(xs), Some(ys)) = (columns.number(across), columns.number(up)) else {
-        return Vec::new();
-    };
+    let Some(xs) = columns.number(across) else { return Vec::new() };
+    let Some(ys) = columns.number(up) else { return Vec::new() };
     let constraints: Vec<&[f64]> = objectives
         .iter()
         .filter(|name| is_constraint(name))
@@ -36,9 +35,10 @@ pub fn front(columns: &Columns, objectives: &[&str], [across, up]: [&str; 2]) ->
     let sign = |name: &str| if is_maximised(name) { -1.0 } else { 1.0 };
     let loss = |row: usize| (sign(across) * xs[row], sign(up) * ys[row]);
     let mut rows: Vec<usize> = (0..columns.rows).filter(takes_part).collect();
-    rows.sort_by(|one, other| {
-        let (one, other) = (loss(*one), loss(*other));
-        one.0.total_cmp(&other.0).then(one.1.total_cmp(&other.1))
+    rows.sort_by(|left, right| {
+        let (left_x, left_y) = loss(*left);
+        let (right_x, right_y) = loss(*right);
+        left_x.total_cmp(&right_x).then(left_y.total_cmp(&right_y))
     });
     let mut least = f64::INFINITY;
     rows.retain(|row| {
@@ -46,7 +46,7 @@ pub fn front(columns: &Columns, objectives: &[&str], [across, up]: [&str; 2]) ->
         least = least.min(loss(*row).1);
         better
     });
-    rows.sort_by(|one, other| xs[*one].total_cmp(&xs[*other]));
+    rows.sort_by(|left, right| xs[*left].total_cmp(&xs[*right]));
     rows
 }
 

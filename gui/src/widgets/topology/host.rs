@@ -72,9 +72,10 @@ pub(super) fn draw(
     (agents, wrong): (&[(AgentId, ProcessState)], &[&Affected]),
 ) {
     let state = picture.truth.nodes[seat.node.index()];
-    let own = worst(wrong, None);
-    let degraded =
-        own.filter(|_| state == NodeState::Up).and_then(|one| theme::condition(one.condition));
+    let of_host = worst(wrong, None);
+    let degraded = of_host
+        .filter(|_| state == NodeState::Up)
+        .and_then(|affected| theme::condition(affected.condition));
     let color = degraded.unwrap_or(theme::node(state));
     let rect = seat.rect;
     let colors = Colors::of(ui);
@@ -106,16 +107,16 @@ pub(super) fn draw(
     }
     let clipped = painter.with_clip_rect(rect.shrink(1.0));
     // What is wrong with the host, or else with a process on it.
-    let on_it = wrong.iter().copied().max_by_key(|one| one.condition);
+    let of_any = wrong.iter().copied().max_by_key(|affected| affected.condition);
     let mut bottom = 4.0;
-    if let Some(one) = own.or(on_it).filter(|_| has_room_for_status(rect)) {
+    if let Some(affected) = of_host.or(of_any).filter(|_| has_room_for_status(rect)) {
         bottom += LINE;
         let at = rect.left_bottom() + vec2(7.0, -4.0);
         // The ground has a colour already: that of the text would hardly stand out from it.
         clipped.text(
             at,
             Align2::LEFT_BOTTOM,
-            picture.describe_condition(one),
+            picture.describe_condition(affected),
             FontId::proportional(10.0),
             ui.visuals().strong_text_color(),
         );
@@ -127,11 +128,11 @@ pub(super) fn draw(
         (room.height() / rows as f32).min(22.0),
     );
     let has_names = size.x >= NAMED.x && size.y >= NAMED.y;
-    let cells = grid(room, if has_names { 0 } else { agents.len() }, 1.0);
+    let slots = grid(room, if has_names { 0 } else { agents.len() }, 1.0);
     for (position, (agent, state)) in agents.iter().enumerate() {
         let condition = worst(wrong, Some(*agent)).map(|affected| affected.condition);
         let left = room.min + size * vec2((position / rows) as f32, (position % rows) as f32 + 0.5);
-        let mark = cells
+        let mark = slots
             .get(position)
             .copied()
             .unwrap_or(Rect::from_center_size(left + vec2(9.0, 0.0), Vec2::splat(10.0)));
@@ -157,10 +158,10 @@ fn draw_agent(
     painter: &Painter,
     picture: &Picture<'_>,
     (agent, state, condition): (AgentId, ProcessState, Option<Condition>),
-    cell: Rect,
+    slot: Rect,
 ) {
-    let (center, radius) =
-        (cell.center(), (cell.width().min(cell.height()) / 2.0).clamp(2.0, 10.0));
+    let center = slot.center();
+    let radius = (slot.width().min(slot.height()) / 2.0).clamp(2.0, 10.0);
     let degraded = condition.filter(|_| state == ProcessState::Ready);
     let color = degraded.and_then(theme::condition).unwrap_or(theme::process(state));
     match state {
@@ -171,7 +172,8 @@ fn draw_agent(
             painter.circle_stroke(center, radius, Stroke::new(2.0, color));
         }
         ProcessState::Down => {
-            let (across, stroke) = (vec2(radius, radius), Stroke::new(2.0, color));
+            let across = vec2(radius, radius);
+            let stroke = Stroke::new(2.0, color);
             painter.line_segment([center - across, center + across], stroke);
             painter.line_segment(
                 [center + vec2(-radius, radius), center + vec2(radius, -radius)],
@@ -223,9 +225,11 @@ pub(super) fn hover(response: &Response, picture: &Picture<'_>, seats: &[Seat]) 
         picture.topology.name(seat.node),
         theme::node_name(truth.nodes[seat.node.index()])
     )];
-    let here = || picture.affected.iter().filter(|one| one.node == seat.node);
+    let here = || picture.affected.iter().filter(|affected| affected.node == seat.node);
     lines.extend(
-        here().filter(|one| one.agent.is_none()).map(|one| picture.describe_condition(one)),
+        here()
+            .filter(|affected| affected.agent.is_none())
+            .map(|affected| picture.describe_condition(affected)),
     );
     let by = truth.suspicions.iter().filter(|(_, of, _)| *of == seat.node).count();
     if by > 0 {
@@ -240,8 +244,8 @@ pub(super) fn hover(response: &Response, picture: &Picture<'_>, seats: &[Seat]) 
     );
     for (agent, _, state) in truth.processes.iter().filter(|(_, node, _)| *node == seat.node) {
         let wrong: Vec<String> = here()
-            .filter(|one| one.agent == Some(*agent))
-            .map(|one| picture.describe_condition(one))
+            .filter(|affected| affected.agent == Some(*agent))
+            .map(|affected| picture.describe_condition(affected))
             .collect();
         let state = if wrong.is_empty() {
             theme::process_name(*state).to_owned()

@@ -103,7 +103,10 @@ impl<'a> Picture<'a> {
 /// The worst condition of a host or ingress node itself, of all that is wrong `here`, or of a
 /// process on it.
 fn worst<'a>(here: &[&'a Affected], agent: Option<AgentId>) -> Option<&'a Affected> {
-    here.iter().copied().filter(|one| one.agent == agent).max_by_key(|one| one.condition)
+    here.iter()
+        .copied()
+        .filter(|affected| affected.agent == agent)
+        .max_by_key(|affected| affected.condition)
 }
 
 /// A host's box.
@@ -187,25 +190,26 @@ fn inner(rect: Rect) -> Rect {
     Rect::from_min_max(rect.min + vec2(0.0, HEADING - 2.0), rect.max)
 }
 
-/// `count` cells in `area`, each about `aspect` times as wide as high.
+/// `count` slots in `area`, each about `aspect` times as wide as high.
 fn grid(area: Rect, count: usize, aspect: f32) -> Vec<Rect> {
     if count == 0 {
         return Vec::new();
     }
     let fit = |columns: usize| {
         let rows = count.div_ceil(columns);
-        let (width, height) = (area.width() / columns as f32, area.height() / rows as f32);
+        let width = area.width() / columns as f32;
+        let height = area.height() / rows as f32;
         (width / aspect).min(height)
     };
-    let columns = (1..=count).max_by(|one, other| fit(*one).total_cmp(&fit(*other))).unwrap_or(1);
+    let columns = (1..=count).max_by(|left, right| fit(*left).total_cmp(&fit(*right))).unwrap_or(1);
     let rows = count.div_ceil(columns);
     let size = vec2(area.width() / columns as f32, area.height() / rows as f32);
-    let cell = |place: usize| {
+    let slot = |place: usize| {
         let corner =
             area.min + vec2((place % columns) as f32 * size.x, (place / columns) as f32 * size.y);
         Rect::from_min_size(corner, size).shrink(GAP / 2.0)
     };
-    (0..count).map(cell).collect()
+    (0..count).map(slot).collect()
 }
 
 /// Draws the cluster; returns the host that was clicked.
@@ -263,12 +267,14 @@ pub fn topology_ui(ui: &mut Ui, size: Vec2, picture: &Picture<'_>) -> Option<Nod
         }
     }
     let mut wrong = vec![Vec::new(); picture.topology.nodes()];
-    for one in picture.affected {
-        wrong[one.node.index()].push(one);
+    for affected in picture.affected {
+        wrong[affected.node.index()].push(affected);
     }
     let sides = Sides::of(picture);
     for (from, to) in cuts(picture.cuts).filter(|(from, to)| !sides.separate(*from, *to)) {
-        if let (Some(from), Some(to)) = (center(from), center(to)) {
+        if let Some(from) = center(from)
+            && let Some(to) = center(to)
+        {
             painter.extend(Shape::dashed_line(
                 &bend(from, to, most),
                 Stroke::new(1.0, theme::BAD.gamma_multiply(0.6)),
@@ -290,7 +296,9 @@ pub fn topology_ui(ui: &mut Ui, size: Vec2, picture: &Picture<'_>) -> Option<Nod
         draw_ingress(ui, &painter, picture, seat, worst(&wrong[seat.node.index()], None));
     }
     for flight in picture.flights {
-        if let (Some(from), Some(to)) = (center(flight.from), center(flight.to)) {
+        if let Some(from) = center(flight.from)
+            && let Some(to) = center(flight.to)
+        {
             draw_flight(&painter, from, to, flight);
         }
     }
@@ -302,13 +310,17 @@ pub fn topology_ui(ui: &mut Ui, size: Vec2, picture: &Picture<'_>) -> Option<Nod
     for (by, of, justified) in
         suspicions.iter().step_by(suspicions.len().div_ceil(ARROWS_MAX).max(1))
     {
-        if let (Some(from), Some(to)) = (center(*by), center(*of)) {
+        if let Some(from) = center(*by)
+            && let Some(to) = center(*of)
+        {
             let color = if *justified { theme::BELIEF } else { theme::STILL };
             arrow(&painter, bend(from, to, most), Stroke::new(1.2, color));
         }
     }
     for (from, to) in moves(picture.truth) {
-        if let (Some(from), Some(to)) = (center(from), center(to)) {
+        if let Some(from) = center(from)
+            && let Some(to) = center(to)
+        {
             let below_names = vec2(0.0, 0.7 * most);
             arrow(
                 &painter,
@@ -390,7 +402,8 @@ fn draw_ingress(
 /// A message in transit: a dot for messages between stacks, a diamond for requests, a ring for
 /// replies, a square for state.
 fn draw_flight(painter: &egui::Painter, from: Pos2, to: Pos2, flight: &Flight) {
-    let (at, color) = (from.lerp(to, flight.share), theme::carries(flight.carries));
+    let at = from.lerp(to, flight.share);
+    let color = theme::carries(flight.carries);
     painter.line_segment([from, at], Stroke::new(0.7, color.gamma_multiply(0.35)));
     match flight.carries {
         Carries::Stack => {
@@ -425,7 +438,8 @@ pub fn messages_legend(ui: &mut Ui) {
 
 /// The host to which arrows lead from the chosen one.
 fn stepped(picture: &Picture<'_>, [across, down]: [i32; 2]) -> Option<NodeId> {
-    let (hosts, by) = (picture.topology.hosts(), across + down);
+    let hosts = picture.topology.hosts();
+    let by = across + down;
     if by == 0 || hosts == 0 {
         return None;
     }
@@ -447,12 +461,13 @@ fn summary(picture: &Picture<'_>) -> String {
         picture.truth.faults.len(),
         picture.flights.len()
     );
-    for one in picture.affected.iter().take(8) {
-        let of = one.agent.map_or_else(String::new, |agent| format!(", {}", picture.agent(agent)));
+    for affected in picture.affected.iter().take(8) {
+        let of =
+            affected.agent.map_or_else(String::new, |agent| format!(", {}", picture.agent(agent)));
         text += &format!(
             "; {}{of} {}",
-            picture.topology.name(one.node),
-            picture.describe_condition(one)
+            picture.topology.name(affected.node),
+            picture.describe_condition(affected)
         );
     }
     text
@@ -504,20 +519,23 @@ mod tests {
         let strip = Rect::from_min_size(pos2(0.0, 100.0), vec2(400.0, INGRESS_HEIGHT));
         let seats = ingress_seats(&topology, strip);
         assert_eq!(seats.len(), topology.nodes() - topology.hosts());
-        assert!(seats.iter().all(|seat| strip.contains_rect(seat.rect) && seat.node.index() >= topology.hosts()), "{seats:?}");
+        for seat in &seats {
+            assert!(strip.contains_rect(seat.rect), "{seat:?}");
+            assert!(seat.node.index() >= topology.hosts(), "{seat:?}");
+        }
     }
 
     #[test]
-    fn cells_of_a_grid_lie_inside_and_do_not_overlap() {
+    fn slots_of_a_grid_lie_inside_and_do_not_overlap() {
         let area = Rect::from_min_size(pos2(10.0, 20.0), vec2(300.0, 200.0));
         for count in [1, 2, 7, 100] {
-            let cells = grid(area, count, 1.5);
-            assert_eq!(cells.len(), count);
-            for (place, cell) in cells.iter().enumerate() {
-                assert!(area.contains_rect(*cell), "{cell:?}");
+            let slots = grid(area, count, 1.5);
+            assert_eq!(slots.len(), count);
+            for (place, slot) in slots.iter().enumerate() {
+                assert!(area.contains_rect(*slot), "{slot:?}");
                 assert!(
-                    cells[..place].iter().all(|other| !other.intersects(*cell)),
-                    "{count} {cell:?}"
+                    slots[..place].iter().all(|other| !other.intersects(*slot)),
+                    "{count} {slot:?}"
                 );
             }
         }

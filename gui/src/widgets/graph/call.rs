@@ -4,14 +4,18 @@ use egui::{Painter, Pos2, Rect, Shape, Stroke, pos2, vec2};
 
 use super::{Emphasis, Frame};
 use crate::theme::Colors;
-use crate::view::graph::status::{EdgeStatus, Health};
-use crate::view::graph::{Edge, Graph};
+use crate::view::graph::status::{CallStatus, Health};
+use crate::view::graph::{Call, Graph};
 use crate::widgets::card::pill;
 
 /// Pieces of the curve between two layers.
 const PIECES: usize = 20;
-/// The widths of a call without traffic, of one with unknown traffic, and of the busiest one.
-const WIDTHS: [f32; 3] = [1.0, 2.0, 11.0];
+/// The width of a call without traffic.
+const WIDTH_IDLE: f32 = 1.0;
+/// The width of a call whose traffic is unknown.
+const WIDTH_UNKNOWN: f32 = 2.0;
+/// The width of the busiest call.
+const WIDTH_BUSIEST: f32 = 11.0;
 
 /// The curve of a call on screen.
 pub(super) struct Line {
@@ -22,13 +26,13 @@ pub(super) struct Line {
 }
 
 impl Line {
-    pub(super) fn new(frame: &Frame, graph: &Graph, edge: &Edge) -> Line {
-        let mut points = vec![frame.rect(graph.nodes[edge.from].spot).right_center()];
-        for crossing in edge.via.iter().map(|spot| frame.rect(*spot)) {
+    pub(super) fn new(frame: &Frame, graph: &Graph, call: &Call) -> Line {
+        let mut points = vec![frame.rect(graph.nodes[call.from].spot).right_center()];
+        for crossing in call.via.iter().map(|spot| frame.rect(*spot)) {
             curve_to(&mut points, crossing.left_center());
             points.push(crossing.right_center());
         }
-        let end = frame.rect(graph.nodes[edge.to].spot).left_center();
+        let end = frame.rect(graph.nodes[call.to].spot).left_center();
         let middle = points[points.len() - 1].lerp(end, 0.5);
         curve_to(&mut points, end);
         Line { points, middle }
@@ -56,20 +60,21 @@ pub(super) fn nearest(lines: &[Line], point: Pos2, reach: f32) -> Option<usize> 
     let distances =
         lines.iter().map(|line| line.points.windows(2).map(to_piece).fold(f32::INFINITY, f32::min));
     let near = distances.enumerate().filter(|(_, distance)| *distance <= reach);
-    near.min_by(|one, other| one.1.total_cmp(&other.1)).map(|(index, _)| index)
+    near.min_by(|(_, left), (_, right)| left.total_cmp(right)).map(|(index, _)| index)
 }
 
 pub(super) fn draw(
     painter: &Painter,
     colors: &Colors,
     line: &Line,
-    status: &EdgeStatus,
+    status: &CallStatus,
     emphasis: Emphasis,
     node_height: f32,
 ) {
-    let [least, unknown, most] = WIDTHS;
-    let most = most.min(node_height / 4.0).max(unknown);
-    let width = status.traffic.map_or(unknown, |share| least + (most - least) * share.sqrt());
+    let widest = WIDTH_BUSIEST.min(node_height / 4.0).max(WIDTH_UNKNOWN);
+    let width = status
+        .traffic
+        .map_or(WIDTH_UNKNOWN, |share| WIDTH_IDLE + (widest - WIDTH_IDLE) * share.sqrt());
     let color = match status.health {
         Health::Good if emphasis >= Emphasis::Related => colors.accent,
         Health::Good if emphasis == Emphasis::Faded => colors.line,
@@ -91,16 +96,16 @@ pub(super) fn draw_labels(
     painter: &Painter,
     colors: &Colors,
     lines: &[Line],
-    edges: &[EdgeStatus],
+    calls: &[CallStatus],
     frame: &Frame,
 ) {
     let mut labelled: Vec<_> =
-        lines.iter().zip(edges).filter(|(_, edge)| edge.label.is_some()).collect();
-    labelled.sort_by_key(|(_, edge)| std::cmp::Reverse(edge.health));
+        lines.iter().zip(calls).filter(|(_, call)| call.label.is_some()).collect();
+    labelled.sort_by_key(|(_, call)| std::cmp::Reverse(call.health));
     let gap = frame.pitch.x - frame.node.x;
     let mut taken: Vec<Rect> = Vec::new();
-    for (line, edge) in labelled {
-        let whole = edge.label.as_deref().unwrap_or_default();
+    for (line, call) in labelled {
+        let whole = call.label.as_deref().unwrap_or_default();
         // Between nodes that stand close, a label has room only above them, or in short.
         let is_above = frame.pitch.y - frame.node.y > 40.0 && gap < 140.0;
         let short = whole.replace(" attempts per call", "×").replace("breaker ", "");
@@ -109,7 +114,7 @@ pub(super) fn draw_labels(
         let center = line.middle - vec2(0.0, lift);
         let rect = Rect::from_center_size(center, vec2(7.0 * text.len() as f32 + 14.0, 20.0));
         if taken.iter().all(|other| !other.intersects(rect)) {
-            let color = if edge.health == Health::Failing { colors.bad } else { colors.warn };
+            let color = if call.health == Health::Failing { colors.bad } else { colors.warn };
             pill(painter, colors, center, text, color);
             taken.push(rect);
         }

@@ -1,4 +1,4 @@
-//! Recent runs: remembered when they end, and had again on request.
+//! Recent runs: remembered when they end, and opened or repeated on request.
 
 use std::sync::Arc;
 
@@ -31,17 +31,15 @@ impl App {
                 }
                 let request = self.request(inputs, 1, recent.configuration);
                 if self.start_runs(vec![request], self.view.speed).is_some() && is_start {
-                    (self.view.page, self.view.shown) = (Page::Simulate, None);
+                    self.view.page = Page::Simulate;
+                    self.view.shown = None;
                 }
             }
             Some(Err(error)) => {
-                self.view.say(
-                    true,
-                    format!(
-                        "This version of hms no longer accepts the inputs of {}: {error}",
-                        recent.title
-                    ),
-                );
+                self.view.show_error(format!(
+                    "This version of hms no longer accepts the inputs of {}: {error}",
+                    recent.title
+                ));
             }
             None => {}
         }

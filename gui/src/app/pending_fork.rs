@@ -1,7 +1,7 @@
 //! Forks that a single click makes: a host that is broken, slowed down or cut off.
 //!
-//! A run in progress cannot be changed, and one that was opened has no instants to fork at. A
-//! pending fork waits until both are there.
+//! A run in progress cannot be changed, and one that was opened has no snapshots to fork from. A
+//! pending fork waits until the run has ended and has snapshots.
 
 use hms_inspect::session::Fork;
 use hms_machine::{Instant, NodeId};
@@ -30,7 +30,7 @@ pub(super) struct PendingFork {
 }
 
 impl PendingFork {
-    /// Whether it waits for the end of a run, and not for the instants of one.
+    /// Whether it waits for the end of a run, and not for its snapshots.
     pub(super) fn waits_for_a_run(&self) -> bool {
         self.run.is_some()
     }
@@ -40,11 +40,11 @@ impl App {
     /// Injects a fault at the instant that the user looks at.
     pub(super) fn inject(&mut self, node: NodeId, injection: Injection) {
         let at = self.view.live.as_ref().map_or(self.view.instant, |live| live.now);
-        self.change(Change { node, injection, at });
+        self.fork_when_ready(Change { node, injection, at });
     }
 
     /// Makes a fork as soon as that is possible.
-    fn change(&mut self, change: Change) {
+    fn fork_when_ready(&mut self, change: Change) {
         if self.running.is_some() {
             let Some(seed) = self.view.live.as_ref().map(|live| live.seed) else { return };
             self.pending_fork = Some(PendingFork {
@@ -55,13 +55,12 @@ impl App {
             if let Some(job) = self.running {
                 self.workers.set_speed(job, None);
             }
-            return self.view.say(
-                false,
+            return self.view.show_info(
                 "The run finishes first, so that the two can be compared; then the fork starts.",
             );
         }
         let Some(run) = self.view.run() else {
-            return self.view.say(true, "There is no run to fork: run a scenario first.");
+            return self.view.show_error("There is no run to fork: run a scenario first.");
         };
         if self.travels.contains_key(&run.id) {
             return self.fork_for(change);
@@ -73,7 +72,7 @@ impl App {
         }
     }
 
-    /// A run has ended, or its instants can be gone to: a fork that waited for that starts.
+    /// A run has ended, or its snapshots are ready: a fork that waited for that starts.
     pub(super) fn start_pending_fork(&mut self) {
         let Some(pending_fork) = self.pending_fork.take() else { return };
         if let Some((seed, before)) = pending_fork.run {
@@ -87,7 +86,7 @@ impl App {
             let Some(id) = run.map(|run| run.id) else { return };
             self.carry_out(Command::Show(id));
         }
-        self.change(pending_fork.change);
+        self.fork_when_ready(pending_fork.change);
     }
 
     fn fork_for(&mut self, Change { node, injection, at }: Change) {
