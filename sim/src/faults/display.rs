@@ -2,8 +2,8 @@
 
 use std::fmt::{self, Display};
 
-use hms_machine::{AgentId, NodeId, format};
-use hms_scenario::model::{DiskFailure, FaultKind, LinkFault, PartitionShape};
+use hms_machine::{AgentId, NodeId};
+use hms_scenario::model::{FaultKind, PartitionShape};
 
 use super::{Schedule, ScheduledFault, Victims};
 
@@ -16,14 +16,14 @@ const HEADINGS: [&str; 6] = ["id", "start", "end", "fault", "kind", "victims"];
 impl Display for Schedule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut rows = vec![HEADINGS.map(str::to_owned)];
-        rows.extend(self.faults.iter().map(cells));
+        rows.extend(self.faults.iter().map(fields));
         let widths: [usize; HEADINGS.len()] = std::array::from_fn(|column| {
             rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0)
         });
         for row in &rows {
             let mut line = String::new();
-            for (cell, width) in row.iter().zip(widths) {
-                line.push_str(&format!("{cell:width$}  "));
+            for (field, width) in row.iter().zip(widths) {
+                line.push_str(&format!("{field:width$}  "));
             }
             writeln!(f, "{}", line.trim_end())?;
         }
@@ -31,7 +31,7 @@ impl Display for Schedule {
     }
 }
 
-fn cells(fault: &ScheduledFault) -> [String; HEADINGS.len()] {
+fn fields(fault: &ScheduledFault) -> [String; HEADINGS.len()] {
     let end = match fault.end {
         None => "never".to_owned(),
         Some(end) if end == fault.start => "at once".to_owned(),
@@ -41,7 +41,10 @@ fn cells(fault: &ScheduledFault) -> [String; HEADINGS.len()] {
         None => fault.name.clone(),
         Some(group) => format!("{} [{group}]", fault.name),
     };
-    let kind = describe(&fault.kind);
+    let mut kind = fault.kind.description();
+    if let FaultKind::Partition(shape) = &fault.kind {
+        kind = format!("{kind}: {}", describe_shape(shape));
+    }
     [fault.id.to_string(), fault.start.to_string(), end, name, kind, fault.victims.to_string()]
 }
 
@@ -66,66 +69,6 @@ fn list<T: Display>(ids: &[T]) -> String {
     if more == 0 { shown.join(" ") } else { format!("{} and {more} more", shown.join(" ")) }
 }
 
-/// The kind and its parameters in a few words.
-fn describe(kind: &FaultKind) -> String {
-    match kind {
-        FaultKind::Crash { disk_lost: false } => "crash".to_owned(),
-        FaultKind::Crash { disk_lost: true } => "crash, disk lost".to_owned(),
-        FaultKind::AgentCrash => "agent crash".to_owned(),
-        FaultKind::ReplicaDown => "replica down".to_owned(),
-        FaultKind::CrashLoop { .. } => "crash loop".to_owned(),
-        FaultKind::Pause => "pause".to_owned(),
-        FaultKind::Drain => "drain".to_owned(),
-        FaultKind::Hang => "hang".to_owned(),
-        FaultKind::SlowCpu { speed } => format!("cpu at {} of its speed", percent(speed.get())),
-        FaultKind::SlowDisk { factor } => format!("disk {factor:.2} times as slow"),
-        FaultKind::SlowNic { .. } => "slow network card".to_owned(),
-        FaultKind::Link(link) => describe_link(link),
-        FaultKind::Partition(shape) => format!("partition: {}", describe_shape(shape)),
-        FaultKind::ClockStep { by, forward } => {
-            format!("clock {} {by}", if *forward { "forward" } else { "back" })
-        }
-        FaultKind::ClockDrift { ppm } => format!("clock drifts {ppm:.1} ppm"),
-        FaultKind::ClockStrobe { by, every } => format!("clock strobes {by} every {every}"),
-        FaultKind::Stack(fault) => fault.name().replace('_', " "),
-        FaultKind::Disk(failure) => describe_disk(failure),
-        FaultKind::MemoryLeak { rate } => format!("memory leak {rate}/s"),
-        FaultKind::HandleLeak { rate } => format!("handle leak {rate:.1}/s"),
-        FaultKind::Surge { factor } => format!("surge, {factor:.2} times the rate"),
-        FaultKind::Herd { requests } => format!("herd of {requests} requests"),
-        FaultKind::Regression { factor, errors, replicas } => {
-            format!(
-                "regression {factor:.2}, {} errors, {} of replicas",
-                percent(errors.get()),
-                percent(replicas.get())
-            )
-        }
-        FaultKind::Change(change) => match kind.push().and_then(|push| push.flaw) {
-            Some(flaw) => format!("push, {}", flaw.name()),
-            None => change.name().to_owned(),
-        },
-        FaultKind::Poison { share } => format!("poison {}", percent(share.get())),
-        FaultKind::SlowStart { startup } => format!("starts take {startup}"),
-        FaultKind::SlowCheck { delay } => format!("checks {delay} late"),
-        FaultKind::Delay { share, .. } => format!("delay for {} of calls", percent(share.get())),
-        FaultKind::Errors { share, .. } => format!("errors for {} of calls", percent(share.get())),
-        FaultKind::Gray { errors } => format!("gray, {} errors", percent(errors.get())),
-        FaultKind::Outage { severity } => format!("outage for {}", percent(severity.get())),
-    }
-}
-
-fn describe_link(link: &LinkFault) -> String {
-    match link {
-        LinkFault::Latency { .. } => "latency".to_owned(),
-        LinkFault::Loss { share } => format!("loss {}", percent(share.get())),
-        LinkFault::Duplicate { share } => format!("duplication {}", percent(share.get())),
-        LinkFault::Reorder { share, .. } => format!("reordering {}", percent(share.get())),
-        LinkFault::Corrupt { share } => format!("corruption {}", percent(share.get())),
-        LinkFault::Clog => "clogged links".to_owned(),
-        LinkFault::Throttle { bandwidth } => format!("throttled to {bandwidth} B/s"),
-    }
-}
-
 fn describe_shape(shape: &PartitionShape) -> String {
     match shape {
         PartitionShape::Sides(sides) => {
@@ -140,20 +83,4 @@ fn describe_shape(shape: &PartitionShape) -> String {
             format!("{} ({on} on, {off} off)", describe_shape(shape))
         }
     }
-}
-
-fn describe_disk(failure: &DiskFailure) -> String {
-    match failure {
-        DiskFailure::Stall => "disk stalls".to_owned(),
-        DiskFailure::Full => "disk full".to_owned(),
-        DiskFailure::Errors { share } => format!("disk errors {}", percent(share.get())),
-        DiskFailure::BitFlips { bits } => format!("{bits} bit flips"),
-        DiskFailure::Misdirected { share } => {
-            format!("misdirected writes {}", percent(share.get()))
-        }
-    }
-}
-
-fn percent(share: f64) -> String {
-    format::percent(share, 1)
 }

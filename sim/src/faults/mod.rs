@@ -15,7 +15,6 @@ mod display;
 #[cfg(test)]
 pub(crate) mod example;
 mod rules;
-mod severity;
 pub mod swarm;
 mod targets;
 #[cfg(test)]

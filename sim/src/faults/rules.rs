@@ -3,7 +3,6 @@
 use hms_machine::{Distribution, Instant, Purpose, Ratio, Streams};
 use hms_scenario::model::{Fault, Scenario, Start, Target, TraceFault};
 
-use super::severity::{scaled, slowed};
 use super::targets::Stage;
 use super::{FaultId, ScheduledFault};
 use crate::services::placement::Placement;
@@ -179,8 +178,8 @@ impl<'a> Rule<'a> {
         };
         let mut draft = self.draft(target, u64::from(row.node.0), ordinal, row.start, end)?;
         (draft.fault.kind, draft.fault.severity) = match row.param {
-            Some(factor) => (slowed(&self.rule.kind, factor), Ratio::ONE),
-            None => (scaled(&self.rule.kind, row.severity), row.severity),
+            Some(factor) => (self.rule.kind.slowed(factor), Ratio::ONE),
+            None => (self.rule.kind.scaled(row.severity), row.severity),
         };
         Some(draft)
     }

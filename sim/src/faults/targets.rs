@@ -3,57 +3,13 @@
 use std::collections::BTreeSet;
 
 use hms_machine::{AgentId, NodeId, Purpose, ServiceId, Streams};
-use hms_scenario::model::{Fault, FaultKind, Scenario, Target};
+use hms_scenario::model::{Fault, FaultKind, FaultScope, Scenario, Target};
 
 use super::{ScheduledFault, Victims};
 use crate::services::placement::Placement;
 
 const VICTIM: Purpose = Purpose::named("fault/victim");
 const NEW_VERSION: Purpose = Purpose::named("fault/new-version");
-
-/// What a kind of fault takes hold of.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Scope {
-    Hosts,
-    Agents,
-    Links,
-    Load,
-    Service,
-    Cluster,
-}
-
-pub(super) fn scope(kind: &FaultKind) -> Scope {
-    match kind {
-        FaultKind::Crash { .. }
-        | FaultKind::Pause
-        | FaultKind::Drain
-        | FaultKind::SlowCpu { .. }
-        | FaultKind::Change(_)
-        | FaultKind::SlowDisk { .. }
-        | FaultKind::SlowNic { .. }
-        | FaultKind::ClockStep { .. }
-        | FaultKind::ClockDrift { .. }
-        | FaultKind::ClockStrobe { .. }
-        | FaultKind::Stack(_)
-        | FaultKind::Disk(_) => Scope::Hosts,
-        FaultKind::AgentCrash
-        | FaultKind::ReplicaDown
-        | FaultKind::Delay { .. }
-        | FaultKind::SlowStart { .. }
-        | FaultKind::SlowCheck { .. }
-        | FaultKind::Errors { .. }
-        | FaultKind::CrashLoop { .. }
-        | FaultKind::Hang
-        | FaultKind::MemoryLeak { .. }
-        | FaultKind::HandleLeak { .. }
-        | FaultKind::Regression { .. }
-        | FaultKind::Gray { .. } => Scope::Agents,
-        FaultKind::Link(_) => Scope::Links,
-        FaultKind::Partition(_) => Scope::Cluster,
-        FaultKind::Surge { .. } | FaultKind::Herd { .. } | FaultKind::Poison { .. } => Scope::Load,
-        FaultKind::Outage { .. } => Scope::Service,
-    }
-}
 
 /// The possible targets.
 #[derive(Clone, Copy)]
@@ -76,17 +32,17 @@ impl Stage<'_> {
         let impossible = || -> ! {
             panic!("fault {}: {:?} cannot strike {:?}", rule.name, rule.kind, rule.target)
         };
-        let victims = match scope(&rule.kind) {
-            Scope::Cluster => Victims::Cluster,
-            Scope::Load => match target {
+        let victims = match rule.kind.facts().scope {
+            FaultScope::Partition => Victims::Cluster,
+            FaultScope::Load => match target {
                 Target::Load(load) => Victims::Load(*load),
                 _ => impossible(),
             },
-            Scope::Service => match target {
+            FaultScope::Service => match target {
                 Target::Service(service) => Victims::Service(*service),
                 _ => impossible(),
             },
-            Scope::Links => match target {
+            FaultScope::Links => match target {
                 Target::Links { from, to, both } => {
                     Victims::Links { from: from.clone(), to: to.clone(), both: *both }
                 }
@@ -102,10 +58,10 @@ impl Stage<'_> {
                     Victims::Links { from: hosts, to: self.nodes(), both: true }
                 }
             },
-            Scope::Hosts => {
+            FaultScope::Host => {
                 Victims::Nodes(self.hosts_of(target, key, ordinal).unwrap_or_else(|| impossible()))
             }
-            Scope::Agents => Victims::Agents(
+            FaultScope::Agent | FaultScope::Replicas => Victims::Agents(
                 self.agents_of(target, key, ordinal).unwrap_or_else(|| impossible()),
             ),
         };

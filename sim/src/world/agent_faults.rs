@@ -66,33 +66,22 @@ impl AgentFaults {
 
     /// A fault ends. Returns whether it was in progress here.
     pub(super) fn lift(&mut self, id: FaultId, now: Instant) -> bool {
-        let count = |faults: &AgentFaults| {
-            faults.hangs.len()
-                + faults.downs.len()
-                + faults.injections.len()
-                + faults.loops.len()
-                + faults.slow_starts.len()
-                + faults.slow_checks.len()
-                + faults.regressions.len()
-                + faults.gray.len()
-                + faults.leaks.len()
-                + faults.handle_leaks.len()
-        };
-        let before = count(self);
         if self.handle_leaks.iter().any(|(known, _)| *known == id) {
             self.handles(now);
         }
-        self.hangs.retain(|known| *known != id);
-        self.downs.retain(|known| *known != id);
-        self.injections.retain(|known| *known != id);
-        self.loops.retain(|(known, _)| *known != id);
-        self.regressions.retain(|(known, _, _)| *known != id);
-        self.slow_starts.retain(|(known, _)| *known != id);
-        self.slow_checks.retain(|(known, _)| *known != id);
-        self.gray.retain(|(known, _)| *known != id);
-        self.leaks.retain(|(known, _)| *known != id);
-        self.handle_leaks.retain(|(known, _)| *known != id);
-        count(self) < before
+        let removed = [
+            remove(&mut self.hangs, |fault| *fault == id),
+            remove(&mut self.downs, |fault| *fault == id),
+            remove(&mut self.injections, |fault| *fault == id),
+            remove(&mut self.loops, |(fault, ..)| *fault == id),
+            remove(&mut self.regressions, |(fault, ..)| *fault == id),
+            remove(&mut self.slow_starts, |(fault, ..)| *fault == id),
+            remove(&mut self.slow_checks, |(fault, ..)| *fault == id),
+            remove(&mut self.gray, |(fault, ..)| *fault == id),
+            remove(&mut self.leaks, |(fault, ..)| *fault == id),
+            remove(&mut self.handle_leaks, |(fault, ..)| *fault == id),
+        ];
+        removed.contains(&true)
     }
 
     /// File handles in use by leaks, brought up to `now`.
@@ -117,4 +106,11 @@ impl AgentFaults {
     pub(super) fn work_factor(&self) -> f64 {
         self.regressions.iter().map(|(_, factor, _)| factor).product()
     }
+}
+
+/// Removes the effects that have ended. Returns whether there were any.
+fn remove<T>(effects: &mut Vec<T>, has_ended: impl Fn(&T) -> bool) -> bool {
+    let before = effects.len();
+    effects.retain(|effect| !has_ended(effect));
+    effects.len() < before
 }

@@ -239,32 +239,25 @@ fn happening(chronicle: &Chronicle, episode: &Episode) -> String {
     format!("{what}{lasting}")
 }
 
-/// The target and a verb, for the common kinds of fault.
+/// The target and a verb; `None` for kinds and targets that have no short wording.
 fn what_happened(chronicle: &Chronicle, episode: &Episode) -> Option<String> {
     let fault = chronicle.schedule.faults.get(episode.fault.index())?;
-    let scenario = chronicle.inputs.scenario();
-    let verb = match &fault.kind {
+    let target = target_name(chronicle, &fault.victims);
+    // Partitions and surges are told with their parameters.
+    Some(match &fault.kind {
         FaultKind::Partition(PartitionShape::Isolate(node)) => {
-            return Some(format!("{} was cut off", node_name(chronicle, *node)));
+            format!("{} was cut off", node_name(chronicle, *node))
         }
-        FaultKind::Partition(_) => return Some("The network was partitioned".to_owned()),
-        FaultKind::Crash { .. } | FaultKind::ReplicaDown => "was down".to_owned(),
-        FaultKind::AgentCrash => "crashed".to_owned(),
-        FaultKind::Pause => "was paused".to_owned(),
-        FaultKind::Drain => "was drained".to_owned(),
-        FaultKind::Hang => "hung".to_owned(),
-        FaultKind::SlowStart { .. } => "was slow to start".to_owned(),
-        FaultKind::SlowCheck { .. } => "responded late to health checks".to_owned(),
-        FaultKind::SlowCpu { .. } | FaultKind::SlowNic { .. } | FaultKind::Delay { .. } => {
-            "was slow".to_owned()
-        }
-        FaultKind::Regression { factor, .. } if *factor > 1.0 => "was slow".to_owned(),
-        FaultKind::Gray { .. } | FaultKind::Errors { .. } => "returned errors".to_owned(),
-        FaultKind::Outage { .. } => "was unreachable".to_owned(),
-        FaultKind::Surge { factor } => format!("sent {factor:.1} times the load"),
-        _ => return None,
-    };
-    let target = match &fault.victims {
+        FaultKind::Partition(_) => "The network was partitioned".to_owned(),
+        FaultKind::Surge { factor } => format!("{} sent {factor:.1} times the load", target?),
+        kind => format!("{} {}", target?, kind.facts().verb?),
+    })
+}
+
+/// The targets of a fault as the subject of a sentence.
+fn target_name(chronicle: &Chronicle, victims: &Victims) -> Option<String> {
+    let scenario = chronicle.inputs.scenario();
+    Some(match victims {
         Victims::Nodes(nodes) if nodes.len() == 1 => node_name(chronicle, nodes[0]),
         Victims::Nodes(nodes) => format!("A group of {} hosts", nodes.len()),
         Victims::Load(load) => scenario.loads[*load].name.clone(),
@@ -279,8 +272,7 @@ fn what_happened(chronicle: &Chronicle, episode: &Episode) -> Option<String> {
             }
         }
         Victims::Links { .. } | Victims::Cluster => return None,
-    };
-    Some(format!("{target} {verb}"))
+    })
 }
 
 fn focus(chronicle: &Chronicle) -> Instant {

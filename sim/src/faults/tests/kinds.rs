@@ -5,7 +5,6 @@ use hms_scenario::model::{DiskFailure, FaultKind, LinkFault, PartitionShape, Sta
 
 use super::{ratio, rule, schedule, secs, with_rules};
 use crate::faults::Victims;
-use crate::faults::severity::scaled;
 
 fn all_kinds() -> Vec<FaultKind> {
     let delay = Distribution::constant(1e6).unwrap();
@@ -34,6 +33,7 @@ fn all_kinds() -> Vec<FaultKind> {
         FaultKind::Delay { delay: delay.clone(), share: half, operation: None },
         FaultKind::Errors { share: half, operation: Some(0) },
         FaultKind::Pause,
+        FaultKind::Drain,
         FaultKind::Hang,
         FaultKind::SlowStart { startup: hms_machine::Duration::from_secs(9) },
         FaultKind::SlowCheck { delay: hms_machine::Duration::from_secs(2) },
@@ -82,7 +82,6 @@ fn every_kind_is_scheduled_for_what_it_takes_hold_of() {
             | FaultKind::Delay { .. }
             | FaultKind::SlowStart { .. }
             | FaultKind::SlowCheck { .. }
-            | FaultKind::Drain
             | FaultKind::Errors { .. }
             | FaultKind::Hang
             | FaultKind::MemoryLeak { .. }
@@ -108,7 +107,7 @@ fn every_kind_is_scheduled_for_what_it_takes_hold_of() {
 #[test]
 fn at_full_severity_a_kind_is_itself() {
     for kind in all_kinds() {
-        assert_eq!(scaled(&kind, Ratio::ONE), kind);
+        assert_eq!(kind.scaled(Ratio::ONE), kind);
     }
 }
 
@@ -116,16 +115,16 @@ fn at_full_severity_a_kind_is_itself() {
 fn severity_scales_what_is_lost() {
     let half = ratio(0.5);
     assert_eq!(
-        scaled(&FaultKind::SlowCpu { speed: ratio(0.2) }, half),
+        FaultKind::SlowCpu { speed: ratio(0.2) }.scaled(half),
         FaultKind::SlowCpu { speed: ratio(0.6) }
     );
-    assert_eq!(scaled(&FaultKind::Surge { factor: 4.0 }, half), FaultKind::Surge { factor: 2.5 });
+    assert_eq!(FaultKind::Surge { factor: 4.0 }.scaled(half), FaultKind::Surge { factor: 2.5 });
     assert_eq!(
-        scaled(&FaultKind::Gray { errors: half }, half),
+        FaultKind::Gray { errors: half }.scaled(half),
         FaultKind::Gray { errors: ratio(0.25) }
     );
-    assert_eq!(scaled(&FaultKind::Pause, half), FaultKind::Pause);
+    assert_eq!(FaultKind::Pause.scaled(half), FaultKind::Pause);
     let throttle = |bandwidth| FaultKind::Link(LinkFault::Throttle { bandwidth });
-    assert_eq!(scaled(&throttle(1000), half), throttle(2000));
-    assert_eq!(scaled(&throttle(1000), Ratio::ZERO), throttle(u64::MAX));
+    assert_eq!(throttle(1000).scaled(half), throttle(2000));
+    assert_eq!(throttle(1000).scaled(Ratio::ZERO), throttle(u64::MAX));
 }

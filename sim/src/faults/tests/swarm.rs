@@ -278,14 +278,6 @@ fn in_range(fault: &ScheduledFault) -> bool {
         FaultKind::MemoryLeak { rate } => {
             within(ranges::LEAK_FILLS, f64::from(1u32 << 30) / rate.0 as f64 * (1.0 - 1e-6))
         }
-        // A swarm draws none of these.
-        FaultKind::Stack(_)
-        | FaultKind::ReplicaDown
-        | FaultKind::Delay { .. }
-        | FaultKind::SlowStart { .. }
-        | FaultKind::SlowCheck { .. }
-        | FaultKind::Drain
-        | FaultKind::Errors { .. } => false,
         FaultKind::Surge { factor } => within(ranges::SURGE, *factor),
         FaultKind::Gray { errors } => within(ranges::GRAY, errors.get()),
         FaultKind::Link(LinkFault::Throttle { bandwidth }) => {
@@ -294,7 +286,6 @@ fn in_range(fault: &ScheduledFault) -> bool {
         }
         FaultKind::HandleLeak { rate } => within(ranges::HANDLES_GONE, 1024.0 / rate),
         FaultKind::Herd { requests } => *requests >= 1 && f64::from(*requests) <= ranges::HERD_MOST,
-        FaultKind::Change(_) => unreachable!("the swarm draws no changes"),
         FaultKind::Poison { share } => within(ranges::POISON, share.get()),
         FaultKind::Regression { factor, errors, replicas } => {
             within(ranges::REGRESSION, *factor)
@@ -309,6 +300,7 @@ fn in_range(fault: &ScheduledFault) -> bool {
         | FaultKind::Link(LinkFault::Clog)
         | FaultKind::Partition(_)
         | FaultKind::Disk(DiskFailure::Stall | DiskFailure::Full) => true,
+        other => panic!("the swarm has drawn {other:?}, which has no documented range"),
     }
 }
 

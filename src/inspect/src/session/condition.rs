@@ -6,42 +6,13 @@
 //! do to them.
 
 use hms_machine::{AgentId, Cause, NodeId};
-use hms_scenario::model::{DiskFailure, FaultKind, LinkFault, PartitionShape};
+use hms_scenario::model::{FaultKind, FaultScope, PartitionShape};
 use hms_sim::faults::{FaultId, Schedule, ScheduledFault, Victims};
 use hms_sim::services::placement::Placement;
 
 use super::{ProcessState, Truth};
 
-/// What is wrong, from the least to the worst.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Condition {
-    /// Some of its work fails, or something that it needs is leaking or damaged.
-    Degraded,
-    /// More requests come than it can work off.
-    Overloaded,
-    /// It works, and takes longer than it should.
-    Slow,
-    /// It works, and others cannot reach it.
-    CutOff,
-    /// It takes requests and responds to none.
-    Stuck,
-    /// It was stopped or paused: its state says so.
-    Halted,
-}
-
-impl Condition {
-    /// The condition in a word or two.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Condition::Degraded => "degraded",
-            Condition::Overloaded => "overloaded",
-            Condition::Slow => "slow",
-            Condition::CutOff => "cut off",
-            Condition::Stuck => "stuck",
-            Condition::Halted => "halted",
-        }
-    }
-}
+pub use hms_scenario::model::Condition;
 
 /// A host, an ingress node or a process in a condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,71 +35,17 @@ pub(super) type Effects = (Vec<(NodeId, Condition)>, Vec<(AgentId, Condition)>);
 /// Faults that act in an instant have no lasting effect here. `hosts` is the number of hosts: the
 /// ingress nodes of the loads follow them.
 pub fn effects(fault: &ScheduledFault, places: &Placement, hosts: usize) -> Effects {
-    let nodes = |condition| {
-        (
-            nodes_of(fault, places, hosts).into_iter().map(|node| (node, condition)).collect(),
-            Vec::new(),
-        )
-    };
-    let agents = |condition| {
-        (Vec::new(), agents_of(fault, places).into_iter().map(|agent| (agent, condition)).collect())
-    };
-    match &fault.kind {
-        FaultKind::Crash { .. } | FaultKind::Pause => nodes(Condition::Halted),
-        FaultKind::SlowCpu { .. }
-        | FaultKind::SlowDisk { .. }
-        | FaultKind::SlowNic { .. }
-        | FaultKind::Link(LinkFault::Latency { .. } | LinkFault::Throttle { .. }) => {
-            nodes(Condition::Slow)
+    let facts = fault.kind.facts();
+    let Some(condition) = facts.condition else { return Effects::default() };
+    match facts.scope {
+        FaultScope::Host | FaultScope::Links | FaultScope::Partition | FaultScope::Load => {
+            let nodes = nodes_of(fault, places, hosts);
+            (nodes.into_iter().map(|node| (node, condition)).collect(), Vec::new())
         }
-        FaultKind::Link(LinkFault::Clog) => nodes(Condition::CutOff),
-        FaultKind::Link(
-            LinkFault::Loss { .. }
-            | LinkFault::Duplicate { .. }
-            | LinkFault::Reorder { .. }
-            | LinkFault::Corrupt { .. },
-        )
-        | FaultKind::ClockDrift { .. }
-        | FaultKind::ClockStrobe { .. }
-        | FaultKind::Stack(_)
-        | FaultKind::Disk(
-            DiskFailure::Stall
-            | DiskFailure::Full
-            | DiskFailure::Errors { .. }
-            | DiskFailure::Misdirected { .. },
-        ) => nodes(Condition::Degraded),
-        FaultKind::Partition(shape) => {
-            (cut_off(shape).into_iter().map(|node| (node, Condition::CutOff)).collect(), Vec::new())
+        FaultScope::Agent | FaultScope::Replicas | FaultScope::Service => {
+            let agents = agents_of(fault, places);
+            (Vec::new(), agents.into_iter().map(|agent| (agent, condition)).collect())
         }
-        FaultKind::Surge { factor } => {
-            let Victims::Load(load) = fault.victims else { return (Vec::new(), Vec::new()) };
-            let ingress = NodeId::from_index(hosts + load);
-            (
-                if *factor > 1.0 { vec![(ingress, Condition::Overloaded)] } else { Vec::new() },
-                Vec::new(),
-            )
-        }
-        FaultKind::Hang => agents(Condition::Stuck),
-        FaultKind::CrashLoop { .. }
-        | FaultKind::MemoryLeak { .. }
-        | FaultKind::HandleLeak { .. }
-        | FaultKind::Gray { .. }
-        | FaultKind::Errors { .. } => agents(Condition::Degraded),
-        FaultKind::ReplicaDown => agents(Condition::Halted),
-        FaultKind::Delay { .. } | FaultKind::SlowStart { .. } | FaultKind::SlowCheck { .. } => {
-            agents(Condition::Slow)
-        }
-        FaultKind::Outage { .. } => agents(Condition::CutOff),
-        FaultKind::Regression { factor, .. } => {
-            agents(if *factor > 1.0 { Condition::Slow } else { Condition::Degraded })
-        }
-        FaultKind::AgentCrash
-        | FaultKind::ClockStep { .. }
-        | FaultKind::Herd { .. }
-        | FaultKind::Drain
-        | FaultKind::Change(_)
-        | FaultKind::Poison { .. }
-        | FaultKind::Disk(DiskFailure::BitFlips { .. }) => (Vec::new(), Vec::new()),
     }
 }
 
@@ -182,6 +99,9 @@ fn is_old(truth: &Truth, fault: &ScheduledFault, agent: AgentId, node: NodeId) -
 }
 
 fn nodes_of(fault: &ScheduledFault, places: &Placement, hosts: usize) -> Vec<NodeId> {
+    if let FaultKind::Partition(shape) = &fault.kind {
+        return cut_off(shape);
+    }
     match &fault.victims {
         Victims::Nodes(nodes) => nodes.clone(),
         Victims::Agents(agents) => {
@@ -196,7 +116,9 @@ fn nodes_of(fault: &ScheduledFault, places: &Placement, hosts: usize) -> Vec<Nod
             if to.len() < from.len() { to.clone() } else { from.clone() }
         }
         Victims::Cluster => (0..hosts).map(NodeId::from_index).collect(),
-        Victims::Service(_) | Victims::Load(_) => Vec::new(),
+        // The ingress node of the load.
+        Victims::Load(load) => vec![NodeId::from_index(hosts + load)],
+        Victims::Service(_) => Vec::new(),
     }
 }
 

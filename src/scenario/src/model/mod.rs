@@ -24,8 +24,8 @@ pub use family::{
     Assumption, Episode, EpisodeKind, Episodes, Family, Queue, TracedCalls, TracedService,
 };
 pub use fault::{
-    DiskFailure, Fault, FaultKind, LinkFault, PartitionShape, Start, Strength, Swarm, Target,
-    TraceFault,
+    Aftermath, Condition, DiskFailure, Fault, FaultClass, FaultFacts, FaultKind, FaultScope,
+    LinkFault, PartitionShape, Start, Strength, Swarm, Target, TraceFault,
 };
 pub use load::{Arrivals, Load, MixPart, Phase, RateStep};
 pub use network::{LatencyMatrix, Loss, Network, Path, Reorder};

@@ -5,11 +5,10 @@ use hms_machine::{Bytes, Distribution, StackFault};
 use super::Resolver;
 use super::partition::Cut;
 use super::push::PushKeys;
-use super::target::Scope;
 use super::trace::Replay;
 use crate::file::{self, Detail, Instants, Rule};
 use crate::limits;
-use crate::model::{self, ChangeFault, DiskFailure, FaultKind, Flaw, LinkFault};
+use crate::model::{self, ChangeFault, DiskFailure, FaultKind, FaultScope, Flaw, LinkFault};
 use crate::place::Place;
 use crate::problem::Problem;
 use crate::quantity::Time;
@@ -44,12 +43,13 @@ impl Resolver<'_> {
     ) -> model::Fault {
         let (rule, detail) = fault.split();
         let kind_name = detail.name();
-        let scope = scope(&detail);
         let operation = match &detail {
             Detail::Delay { operation, .. } | Detail::Errors { operation, .. } => operation.clone(),
             _ => None,
         };
         let mut kind = self.kind(detail, place);
+        debug_assert_eq!(kind.facts().name, kind_name, "files and results name a kind alike");
+        let scope = kind.facts().scope;
         let Rule { name, at, every, until, trace, r#for, target, group } = rule;
         if kind.is_instantaneous() && r#for.is_some() {
             let problem = Problem::new(
@@ -70,7 +70,7 @@ impl Resolver<'_> {
         }
         let duration = r#for.map(|time| self.positive_distribution(time, &place.key("for")));
         // Rows of a trace name nodes: what affects hosts, agents or links needs no other target.
-        let by_node = matches!(scope, Scope::Host | Scope::Agent | Scope::Links);
+        let by_node = matches!(scope, FaultScope::Host | FaultScope::Agent | FaultScope::Links);
         let is_for_all = kind
             .push()
             .is_some_and(|push| !matches!(push.flaw, Some(Flaw::Partial | Flaw::SchemaSkew)));
@@ -353,54 +353,5 @@ impl Resolver<'_> {
                 FaultKind::Errors { share: share.0, operation: None }
             }
         }
-    }
-}
-
-/// What a kind affects.
-fn scope(detail: &Detail) -> Scope {
-    match detail {
-        Detail::Crash { .. }
-        | Detail::Pause {}
-        | Detail::SlowCpu { .. }
-        | Detail::Push { .. }
-        | Detail::StoreCutOff {}
-        | Detail::SlowDisk { .. }
-        | Detail::SlowNic { .. }
-        | Detail::ClockStep { .. }
-        | Detail::ClockDrift { .. }
-        | Detail::ClockStrobe { .. }
-        | Detail::MonitorLate { .. }
-        | Detail::MonitorBlind {}
-        | Detail::MetricsLost {}
-        | Detail::SupervisorDead {}
-        | Detail::AlertStorm { .. }
-        | Detail::ElectionsStuck {}
-        | Detail::DiskStall {}
-        | Detail::DiskFull {}
-        | Detail::DiskErrors { .. }
-        | Detail::BitFlips { .. }
-        | Detail::Misdirected { .. } => Scope::Host,
-        Detail::AgentCrash {}
-        | Detail::ReplicaDown {}
-        | Detail::CrashLoop { .. }
-        | Detail::Hang {}
-        | Detail::MemoryLeak { .. }
-        | Detail::HandleLeak { .. }
-        | Detail::Gray { .. } => Scope::Agent,
-        Detail::Regression { .. }
-        | Detail::Delay { .. }
-        | Detail::Errors { .. }
-        | Detail::SlowStart { .. }
-        | Detail::SlowCheck { .. } => Scope::Replicas,
-        Detail::Outage { .. } => Scope::Service,
-        Detail::Surge { .. } | Detail::Herd { .. } | Detail::Poison { .. } => Scope::Load,
-        Detail::Latency { .. }
-        | Detail::Loss { .. }
-        | Detail::Duplicate { .. }
-        | Detail::Reorder { .. }
-        | Detail::Corrupt { .. }
-        | Detail::Clog {}
-        | Detail::Throttle { .. } => Scope::Links,
-        Detail::Partition { .. } => Scope::Partition,
     }
 }

@@ -5,39 +5,20 @@ use hms_machine::ServiceId;
 use super::Resolver;
 use super::cluster::Level;
 use crate::file::{self, Reference, Which};
-use crate::model;
+use crate::model::{self, FaultScope};
 use crate::place::Place;
 use crate::problem::{Problem, nearest};
 
-/// What a kind of fault can affect.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Scope {
-    /// Hosts.
-    Host,
-    /// Agents.
-    Agent,
-    /// A service, or one of its replicas.
-    Replicas,
-    /// Whole services.
-    Service,
-    /// Sources of requests.
-    Load,
-    /// Messages.
-    Links,
-    /// The kind itself states it.
-    Partition,
-}
-
-impl Scope {
+impl FaultScope {
     /// The forms of a target that fit.
     const fn forms(self) -> &'static [&'static str] {
         match self {
-            Scope::Host | Scope::Agent => {
+            FaultScope::Host | FaultScope::Agent => {
                 &["node", "nodes", "random_nodes", "rack", "zone", "region", "service"]
             }
-            Scope::Replicas | Scope::Service => &["service"],
-            Scope::Load => &["load"],
-            Scope::Links => &[
+            FaultScope::Replicas | FaultScope::Service => &["service"],
+            FaultScope::Load => &["load"],
+            FaultScope::Links => &[
                 "from",
                 "node",
                 "nodes",
@@ -48,28 +29,28 @@ impl Scope {
                 "service",
                 "load",
             ],
-            Scope::Partition => &[],
+            FaultScope::Partition => &[],
         }
     }
 
     fn expected(self) -> &'static str {
         match self {
-            Scope::Host => {
+            FaultScope::Host => {
                 "`node`, `nodes`, `random_nodes`, `rack`, `zone`, `region`, or `service` for the \
                  hosts of its replicas"
             }
-            Scope::Agent => {
+            FaultScope::Agent => {
                 "`service`, with `replica` for one of its replicas, or `node`, `nodes`, \
                  `random_nodes`, `rack`, `zone` or `region` for all replicas there"
             }
-            Scope::Replicas => "`service`, with `replica` for one of its replicas",
-            Scope::Service => "`service`",
-            Scope::Load => "`load`",
-            Scope::Links => {
+            FaultScope::Replicas => "`service`, with `replica` for one of its replicas",
+            FaultScope::Service => "`service`",
+            FaultScope::Load => "`load`",
+            FaultScope::Links => {
                 "`from` and `to`, or for all their links `node`, `nodes`, `random_nodes`, `rack`, \
                  `zone`, `region`, `service` or `load`"
             }
-            Scope::Partition => "no `target`; `shape` and its keys say what is cut",
+            FaultScope::Partition => "no `target`; `shape` and its keys say what is cut",
         }
     }
 }
@@ -78,7 +59,7 @@ impl Resolver<'_> {
     pub(super) fn target(
         &mut self,
         target: Option<file::Target>,
-        scope: Scope,
+        scope: FaultScope,
         kind: &str,
         services: &[model::Service],
         rule: &Place,
@@ -98,7 +79,7 @@ impl Resolver<'_> {
             self.blame(&place.key((*wrong).to_owned()), problem);
             return model::Target::Cluster;
         }
-        if scope == Scope::Partition {
+        if scope == FaultScope::Partition {
             self.blame(
                 &place,
                 Problem::new("", "a partition has no target")
@@ -122,7 +103,7 @@ impl Resolver<'_> {
         };
         for part in given.iter().filter(|given| !main.contains(given)) {
             let belongs = if *part == "replica" { "service" } else { "from" };
-            if *form != belongs || (scope == Scope::Service && *part == "replica") {
+            if *form != belongs || (scope == FaultScope::Service && *part == "replica") {
                 let problem = Problem::new(
                     "",
                     format!("`{part}` does not belong to a target with `{form}` for `{kind}`"),
@@ -255,18 +236,20 @@ impl Resolver<'_> {
         }
     }
 
-    fn default_target(&mut self, scope: Scope, kind: &str, rule: &Place) -> model::Target {
+    fn default_target(&mut self, scope: FaultScope, kind: &str, rule: &Place) -> model::Target {
         match scope {
-            Scope::Host => model::Target::RandomNodes(1),
-            Scope::Links | Scope::Partition => model::Target::Cluster,
-            Scope::Agent if self.services.len() == 1 => model::Target::RandomReplica(ServiceId(0)),
-            Scope::Replicas | Scope::Service if self.services.len() == 1 => {
+            FaultScope::Host => model::Target::RandomNodes(1),
+            FaultScope::Links | FaultScope::Partition => model::Target::Cluster,
+            FaultScope::Agent if self.services.len() == 1 => {
+                model::Target::RandomReplica(ServiceId(0))
+            }
+            FaultScope::Replicas | FaultScope::Service if self.services.len() == 1 => {
                 model::Target::Service(ServiceId(0))
             }
-            Scope::Load if self.loads.len() == 1 => model::Target::Load(0),
-            Scope::Agent | Scope::Replicas | Scope::Service | Scope::Load => {
+            FaultScope::Load if self.loads.len() == 1 => model::Target::Load(0),
+            FaultScope::Agent | FaultScope::Replicas | FaultScope::Service | FaultScope::Load => {
                 let (what, names) = match scope {
-                    Scope::Load => ("load", &self.loads),
+                    FaultScope::Load => ("load", &self.loads),
                     _ => ("service", &self.services),
                 };
                 let help = match names.first() {

@@ -1,7 +1,7 @@
 //! Attempts on the target of a fault, and the time from which too many of them fail.
 
 use hms_machine::Record;
-use hms_scenario::model::FaultKind;
+use hms_scenario::model::FaultClass;
 use hms_sim::world::{BUCKET, HarmRow, REACH, TraceKind};
 
 use super::{Evidence, Incident};
@@ -11,11 +11,6 @@ const FAILING_MAX: f64 = 0.01;
 
 /// Buckets that are looked at.
 const WINDOW: u64 = REACH.as_nanos() / BUCKET.as_nanos();
-
-/// Whether what a fault does to attempts is that the network loses them.
-fn is_of_network(kind: &FaultKind) -> bool {
-    matches!(kind, FaultKind::Link(_) | FaultKind::Partition(_) | FaultKind::SlowNic { .. })
-}
 
 /// The agents and services whose attempts count.
 pub(super) struct Scope {
@@ -37,7 +32,8 @@ impl Scope {
             .by_service
             .iter()
             .map(|replicas| replicas.iter().all(|agent| agents[agent.index()]));
-        let of_network = is_of_network(&evidence.schedule.faults[incident.fault.0 as usize].kind);
+        let class = evidence.schedule.get(incident.fault).kind.facts().class;
+        let of_network = matches!(class, FaultClass::Network | FaultClass::Partition);
         let mut lost = vec![of_network; evidence.places.agents.len()];
         for row in evidence.trace.iter().filter(|row| row.at >= incident.start) {
             if let TraceKind::Stack { record: Record::Moved { agent, .. }, .. } = row.kind {

@@ -19,7 +19,7 @@
 //! requests that kill only processes further down the call graph.
 
 use hms_machine::{AgentId, BreakerState, Cause, Duration, NodeId, Record, ServiceId};
-use hms_scenario::model::{DiskFailure, FaultKind};
+use hms_scenario::model::Aftermath;
 
 /// How long failures of its service are attributed to a herd: the longest timeout that clients
 /// usually have.
@@ -112,39 +112,13 @@ pub(super) fn shows_at_the_host(cause: Option<Cause>) -> bool {
     matches!(cause, Some(Cause::MemoryTrend | Cause::Handles | Cause::Queue))
 }
 
-/// Whether a fault of which nothing is left after `elapsed` may still be detected by this.
-pub(super) fn leaves_traces(kind: &FaultKind, seen: Option<Seen>, elapsed: Duration) -> bool {
-    let cause = |wanted| seen.is_none_or(|seen| seen.cause == Some(wanted));
-    match kind {
-        FaultKind::ClockStep { .. } | FaultKind::ClockDrift { .. } => cause(Cause::Clock),
-        FaultKind::Disk(DiskFailure::BitFlips { .. }) => cause(Cause::CorruptState),
-        FaultKind::Herd { .. } => elapsed <= HERD_EFFECTS,
-        FaultKind::Crash { .. }
-        | FaultKind::AgentCrash
-        | FaultKind::CrashLoop { .. }
-        | FaultKind::Pause
-        | FaultKind::Hang
-        | FaultKind::SlowCpu { .. }
-        | FaultKind::SlowDisk { .. }
-        | FaultKind::SlowNic { .. }
-        | FaultKind::Link(_)
-        | FaultKind::Partition(_)
-        | FaultKind::ClockStrobe { .. }
-        | FaultKind::Stack(_)
-        | FaultKind::Disk(_)
-        | FaultKind::MemoryLeak { .. }
-        | FaultKind::HandleLeak { .. }
-        | FaultKind::Surge { .. }
-        | FaultKind::Regression { .. }
-        | FaultKind::Change(_)
-        | FaultKind::Poison { .. }
-        | FaultKind::ReplicaDown
-        | FaultKind::Delay { .. }
-        | FaultKind::SlowStart { .. }
-        | FaultKind::SlowCheck { .. }
-        | FaultKind::Drain
-        | FaultKind::Errors { .. }
-        | FaultKind::Gray { .. }
-        | FaultKind::Outage { .. } => false,
+/// Whether a fault that is over, and began `elapsed` ago, can still be detected by its aftermath:
+/// by this symptom, or by any if there is `None`.
+pub(super) fn is_detectable(aftermath: Aftermath, seen: Option<Seen>, elapsed: Duration) -> bool {
+    let has_cause = |cause| seen.is_none_or(|seen| seen.cause == Some(cause));
+    match aftermath {
+        Aftermath::WrongClock => has_cause(Cause::Clock),
+        Aftermath::CorruptState => has_cause(Cause::CorruptState),
+        Aftermath::Backlog => elapsed <= HERD_EFFECTS,
     }
 }

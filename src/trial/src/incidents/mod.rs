@@ -8,7 +8,6 @@
 
 mod attempts;
 mod blockers;
-mod class;
 mod detection;
 mod first_effect;
 mod open;
@@ -22,7 +21,7 @@ mod worst;
 use std::collections::BTreeSet;
 
 use hms_machine::{AgentId, Cause, Duration, Instant, NodeId, Record};
-use hms_scenario::model::{FaultKind, Scenario};
+use hms_scenario::model::Scenario;
 use hms_sim::faults::{FaultId, Schedule};
 use hms_sim::services::placement::Placement;
 use hms_sim::world::{
@@ -35,9 +34,9 @@ use crate::timeline::Timeline;
 use open::Open;
 
 pub use blockers::Blockers;
-pub use class::FaultClass;
 pub use detection::DetectionKind;
 pub(crate) use detection::{Seen, Subject, seen};
+pub use hms_scenario::model::FaultClass;
 pub(crate) use outage::over;
 pub use outage::{CauseKind, Outage, OutageCause};
 pub use restoration::{Restoration, RestoreSummary};
@@ -265,13 +264,9 @@ pub(crate) fn join(evidence: &Evidence<'_>) -> (Vec<Incident>, Vec<Outage>) {
             }
         }
         if let TraceKind::FaultBegan(id) = row.kind {
-            // Pushes and faults of their store are judged by the checker of changes. A slow start
-            // only lengthens the incident that causes a start, and a drain is planned.
-            if !matches!(
-                schedule.get(id).kind,
-                FaultKind::Change(_) | FaultKind::SlowStart { .. } | FaultKind::Drain
-            ) {
-                open.push(Open::new(schedule.get(id), scenario, places, &truth.down, row.seq));
+            let fault = schedule.get(id);
+            if fault.kind.facts().is_incident {
+                open.push(Open::new(fault, scenario, places, &truth.down, row.seq));
             }
             continue;
         }

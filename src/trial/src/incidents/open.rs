@@ -1,15 +1,15 @@
 //! Follows an incident from the beginning of its fault until nothing of it is left.
 
 use hms_machine::{AgentId, Duration, Exit, Instant, NodeId, Record};
-use hms_scenario::model::{DiskFailure, FaultKind, Scenario};
+use hms_scenario::model::{Aftermath, FaultKind, Scenario};
 use hms_sim::faults::{FaultId, ScheduledFault, Victims};
 use hms_sim::services::placement::Placement;
 use hms_sim::world::{TraceKind, TraceRow};
 
-use super::detection::{DetectionKind, Seen, Subject, leaves_traces, seen, shows_at_the_host};
+use super::detection::{DetectionKind, Seen, Subject, is_detectable, seen, shows_at_the_host};
 use super::present::is_present;
-use super::targets::{harmed_from, kind_name, promise, targets_from, victims_text};
-use super::{Down, FaultClass, Incident, Restoration, Truth, add, remove};
+use super::targets::{harmed_from, targets_from, victims_text};
+use super::{Down, Incident, Promise, Restoration, Truth, add, remove};
 
 /// What is still wrong.
 pub(super) struct Open<'a> {
@@ -21,7 +21,8 @@ pub(super) struct Open<'a> {
     nodes: Vec<NodeId>,
     agents: Vec<AgentId>,
     fault: &'a ScheduledFault,
-    /// Suspicions count only where the fault can cause them: of these nodes.
+    aftermath: Option<Aftermath>,
+    /// Whether the fault itself still lasts.
     active: bool,
     /// Agents that are stuck by this fault: a restart frees them before the fault's own end.
     stuck: Vec<AgentId>,
@@ -47,16 +48,11 @@ impl<'a> Open<'a> {
             agents
         };
         let targeted = existing(agents.clone());
-        let instant = matches!(
-            fault.kind,
-            FaultKind::AgentCrash
-                | FaultKind::Hang
-                | FaultKind::ClockStep { .. }
-                | FaultKind::Herd { .. }
-                | FaultKind::Disk(DiskFailure::BitFlips { .. })
-        );
+        let facts = fault.kind.facts();
         let run_end = Instant::ZERO + scenario.run.duration;
         let hang = matches!(fault.kind, FaultKind::Hang);
+        // A restart can end a hang at any time, so recovery is counted from its beginning.
+        let instant = facts.is_instantaneous || hang;
         // Two crashes can affect the same hosts: these are not back before both are repaired.
         let crash = matches!(fault.kind, FaultKind::Crash { .. });
         let down_nodes: Vec<_> =
@@ -78,8 +74,8 @@ impl<'a> Open<'a> {
         let incident = Incident {
             fault: fault.id,
             name: fault.name.clone(),
-            kind: kind_name(&fault.kind),
-            promise: promise(&fault.kind),
+            kind: facts.name,
+            promise: Promise { detected: facts.is_failure, healed: facts.is_curable },
             victims: victims_text(fault, scenario),
             start: fault.start,
             end: if instant { Some(fault.start) } else { fault.end.filter(|end| *end <= run_end) },
@@ -106,10 +102,7 @@ impl<'a> Open<'a> {
             possible: true,
             reachable: None,
             recoveries: Vec::new(),
-            restoration: Restoration {
-                kind: FaultClass::of(&fault.kind),
-                ..Restoration::default()
-            },
+            restoration: Restoration { kind: facts.class, ..Restoration::default() },
         };
         Open {
             incident,
@@ -117,6 +110,7 @@ impl<'a> Open<'a> {
             nodes,
             agents,
             fault,
+            aftermath: facts.aftermath,
             active: !instant,
             began,
             crash,
@@ -266,9 +260,13 @@ impl<'a> Open<'a> {
 
     /// Whether a record may still concern this incident.
     pub(super) fn listens(&self, at: Instant) -> bool {
-        let late = self.incident.detected.is_none()
-            && leaves_traces(&self.fault.kind, None, at.saturating_since(self.incident.start));
-        self.incident.verified.is_none() || late
+        self.incident.verified.is_none()
+            || (self.incident.detected.is_none() && self.has_detectable_aftermath(None, at))
+    }
+
+    fn has_detectable_aftermath(&self, seen: Option<Seen>, at: Instant) -> bool {
+        let elapsed = at.saturating_since(self.incident.start);
+        self.aftermath.is_some_and(|aftermath| is_detectable(aftermath, seen, elapsed))
     }
 
     fn handle_record(
@@ -283,14 +281,10 @@ impl<'a> Open<'a> {
         // Once nothing of the fault is left, symptoms belong to other faults, except for lasting
         // damage that some kinds leave.
         if self.incident.recovered.is_some() {
-            let late = |seen: &Seen| {
-                leaves_traces(
-                    &self.fault.kind,
-                    Some(*seen),
-                    at.saturating_since(self.incident.start),
-                )
-            };
-            if let Some(seen) = seen.filter(late).filter(|seen| self.concerns(seen, truth)) {
+            if let Some(seen) = seen
+                && self.has_detectable_aftermath(Some(seen), at)
+                && self.concerns(&seen, truth)
+            {
                 self.detected(node, seen, at);
             }
             return;

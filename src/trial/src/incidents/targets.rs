@@ -1,7 +1,7 @@
 //! The targets of a fault, and their description.
 
 use hms_machine::{AgentId, NodeId};
-use hms_scenario::model::{DiskFailure, FaultKind, LinkFault, PartitionShape, Scenario};
+use hms_scenario::model::{FaultKind, PartitionShape, Scenario};
 use hms_sim::faults::{ScheduledFault, Victims};
 use hms_sim::services::placement::Placement;
 use hms_sim::world::{TraceKind, TraceRow};
@@ -91,48 +91,7 @@ fn partitioned(shape: &PartitionShape) -> Option<Vec<NodeId>> {
 
 /// The kind as it is written in a scenario file.
 pub fn kind_name(kind: &FaultKind) -> &'static str {
-    match kind {
-        FaultKind::Crash { .. } => "crash",
-        FaultKind::AgentCrash => "agent_crash",
-        FaultKind::ReplicaDown => "replica_down",
-        FaultKind::CrashLoop { .. } => "crash_loop",
-        FaultKind::Pause => "pause",
-        FaultKind::Drain => "drain",
-        FaultKind::Hang => "hang",
-        FaultKind::SlowCpu { .. } => "slow_cpu",
-        FaultKind::SlowDisk { .. } => "slow_disk",
-        FaultKind::SlowNic { .. } => "slow_nic",
-        FaultKind::Link(LinkFault::Latency { .. }) => "latency",
-        FaultKind::Link(LinkFault::Loss { .. }) => "loss",
-        FaultKind::Link(LinkFault::Duplicate { .. }) => "duplicate",
-        FaultKind::Link(LinkFault::Reorder { .. }) => "reorder",
-        FaultKind::Link(LinkFault::Corrupt { .. }) => "corrupt",
-        FaultKind::Link(LinkFault::Clog) => "clog",
-        FaultKind::Link(LinkFault::Throttle { .. }) => "throttle",
-        FaultKind::Partition(_) => "partition",
-        FaultKind::ClockStep { .. } => "clock_step",
-        FaultKind::ClockDrift { .. } => "clock_drift",
-        FaultKind::ClockStrobe { .. } => "clock_strobe",
-        FaultKind::Stack(fault) => fault.name(),
-        FaultKind::Disk(DiskFailure::Stall) => "disk_stall",
-        FaultKind::Disk(DiskFailure::Full) => "disk_full",
-        FaultKind::Disk(DiskFailure::Errors { .. }) => "disk_errors",
-        FaultKind::Disk(DiskFailure::BitFlips { .. }) => "bit_flips",
-        FaultKind::Disk(DiskFailure::Misdirected { .. }) => "misdirected",
-        FaultKind::MemoryLeak { .. } => "memory_leak",
-        FaultKind::HandleLeak { .. } => "handle_leak",
-        FaultKind::Surge { .. } => "surge",
-        FaultKind::Herd { .. } => "herd",
-        FaultKind::Regression { .. } => "regression",
-        FaultKind::Change(change) => change.name(),
-        FaultKind::Poison { .. } => "poison",
-        FaultKind::Gray { .. } => "gray",
-        FaultKind::Outage { .. } => "outage",
-        FaultKind::Delay { .. } => "delay",
-        FaultKind::SlowStart { .. } => "slow_start",
-        FaultKind::SlowCheck { .. } => "slow_check",
-        FaultKind::Errors { .. } => "errors",
-    }
+    kind.facts().name
 }
 
 /// What is promised of a kind of fault.
@@ -145,56 +104,6 @@ pub struct Promise {
     /// A crash loop, an outage, a bad deployment or a gray failure affects each new process like
     /// the old one, and against a surge or a bad network no restart helps.
     pub healed: bool,
-}
-
-/// What is promised of a kind of fault.
-pub(super) fn promise(kind: &FaultKind) -> Promise {
-    let (detected, healed) = match kind {
-        FaultKind::Crash { .. }
-        | FaultKind::AgentCrash
-        | FaultKind::Hang
-        | FaultKind::Pause
-        | FaultKind::Partition(_)
-        | FaultKind::Disk(DiskFailure::Stall | DiskFailure::Full | DiskFailure::Errors { .. }) => {
-            (true, true)
-        }
-        FaultKind::CrashLoop { .. }
-        | FaultKind::ReplicaDown
-        | FaultKind::Poison { .. }
-        | FaultKind::Link(LinkFault::Clog) => (true, false),
-        FaultKind::SlowCpu { .. }
-        | FaultKind::SlowDisk { .. }
-        | FaultKind::SlowNic { .. }
-        | FaultKind::MemoryLeak { .. }
-        | FaultKind::HandleLeak { .. }
-        | FaultKind::Disk(DiskFailure::BitFlips { .. } | DiskFailure::Misdirected { .. }) => {
-            (false, true)
-        }
-        FaultKind::Link(
-            LinkFault::Latency { .. }
-            | LinkFault::Loss { .. }
-            | LinkFault::Duplicate { .. }
-            | LinkFault::Reorder { .. }
-            | LinkFault::Corrupt { .. }
-            | LinkFault::Throttle { .. },
-        )
-        | FaultKind::ClockStep { .. }
-        | FaultKind::ClockDrift { .. }
-        | FaultKind::ClockStrobe { .. }
-        | FaultKind::Stack(_)
-        | FaultKind::Surge { .. }
-        | FaultKind::Change(_)
-        | FaultKind::Herd { .. }
-        | FaultKind::Regression { .. }
-        | FaultKind::Delay { .. }
-        | FaultKind::SlowStart { .. }
-        | FaultKind::SlowCheck { .. }
-        | FaultKind::Drain
-        | FaultKind::Errors { .. }
-        | FaultKind::Gray { .. }
-        | FaultKind::Outage { .. } => (false, false),
-    };
-    Promise { detected, healed }
 }
 
 pub(super) fn victims_text(fault: &ScheduledFault, scenario: &Scenario) -> String {

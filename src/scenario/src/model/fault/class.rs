@@ -1,9 +1,8 @@
 //! Groups the kinds of faults by what they do to requests.
 
 use hms_machine::Reason;
-use hms_scenario::model::FaultKind;
 
-/// Kinds of faults that act alike.
+/// Kinds of faults that act alike. Cached results store a class as its position in this list.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FaultClass {
     /// Hosts stop and boot again.
@@ -53,36 +52,6 @@ impl FaultClass {
         Self::Other,
     ];
 
-    pub(super) fn of(kind: &FaultKind) -> FaultClass {
-        match kind {
-            FaultKind::Crash { .. } => Self::HostCrash,
-            FaultKind::AgentCrash | FaultKind::ReplicaDown => Self::ProcessCrash,
-            FaultKind::CrashLoop { .. } | FaultKind::Poison { .. } => Self::CrashLoop,
-            FaultKind::Hang => Self::Hang,
-            FaultKind::Pause => Self::Pause,
-            FaultKind::Partition(_) => Self::Partition,
-            FaultKind::Link(_) | FaultKind::SlowNic { .. } => Self::Network,
-            FaultKind::SlowCpu { .. }
-            | FaultKind::SlowDisk { .. }
-            | FaultKind::Regression { .. }
-            | FaultKind::Delay { .. } => Self::Slowdown,
-            FaultKind::Surge { .. } | FaultKind::Herd { .. } => Self::Surge,
-            FaultKind::Gray { .. } | FaultKind::Outage { .. } | FaultKind::Errors { .. } => {
-                Self::Errors
-            }
-            FaultKind::Disk(_) => Self::Disk,
-            FaultKind::MemoryLeak { .. } | FaultKind::HandleLeak { .. } => Self::Leak,
-            FaultKind::ClockStep { .. }
-            | FaultKind::ClockDrift { .. }
-            | FaultKind::ClockStrobe { .. }
-            | FaultKind::Stack(_)
-            | FaultKind::Change(_)
-            | FaultKind::SlowStart { .. }
-            | FaultKind::SlowCheck { .. }
-            | FaultKind::Drain => Self::Other,
-        }
-    }
-
     /// Its name in plots and tables, such as "Host crashes".
     pub fn label(self) -> &'static str {
         match self {
@@ -102,13 +71,13 @@ impl FaultClass {
         }
     }
 
-    /// Whether it stops replicas once, so that it has no hold on their replacements.
-    pub(super) fn stops_replicas(self) -> bool {
+    /// Whether it stops replicas once, and does not affect their replacements.
+    pub fn stops_replicas(self) -> bool {
         matches!(self, Self::HostCrash | Self::ProcessCrash | Self::Hang | Self::Pause)
     }
 
     /// Whether such a fault by itself makes requests fail for this reason.
-    pub(super) fn causes(self, reason: Reason) -> bool {
+    pub fn causes(self, reason: Reason) -> bool {
         use Reason::*;
         match reason {
             NotReady | Reset | Down | NoReplica => self.stops_replicas() || self == Self::CrashLoop,
